@@ -33,7 +33,7 @@ interface Source {
   readonly parsed: ParseResult;
 }
 
-interface Declared {
+export interface Declared {
   readonly name: string;
   readonly source: Source;
   readonly node: Node;
@@ -57,12 +57,12 @@ function read(file: string): Source {
   return source;
 }
 
-function textOf({ text }: Source, { start, end }: Span): string {
+export function textOf({ text }: Source, { start, end }: Span): string {
   return text.slice(start, end);
 }
 
 /** The docstring that ends right before a place; empty if there is none. */
-function docBefore({ text, parsed }: Source, place: number): string {
+export function docBefore({ text, parsed }: Source, place: number): string {
   const comment = parsed.comments.findLast(({ end }) => end <= place);
   if (!comment?.value.startsWith('*') || text.slice(comment.end, place).trim() !== '') return '';
   return comment.value
@@ -114,7 +114,7 @@ function exportsOf(entry: string): readonly Exported[] {
   return names.sort((a, b) => Number(b.source === source) - Number(a.source === source));
 }
 
-const entries = PAGES.map(([entry, page]) => ({ entry, page, names: exportsOf(entry) }));
+export const entries = PAGES.map(([entry, page]) => ({ entry, page, names: exportsOf(entry) }));
 /** The page that describes each declaration. */
 const pages = new Map<Node, string>();
 for (const { page, names } of entries) for (const { node } of names) if (!pages.has(node)) pages.set(node, page);
@@ -163,7 +163,7 @@ interface Base {
 }
 
 /** The types of this project that a class or an interface extends or implements. */
-function basesOf({ source, node }: Declared): readonly Base[] {
+export function basesOf({ source, node }: Declared): readonly Base[] {
   if (node.type !== 'ClassDeclaration' && node.type !== 'TSInterfaceDeclaration') return [];
   const heritage = 'superClass' in node ? [node.superClass, ...(node.implements ?? [])] : node.extends;
   return heritage.flatMap((each) => {
@@ -215,7 +215,7 @@ function described(item: Exported, page: string): string {
   return parts.join('\n\n');
 }
 
-function importOf(entry: string): string {
+export function importOf(entry: string): string {
   return entry === 'index' ? 'photon-quasar' : `photon-quasar/${entry}`;
 }
 

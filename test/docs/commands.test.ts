@@ -1,23 +1,13 @@
 import { globSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { expect, test } from 'vitest';
+import { wholeProgram } from '../../scripts/public-interface.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const pages = globSync(['*.md', 'docs/**/*.md', 'examples/*.md'], { cwd: ROOT }).filter(
   (page) => page !== 'CHANGELOG.md',
 );
-
-/** The command line with all commands. */
-async function program(): Promise<Command> {
-  const pq = new Command('pq');
-  for (const file of globSync('src/cli/{commands,own}/*.ts', { cwd: ROOT })) {
-    const module: Record<string, unknown> = await import(/* @vite-ignore */ `../../${file}`);
-    for (const [name, add] of Object.entries(module))
-      if (/^add\w*Command$/.test(name)) (add as (pq: Command) => void)(pq);
-  }
-  return pq;
-}
 
 /** The mistake in a command of a page, such as `init --name alice`; undefined if there is none. */
 function mistake(pq: Command, words: readonly string[]): string | undefined {
@@ -35,7 +25,7 @@ function mistake(pq: Command, words: readonly string[]): string | undefined {
 }
 
 test('every command and option of pq that the documentation shows exists', async () => {
-  const pq = await program();
+  const pq = await wholeProgram();
   const mistakes: string[] = [];
   let count = 0;
   for (const page of pages) {

@@ -1,0 +1,89 @@
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { connect } from '../../src/connect.ts';
+import { readKeystore } from '../../src/crypto/keystore.ts';
+import { PATIENCE, Running } from '../cli/running.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+import { released, releasedJson, releasedLines } from './release.ts';
+
+const GOOD = { amount: 5000, applicant: { risk: 0.1 }, secured: true };
+let folder = '';
+
+beforeEach(() => {
+  vi.stubEnv('PQ_PASSWORD', 'fixture password');
+  folder = temporaryDirectory();
+  execFileSync('tar', ['-xzf', released('home.tar.gz'), '-C', folder]);
+  for (const model of ['loan.json', 'learned.json']) copyFileSync(released(model), join(folder, model));
+});
+
+async function pq(...args: string[]) {
+  const run = new Running(args, folder);
+  expect(await run.code(), run.output).toBe(0);
+  return run.output;
+}
+
+test('a home of release 5bab973 starts, answers as then, decides, and stays whole', PATIENCE, async () => {
+  const [port, api] = await freePorts(2);
+  const node = new Running(['start', '--home', 'home', '--listen', `127.0.0.1:${port}`, '--api', `${api}`], folder);
+  onTestFinished(() => node.stop('SIGKILL'));
+  await node.says(/"code":"STARTED"/);
+  expect(node.output).toContain('"snapshot":80');
+  const url = `http://127.0.0.1:${api}`;
+  const network = await connect(url, { genesis: releasedJson('genesis.json') });
+
+  for (const name of ['approved.json', 'rejected.json', 'next-epoch.json']) {
+    const { id, accepted, decision, record } = releasedJson(name);
+    const outcome = await network.get(id, { votes: true });
+    expect(outcome, name).toMatchObject({ id, accepted, decision, record, verified: true });
+  }
+  const { id } = releasedJson('approved.json');
+  for (const route of releasedLines('routes.txt')) {
+    const [method, path] = route.split(' ');
+    const { status, headers, body } = await fetch(url + path.replace('ID', id), {
+      method,
+      headers: { 'content-type': 'application/json' },
+    });
+    await body?.cancel();
+    expect(`${method} ${path} ${status} ${headers.get('content-type')?.split(';')[0] ?? ''}`.trim()).toBe(route);
+  }
+
+  expect(await network.propose({ kind: 'loan', key: 'new', data: GOOD })).toMatchObject({ accepted: true });
+  const again = network.propose({ kind: 'loan', key: 'approved', data: { ...GOOD, amount: 1 } });
+  await expect(again).rejects.toMatchObject({ code: 'KEY_TAKEN' });
+  const missingMetrics = async () => {
+    const lines = (await (await fetch(`${url}/metrics`)).text()).split('\n');
+    return releasedLines('metrics.txt').filter(
+      (metric) => !lines.some((line) => line.replace(/version="[^"]*"/, 'version=').startsWith(metric)),
+    );
+  };
+  await expect.poll(missingMetrics, { timeout: 30_000 }).toEqual([]);
+
+  await node.stop('SIGINT');
+  const report = JSON.parse(await pq('store', 'check', '--home', 'home', '--json'));
+  expect(report).toMatchObject({ ok: true, commits: { first: 1 }, decisions: 20 });
+});
+
+test('a backup and exported keys of release 5bab973 hold the keys of their home', async () => {
+  const seed = await readKeystore(join(folder, 'home/keystore.json'), 'fixture password');
+  expect(await readKeystore(join(folder, 'backup/keystore.json'), 'fixture password')).toEqual(seed);
+  expect(await readKeystore(join(folder, 'keys.json'), 'export password')).toEqual(seed);
+});
+
+test('a model that release 5bab973 learned gives the scores that it gave then', PATIENCE, async () => {
+  const output = await pq('model', 'score', 'learned.json', released('records.csv'));
+  expect(output).toContain(readFileSync(released('learned-scores.csv'), 'utf8'));
+});
+
+test('pq verify accepts the answers that release 5bab973 gave', PATIENCE, async () => {
+  const trust = ['--genesis', released('genesis.json'), '--epochs', released('epochs.bin'), '--json'];
+  for (const name of ['approved.json', 'rejected.json', 'next-epoch.json']) {
+    const { id, decision } = releasedJson(name);
+    expect(JSON.parse(await pq('verify', released(name), ...trust))).toMatchObject({
+      verified: true,
+      decision: { id, decision },
+    });
+  }
+});
