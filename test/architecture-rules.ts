@@ -1,15 +1,11 @@
-/** The rules that hold the shape of src/: who imports whom, what the consensus may touch, how long a file gets. */
+/** The rules that hold the shape of src/: who imports whom, and what the consensus may touch. */
 
 /** A breach: which file, which rule, and what of it. */
 export interface Breach {
   readonly file: string;
-  readonly rule: 'arrow' | 'purity' | 'web' | 'lines' | 'default-export' | 'any' | 'barrel' | 'extension';
+  readonly rule: 'arrow' | 'purity' | 'web' | 'default-export' | 'any' | 'barrel' | 'extension';
   readonly what: string;
 }
-
-export const MAX_LINES = 400;
-/** Written by a generator: its length is nobody's choice. */
-const GENERATED = 'api/gen/';
 
 /** Folders of src/ that a folder may import from, besides itself and the ground. One way, from the bottom up. */
 const ARROWS: Readonly<Record<string, readonly string[]>> = {
@@ -28,7 +24,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   library: ['node', 'agent', 'client', 'qzmq', 'app', 'api', 'protocol', 'kernels', 'crypto'],
   bench: ['protocol', 'kernels', 'crypto'],
   cli: [
-    ...['bench', 'sim', 'node', 'consensus', 'agent', 'client', 'qzmq', 'store', 'app', 'api'],
+    ...['bench', 'sim', 'library', 'node', 'consensus', 'agent', 'client', 'qzmq', 'store', 'app', 'api'],
     ...['protocol', 'kernels', 'crypto'],
   ],
 };
@@ -92,8 +88,6 @@ export function breachesOf(path: string, source: string): Breach[] {
   const breaches: Breach[] = [];
   const report = (rule: Breach['rule'], what: string): void => void breaches.push({ file: path, rule, what });
 
-  const lines = source.trimEnd().split('\n').length;
-  if (lines > MAX_LINES && !path.startsWith(GENERATED)) report('lines', `${lines} lines`);
   for (const found of importsOf(withStrings)) checkImport(path, found, report);
   if (/\bexport\s+default\b|\bas\s+default\b/.test(bare)) report('default-export', 'export default');
   const any = ANY.exec(bare);

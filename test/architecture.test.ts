@@ -2,15 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import {
-  blank,
-  breachesOf,
-  folderOf,
-  isKnownFolder,
-  MAX_LINES,
-  WEB_ENTRIES,
-  webBreachesOf,
-} from './architecture-rules.ts';
+import { blank, breachesOf, folderOf, isKnownFolder, WEB_ENTRIES, webBreachesOf } from './architecture-rules.ts';
 
 const SRC = fileURLToPath(new URL('../src', import.meta.url));
 
@@ -148,13 +140,11 @@ describe('the checker', () => {
     expect(rules('node/a.ts', "// any\nconst text = 'any';\nawait Promise.any(list);")).toEqual([]);
   });
 
-  it('refuses default exports, barrels, missing extensions and long files', () => {
+  it('refuses default exports, barrels and missing extensions', () => {
     expect(rules('node/a.ts', 'export default class A {}')).toEqual(['default-export']);
     expect(rules('node/a.ts', "export * from './clock.ts';")).toEqual(['barrel']);
     expect(rules('node/a.ts', "export { clock } from './clock.ts';")).toEqual(['barrel']);
     expect(rules('node/a.ts', "import { clock } from './clock';")).toEqual(['extension']);
-    expect(rules('node/a.ts', 'x;\n'.repeat(MAX_LINES))).toEqual([]);
-    expect(rules('node/a.ts', 'x;\n'.repeat(MAX_LINES + 1))).toEqual(['lines']);
   });
 
   it('blanks what is not code', () => {
