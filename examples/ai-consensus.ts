@@ -23,7 +23,7 @@ const prize = blockOf('claim-your-prize.top', [9000, 4000]);
 const opinion = await bob.validateProposal(prize);
 console.log(`Block of ${prize.data.origin}: Bob's model says ${opinion?.verdict}`);
 
-// Feed the outcomes back: 1 accepted, -1 rejected. They stay with the agent that adds them.
+// Feed the outcomes back: 1 accepted, -1 rejected. Agents exchange gradients, which can reveal these records.
 for (const agent of agents) {
   for (const block of [lunch, prize, blockOf('books.example', [25]), blockOf('free-coins.top', [7000])]) {
     const { accepted } = await agent.proposeDecision(block);

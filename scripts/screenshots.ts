@@ -1,6 +1,6 @@
 /**
  * Takes the pictures of docs/page.md from a live network (`npm run screenshots`): four validators in this process judge payments with the
- * models that ship, and train a shared model on labels that each keeps to itself. Needs a Chromium: set CHROMIUM to its path if it is not found.
+ * models that ship, and train a shared model on their own labels. Needs a Chromium: set CHROMIUM to its path if it is not found.
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -58,8 +58,8 @@ export class Agent extends NodeAgent {
   }
 
   /**
-   * Gives the agent a record with its correct decision, to learn from. The record stays on this machine. The other members get only gradients,
-   * each computed from many records. Before the node starts, the agent keeps the newest 50 000 records for it. Throws `TRAINING_LABEL`.
+   * Gives the agent a record with its correct decision, to learn from. The node sends gradients instead of records, but gradients
+   * can reveal records and their labels to the other members. Before the node starts, the agent keeps the newest 50 000 records for it. Throws `TRAINING_LABEL`.
    */
   addTrainingData(data: TrainingData): void {
     isReject(data.label);

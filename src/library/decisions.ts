@@ -102,8 +102,8 @@ export interface TrainingData {
 /** A validator in this process. */
 export interface OwnNode extends Decisions {
   /**
-   * Gives this member a labelled record to learn from. It stays on this machine, in memory, until the node stops. Returns false if no shared
-   * model of the network reads such records.
+   * Gives this member a labelled record to learn from. The node keeps it in memory until it stops. It sends gradients, which can reveal the
+   * record and its label to the other members. Returns false if no shared model of the network reads such records.
    */
   addTrainingData(data: TrainingData): boolean;
   /**

@@ -23,7 +23,7 @@ const LABEL_FIXED_BYTES = 2 + DIGEST_BYTES;
 const SENDER_BYTES = 2;
 const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** A member's gradient of its private examples, computed at the head of the model. */
+/** A member's gradient of its own examples, computed at the head of the model. */
 export interface GradientBody {
   readonly kind: typeof GRADIENT_KIND;
   /** Place of the model in genesis. */

@@ -52,7 +52,7 @@ const ALONE = [{ name: '', stake: 1 }] as const;
 /**
  * The models that the members of a network train together. Genesis state: `{ "models": […] }`, see {@link SharedModelSpec}.
  *
- * Members propose gradients of their private examples, and labels of decided proposals. These are approved by rule: honest validators
+ * Members propose gradients of their own examples, and labels of decided proposals. These are approved by rule: honest validators
  * check the signature and that a label's values are those of the proposal. The learning itself is a function of the executed commits.
  */
 export class Learning implements Application {

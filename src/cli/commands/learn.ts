@@ -125,7 +125,7 @@ function describe(terminal: Terminal, path: string, { task, label, columns, unla
   const [least, most] = [Math.min, Math.max].map((of) => of(...members.map(({ length }) => length)));
   const shares = least === most ? `${most}` : `${least} to ${most}`;
   terminal.line(
-    `${plural(members.length, 'member')} with ${shares} records each. No member shows its records: each round it sends one gradient.`,
+    `${plural(members.length, 'member')} with ${shares} records each. They exchange gradients, which can reveal records (docs/learning.md).`,
   );
   if (liars > 0)
     terminal.line(

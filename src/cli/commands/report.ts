@@ -26,9 +26,7 @@ interface JsonReported {
 export function addReportCommand(program: Command): void {
   program
     .command('report')
-    .description(
-      'tell a node the correct decision on a decided proposal: the node learns from it, and shows it to nobody',
-    )
+    .description('tell a node the correct decision on a decided proposal: the node learns from it (docs/learning.md)')
     .argument('<id>', 'id of the proposal, 64 hex digits', proposalId)
     .addArgument(new Argument('<label>', 'the correct decision').choices(LABELS))
     .option('--api <url>', 'API of your node', DEFAULT_API)
@@ -48,8 +46,10 @@ async function report(id: Uint8Array, label: Label, options: ReportOptions): Pro
   const terminal = new Terminal(process.stdout, process.env);
   if (json) return terminal.line(JSON.stringify({ models, published }, null, 2));
   terminal.line(`Labelled: ${label}. Your node trains with it: ${models.join(', ')}.`);
-  if (!publish)
-    return terminal.line('The label stays with your node. Add --publish to sign it as evidence for all members.');
+  if (!publish) {
+    terminal.line("The label is not published, but your node's gradients can reveal it to the other members.");
+    return terminal.line('Add --publish to sign it as evidence for all members.');
+  }
   for (const proposal of published) {
     terminal.line('The label is proposed to all members. Ask for their decision with its id:');
     terminal.line(`  ${proposal}`);

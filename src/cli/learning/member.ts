@@ -30,7 +30,7 @@ export function addMember(command: Command): Command {
   return command
     .option(
       '--learn <file>',
-      'labelled records that it learns from and shows to nobody: CSV or NDJSON (docs/learning.md)',
+      'table of labelled records to learn from; the gradients that it sends can reveal them (docs/learning.md)',
     )
     .option('--learn-rounds <n>', 'stop learning after this round', integer('learn-rounds', 1, MAX_ROUNDS))
     .option('--lie', 'send -10 times its gradients, to see that the others learn all the same');
@@ -53,7 +53,7 @@ export async function teach(node: Pick<Node, 'sharedModels' | 'teach'>, file: st
       if (label !== null && node.teach({ kind: item.kind, data: item.data, reject: label }) > 0) labels.push(label);
   }
   if (labels.length > 0) {
-    const told = `it learns from ${plural(labels.length, 'labelled record')}, and shows them to nobody`;
+    const told = `it learns from ${plural(labels.length, 'labelled record')}; its gradients can reveal them to the other members`;
     const hasBoth = new Set(labels).size === 2;
     return hasBoth
       ? [told]

@@ -60,7 +60,7 @@ export const SETTINGS = {
   },
   models: { what: 'model files, ONNX or JSON (docs/models.md)', example: 'fraud.onnx', parse: anyText, isList: true },
   learn: {
-    what: 'labelled records to learn from, shown to nobody: CSV or NDJSON (docs/learning.md)',
+    what: 'table of labelled records to learn from; the gradients that it sends can reveal them (docs/learning.md)',
     example: 'labels.csv',
     parse: anyText,
   },

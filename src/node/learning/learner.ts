@@ -1,5 +1,5 @@
 /**
- * A member's part in learning: it computes gradients of its private labels and proposes them, proposes learned states for adoption, and
+ * A member's part in learning: it computes gradients of its own labels and proposes them, proposes learned states for adoption, and
  * judges those of others. The agreed part is `src/app/learning`.
  */
 import type { Source } from '../../app/learning/agreed-features.ts';
