@@ -4,10 +4,10 @@ import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toHex } from '../bytes.ts';
 import { identityFromSeed } from '../crypto/identity.ts';
-import { readKeystore, writeKeystore } from '../crypto/keystore.ts';
 import { PqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { chainIdOf, type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
+import { readKeystore, writeKeystore } from '../store/keystore.ts';
 import { createSignedRecord } from '../store/signed-record.ts';
 
 /** A genesis document of 128 validators has about 0.5 MB, and an application's first state some more. */

@@ -2,7 +2,7 @@ import { chmod, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { readKeystore, writeKeystore } from '../../src/crypto/keystore.ts';
+import { readKeystore, writeKeystore } from '../../src/store/keystore.ts';
 
 const SEED = new Uint8Array(32).map((_, i) => i);
 const CHEAP = { scryptN: 2 ** 14 };

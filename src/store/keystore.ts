@@ -2,10 +2,11 @@
 import { createCipheriv, createDecipheriv, createHash, randomBytes, randomUUID, scrypt } from 'node:crypto';
 import { link, open, rename, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { equalBytes } from '../crypto/bytes.ts';
+import { identityFromSeed, MASTER_SEED_BYTES } from '../crypto/identity.ts';
+import { type Keystore, parseKeystore } from '../crypto/keystore-format.ts';
 import { isPqError, PqError } from '../errors.ts';
-import { equalBytes } from './bytes.ts';
-import { identityFromSeed, MASTER_SEED_BYTES } from './identity.ts';
-import { type Keystore, parseKeystore } from './keystore-format.ts';
+import { syncDirectory } from './durable-file.ts';
 
 /** OWASP's recommendation for scrypt: N = 2^17, r = 8, p = 1 (128 MiB). */
 const SCRYPT_N = 2 ** 17;
@@ -125,7 +126,7 @@ export async function writeKeystore(
     await syncDirectory(dirname(path));
   } catch (cause) {
     await unlink(temporary).catch(ignoreMissing);
-    if (isPqError(cause)) throw cause;
+    if (isPqError(cause, 'KEYSTORE_EXISTS')) throw cause;
     throw new PqError(
       'KEYSTORE_WRITE',
       `cannot write ${path}; check the folder, its permissions and the free disk space`,
@@ -148,15 +149,6 @@ async function linkNew(temporary: string, path: string): Promise<void> {
 
 function ignoreMissing(error: NodeJS.ErrnoException): void {
   if (error.code !== 'ENOENT') throw error;
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, 'r');
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
 }
 
 /**
