@@ -27,6 +27,25 @@ describe('the signer that the operator chose', () => {
   });
 });
 
+describe('a Node.js whose OpenSSL cannot sign with ML-DSA', () => {
+  it('signs in JavaScript, and the log warns of it', async () => {
+    const lines: LogLine[] = [];
+    openIdentity(SEED, 'openssl', (line) => lines.push(line));
+    expect(lines).toEqual([]);
+
+    vi.resetModules();
+    vi.doMock('../../src/crypto/mldsa.ts', async (original) => {
+      const real = await original<typeof import('../../src/crypto/mldsa.ts')>();
+      return { ...real, mlDsa: real.nobleMlDsa };
+    });
+    const { openIdentity: open } = await import('../../src/node/signer.ts');
+    vi.doUnmock('../../src/crypto/mldsa.ts');
+    const { signing } = open(SEED, 'openssl', (line) => lines.push(line));
+    expect(lines.map(({ level, code }) => [level, code])).toEqual([['warn', 'SIGNER_FALLBACK']]);
+    expect(verifySync(signing.publicKey, MESSAGE, 'c', await signing.sign(MESSAGE, 'c'))).toBe(true);
+  });
+});
+
 describe('an engine without WebAssembly', () => {
   it('signs with OpenSSL, and the log says so', async () => {
     vi.stubGlobal('WebAssembly', undefined);

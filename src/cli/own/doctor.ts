@@ -3,9 +3,9 @@ import { existsSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { createServer, type ListenOptions, Socket } from 'node:net';
 import type { Command } from 'commander';
-import { isPqError } from '../../errors.ts';
 import { homePaths, readGenesis, readSeed } from '../../node/home.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
+import { type SignerName, signerFallback } from '../../node/signer.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { requireEndpoint } from '../../qzmq/endpoint.ts';
 import { EXIT } from '../exit.ts';
@@ -23,6 +23,8 @@ const DIAL_MS = 2000;
 interface Finding {
   readonly about: string;
   readonly mend: string | null;
+  /** True if the validator works in spite of the problem. A warning does not change the exit code. */
+  readonly isWarning?: true;
 }
 
 export function addDoctorCommand(program: Command): void {
@@ -35,10 +37,11 @@ export function addDoctorCommand(program: Command): void {
       const findings = await examine(options.home, () =>
         parseSettings(givenSettings(options.home, options, process.env)),
       );
-      process.exitCode = findings.some(({ mend }) => mend !== null) ? EXIT.NEGATIVE : EXIT.OK;
+      process.exitCode = findings.some(({ mend, isWarning }) => mend !== null && !isWarning) ? EXIT.NEGATIVE : EXIT.OK;
       if (options.json === true) return terminal.line(JSON.stringify(findings, null, 2));
-      for (const { about, mend } of findings) {
-        const sign = mend === null ? terminal.paint('green', 'well ') : terminal.paint('red', 'wrong');
+      for (const { about, mend, isWarning } of findings) {
+        const problem = isWarning ? terminal.paint('yellow', 'warn ') : terminal.paint('red', 'wrong');
+        const sign = mend === null ? terminal.paint('green', 'well ') : problem;
         terminal.line(`${sign}  ${harmless(mend === null ? about : `${about}: ${mend}`)}`);
       }
     });
@@ -57,18 +60,20 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   const findings: Finding[] = [keystoreMode(paths.keystore)];
   /** Adds the result of a check. `look` returns or throws the problem. */
   const add = async (about: string, look: () => string | null | Promise<string | null>): Promise<void> => {
-    const mend = await Promise.try(look).catch((error: unknown) => {
-      if (isPqError(error) || (error instanceof Error && 'code' in error)) return error.message;
-      throw error;
-    });
-    findings.push({ about, mend });
+    try {
+      findings.push({ about, mend: await look() });
+    } catch (error) {
+      if (!(error instanceof Error && 'code' in error)) throw error;
+      findings.push({ about, mend: error.message });
+    }
   };
   let settings: Settings = {};
   await add('settings', () => {
     settings = settingsOf();
     return null;
   });
-  const { passwordFile, models = [] } = settings;
+  const { passwordFile, models = [], signer = 'openssl' } = settings;
+  findings.push(examineSigner(signer));
   if (passwordFile !== undefined || process.env.PQ_PASSWORD !== undefined) {
     await add('password', async () => {
       await readSeed(home, await passwordFrom(passwordFile));
@@ -125,6 +130,14 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
 function keystoreMode(keystore: string): Finding {
   const isPrivate = process.platform === 'win32' || (statSync(keystore).mode & 0o077) === 0;
   return { about: 'keystore', mend: isPrivate ? null : `others can read it. Run: chmod 600 ${keystore}` };
+}
+
+function examineSigner(signer: SignerName): Finding {
+  const mend =
+    signer === 'wasm'
+      ? 'wasm does not promise constant time. Use the signer openssl for real keys'
+      : (signerFallback()?.message ?? null);
+  return { about: 'signer', mend, ...(mend !== null && { isWarning: true }) };
 }
 
 async function examineNetwork(home: string, { validators }: Genesis, publicKey: string): Promise<Finding[]> {
