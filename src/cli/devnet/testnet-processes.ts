@@ -1,21 +1,26 @@
 /** The processes of a test network. Pid files identify them, so any command can find them. */
-import { execFileSync } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { PqError } from '../../errors.ts';
+import { UsageError } from '../exit.ts';
 
 export type ProcessState = 'running' | 'paused' | 'stopped';
 
 /** Time between SIGTERM and SIGKILL. */
 const STOP_GRACE_MS = 10_000;
 const POLL_MS = 50;
+/** macOS has no /proc. This program is a part of that system, whatever PATH says. */
+const PS = '/bin/ps';
 
 /** The process of a validator. `mark` is a part of its command line. It is checked, because the pid may belong to another process by now. */
 export class NodeProcess {
   readonly #pidFile: string;
   readonly #mark: string;
 
+  /** Throws `TESTNET_PLATFORM`. */
   constructor(pidFile: string, mark: string) {
+    requireProcessTable();
     this.#pidFile = pidFile;
     this.#mark = mark;
   }
@@ -79,28 +84,39 @@ export class NodeProcess {
 
 /** The command line of a process, empty when there is none. */
 function commandOf(pid: number): string {
+  return hasProc() ? readProc(pid, 'cmdline').replaceAll('\0', ' ') : askPs(pid, 'command');
+}
+
+function isPaused(pid: number): boolean {
+  if (!hasProc()) return askPs(pid, 'stat').startsWith('T');
+  const stat = readProc(pid, 'stat');
+  // The name in brackets may hold anything, brackets too: the state follows the last one.
+  return stat.slice(stat.lastIndexOf(')') + 2).startsWith('T');
+}
+
+/** Throws `TESTNET_PLATFORM` where running nodes would look stopped, so that no command could stop them. */
+function requireProcessTable(): void {
+  if (process.platform !== 'win32' && (hasProc() || existsSync(PS))) return;
+  const message = 'pq testnet cannot find or signal its processes on this system. On Windows, run it in WSL.';
+  throw new UsageError('TESTNET_PLATFORM', message, { platform: process.platform });
+}
+
+function hasProc(): boolean {
+  return existsSync('/proc/self/stat');
+}
+
+/** Empty if the process has ended. */
+function readProc(pid: number, file: string): string {
   try {
-    if (process.platform === 'linux') return readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ');
-    return execFileSync('ps', ['-o', 'command=', '-p', String(pid)], {
-      encoding: 'utf8',
-      stdio: ['ignore', 'pipe', 'ignore'],
-    });
+    return readFileSync(`/proc/${pid}/${file}`, 'utf8');
   } catch {
-    // Both fail if the process has ended.
     return '';
   }
 }
 
-function isPaused(pid: number): boolean {
-  try {
-    if (process.platform !== 'linux') {
-      return execFileSync('ps', ['-o', 'stat=', '-p', String(pid)], { encoding: 'utf8' }).startsWith('T');
-    }
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    // The name in brackets may hold anything, brackets too: the state follows the last one.
-    return stat.slice(stat.lastIndexOf(')') + 2).startsWith('T');
-  } catch {
-    // It ended in between.
-    return false;
-  }
+/** Empty if the process has ended. `-ww` keeps a long command line whole. */
+function askPs(pid: number, column: string): string {
+  const { stdout, error } = spawnSync(PS, ['-ww', '-o', `${column}=`, '-p', String(pid)], { encoding: 'utf8' });
+  if (error !== undefined) throw error;
+  return stdout.trim();
 }
