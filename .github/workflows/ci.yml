@@ -14,3 +14,16 @@ jobs:
         with:
           node-version: 22
       - run: bash .ci/run
+  # The commands that a newcomer types. The docs may name macOS as tested only after this job has passed.
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - run: npm ci
+      - run: npm start -- --count 150
+      - run: npx pq testnet start && npx pq testnet status && npx pq testnet stop
+      - run: npm test

@@ -1,7 +1,7 @@
 /** Limits for connections to a listener that strangers can reach: places, time, file descriptors. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -42,7 +42,18 @@ async function dial(listener: Listener, from = '127.0.0.1'): Promise<Socket> {
   return socket;
 }
 
-test('when there is no room, the address with most connections loses its oldest one', async () => {
+/** True if this machine has the address. The loopback of macOS has only 127.0.0.1. */
+function hasAddress(host: string): Promise<boolean> {
+  const server = createServer();
+  return new Promise((resolve) => {
+    server.once('error', () => resolve(false));
+    server.listen(0, host, () => server.close(() => resolve(true)));
+  });
+}
+
+test('when there is no room, the address with most connections loses its oldest one', async ({ skip }) => {
+  const found = await Promise.all(['127.0.0.2', '127.0.0.3', '127.0.0.4'].map(hasAddress));
+  skip(found.includes(false), 'the loopback lacks the addresses 127.0.0.2 to 127.0.0.4');
   const { listener, gone } = await open(4);
   await dial(listener, '127.0.0.2');
   for (let i = 0; i < 6; i++) await dial(listener, '127.0.0.3');
