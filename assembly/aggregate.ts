@@ -8,7 +8,7 @@
 // CWTM, coordinate-wise trimmed mean: drops the f least and the f greatest values of each coordinate (Yin et al., ICML 2018,
 // definition 2).
 // With m ≤ 2f no rule is robust (Allouah et al. 2023, proposition 6), so the caller refuses that case.
-// Reasons: docs/decisions/learning-kernels.md
+// Mixing and trimming take 16 coordinates at a time, so that the means over the neighbours stay in the L1 cache.
 import { alloc } from './arena';
 import { NETWORK_END, sortingNetwork } from './sorting-network';
 import { areBounded, distances, LINE_BYTES, scale, sumOfSquares, vectorBytes } from './vector-sums';

@@ -1,6 +1,6 @@
 // Memory of one instance above the static regions. It is handed out from a rising top and never given back. A region that becomes
 // too small moves to one twice as large, so the abandoned regions take less memory than those in use.
-// Reasons: docs/decisions/wasm-core-layout.md
+// Each kernel object is an instance of its own, and dropping it frees all its memory. So no allocator or collector is needed.
 
 const PAGE_BITS: usize = 16;
 /** Highest address of the top. It keeps all addresses below 4 GiB, and no kernel needs more. */

@@ -2,7 +2,7 @@
 // 
 // Normally an author has one block in a round, and sets of authors describe it fully. Equivocators have more than one block in a
 // round, so their blocks are looked at one by one.
-// Reasons: docs/decisions/dag-counts-kept.md
+// The sets are updated when a block arrives. A node asks for decisions after every block, and would count the same votes again.
 import { alloc } from './arena';
 import { setClear } from './author-set';
 

@@ -1,7 +1,7 @@
 // The commit rule with waves of 3 rounds (Mysticeti, arXiv 2310.14821 §3). A block of round R + 1 votes for a leader block L of
 // round R by linking it. A block of round R + 2 certifies L if its parents include a quorum of such votes. Votes are counted by
 // author, never by block.
-// Reasons: docs/decisions/commit-rule-edges.md
+// docs/protocol.md, section 4, specifies the rule and its edge cases.
 import { setAdd, setClear, setHas, setHigh, setLow } from './author-set';
 import { authorOf, nextOf, parentOf, strongOf, supportOf } from './dag-blocks';
 import { AUTHORS, CERTIFIERS, COUNTED, EQUIVOCATORS, firstOf, roundAt } from './dag-rounds';

@@ -1,6 +1,7 @@
 // Hashes the 32-byte keys of a table whose keys may come from an attacker: MULTILINEAR-HM (Lemire, Kaser, "Strongly universal
 // string hashing is fast", 2014) of eight 32-bit words. The hashes of two different keys are independent and uniform over the
-// secrets, which nobody outside knows. docs/decisions/conflict-keys-hash.md explains why that is enough.
+// secrets, which nobody outside knows. That is enough, because each node has its own secrets, and no hash ever changes an order, an
+// answer or an error. SipHash would also withstand attackers who see hashes, but it is slower.
 import { sipHash } from './siphash';
 
 /** Nine u64. */

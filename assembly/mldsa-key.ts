@@ -1,6 +1,5 @@
 // Expanded public keys of ML-DSA-65: the values that depend on the key alone, so that they need not be computed for every
 // signature.
-// Reasons: docs/decisions/mldsa-keys-touched.md
 import { alloc } from './arena';
 import { keccakF } from './keccak';
 import { keccakF2 } from './keccak-pair';

@@ -1,5 +1,5 @@
 // ML-DSA-65: its constants (FIPS 204, tables 1 and 2) and how its vectors lie in memory.
-// Reasons: docs/decisions/mldsa-only-65.md
+// The protocol uses no other parameter set. Reading parameters at run time would be slower, so another set needs its own build.
 
 export const Q: i32 = 8380417;
 /** Rows and columns of the matrix A. */

@@ -3,7 +3,7 @@
  * variables, once with one lane set and once with two side by side in 128-bit vectors. Run it after a change here: `node scripts/generate-keccak.ts`.
  *
  * Two rounds make one step, `a` → `e` → `a`, so that no lane is ever copied.
- * Reasons: docs/decisions/keccak-generated.md
+ * A script writes the code because AssemblyScript has no macros, and a loop over lanes in memory is several times slower.
  */
 import { writeFileSync } from 'node:fs';
 

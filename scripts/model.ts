@@ -1,5 +1,5 @@
 /**
- * Searches the model of what validators may forget (docs/formal-model.md), with all rules and without one of them.
+ * Searches the model of what validators may forget (docs/testing.md), with all rules and without one of them.
  *
  *   npm run model
  *

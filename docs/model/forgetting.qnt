@@ -1,5 +1,5 @@
 /// What a validator may forget: rules A1 and A4, for three honest validators (0, 1, 2) and one liar (3).
-/// docs/formal-model.md explains the model. `npm run model` searches all of its states.
+/// docs/testing.md explains the model. `npm run model` searches all of its states.
 module forgetting {
   /// Rule A1: a validator skips missing parents only below the garbage-collection round of a commit that it can prove.
   /// Off: below that of its newest commit.
@@ -50,7 +50,7 @@ module forgetting {
   /// Missing parents at or below this round are skipped (`Dag.floorRound`).
   pure def floor(ordered: int, proven: int): int = gcRound(if (SKIP_ONLY_PROVEN) proven else ordered)
 
-  /// The newest commit that may be ordered (`Chain.#nextCommit`).
+  /// The newest commit that may be ordered (`Pipeline.#nextCommit`).
   pure def orderLimit(proven: int): int =
     if (BOUND_UNPROVEN) smaller(LAST, proven + CERTIFICATE_COMMITS) else LAST
 

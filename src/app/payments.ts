@@ -1,4 +1,3 @@
-// Reasons: docs/decisions/payments-fees-and-failures.md
 import { fromHex, toHex, utf8 } from '../bytes.ts';
 import { kernelCheck, verify, verifySync } from '../crypto/verify.ts';
 import { PqError } from '../errors.ts';

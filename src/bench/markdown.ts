@@ -1,4 +1,4 @@
-/** Writes a report as a page of Markdown: docs/benchmarks.md. */
+/** Writes a report as a page of Markdown. */
 import type { Row } from './harness.ts';
 import {
   bestLibrary,

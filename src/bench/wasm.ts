@@ -1,7 +1,7 @@
 /**
  * Compares the WebAssembly core with its alternatives. A win over the naive column is not a win of WebAssembly. The ratios that
  * count are those to the tuned twin and to the library that a user could choose. Rows where the core loses stay in the table.
- * Reasons: docs/decisions/benchmarks-ship.md
+ * The benchmark ships with the package because the gain depends on the machine. Other libraries are used only where installed.
  */
 import { type Effort, FULL, measure, type OwnRowSpec, QUICK, type Row, type RowSpec } from './harness.ts';
 import { conflictRows } from './rows/conflict.ts';

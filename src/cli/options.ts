@@ -61,6 +61,6 @@ export function collect<Value>(parse: (text: string) => Value): (text: string, p
 
 /** Adds `--signer` to a command that starts nodes. */
 export function addSigner(command: Command, otherwise?: SignerName): Command {
-  const what = 'how signatures are made: openssl for real keys, wasm is faster (docs/decisions/wasm-signer.md)';
+  const what = 'how signatures are made: openssl for real keys, wasm is faster (docs/security.md)';
   return command.option(`--signer <${SIGNERS.join('|')}>`, what, signerNamed, otherwise);
 }

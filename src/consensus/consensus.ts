@@ -4,7 +4,6 @@
  *
  * Each epoch has its own engine, which orders blocks and decides proposals. This file starts the next engine when the last commit of the
  * epoch is certified. It hands over what outlives an epoch: the mempool and the replay protection.
- * Reasons: docs/decisions/epochs.md
  */
 import { equalBytes } from '../bytes.ts';
 import { isPqError, PqError } from '../errors.ts';

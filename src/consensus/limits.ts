@@ -1,7 +1,7 @@
 /**
  * Limits and habits of this node. Changing one affects no other node. The numbers that all validators must share are in
  * `protocol/constants.ts`.
- * Reasons: docs/decisions/liars.md
+ * docs/security.md lists the attacks that these limits stop.
  */
 import { GC_DEPTH_ROUNDS } from '../protocol/constants.ts';
 

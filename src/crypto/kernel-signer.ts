@@ -1,6 +1,6 @@
 /**
  * ML-DSA-65 signing by a kernel, on the calling thread. It takes a sixth of OpenSSL's time, but protects the key less: see
- * docs/decisions/wasm-signer.md.
+ * docs/security.md.
  */
 import { createHash, randomFillSync } from 'node:crypto';
 import { ml_dsa65 } from '@noble/post-quantum/ml-dsa.js';

@@ -26,21 +26,7 @@ interface Choice {
 /** From this length on, OpenSSL's faster permutation outweighs its more expensive call. */
 export const LONG_MESSAGE_BYTES = 4096;
 
-// Microseconds, from the run in docs/benchmarks.md. That page also has the DAG, the tally, the conflict set and learning, which
-// are all faster than their twins. On another machine the figures differ, but the ratios hold.
-//
-//                                      SIMD  scalar  node:crypto    twin
-// SHA3-256 of 32 B                     0.43    0.43         1.09    4.86
-// SHA3-256 of 512 B                    1.45    1.48         1.95    21.4
-// SHA3-256 of 2 KB                     5.92    6.15         7.07     139
-// SHA3-256 of 4 KB                     23.1    18.5         16.9     317
-// SHA3-256 of 64 KB                     251     247          201   3 531
-// SHA3-256 of 1 000 × 512 B, each      1.52    2.44         3.50    33.2
-// Merkle root of 1 000 × 512 B        1 639   2 757        7 462  39 807
-// Merkle proof in 1 024 leaves         6.87    6.89         28.2    71.6
-// ML-DSA-65, each of 4 known keys      13.0    39.3          183   1 016
-// ML-DSA-65, each of 100 known keys    15.7    41.9          164   1 003
-// ML-DSA-65, a new key                 55.0     111          181   2 044
+// The choice follows from `npm run bench:wasm`, whose results are in docs/performance.md.
 export const FASTEST = {
   /** Node, with or without SIMD. */
   node: { hash: 'core', hashLong: 'native', hashMany: 'core', verify: 'core', rest: 'core' },

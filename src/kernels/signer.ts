@@ -1,6 +1,6 @@
 /**
  * ML-DSA-65 signing through the core. The instance holds one secret key and does nothing else, so no data from the network is
- * ever in the same memory. docs/decisions/wasm-signer.md explains what this protects against, and its limits.
+ * ever in the same memory. docs/security.md explains what this protects against, and its limits.
  */
 import { PqError } from '../errors.ts';
 import { SIGNATURE_BYTES } from './mldsa-checks.ts';

@@ -1,7 +1,7 @@
 /**
  * The part of ZeroMQ's wire protocol (ZMTP 3.0, RFC 23) that SERVER and CLIENT sockets with the NULL mechanism need.
  *
- * Reasons: docs/decisions/qzmq-own-zmtp.md
+ * docs/architecture.md, "Transport", says why validators do not use libzmq.
  */
 import type { Socket } from 'node:net';
 import { WRITE_BYTES_MAX } from './constants.ts';

@@ -3,7 +3,6 @@
  *
  * Ids are hashes. In a tree with an entry for each id, every new decision would change another page, and a page has 4096 bytes. So the
  * decisions of a batch become one sorted list, which is merged with older lists of a similar length.
- * Reasons: docs/decisions/index-of-decisions.md
  */
 import * as keys from './keys.ts';
 import { idAt, LEAF_BYTES, LEAVES_PER_CHUNK } from './leaves.ts';

@@ -3,7 +3,10 @@
  * names, so a signature costs one durable write. A copy in its own file survives the loss of the log. It is written before the signature too,
  * but nothing waits until it is durable.
  *
- * Reasons: docs/decisions/seal-is-one-output.md
+ * Record and block must be one write. If a crash kept the record and lost the block, the validator could sign nothing in that round. With
+ * one more of four validators down, the others would wait for ever.
+ *
+ * The copy also tells an interrupted last frame of the log from a damaged one: if the copy is newer than the log, the frame was complete.
  */
 import { PqError } from '../errors.ts';
 import type { SignedRecord } from '../protocol/types.ts';

@@ -1,4 +1,3 @@
-// Reasons: docs/decisions/lmdb-written-by-a-thread.md
 import { parentPort, workerData } from 'node:worker_threads';
 import { hasLeaves, indexDecisions } from './decision-index.ts';
 import { openLmdb } from './lmdb-open.ts';

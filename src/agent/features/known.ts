@@ -1,7 +1,6 @@
 /**
  * Sets of registered domains that a model treats as known, stored as truncated hashes. Spelling alone cannot tell a brand from
  * its imitations.
- * Reasons: docs/decisions/known-domains.md
  */
 import { hash } from 'node:crypto';
 import { PqError } from '../../errors.ts';

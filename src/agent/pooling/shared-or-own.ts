@@ -104,7 +104,8 @@ interface Compared {
 
 /**
  * True if the pooled opinions are better than the agent's own ones: they tell bad from good proposals better, by more than one
- * standard error of the area under the ROC curve, and their Brier score is not higher. Reasons: docs/decisions/shared-model-votes.md
+ * standard error of the area under the ROC curve, and their Brier score is not higher.
+ * Without the second condition, liars could shift all probabilities and keep their order.
  */
 export function doesSharedHelp(heldOut: readonly LabelledOpinions[]): boolean {
   const known = heldOut

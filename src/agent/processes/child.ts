@@ -1,6 +1,6 @@
 /**
  * One child process of the pool: starts it, asks it, kills it, and measures its processor time.
- * Reasons: docs/decisions/features-in-the-child.md
+ * The child also computes the features, so slow text from a stranger cannot delay the node's own process.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,3 @@
-// Reasons: docs/decisions/pace-of-models.md
 import { RUN_MS, RUN_ROWS_MAX, RUN_ROWS_MIN } from '../limits.ts';
 
 /** Fewest and most rows of one run. */

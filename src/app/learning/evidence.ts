@@ -1,6 +1,6 @@
 /**
  * Agreed examples: proposals that members of the committee have labelled. Every validator holds the same ones.
- * Reasons: docs/decisions/agreed-evidence.md
+ * docs/protocol.md, section 11, has the rules.
  */
 import { equalBytes } from '../../bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';

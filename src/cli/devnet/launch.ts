@@ -14,7 +14,7 @@ import type { RetentionOptions } from '../retention.ts';
 /**
  * Flags of the runtime for several validators on one machine. The objects of a block live for some rounds. A young generation of 1 MB moves
  * them to the old generation, which only a full collection frees. One of 64 MB stops the validator for 20 ms at each collection. The helper
- * threads of the garbage collector do not help while all cores are busy. docs/performance.md has the measurements.
+ * threads of the garbage collector do not help while all cores are busy.
  */
 export const NODE_FLAGS = [
   '--min-semi-space-size=4',

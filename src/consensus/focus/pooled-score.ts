@@ -1,7 +1,7 @@
 /**
  * Decisions by pooled score. Every vote says how sure its author is, and the middle of all votes decides. So one silent or stubborn member
  * cannot stop a proposal that all others approve. Where a quorum must approve, it could.
- * Reasons: docs/decisions/pooled-scores.md
+ * docs/protocol.md, section 5, has the rule and its reasons.
  */
 import { BALLOT_CONFIDENCE_BITS, OPINION, TALLY } from '../../kernels/kernels.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';

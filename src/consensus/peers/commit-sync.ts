@@ -1,7 +1,8 @@
 /**
  * Commit sync lets a node catch up that is far behind. It requests a range of commits that ends in a certified one, and fetches their
  * blocks from any peer that has them. It checks every signature, and adopts the commits in order.
- * Reasons: docs/decisions/sync-verifies-signatures.md
+ * The certificate already proves the blocks' digests. But without the checks, every user of a block would have to ask whether its
+ * signature is known to be good, and a check costs less than the transfer.
  */
 import { equalBytes } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';

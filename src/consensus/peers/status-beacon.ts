@@ -1,4 +1,3 @@
-// Reasons: docs/decisions/repetition-by-status.md
 import type { PeerTable } from '../peer-table.ts';
 import type { Pacemaker } from '../photon/pacemaker.ts';
 import type { Pipeline } from '../pipeline.ts';

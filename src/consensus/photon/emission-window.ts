@@ -1,4 +1,3 @@
-// Reasons: docs/decisions/emission-window.md
 import type { ReasonName } from '../../protocol/types.ts';
 import { EMISSION_SAMPLE, EMISSION_START, MAX_EMISSION_WINDOW, MIN_EMISSION_WINDOW } from '../limits.ts';
 

@@ -1,4 +1,3 @@
-// Reasons: docs/decisions/ran-out.md
 import type { Outbox } from '../outbox.ts';
 import type { Pipeline } from '../pipeline.ts';
 import type { Mempool } from './mempool.ts';

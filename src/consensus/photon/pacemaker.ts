@@ -2,7 +2,7 @@
  * The pacemaker decides when this validator makes its next block: whether there is a reason for one, and whether it is time.
  * Without a reason the network is silent. A validator makes a block in every round, except after a start, after a commit
  * sync, and when the others have left it behind.
- * Reasons: docs/decisions/left-behind.md, docs/decisions/pacemaker-settled-leaders.md, docs/decisions/where-a-jump-goes.md
+ * docs/protocol.md, section 7, has the rules and their reasons.
  */
 import type { Committee, LeaderSchedule } from '../../protocol/committee/committee.ts';
 import { HIDDEN_BLOCK_MS, LEADER_ACTIVE_ROUNDS, MAX_TIMEOUT_FACTOR } from '../limits.ts';

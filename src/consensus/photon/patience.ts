@@ -1,4 +1,3 @@
-// Reasons: docs/decisions/waited-for-in-vain.md
 /** How much of the time this node waits for one author at most, in percent. Ordinary jitter of a network link must fit into it. */
 const PATIENCE_PERCENT = 10;
 

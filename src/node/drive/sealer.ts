@@ -1,4 +1,3 @@
-// Reasons: docs/decisions/seal-is-one-output.md
 import type { Signer } from '../../crypto/identity.ts';
 import { PqError } from '../../errors.ts';
 import { HEADER_CONTEXT } from '../../protocol/blocks/block.ts';

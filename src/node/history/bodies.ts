@@ -1,4 +1,3 @@
-// Reasons: docs/decisions/deleted-bodies.md
 import { GcWindow } from '../../consensus/prism/gc-window.ts';
 import { isPqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';

@@ -1,7 +1,5 @@
 /**
  * The history that a node keeps: all of it, or only what is newer than a snapshot from which the node can start.
- *
- * Reasons: docs/decisions/history-and-snapshots.md
  */
 import type { ConsensusSnapshot } from '../../consensus/snapshot.ts';
 import { PqError } from '../../errors.ts';

@@ -1,7 +1,7 @@
 /**
  * The link to one peer: its sessions, the one that is used for sending, and the messages that wait to be sent.
  *
- * Reasons: docs/decisions/qzmq-one-session-per-connection.md
+ * A session ends with its connection. A new handshake takes milliseconds, and frames of two connections can never be mixed.
  */
 import type { Clock } from '../clock.ts';
 import {

@@ -40,7 +40,7 @@ class ClientSocket extends Client {
 
 /**
  * The dialing side of a client: libzmq's CLIENT socket. Validators dial without libzmq, because it moves frames on a thread of its own,
- * which costs time: see docs/decisions/qzmq-own-zmtp.md. Clients have that time. They also show that the listener speaks ZeroMQ's protocol.
+ * which costs time: see docs/architecture.md. Clients have that time. They also show that the listener speaks ZeroMQ's protocol.
  */
 export class LibzmqSocket {
   readonly #socket: ClientSocket;

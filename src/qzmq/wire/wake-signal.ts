@@ -3,7 +3,8 @@
  * libzmq poller, but never reads that eventfd. After the first command it stays readable, and the loop spins (zeromq.js issue 429). So this
  * class reads it, at moments when no message can be lost.
  *
- * Reasons: docs/decisions/qzmq-wake-signal.md
+ * Polling alone would add up to a millisecond to each message. ROUTER and DEALER sockets do not spin, but a peer can abort libzmq 4.3.5
+ * by its choice of a routing id.
  */
 import { readdirSync, readFileSync, readlinkSync, readSync, writeSync } from 'node:fs';
 import { Pair } from 'zeromq';
