@@ -56,7 +56,7 @@ export class NeuralModel implements Model {
     this.sha256 = sha256(bytes);
     this.brier = brierOfCard(card);
     this.#bytes = bytes;
-    this.#numeric = new NumericInput(card);
+    this.#numeric = new NumericInput(card, LARGEST_INPUT);
     this.input = card.input!;
     this.layers = checkLayers(card.facts.layers, this.#numeric.width);
     this.#network = loadKernels().createNetwork({
@@ -125,17 +125,15 @@ export class NeuralModel implements Model {
     const inputs = new Float32Array(rows.length * width);
     const isKnown = rows.map((values, i) => {
       const row = this.#numeric.rowOf(values);
-      // The kernels refuse a whole batch for one larger input, so such a row is left out.
-      const isGood = row?.every((x) => Math.abs(x) <= LARGEST_INPUT) === true;
-      if (isGood) inputs.set(row!, i * width);
-      return isGood;
+      if (row !== null) inputs.set(row, i * width);
+      return row !== null;
     });
     const logits = this.#network.logits(this.#weights, inputs);
     return isKnown.map((known, i) => (known ? calibrate(this.#calibration, 'score', logits[i]!) : Number.NaN));
   }
 }
 
-/** Largest absolute value of an input or a weight that the kernels take. */
+/** Largest absolute value of an input or a weight that the kernels take. They refuse a whole batch for one larger input. */
 const LARGEST_INPUT = 2 ** 20;
 
 /** Decodes weights, which are little-endian single precision in base64. */

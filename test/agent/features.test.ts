@@ -248,7 +248,7 @@ describe('a reader of fields', () => {
   test('names the fields that no proposal has had, until one has them', async () => {
     const reader = new FieldReader(fields);
     expect(reader.problem()).toBeNull();
-    expect([...(await reader.score([item({ amount: 'much' })], sure))!]).toEqual([Number.NaN]);
+    expect([...(await reader.score([item({ sum: 1 })], sure))!]).toEqual([Number.NaN]);
     expect(reader.problem()).toMatch(/^needs amount \(a number\), which .*abstains$/);
     expect([...(await reader.score([item({}), item({ amount: 1 })], sure))!]).toEqual([Number.NaN, 0.5]);
     expect(reader.problem()).toBeNull();

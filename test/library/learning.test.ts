@@ -82,6 +82,11 @@ test('people label a decided proposal: the node learns from it, and publishes it
   await expect(nodes[0]!.report(id, 'maybe' as 'reject')).rejects.toMatchObject({ code: 'TRAINING_LABEL' });
   const note = await network.propose({ kind: 'note', data: { text: 'no model reads this' } });
   await expect(nodes[0]!.report(note.id, 1)).rejects.toMatchObject({ code: 'REPORT_UNUSED' });
+
+  // This node reads the number as its digits. The agreed rule takes it as absent, so no member could check a published label.
+  const digits = await network.propose({ kind: 'loan', data: { origin: 163 } });
+  expect(await nodes[0]!.report(digits.id, 1)).toEqual({ models: ['origins'], published: [] });
+  await expect(nodes[0]!.report(digits.id, 1, { publish: true })).rejects.toMatchObject({ code: 'REPORT_UNUSED' });
 }, 60_000);
 
 test('training data that was added before the start is learned, and what no model reads is named', async () => {

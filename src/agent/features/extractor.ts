@@ -4,7 +4,7 @@
  */
 import { PqError } from '../../errors.ts';
 import { bytesExtractor } from './bytes.ts';
-import type { Field, Row } from './fields.ts';
+import type { Field, Refusal, Row } from './fields.ts';
 import { listExtractor } from './list.ts';
 import { originNgrams } from './origin-ngrams.ts';
 import { textNgrams } from './text-ngrams.ts';
@@ -29,12 +29,18 @@ export interface Extractor {
    * the values of `fields`. Returns false if these values give no features; the model must not judge such a proposal.
    */
   readonly extract: (values: Row, row: number, out: readonly FeatureArray[]) => boolean;
+  /** Says why `extract` returns false. */
+  readonly refusal?: Refusal;
 }
 
 /** An input that a model takes. `width`: values of one row; null if the model leaves it open. */
 export interface InputSlot {
   readonly isText: boolean;
   readonly width: number | null;
+  /** Element type of a numeric input, such as `float32` or `int64`. The model abstains on a number that this type cannot hold. */
+  readonly type?: string;
+  /** The texts that the encoder of a text input knows. */
+  readonly categories?: readonly string[] | undefined;
 }
 
 const NAMED: Readonly<Record<string, (parameters: unknown) => Extractor>> = {

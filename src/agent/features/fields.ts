@@ -1,38 +1,26 @@
-/** Reads the fields that a model needs from proposals, and notices fields that no proposal has. */
-import { namedValue } from '../../protocol/named-value.ts';
+/** Reads the fields that a model needs from proposals, and says why a proposal cannot be read. */
 import type { ProposalData } from '../proposals.ts';
-
-/** `number`: a finite number, or true (1) or false (0). `text`: a text that is not empty. `value`: anything but null and an empty text. */
-export type Wanted = 'number' | 'text' | 'value';
+import { converted, Unusable, valueAt, type Wanted } from './values.ts';
 
 /** One value that a model reads. */
 export interface Field {
   /** `amount`, or `applicant.risk` for a value inside another one. */
   readonly path: string;
   readonly wants: Wanted;
-  /** True if the model can judge without it. */
+  /** True if the model can judge without it. It still abstains on a value of the wrong type. */
   readonly isOptional: boolean;
+  /** The texts that the model knows for this field, if its file names them. */
+  readonly categories?: readonly string[];
+}
+
+/** A field, or a feature made of fields, that keeps a model from judging a proposal. */
+export interface Unread extends Field {
+  /** Why its value cannot be used: `is text and must be a number`. Absent if the proposal does not have the field. */
+  readonly problem?: string;
 }
 
 /** Used instead of a path: the whole record as canonical JSON. */
 export const WHOLE_RECORD = 'text()';
-
-/** The value at a path, or undefined. A name with dots is first looked up as a whole, and then split. */
-function valueAt(item: ProposalData, path: string, steps: readonly string[]): unknown {
-  if (path === WHOLE_RECORD) return item.text;
-  const { data } = item;
-  if (Object.hasOwn(data, path)) return data[path];
-  return namedValue(data, steps);
-}
-
-/** Converts a value for a feature. Returns undefined if the value is missing or has the wrong type. */
-function taken(value: unknown, wants: Wanted): unknown {
-  if (value === undefined || value === null || value === '') return undefined;
-  if (wants === 'value') return value;
-  if (wants === 'text') return typeof value === 'string' ? value : undefined;
-  if (typeof value === 'boolean') return Number(value);
-  return typeof value === 'number' && Number.isFinite(value) ? value : undefined;
-}
 
 /** Number of proposals without an optional field after which the operator is told. */
 const OPTIONAL_PATIENCE = 100;
@@ -43,34 +31,62 @@ const ARTICLES: Readonly<Record<Wanted, string>> = { number: 'a number', text: '
 export const fieldText = ({ path, wants }: Field): string =>
   path === WHOLE_RECORD ? 'the whole record' : `${path} (${ARTICLES[wants]})`;
 
+/** `amount is text and must be a number`, or `amount (a number) is missing`. */
+export const unreadText = (unread: Unread): string =>
+  unread.problem === undefined ? `${fieldText(unread)} is missing` : `${unread.path} ${unread.problem}`;
+
+/** Continues a sentence that begins with a model: `needs amount (a number), which the record does not have`. */
+export function cannotJudgeText(unread: readonly Unread[]): string {
+  if (unread.every(({ problem }) => problem === undefined))
+    return `needs ${unread.map(fieldText).join(', ')}, which the record does not have`;
+  return `cannot read the record: ${[...new Set(unread.map(unreadText))].join('; ')}`;
+}
+
 /** Values of the fields, in their order; undefined for an optional one that is absent. */
 export type Row = readonly unknown[];
+
+/** Says why a model cannot use values that each have the right type; null if it can. */
+export type Refusal = (values: Row) => Unread | null;
+
+/** The value of a field before it is converted; undefined if it is absent. `steps`: the path, split at its dots. */
+export function fieldValue(item: ProposalData, path: string, steps: readonly string[] = path.split('.')): unknown {
+  return path === WHOLE_RECORD ? item.text : valueAt(item.data, steps);
+}
 
 /** Reads proposals for one model, and keeps track of problems that keep the model from judging. */
 export class FieldReader {
   readonly fields: readonly Field[];
+  readonly #refusal: Refusal | undefined;
   readonly #steps: readonly (readonly string[])[];
-  /** Fields that no proposal has had yet. */
-  readonly #unseen: Set<Field>;
+  /** Fields of which no proposal has had a usable value yet, with the last problem of such a value. */
+  readonly #unseen: Map<Field, string | undefined>;
   #asked = 0;
   /** Proposals that had all fields. */
   #read = 0;
   #hasJudged = false;
+  /** Why the model last refused a proposal that had all fields. Kept until it judges one. */
+  #refused: Unread | null = null;
 
-  constructor(fields: readonly Field[]) {
+  constructor(fields: readonly Field[], refusal?: Refusal) {
     this.fields = fields;
+    this.#refusal = refusal;
     this.#steps = fields.map(({ path }) => path.split('.'));
-    this.#unseen = new Set(fields);
+    this.#unseen = new Map(fields.map((field) => [field, undefined]));
   }
 
-  /** Required fields that an item does not have. */
-  missing(item: ProposalData): Field[] {
-    return this.fields.filter(
-      (field, i) => !field.isOptional && taken(valueAt(item, field.path, this.#steps[i]!), field.wants) === undefined,
-    );
+  /** Required fields that an item does not have, and values that the model cannot use. Empty if the model can read the item. */
+  missing(item: ProposalData): Unread[] {
+    const values = this.#valuesOf(item);
+    const unread = this.fields.flatMap((field, i): Unread[] => {
+      const value = values[i];
+      if (value instanceof Unusable) return [{ ...field, problem: value.problem }];
+      return value === undefined && !field.isOptional ? [field] : [];
+    });
+    const refused = unread.length === 0 ? this.#refusal?.(values) : null;
+    return refused ? [refused] : unread;
   }
 
-  /** Scores the items that have all required fields. Returns NaN for the others, and null if `score` returns null. */
+  /** Scores the items that it can {@link read}. Returns NaN for the others, and null if `score` returns null. */
   async score(
     items: readonly ProposalData[],
     score: (rows: readonly Row[]) => Promise<Float64Array | null>,
@@ -91,6 +107,7 @@ export class FieldReader {
     if (scores === null) return null;
     for (const [i, place] of places.entries()) p[place] = scores[i]!;
     this.#hasJudged ||= scores.some(Number.isFinite);
+    if (!this.#hasJudged) this.#refused = this.#refusal?.(rows[0]!) ?? null;
     return p;
   }
 
@@ -98,7 +115,9 @@ export class FieldReader {
   problem(): string | null {
     if (this.#asked === 0) return null;
     const count = this.#asked === 1 ? 'the only proposal so far' : `the ${this.#asked} proposals so far`;
-    const unseen = [...this.#unseen].filter(({ isOptional }) => !isOptional || this.#asked >= OPTIONAL_PATIENCE);
+    const unusable = [...this.#unseen].flatMap(([{ path }, problem]) => (problem ? [`${path} ${problem}`] : []));
+    if (unusable.length > 0) return `abstains on records in which ${[...new Set(unusable)].join(', or ')}`;
+    const unseen = [...this.#unseen.keys()].filter(({ isOptional }) => !isOptional || this.#asked >= OPTIONAL_PATIENCE);
     if (unseen.length > 0) {
       const isMute = unseen.some(({ isOptional }) => !isOptional);
       const names = unseen.map(fieldText).join(', ');
@@ -106,18 +125,29 @@ export class FieldReader {
     }
     if (this.#hasJudged) return null;
     if (this.#read === 0) return `needs more fields than any of ${count} had: it abstains`;
+    if (this.#refused !== null) return `abstains on records in which ${unreadText(this.#refused)}`;
     return `gave no number for ${count}: it abstains`;
   }
 
-  /** The values of a proposal, or null if a required one is missing. */
+  /** The values of a proposal; null if a required one is missing, or if any one cannot be used. */
   read(item: ProposalData): Row | null {
+    const values = this.#valuesOf(item);
     let isComplete = true;
-    const row = this.fields.map((field, i) => {
-      const value = taken(valueAt(item, field.path, this.#steps[i]!), field.wants);
-      if (value === undefined) isComplete &&= field.isOptional;
+    for (const [i, field] of this.fields.entries()) {
+      const value = values[i];
+      if (value instanceof Unusable) {
+        isComplete = false;
+        if (this.#unseen.has(field)) this.#unseen.set(field, value.problem);
+      } else if (value === undefined) isComplete &&= field.isOptional;
       else if (this.#unseen.size > 0) this.#unseen.delete(field);
-      return value;
+    }
+    return isComplete ? values : null;
+  }
+
+  #valuesOf(item: ProposalData): Row {
+    return this.fields.map(({ path, wants, categories }, i) => {
+      const value = fieldValue(item, path, this.#steps[i]);
+      return value === undefined ? undefined : converted(value, wants, categories);
     });
-    return isComplete ? row : null;
   }
 }

@@ -1,13 +1,34 @@
 /** A list of features, written into the inputs of a model in order. */
 import { PqError } from '../../errors.ts';
 import type { Extractor, FeatureTensor, InputSlot } from './extractor.ts';
-import type { Field } from './fields.ts';
+import type { Field, Row } from './fields.ts';
 import { type Feature, numberFeature, textFeature } from './transformations.ts';
+import { Unusable } from './values.ts';
 
 /** Maximum number of features of one model. */
 const MAX_FEATURES = 4096;
 
+/** The numbers that an element type holds. */
+interface Range {
+  readonly least: number;
+  readonly most: number;
+  readonly isWhole: boolean;
+}
+
+const float = (most: number): Range => ({ least: -most, most, isWhole: false });
+const FLOAT64 = float(Number.MAX_VALUE);
+const RANGES: Readonly<Record<string, Range>> = {
+  float32: float(3.4028234663852886e38),
+  float16: float(65_504),
+  int64: { least: Number.MIN_SAFE_INTEGER, most: Number.MAX_SAFE_INTEGER, isWhole: true },
+  int32: { least: -(2 ** 31), most: 2 ** 31 - 1, isWhole: true },
+  bool: { least: 0, most: 1, isWhole: true },
+};
+
 interface Column {
+  readonly name: string;
+  /** The element type of its input. */
+  readonly type: string;
   readonly feature: Feature;
   /** Places of the feature's fields in the row. */
   readonly places: readonly number[];
@@ -27,26 +48,48 @@ export function listExtractor(names: readonly string[], slots: readonly InputSlo
   const tensors = divide(names, slots);
   const fields: Field[] = [];
   const columns: Column[] = [];
-  for (const [tensor, { type, width }] of tensors.entries()) {
+  for (const [tensor, { width }] of tensors.entries()) {
+    const { isText, type = 'float64', categories } = slots[tensor]!;
     for (let offset = 0; offset < width; offset += 1) {
       const name = names[columns.length]!;
-      const feature = type === 'string' ? textFeature(name) : numberFeature(name);
-      columns.push({ feature, places: feature.fields.map((field) => placeOf(field, fields)), tensor, offset });
+      // The categories of a wider input may be those of another column.
+      const feature = isText ? textFeature(name, width === 1 ? categories : undefined) : numberFeature(name);
+      const places = feature.fields.map((field) => placeOf(field, fields));
+      columns.push({ name, type, feature, places, tensor, offset });
     }
   }
   return {
     fields,
     tensors,
     extract: (values, row, out) => {
-      for (const { feature, places, tensor, offset } of columns) {
-        const value = feature.valueOf(places.map((place) => values[place]));
-        // NaN is allowed, because `default(x, nan)` asks for it.
-        if (value === Number.POSITIVE_INFINITY || value === Number.NEGATIVE_INFINITY) return false;
+      for (const column of columns) {
+        const { tensor, offset } = column;
+        const value = cellOf(column, values);
+        if (value instanceof Unusable) return false;
         (out[tensor] as unknown[])[row * tensors[tensor]!.width + offset] = value;
       }
       return true;
     },
+    refusal: (values) => {
+      for (const column of columns) {
+        const value = cellOf(column, values);
+        if (value instanceof Unusable)
+          return { path: column.name, wants: 'number', isOptional: false, problem: value.problem };
+      }
+      return null;
+    },
   };
+}
+
+/** The value of a column. A number that its input would round to an integer, wrap around or make infinite is {@link Unusable}. */
+function cellOf({ feature, places, type }: Column, values: Row): unknown {
+  const value = feature.valueOf(places.map((place) => values[place]));
+  if (typeof value !== 'number') return value;
+  const { least, most, isWhole } = RANGES[type] ?? FLOAT64;
+  if (value < least || value > most) return new Unusable(`is outside the range of the model's ${type} input`);
+  // A float input takes NaN, because `default(x, nan)` asks for it.
+  if (!isWhole || Number.isInteger(value)) return value;
+  return new Unusable(`is ${Number.isNaN(value) ? 'nan' : 'a fraction'}, which the model's ${type} input cannot hold`);
 }
 
 /** Gives each slot as many features as it takes. One slot of open width takes the remaining ones. */
@@ -68,7 +111,11 @@ function divide(names: readonly string[], slots: readonly InputSlot[]): FeatureT
 /** Index of a field in the row. Each field is read once, even if several features use it. */
 function placeOf(field: Field, fields: Field[]): number {
   const known = fields.findIndex(
-    ({ path, wants, isOptional }) => path === field.path && wants === field.wants && isOptional === field.isOptional,
+    ({ path, wants, isOptional, categories }) =>
+      path === field.path &&
+      wants === field.wants &&
+      isOptional === field.isOptional &&
+      categories === field.categories,
   );
   return known >= 0 ? known : fields.push(field) - 1;
 }

@@ -1,7 +1,7 @@
 import { PqError } from '../../errors.ts';
 import type { Card } from '../onnx/card.ts';
 import { allocateRows, type Extractor, extractorFor } from './extractor.ts';
-import { FieldReader, type Row } from './fields.ts';
+import { FieldReader, type Row, type Unread } from './fields.ts';
 
 /** Reads the list `field` of a card. Throws `MODEL_CARD` unless it has `length` finite numbers. */
 export function numbersOf(value: unknown, field: string, length: number): readonly number[] {
@@ -19,9 +19,10 @@ export class NumericInput {
   readonly width: number;
   readonly #mean: readonly number[];
   readonly #scale: readonly number[];
+  readonly #largest: number;
 
-  /** Throws `MODEL_CARD`, `MODEL_INPUT`, `MODEL_FEATURE`. */
-  constructor({ input, parameters, facts }: Pick<Card, 'input' | 'parameters' | 'facts'>) {
+  /** `largest`: the largest absolute value that the model takes, after scaling. Throws `MODEL_CARD`, `MODEL_INPUT`, `MODEL_FEATURE`. */
+  constructor({ input, parameters, facts }: Pick<Card, 'input' | 'parameters' | 'facts'>, largest = Number.MAX_VALUE) {
     if (input === undefined) throw new PqError('MODEL_CARD', 'This model needs "input", a list of numeric features.');
     this.extractor = extractorFor(input, parameters, [{ isText: false, width: null }]);
     const [tensor, ...others] = this.extractor.tensors;
@@ -30,7 +31,9 @@ export class NumericInput {
       throw new PqError('MODEL_CARD', message, { input });
     }
     this.width = tensor.width;
-    this.reader = new FieldReader(this.extractor.fields);
+    this.#largest = largest;
+    const refusal = typeof input === 'string' ? undefined : (values: Row) => this.#refusal(values, input);
+    this.reader = new FieldReader(this.extractor.fields, refusal);
     const { mean, scale } = facts;
     this.#mean = mean === undefined ? new Array<number>(this.width).fill(0) : numbersOf(mean, 'mean', this.width);
     this.#scale = scale === undefined ? new Array<number>(this.width).fill(1) : numbersOf(scale, 'scale', this.width);
@@ -39,9 +42,22 @@ export class NumericInput {
 
   /** The numbers of one proposal, or null if its values give no valid numbers. */
   rowOf(values: Row): Float64Array | null {
+    const row = this.#scaled(values);
+    return row?.every((x) => Math.abs(x) <= this.#largest) ? row : null;
+  }
+
+  #scaled(values: Row): Float64Array | null {
     const arrays = allocateRows(this.extractor, 1);
     const [row] = arrays as [Float64Array];
-    if (!this.extractor.extract(values, 0, arrays) || !row.every(Number.isFinite)) return null;
-    return row.map((x, i) => (x - this.#mean[i]!) / this.#scale[i]!);
+    return this.extractor.extract(values, 0, arrays) ? row.map((x, i) => (x - this.#mean[i]!) / this.#scale[i]!) : null;
+  }
+
+  #refusal(values: Row, names: readonly string[]): Unread | null {
+    const row = this.#scaled(values);
+    if (row === null) return this.extractor.refusal?.(values) ?? null;
+    const at = row.findIndex((x) => !(Math.abs(x) <= this.#largest));
+    if (at < 0) return null;
+    const problem = Number.isNaN(row[at]) ? 'is nan, which only ONNX models take' : 'is too large for the model';
+    return { path: names[at]!, wants: 'number', isOptional: false, problem };
   }
 }

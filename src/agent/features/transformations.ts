@@ -2,8 +2,10 @@
  * Features of a list: a field by its name, or a field after one of a few fixed transformations. They have no fitted parameters,
  * and do not depend on the time.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { PqError } from '../../errors.ts';
-import { type Field, type Wanted, WHOLE_RECORD } from './fields.ts';
+import { type Field, WHOLE_RECORD } from './fields.ts';
+import { isScalar, scalarOf, Unusable, type Wanted, wrongType } from './values.ts';
 
 interface Transformation {
   /** The type of each argument. */
@@ -12,7 +14,7 @@ interface Transformation {
   readonly isOptional?: boolean;
   /** Description in docs/models.md. A test checks that the page has the same text. */
   readonly gives: string;
-  readonly apply: (...values: never[]) => number;
+  readonly apply: (...values: never[]) => number | Unusable;
 }
 
 const TRANSFORMATIONS: Readonly<Record<string, Transformation>> = {
@@ -29,7 +31,7 @@ const TRANSFORMATIONS: Readonly<Record<string, Transformation>> = {
   default: {
     takes: ['number', 'constant'],
     isOptional: true,
-    gives: 'x; the constant, a number or `nan`, if the record has no x',
+    gives: "x, or the constant if the record has no x: a number, `nan`, or for a text input a text such as ''",
     apply: (x: number | undefined, otherwise: number) => x ?? otherwise,
   },
   present: {
@@ -41,17 +43,41 @@ const TRANSFORMATIONS: Readonly<Record<string, Transformation>> = {
   length: {
     takes: ['value'],
     isOptional: true,
-    gives: 'characters of a text, entries of a list; 0 for anything else',
-    // Characters are code points, as Python counts them.
-    apply: (x: unknown) => (typeof x === 'string' || Array.isArray(x) ? Array.from(x).length : 0),
+    gives: 'characters of a text or a whole number, entries of a list or an object; 0 if the record has no x',
+    apply: lengthOf,
   },
   equal: {
     takes: ['value', 'value'],
     isOptional: true,
-    gives: "1 if x is the same as y, else 0; y is a field or a text such as 'DE'",
-    apply: (x: unknown, y: unknown) => Number(x !== undefined && x === y),
+    gives: "1 if x is the same as y, else 0; y is a field, a number, `true`, `false`, or a text such as 'DE'",
+    apply: equality,
   },
 };
+
+function lengthOf(x: unknown): number | Unusable {
+  if (x === undefined) return 0;
+  // Characters are code points, as Python counts them.
+  if (typeof x === 'string') return Array.from(x).length;
+  if (Number.isSafeInteger(x)) return String(x).length;
+  return typeof x === 'object' ? Object.keys(x as object).length : wrongType(x, 'text or a list');
+}
+
+/** A column of digits arrives as numbers from a table and as texts from a program, so 7995 equals '7995'. */
+function equality(x: unknown, y: unknown): number | Unusable {
+  // Only a constant can be an empty text. In a record, an empty text is absent.
+  if (x === undefined || y === undefined) return Number(y === '');
+  if (typeof x === 'object' && typeof y === 'object') return Number(isDeepStrictEqual(x, y));
+  if (typeof x === 'object' || typeof y === 'object')
+    return y === '' ? 0 : new Unusable('compares a list or an object with a single value');
+  if (isScalar(x) && isScalar(y)) return Number(Number(x) === Number(y));
+  if (isScalar(x) === isScalar(y)) return Number(x === y);
+  const [scalar, text] = isScalar(x) ? [x, String(y)] : [y, String(x)];
+  const spelled = scalarOf(text);
+  if (spelled === undefined || Number(spelled) !== Number(scalar)) return 0;
+  // The number 1067 may have been the code 01067, or another one.
+  const isPlain = typeof spelled === 'boolean' || String(spelled) === text;
+  return isPlain ? 1 : new Unusable('compares a number with another spelling of it: send both as numbers or as texts');
+}
 
 /** Notation and description of each transformation. */
 export const TRANSFORMATION_TEXTS: readonly (readonly [string, string])[] = Object.entries(TRANSFORMATIONS).map(
@@ -64,7 +90,7 @@ export const TRANSFORMATION_TEXTS: readonly (readonly [string, string])[] = Obje
 /** One feature of a list. */
 export interface Feature {
   readonly fields: readonly Field[];
-  /** Computes the feature from the values of its fields. */
+  /** Computes the feature from the values of its fields. The result may be {@link Unusable}. */
   readonly valueOf: (values: readonly unknown[]) => unknown;
 }
 
@@ -92,11 +118,12 @@ export function numberFeature(text: string): Feature {
   const sources = parts.map((part, i) => {
     const wants = takes[i]!;
     if (wants === 'constant') return { constant: constantOf(part, text) };
-    const literal = /^'(.*)'$/s.exec(part)?.[1];
-    if (literal !== undefined && wants === 'value' && i > 0) return { constant: literal };
+    const literal = wants === 'value' && i > 0 ? (quotedText(part) ?? scalarOf(part)) : undefined;
+    if (literal !== undefined) return { constant: literal };
+    if (part.startsWith('"')) refuse(text, `Write a text in single quotes, as in equal(country, 'DE'), not ${text}.`);
     return { field: fields.push({ ...fieldAt(part, wants, text), isOptional }) - 1 };
   });
-  const call = apply as (...values: unknown[]) => number;
+  const call = apply as (...values: unknown[]) => number | Unusable;
   return {
     fields,
     valueOf: (values) =>
@@ -104,11 +131,32 @@ export function numberFeature(text: string): Feature {
   };
 }
 
-/** A feature for an input that takes text: a field, or `text()` for the whole record. Throws `MODEL_FEATURE`. */
-export function textFeature(text: string): Feature {
-  if (text !== WHOLE_RECORD && TRANSFORMATION_CALL.test(text))
-    refuse(text, `"${text}" goes into an input for text: name a field with a text, or ${WHOLE_RECORD} for the record.`);
-  return { fields: [fieldAt(text, 'text', text)], valueOf: ([value]) => value };
+/**
+ * A feature for an input that takes text: a field, `default(field, 'text')`, or `text()` for the whole record. `categories`: the
+ * texts that the model knows. Throws `MODEL_FEATURE`.
+ */
+export function textFeature(text: string, categories?: readonly string[]): Feature {
+  const fieldOf = (path: string): Field => ({ ...fieldAt(path, 'text', text), ...(categories && { categories }) });
+  const [, name, list = ''] = TRANSFORMATION_CALL.exec(text) ?? [];
+  if (name === undefined || text === WHOLE_RECORD) return { fields: [fieldOf(text)], valueOf: ([value]) => value };
+  const [path = '', constant = '', ...rest] = argumentsOf(list);
+  const otherwise = quotedText(constant);
+  if (name !== 'default' || otherwise === undefined || rest.length > 0) {
+    const message = `"${text}" goes into an input for text: write a field, default(field, ''), or ${WHOLE_RECORD} for the record.`;
+    refuse(text, message);
+  }
+  return { fields: [{ ...fieldOf(path), isOptional: true }], valueOf: ([value]) => value ?? otherwise };
+}
+
+/** True for `default(field, 'text')`, which only an input for text takes. */
+export function isTextDefault(text: string): boolean {
+  const [, name, list = ''] = TRANSFORMATION_CALL.exec(text) ?? [];
+  return name === 'default' && quotedText(argumentsOf(list)[1] ?? '') !== undefined;
+}
+
+/** The text between single quotes; undefined for any other argument. */
+function quotedText(argument: string): string | undefined {
+  return /^'(.*)'$/s.exec(argument)?.[1];
 }
 
 function fieldAt(path: string, wants: Wanted, feature: string): Field {

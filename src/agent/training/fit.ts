@@ -3,6 +3,7 @@ import { PqError } from '../../errors.ts';
 import type { NeuralNetworkKernel, TrainingBatch } from '../../kernels/learning/learning.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { sigmoid } from '../calibration.ts';
+import { unreadText } from '../features/fields.ts';
 import { NumericInput } from '../features/numeric-input.ts';
 import { ANY_KIND } from '../proposals.ts';
 import { type LabelledRecord, labelledItem } from './labelled-records.ts';
@@ -40,6 +41,8 @@ const MIN_LABELLED = 20;
 const MAX_NUMBERS = 2 ** 26;
 /** One of this many records is held out, to stop the training in time and for the metrics. */
 const HELD_OUT = 5;
+/** Rows are kept in single precision, where a larger number would become infinite. */
+const LARGEST_FLOAT32 = 3.4e38;
 const BATCH = 64;
 const MAX_EPOCHS = 200;
 /** Epochs without a better loss on the held-out records before the training ends. */
@@ -62,7 +65,7 @@ export async function fitNetwork(
   hidden: readonly number[],
   { kind = ANY_KIND, input, parameters, seed = 1 }: TrainingOptions,
 ): Promise<Fitted> {
-  const numeric = new NumericInput({ input, parameters, facts: {} });
+  const numeric = new NumericInput({ input, parameters, facts: {} }, LARGEST_FLOAT32);
   const rows = rowsOf(records, kind, numeric);
   const random = generator(seed);
   shuffle(rows, random);
@@ -95,15 +98,18 @@ function rowsOf(records: readonly LabelledRecord[], kind: string, numeric: Numer
     const message = `${records.length} records of ${numeric.width} numbers are too many: train on a part of them.`;
     throw new PqError('MODEL_BIG', message, { limit: MAX_NUMBERS });
   }
+  let unread = '';
   const rows = records.flatMap((record) => {
     const { item, reject } = labelledItem(record);
-    const values = kind === ANY_KIND || item.kind === kind ? numeric.reader.read(item) : null;
+    if (kind !== ANY_KIND && item.kind !== kind) return [];
+    const values = numeric.reader.read(item);
     const numbers = values && numeric.rowOf(values);
+    if (numbers === null) unread ||= numeric.reader.missing(item).map(unreadText).join('; ');
     return numbers === null ? [] : [{ numbers: Float32Array.from(numbers), reject }];
   });
   const rejected = rows.filter(({ reject }) => reject).length;
   if (Math.min(rejected, rows.length - rejected) >= MIN_LABELLED) return rows;
-  const message = `${rejected} records to reject and ${rows.length - rejected} to approve are of this kind and have all fields: a model needs ${MIN_LABELLED} of each.`;
+  const message = `${rejected} records to reject and ${rows.length - rejected} to approve are of this kind and have all fields: a model needs ${MIN_LABELLED} of each.${unread && ` In the first record that was left out, ${unread}.`}`;
   throw new PqError('MODEL_LABELS', message, { records: records.length, rejected, approved: rows.length - rejected });
 }
 

@@ -52,7 +52,7 @@ export type Source = readonly (string | number | null)[];
 
 export const MAX_ROW = 4096;
 /** Longest text that n-grams are taken from, in UTF-16 code units. Longer texts are cut off. */
-const MAX_TEXT = 253;
+export const MAX_TEXT = 253;
 const MAX_NGRAM = 8;
 const MAX_EDGES = 33;
 const MAX_FIELDS = 64;
@@ -80,6 +80,8 @@ function sourceLength(spec: PlainFeatures): number {
 /**
  * The values that the features need, by their names in `data`. Null when one is missing or has another type. For joined features,
  * one complete part is enough.
+ *
+ * Validators check published labels with this function, so its results must never change. To score a record, use `SourceReader`.
  */
 export function sourceOf(spec: FeatureSpec, data: Readonly<Record<string, unknown>>): Source | null {
   if (spec.type === 'joined') {

@@ -1,8 +1,8 @@
 /** A node of a development network that learns as a member: its options, its labels, and its reports to the process that started it. */
 import type { Command } from 'commander';
 import { fieldText } from '../../agent/features/fields.ts';
-import { fieldsOf } from '../../node/learning/learned-model.ts';
 import type { LearningOptions } from '../../node/learning/learner.ts';
+import { fieldsOf } from '../../node/learning/source-reader.ts';
 import type { Node } from '../../node/node.ts';
 import { encodeState } from '../../protocol/proofs/model-state.ts';
 import { UsageError } from '../exit.ts';

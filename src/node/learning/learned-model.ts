@@ -1,5 +1,5 @@
 import { Agent } from '../../agent/agent.ts';
-import { type Field, FieldReader } from '../../agent/features/fields.ts';
+import type { FieldReader } from '../../agent/features/fields.ts';
 import { MAX_CARD_BYTES } from '../../agent/limits.ts';
 import type { Model } from '../../agent/model.ts';
 import { type FileModel, type OpenModelOptions, openModel } from '../../agent/model-file.ts';
@@ -7,13 +7,11 @@ import { parseJson } from '../../agent/onnx/card.ts';
 import { readBounded, sha256 } from '../../agent/onnx/parse.ts';
 import type { OnnxModelOptions } from '../../agent/onnx-model.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
-import type { FeatureSpec } from '../../app/learning/agreed-features.ts';
 import { firstWeights, parseSpecs, type SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { toHex } from '../../bytes.ts';
-import type { NeuralNetworkKernel } from '../../kernels/learning/learning.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { bytesOf } from '../../protocol/proofs/model-state.ts';
-import { networkOf, scoresOf } from './shared-voter.ts';
+import { SharedScorer } from './shared-voter.ts';
 
 /** The content of a learned model's file. In a genesis document, the same text describes a shared model that begins with these weights. */
 export function modelFile(spec: SharedModelSpec, weights: Float32Array): string {
@@ -27,15 +25,15 @@ export class LearnedModel implements Model {
   readonly reader: FieldReader;
   readonly #spec: SharedModelSpec;
   readonly #weights: Float32Array;
-  readonly #network: NeuralNetworkKernel;
+  readonly #scorer: SharedScorer;
 
   private constructor(name: string, bytes: Uint8Array, spec: SharedModelSpec) {
     this.name = name;
     this.sha256 = sha256(bytes);
-    this.reader = new FieldReader(fieldsOf(spec.features));
+    this.#scorer = new SharedScorer(loadKernels(), spec);
+    this.reader = this.#scorer.reader;
     this.#spec = spec;
     this.#weights = firstWeights(spec);
-    this.#network = networkOf(loadKernels(), spec);
   }
 
   /** Reads a model's file; null if it is a model of another type. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`, `MODEL_CARD`, `APP_STATE_INVALID`. */
@@ -51,8 +49,12 @@ export class LearnedModel implements Model {
     return this.#spec.kind;
   }
 
-  async score(items: readonly ProposalData[]): Promise<Float64Array> {
-    return scoresOf(this.#network, this.#spec, this.#weights, items);
+  score(items: readonly ProposalData[]): Promise<Float64Array> {
+    return this.#scorer.score(this.#weights, items);
+  }
+
+  problem(): string | null {
+    return this.reader.problem();
   }
 }
 
@@ -73,12 +75,4 @@ export class NodeAgent extends Agent {
 
 async function openLearned(file: string): Promise<LearnedModel | null> {
   return file.endsWith('.json') ? LearnedModel.open(file) : null;
-}
-
-/** The fields of a record that these features read. */
-export function fieldsOf(features: FeatureSpec): Field[] {
-  if (features.type === 'joined')
-    return features.parts.flatMap(fieldsOf).map((field) => ({ ...field, isOptional: features.parts.length > 1 }));
-  if (features.type === 'ngrams') return [{ path: features.field, wants: 'text', isOptional: false }];
-  return features.fields.map(({ name }) => ({ path: name, wants: 'number', isOptional: false }));
 }

@@ -1,6 +1,7 @@
 import type { Agent } from '../../agent/agent.ts';
 import { fieldText } from '../../agent/features/fields.ts';
 import { ANY_KIND } from '../../agent/proposals.ts';
+import { type Source, sourceOf } from '../../app/learning/agreed-features.ts';
 import type { SharedModel } from '../../app/learning/shared-model.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
 import { toHex } from '../../bytes.ts';
@@ -15,11 +16,11 @@ import { ownData, recordData } from '../drive/described.ts';
 import type { Certificates } from '../history/certificates.ts';
 import { ModelProofs } from '../history/model-proofs.ts';
 import type { DecidedVotes } from '../serve/votes.ts';
-import { fieldsOf } from './learned-model.ts';
 import { Learner, type LearnerParts } from './learner.ts';
 import type { Reported, TrainingItem } from './private-labels.ts';
 import { Reports } from './reports.ts';
 import { RoundRecord } from './round-record.ts';
+import { fieldsOf } from './source-reader.ts';
 import { VoteBook } from './vote-book.ts';
 
 export interface NodeLearningParts extends Omit<LearnerParts, 'models'> {
@@ -117,8 +118,26 @@ export class NodeLearning {
     }
     await this.#reports.add({ id: name, reject, sources });
     if (!publish) return { models, published: [] };
-    const own = { ...this.learner.sourcesOf({ kind, data: ownData(item) }), ...earlier };
-    return { models, published: await this.learner.publish(id, own, reject) };
+    const own = { kind, data: ownData(item) };
+    const local = this.learner.sourcesOf(own);
+    const agreed = { ...this.#agreedOf(local, own.data), ...earlier };
+    if (Object.keys(agreed).length === 0 && Object.keys(local).length > 0) {
+      const message =
+        'This node learns from the label, but cannot publish it: other members cannot check the values of this record. Published values need the agreed type and decimals, and no dots in their names. Report it without publishing.';
+      throw new PqError('REPORT_UNUSED', message, { id: name, kind });
+    }
+    return { models, published: await this.learner.publish(id, agreed, reject) };
+  }
+
+  /**
+   * The sources that can be published, by the name of the model. Members check them with the agreed `sourceOf`. If that takes a value
+   * as absent, the published example would be wrong.
+   */
+  #agreedOf(local: Readonly<Record<string, Source>>, data: TrainingItem['data']): Record<string, Source> {
+    const agreed = this.models.filter(
+      ({ spec }) => JSON.stringify(local[spec.name]) === JSON.stringify(sourceOf(spec.features, data)),
+    );
+    return Object.fromEntries(agreed.map(({ spec }) => [spec.name, local[spec.name]!]));
   }
 
   /** The states that the shared models have had, model by model, newest first. */

@@ -1,8 +1,9 @@
-/** Labelled items that a member keeps to itself. Only gradients of them leave the machine. */
+/** Labelled items that a member keeps to itself. Only gradients of them leave the machine, but gradients can reveal the items. */
 import { ANY_KIND, KIND_NAME } from '../../agent/proposals.ts';
-import { type Source, sourceOf } from '../../app/learning/agreed-features.ts';
+import type { Source } from '../../app/learning/agreed-features.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { BoundedMap } from '../bounded-map.ts';
+import { SourceReader } from './source-reader.ts';
 
 /** How a person's label is used. */
 export interface Reported {
@@ -33,6 +34,7 @@ const HELD_OUT = 5;
 /** The rows of one model. */
 export class PrivateLabels {
   readonly #spec: SharedModelSpec;
+  readonly #sources: SourceReader;
   readonly #learn = new Newest<LabelledRow>(MAX_ROWS);
   readonly #judge = new Newest<LabelledRow>(MAX_ROWS);
   /** Rows of proposals that people have labelled, by the id of the proposal. */
@@ -42,6 +44,7 @@ export class PrivateLabels {
 
   constructor(spec: SharedModelSpec) {
     this.#spec = spec;
+    this.#sources = new SourceReader(spec.features);
   }
 
   /** Rows to learn from. */
@@ -59,10 +62,10 @@ export class PrivateLabels {
     return this.#changes;
   }
 
-  /** The values that the model reads from an item. Null if the model judges another kind, or if a value is missing. */
+  /** The values that the model reads from an item. Null if the model judges another kind, or if it cannot read the item. */
   read({ kind, data }: Pick<TrainingItem, 'kind' | 'data'>): Source | null {
     const isJudged = this.#spec.kind === ANY_KIND ? KIND_NAME.test(kind) : kind === this.#spec.kind;
-    return isJudged ? sourceOf(this.#spec.features, data) : null;
+    return isJudged ? this.#sources.read({ kind, data, text: '' }) : null;
   }
 
   /** Keeps an item. Returns the part that it was added to; null if the model cannot {@link read} it. */

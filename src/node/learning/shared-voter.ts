@@ -1,13 +1,15 @@
 import { sigmoid } from '../../agent/calibration.ts';
+import type { FieldReader, Row } from '../../agent/features/fields.ts';
 import type { Model } from '../../agent/model.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
-import { rowLength, sourceOf } from '../../app/learning/agreed-features.ts';
+import { rowLength } from '../../app/learning/agreed-features.ts';
 import { batchOf } from '../../app/learning/evidence.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import type { SharedModel } from '../../app/learning/shared-model.ts';
 import { toHex } from '../../bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { NeuralNetworkKernel } from '../../kernels/learning/learning.ts';
+import { SourceReader } from './source-reader.ts';
 
 /** Rows that the kernels get at once. */
 const ROWS = 128;
@@ -19,7 +21,7 @@ export class SharedVoter implements Model {
   readonly name: string;
   readonly kind: string;
   readonly #model: () => Voting;
-  readonly #network: NeuralNetworkKernel;
+  readonly #scorer: SharedScorer;
 
   /** `model` returns the current state of the shared model, which may be another object each time. */
   constructor(kernels: Kernels, model: () => Voting) {
@@ -27,7 +29,7 @@ export class SharedVoter implements Model {
     this.name = `shared model ${spec.name}`;
     this.kind = spec.kind;
     this.#model = model;
-    this.#network = networkOf(kernels, spec);
+    this.#scorer = new SharedScorer(kernels, spec);
   }
 
   /** Hash of the state in force, because each state counts as a model of its own. */
@@ -35,32 +37,43 @@ export class SharedVoter implements Model {
     return toHex(this.#model().inForce.hash);
   }
 
-  async score(items: readonly ProposalData[]): Promise<Float64Array> {
-    const { spec, inForce } = this.#model();
-    return scoresOf(this.#network, spec, inForce.state.weights, items);
+  score(items: readonly ProposalData[]): Promise<Float64Array> {
+    return this.#scorer.score(this.#model().inForce.state.weights, items);
   }
 }
 
-export function networkOf(kernels: Kernels, spec: SharedModelSpec): NeuralNetworkKernel {
-  return kernels.createNetwork({ inputs: rowLength(spec.features), hidden: [], maxRows: ROWS });
-}
+/** Scores records with the features of a shared model. */
+export class SharedScorer {
+  readonly #spec: SharedModelSpec;
+  readonly #sources: SourceReader;
+  readonly #network: NeuralNetworkKernel;
 
-/** P(should be rejected) of each item at `weights`; NaN for an item that lacks a value. `network`: see {@link networkOf}. */
-export function scoresOf(
-  network: NeuralNetworkKernel,
-  spec: SharedModelSpec,
-  weights: Float32Array,
-  items: readonly ProposalData[],
-): Float64Array {
-  const p = new Float64Array(items.length).fill(Number.NaN);
-  const known = items.flatMap(({ data }, place) => {
-    const source = sourceOf(spec.features, data);
-    return source === null ? [] : [{ place, source, reject: false }];
-  });
-  for (let from = 0; from < known.length; from += ROWS) {
-    const some = known.slice(from, from + ROWS);
-    const logits = network.logits(weights, batchOf(spec, some).inputs);
-    for (const [i, { place }] of some.entries()) p[place] = sigmoid(logits[i]!);
+  constructor(kernels: Kernels, spec: SharedModelSpec) {
+    this.#spec = spec;
+    this.#sources = new SourceReader(spec.features);
+    this.#network = kernels.createNetwork({ inputs: rowLength(spec.features), hidden: [], maxRows: ROWS });
   }
-  return p;
+
+  get reader(): FieldReader {
+    return this.#sources.reader;
+  }
+
+  /** P(should be rejected) of each item at `weights`; NaN for an item that the model cannot read. */
+  async score(weights: Float32Array, items: readonly ProposalData[]): Promise<Float64Array> {
+    return (await this.reader.score(items, async (rows) => this.#scoresOf(weights, rows)))!;
+  }
+
+  #scoresOf(weights: Float32Array, rows: readonly Row[]): Float64Array {
+    const p = new Float64Array(rows.length).fill(Number.NaN);
+    const known = rows.flatMap((values, place) => {
+      const source = this.#sources.sourceOf(values);
+      return source === null ? [] : [{ place, source, reject: false }];
+    });
+    for (let from = 0; from < known.length; from += ROWS) {
+      const some = known.slice(from, from + ROWS);
+      const logits = this.#network.logits(weights, batchOf(this.#spec, some).inputs);
+      for (const [i, { place }] of some.entries()) p[place] = sigmoid(logits[i]!);
+    }
+    return p;
+  }
 }

@@ -1,0 +1,41 @@
+/** Counts why a model cannot read the records of a file. Its memory does not grow with the number of records. */
+import type { ProposalData } from '../proposals.ts';
+import { type Field, type FieldReader, fieldText, fieldValue, unreadText } from './fields.ts';
+
+type Reader = Pick<FieldReader, 'fields' | 'missing'>;
+
+export class FieldTally {
+  readonly #reader: Reader;
+  /** Optional fields that no record has had yet. A misspelled column shows only here, because the model judges without it. */
+  readonly #unseen: Set<Field>;
+  readonly #reasons = new Map<string, { count: number; readonly line: number }>();
+
+  constructor(reader: Reader) {
+    this.#reader = reader;
+    const required = new Set(reader.fields.filter(({ isOptional }) => !isOptional).map(({ path }) => path));
+    this.#unseen = new Set(reader.fields.filter(({ path }) => !required.has(path)));
+  }
+
+  /** Call it for every record. `isJudged`: true if the model gave a score for it. */
+  add(item: ProposalData, line: number, isJudged: boolean): void {
+    for (const field of this.#unseen) if (fieldValue(item, field.path) !== undefined) this.#unseen.delete(field);
+    if (isJudged) return;
+    const reasons = this.#reader
+      .missing(item)
+      .map((unread) => (unread.problem ? `in which ${unreadText(unread)}` : `without ${fieldText(unread)}`));
+    for (const reason of new Set(reasons)) {
+      const tally = this.#reasons.get(reason) ?? { count: 0, line };
+      tally.count += 1;
+      this.#reasons.set(reason, tally);
+    }
+  }
+
+  /** One line for each reason, with its count and its first line. Then one line for each optional field that no record has. */
+  lines(): string[] {
+    const counted = [...this.#reasons].map(
+      ([reason, { count, line }]) => `${count} ${count === 1 ? 'record' : 'records'} ${reason}, first in line ${line}`,
+    );
+    const unseen = new Set([...this.#unseen].map(({ path }) => `no record has ${path}, which the model reads`));
+    return [...counted, ...unseen];
+  }
+}
