@@ -55,6 +55,8 @@ export const SHARED_RUN_ROWS = 128;
 export const RUN_MS = 25;
 /** Time that a freshly loaded model may take for its probe, milliseconds. */
 export const PROBE_MS = 10_000;
+/** Largest `timeoutPhase`, milliseconds. */
+export const MAX_TIMEOUT_PHASE_MS = 60_000;
 /** Maximum number of models of one agent for one kind. */
 export const MAX_MODELS_PER_KIND = 16;
 /**

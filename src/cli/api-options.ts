@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { type Api, openApi } from '../api/server.ts';
 import { stderrLog } from '../node/log.ts';
 import { UsageError } from './exit.ts';
-import { collect } from './options.ts';
+import { addSpelling, collect } from './options.ts';
 
 export interface ApiCommandOptions {
   readonly api?: { readonly host?: string; readonly port: number };
@@ -13,7 +13,7 @@ export interface ApiCommandOptions {
 }
 
 export function addApi(command: Command): Command {
-  return command
+  return addSpelling(command, '--api-origins <url>', 'api-origin')
     .option(
       '--api <[host:]port>',
       'serve the API at this address: HTTP, gRPC, events, metrics (docs/api.md)',

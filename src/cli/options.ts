@@ -1,5 +1,6 @@
 /** Parsers of option values that several commands share. */
-import type { Command } from 'commander';
+import type { EventEmitter } from 'node:events';
+import { type Command, Option } from 'commander';
 import { SIGNERS, type SignerName, signerNamed } from '../node/signer.ts';
 import { UsageError } from './exit.ts';
 
@@ -57,6 +58,14 @@ export function endpoint(text: string): string {
 /** For options that may be given several times. */
 export function collect<Value>(parse: (text: string) => Value): (text: string, previous: readonly Value[]) => Value[] {
   return (text, previous) => [...previous, parse(text)];
+}
+
+/** Adds another spelling of the option `--name`, which the help does not list. Both spellings may be mixed. */
+export function addSpelling(command: Command, flags: string, name: string): Command {
+  const option = new Option(flags).hideHelp();
+  // Commander parses options through these events, but its types leave out `emit`.
+  const events = command as unknown as EventEmitter;
+  return command.addOption(option).on(`option:${option.name()}`, (text) => events.emit(`option:${name}`, text));
 }
 
 /** Adds `--signer` to a command that starts nodes. */

@@ -1,5 +1,6 @@
 /** How commands connect to a node: the options for its address and its network, and a session with it. */
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import { fromHex } from '../bytes.ts';
 import { Client, type ClientOptions } from '../client/client.ts';
@@ -44,13 +45,16 @@ export function addNodeChoice(command: Command, withHome = true): Command {
       const home = withHome ? more.home : undefined;
       if (home !== undefined && genesis === undefined && existsSync(homePaths(home).genesis))
         command.setOptionValue('genesis', homePaths(home).genesis);
-      if (endpoint !== undefined) return;
-      command.setOptionValue(
-        'endpoint',
-        home === undefined
+      const address =
+        endpoint ??
+        (home === undefined
           ? await testnetEndpoint()
-          : runningAddress(home, ', or name another validator with --endpoint'),
-      );
+          : runningAddress(home, ', or name another validator with --endpoint'));
+      command.setOptionValue('endpoint', address);
+      if (command.getOptionValue('genesis') !== undefined || !existsSync(join('.pq', 'testnet'))) return;
+      // A test network with a voting window of its own is none of the development networks that a node can be asked about.
+      const file = (await import('./commands/testnet.ts')).genesisFileAt(address);
+      if (file !== undefined) command.setOptionValue('genesis', file);
     })
     .option('--genesis <file>', 'genesis document of its network; default: that of a development network')
     .option('--epochs <file>', 'chain of epochs, for a node that joined after genesis: pq committee chain writes it')

@@ -5,7 +5,8 @@ import { toHex } from '../bytes.ts';
 import type { Identity } from '../crypto/identity.ts';
 import { PqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
-import { devnetGenesis, devnetIdentity, devnetSeed, requireLoopback } from '../node/devnet.ts';
+import { devnetGenesis, devnetIdentity, devnetSeed, requireLoopback, withOpenMs } from '../node/devnet.ts';
+import { openMsFor } from '../node/drive/time-limit.ts';
 import { homePaths, initHome, readGenesis, readSeed } from '../node/home.ts';
 import { type Log, stderrLog } from '../node/log.ts';
 import { startNode as startValidator } from '../node/node.ts';
@@ -40,7 +41,10 @@ export interface StartNodeOptions {
    * itself. Default: a temporary folder, deleted when the node stops.
    */
   readonly home?: string;
-  /** The parsed genesis document of the network to join. Default: that of `home`, or else a network of this one node, to try things out. */
+  /**
+   * The parsed genesis document of the network to join. Default: that of `home`, or else a network of this one node, to try things out. Its
+   * voting window then fits the agent's `timeoutPhase`.
+   */
   readonly genesis?: unknown;
   /** Opens the keystore in `home`. */
   readonly password?: string;
@@ -65,7 +69,7 @@ export interface StartNodeOptions {
  * starts, and a failure leaves nothing running.
  *
  * Throws `NODE_VERSION`, `AGENT_MISSING`, `AGENT_IN_USE`, `QZMQ_BAD_ADDRESS`, `DEVNET_LOOPBACK`, `GENESIS_…`, `HOME_MISSING`, `KEYSTORE_…`, `NODE_NO_KEY`,
- * `NODE_NOT_A_VALIDATOR`, `NODE_OTHER_CHAIN`, `API_…`, and the codes of the store and the transport.
+ * `NODE_NOT_A_VALIDATOR`, `NODE_OTHER_CHAIN`, `CONFIG_TIMEOUT_PHASE`, `API_…`, and the codes of the store and the transport.
  *
  * @example
  * const node = await startNode({ agent });
@@ -132,7 +136,8 @@ async function memberOf(home: string, options: StartNodeOptions, host: string): 
   const { log = stderrLog } = options;
   if (!existsSync(homePaths(home).genesis)) {
     if (options.genesis !== undefined) missingHome(`${home} is not`);
-    await initHome(home, { genesis: devnetGenesis(1), seed: devnetSeed(0) });
+    const genesis = withOpenMs(devnetGenesis(1), openMsFor(options.agent.config.timeoutPhase));
+    await initHome(home, { genesis, seed: devnetSeed(0) });
   }
   const genesis = options.genesis === undefined ? await readGenesis(home) : parseGenesis(options.genesis);
   if (!isTrial(genesis)) {

@@ -6,7 +6,7 @@ import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { Topic } from '../client/messages.ts';
 import { PqError } from '../errors.ts';
-import { devnetGenesis, devnetSeed } from '../node/devnet.ts';
+import { devnetGenesis, devnetSeed, withOpenMs } from '../node/devnet.ts';
 import { initHome } from '../node/home.ts';
 import { type Log, stderrLog } from '../node/log.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
@@ -35,6 +35,8 @@ export interface TestNetworkOptions {
   readonly agent?: (validator: number) => Agent;
   /** The rule that decides on each kind of record, as in `application.decide` of a genesis document. Default: a quorum decides. */
   readonly decide?: DecisionRules;
+  /** The voting window in milliseconds. The `timeoutPhase` of the agents may be half of it at most. Default: 2000. */
+  readonly openMs?: number;
   /** Gives each validator an API, for tests of programs that use `connect` or HTTP: see `urls`. Default: false. */
   readonly api?: boolean;
   /** Default: warnings and errors on stderr. */
@@ -52,7 +54,7 @@ export class TestNetwork implements Decisions {
 
   private constructor(options: TestNetworkOptions) {
     this.#options = options;
-    const genesis = devnetGenesis(options.validators ?? 4);
+    const genesis = withOpenMs(devnetGenesis(options.validators ?? 4), options.openMs);
     const { decide } = options;
     this.genesis = parseGenesis({ ...genesis, application: { ...genesis.application, ...(decide && { decide }) } });
     this.#nodes = this.genesis.validators.map(() => null);

@@ -1,7 +1,7 @@
 /** Making the genesis document of a new network. */
 import { toHex } from '../bytes.ts';
 import { type Identity, identityFromSeed } from '../crypto/identity.ts';
-import { DEFAULT_PARAMETERS, type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
+import { DEFAULT_PARAMETERS, type Genesis, type Parameters, parseGenesis } from '../protocol/committee/genesis.ts';
 import { MAX_LEADERS_PER_ROUND } from '../protocol/constants.ts';
 import { PROTOCOL_VERSION } from '../protocol/version.ts';
 
@@ -36,8 +36,9 @@ export function entryOf({ signing, ed25519, gate }: Identity, details: Validator
   };
 }
 
-/** The parts of a genesis document. Those with a default are optional. */
-export type GenesisDetails = Pick<Genesis, 'chainName' | 'validators'> & Partial<Omit<Genesis, 'version'>>;
+/** The parts of a genesis document. Those with a default are optional, and so is each parameter. */
+export type GenesisDetails = Pick<Genesis, 'chainName' | 'validators'> &
+  Partial<Omit<Genesis, 'version' | 'parameters'>> & { readonly parameters?: Partial<Parameters> };
 
 /**
  * The genesis document of a new network that decides on records, and deletes their bodies after 30 days. All its validators must use the
@@ -49,7 +50,7 @@ export function createGenesis({ validators, parameters, ...rest }: GenesisDetail
     version: PROTOCOL_VERSION,
     timeMs: Date.now(),
     validators,
-    parameters: parameters ?? { ...DEFAULT_PARAMETERS, leadersPerRound },
+    parameters: { ...DEFAULT_PARAMETERS, leadersPerRound, ...parameters },
     application: { name: 'modules', state: { records: DEFAULT_RECORDS } },
     ...rest,
   });

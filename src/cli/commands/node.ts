@@ -16,14 +16,16 @@ import {
   devnetSeed,
   MAX_DEVNET_VALIDATORS,
   requireLoopback,
+  withOpenMs,
 } from '../../node/devnet.ts';
+import { checkTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
 import { homePaths, initHome, readGenesis } from '../../node/home.ts';
 import { NodeAgent } from '../../node/learning/learned-model.ts';
 import type { Log } from '../../node/log.ts';
 import { type Node, startNode } from '../../node/node.ts';
 import { openIdentity, type SignerName } from '../../node/signer.ts';
 import { type Committee, committeeOf } from '../../protocol/committee/committee.ts';
-import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
+import { chainIdOf, DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';
 import { formatEndpoint, isSameEndpoint } from '../../qzmq/endpoint.ts';
 import { type ApiCommandOptions, addApi, withApi } from '../api-options.ts';
 import { shippedModel } from '../devnet/launch.ts';
@@ -33,6 +35,7 @@ import { readGenesis as readGenesisFile } from '../network.ts';
 import { addSigner, collect, endpoint, integer, offsetMs } from '../options.ts';
 import { devnetSizeAt } from '../reach.ts';
 import { addRetention, historyOf, type RetentionOptions } from '../retention.ts';
+import { OPEN_MS_OPTION, TIMEOUT_PHASE_OPTION } from '../time-options.ts';
 import { PHASE_TOPICS, PhasePrinter } from '../ui/phases.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
@@ -44,6 +47,8 @@ interface NodeCommandOptions extends RetentionOptions, ApiCommandOptions, Member
   /** Number of validators in the network. Default: see {@link sizeOf}. */
   readonly validators?: number;
   readonly model: readonly string[];
+  readonly timeoutPhase?: number;
+  readonly openMs?: number;
   readonly genesis?: string;
   readonly allowOperator: readonly string[];
   readonly home?: string;
@@ -95,6 +100,8 @@ export function addNodeCommand(program: Command): void {
       collect(String),
       [],
     )
+    .option(...TIMEOUT_PHASE_OPTION)
+    .option(...OPEN_MS_OPTION)
     .option('--genesis <file>', 'genesis document of a development network with other modules; the same for every node')
     .option('--home <folder>', 'where its state is kept; default: .pq/devnet-…')
     .option('--host <address>', 'loopback address to listen at', HOST)
@@ -122,14 +129,15 @@ async function runNode(given: NodeCommandOptions, api: Api | undefined): Promise
   const history = historyOf(options);
   const learning = learningOf(options);
   const terminal = new Terminal(process.stdout, process.env);
-  const home = options.home ?? devnetHome(options.validators, options.node - 1);
-  const genesis =
-    options.genesis === undefined ? await genesisOf(home, options.validators) : await readGenesisFile(options.genesis);
+  const usual = devnetOf(options);
+  const home = options.home ?? devnetHome(options.validators, options.node - 1, usual.parameters.openMs);
+  const genesis = options.genesis === undefined ? await genesisOf(home, usual) : await readGenesisFile(options.genesis);
+  checkWindow(options, genesis, home);
   const committee = committeeOf(loadKernels(), genesis);
   printBanner(terminal, options, committee);
   const seed = devnetSeed(options.node - 1);
   if (!existsSync(homePaths(home).genesis)) await initHome(home, { genesis, seed, joining });
-  else if (options.home === undefined) await requireThisRelease(home, committee.chainId, options.validators);
+  else if (options.home === undefined) await requireThisRelease(home, committee.chainId, usual);
   const identity = openIdentity(seed, options.signer);
   const agent = await loadAgent(terminal, options);
   try {
@@ -151,6 +159,10 @@ async function runNode(given: NodeCommandOptions, api: Api | undefined): Promise
       api.attach(new Desk(node, { kernels: loadKernels(), saltKey: identity.saltKey, genesis }));
       terminal.line(`its page and API are at ${api.url}`);
     }
+    if (genesis.parameters.openMs !== DEFAULT_PARAMETERS.openMs) {
+      const file = homePaths(home).genesis;
+      terminal.line(`its voting window is ${genesis.parameters.openMs} ms, so clients need --genesis ${file}`);
+    }
     if (options.learn !== undefined) {
       reportStates(node);
       const lines = await teach(node, options.learn).catch(async (error: unknown) => {
@@ -167,13 +179,31 @@ async function runNode(given: NodeCommandOptions, api: Api | undefined): Promise
   }
 }
 
+/** The development network that the options describe. The voting window of a network of one node fits that node's models. */
+function devnetOf({ validators, openMs, timeoutPhase, joining, genesis }: Settings): Genesis {
+  const isAlone = validators === 1 && joining !== true && genesis === undefined;
+  const fitting = isAlone && timeoutPhase !== undefined ? openMsFor(timeoutPhase) : undefined;
+  return withOpenMs(devnetGenesis(validators), openMs ?? fitting);
+}
+
+/** Throws `NODE_OTHER_CHAIN` if the network has another voting window than `--open-ms`, and `CONFIG_TIMEOUT_PHASE` before a home is made. */
+function checkWindow(options: Settings, { parameters }: Genesis, home: string): void {
+  const { openMs = parameters.openMs, timeoutPhase } = options;
+  if (openMs !== parameters.openMs) {
+    const message = `${options.genesis ?? home} has a voting window of ${parameters.openMs} ms: leave out --open-ms, or begin a new network.`;
+    throw new UsageError('NODE_OTHER_CHAIN', message, { home, openMs });
+  }
+  const isFirstEpoch = options.joining !== true && !existsSync(homePaths(home).genesis);
+  if (isFirstEpoch && timeoutPhase !== undefined) checkTimeoutPhase(timeoutPhase, openMs);
+}
+
 /**
  * Throws `NODE_OTHER_CHAIN` if the home in the usual place is left over from another release. It is not used for a home that the
  * user named, which may have any genesis document.
  */
-async function requireThisRelease(home: string, chainId: Uint8Array, validators: number): Promise<void> {
+async function requireThisRelease(home: string, chainId: Uint8Array, usual: Genesis): Promise<void> {
   const kernels = loadKernels();
-  if (equalBytes(chainIdOf(kernels, devnetGenesis(validators)), chainId)) return;
+  if (equalBytes(chainIdOf(kernels, usual), chainId)) return;
   const message = `${home} is of another development network, maybe that of another release: delete this folder, or choose another --home.`;
   throw new UsageError('NODE_OTHER_CHAIN', message, { home });
 }
@@ -194,8 +224,9 @@ async function sizeOf({ validators, home, peer, port, host }: NodeCommandOptions
  * The genesis document of the home, whose agreed parameters may differ from those of other development networks. Throws
  * `NODE_OTHER_CHAIN` for another size.
  */
-async function genesisOf(home: string, validators: number): Promise<Genesis> {
-  if (!existsSync(homePaths(home).genesis)) return devnetGenesis(validators);
+async function genesisOf(home: string, usual: Genesis): Promise<Genesis> {
+  if (!existsSync(homePaths(home).genesis)) return usual;
+  const validators = usual.validators.length;
   const genesis = await readGenesis(home);
   if (genesis.validators.length === validators) return genesis;
   const message = `${home} belongs to a network of ${genesis.validators.length}: leave out --validators, or choose another --home.`;
@@ -240,6 +271,7 @@ const approveAll: ModuleVerdict = { verdict: 'approve', weight: 1 };
 
 async function loadAgent(terminal: Terminal, options: NodeCommandOptions): Promise<NodeAgent> {
   const agent = new NodeAgent();
+  if (options.timeoutPhase !== undefined) agent.configure({ timeoutPhase: options.timeoutPhase });
   agent.addModule('devnet-protocol', approveAll, Object.values(PROTOCOL_DATA));
   const named = options.model.filter((name) => name !== NO_MODEL);
   const files = options.model.length > 0 ? named : [shippedModel(options.node)];

@@ -4,25 +4,31 @@ import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
+import { DEFAULT_AGENT_CONFIG } from '../../agent/agent.ts';
 import { Client } from '../../client/client.ts';
 import type { NodeStatus } from '../../client/messages.ts';
 import { linkTo } from '../../client/qzmq-link.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
+import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS, withOpenMs } from '../../node/devnet.ts';
+import { checkTimeoutPhase, longestTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
 import type { SignerName } from '../../node/signer.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
+import { DEFAULT_PARAMETERS } from '../../protocol/committee/genesis.ts';
+import { isSameEndpoint } from '../../qzmq/endpoint.ts';
 import { freePorts, isFree, launchNode, type NodeLaunch, shippedModel } from '../devnet/launch.ts';
 import { lastWordOf } from '../devnet/testbed.ts';
 import { NodeProcess } from '../devnet/testnet-processes.ts';
 import { EXIT, UsageError } from '../exit.ts';
 import { addSigner, collect, integer } from '../options.ts';
 import { addRetention, historyOf, type RetentionOptions } from '../retention.ts';
+import { OPEN_MS_OPTION, TIMEOUT_PHASE_OPTION } from '../time-options.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { type MemberStatus, printMembers } from '../ui/testnet-status.ts';
 
 const FOLDER = join('.pq', 'testnet');
+const GENESIS_FILE = join(FOLDER, 'genesis.json');
 /** The API of node 1 is at the port after this one, if that is free. */
 const API_PORT_BASE = 8100;
 const READY_TIMEOUT_MS = 60_000;
@@ -39,11 +45,17 @@ interface Layout {
   readonly signer?: SignerName;
   /** Model files of every node, in addition to its shipped model. */
   readonly models?: readonly string[];
+  /** Time for a model to judge a record, milliseconds. */
+  readonly timeoutPhase?: number;
+  /** The voting window in genesis, milliseconds; absent if it is the default. */
+  readonly openMs?: number;
 }
 
 interface InitOptions extends RetentionOptions {
   readonly validators?: number;
   readonly signer?: SignerName;
+  readonly timeoutPhase?: number;
+  readonly openMs?: number;
   readonly force?: boolean;
 }
 
@@ -71,12 +83,16 @@ export function addTestnetCommand(program: Command): void {
   addSigner(addRetention(testnet.command('init')), 'wasm')
     .description('make a network: its size, ports, signer and retention; refuses while there is one')
     .option(...validators)
+    .option(...TIMEOUT_PHASE_OPTION)
+    .option(...OPEN_MS_OPTION)
     .option('--force', 'delete the network that is there, with all its data')
     .action((options: InitOptions) => init(terminal, options));
   addRetention(testnet.command('start', { isDefault: true }))
     .description('start every node that does not run; makes the network if there is none')
     .option(...validators)
     .option('--model <file>', 'a model of your own, for every node; may be repeated', collect(String), [])
+    .option(...TIMEOUT_PHASE_OPTION)
+    .option(...OPEN_MS_OPTION)
     // It is the default command, so it also gets the names of commands that do not exist.
     .allowExcessArguments()
     .action((options: StartOptions, { args }: Command) => {
@@ -118,7 +134,9 @@ function addSignalCommand(
 }
 
 async function init(terminal: Terminal, options: InitOptions): Promise<void> {
-  const { validators = DEFAULT_DEVNET_VALIDATORS, signer, force = false } = options;
+  const { validators = DEFAULT_DEVNET_VALIDATORS, signer, timeoutPhase, force = false } = options;
+  const { openMs = openMsFor(timeoutPhase ?? 0) } = options;
+  checkTimeoutPhase(timeoutPhase ?? DEFAULT_AGENT_CONFIG.timeoutPhase, openMs);
   const history = historyOf(options);
   if (existsSync(FOLDER) && readdirSync(FOLDER).length > 0) {
     if (!force)
@@ -136,20 +154,25 @@ async function init(terminal: Terminal, options: InitOptions): Promise<void> {
   }
   const ports = await freePorts(validators);
   mkdirSync(FOLDER, { recursive: true });
-  const layout: Layout = { ports, history, ...(signer === undefined ? {} : { signer }) };
+  const layout: Layout = {
+    ports,
+    history,
+    ...(signer && { signer }),
+    ...(timeoutPhase && { timeoutPhase }),
+    ...(openMs !== DEFAULT_PARAMETERS.openMs && { openMs }),
+  };
   writeFileSync(layoutFile(), `${JSON.stringify(layout, null, 2)}\n`);
-  writeFileSync(join(FOLDER, 'genesis.json'), `${JSON.stringify(devnetGenesis(validators), null, 2)}\n`);
-  terminal.line(
-    `${validators} validators on ports ${layout.ports.join(' ')}; genesis document ${join(FOLDER, 'genesis.json')}`,
-  );
+  writeFileSync(GENESIS_FILE, `${JSON.stringify(withOpenMs(devnetGenesis(validators), openMs), null, 2)}\n`);
+  terminal.line(`${validators} validators on ports ${layout.ports.join(' ')}; genesis document ${GENESIS_FILE}`);
 }
 
 async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   if (!existsSync(layoutFile())) await init(terminal, options);
+  requireSame(options);
+  if (options.timeoutPhase !== undefined) chooseTimeoutPhase(options.timeoutPhase);
   if (options.model.length > 0) await chooseModels(options.model);
   await chooseApiPorts();
   const all = members();
-  requireSame(all.length, options);
   const started: string[] = [];
   for (const { launch, process: running } of all) {
     if (running.state !== 'stopped') continue;
@@ -178,13 +201,32 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
     process.removeListener('SIGINT', interrupt);
   }
   await printStatus(terminal, false);
-  const record = '{"record":{"kind":"order","data":{"origin":"app.uniswap.org","amount":50}},"wait":"10s"}';
+  const wait = readLayout().openMs === undefined ? '10s' : '30s';
+  const record = `{"record":{"kind":"order","data":{"origin":"app.uniswap.org","amount":50}},"wait":"${wait}"}`;
   const url = `localhost:${all[0]!.launch.api}/pq.v1.Decisions/Propose`;
   terminal.line(`Watch it in a browser: http://localhost:${all[0]!.launch.api}`);
   terminal.line('Let it decide on a record of your own (docs/api.md), or on ten sample payments; or stop it:');
   terminal.command(`curl -s ${url} -H 'Content-Type: application/json' -d '${record}'`);
   terminal.command(`npx pq client --endpoint ${all[0]!.endpoint}`);
   terminal.command('npx pq testnet stop');
+}
+
+/** Gives the models of all nodes this time from the next start on. Throws `CONFIG_TIMEOUT_PHASE`, `TESTNET_RUNNING`. */
+function chooseTimeoutPhase(timeoutPhase: number): void {
+  const layout = readLayout();
+  if (timeoutPhase === (layout.timeoutPhase ?? DEFAULT_AGENT_CONFIG.timeoutPhase)) return;
+  const { openMs = DEFAULT_PARAMETERS.openMs } = layout;
+  if (timeoutPhase > longestTimeoutPhase(openMs)) {
+    const message =
+      `The network under ${FOLDER} has a voting window of ${openMs} ms, which allows a --timeout-phase of ${longestTimeoutPhase(openMs)} at most. ` +
+      `Lower it, or delete the network and begin anew: pq testnet init --force --timeout-phase ${timeoutPhase}.`;
+    throw new UsageError('CONFIG_TIMEOUT_PHASE', message, { timeoutPhase, openMs });
+  }
+  if (members().some(({ process: running }) => running.state !== 'stopped')) {
+    const message = 'The nodes run with another --timeout-phase: stop them first (pq testnet stop).';
+    throw new UsageError('TESTNET_RUNNING', message);
+  }
+  writeFileSync(layoutFile(), `${JSON.stringify({ ...layout, timeoutPhase }, null, 2)}\n`);
 }
 
 /** Makes all nodes judge with these models from the next start on. Throws `TESTNET_RUNNING`, and the errors of opening a model. */
@@ -218,10 +260,13 @@ async function chooseApiPorts(): Promise<void> {
 }
 
 /** Throws `TESTNET_EXISTS` for options that differ from those that the network was created with. */
-function requireSame(size: number, { validators = size, retain, retainBytes, snapshotEvery }: InitOptions): void {
-  const { history = {} } = readLayout();
+function requireSame(options: InitOptions): void {
+  const { ports, history = {}, openMs = DEFAULT_PARAMETERS.openMs } = readLayout();
+  const size = ports.length;
+  const { validators = size, retain, retainBytes, snapshotEvery } = options;
   const isSame =
     validators === size &&
+    (options.openMs ?? openMs) === openMs &&
     (retain ?? history.retain) === history.retain &&
     (retainBytes ?? history.retainBytes) === history.retainBytes &&
     (snapshotEvery ?? history.snapshotEvery) === history.snapshotEvery;
@@ -283,7 +328,7 @@ async function statusOf(member: Member, validators: number): Promise<MemberStatu
 
 /** Null when the node does not answer. */
 async function askStatus({ endpoint }: Member, validators: number): Promise<NodeStatus | null> {
-  const committee = committeeOf(loadKernels(), devnetGenesis(validators));
+  const committee = committeeOf(loadKernels(), withOpenMs(devnetGenesis(validators), readLayout().openMs));
   let client: Client | null = null;
   try {
     client = await Client.connect({ connect: linkTo(endpoint, committee) });
@@ -302,9 +347,29 @@ export function runningEndpoint(): string | null {
   return members().find(({ process: node }) => node.state === 'running')?.endpoint ?? null;
 }
 
+/** The genesis document of the network in this folder, if `endpoint` is one of its nodes and clients cannot guess the document. */
+export function genesisFileAt(endpoint: string): string | undefined {
+  try {
+    return members().find((member) => isSameEndpoint(member.endpoint, endpoint))?.launch.genesis;
+  } catch (error) {
+    // The endpoint may belong to another network, so a missing or damaged test network is no error here.
+    if (error instanceof UsageError) return undefined;
+    throw error;
+  }
+}
+
 /** Throws `TESTNET_MISSING`, `TESTNET_LAYOUT`. */
 function members(): Member[] {
-  const { ports, apiPorts = [], history = {}, signer = 'wasm', models: ownModels = [] } = readLayout();
+  const {
+    ports,
+    apiPorts = [],
+    history = {},
+    signer = 'wasm',
+    models: ownModels = [],
+    timeoutPhase,
+    openMs,
+  } = readLayout();
+  const times = { ...(timeoutPhase && { timeoutPhase }), ...(openMs && { genesis: GENESIS_FILE }) };
   const endpoints = ports.map((port) => `localhost:${port}`);
   return ports.map((port, i) => {
     const node = i + 1;
@@ -314,7 +379,7 @@ function members(): Member[] {
     const peers = endpoints.filter((_, other) => other !== i);
     const models = [shippedModel(node), ...ownModels];
     const api = apiPorts[i] ?? API_PORT_BASE + node;
-    const launch = { node, validators: ports.length, port, peers, models, home, log, history, signer, api };
+    const launch = { node, validators: ports.length, port, peers, models, home, log, history, signer, api, ...times };
     return { launch, process: new NodeProcess(join(FOLDER, `node-${node}.pid`), home), endpoint: endpoints[i]! };
   });
 }

@@ -37,6 +37,8 @@ export interface NodeLaunch {
   /** HOST:PORT of other validators. */
   readonly peers: readonly string[];
   readonly models: readonly string[];
+  /** Time for a model to judge a record, milliseconds. */
+  readonly timeoutPhase?: number;
   readonly home: string;
   readonly log: string;
   /** HOST:PORT that peers are told to dial, if it differs from the address that the node listens at. */
@@ -79,6 +81,7 @@ export function nodeArguments(launch: NodeLaunch): string[] {
     ...['--home', launch.home],
     ...launch.peers.flatMap((peer) => ['--peer', peer]),
     ...launch.models.flatMap((model) => ['--model', model]),
+    ...(launch.timeoutPhase === undefined ? [] : ['--timeout-phase', String(launch.timeoutPhase)]),
     ...(launch.advertise === undefined ? [] : ['--advertise', launch.advertise]),
     ...(launch.clockOffsetMs === undefined ? [] : [`--clock-offset-ms=${launch.clockOffsetMs}`]),
     ...retentionArguments(launch.history ?? {}),

@@ -4,14 +4,16 @@ import { parseSpecs, type SharedModelSpec } from '../../app/learning/model-spec.
 import { toHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
+import { longestTimeoutPhase } from '../../node/drive/time-limit.ts';
 import { createGenesis, DEFAULT_RECORDS } from '../../node/new-genesis.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
-import { DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';
+import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../protocol/constants.ts';
 import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
 import { readGenesis } from '../network.ts';
 import { collect, integer } from '../options.ts';
+import { OPEN_MS_OPTION } from '../time-options.ts';
 import { table } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { readEntry } from './entry.ts';
@@ -23,6 +25,7 @@ interface CreateOptions {
   readonly chain: string;
   readonly out: string;
   readonly leaders?: number;
+  readonly openMs?: number;
   readonly sharedModel: readonly string[];
 }
 
@@ -41,6 +44,7 @@ export function addGenesisCommand(program: Command): void {
       'leaders in a round; 1 is best for validators in different regions; default: one for each validator',
       integer('leaders', 1, MAX_LEADERS_PER_ROUND),
     )
+    .option(...OPEN_MS_OPTION)
     .option(
       '--shared-model <file>',
       'a model that the members train together, from pq learn --out; may be given several times (docs/learning.md)',
@@ -60,10 +64,10 @@ export function addGenesisCommand(program: Command): void {
     });
 }
 
-async function create(files: readonly string[], { chain, out, leaders, sharedModel }: CreateOptions): Promise<void> {
+async function create(files: readonly string[], options: CreateOptions): Promise<void> {
+  const { chain, out, leaders, openMs, sharedModel } = options;
   const validators = await Promise.all(files.map(readEntry));
-  const leadersPerRound = leaders ?? Math.min(validators.length, MAX_LEADERS_PER_ROUND);
-  const parameters = { ...DEFAULT_PARAMETERS, leadersPerRound };
+  const parameters = { ...(leaders && { leadersPerRound: leaders }), ...(openMs && { openMs }) };
   const models = await Promise.all(sharedModel.map(readSharedModel));
   const learning = models.length === 0 ? {} : { learning: { models } };
   // One by one they are valid, but two may have the same name.
@@ -101,6 +105,8 @@ interface Summary {
   readonly quorum: number;
   /** Stake of faulty validators that the network tolerates. */
   readonly faulty: number;
+  /** The voting window, milliseconds. */
+  readonly openMs: number;
   /** Names of the models that the members train together. */
   readonly sharedModels: readonly string[];
 }
@@ -115,13 +121,14 @@ function summaryOf(genesis: Genesis): Summary {
     stake: total,
     quorum,
     faulty,
+    openMs: genesis.parameters.openMs,
     sharedModels: learning === undefined ? [] : parseSpecs(learning).map(({ name }) => name),
   };
 }
 
 function show(genesis: Genesis): void {
   const terminal = new Terminal(process.stdout, process.env);
-  const { chainId, chainName, validators, stake: total, quorum, faulty, sharedModels } = summaryOf(genesis);
+  const { chainId, chainName, validators, stake: total, quorum, faulty, openMs, sharedModels } = summaryOf(genesis);
   terminal.line(`Chain ${chainId}  (${harmless(chainName)})`);
   const rows = validators.map(({ name, stake, endpoint }) => [
     harmless(name),
@@ -132,6 +139,7 @@ function show(genesis: Genesis): void {
   const tolerated =
     faulty === 0 ? 'no faulty one: all must be up' : `faulty ones with up to ${faulty} of ${total} stake`;
   if (sharedModels.length > 0) terminal.line(`The members train together: ${sharedModels.join(', ')}`);
+  terminal.line(`The voting window is ${openMs} ms, so timeoutPhase may be ${longestTimeoutPhase(openMs)} ms at most.`);
   const all = validators.length === 1 ? 'One validator tolerates' : `${validators.length} validators tolerate`;
   terminal.line(`${all} ${tolerated}. Decisions need ${quorum} of ${total} stake.`);
 }

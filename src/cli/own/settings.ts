@@ -10,8 +10,9 @@ import { homePaths } from '../../node/home.ts';
 import { SIGNERS, signerNamed } from '../../node/signer.ts';
 import { apiAddress } from '../api-options.ts';
 import { UsageError } from '../exit.ts';
-import { endpoint, integer } from '../options.ts';
+import { addSpelling, endpoint, integer } from '../options.ts';
 import { DEFAULT_RETAIN_BYTES, retainedBytes } from '../retention.ts';
+import { TIMEOUT_PHASE_OPTION } from '../time-options.ts';
 
 interface Setting {
   /** Purpose, as text for `--help` and the template of config.yaml. */
@@ -59,6 +60,7 @@ export const SETTINGS = {
     isList: true,
   },
   models: { what: 'model files, ONNX or JSON (docs/models.md)', example: 'fraud.onnx', parse: anyText, isList: true },
+  timeoutPhase: { what: TIMEOUT_PHASE_OPTION[1], example: '5s', parse: TIMEOUT_PHASE_OPTION[2] },
   learn: {
     what: 'table of labelled records to learn from; the gradients that it sends can reveal them (docs/learning.md)',
     example: 'labels.csv',
@@ -106,7 +108,7 @@ export function addSettings(command: Command): Command {
       text,
     ]);
   }
-  return command;
+  return addSpelling(command, '--api-origin <value>', 'api-origins');
 }
 
 /** The settings of a home, each from the first source that has it. Throws `CONFIG_FILE`, `CONFIG_UNKNOWN`, `CONFIG_VALUE`. */

@@ -57,7 +57,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
     const place = genesis.validators.find(({ publicKey }) => publicKey === toHex(identity.signing.publicKey));
     const joining = place === undefined;
     await enterNetwork(home, genesis);
-    const agent = await loadAgent(home, settings.models ?? [], log);
+    const agent = await loadAgent(home, settings, log);
     const { name, endpoint } = await entryOfHome(home);
     const listen = requireEndpoint(settings.listen ?? `0.0.0.0:${requireEndpoint(endpoint).port}`);
     const advertise = settings.advertise ?? endpoint;
@@ -121,8 +121,10 @@ function apiOptions({ api, apiTokenFile, apiOrigins = [] }: Settings) {
   return { ...(api as ReturnType<typeof SETTINGS.api.parse>), token, origins: apiOrigins };
 }
 
-async function loadAgent(home: string, files: readonly string[], log: Log): Promise<NodeAgent> {
+async function loadAgent(home: string, settings: Settings, log: Log): Promise<NodeAgent> {
+  const { models: files = [], timeoutPhase } = settings;
   const agent = new NodeAgent();
+  if (timeoutPhase !== undefined) agent.configure({ timeoutPhase });
   agent.addModule('operator', approvals(home), [PROTOCOL_DATA.UPGRADE]);
   try {
     for (const file of files) {
