@@ -11,7 +11,7 @@ the gradients of all others and act as one. The plain average lets a single memb
 
 - **ARC+NNM+CWTM** clips gradients that are too long, mixes each with its nearest ones, and trims every coordinate. It needs nothing but the gradients. A network begins with it.
 - **refereed** compares each gradient with that of 256 examples that members have labelled in public. A network uses it [as soon as enough members have labelled
-  enough](decisions/agreed-evidence.md).`;
+  enough](protocol.md#11-shared-models).`;
 
 const RULES = `Krum takes the one gradient that has the nearest neighbours. The clipped mean scales gradients down to the median length. NNM+CWTM is the first rule without its clipping.
 With 31 members that share out the rows, each has about 150 to learn from, so their gradients differ more, and lies are harder to tell from them than where all have the same rows.`;
@@ -64,6 +64,5 @@ function gains(lines: readonly Line[]): string {
   const least = Math.min(...ours.map(({ leastGain }) => leastGain));
   const mean = ours.reduce((sum, { gain }) => sum + gain, 0) / ours.length;
   return `A member votes with its own model, and with the mean of both once labels that it has held back show that this surely helps. So it ignores an attack that succeeds. Under these two
-rules the unluckiest honest member of all runs lost ${show(Math.max(0, -least))} of AUC against learning alone, and the mean of all gained ${show(mean)}. Most do not have enough labels to be sure:
-[what other choices would give](decisions/shared-model-votes.md).`;
+rules the unluckiest honest member of all runs lost ${show(Math.max(0, -least))} of AUC against learning alone, and the mean of all gained ${show(mean)}. Most do not have enough labels to be sure.`;
 }
