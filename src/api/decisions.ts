@@ -4,6 +4,7 @@ import type { JsonRecord } from '../app/record-format.ts';
 import type { MemberVotes } from '../client/learning.ts';
 import { PqError } from '../errors.ts';
 import type { Desk, Submitted, WaitOptions } from './desk.ts';
+import { escapeControls } from './escape.ts';
 import { eventFeed, topicsOf } from './event-feed.ts';
 import {
   type EpochsRequest,
@@ -146,8 +147,11 @@ function expiryOf(time: Timestamp | undefined): number | undefined {
 }
 
 function resultOf(result: Submitted): MessageInitShape<typeof ProposeManyResponse_ResultSchema> {
-  if (result.taken) return { id: result.id };
-  return { code: result.code, message: result.message, winner: result.winner ?? '' };
+  if (result.taken) {
+    const { id, earlier } = result;
+    return { id, ...(earlier && { salt: earlier.salt, expireTime: timestampFromMs(earlier.expiryMs) }) };
+  }
+  return { code: result.code, message: escapeControls(result.message), winner: result.winner ?? '' };
 }
 
 function proposalOf(outcome: Outcome): MessageInitShape<typeof ProposalSchema> {

@@ -5,20 +5,20 @@
 import { RECEIPT, receiptName } from '../app/application.ts';
 import type { SharedModel } from '../app/learning/shared-model.ts';
 import { type JsonRecord, readRecord, SALT_BYTES } from '../app/record-format.ts';
-import { fromHex, toHex } from '../bytes.ts';
+import { equalBytes, fromHex, toHex } from '../bytes.ts';
 import type { NodeEvent, NodeStats } from '../client/events.ts';
 import type { LearnedState } from '../client/learning.ts';
 import type { DecidedProposal, DecisionAnswer, NodeStatus, SubmitResult, Topic } from '../client/messages.ts';
 import { PqError } from '../errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import type { Reported } from '../node/learning/private-labels.ts';
-import { encodeProposal } from '../protocol/blocks/proposal.ts';
+import { encodeProposal, identifyProposal } from '../protocol/blocks/proposal.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { CONFIDENCE_MAX, isRecordKind } from '../protocol/constants.ts';
 import type { Proposal, ProposalId } from '../protocol/types.ts';
 import { MAX_BATCH } from './limits.ts';
 import type { Outcome } from './outcome.ts';
-import { type RecordBook, RecordMaker, type RecordOptions } from './record-maker.ts';
+import { type Made, type RecordBook, RecordMaker, type RecordOptions } from './record-maker.ts';
 import { SubmitQueue } from './submit-queue.ts';
 import { type Decider, isFinal, WaitingCalls } from './waiting-calls.ts';
 
@@ -59,9 +59,12 @@ export interface BatchOptions {
   readonly salts?: readonly Uint8Array[] | undefined;
 }
 
-/** `winner`: the proposal that has the key, after `KEY_TAKEN`. */
+/**
+ * `winner`: the proposal that has the key, after `KEY_TAKEN`. `earlier`: the caller has chosen a salt, but the record became an earlier
+ * proposal under its key. With these values the caller can check the id.
+ */
 export type Submitted =
-  | { readonly taken: true; readonly id: string }
+  | { readonly taken: true; readonly id: string; readonly earlier?: Made }
   | { readonly taken: false; readonly code: string; readonly message: string; readonly winner?: string };
 
 export class Desk {
@@ -92,9 +95,15 @@ export class Desk {
    * {@link RecordMaker.make} and of the node's `submit`.
    */
   async submit(record: JsonRecord, options: RecordOptions = {}): Promise<string> {
-    const { salt, expiryMs } = options;
+    return (await this.#submitOne(record, options)).id;
+  }
+
+  async #submitOne(
+    record: JsonRecord,
+    { salt, expiryMs }: RecordOptions,
+  ): Promise<Extract<Submitted, { taken: true }>> {
     const [result] = await this.submitMany([record], { expiryMs, ...(salt && { salts: [salt] }) });
-    if (result!.taken) return result!.id;
+    if (result!.taken) return result!;
     const { code, message, winner } = result!;
     throw new PqError(code, message, winner === undefined ? {} : { winner });
   }
@@ -109,9 +118,20 @@ export class Desk {
     }
     const results: (Submitted | undefined)[] = [];
     const made: { readonly at: number; readonly proposal: Proposal }[] = [];
+    const taken = (at: number, id: Uint8Array, proposal: Proposal): Submitted => {
+      const own = { salt: proposal.body.slice(0, SALT_BYTES), expiryMs: proposal.expiryMs };
+      const isAsked =
+        salts[at] === undefined || (equalBytes(salts[at], own.salt) && (expiryMs ?? own.expiryMs) === own.expiryMs);
+      return { taken: true, id: toHex(id), ...(!isAsked && { earlier: own }) };
+    };
     for (const [at, record] of records.entries()) {
       try {
-        made.push({ at, proposal: await this.#maker.make(record, { expiryMs, salt: salts[at] }) });
+        const proposal = await this.#maker.make(record, { expiryMs, salt: salts[at] });
+        // The record became an earlier proposal that is past its expiry. The maker has found it, so the node need not look it up again.
+        const isFound = proposal.expiryMs !== expiryMs && proposal.expiryMs <= Date.now();
+        const id = isFound ? identifyProposal(this.#kernels, encodeProposal(proposal)).id : undefined;
+        if (id !== undefined && isFinal(this.#node.answer(id))) results[at] = taken(at, id, proposal);
+        else made.push({ at, proposal });
       } catch (error) {
         if (!(error instanceof PqError)) throw error;
         results[at] = refused(error);
@@ -122,17 +142,17 @@ export class Desk {
     for (const [i, { at, proposal }] of made.entries()) {
       const answer = answers[i]!;
       if (!answer.taken) this.#maker.forget(proposal);
-      results[at] = answer.taken ? { taken: true, id: toHex(answer.id) } : answer;
+      results[at] = answer.taken ? taken(at, answer.id, proposal) : answer;
     }
     return results as Submitted[];
   }
 
   /** {@link submit}, then waits for the decision. When the time is over the outcome says PENDING or DECIDED: ask again with {@link get}. */
   async propose(record: JsonRecord, options: RecordOptions & WaitOptions = {}): Promise<Outcome> {
-    const id = await this.submit(record, options);
+    const { id, earlier } = await this.#submitOne(record, options);
     const bytes = fromHex(id) as ProposalId;
     await this.#waiting.wait(bytes, options.timeout ?? 0, options.signal);
-    return this.#outcomeOf(id, this.#node.answer(bytes));
+    return { ...(await this.#outcomeOf(id, this.#node.answer(bytes))), ...earlier };
   }
 
   /**
@@ -154,7 +174,7 @@ export class Desk {
       const message = `This node did not take it, and knows of no decision on it: ask the node that took it, or propose the record again.`;
       throw new PqError('PROPOSAL_UNKNOWN', message, { id });
     }
-    const proved = proof ? this.#node.proof(bytes) : undefined;
+    const proved = proof && answer.state === 'certified' ? this.#node.proof(bytes) : undefined;
     return {
       ...(await this.#outcomeOf(id, answer)),
       ...(votes && (await this.#details(bytes))),

@@ -19,6 +19,7 @@ import { Decisions } from './gen/pq/v1/pq_pb.ts';
 type Call = (request: Message, context: CallContext) => Promise<MessageInitShape<DescMessage>>;
 
 const PREFIX = `/${Decisions.typeName}/`;
+const UTF8 = new TextDecoder('utf-8', { fatal: true });
 const METHODS = new Map(Decisions.methods.map((method) => [method.name, method]));
 
 /** The method of such a call; null for all other requests. */
@@ -40,25 +41,34 @@ export async function serveJson(
   response.once('close', () => {
     if (!response.writableEnded) gone.abort();
   });
-  const text = await textOf(request, response);
+  const body = await bodyOf(request, response);
   // Refused while it was received.
   if (response.headersSent) return;
   const call = service[localName as 'get'].bind(service) as unknown as Call;
-  const result = await call(read(input, text), { signal: gone.signal });
+  const result = await call(read(input, jsonText(body)), { signal: gone.signal });
   const answer = `${JSON.stringify(toJson(output, create(output, result)))}\n`;
   response.writeHead(200, { 'content-type': 'application/json', 'content-length': Buffer.byteLength(answer) });
   response.end(answer);
 }
 
 /** Never settles when the client goes away before the end: then nobody waits for an answer. */
-function textOf(request: IncomingMessage, response: ServerResponse): Promise<string> {
-  const { promise, resolve } = Promise.withResolvers<string>();
+function bodyOf(request: IncomingMessage, response: ServerResponse): Promise<Buffer> {
+  const { promise, resolve } = Promise.withResolvers<Buffer>();
   const parts: Buffer[] = [];
   request.on('data', (part: Buffer) => {
     if (!response.headersSent) parts.push(part);
   });
-  request.once('end', () => resolve(Buffer.concat(parts).toString())).resume();
+  request.once('end', () => resolve(Buffer.concat(parts))).resume();
   return promise;
+}
+
+/** Throws `API_JSON` for other bytes than UTF-8. With replaced characters, two different keys could become one. */
+export function jsonText(bytes: Uint8Array): string {
+  try {
+    return UTF8.decode(bytes);
+  } catch (cause) {
+    throw new PqError('API_JSON', 'The message is not UTF-8 text: encode it as UTF-8.', {}, cause);
+  }
 }
 
 /** The JSON form of these types is not obvious, and the library's messages do not say it. */

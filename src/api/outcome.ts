@@ -44,8 +44,13 @@ export interface Outcome {
   readonly execution?: string;
   /** The proposal that has the key, after `CONFLICT` or `KEY_EXISTS`. */
   readonly winner?: string;
-  /** From `connect` with a genesis document: true if the proof was checked. False for an expired proposal that no commit holds. */
+  /**
+   * From `connect` with a genesis document: true if the proof was checked. It is false until the state is `FINAL`, and for an expired
+   * proposal that no commit holds. Without a proof, the outcome has no other decision than this expiry.
+   */
   readonly verified?: boolean;
+  /** With `verified`: the fields of this outcome that no proof covers, `votes` and `winner`. They are only the word of the node. */
+  readonly unchecked?: readonly string[];
   /** With the option `votes`: the votes that led to the decision. */
   readonly votes?: readonly OutcomeVote[];
   /** With `votes`, while the node still has it. The id is the hash of the record, the salt and the expiry. */

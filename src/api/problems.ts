@@ -3,6 +3,7 @@ import { Code, ConnectError } from '@connectrpc/connect';
 import { codeToHttpStatus, errorToJson } from '@connectrpc/connect/protocol-connect';
 import { isPqError, PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
+import { escapeControls } from './escape.ts';
 
 /** Codes of the node that are not the client's mistake. All others are `invalid_argument`, HTTP 400. */
 const CODES: Readonly<Record<string, Code>> = {
@@ -39,7 +40,7 @@ export function toConnectError(error: unknown, log: Log): ConnectError {
   }
   const { code: name, message, data } = problem;
   const code = name.startsWith('STORE_') ? Code.Unavailable : (CODES[name] ?? Code.InvalidArgument);
-  return new ConnectError(`${name}: ${message}`, code, {
+  return new ConnectError(`${name}: ${escapeControls(message)}`, code, {
     'pq-code': name,
     ...(code === Code.ResourceExhausted && { 'retry-after': RETRY_SECONDS }),
     ...(typeof data.winner === 'string' && { 'pq-winner': data.winner }),

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { type JsonRecord, recordProposal, SALT_BYTES } from '../app/record-format.ts';
 import { concatBytes, equalBytes, toHex } from '../bytes.ts';
 import type { DecisionAnswer } from '../client/messages.ts';
@@ -23,12 +24,12 @@ export interface RecordBook {
 export interface RecordOptions {
   /** Milliseconds since 1970. Default: in 25 s. */
   readonly expiryMs?: number | undefined;
-  /** 16 bytes. Default: made from the record with a secret of this node. */
+  /** 16 bytes. Default: random, or with a key or an expiry made from the record with a secret of this node. */
   readonly salt?: Uint8Array | undefined;
 }
 
 /** A record with the same salt and expiry has the same id. */
-interface Made {
+export interface Made {
   readonly salt: Uint8Array;
   readonly expiryMs: number;
 }
@@ -52,11 +53,12 @@ export class RecordMaker {
   }
 
   /** Throws the codes of `recordProposal`, `KIND_UNJUDGED` and `KEY_TAKEN`, which names the `winner` in its data. */
-  async make(
-    record: JsonRecord,
-    { expiryMs = Date.now() + DEFAULT_EXPIRY_MS, salt }: RecordOptions = {},
-  ): Promise<Proposal> {
-    const proposal = recordProposal(this.#kernels, record, salt ?? this.#saltOf, expiryMs, this.#book.rules);
+  async make(record: JsonRecord, options: RecordOptions = {}): Promise<Proposal> {
+    // Without a key and an expiry, nothing marks a call as a repetition: equal records are separate proposals.
+    const isRepeatable = record?.key !== undefined || options.expiryMs !== undefined;
+    const { expiryMs = Date.now() + DEFAULT_EXPIRY_MS, salt = isRepeatable ? this.#saltOf : randomBytes(SALT_BYTES) } =
+      options;
+    const proposal = recordProposal(this.#kernels, record, salt, expiryMs, this.#book.rules);
     const unjudged = this.#book.unjudged(record);
     if (unjudged !== null) throw new PqError('KIND_UNJUDGED', unjudged, { kind: record.kind });
     if (record.key === undefined) return proposal;
@@ -106,7 +108,12 @@ export class RecordMaker {
     const approved = (await this.#book.votes(id))?.proposal.proposal;
     if (approved !== undefined && equalBytes(textOf(approved), textOf(proposal))) return approved;
     const winner = toHex(id);
-    const message = `Another record was approved under the key ${key}, as proposal ${winner}: choose another key.`;
+    const quoted = JSON.stringify(key);
+    if (approved === undefined || approved.deletedBytes !== undefined) {
+      const deleted = `A record was approved under the key ${quoted}, as proposal ${winner}. This node no longer has its content: this may be your own record.`;
+      throw new PqError('KEY_TAKEN', deleted, { winner });
+    }
+    const message = `Another record was approved under the key ${quoted}, as proposal ${winner}: choose another key.`;
     throw new PqError('KEY_TAKEN', message, { winner });
   }
 

@@ -7,8 +7,8 @@ import { DecisionsService } from './decisions.ts';
 import type { Desk } from './desk.ts';
 import { Door, type DoorOptions } from './door.ts';
 import { Decisions } from './gen/pq/v1/pq_pb.ts';
-import { jsonMethodOf, serveJson } from './json-calls.ts';
-import { IDLE_TIMEOUT_MS, MAX_REQUEST_BYTES } from './limits.ts';
+import { jsonMethodOf, jsonText, serveJson } from './json-calls.ts';
+import { MAX_REQUEST_BYTES } from './limits.ts';
 import { type Handler, listen } from './listener.ts';
 import { servePageFile } from './page/files.ts';
 import { viewOf } from './page/view.ts';
@@ -34,6 +34,9 @@ export interface Api {
 }
 
 const HOST = '127.0.0.1';
+const MAX_TIMER_MS = 2 ** 31 - 1;
+/** The larger units of the header `grpc-timeout`. */
+const UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000 };
 
 /**
  * Opens the port of the API. Open it before the node starts, so that a port in use or a missing token stops nothing that runs; until
@@ -71,6 +74,7 @@ export async function openApi({ host = HOST, port, token, origins, log }: ApiOpt
       throw new PqError('API_METHOD', 'Send the message as JSON in a POST request, such as {"id": "…"}.');
     }
     if (page !== undefined) return page({ desk: deskNow(), request, response, stopping: stopping.signal });
+    dropFarDeadline(request);
     const method = jsonMethodOf(request);
     received.watch(request, response, method === null ? () => response.destroy() : fail);
     return method === null ? connect(request, response) : serveJson(method, service, request, response);
@@ -126,12 +130,26 @@ function connectHandler(service: DecisionsService, log: Log): Handler {
     'API_PATH',
     'There is nothing here: POST to /pq.v1.Decisions/Propose, or see docs/api.md.',
   );
+  const decode = (bytes: Uint8Array): string => {
+    try {
+      return jsonText(bytes);
+    } catch (error) {
+      return failed(error);
+    }
+  };
+  const jsonOptions = { ignoreUnknownFields: false, textDecoder: { decode } };
   return connectNodeAdapter({
     routes: (router) => void router.service(Decisions, implementation),
     fallback: (request, response) =>
       refuse(request as IncomingMessage, response as ServerResponse, toConnectError(unknownPath, log)),
     readMaxBytes: MAX_REQUEST_BYTES,
-    jsonOptions: { ignoreUnknownFields: false },
-    maxTimeoutMs: IDLE_TIMEOUT_MS,
+    jsonOptions,
   });
+}
+
+/** A timer cannot wait so long, and would end the call at once. */
+function dropFarDeadline({ headers }: IncomingMessage): void {
+  const [, amount, unit = ''] = /^(\d+)([HMS])$/.exec(String(headers['grpc-timeout'])) ?? [];
+  if (Number(amount) * (UNIT_MS[unit] ?? 0) > MAX_TIMER_MS) delete headers['grpc-timeout'];
+  if (Number(headers['connect-timeout-ms']) > MAX_TIMER_MS) delete headers['connect-timeout-ms'];
 }

@@ -6,12 +6,12 @@ import { loadKernels } from '../../src/kernels/load.ts';
 
 const loan = { kind: 'loan', key: 'loan-1', data: { amount: 5 } };
 
-function makerOf(secret: number, answer: DecisionAnswer = { state: 'pending' }): RecordMaker {
+function makerOf(secret: number, answer: DecisionAnswer = { state: 'pending' }, winner?: Uint8Array): RecordMaker {
   const nothing = { found: false, value: new Uint8Array(0) };
   const book = {
     answer: () => answer,
     votes: async () => undefined,
-    query: () => nothing,
+    query: () => (winner ? { found: true, value: winner } : nothing),
     unjudged: ({ kind }: JsonRecord) => (kind === 'loan' ? null : 'Nobody judges this.'),
     rules: {},
   };
@@ -36,6 +36,21 @@ describe('the proposal of a record', () => {
     expect((await maker.make(loan, { expiryMs: 3000 })).expiryMs).toBe(3000);
     const unnamed = { kind: 'loan', data: loan.data };
     for (const expiryMs of [1000, 2000]) expect((await maker.make(unnamed, { expiryMs })).expiryMs).toBe(expiryMs);
+  });
+
+  it('is a new one each time for a record without key, salt and expiry', async () => {
+    const maker = makerOf(1);
+    const made = await Promise.all(Array.from({ length: 50 }, () => maker.make({ kind: 'loan', data: loan.data })));
+    expect(new Set(made.map(({ body }) => body.join())).size).toBe(50);
+  });
+
+  it('gets no advice to take another key if the approved record may be the same', async () => {
+    const error = await makerOf(1, undefined, new Uint8Array(32))
+      .make(loan)
+      .catch((thrown) => thrown);
+    expect(error.code).toBe('KEY_TAKEN');
+    expect(error.message).toContain('this may be your own record');
+    expect(error.message).not.toContain('another key');
   });
 
   it('is not made when no model of the node judges the kind', async () => {

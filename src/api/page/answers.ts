@@ -1,4 +1,4 @@
-/** Answers to the GET requests of the page: see docs/page.md. */
+/** Answers to the GET requests of the page: see docs/api.md. */
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Desk } from '../desk.ts';

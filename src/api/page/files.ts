@@ -21,9 +21,10 @@ const POLICY = [
 
 interface PageFile {
   readonly type: string;
-  readonly tag: string;
+  readonly hash: string;
+  readonly plain: Buffer;
   /** Compressed once. */
-  readonly body: Buffer;
+  readonly gzipped: Buffer;
 }
 
 const opened = new Map<string, Promise<PageFile>>();
@@ -34,11 +35,13 @@ const opened = new Map<string, Promise<PageFile>>();
  */
 export function servePageFile(path: string, request: IncomingMessage, response: ServerResponse): boolean {
   const file = fileAt(path);
-  if (file === undefined || request.method !== 'GET') return false;
+  if (file === undefined || (request.method !== 'GET' && request.method !== 'HEAD')) return false;
   const reading = opened.get(file) ?? read(file);
   opened.set(file, reading);
   reading.then(
-    ({ type, tag, body }) => {
+    ({ type, hash, plain, gzipped }) => {
+      const isGzip = acceptsGzip(String(request.headers['accept-encoding'] ?? ''));
+      const [body, tag] = isGzip ? [gzipped, `"${hash}-gzip"`] : [plain, `"${hash}"`];
       const headers = {
         'content-type': type,
         'content-security-policy': POLICY,
@@ -47,9 +50,16 @@ export function servePageFile(path: string, request: IncomingMessage, response: 
         // A new version of the node may have other files: browsers ask, and mostly hear that nothing has changed.
         'cache-control': 'no-cache',
         etag: tag,
+        vary: 'accept-encoding',
       };
-      if (request.headers['if-none-match'] === tag) response.writeHead(304, headers).end();
-      else response.writeHead(200, { ...headers, 'content-encoding': 'gzip' }).end(body);
+      if (request.headers['if-none-match'] === tag) return void response.writeHead(304, headers).end();
+      response.writeHead(200, {
+        ...headers,
+        'content-length': body.length,
+        ...(isGzip && { 'content-encoding': 'gzip' }),
+      });
+      if (request.method === 'HEAD') response.end();
+      else response.end(body);
     },
     () => {
       opened.delete(file);
@@ -59,18 +69,24 @@ export function servePageFile(path: string, request: IncomingMessage, response: 
   return true;
 }
 
+/** `q=0` refuses an encoding. */
+function acceptsGzip(header: string): boolean {
+  return header.split(',').some((part) => /^\s*gzip\s*(?:;\s*q=(?:1|0\.0*[1-9])[\d.]*\s*)?$/i.test(part));
+}
+
 /** The page itself, its parts in `web/`, and of `build/` only the verifier. */
 function fileAt(path: string): string | undefined {
   if (path === '/') return 'web/index.html';
   const [, part] = /^\/page\/((?:[a-z]+\/)?[a-z-]+\.(?:css|js))$/.exec(path) ?? [];
   if (part !== undefined) return `web/${part}`;
-  const verifier = /^\/verifier\/((?:(?:kernels|protocol)\/(?:[\w-]+\/)*)?[\w-]+\.js|core(?:\.scalar)?\.wasm)$/;
+  const verifier =
+    /^\/verifier\/((?:(?:app|kernels|library|protocol)\/(?:[\w-]+\/)*)?[\w-]+\.js|core(?:\.scalar)?\.wasm)$/;
   const [, module] = verifier.exec(path) ?? [];
   return module && `build/${module}`;
 }
 
 async function read(file: string): Promise<PageFile> {
   const bytes = await readFile(new URL(file, PACKAGE));
-  const tag = `"${createHash('sha256').update(bytes).digest('hex').slice(0, 16)}"`;
-  return { type: TYPES[extname(file)]!, tag, body: await promisify(gzip)(bytes) };
+  const hash = createHash('sha256').update(bytes).digest('hex').slice(0, 16);
+  return { type: TYPES[extname(file)]!, hash, plain: bytes, gzipped: await promisify(gzip)(bytes) };
 }
