@@ -1,6 +1,6 @@
 /**
  * `photon-quasar/client`: the quantum-secure client. It submits proposals to a node over QZMQ and follows each to its certified
- * decision. For Node.js; docs/client.md compares it with `connect` of `photon-quasar`, which speaks HTTP.
+ * decision. For Node.js; docs/library.md compares it with `connect` of `photon-quasar`, which speaks HTTP.
  */
 import { randomBytes } from 'node:crypto';
 import { type JsonRecord, recordProposal, SALT_BYTES } from './app/record-format.ts';
@@ -8,6 +8,7 @@ import { Client, type ClientOptions } from './client/client.ts';
 import { linkTo } from './client/qzmq-link.ts';
 import type { Kernels } from './kernels/kernels.ts';
 import { loadKernels } from './kernels/load.ts';
+import { DecisionProver } from './library/decision-prover.ts';
 import { encodeProposal } from './protocol/blocks/proposal.ts';
 import { committeeOf } from './protocol/committee/committee.ts';
 import { type Genesis, parseGenesis } from './protocol/committee/genesis.ts';
@@ -36,7 +37,8 @@ let kernels: Kernels | undefined;
  * Opens a session with the node at `endpoint` (HOST:PORT, the address at which it listens for other validators).
  *
  * `genesis` is the parsed genesis document, from a source that you trust: the node must prove to be one of its validators. With
- * `reconnect` the client opens a new session when one is lost, and asks again for everything that it waits for.
+ * `reconnect` the client opens a new session when one is lost, and asks again for everything that it waits for. The client checks
+ * the proof of each decision before it reports the decision as certified.
  *
  * Throws `GENESIS_…` for an unusable document, and the reason why the first session could not be opened (`QZMQ_…`).
  *
@@ -52,7 +54,10 @@ export async function connectQzmq(
   options: Omit<ClientOptions, 'connect'> = {},
 ): Promise<Client> {
   const committee = committeeOf(loadKernels(), parseGenesis(genesis));
-  return Client.connect({ ...options, connect: linkTo(endpoint, committee) });
+  return Client.connect(
+    { ...options, connect: linkTo(endpoint, committee) },
+    new DecisionProver(loadKernels(), genesis),
+  );
 }
 
 /**

@@ -6,9 +6,9 @@
 import { HttpNode } from './client/http-node.ts';
 import { PqError } from './errors.ts';
 import { type OpenOptions, openKernels } from './kernels/open.ts';
+import { AnswerVerifier } from './library/answer-verifier.ts';
 import { Connection } from './library/connection.ts';
 import type { Genesis } from './protocol/committee/genesis.ts';
-import { Verifier } from './protocol/proofs/verifier.ts';
 
 export type { Outcome, OutcomeDecision, OutcomeState, OutcomeVote } from './api/outcome.ts';
 export type { Json, JsonObject, JsonRecord } from './app/record-format.ts';
@@ -26,7 +26,7 @@ export interface ConnectOptions extends OpenOptions {
   readonly token?: string;
   /**
    * The parsed genesis document, from a source that you trust. Then no node needs to be trusted: the proof of every decision is checked
-   * before it is reported as final, and the outcome says `verified`.
+   * before it is reported, and `accepted` is true only if `verified` is.
    */
   readonly genesis?: unknown;
 }
@@ -46,9 +46,8 @@ export async function connect(urls: string | readonly string[], options: Connect
   const nodes = [urls].flat().map((url) => new HttpNode(url, options.token));
   if (nodes.length === 0) throw new PqError('API_URL', 'Name the URL of at least one node.');
   const kernels = await openKernels(options);
-  const verifier = options.genesis === undefined ? null : new Verifier(kernels, options.genesis);
-  const rules = (options.genesis as Genesis | undefined)?.application.decide;
-  const connection = new Connection(nodes, kernels, verifier, rules);
+  const verifier = options.genesis === undefined ? null : new AnswerVerifier(kernels, options.genesis);
+  const connection = new Connection(nodes, kernels, verifier, options.genesis as Genesis | undefined);
   const { chainId } = await connection.status();
   if (verifier !== null && verifier.chainId !== chainId) {
     const message = 'These nodes belong to another network than the genesis document: check the URLs and the document.';

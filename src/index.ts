@@ -43,4 +43,10 @@ export { type OwnApiOptions, type StartNodeOptions, startNode } from './library/
 export { type InitHomeOptions, initHome } from './node/home.ts';
 export { createGenesis, type GenesisDetails, type ValidatorDetails, validatorEntry } from './node/new-genesis.ts';
 export type { Genesis, Parameters } from './protocol/committee/genesis.ts';
-export { openVerifier, type VerifiedDecision, type Verifier } from './verify.ts';
+export {
+  type AnswerVerifier,
+  openVerifier,
+  type VerifiedAnswer,
+  type VerifiedDecision,
+  type Verifier,
+} from './verify.ts';

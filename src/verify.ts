@@ -3,10 +3,11 @@
  * but a genesis document that you trust. Runs in any page as an ES module, without a bundler; see docs/verify.md.
  */
 import { type OpenOptions, openKernels } from './kernels/open.ts';
-import { Verifier } from './protocol/proofs/verifier.ts';
+import { AnswerVerifier } from './library/answer-verifier.ts';
 
 export { isPqError, PqError } from './errors.ts';
 export type { OpenOptions, WasmSource } from './kernels/open.ts';
+export type { AnswerVerifier, ExpectedAnswer, VerifiedAnswer } from './library/answer-verifier.ts';
 export type {
   Signer,
   VerifiedCommit,
@@ -24,6 +25,6 @@ export type {
  * const verifier = await openVerifier(genesis);
  * const { decision, signers } = await verifier.verifyProof(proof, id);
  */
-export async function openVerifier(genesis: unknown, options: OpenOptions = {}): Promise<Verifier> {
-  return new Verifier(await openKernels(options), genesis);
+export async function openVerifier(genesis: unknown, options: OpenOptions = {}): Promise<AnswerVerifier> {
+  return new AnswerVerifier(await openKernels(options), genesis);
 }

@@ -11,6 +11,7 @@ export const DECISION_COLOURS = { A: 'approve', R: 'reject', C: 'conflict', E: '
 export const VERDICTS = { A: ['✓', 'approve'], R: ['✕', 'reject'], '-': ['–', 'unsure'] };
 export const REASONS = {
   QUORUM: 'enough validators agree',
+  POOLED: 'the pooled score of all votes decided',
   SPLIT: 'the models disagree, and neither side has enough votes',
   TIMEOUT: 'too few models were sure in time',
   CLAIMED: 'another proposal was first, and only one of them can hold',

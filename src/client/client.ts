@@ -3,7 +3,8 @@
  * events. With `reconnect` it opens a new session after a loss, and asks again for everything that it waits for.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { PqError } from '../errors.ts';
+import { equalBytes } from '../bytes.ts';
+import { isPqError, PqError } from '../errors.ts';
 import { decisionLeaf } from '../protocol/blocks/commit.ts';
 import { encodePayload } from '../protocol/blocks/payload.ts';
 import { NodeMessageReader } from './answers.ts';
@@ -15,8 +16,10 @@ import {
   type ClientMessage,
   type DecisionAnswer,
   encodeClientMessage,
+  ID_BYTES,
   listsOfSubmit,
   MAX_KEPT_EVIDENCE,
+  NO_COMMIT,
   type NodeMessage,
   type NodeStatus,
   type Submitted,
@@ -51,6 +54,17 @@ export interface ClientOptions {
   readonly onProblem?: (error: PqError) => void;
 }
 
+/** The questions that prove a decision. @internal */
+export type ProofSource = Pick<Client, 'proof' | 'epochs'>;
+
+/** The checks of a client that does not trust its node. @internal */
+export interface DecisionChecks {
+  /** The ids of encoded proposals. Throws `SSZ_…` if one cannot be read. */
+  idsOf(proposals: readonly Uint8Array[]): Uint8Array[];
+  /** For each decision leaf: null if commit `index` is proved to hold it, or else the error. */
+  prove(source: ProofSource, index: number, leaves: readonly Uint8Array[]): Promise<(PqError | null)[]>;
+}
+
 /** Pause between two attempts to reconnect: it doubles from the first value up to the second. Milliseconds. */
 const RETRY_MIN_MS = 100;
 const RETRY_MAX_MS = 3000;
@@ -70,7 +84,8 @@ const REFUSED_SUBMITS = new Set([
 export class Client {
   readonly #options: ClientOptions;
   readonly #requests = new ClientRequests();
-  readonly #followed = new Followed();
+  readonly #checks: DecisionChecks | undefined;
+  readonly #followed: Followed;
   #link: ClientLink | null = null;
   /** Proposals that were not sent on this session yet, oldest first. */
   #unsent: Part[] = [];
@@ -81,13 +96,19 @@ export class Client {
   /** True when no new session will come. */
   #isLost = false;
 
-  private constructor(options: ClientOptions) {
+  private constructor(options: ClientOptions, checks: DecisionChecks | undefined) {
     this.#options = options;
+    this.#checks = checks;
+    const source: ProofSource = {
+      proof: (id) => this.#inAnySession(() => this.proof(id)),
+      epochs: (epoch) => this.#inAnySession(() => this.epochs(epoch)),
+    };
+    this.#followed = new Followed(checks && ((index, leaves) => checks.prove(source, index, leaves)));
   }
 
-  /** Connects once. The first failure is thrown, even with `reconnect`. */
-  static async connect(options: ClientOptions): Promise<Client> {
-    const client = new Client(options);
+  /** Connects once. The first failure is thrown, even with `reconnect`. Without `checks`, which `connectQzmq` gives, the client believes its node. */
+  static async connect(options: ClientOptions, checks?: DecisionChecks): Promise<Client> {
+    const client = new Client(options, checks);
     await client.#open();
     return client;
   }
@@ -175,12 +196,35 @@ export class Client {
     return all;
   }
 
-  /** The state of any proposal, own or not, as far as the node knows it. */
+  /** The state of any proposal, own or not, as far as the node knows it. The state `certified` is proved, or the call throws `PROOF_…`. */
   async decision(id: Uint8Array): Promise<DecisionAnswer> {
+    const answer = await this.#reportedDecision(id);
+    if (this.#checks === undefined || !('index' in answer)) return answer;
+    const { state, index, decided } = answer;
+    if (!equalBytes(decided.id, id)) throw otherProposal();
+    if (state === 'decided' && index !== NO_COMMIT) return answer;
+    const [problem] = await this.#checks.prove(this, index, [decisionLeaf(decided, decided.receipt)]);
+    if (problem) throw problem;
+    return answer;
+  }
+
+  /** Repeats a question that a lost session has ended, as long as a new session may come. */
+  async #inAnySession<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
+    for (;;) {
+      try {
+        return await ask();
+      } catch (error) {
+        if (!isPqError(error, 'CLIENT_DISCONNECTED') || this.#isLost) throw error;
+        await delay(RETRY_MIN_MS);
+      }
+    }
+  }
+
+  async #reportedDecision(id: Uint8Array): Promise<DecisionAnswer> {
     return (await this.#ask('decision', (requestId) => ({ kind: 'queryDecision', requestId, id }))).answer;
   }
 
-  /** Listens to events of these topics from now on, instead of earlier ones. The subscription survives reconnects. */
+  /** Listens to events of these topics from now on, instead of earlier ones. Events have no proofs. The subscription survives reconnects. */
   async subscribe(topics: readonly Topic[], onEvent: (event: NodeEvent) => void): Promise<void> {
     this.#topics = topics;
     this.#onEvent = onEvent;
@@ -285,7 +329,7 @@ export class Client {
   }
 
   async #askAgain(id: Uint8Array): Promise<void> {
-    const answer = await this.decision(id).catch(asPqError);
+    const answer = await this.#reportedDecision(id).catch(asPqError);
     if (answer instanceof PqError) {
       // The next session asks again. After any other error nobody would, and the program would wait for ever.
       if (answer.code !== 'CLIENT_DISCONNECTED') this.#followed.lost(id, answer);
@@ -334,9 +378,25 @@ export class Client {
   }
 
   #acknowledged(parts: readonly Part[], submitted: Submitted): void {
+    if (!this.#hasOwnIds(parts, submitted)) return this.#followed.reject(parts, otherProposal);
     this.#followed.acknowledge(parts, submitted);
     const again = parts.filter((part) => part.again).flatMap(idsOf);
     if (again.length > 0) this.#askAllAgain(again).catch((error: unknown) => this.#problem(error));
+  }
+
+  /** With the id of another proposal, a node could prove the decision on that one. */
+  #hasOwnIds(parts: readonly Part[], { ids, refusals }: Submitted): boolean {
+    if (this.#checks === undefined) return true;
+    const proposals = parts.flatMap((part) => part.proposals);
+    const taken = [...proposals.keys()].filter((i) => !refusals.has(i));
+    try {
+      const own = this.#checks.idsOf(taken.map((i) => proposals[i]!));
+      return taken.every((i, k) => equalBytes(own[k]!, ids.subarray(i * ID_BYTES, (i + 1) * ID_BYTES)));
+    } catch (error) {
+      // The node claims to have taken bytes that are no proposal.
+      if (isPqError(error)) return false;
+      throw error;
+    }
   }
 
   #submitFailed(parts: readonly Part[], error: PqError): void {
@@ -383,6 +443,10 @@ function asPqError(error: unknown): PqError {
 
 function unexpected(given: string, due: string): PqError {
   return new PqError('CLIENT_ANSWER', `The node answered with ${given} instead of ${due}.`);
+}
+
+function otherProposal(): PqError {
+  return new PqError('PROOF_ID', 'The node answered about another proposal than the one asked for.');
 }
 
 function closedError(): PqError {

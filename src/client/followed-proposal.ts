@@ -9,7 +9,7 @@ export interface Acknowledged {
   readonly acknowledgedMs: number;
 }
 
-/** A decision that the node reports. It is final once it is {@link Certified}. */
+/** A decision that the node reports, without a proof. It is final once it is {@link Certified}. */
 export interface Decided extends Acknowledged {
   readonly decidedMs: number;
   /** The commit that holds the decision; 0: the proposal expired before voting on it began, and no commit holds it. */
@@ -36,9 +36,9 @@ export class RefusedError<Code extends string = string> extends PqError<Code> {}
 export interface FollowedProposal {
   /** Resolves when the node has written the proposal to its disk. */
   readonly acknowledged: Promise<Acknowledged>;
-  /** Resolves when a commit contains the decision. */
+  /** Resolves when the node reports a decision. It is not proved yet. */
   readonly decided: Promise<Decided>;
-  /** Resolves when a quorum has signed this commit: the decision is final. */
+  /** Resolves when a quorum has signed this commit: the decision is final. Rejects with `PROOF_…` or `CERTIFICATE_…` if the node cannot prove it. */
   readonly certified: Promise<Certified>;
 }
 

@@ -3,7 +3,7 @@
  * lists, as they travel, and a decision becomes an object only for the program that waits for it.
  */
 import { PqError } from '../errors.ts';
-import { DECISION_LEAF_BYTES, decodeDecisionLeaf } from '../protocol/blocks/commit.ts';
+import { DECISION_LEAF_BYTES, decodeDecisionLeaf, splitLeaves } from '../protocol/blocks/commit.ts';
 import { IdPlaces } from '../protocol/id-places.ts';
 import { type Acknowledged, type Certified, type Decided, RefusedError } from './followed-proposal.ts';
 import { ID_BYTES, type Submitted, submitEnd } from './messages.ts';
@@ -49,7 +49,11 @@ interface Reported {
   readonly leaves: Uint8Array;
 }
 
+/** For each decision leaf: null if commit `index` is proved to hold it, or else the error. */
+type Prove = (index: number, leaves: readonly Uint8Array[]) => Promise<(PqError | null)[]>;
+
 export class Followed {
+  readonly #prove: Prove | undefined;
   /** Gives each acknowledged proposal its place in the next three lists. */
   readonly #places = new IdPlaces(crypto.getRandomValues(new Uint8Array(16)));
   readonly #parts: (Part | undefined)[] = [];
@@ -64,6 +68,11 @@ export class Followed {
   #reported: Reported[] = [];
   #pending = 0;
   #certifiedIndex = 0;
+
+  /** Without `prove`, the word of the node makes a decision certified. */
+  constructor(prove?: Prove) {
+    this.#prove = prove;
+  }
 
   /** Proposals that have no end yet. */
   get pending(): number {
@@ -145,10 +154,20 @@ export class Followed {
   }
 
   #certify(reported: Reported): void {
+    if (this.#prove === undefined) this.#endAll(reported, []);
+    else
+      void this.#prove(reported.index, splitLeaves(reported.leaves)).then((problems) =>
+        this.#endAll(reported, problems),
+      );
+  }
+
+  /** `problems`: the errors of the decisions that could not be proved, by their places. */
+  #endAll(reported: Reported, problems: readonly (PqError | null)[]): void {
     const certifiedMs = performance.now();
     for (let at = 0; at < reported.leaves.length; at += DECISION_LEAF_BYTES) {
       const place = this.#places.find(reported.leaves, at);
-      if (place >= 0) this.#finish(place, (part, i) => ({ ...decidedOf(part, i, reported, at), certifiedMs }));
+      const problem = problems[at / DECISION_LEAF_BYTES];
+      if (place >= 0) this.#finish(place, (part, i) => problem ?? { ...decidedOf(part, i, reported, at), certifiedMs });
     }
   }
 

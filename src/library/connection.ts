@@ -5,8 +5,9 @@ import type { HttpNode } from '../client/http-node.ts';
 import type { NodeProblem, Topic } from '../client/messages.ts';
 import { isPqError, PqError } from '../errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
-import type { Verifier } from '../protocol/proofs/verifier.ts';
+import type { Genesis } from '../protocol/committee/genesis.ts';
 import type { DecisionRules } from '../protocol/types.ts';
+import { type AnswerVerifier, idOf } from './answer-verifier.ts';
 import {
   DEFAULT_TIMEOUT_MS,
   DEFAULT_TOPICS,
@@ -18,10 +19,9 @@ import {
   type SubmitOptions,
 } from './decisions.ts';
 import { eventsIn } from './event-stream.ts';
-import { FollowingVerifier } from './following-verifier.ts';
 import { type ProvenMemory, type SyncOptions, syncMemory } from './hallucinations.ts';
 import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from './json-outcome.ts';
-import { epochsOf, idOf, OutcomeChecker } from './outcome-checker.ts';
+import { epochsOf, OutcomeChecker, requireAbout } from './outcome-checker.ts';
 
 /** Nodes take an expiry of up to 30 s ahead of their clock. The rest is for clocks that differ. Milliseconds. */
 const EXPIRY_MS = 25_000;
@@ -49,6 +49,11 @@ interface JsonStatus {
   readonly pooledKinds?: readonly string[];
 }
 
+/** The part of a genesis state that names the shared models. */
+interface LearningState {
+  readonly learning?: { readonly models?: readonly { readonly name: string }[] };
+}
+
 /** Until when unknown proposals are asked for again, and until when dead or busy nodes are. By `performance.now()`. */
 interface Patience {
   readonly untilMs: number;
@@ -62,20 +67,21 @@ type Ask = (node: HttpNode, waitMs: number) => Promise<Outcome>;
 export class Connection implements Decisions {
   readonly #nodes: readonly HttpNode[];
   readonly #kernels: Kernels;
-  readonly #verifier: FollowingVerifier | null;
   readonly #checker: OutcomeChecker | null;
+  /** The name of the first shared model in the genesis document. */
+  readonly #firstModel: string | undefined;
   /** The ids of records depend on these rules. They come from the genesis document, or else from a node. */
   #rules: DecisionRules;
   /** The node that answered last. Calls begin with it. */
   #current = 0;
 
-  /** `rules`: of the genesis document that `verifier` has. */
-  constructor(nodes: readonly HttpNode[], kernels: Kernels, verifier: Verifier | null, rules: DecisionRules = {}) {
+  /** `genesis`: the document that `verifier` has. */
+  constructor(nodes: readonly HttpNode[], kernels: Kernels, verifier: AnswerVerifier | null, genesis?: Genesis) {
     this.#nodes = nodes;
     this.#kernels = kernels;
-    this.#rules = rules;
-    this.#verifier = verifier && new FollowingVerifier(verifier);
-    this.#checker = this.#verifier && new OutcomeChecker(kernels, this.#verifier, rules);
+    this.#rules = genesis?.application.decide ?? {};
+    this.#firstModel = (genesis?.application.state as LearningState | undefined)?.learning?.models?.[0]?.name;
+    this.#checker = verifier && new OutcomeChecker(verifier);
   }
 
   async submit(record: JsonRecord, options: SubmitOptions = {}): Promise<string> {
@@ -90,12 +96,16 @@ export class Connection implements Decisions {
     const { timeout = 0, votes = false, proof = false, signal } = options;
     return this.#ask(timeout, signal, async (node, waitMs) => {
       const request = { id, wait: durationOf(waitMs), votes, proof };
-      const outcome = outcomeOf(await node.call<JsonProposal>('Get', request, waitMs, signal));
-      return this.#checker?.check(node, outcome, null) ?? outcome;
+      const answer = await node.call<JsonProposal>('Get', request, waitMs, signal);
+      requireAbout(id, answer);
+      return this.#checker?.check(node, answer, id, signal) ?? outcomeOf(answer);
     });
   }
 
-  /** See {@link Decisions.watch}. Throws `API_UNREACHABLE` when the connection to the node breaks. Call it again to watch at another node. */
+  /**
+   * See {@link Decisions.watch}. Events have no proofs: confirm a decision with {@link get}. Throws `API_UNREACHABLE` when the connection to
+   * the node breaks. Call it again to watch at another node.
+   */
   async *watch(
     topics: readonly Topic[] = DEFAULT_TOPICS,
     { signal }: { readonly signal?: AbortSignal } = {},
@@ -122,12 +132,14 @@ export class Connection implements Decisions {
 
   /** As for {@link Decisions.syncSharedMemory}. Throws `CLIENT_NO_GENESIS` if the connection was made without the genesis document. */
   async syncSharedMemory(options: SyncOptions = {}): Promise<ProvenMemory> {
-    const trusted = this.#verifier;
-    if (trusted === null) {
+    const trusted = this.#checker?.following;
+    if (trusted === undefined) {
       const message = 'Only the genesis document can prove a shared model: connect(urls, { genesis }).';
       throw new PqError('CLIENT_NO_GENESIS', message);
     }
-    return syncMemory(options, (model, commit, check) =>
+    // Without a name, the node could answer with any model of the network.
+    const named = { ...options, model: options.model || (this.#firstModel ?? '') };
+    return syncMemory(named, (model, commit, check) =>
       this.#try({ untilMs: 0, patientUntilMs: 0 }, undefined, async (node) => {
         const { proof = '' } = await node.call<{ readonly proof?: string }>('SharedModel', { model, commit }, 0);
         return check(fromBase64(proof), (bytes) =>
@@ -153,8 +165,10 @@ export class Connection implements Decisions {
           waitMs,
           signal,
         );
-        const outcome = outcomeOf(answer);
-        return this.#checker?.check(node, outcome, submission) ?? outcome;
+        if (this.#checker === null) return outcomeOf(answer);
+        // Also while it is pending: the caller may ask for this id later, and would get the proof of another record.
+        if (answer.id !== id) await this.#checker.requireEarlier(node, answer, record, signal);
+        return this.#checker.check(node, answer, answer.id, signal);
       });
     } catch (error) {
       // Refused as late, because earlier tries took too long. One of them may have reached a node.

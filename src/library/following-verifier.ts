@@ -5,15 +5,15 @@ import type { Verifier } from '../protocol/proofs/verifier.ts';
 export type EpochsFrom = (epoch: number) => Promise<Uint8Array>;
 
 /** Checks proofs of later epochs too: it follows the changes of the committee when it meets one. */
-export class FollowingVerifier {
-  readonly #verifier: Verifier;
+export class FollowingVerifier<Checks extends Verifier = Verifier> {
+  readonly #verifier: Checks;
   #following: Promise<void> | null = null;
 
-  constructor(verifier: Verifier) {
+  constructor(verifier: Checks) {
     this.#verifier = verifier;
   }
 
-  async check<Shown>(verify: (verifier: Verifier) => Promise<Shown>, epochsFrom: EpochsFrom): Promise<Shown> {
+  async check<Shown>(verify: (verifier: Checks) => Promise<Shown>, epochsFrom: EpochsFrom): Promise<Shown> {
     for (;;) {
       const { epoch } = this.#verifier;
       try {

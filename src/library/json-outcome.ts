@@ -21,11 +21,12 @@ export interface JsonProposal {
 }
 
 export function outcomeOf(proposal: JsonProposal): Outcome {
-  const { id, state, accepted = false, decision, votes, proof, record, salt, expireTime } = proposal;
+  const { id, state, accepted, decision, votes, proof, record, salt, expireTime } = proposal;
   return {
     id,
     state,
-    accepted,
+    accepted:
+      accepted === true && state === 'FINAL' && decision === 'APPROVED' && (proposal.execution ?? 'OK') === 'OK',
     ...(proposal.problem && { problem: proposal.problem }),
     ...(decision && {
       decision,
@@ -57,5 +58,8 @@ export function toBase64(bytes: Uint8Array): string {
 }
 
 export function fromBase64(text: string): Uint8Array {
-  return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+  const characters = atob(text);
+  const bytes = new Uint8Array(characters.length);
+  for (let i = 0; i < bytes.length; i++) bytes[i] = characters.charCodeAt(i);
+  return bytes;
 }

@@ -1,86 +1,86 @@
 import type { Outcome } from '../api/outcome.ts';
-import { RECEIPT, receiptName } from '../app/application.ts';
-import { type JsonRecord, recordProposal } from '../app/record-format.ts';
-import { toHex } from '../bytes.ts';
+import type { JsonRecord } from '../app/record-format.ts';
 import type { HttpNode } from '../client/http-node.ts';
 import { PqError } from '../errors.ts';
-import type { Kernels } from '../kernels/kernels.ts';
-import { encodeProposal, identifyProposal } from '../protocol/blocks/proposal.ts';
-import { CONFIDENCE_MAX } from '../protocol/constants.ts';
-import type { VerifiedDecision } from '../protocol/proofs/verifier.ts';
-import type { DecisionRules } from '../protocol/types.ts';
-import type { EpochsFrom, FollowingVerifier } from './following-verifier.ts';
+import { type AnswerVerifier, provedOutcome } from './answer-verifier.ts';
+import { type EpochsFrom, FollowingVerifier } from './following-verifier.ts';
 import { fromBase64, type JsonProposal, outcomeOf } from './json-outcome.ts';
 
-/** A submitted record. The same salt and expiry in every repetition make it the same proposal at every node. */
-export interface Submission {
-  readonly record: JsonRecord;
-  readonly salt: Uint8Array;
-  readonly expiryMs: number;
-}
+/** How long a node may take to decide on an earlier proposal of the same record. Milliseconds. */
+const EARLIER_WAIT_MS = 10_000;
 
-/** The id of a record's proposal in a chain with these rules. Throws `RECORD_…` for a record that no node takes. */
-export function idOf(kernels: Kernels, rules: DecisionRules, { record, salt, expiryMs }: Submission): string {
-  const proposal = recordProposal(kernels, record, salt, expiryMs, rules);
-  return toHex(identifyProposal(kernels, encodeProposal(proposal)).id);
-}
-
-/** Checks the final decisions that a node reports, by their proofs. It trusts only the genesis document. */
+/** Makes outcomes of the answers of a node's API. It trusts only the genesis document. */
 export class OutcomeChecker {
-  readonly #kernels: Kernels;
-  readonly #rules: DecisionRules;
-  readonly #verifier: FollowingVerifier;
+  readonly following: FollowingVerifier<AnswerVerifier>;
+  readonly #verifier: AnswerVerifier;
 
-  constructor(kernels: Kernels, verifier: FollowingVerifier, rules: DecisionRules) {
-    this.#kernels = kernels;
-    this.#rules = rules;
+  constructor(verifier: AnswerVerifier) {
     this.#verifier = verifier;
+    this.following = new FollowingVerifier(verifier);
   }
 
   /**
-   * The outcome with a decision that its proof shows, or as it is while it is not final. `own`: the record that it must be about. Throws
-   * `PROOF_…`, `CERTIFICATE_…`, `SSZ_…` or `LEAF_…` when the node cannot prove what it said.
+   * The outcome of proposal `id`, with a decision only if its proof shows it. If a final answer has no proof, the node is asked for it.
+   * Throws `PROOF_…`, `CERTIFICATE_…`, `SSZ_…` or `LEAF_…` when the node cannot prove what it said.
    */
-  async check(node: HttpNode, outcome: Outcome, own: Submission | null): Promise<Outcome> {
-    if (outcome.state !== 'FINAL') return outcome;
+  async check(node: HttpNode, answer: JsonProposal, id: string, signal?: AbortSignal): Promise<Outcome> {
+    requireAbout(id, answer);
+    if (answer.state !== 'FINAL') {
+      const { state, problem } = answer;
+      const open = { id, state: state === 'DECIDED' ? state : 'PENDING', accepted: false } as const;
+      return { ...open, ...(problem && { problem }), verified: false };
+    }
     // Expired before any commit held it: there is nothing to prove.
-    if (outcome.commit === 0) return { ...outcome, accepted: false, decision: 'EXPIRED', verified: false };
-    const { id } = outcome;
-    const known = outcomeOf(await node.call<JsonProposal>('Get', { id, votes: true, proof: true }, 0));
-    this.#requireSame(id, own, { ...known, ...outcome });
-    const { decision, commit } = await this.#verifyProof(node, id, known.proof);
-    const isApproved = decision.decision === 'APPROVED';
-    const { execution: _, ...rest } = outcome;
+    if (answer.decision === 'EXPIRED' && Number(answer.commit ?? 0) === 0) {
+      const expired = { decision: 'EXPIRED', reason: 'TIMEOUT', confidence: 0, commit: 0 } as const;
+      return { id, state: 'FINAL', accepted: false, ...expired, verified: false };
+    }
+    const proof = answer.proof ?? (await node.call<JsonProposal>('Get', { id, proof: true }, 0, signal)).proof;
+    const shown = await this.following.check(
+      (verifier) => verifier.verifyAnswer({ ...answer, proof }, { id }),
+      epochsOf(node),
+    );
+    const { votes, winner, salt, expiryMs, proof: bytes } = outcomeOf(answer);
+    const unchecked = [...(votes ? ['votes'] : []), ...(winner ? ['winner'] : [])];
     return {
-      ...rest,
-      accepted: isApproved && decision.receipt === RECEIPT.OK,
-      decision: decision.decision,
-      reason: decision.reason,
-      confidence: decision.confidence / CONFIDENCE_MAX,
-      commit: commit.index,
-      ...(isApproved && { execution: receiptName(decision.receipt) }),
-      verified: true,
+      ...provedOutcome(shown),
+      ...(shown.record && { record: shown.record, salt: salt!, expiryMs: expiryMs! }),
+      ...(bytes && { proof: bytes }),
+      ...(votes && { votes }),
+      ...(winner && { winner }),
+      ...(unchecked.length > 0 && { unchecked }),
     };
   }
 
-  /**
-   * The id is the hash of the record, its salt and its expiry. A record that was proposed before under its key has those of that time,
-   * which the node still knows.
-   */
-  #requireSame(id: string, own: Submission | null, { record, salt, expiryMs }: Outcome): void {
-    if (own !== null && id === idOf(this.#kernels, this.#rules, own)) return;
-    const shown = own?.record ?? record;
-    // Payments, and records whose text the node has deleted.
-    if (own === null && shown === undefined) return;
-    const isSame =
-      shown && salt && expiryMs && id === idOf(this.#kernels, this.#rules, { record: shown, salt, expiryMs });
-    if (!isSame)
-      throw new PqError('PROOF_ID', 'The node answered about another record than the one asked for.', { id });
+  /** Throws `PROOF_ID` unless the node has answered a submission with an earlier proposal of the same record. */
+  async requireEarlier(node: HttpNode, answer: JsonProposal, record: JsonRecord, signal?: AbortSignal): Promise<void> {
+    const { id } = answer;
+    if (record.key === undefined) throw otherProposal(id);
+    this.#verifier.recordOf(id, await withSalt(node, answer, signal), record);
   }
+}
 
-  #verifyProof(node: HttpNode, id: string, proof: Uint8Array = new Uint8Array(0)): Promise<VerifiedDecision> {
-    return this.#verifier.check((verifier) => verifier.verifyProof(proof, id), epochsOf(node));
-  }
+/**
+ * A record that was proposed before under its key keeps the id, the salt and the expiry of that time. Older nodes name the last two only
+ * with the votes, so the call may wait for the decision.
+ */
+export async function withSalt<Answer extends Pick<JsonProposal, 'id' | 'salt' | 'expireTime'>>(
+  node: HttpNode,
+  answer: Answer,
+  signal?: AbortSignal,
+): Promise<Answer | JsonProposal> {
+  if (answer.salt !== undefined) return answer;
+  const request = { id: answer.id, votes: true, wait: `${EARLIER_WAIT_MS / 1000}s` };
+  return node.call<JsonProposal>('Get', request, EARLIER_WAIT_MS, signal);
+}
+
+/** Throws `PROOF_ID` for an answer with another id. */
+export function requireAbout(id: string, answer: JsonProposal): void {
+  if (answer.id !== id) throw otherProposal(id);
+}
+
+function otherProposal(id: string): PqError {
+  return new PqError('PROOF_ID', 'The node answered about another record than the one asked for.', { id });
 }
 
 export function epochsOf(node: HttpNode): EpochsFrom {

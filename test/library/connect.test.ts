@@ -112,6 +112,19 @@ test('with a genesis document, the word of a node without a proof counts for not
   await expect(elsewhere).rejects.toMatchObject({ code: 'CLIENT_OTHER_CHAIN' });
 });
 
+test('without a genesis document, an answer that contradicts itself is not accepted', async () => {
+  for (const change of [
+    { state: 'DECIDED' },
+    { decision: 'REJECTED' },
+    { execution: 'KEY_EXISTS' },
+    { accepted: 'no' },
+  ]) {
+    const network = await connect((await standIn(() => [200, { ...APPROVED, ...change }])).url);
+    expect(await network.get(ID)).toMatchObject({ accepted: false });
+    await expect(network.get('cd'.repeat(32))).rejects.toMatchObject({ code: 'PROOF_ID' });
+  }
+});
+
 test('a node that takes a call and never answers is given up', async () => {
   const frozen = await standIn(() => new Promise(() => undefined));
   const healthy = await standIn(() => [200, APPROVED]);

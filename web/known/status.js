@@ -51,7 +51,7 @@ export function statusOf(network, silentMs) {
 function wellText({ size, faulty, equalStake }) {
   if (faulty === 0)
     return size === 1 ? 'This network has one validator.' : 'All validators are here, and all are needed.';
-  const spare = equalStake === null ? 'up to a third of the stake' : `up to ${Math.floor(faulty / equalStake)}`;
+  const spare = equalStake === null ? 'less than a third of the stake' : `up to ${Math.floor(faulty / equalStake)}`;
   return `All ${size} validators are here; ${spare} may fail or lie without harm.`;
 }
 

@@ -89,7 +89,7 @@ export const EXPLANATIONS = {
     ({
       hello,
     }) => html`<p>A proof is a decision with the signatures of enough validators. Your browser checks them with the same WebAssembly code that the validators run. It trusts only the list of validators' keys, the genesis document.</p>
-      <p><b>A node that lies to you cannot pass this check.</b> Try it: forge it.</p>
+      <p><b>A changed decision or record cannot pass this check.</b> Try it: forge it. No proof covers the votes, the times and the figures of this page.</p>
       <p>This page got its code and the genesis document from this node. To trust nobody, take both from somebody else and check there: <code>npx pq verify</code>. The id of the right document is <code>${hello.chainId}</code></p>`,
   ],
   learn: [
@@ -100,7 +100,8 @@ export const EXPLANATIONS = {
         const published = evidence > 0 && html`<tr><th>Published labels</th><td>${evidence}</td></tr>`;
         return html`<h4>${model}</h4><table><tr><th>Votes with</th><td>state ${round} <code>${hash}</code></td></tr>${published}</table>`;
       });
-      return html`<p>Each member trains on its own labels, which stay with it, and sends only one small gradient. The network agrees on one shared model. Up to a third of the members may send garbage: robust averaging throws it out.</p>
+      return html`<p>Each member trains on its own labels, and sends gradients in place of its rows. The network agrees on one shared model. If less than a third of the members send garbage, robust averaging limits its effect.</p>
+      <p><b>Gradients are not private.</b> Every member stores them, and they can reveal which rows a member learned from, and their labels.</p>
       <p>The curve shows how often each state is right on labels that this node keeps back to judge by. The squares show which members taught it, newest on the right. A new state votes only after the members have judged it.</p>${rows}`;
     },
   ],

@@ -25,7 +25,7 @@ function contentOf(states, names, self) {
   const last = states.at(-1);
   if (last === undefined) return quiet('This network trains no model together.', 'Its genesis document names none.');
   if (last.round === 0) {
-    const text = `Members train “${last.model}” on labels that never leave them. The first round begins when enough of them have some.`;
+    const text = `Members train “${last.model}” on their own labels, and exchange gradients. The first round begins when enough of them have some.`;
     return quiet('Nothing has been learned yet.', text);
   }
   const say =

@@ -4,6 +4,8 @@ import { DECISIONS, duration } from '../words.js';
 
 /** For a larger committee, a bar replaces the names. */
 const MAX_NAMES = 8;
+/** The decisions of the API, by their letters in the view. */
+const NAMES = { A: 'APPROVED', R: 'REJECTED', C: 'CONFLICT', E: 'EXPIRED' };
 
 async function bytesAt(url) {
   const response = await fetch(url).catch(() => {
@@ -11,6 +13,13 @@ async function bytesAt(url) {
   });
   if (!response.ok) throw new Error(`The node answered ${response.status}.`);
   return response;
+}
+
+/** The node's answer about a proposal, with its proof. The cookie of the page admits only GET requests. */
+async function answerOf(id, withRecord) {
+  const message = JSON.stringify({ id, proof: true, votes: withRecord });
+  const query = new URLSearchParams({ connect: 'v1', encoding: 'json', message });
+  return (await bytesAt(`pq.v1.Decisions/Get?${query}`)).json();
 }
 
 /** The verifier and the keys of all validators are loaded at the first use. */
@@ -25,6 +34,8 @@ async function openVerifier() {
 export class Proofs {
   #verifier;
   #shown = null;
+  /** The verifier takes one chain of epochs at a time. */
+  #following = Promise.resolve();
 
   constructor() {
     byId('check').addEventListener('click', () => this.#draw(false));
@@ -41,21 +52,30 @@ export class Proofs {
     return this.#draw(false);
   }
 
-  /** Returns the verified decision and the duration of the check. Throws the error of the verifier. */
-  async check({ id }, isForged = false) {
+  /** Checks the decision that the page shows. Returns the verified answer and the duration of the check. Throws the error of the verifier. */
+  async check({ id, decision }, { isForged = false, withRecord = false } = {}) {
     this.#verifier ??= openVerifier();
     // The next check tries again.
     this.#verifier.catch(() => this.reset());
-    const [verifier, response] = await Promise.all([this.#verifier, bytesAt(`v1/proof?id=${id}`)]);
-    const proof = new Uint8Array(await response.arrayBuffer());
+    // A node may be too busy to search for an old record.
+    const asked = answerOf(id, withRecord).catch((error) => (withRecord ? answerOf(id, false) : Promise.reject(error)));
+    const [verifier, answer] = await Promise.all([this.#verifier, asked]);
+    if (answer.state !== 'FINAL') throw new Error('The decision is not final yet.');
+    const proof = Uint8Array.from(atob(answer.proof ?? ''), (character) => character.charCodeAt(0));
+    const said = { decision: NAMES[decision.decision], reason: decision.reason, commit: decision.index };
+    const verify = () => verifier.verifyAnswer({ ...answer, ...said, proof }, { id });
     if (isForged) proof[proof.length >> 1] ^= 1;
     const beginMs = performance.now();
-    const shown = await verifier.verifyProof(proof, id).catch(async (error) => {
+    const shown = await verify().catch(async (error) => {
       if (error.code !== 'CERTIFICATE_EPOCH') throw error;
       // The committee has changed since genesis. The chain of epochs proves the new one.
-      const chain = await bytesAt(`v1/epochs?from=${verifier.epoch}`);
-      await verifier.follow(new Uint8Array(await chain.arrayBuffer()));
-      return verifier.verifyProof(proof, id);
+      const follow = async () => {
+        const chain = await bytesAt(`v1/epochs?from=${verifier.epoch}`);
+        await verifier.follow(new Uint8Array(await chain.arrayBuffer()));
+      };
+      this.#following = this.#following.then(follow, follow);
+      await this.#following;
+      return verify();
     });
     return { ...shown, tookMs: Math.max(1, performance.now() - beginMs) };
   }
@@ -63,7 +83,7 @@ export class Proofs {
   async #draw(isForged) {
     if (this.#shown === null) return;
     const { network, proposal } = this.#shown;
-    const result = await this.check(proposal, isForged).then(
+    const result = await this.check(proposal, { isForged }).then(
       (shown) => resultOf(network, shown),
       (error) => refusalOf(error, isForged),
     );
@@ -72,17 +92,20 @@ export class Proofs {
   }
 }
 
-function resultOf({ names }, { decision, commit, signers, stake, totalStake, tookMs, chainId }) {
+function resultOf({ names }, { decision, accepted, commit, signers, stake, totalStake, tookMs, chainId }) {
   const signed = new Set(signers.map(({ name }) => name));
   const marks = names.map(
     (name) => html`<li class="${signed.has(name) && 'yes'}">${signed.has(name) && '✓ '}${name}</li>`,
   );
   const share = html`<div class="tally" data-css="--part:${(100 * stake) / totalStake}%"></div>`;
   const [, word] = DECISIONS[decision.decision === 'EXPIRED' ? 'E' : decision.decision[0]];
-  return html`<b>✓ “${word}” is proved</b>
+  return html`<b>✓ “${word}” is proved${failure({ decision, accepted })}</b>
     ${names.length > MAX_NAMES ? share : html`<ul aria-label="Signed by">${marks}</ul>`}
     <p>${signers.length} of ${names.length} signed commit ${commit.index}. Your browser checked their post-quantum signatures in ${duration(tookMs)}. It trusts only the keys in genesis ${chainId.slice(0, 8)}…</p>`;
 }
+
+const failure = ({ decision, accepted }) =>
+  decision.decision === 'APPROVED' && !accepted && ', but it was not carried out';
 
 function refusalOf({ code, message }, isForged) {
   const why = isForged && code !== undefined ? 'One bit of the proof was changed, and your browser noticed.' : message;
@@ -96,6 +119,7 @@ export const refusedText = ({ code, message }) =>
   code === undefined ? html`not checked: ${message}` : html`✕ refused: ${code}`;
 
 /** The text for the explanation of a decision. */
-export function provedText({ commit, signers, tookMs }) {
-  return html`✓ checked by your browser in ${duration(tookMs)}: commit ${commit.index}, signed by ${signers.map(({ name }) => name).join(', ')}`;
+export function provedText({ decision, accepted, record, commit, signers, tookMs }) {
+  const what = record === undefined ? 'the decision on this id' : 'the decision and the record';
+  return html`✓ checked by your browser in ${duration(tookMs)}: ${what}${failure({ decision, accepted })}. Commit ${commit.index}, signed by ${signers.map(({ name }) => name).join(', ')}. The title, the votes and the times are only the word of this node.`;
 }

@@ -45,9 +45,13 @@ export class Sheet {
     );
     // Meanwhile the sheet may show something else.
     const [proved, held] = [byId('proved'), byId('record')];
-    const reading = recordOf(proposal).then((record) => record && put(held, recordText(record)));
-    put(proved, await this.proofs.check(proposal).then(provedText, refusedText));
-    await reading;
+    await this.proofs.check(proposal, { withRecord: true }).then(
+      (shown) => {
+        put(proved, provedText(shown));
+        if (shown.record !== undefined) put(held, recordText(shown.record));
+      },
+      (error) => put(proved, refusedText(error)),
+    );
   }
 
   block(network, { round, author, parents, older }) {
@@ -95,13 +99,6 @@ export class Sheet {
     this.dialog.firstElementChild.scrollTop = 0;
   }
 }
-
-/** The record of a decided proposal. Null for a payment, and if the node does not have it any more or does not answer. */
-const recordOf = ({ id }) =>
-  fetch(`v1/record?id=${id}`).then(
-    (response) => (response.ok ? response.json() : null),
-    () => null,
-  );
 
 const recordText = ({ kind, key, data }) =>
   html`<h4>Record of kind ${kind}${key && html`, key <b>${key}</b>`}</h4><pre>${JSON.stringify(data, null, 2)}</pre>`;

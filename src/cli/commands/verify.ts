@@ -1,15 +1,17 @@
 /** `pq verify FILE --genesis FILE`: checks a certificate or a proof with nothing but the two files. No node, no network. */
 import type { Command } from 'commander';
+import { escapeControls } from '../../api/escape.ts';
 import { receiptName } from '../../app/application.ts';
+import { recordText } from '../../app/record-format.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
+import { AnswerVerifier, type VerifiedAnswer } from '../../library/answer-verifier.ts';
 import { EPOCH_CHAIN_FIXED_BYTES } from '../../protocol/proofs/epoch-chain.ts';
 import { MODEL_PROOF_FIXED_BYTES } from '../../protocol/proofs/model-proof.ts';
 import type { Hallucination } from '../../protocol/proofs/model-state.ts';
 import { PROOF_FIXED_BYTES } from '../../protocol/proofs/proof.ts';
 import {
   type VerifiedCommit,
-  type VerifiedDecision,
   type VerifiedEquivocation,
   type VerifiedModel,
   Verifier,
@@ -24,6 +26,14 @@ import { harmless, Terminal } from '../ui/terminal.ts';
 /** Errors that a chain of epochs, or a newer chain, may solve. */
 const OTHER_EPOCH = new Set(['CERTIFICATE_EPOCH', 'EVIDENCE_EPOCH']);
 const MAX_CERTIFICATE_BYTES = 4 * 1024 * 1024;
+/** JSON with one of these fields speaks of a decision, so it needs the proof of this decision. */
+const DECISION_FIELDS = ['id', 'state', 'accepted', 'decision', 'execution', 'record'];
+
+/** The bytes of a certificate or proof, and the other fields of the file if it is JSON. */
+interface Content {
+  readonly bytes: Uint8Array;
+  readonly fields: Readonly<Record<string, unknown>>;
+}
 
 /** A state of a shared model without its weights. */
 type StateReport = Omit<Hallucination, 'weights'>;
@@ -33,8 +43,10 @@ type ModelReport = Omit<VerifiedModel, 'inForce' | 'head'> & {
 };
 
 /** The content of a valid certificate or proof, as `--json` prints it. Hashes are hex. */
-export type VerifiedReport = (VerifiedCommit | VerifiedDecision | ModelReport) & {
+export type VerifiedReport = (VerifiedCommit | VerifiedAnswer | ModelReport) & {
   readonly verified: true;
+  /** The fields of a JSON file that the proof does not cover. */
+  readonly unchecked: readonly string[];
   /** Size of the certificate or proof. */
   readonly bytes: number;
 };
@@ -100,23 +112,41 @@ export async function verifyWithGenesis(
   genesisJson: unknown,
   { id, chain }: { readonly id?: string | undefined; readonly chain?: Uint8Array | undefined } = {},
 ): Promise<VerifiedReport | RefusedReport> {
-  const verifier = new Verifier(loadKernels(), genesisJson);
+  const verifier = new AnswerVerifier(loadKernels(), genesisJson);
   try {
     if (chain !== undefined) await verifier.follow(requireChain(chain));
-    const bytes = contentOf(file);
-    return { verified: true, ...(await shownBy(verifier, bytes, id)), bytes: bytes.length };
+    const content = contentOf(file);
+    // Every kind of proof covers the commit.
+    const unchecked = Object.keys(content.fields).filter((field) => field !== 'commit');
+    return { verified: true, unchecked, ...(await shownBy(verifier, content, id)), bytes: content.bytes.length };
   } catch (error) {
     return refusal(error, chain);
   }
 }
 
 async function shownBy(
-  verifier: Verifier,
-  bytes: Uint8Array,
+  verifier: AnswerVerifier,
+  { bytes, fields }: Content,
   id: string | undefined,
-): Promise<VerifiedCommit | VerifiedDecision | ModelReport> {
-  if (id !== undefined || firstOffset(bytes) === PROOF_FIXED_BYTES) return verifier.verifyProof(bytes, id);
-  if (firstOffset(bytes) !== MODEL_PROOF_FIXED_BYTES) return verifier.verifyCertificate(bytes);
+): Promise<VerifiedCommit | VerifiedAnswer | ModelReport> {
+  if (id !== undefined || firstOffset(bytes) === PROOF_FIXED_BYTES)
+    return verifier.verifyAnswer({ ...fields, proof: bytes }, { id });
+  const shown =
+    firstOffset(bytes) === MODEL_PROOF_FIXED_BYTES
+      ? await modelShownBy(verifier, bytes)
+      : await verifier.verifyCertificate(bytes);
+  const { commit = shown.commit.index, ...others } = fields;
+  const field =
+    String(commit) === String(shown.commit.index) ? DECISION_FIELDS.find((name) => name in others) : 'commit';
+  if (field === undefined) return shown;
+  throw new PqError(
+    'PROOF_MISMATCH',
+    `The proof does not show the field "${field}" of the file: do not use this file.`,
+    { field },
+  );
+}
+
+async function modelShownBy(verifier: Verifier, bytes: Uint8Array): Promise<ModelReport> {
   const { inForce, head, ...shown } = await verifier.verifyModel(bytes);
   return { ...shown, inForce: withoutWeights(inForce), head: withoutWeights(head) };
 }
@@ -134,7 +164,7 @@ export async function verifyEvidenceWithGenesis(
   const verifier = new Verifier(loadKernels(), genesisJson);
   try {
     if (chain !== undefined) await verifier.follow(requireChain(chain));
-    return { verified: true, ...(await verifier.verifyEvidence(contentOf(file))) };
+    return { verified: true, ...(await verifier.verifyEvidence(contentOf(file).bytes)) };
   } catch (error) {
     return refusal(error, chain);
   }
@@ -162,26 +192,43 @@ function requireChain(bytes: Uint8Array): Uint8Array {
 }
 
 /** The certificate or proof in a file: binary, hex, or a field of JSON. Throws `CERTIFICATE_FILE`. */
-function contentOf(file: Uint8Array): Uint8Array {
-  const first = file.find((byte) => byte > 0x20);
-  if (first === 0x7b) return fromField(jsonField(new TextDecoder().decode(file)));
+function contentOf(file: Uint8Array): Content {
+  const unicode = new TextDecoder(file[0] === 0xff && file[1] === 0xfe ? 'utf-16le' : 'utf-8').decode(file);
+  if (unicode.trimStart().startsWith('{')) return jsonContent(unicode);
   // A binary file begins with a small offset as a u32, which is never a hex digit followed by another.
-  const text = new TextDecoder('latin1').decode(file).trim();
-  return /^[0-9a-fA-F\s]+$/.test(text) ? fromHexText(text) : file;
+  return { bytes: /^[0-9a-fA-F\s]+$/.test(unicode) ? fromHexText(unicode) : file, fields: {} };
 }
 
-function jsonField(text: string): string {
+function jsonContent(text: string): Content {
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch (cause) {
     throw new PqError('CERTIFICATE_FILE', 'The file begins like JSON and is not.', {}, cause);
   }
-  const { certificate, proof } = value as { readonly certificate?: unknown; readonly proof?: unknown };
-  const field = proof ?? certificate;
+  requireUniqueNames(text);
+  const all = value as Content['fields'];
+  const { [all.proof == null ? 'certificate' : 'proof']: field, ...fields } = all;
   if (typeof field !== 'string')
     throw new PqError('CERTIFICATE_FILE', 'The JSON has no field "certificate" or "proof" in hex or base64.');
-  return field;
+  return { bytes: fromField(field), fields };
+}
+
+/** Of two fields with one name, the check would see the last, and a reader perhaps the first. `json` is valid. Throws `CERTIFICATE_FILE`. */
+function requireUniqueNames(json: string): void {
+  const open: Set<string>[] = [];
+  for (const [token, text, colon] of json.matchAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}]/g)) {
+    if (token === '{') open.push(new Set());
+    else if (token === '}') open.pop();
+    if (colon === undefined) continue;
+    const [names, name] = [open.at(-1)!, JSON.parse(text!) as string];
+    if (names.has(name))
+      throw new PqError(
+        'CERTIFICATE_FILE',
+        `The JSON has the field ${text!.slice(0, 80)} twice: do not use this file.`,
+      );
+    names.add(name);
+  }
 }
 
 /** Hex, or base64 as in the answers of a node's API. */
@@ -209,7 +256,7 @@ export function printReport(terminal: Terminal, report: VerifiedReport | Equivoc
   }
   const names = report.signers.map((signer) => signer.name).join(', ');
   terminal.line(`${terminal.paint('green', 'VERIFIED')}  commit ${report.commit.index} is final`);
-  if ('decision' in report) printDecision(terminal, report.decision);
+  if ('decision' in report) printDecision(terminal, report);
   if ('model' in report) {
     terminal.line(`  model       ${report.model}`);
     for (const [label, { hash, round }] of [['in force', report.inForce] as const, ['head', report.head] as const]) {
@@ -224,11 +271,19 @@ export function printReport(terminal: Terminal, report: VerifiedReport | Equivoc
     `  signers     ${harmless(names)}: stake ${report.stake} of ${report.totalStake}, a quorum is ${report.quorum}`,
   );
   terminal.line('  signatures  ML-DSA-65 (FIPS 204), each over a header that names this commit');
+  if (report.unchecked.length === 0) return;
+  const fields = harmless(report.unchecked.join(', '));
+  terminal.line(`  ${terminal.paint('yellow', 'not checked')} ${fields}: no proof covers these fields of the file`);
 }
 
-function printDecision(terminal: Terminal, decided: VerifiedDecision['decision']): void {
+function printDecision(terminal: Terminal, { decision: decided, record }: VerifiedAnswer): void {
   const { id, decision, reason, confidence, receipt } = decided;
   terminal.line(`  proposal    ${id}`);
   const execution = decision === 'APPROVED' ? `, execution ${receiptName(receipt)}` : '';
   terminal.line(`  decision    ${decision} (${reason}), confidence ${sure(confidence)}${execution}`);
+  const text =
+    record === undefined
+      ? 'not in the file: compare the id with that of your record'
+      : escapeControls(recordText(record));
+  terminal.line(`  record      ${text}`);
 }

@@ -1,0 +1,162 @@
+/** Holds a node's answer against its proof. `pq verify`, both clients and the page use this one check. It runs in a browser too. */
+import type { Outcome } from '../api/outcome.ts';
+import { RECEIPT, receiptName } from '../app/application.ts';
+import { type JsonRecord, recordProposal, recordText } from '../app/record-format.ts';
+import { toHex } from '../bytes.ts';
+import { isPqError, PqError } from '../errors.ts';
+import type { Kernels } from '../kernels/kernels.ts';
+import { encodeProposal, identifyProposal } from '../protocol/blocks/proposal.ts';
+import type { Genesis } from '../protocol/committee/genesis.ts';
+import { CONFIDENCE_MAX } from '../protocol/constants.ts';
+import { type VerifiedDecision, Verifier } from '../protocol/proofs/verifier.ts';
+import type { DecisionRules } from '../protocol/types.ts';
+import { fromBase64 } from './json-outcome.ts';
+
+/** A submitted record. The same salt and expiry in every repetition make it the same proposal at every node. */
+export interface Submission {
+  readonly record: JsonRecord;
+  readonly salt: Uint8Array;
+  readonly expiryMs: number;
+}
+
+/** The proposal that the caller of {@link AnswerVerifier.verifyAnswer} has asked about. */
+export interface ExpectedAnswer {
+  /** Its id, in hex. */
+  readonly id?: string | undefined;
+  /** Its record. The answer must then have the salt and the expiry, as it does with the option `votes`. */
+  readonly record?: JsonRecord | undefined;
+}
+
+/** The result of a valid answer. */
+export interface VerifiedAnswer extends VerifiedDecision {
+  /** True if the proof shows that the proposal was approved and carried out. */
+  readonly accepted: boolean;
+  /** The record whose hash is the id. Absent if neither the answer nor the caller has named one. */
+  readonly record?: JsonRecord;
+  /** The fields of the answer that no proof covers, such as `votes` and `winner`. They are only the word of the node. */
+  readonly unchecked: readonly string[];
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** The fields of an answer that make its id. */
+const SUBMISSION_FIELDS = ['record', 'salt', 'expiryMs', 'expireTime'];
+
+/** The id of a record's proposal in a chain with these rules. Throws `RECORD_…` for a record that no node takes. */
+export function idOf(kernels: Kernels, rules: DecisionRules, { record, salt, expiryMs }: Submission): string {
+  const proposal = recordProposal(kernels, record, salt, expiryMs, rules);
+  return toHex(identifyProposal(kernels, encodeProposal(proposal)).id);
+}
+
+/** A {@link Verifier} that also checks whole answers of a node. `openVerifier` makes it. */
+export class AnswerVerifier extends Verifier {
+  readonly #kernels: Kernels;
+  readonly #rules: DecisionRules;
+
+  constructor(kernels: Kernels, genesis: unknown) {
+    super(kernels, genesis);
+    this.#kernels = kernels;
+    this.#rules = (genesis as Genesis).application.decide ?? {};
+  }
+
+  /**
+   * Checks an answer with a `proof`: the parsed JSON of `Get`, or the outcome of `get`. The proof must be about the expected proposal, a
+   * record in the answer must hash to its id, and every field that the proof covers must have the proved value.
+   *
+   * Throws `PROOF_NONE` without a proof, `PROOF_ID` for an answer about another proposal, `PROOF_MISMATCH` for a field that differs from
+   * the proof, and the codes of {@link Verifier.verifyProof}.
+   */
+  async verifyAnswer(answer: object, expected: ExpectedAnswer = {}): Promise<VerifiedAnswer> {
+    const said = withoutEmpty(answer);
+    const proof = bytesOf(said.proof);
+    if (proof === undefined || proof.length === 0) {
+      throw new PqError(
+        'PROOF_NONE',
+        'The answer has no proof: ask for it with "proof": true once the state is FINAL.',
+      );
+    }
+    const shown = await this.verifyProof(proof, expected.id);
+    const outcome = provedOutcome(shown);
+    const proved: Fields = { execution: undefined, ...outcome };
+    for (const [field, value] of Object.entries(proved)) {
+      // JSON has 64-bit numbers as text.
+      if (!(field in said) || said[field] === value || (field === 'commit' && said[field] === String(value))) continue;
+      const message = `The field "${field}" of the answer is not what the proof shows, which is ${value ?? 'none'}: do not use this answer.`;
+      throw new PqError('PROOF_MISMATCH', message, { field, proved: value });
+    }
+    const record = this.recordOf(outcome.id, said, expected.record);
+    const checked = ['proof', ...Object.keys(proved), ...(record === undefined ? [] : SUBMISSION_FIELDS)];
+    const unchecked = Object.keys(said).filter((field) => !checked.includes(field));
+    return { ...shown, accepted: outcome.accepted, ...(record && { record }), unchecked };
+  }
+
+  /**
+   * The record of proposal `id`: the expected one, or else that of the answer. Throws `PROOF_ID` and `PROOF_MISMATCH` unless it hashes
+   * to the id, with the salt and the expiry of the answer.
+   * @internal
+   */
+  recordOf(id: string, answer: object, expected?: JsonRecord): JsonRecord | undefined {
+    const said = withoutEmpty(answer);
+    const shown = said.record === undefined ? undefined : (withoutEmpty(said.record) as unknown as JsonRecord);
+    if (shown !== undefined && !this.#hashesTo(id, shown, said)) {
+      const message =
+        'The record of the answer, with its salt and expiry, is not the one that was decided: do not use this answer.';
+      throw new PqError('PROOF_MISMATCH', message, { field: 'record' });
+    }
+    if (expected !== undefined && !this.#hashesTo(id, expected, said)) {
+      throw new PqError('PROOF_ID', 'The node has not shown that its answer is about the record that was asked for.', {
+        id,
+      });
+    }
+    const record = expected ?? shown;
+    // The text that was hashed, and nothing besides it.
+    return record && (JSON.parse(recordText(record)) as JsonRecord);
+  }
+
+  #hashesTo(id: string, record: JsonRecord, said: Fields): boolean {
+    const salt = bytesOf(said.salt);
+    const timeMs = typeof said.expireTime === 'string' ? Date.parse(said.expireTime) : said.expireTime;
+    const expiryMs = said.expiryMs ?? timeMs;
+    if (salt === undefined || typeof expiryMs !== 'number' || (timeMs ?? expiryMs) !== expiryMs) return false;
+    try {
+      return idOf(this.#kernels, this.#rules, { record, salt, expiryMs }) === id;
+    } catch (error) {
+      // A record that cannot be encoded has no id.
+      if (isPqError(error)) return false;
+      throw error;
+    }
+  }
+}
+
+/** Every field of an outcome that a proof covers, with the proved value. */
+export function provedOutcome({ decision: decided, commit }: VerifiedDecision): Outcome {
+  const { id, decision, reason, confidence, receipt } = decided;
+  const isApproved = decision === 'APPROVED';
+  return {
+    id,
+    state: 'FINAL',
+    accepted: isApproved && receipt === RECEIPT.OK,
+    decision,
+    reason,
+    confidence: confidence / CONFIDENCE_MAX,
+    commit: commit.index,
+    ...(isApproved && { execution: receiptName(receipt) }),
+    verified: true,
+  };
+}
+
+/** Some gRPC tools print fields that are not set: as null, as an empty text or as an empty list. Such a field says nothing. */
+function withoutEmpty(fields: unknown): Fields {
+  const isEmpty = (value: unknown): boolean => (value ?? '') === '' || (Array.isArray(value) && value.length === 0);
+  return Object.fromEntries(Object.entries(fields ?? {}).filter(([, value]) => !isEmpty(value)));
+}
+
+/** Undefined for anything but bytes and base64. */
+function bytesOf(value: unknown): Uint8Array | undefined {
+  if (value instanceof Uint8Array) return value;
+  try {
+    return typeof value === 'string' ? fromBase64(value) : undefined;
+  } catch {
+    return undefined;
+  }
+}
