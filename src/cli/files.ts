@@ -2,6 +2,7 @@
 import { accessSync, constants, createReadStream, existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Readable } from 'node:stream';
+import { decodeText } from '../text.ts';
 import { UsageError } from './exit.ts';
 
 /** Throws `ENOENT` or `EACCES` if no file can be made in the folder of `path`. */
@@ -23,19 +24,18 @@ export function requireNewFolder(path: string): void {
 /** The whole of a file, or of standard input for `-`. Throws `FILE_BIG`, and the system's errors. */
 export async function readBounded(path: string, maxBytes: number): Promise<Uint8Array> {
   if (path === '-') return collect(process.stdin, 'standard input', maxBytes);
-  // Opening a folder succeeds, and reading it fails with an unclear message.
-  if (statSync(path).isDirectory()) throw new UsageError('FILE_FOLDER', `${path} is a folder; name a file.`, { path });
+  requireNoFolder(path);
   return collect(createReadStream(path), path, maxBytes);
 }
 
-/** As {@link readBounded}, for UTF-8. Throws `FILE_TEXT` for other bytes. */
+/** Throws `FILE_FOLDER` and `ENOENT`. Opening a folder succeeds, and reading it fails with an unclear message. */
+export function requireNoFolder(path: string): void {
+  if (statSync(path).isDirectory()) throw new UsageError('FILE_FOLDER', `${path} is a folder; name a file.`, { path });
+}
+
+/** As {@link readBounded}, for UTF-8 and UTF-16. Throws `FILE_TEXT` for other bytes. */
 export async function readText(path: string, maxBytes: number): Promise<string> {
-  const bytes = await readBounded(path, maxBytes);
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch (cause) {
-    throw new UsageError('FILE_TEXT', `${path} is not UTF-8 text.`, { path }, cause);
-  }
+  return decodeText(await readBounded(path, maxBytes), path);
 }
 
 async function collect(stream: Readable, name: string, maxBytes: number): Promise<Uint8Array> {

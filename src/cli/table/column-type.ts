@@ -1,0 +1,141 @@
+/** Decides the one type of a column from all of its cells, and converts the cells to it. */
+import type { Json } from '../../app/record-format.ts';
+import { type DecimalMark, fitsRecord, isMissing, readingsOf } from './numbers.ts';
+import { quoted } from './problem.ts';
+
+/** `other`: lists, or no value at all. */
+export type ColumnType = 'number' | 'text' | 'other';
+
+/** A column of numbers may have this share of other cells, or a single one. Each of them costs its row. */
+const STRAY_SHARE = 0.01;
+const TRUTH = /^(?:true|false)$/i;
+const LEADING_ZERO = /^[-+]?0\d/;
+/** Card and account numbers. */
+const LONG_ID = /^\d{16,}$/;
+const IP_ADDRESS = /^\d{3}(?:\.\d{3}){3}$/;
+
+/** Counts what the cells of one column look like. */
+export class ColumnProfile {
+  /** Cells that fit only this decimal mark. */
+  readonly marks: Record<DecimalMark, number> = { point: 0, comma: 0 };
+  /** The first cell that speaks against a column of numbers. */
+  firstText: { readonly text: string; readonly line: number } | null = null;
+  #numbers = 0;
+  #texts = 0;
+  #longIds = 0;
+  #missing = 0;
+  #hasLeadingZero = false;
+
+  /** Counts a cell whose type the file does not state. */
+  addCell(text: string, line: number): void {
+    const readings = readingsOf(text);
+    if (readings === null || IP_ADDRESS.test(text)) {
+      this.addValue(TRUTH.test(text) || text, line);
+      return;
+    }
+    if (Number.isNaN(readings.comma)) this.marks.point += 1;
+    if (Number.isNaN(readings.point)) this.marks.comma += 1;
+    if (LEADING_ZERO.test(text)) this.#hasLeadingZero = true;
+    else if (LONG_ID.test(text)) this.#longIds += 1;
+    else {
+      this.#numbers += 1;
+      return;
+    }
+    this.firstText ??= { text, line };
+  }
+
+  /** Counts a value whose type the file states. */
+  addValue(value: Json, line: number): void {
+    if (typeof value === 'number' || typeof value === 'boolean') this.#numbers += 1;
+    if (typeof value !== 'string' || value === '') return;
+    if (isMissing(value)) {
+      this.#missing += 1;
+      return;
+    }
+    if (LONG_ID.test(value)) this.#longIds += 1;
+    else this.#texts += 1;
+    this.firstText ??= { text: value, line };
+  }
+
+  /** True if most cells look like numbers. */
+  get looksNumeric(): boolean {
+    return this.#numbers > this.#texts + this.#longIds;
+  }
+
+  get type(): ColumnType {
+    if (this.#hasLeadingZero) return 'text';
+    const others = this.#texts + this.#longIds;
+    if (this.#numbers === 0) return others + this.#missing > 0 ? 'text' : 'other';
+    const tolerated = Math.max(this.#longIds > 0 ? 0 : 1, STRAY_SHARE * (this.#numbers + others));
+    return this.looksNumeric && others <= tolerated ? 'number' : 'text';
+  }
+}
+
+/** How the cells of a column of numbers are read. */
+export interface Notation {
+  /** The mark of the column, if its cells show one. A cell that fits only the other mark cannot be read. */
+  readonly required: DecimalMark | null;
+  /** The mark for cells such as `1,200`, which fit both; null if it is unknown. */
+  readonly assumed: DecimalMark | null;
+}
+
+/** The only mark that the counts show; `both` or `none` otherwise. */
+function shownMark({ point, comma }: ColumnProfile['marks']): DecimalMark | 'both' | 'none' {
+  if (point > 0) return comma > 0 ? 'both' : 'point';
+  return comma > 0 ? 'comma' : 'none';
+}
+
+/**
+ * The notation of a column. Its own cells count first, then those of the table's other columns of numbers, and then the mark that is
+ * `usual` in this format. Taking a mark for a separator of thousands makes a number 1000 times larger, so one odd cell is not enough for it.
+ */
+export function notationOf(
+  own: ColumnProfile['marks'],
+  table: ColumnProfile['marks'],
+  usual: DecimalMark | null,
+): Notation {
+  const inColumn = shownMark(own);
+  if (inColumn === 'both') {
+    const most = own.point >= own.comma ? 'point' : 'comma';
+    const isClear = Math.min(own.point, own.comma) <= Math.max(1, STRAY_SHARE * own[most]) && own.point !== own.comma;
+    return { required: isClear ? most : null, assumed: isClear ? most : null };
+  }
+  const shown = inColumn === 'none' ? shownMark(table) : inColumn;
+  if (shown === 'none') return { required: null, assumed: usual };
+  if (shown === 'both') return { required: null, assumed: usual === 'point' ? usual : null };
+  const isDoubted = usual !== null && usual !== shown && (usual === 'point' || table[shown] < 2);
+  return { required: null, assumed: isDoubted ? null : shown };
+}
+
+/** Why a cell cannot be read. */
+export class Unreadable {
+  readonly reason: string;
+
+  constructor(reason: string) {
+    this.reason = reason;
+  }
+}
+
+/** The value of a cell in a column of numbers; undefined if the cell says that it has none. */
+export function numberIn(cell: string | number, notation: Notation): number | boolean | undefined | Unreadable {
+  if (typeof cell === 'number') return fitsRecord(cell) ? cell : tooLarge(String(cell));
+  const text = cell.trim();
+  const readings = readingsOf(text);
+  if (readings === null) {
+    if (TRUTH.test(text)) return text.toLowerCase() === 'true';
+    return text === '' || isMissing(text) ? undefined : new Unreadable(`${quoted(text)}, which is no number`);
+  }
+  const { point, comma } = readings;
+  const only = Number.isNaN(point) ? 'comma' : 'point';
+  const fitsBoth = !Number.isNaN(point) && !Number.isNaN(comma);
+  if (!fitsBoth && notation.required !== null && notation.required !== only)
+    return new Unreadable(`${quoted(text)}, which is no number with a decimal ${notation.required}`);
+  const mark = fitsBoth && point !== comma ? notation.assumed : only;
+  if (mark === null)
+    return new Unreadable(`${quoted(text)}, which can be ${point} or ${comma}: add --decimal point or --decimal comma`);
+  return fitsRecord(readings[mark]) ? readings[mark] : tooLarge(text);
+}
+
+function tooLarge(text: string): Unreadable {
+  return new Unreadable(`${quoted(text)}, which is beyond 2^53 and too large for a record`);
+}

@@ -1,0 +1,179 @@
+/** CSV with commas, semicolons, tabs or bars between its cells. */
+import { CsvError, Parser } from 'csv-parse';
+import { lineEnds, type Text } from './encoding.ts';
+import { extentOf, type Grid, type GridRow, headerIndex, isBlank, SAMPLE_ROWS, titleNotes } from './grid.ts';
+import { MAX_ROW_BYTES, refuseLongRow } from './limits.ts';
+import type { DecimalMark } from './numbers.ts';
+import { errorOf, problemAt } from './problem.ts';
+
+/** The delimiters with their usual decimal marks. If several fit a file equally well, the first wins. */
+const DELIMITERS = new Map<string, DecimalMark | null>([
+  ['\t', null],
+  [';', 'comma'],
+  [',', 'point'],
+  ['|', 'point'],
+]);
+/** Excel's way to name the delimiter, in the first line. */
+const SEP_LINE = /^"?sep=([\t;,|])"?[\r\n]/i;
+
+/** Says whether the first row of a file is a record already. It gets the first rows. */
+export type LacksHeader = (rows: readonly GridRow[]) => boolean;
+
+/** Throws `RECORD_QUOTE` and `RECORD_BIG` when its rows are read. */
+export async function csvGrid(text: Text, notes: string[], lacksHeader?: LacksHeader): Promise<Grid> {
+  const head = await headOf(text);
+  const named = SEP_LINE.exec(head)?.[1];
+  const firstLine = named === undefined ? 1 : 2;
+  const samples: Sample[] = [];
+  for (const delimiter of named === undefined ? DELIMITERS.keys() : [named])
+    samples.push(await sampleOf(head, delimiter, firstLine));
+  const best = samples.reduce((one, other) => (other.fit > one.fit ? other : one));
+  const { delimiter, rows, index } = best.fit > 0 ? best : (samples.find((one) => one.delimiter === ',') ?? best);
+  const usualMark = DELIMITERS.get(delimiter) ?? null;
+  const header = rows[index];
+  if (header === undefined || lacksHeader?.(rows) === true)
+    return { header: null, usualMark, rows: () => csvRows(text(), delimiter, firstLine) };
+  notes.push(...titleNotes(rows, index));
+  const body = rows.slice(index + 1);
+  const firstRecord = header.line + 1 + lineEnds(header.cells.join());
+  return { header, widths: widthsOf(header, body), usualMark, rows: () => csvRows(text(), delimiter, firstRecord) };
+}
+
+/**
+ * A row with a cell too many or too few has its values in the wrong columns. But some programs end only the header, or only the records,
+ * with a delimiter.
+ */
+function widthsOf(header: GridRow, body: readonly GridRow[]): number[] {
+  const width = header.cells.length;
+  const [only = width, other] = new Set(body.map(({ cells }) => cells.length));
+  const isPadded = other === undefined && only >= extentOf(header) && body.every((row) => extentOf(row) <= width);
+  return isPadded && (body.length > 1 || only < width) ? [width, only] : [width];
+}
+
+interface Sample {
+  readonly delimiter: string;
+  readonly rows: readonly GridRow[];
+  /** Index of the header. */
+  readonly index: number;
+  /** How well the delimiter fits; 0 if the header does not have it. */
+  readonly fit: number;
+}
+
+async function sampleOf(head: string, delimiter: string, firstLine: number): Promise<Sample> {
+  const rows: GridRow[] = [];
+  const parser = new RowParser(delimiter, 1);
+  // The head may end inside a quote, and a wrong delimiter may stumble over one. The rows before it are enough.
+  await parser.feed(head);
+  await parser.feed(null);
+  for (const row of parser.takeRows()) if (row.line >= firstLine && rows.length < SAMPLE_ROWS) rows.push(row);
+  const index = headerIndex(rows);
+  const width = rows[index]?.cells.length ?? 0;
+  const fitting = rows.slice(index).filter((row) => row.cells.length >= width && extentOf(row) <= width).length;
+  // The number of rows that fit counts first, and then the number of columns.
+  return { delimiter, rows, index, fit: width > 1 ? fitting + 1 - 1 / width : 0 };
+}
+
+/** The beginning of the text, with enough lines for a sample. */
+async function headOf(text: Text): Promise<string> {
+  let head = '';
+  for await (const piece of text()) {
+    head += piece;
+    const [end] = head.matchAll(/[\r\n]+/g).drop(SAMPLE_ROWS);
+    if (end !== undefined) return head.slice(0, end.index);
+    if (head.length > 2 * MAX_ROW_BYTES) break;
+  }
+  return head;
+}
+
+async function* csvRows(text: AsyncIterable<string>, delimiter: string, firstLine: number): AsyncGenerator<GridRow[]> {
+  const parser = new RowParser(delimiter, firstLine);
+  for await (const piece of afterLines(text, firstLine - 1)) {
+    parser.check(await parser.feed(piece));
+    yield parser.takeRows();
+  }
+  parser.check(await parser.feed(null));
+  yield parser.takeRows();
+}
+
+/** The text without its first lines. */
+async function* afterLines(text: AsyncIterable<string>, count: number): AsyncGenerator<string> {
+  let left = count;
+  let isAfterReturn = false;
+  for await (const piece of text) {
+    let at = 0;
+    for (; at < piece.length && (left > 0 || isAfterReturn); at++) {
+      const char = piece[at];
+      const endsPair = isAfterReturn && char === '\n';
+      isAfterReturn = left > 0 && char === '\r';
+      if (left === 0 && !endsPair) break;
+      if (!endsPair && (char === '\r' || char === '\n')) left -= 1;
+    }
+    yield piece.slice(at);
+  }
+}
+
+/** Collects the rows that are not blank, with their lines. csv-parse's own count takes a CRLF inside quotes for two lines. */
+class RowParser extends Parser {
+  #rows: GridRow[] = [];
+  /** The line after the last row, if the file had no empty lines. */
+  #line: number;
+  /** Characters that were fed since a row ended. */
+  #pending = 0;
+
+  constructor(delimiter: string, firstLine: number) {
+    super({
+      delimiter,
+      record_delimiter: ['\r\n', '\n', '\r'],
+      trim: true,
+      relax_quotes: true,
+      relax_column_count: true,
+      skip_empty_lines: true,
+    });
+    this.#line = firstLine;
+    // `feed` returns the error.
+    this.on('error', () => {});
+  }
+
+  override push(cells: string[] | null): boolean {
+    if (cells === null) return super.push(null);
+    const row = { line: this.#line + this.info.empty_lines, cells };
+    this.#line += 1;
+    for (const cell of cells) if (cell.includes('\n') || cell.includes('\r')) this.#line += lineEnds(cell);
+    this.#pending = 0;
+    if (!isBlank(row)) this.#rows.push(row);
+    return true;
+  }
+
+  /** Parses a piece of text; null ends the text. Returns the error of csv-parse, if there is one. */
+  feed(piece: string | null): Promise<unknown> {
+    const emptyLines = this.info.empty_lines;
+    this.#pending += piece?.length ?? 0;
+    return new Promise((resolve) => {
+      const done = (error?: unknown): void => {
+        if (this.info.empty_lines > emptyLines) this.#pending = 0;
+        resolve(error);
+      };
+      if (piece === null) this.end(done);
+      else this.write(piece, done);
+    });
+  }
+
+  /** Throws for an error of `feed`, and for a row that does not end. After a wrong quote, nobody can tell where the next row begins. */
+  check(error: unknown): void {
+    const line = this.#line + this.info.empty_lines;
+    if (error instanceof CsvError) {
+      const fault =
+        error.code === 'CSV_QUOTE_NOT_CLOSED' ? 'A quote is never closed' : 'There is text after a closing quote';
+      const place = { line, column: Number(error.index) + 1 };
+      throw errorOf(problemAt('RECORD_QUOTE', `${fault}: inside a quoted cell, write each quote twice`, place));
+    }
+    if (error) throw error;
+    if (this.#pending > MAX_ROW_BYTES) refuseLongRow(line);
+  }
+
+  takeRows(): GridRow[] {
+    const rows = this.#rows;
+    this.#rows = [];
+    return rows;
+  }
+}

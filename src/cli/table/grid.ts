@@ -1,0 +1,94 @@
+/** Tables of cells, as CSV, xlsx and Parquet have them: where the header is, and what the columns are called. */
+import type { Json } from '../../app/record-format.ts';
+import { MAX_COLUMNS, refuseColumns } from './limits.ts';
+import { type DecimalMark, readingsOf } from './numbers.ts';
+
+export interface GridRow {
+  readonly line: number;
+  /** An empty cell is null or an empty text. */
+  readonly cells: readonly Json[];
+}
+
+export interface Grid {
+  /** Null if the file has none, or is empty. */
+  readonly header: GridRow | null;
+  /** The numbers of cells that a row may have. Default: as many as the header has. */
+  readonly widths?: readonly number[];
+  /** The decimal mark that is usual in this format; null if both are. */
+  readonly usualMark: DecimalMark | null;
+  /** True if the file states which cells are texts. */
+  readonly isTyped?: boolean;
+  /** The rows below the header, in batches. */
+  rows(): AsyncIterable<readonly GridRow[]> | Iterable<readonly GridRow[]>;
+}
+
+/** Number of rows at the top of a file in which the header is looked for. */
+export const SAMPLE_ROWS = 100;
+const MAX_TITLE_ROWS = 20;
+
+export function isEmpty(cell: Json | undefined): cell is null | undefined | '' {
+  return cell === undefined || cell === null || cell === '';
+}
+
+export function isBlank({ cells }: GridRow): boolean {
+  return cells.every(isEmpty);
+}
+
+/** Number of cells up to the last one that is filled. */
+export function extentOf({ cells }: GridRow): number {
+  return cells.findLastIndex((cell) => !isEmpty(cell)) + 1;
+}
+
+/**
+ * The index of the header among the first rows, none of which is blank. Rows above it are a title: they are narrower than the table.
+ * A row is only skipped if a row of names follows, so that no record is taken for a header.
+ */
+export function headerIndex(rows: readonly GridRow[]): number {
+  const groups = [...Map.groupBy(rows, ({ cells }) => cells.length)];
+  // With few rows, the lines of a title can be the majority. The table is at the end.
+  const weight = (group: readonly GridRow[]): number => group.reduce((sum, row) => sum + rows.indexOf(row) + 1, 0);
+  const [, table = []] = groups.toSorted(([a, one], [b, other]) => weight(other) - weight(one) || b - a)[0] ?? [];
+  const extent = Math.max(...table.map(extentOf));
+  const most = Math.max(...table.map(filledCells));
+  const isComment = ({ cells }: GridRow): boolean =>
+    /^# ./.test(String(cells[0])) && cells.length !== table[0]?.cells.length;
+  const isSparse = (row: GridRow): boolean => extentOf(row) < extent && 2 * filledCells(row) <= most + 1;
+  const index = rows.findIndex((row) => row.cells.length >= extent && !isSparse(row) && !isComment(row));
+  return index > 0 && index <= MAX_TITLE_ROWS && isNames(rows[index]) ? index : 0;
+}
+
+function filledCells({ cells }: GridRow): number {
+  return cells.filter((cell) => !isEmpty(cell)).length;
+}
+
+/** False for a row with a number. */
+function isNames(row: GridRow | undefined): boolean {
+  return row?.cells.every((cell) => isEmpty(cell) || (typeof cell === 'string' && readingsOf(cell) === null)) ?? false;
+}
+
+/** Tells the user of the rows above the header. */
+export function titleNotes(rows: readonly GridRow[], index: number): string[] {
+  return index === 0 ? [] : [`The header is in line ${rows[index]!.line}. The text above it is skipped.`];
+}
+
+/** The name of each column; null for a column without one. A repeated name gets a number: `amount`, `amount_2`. */
+export function namesOf({ cells }: GridRow, notes: string[]): (string | null)[] {
+  if (cells.length > MAX_COLUMNS) refuseColumns();
+  const written = cells.map((cell) => (isEmpty(cell) ? null : String(cell)));
+  const taken = new Set(written);
+  const repeats = new Map<string, number>();
+  return written.map((name, i) => {
+    if (name === null) return null;
+    let number = (repeats.get(name) ?? 0) + 1;
+    if (number > 1) while (taken.has(`${name}_${number}`)) number += 1;
+    repeats.set(name, number);
+    if (number === 1) return name;
+    notes.push(`The name ${name} is repeated: column ${i + 1} is called ${name}_${number}.`);
+    return `${name}_${number}`;
+  });
+}
+
+/** A date as ISO 8601 without a time zone. Midnight is left out, as pandas and spreadsheets do. */
+export function dateText(date: Date): string {
+  return Number.isNaN(date.getTime()) ? 'invalid date' : date.toISOString().replace(/(?:T00:00:00)?\.000Z$|Z$/, '');
+}

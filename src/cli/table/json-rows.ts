@@ -1,0 +1,113 @@
+/** Turns JSON objects into rows. They keep their shape and their types, unless the user names the type of a column. */
+import { type Json, type JsonObject, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
+import { UsageError } from '../exit.ts';
+import { ColumnProfile, numberIn, Unreadable } from './column-type.ts';
+import type { JsonItem, JsonItems } from './json.ts';
+import { MAX_COLUMNS, refuseColumns, refuseRows, STREAMED } from './limits.ts';
+import { isMissing } from './numbers.ts';
+import { errorOf, problemAt } from './problem.ts';
+import {
+  isObject,
+  type MutableObject,
+  NO_PROBLEMS,
+  namedType,
+  type Rows,
+  type TableOptions,
+  type TableRow,
+  typeNotes,
+} from './row.ts';
+
+/** Reads the objects once to find the columns. Throws `RECORD_MANY`, `RECORD_COLUMNS`, and `RECORD_JSON` if there is no object. */
+export async function jsonRows(items: JsonItems, options: TableOptions, notes: string[]): Promise<Rows> {
+  const { rows: maxRows } = options.limits ?? STREAMED;
+  const profiles = new Map<string, ColumnProfile>();
+  const envelopeNames = new Set<string>();
+  let count = 0;
+  let first: TableRow | undefined;
+  let hasObject = false;
+  for await (const batch of items()) {
+    for (const row of batch.map(rowOf)) {
+      if (++count > maxRows) refuseRows(maxRows);
+      first ??= row;
+      for (const name in row.envelope) if (envelopeNames.add(name).size > MAX_COLUMNS) refuseColumns();
+      hasObject ||= row.problems.length === 0;
+      forEachValue(row.data, (name, value) => {
+        if (!profiles.has(name) && profiles.set(name, new ColumnProfile()).size > MAX_COLUMNS) refuseColumns();
+        profiles.get(name)!.addValue(value, row.line);
+      });
+    }
+  }
+  if (first !== undefined && !hasObject) throw errorOf(first.problems[0]!);
+  if (first !== undefined && count === 1) checkOnlyObject(first.data, notes);
+  const columns = [...profiles].map(([name, profile]) => {
+    const named = namedType(name, options);
+    if (named === undefined && options.expects?.(name) === undefined) notes.push(...typeNotes(name, profile));
+    return { name, type: named ?? profile.type, column: 0 };
+  });
+  const numeric = new Set(columns.flatMap(({ name, type }) => (type === 'number' ? [name] : [])));
+  return {
+    columns,
+    envelopeNames: [...envelopeNames],
+    count,
+    async *batches() {
+      for await (const batch of items()) yield batch.map((item) => typedRow(rowOf(item), numeric, options));
+    },
+  };
+}
+
+function rowOf(item: JsonItem): TableRow {
+  const { line } = item;
+  if ('problem' in item) return { line, data: {}, problems: [item.problem] };
+  if (typeof item.value.kind !== 'string' || !isObject(item.value.data))
+    return { line, data: item.value, problems: NO_PROBLEMS };
+  const { data, ...envelope } = item.value;
+  return { line, data, envelope, problems: NO_PROBLEMS };
+}
+
+/** A whole table inside of one object would be judged as a single record. */
+function checkOnlyObject(data: JsonObject, notes: string[]): void {
+  const values = Object.values(data);
+  const isIndexed = (value: Json): boolean => isObject(value) && Object.keys(value).every((key) => /^\d+$/.test(key));
+  if (values.length > 1 && values.every((value) => isIndexed(value) && Object.keys(value!).length > 0)) {
+    const message =
+      "The JSON holds one object for each column, not for each record: in pandas, use to_json(orient='records').";
+    throw new UsageError('RECORD_JSON', message);
+  }
+  const list = Object.entries(data).find(([, value]) => Array.isArray(value) && typeof value[0] === 'object');
+  if (list !== undefined)
+    notes.push(`The file is read as one record. If the list ${list[0]} holds the records, save this list alone.`);
+}
+
+function typedRow(row: TableRow, numeric: ReadonlySet<string>, options: TableOptions): TableRow {
+  const { decimal = 'point' } = options;
+  let { problems } = row;
+  forEachValue(row.data, (name, value, holder, key) => {
+    const named = namedType(name, options);
+    if (named === 'text' && typeof value !== 'object') holder[key] = String(value);
+    if (typeof value !== 'string' || !numeric.has(name)) return;
+    if (named === undefined && (!isMissing(value) || options.expects?.(name) === 'text')) return;
+    const number = numberIn(value, { required: decimal, assumed: decimal });
+    if (number instanceof Unreadable) {
+      const place = { line: row.line, column: 1 };
+      problems = [...problems, problemAt('RECORD_NUMBER', `${name} is ${number.reason}`, place, name)];
+    } else if (number === undefined) delete holder[key];
+    else holder[key] = number;
+  });
+  for (const name of options.text ?? [])
+    if (typeof row.envelope?.[name] === 'number') (row.envelope as MutableObject)[name] = String(row.envelope[name]);
+  return problems === row.problems ? row : { ...row, problems };
+}
+
+/** Visits all values that are no objects, with names such as `applicant.risk`. The recursion ends at the depth that a record may have. */
+function forEachValue(
+  data: JsonObject,
+  visit: (name: string, value: Json, holder: MutableObject, key: string) => void,
+  before = '',
+  depth = 1,
+): void {
+  for (const key of Object.keys(data)) {
+    const value = data[key]!;
+    if (!isObject(value)) visit(before + key, value, data as MutableObject, key);
+    else if (depth < MAX_RECORD_DEPTH) forEachValue(value, visit, `${before}${key}.`, depth + 1);
+  }
+}

@@ -1,0 +1,42 @@
+/** Reads the labels of a table: which records should be rejected. */
+import { rejects } from '../../agent/onnx/labels.ts';
+import type { Json } from '../../app/record-format.ts';
+import { UsageError } from '../exit.ts';
+import { isMissing } from './numbers.ts';
+import { type Place, problemAt, quoted, type RowProblem } from './problem.ts';
+
+export interface LabelFlags {
+  /** Labels of records to reject. Without `approve`, all other labels approve. */
+  readonly reject?: readonly string[];
+  /** Labels of records to approve. Without `reject`, all other labels reject. */
+  readonly approve?: readonly string[];
+}
+
+/** True: should be rejected. Null: the record has no label. */
+export type LabelReader = (value: Json | undefined, place: Place) => boolean | null | RowProblem;
+
+/** Without flags, the labels are the usual words, which also name the classes of models. Throws `USAGE_LABEL`. */
+export function labelReader({ reject = [], approve = [] }: LabelFlags): LabelReader {
+  const [rejected, approved] = [new Set(reject.map(wordOf)), new Set(approve.map(wordOf))];
+  const [both] = rejected.intersection(approved);
+  if (both !== undefined)
+    throw new UsageError('USAGE_LABEL', `--reject and --approve both name ${quoted(both)}: give it to one of them.`);
+  return (value, place) => {
+    const text = typeof value === 'object' && value !== null ? JSON.stringify(value) : String(value ?? '');
+    const word = wordOf(text);
+    if (rejected.has(word) || approved.has(word)) return rejected.has(word);
+    if (word === '' || isMissing(word)) return null;
+    if (rejected.size > 0 !== approved.size > 0) return approved.size > 0;
+    const usual = rejected.size === 0 ? rejects(word) : null;
+    const what = `${quoted(text)} is no known label: write 1 to reject and 0 to approve, or name your labels with --reject and --approve`;
+    return usual ?? problemAt('RECORD_LABEL', what, place);
+  };
+}
+
+/** pandas writes 1.0 in a column that has a gap. */
+function wordOf(text: string): string {
+  return text
+    .trim()
+    .toLowerCase()
+    .replace(/^([-+]?\d+)[.,]0+$/, '$1');
+}

@@ -1,0 +1,42 @@
+/** The limits of a table. docs/files.md lists them. */
+import { UsageError } from '../exit.ts';
+
+const MIB = 1024 * 1024;
+
+export interface Limits {
+  /** Bytes of the content, after gzip is unpacked. */
+  readonly bytes: number;
+  readonly rows: number;
+}
+
+/** For commands that look at one row after another. */
+export const STREAMED: Limits = { bytes: 1024 * MIB, rows: 10_000_000 };
+/** For commands that keep all rows in memory. */
+export const KEPT: Limits = { bytes: 64 * MIB, rows: 100_000 };
+
+/** Standard input, a Parquet file and the unpacked parts of a workbook are held in memory. */
+export const MAX_HELD_BYTES = 256 * MIB;
+/** Longest row of CSV, and longest object of JSON. */
+export const MAX_ROW_BYTES = MIB;
+/** As many as a sheet of Excel has. */
+export const MAX_COLUMNS = 16_384;
+
+export function refuseBytes(name: string, limit: number): never {
+  const message = `${name} has more than ${limit / MIB} MiB, which is the limit for this input: split it.`;
+  throw new UsageError('FILE_BIG', message, { limit });
+}
+
+export function refuseRows(limit: number): never {
+  throw new UsageError('RECORD_MANY', `A file may hold ${limit} records: split it.`, { limit });
+}
+
+export function refuseLongRow(line: number): never {
+  const message = `The row that begins in line ${line} has more than ${MAX_ROW_BYTES / MIB} MiB: look for a quote or a bracket that is never closed.`;
+  throw new UsageError('RECORD_BIG', message, { line, limit: MAX_ROW_BYTES });
+}
+
+export function refuseColumns(): never {
+  throw new UsageError('RECORD_COLUMNS', `A table may have ${MAX_COLUMNS} columns: leave some out.`, {
+    limit: MAX_COLUMNS,
+  });
+}

@@ -1,0 +1,37 @@
+/** Numbers as people write them: with a decimal point or a decimal comma, and with groups of digits. */
+
+export type DecimalMark = 'point' | 'comma';
+
+/** The value of a text under each decimal mark; NaN under a mark that it does not fit. `1,200` fits both, with different values. */
+export type Readings = Readonly<Record<DecimalMark, number>>;
+
+const MISSING = /^(?:na|#?n\/a|<na>|nan|null|none|\\n|\?)$/i;
+const WHOLE = /^[-+]?\d+$/;
+const PLAIN_POINT = /^[-+−]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?$/i;
+const PLAIN_COMMA = /^[-+−]?(?:\d+(?:,\d+)?|,\d+)(?:e[-+]?\d+)?$/i;
+/** The last form is India's: 12,34,567. */
+const GROUPED_POINT = /^[-+−]?[1-9](?:\d{0,2}(?:(?:,\d{3})+|(?:[\s'’]\d{3})+)|\d?(?:,\d\d)+,\d{3})(?:\.\d+)?$/;
+const GROUPED_COMMA = /^[-+−]?[1-9]\d{0,2}(?:(?:\.\d{3})+|(?:[\s'’]\d{3})+)(?:,\d+)?$/;
+
+/** True for the words that programs write for an absent number, such as `NA`. */
+export function isMissing(text: string): boolean {
+  return MISSING.test(text);
+}
+
+/** Null if the text is no number under either mark. */
+export function readingsOf(text: string): Readings | null {
+  if (WHOLE.test(text)) return { point: Number(text), comma: Number(text) };
+  const isPoint = PLAIN_POINT.test(text) || GROUPED_POINT.test(text);
+  const isComma = PLAIN_COMMA.test(text) || GROUPED_COMMA.test(text);
+  if (!isPoint && !isComma) return null;
+  const bare = text.replace(/[\s'’]/g, '').replace('−', '-');
+  return {
+    point: isPoint ? Number(bare.replaceAll(',', '')) : Number.NaN,
+    comma: isComma ? Number(bare.replaceAll('.', '').replace(',', '.')) : Number.NaN,
+  };
+}
+
+/** True for the numbers that a record can hold. */
+export function fitsRecord(value: number): boolean {
+  return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+}

@@ -1,0 +1,28 @@
+/** The options of the commands that read a table. */
+import { type Command, Option } from 'commander';
+import { collect } from '../options.ts';
+import type { DecimalMark } from './numbers.ts';
+
+export interface TableFlags {
+  readonly text?: readonly string[];
+  readonly number?: readonly string[];
+  readonly decimal?: DecimalMark;
+  readonly sheet?: string;
+}
+
+export const TABLE_HELP = 'CSV, JSON, xlsx or Parquet (docs/files.md); - for standard input';
+
+export function addTableOptions(command: Command): Command {
+  return command
+    .option('--text <column>', 'read this column as text; may be given several times', collect(String), [])
+    .option('--number <column>', 'read this column as numbers; may be given several times', collect(String), [])
+    .addOption(new Option('--decimal <mark>', 'decimal mark, if the file does not show it').choices(['point', 'comma']))
+    .option('--sheet <name>', 'sheet of a workbook; default: the first one');
+}
+
+/** `--reject` and `--approve`. */
+export function addLabelOptions(command: Command): Command {
+  return command
+    .option('--reject <value>', 'label of records to reject; may be given several times', collect(String), [])
+    .option('--approve <value>', 'label of records to approve; may be given several times', collect(String), []);
+}

@@ -1,0 +1,120 @@
+/** A Parquet file. This file is loaded on demand, with its libraries. */
+import { isUtf8 } from 'node:buffer';
+import {
+  type Compressors,
+  type FileMetaData,
+  parquetMetadata,
+  parquetRead,
+  parquetSchema,
+  type SchemaElement,
+} from 'hyparquet';
+import { compressors } from 'hyparquet-compressors';
+import { type Json, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
+import { dateText, type Grid, type GridRow } from './grid.ts';
+import { type Limits, MAX_HELD_BYTES, refuseBytes, refuseRows } from './limits.ts';
+import { contentOf, damaged, type Source } from './source.ts';
+
+/** Cells that are decoded at once. pandas puts a million rows into one row group. */
+const BATCH_CELLS = 500_000;
+/** The name that pandas gives to an index without one. */
+const PANDAS_INDEX = /^__index_level_\d+__$/;
+
+/** Throws `FILE_BIG`, `FILE_DAMAGED` and `RECORD_MANY`. */
+export async function parquetGrid(source: Source, limits: Limits): Promise<Grid> {
+  const { name } = source;
+  const file = new Uint8Array(await contentOf(source)).buffer;
+  try {
+    const metadata = parquetMetadata(file);
+    const count = metadata.row_groups.reduce((sum, group) => sum + Number(group.num_rows), 0);
+    if (count > limits.rows) refuseRows(limits.rows);
+    const chunks = metadata.row_groups.flatMap((group) => group.columns);
+    const bytes = chunks.reduce((sum, chunk) => sum + Number(chunk.meta_data?.total_uncompressed_size ?? 0), 0);
+    if (bytes > limits.bytes) refuseBytes(`The unpacked content of ${name}`, limits.bytes);
+    const elements = parquetSchema(metadata).children.map(({ element }) => element);
+    const converters = elements.map(converterOf);
+    const options = { file, metadata: withRawDecimals(metadata, elements), compressors: bounded(name), utf8: false };
+    const batchRows = Math.ceil(BATCH_CELLS / Math.max(1, chunks.length / metadata.row_groups.length));
+    return {
+      header: { line: 0, cells: elements.map((element) => (PANDAS_INDEX.test(element.name) ? null : element.name)) },
+      usualMark: null,
+      isTyped: true,
+      async *rows() {
+        for (let rowStart = 0; rowStart < count; rowStart += batchRows) {
+          let rows: GridRow[] = [];
+          const onComplete = (values: unknown[][]): void => {
+            rows = values.map((row, i) => ({
+              line: rowStart + i + 1,
+              cells: row.map((one, j) => converters[j]!(one)),
+            }));
+          };
+          const rowEnd = Math.min(count, rowStart + batchRows);
+          await parquetRead({ ...options, rowStart, rowEnd, onComplete }).catch((error: unknown) => {
+            throw damaged(name, 'Parquet', error);
+          });
+          yield rows;
+        }
+      },
+    };
+  } catch (error) {
+    throw damaged(name, 'Parquet', error);
+  }
+}
+
+/** A page states its own size, which need not agree with the file's metadata. */
+function bounded(name: string): Compressors {
+  const entries = Object.entries(compressors).map(([codec, unpack]) => [
+    codec,
+    (input: Uint8Array, length: number) =>
+      length > MAX_HELD_BYTES ? refuseBytes(`A page of ${name}`, MAX_HELD_BYTES) : unpack(input, length),
+  ]);
+  return Object.fromEntries(entries);
+}
+
+/** The library turns decimals into floats, which rounds long ids. Without their annotation it hands over their digits. */
+function withRawDecimals(metadata: FileMetaData, columns: readonly SchemaElement[]): FileMetaData {
+  const schema = metadata.schema.map((element) => {
+    if (element.converted_type !== 'DECIMAL' || !columns.includes(element)) return element;
+    const { converted_type: _converted, logical_type: _logical, ...raw } = element;
+    return raw;
+  });
+  return { ...metadata, schema };
+}
+
+function converterOf({ type, converted_type, logical_type, scale = 0 }: SchemaElement): (value: unknown) => Json {
+  const isUtc = logical_type?.type === 'TIMESTAMP' && logical_type.isAdjustedToUTC;
+  return (value) => {
+    if (value === null || value === undefined) return null;
+    if (converted_type === 'DECIMAL') {
+      const digits = value instanceof Uint8Array ? signedOf(value) : BigInt(value as number | bigint);
+      return scale === 0 ? jsonOf(digits) : Number(`${digits}e${-scale}`);
+    }
+    if (isUtc && value instanceof Date) return value.toJSON();
+    return jsonOf(type === 'FLOAT' && typeof value === 'number' ? shortest(value) : value);
+  };
+}
+
+/** Big-endian two's complement. */
+function signedOf(bytes: Uint8Array): bigint {
+  return BigInt.asIntN(8 * bytes.length, BigInt(`0x0${Buffer.from(bytes).toString('hex')}`));
+}
+
+/** The shortest decimal of a 32-bit float, as Python prints it: 0.1, not 0.10000000149. */
+function shortest(value: number): number {
+  if (Number.isInteger(value)) return value;
+  for (let digits = 6; digits < 10; digits++) {
+    const short = Number(value.toPrecision(digits));
+    if (Math.fround(short) === value) return short;
+  }
+  return value;
+}
+
+/** The recursion ends below the depth that a record may have. */
+function jsonOf(value: unknown, depth = 0): Json {
+  if (value === undefined || value === null || Number.isNaN(value)) return null;
+  if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
+  if (typeof value !== 'object' || depth > MAX_RECORD_DEPTH) return value as Json;
+  if (value instanceof Date) return dateText(value);
+  if (value instanceof Uint8Array) return Buffer.from(value).toString(isUtf8(value) ? 'utf8' : 'hex');
+  if (Array.isArray(value)) return value.map((item) => jsonOf(item, depth + 1));
+  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, jsonOf(item, depth + 1)]));
+}

@@ -1,0 +1,61 @@
+/** Problems that cost one row of a table, and their summary. */
+import { UsageError } from '../exit.ts';
+
+/** Lines and columns count from 1. A column is the number of a cell in its row. */
+export interface Place {
+  readonly line: number;
+  readonly column: number;
+}
+
+export interface RowProblem extends Place {
+  readonly code: string;
+  /** It names the line and the column. */
+  readonly message: string;
+  /** The name of the column that cannot be read; null if the whole row cannot be read. */
+  readonly field: string | null;
+}
+
+const MAX_QUOTED = 40;
+const MAX_LISTED = 10;
+const MAX_NAMES = 60;
+
+/** `what` is a sentence without its full stop. Advice may follow it, after a colon. */
+export function problemAt(code: string, what: string, place: Place, field: string | null = null): RowProblem {
+  const { line, column } = place;
+  return { code, message: `${what} (line ${line}, column ${column}).`, line, column, field };
+}
+
+export function errorOf({ code, message, line, column }: RowProblem): UsageError {
+  return new UsageError(code, message, { line, column });
+}
+
+/** A user's text for a message: in quotes, and short. */
+export function quoted(text: string): string {
+  return JSON.stringify(text.length > MAX_QUOTED ? `${text.slice(0, MAX_QUOTED)}…` : text);
+}
+
+/** Names of columns for a message. */
+export function listed(names: readonly string[]): string {
+  return [...names.slice(0, MAX_NAMES), ...(names.length > MAX_NAMES ? ['…'] : [])].join(', ');
+}
+
+/** Counts problems by code and column, and keeps the first of each. */
+export class ProblemSummary {
+  readonly #kinds = new Map<string, { readonly first: RowProblem; count: number }>();
+  #others = 0;
+
+  add(problem: RowProblem): void {
+    const key = `${problem.code} ${problem.field}`;
+    const kind = this.#kinds.get(key);
+    if (kind !== undefined) kind.count += 1;
+    else if (this.#kinds.size < MAX_LISTED) this.#kinds.set(key, { first: problem, count: 1 });
+    else this.#others += 1;
+  }
+
+  lines(): string[] {
+    const lines = [...this.#kinds.values()].map(({ first, count }) => {
+      return `${first.code}: ${first.message}${count > 1 ? ` ${count} rows have this problem.` : ''}`;
+    });
+    return this.#others === 0 ? lines : [...lines, `There are ${this.#others} further problems.`];
+  }
+}

@@ -1,0 +1,116 @@
+/** What every format of a table is turned into. */
+import { type Json, type JsonObject, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
+import { namedValue } from '../../protocol/named-value.ts';
+import type { ColumnProfile, ColumnType } from './column-type.ts';
+import type { LacksHeader } from './csv.ts';
+import type { Limits } from './limits.ts';
+import type { DecimalMark } from './numbers.ts';
+import { quoted, type RowProblem } from './problem.ts';
+
+export interface TableRow {
+  /** The line where the row begins, from 1. In a workbook and in Parquet, the number of the row. */
+  readonly line: number;
+  /** Empty cells are absent. A cell that cannot be read keeps its text. */
+  readonly data: JsonObject;
+  /** For JSON of the form `{kind, data}`: the fields beside `data`. */
+  readonly envelope?: JsonObject;
+  readonly problems: readonly RowProblem[];
+}
+
+export interface Column {
+  /** Such as `amount`, or `applicant.risk`. */
+  readonly name: string;
+  readonly type: ColumnType;
+  /** Its number in the file, from 1; 0 in JSON. */
+  readonly column: number;
+  /** The name in the header, if it is repeated there and `name` has a number. */
+  readonly repeats?: string;
+}
+
+export interface TableOptions {
+  /** Columns that are texts, whatever their cells look like. */
+  readonly text?: readonly string[];
+  /** Columns that are numbers, whatever their cells look like. */
+  readonly number?: readonly string[];
+  /** The type that the caller expects of a column. It does not change the values of JSON, which state their types. */
+  readonly expects?: (name: string) => 'number' | 'text' | undefined;
+  readonly decimal?: DecimalMark;
+  /** The sheet of a workbook; default: the first one that is not empty. */
+  readonly sheet?: string;
+  /** Default: `STREAMED`. */
+  readonly limits?: Limits;
+  /** For CSV that may come without a header: the names of its columns then. Its rows may leave out the last ones. */
+  readonly headless?: { readonly names: readonly string[]; readonly applies: LacksHeader };
+}
+
+/** The rows of a file, after a first reading has counted them and found the types. */
+export interface Rows {
+  readonly columns: readonly Column[];
+  readonly envelopeNames?: readonly string[];
+  readonly count: number;
+  batches(): AsyncIterable<readonly TableRow[]>;
+}
+
+export type MutableObject = { [name: string]: Json };
+
+export const NO_PROBLEMS: readonly RowProblem[] = [];
+
+/** The type that the user has named for a column. */
+export function namedType(name: string, { text, number }: TableOptions): 'number' | 'text' | undefined {
+  if (text?.includes(name) === true) return 'text';
+  return number?.includes(name) === true ? 'number' : undefined;
+}
+
+/** Tells the user why a column that mostly holds numbers is read as text. */
+export function typeNotes(name: string, { type, looksNumeric, firstText }: ColumnProfile): string[] {
+  if (type !== 'text' || !looksNumeric || firstText === null) return [];
+  return [`The column ${name} is read as text, because line ${firstText.line} has ${quoted(firstText.text)}.`];
+}
+
+/** The value of a column in a row; undefined if there is none. */
+export function valueIn({ data, envelope }: TableRow, name: string): Json | undefined {
+  const value = Object.hasOwn(data, name) ? data[name] : (namedValue(data, name.split('.')) as Json | undefined);
+  return value ?? (envelope !== undefined && Object.hasOwn(envelope, name) ? envelope[name] : undefined) ?? undefined;
+}
+
+/** Where the value of a column goes: `applicant.risk` inside of `applicant`, unless `applicant` is a column too. */
+export function stepsOf(name: string, names: ReadonlySet<string | null>): string[] {
+  const steps = name.split('.');
+  const isFlat =
+    steps.length >= MAX_RECORD_DEPTH || steps.some((_, i) => i > 0 && names.has(steps.slice(0, i).join('.')));
+  return isFlat ? [name] : steps;
+}
+
+/** Sets a value, and makes the objects around it. */
+export function put(data: MutableObject, steps: readonly string[], value: Json): void {
+  let inner = data;
+  for (let i = 0; i < steps.length - 1; i++) {
+    if (!Object.hasOwn(inner, steps[i]!)) define(inner, steps[i]!, {});
+    inner = inner[steps[i]!] as MutableObject;
+  }
+  define(inner, steps.at(-1)!, value);
+}
+
+function define(data: MutableObject, name: string, value: Json): void {
+  if (name === '__proto__') Object.defineProperty(data, name, { value, enumerable: true, configurable: true });
+  else data[name] = value;
+}
+
+/** A copy of the data without a column. */
+export function without(data: JsonObject, name: string): JsonObject {
+  if (Object.hasOwn(data, name)) {
+    const { [name]: _, ...rest } = data;
+    return rest;
+  }
+  const dot = name.indexOf('.');
+  const outer = name.slice(0, dot);
+  const inner = dot >= 0 && Object.hasOwn(data, outer) ? data[outer] : undefined;
+  if (!isObject(inner)) return data;
+  // The recursion is as deep as the name that the user gave.
+  const rest = without(inner, name.slice(dot + 1));
+  return Object.keys(rest).length === 0 ? without(data, outer) : { ...data, [outer]: rest };
+}
+
+export function isObject(value: unknown): value is JsonObject {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

@@ -1,0 +1,107 @@
+/** The bytes of a file or of standard input, unpacked if they are gzip. They can be read several times. */
+import { createReadStream, type Stats, statSync } from 'node:fs';
+import { pipeline, Readable } from 'node:stream';
+import { createGunzip } from 'node:zlib';
+import { binaryFormatOf } from '../../text.ts';
+import { UsageError } from '../exit.ts';
+import { requireNoFolder } from '../files.ts';
+import { MAX_HELD_BYTES, refuseBytes } from './limits.ts';
+
+export interface Source {
+  /** The path, or `standard input`. */
+  readonly name: string;
+  /** The first bytes, which show the format. */
+  readonly head: Buffer;
+  /** All bytes from the beginning. Throws `FILE_BIG`, `FILE_CHANGED` and `FILE_DAMAGED`. */
+  chunks(): AsyncIterable<Buffer>;
+}
+
+type Chunks = () => AsyncIterable<Buffer>;
+
+const HEAD_BYTES = 1024;
+
+/** `-` is standard input. Throws `FILE_FOLDER`, `FILE_BIG`, and the system's errors. */
+export async function openSource(path: string, maxBytes: number): Promise<Source> {
+  const name = path === '-' ? 'standard input' : path;
+  const stored = path === '-' ? replayed(process.stdin, name) : fileChunks(path, maxBytes);
+  const isPacked = binaryFormatOf(await headOf(stored)) === 'gzip';
+  const chunks = (): AsyncIterable<Buffer> => bounded(isPacked ? unpacked(stored(), name) : stored(), name, maxBytes);
+  return { name, head: await headOf(chunks), chunks };
+}
+
+/** The whole content, for formats that are not read from front to back. */
+export async function contentOf({ name, chunks }: Source): Promise<Buffer> {
+  return Buffer.concat(await Array.fromAsync(bounded(chunks(), name, MAX_HELD_BYTES)));
+}
+
+/** The error for a file that a library cannot take apart. */
+export function damaged(name: string, format: string, cause: unknown): UsageError {
+  if (cause instanceof UsageError) return cause;
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  const message = `${name} cannot be read as ${format} (${reason}): copy or export it again.`;
+  return new UsageError('FILE_DAMAGED', message, { path: name }, cause);
+}
+
+function fileChunks(path: string, maxBytes: number): Chunks {
+  requireNoFolder(path);
+  const first = statSync(path);
+  if (!first.isFile()) return replayed(createReadStream(path), path);
+  if (first.size > maxBytes) refuseBytes(path, maxBytes);
+  return async function* () {
+    for await (const chunk of createReadStream(path)) {
+      requireUnchanged(path, first);
+      yield chunk;
+    }
+    requireUnchanged(path, first);
+  };
+}
+
+function requireUnchanged(path: string, first: Stats): void {
+  const { ino, size, mtimeMs } = statSync(path);
+  if (ino === first.ino && size === first.size && mtimeMs === first.mtimeMs) return;
+  const message = `${path} was changed while it was read: wait until it is complete, and run the command again.`;
+  throw new UsageError('FILE_CHANGED', message, { path });
+}
+
+/** A pipe can be read only once. Its bytes stay in memory, so that no private record is left in a temporary file. */
+function replayed(stream: Readable, name: string): Chunks {
+  const unread = bounded(stream, name, MAX_HELD_BYTES);
+  const held: Buffer[] = [];
+  return async function* () {
+    for (let i = 0; ; i++) {
+      if (i === held.length) {
+        const next = await unread.next();
+        if (next.done === true) return;
+        held.push(next.value);
+      }
+      yield held[i]!;
+    }
+  };
+}
+
+async function* unpacked(chunks: AsyncIterable<Buffer>, name: string): AsyncGenerator<Buffer> {
+  try {
+    // An error of either stream reaches the loop that reads the last one.
+    yield* pipeline(Readable.from(chunks), createGunzip({ chunkSize: 64 * 1024 }), () => {});
+  } catch (error) {
+    throw damaged(name, 'gzip', error);
+  }
+}
+
+async function* bounded(chunks: AsyncIterable<Buffer>, name: string, maxBytes: number): AsyncGenerator<Buffer> {
+  let length = 0;
+  for await (const chunk of chunks) {
+    length += chunk.length;
+    if (length > maxBytes) refuseBytes(name, maxBytes);
+    yield chunk;
+  }
+}
+
+async function headOf(chunks: Chunks): Promise<Buffer> {
+  let head = Buffer.alloc(0);
+  for await (const chunk of chunks()) {
+    head = Buffer.concat([head, chunk]);
+    if (head.length >= HEAD_BYTES) break;
+  }
+  return head.subarray(0, HEAD_BYTES);
+}

@@ -1,0 +1,92 @@
+/**
+ * The one reader of tables, for every command: CSV, JSON, xlsx and Parquet become typed rows. This folder knows nothing of models or
+ * networks. docs/files.md describes the formats.
+ */
+import { createHash } from 'node:crypto';
+import { binaryFormatOf } from '../../text.ts';
+import { UsageError } from '../exit.ts';
+import { csvGrid } from './csv.ts';
+import { textOf } from './encoding.ts';
+import { gridRows } from './grid-rows.ts';
+import { jsonItems } from './json.ts';
+import { jsonRows } from './json-rows.ts';
+import { STREAMED } from './limits.ts';
+import { listed } from './problem.ts';
+import type { Column, Rows, TableOptions, TableRow } from './row.ts';
+import { openSource, type Source } from './source.ts';
+
+export interface Table {
+  /** The path, or `standard input`. */
+  readonly name: string;
+  readonly columns: readonly Column[];
+  /** Names of the fields beside `data`, if the file holds JSON of the form `{kind, data}`. */
+  readonly envelopeNames: readonly string[];
+  /** Number of rows, at least 1. */
+  readonly count: number;
+  /** What the reader decided on its own, for the user to see. */
+  readonly notes: readonly string[];
+  /** SHA-256 of the content after gzip is unpacked, in hex. */
+  readonly hash: string;
+  /** Reads the file again each time. Throws `FILE_CHANGED`. */
+  rows(): AsyncIterable<TableRow>;
+  /** Throws `RECORD_HEADER` if there is no such column. */
+  require(name: string): void;
+}
+
+const MAX_NOTES = 12;
+
+/**
+ * Checks the whole file and finds the type of each column, without keeping its rows. `-` is standard input. Throws `FILE_…`, `RECORD_…`,
+ * and the system's errors.
+ */
+export async function openTable(path: string, options: TableOptions = {}): Promise<Table> {
+  const source = await openSource(path, (options.limits ?? STREAMED).bytes);
+  const { name } = source;
+  const notes: string[] = [];
+  const { columns, envelopeNames = [], count, batches } = await rowsOf(source, options, notes);
+  if (count === 0) throw new UsageError('RECORD_NONE', `${name} holds no records: a header alone is none.`);
+  const hash = createHash('sha256');
+  for await (const chunk of source.chunks()) hash.update(chunk);
+  const table: Table = {
+    name,
+    columns,
+    envelopeNames,
+    count,
+    notes:
+      notes.length > MAX_NOTES
+        ? [...notes.slice(0, MAX_NOTES), `There are ${notes.length - MAX_NOTES} further notes.`]
+        : notes,
+    hash: hash.digest('hex'),
+    async *rows() {
+      for await (const batch of batches()) for (const row of batch) yield row;
+    },
+    require(wanted) {
+      const names = [...columns.map((column) => column.name), ...envelopeNames];
+      if (names.includes(wanted)) return;
+      const message = `There is no column ${JSON.stringify(wanted)}. There are: ${listed(names)}.`;
+      throw new UsageError('RECORD_HEADER', message, { name: wanted });
+    },
+  };
+  for (const named of [...(options.text ?? []), ...(options.number ?? [])]) table.require(named);
+  return table;
+}
+
+async function rowsOf(source: Source, options: TableOptions, notes: string[]): Promise<Rows> {
+  const format = binaryFormatOf(source.head);
+  if (format === 'zip') {
+    const { xlsxGrid } = await import('./xlsx.ts');
+    return gridRows(await xlsxGrid(source, options.sheet, notes), options, notes);
+  }
+  if (format === 'Parquet') {
+    const { parquetGrid } = await import('./parquet.ts');
+    return gridRows(await parquetGrid(source, options.limits ?? STREAMED), options, notes);
+  }
+  if (format !== null) {
+    const message = `The format of ${source.name} is ${format}: save the table as CSV in UTF-8, JSON, xlsx or Parquet.`;
+    throw new UsageError('FILE_TEXT', message, { path: source.name });
+  }
+  const text = await textOf(source, notes);
+  const items = await jsonItems(text);
+  if (items !== null) return jsonRows(items, options, notes);
+  return gridRows(await csvGrid(text, notes, options.headless?.applies), options, notes);
+}

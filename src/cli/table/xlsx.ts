@@ -1,0 +1,109 @@
+/** A sheet of an Excel workbook. This file is loaded on demand, with its libraries. */
+import { zipSync } from 'fflate';
+import readWorkbook from 'read-excel-file/node';
+import { Open } from 'unzipper-esm';
+import type { Json } from '../../app/record-format.ts';
+import { UsageError } from '../exit.ts';
+import { dateText, type Grid, type GridRow, headerIndex, isBlank, SAMPLE_ROWS, titleNotes } from './grid.ts';
+import { refuseBytes } from './limits.ts';
+import { listed } from './problem.ts';
+import { contentOf, damaged, type Source } from './source.ts';
+
+/** All cells of a workbook are in memory at once. */
+const MAX_XML_BYTES = 128 * 1024 * 1024;
+/** Rows times columns of all sheets. The library fills the gaps between cells. */
+const MAX_CELLS = 10_000_000;
+const BATCH_ROWS = 1000;
+
+/** Throws `FILE_BIG`, `FILE_DAMAGED`, `FILE_FORMAT` and `FILE_SHEET`. */
+export async function xlsxGrid(source: Source, wanted: string | undefined, notes: string[]): Promise<Grid> {
+  const sheets = await sheetsOf(source).catch((error: unknown) => {
+    throw damaged(source.name, 'xlsx', error);
+  });
+  const filled = sheets.filter(({ rows }) => rows.length > 0);
+  const sheet = wanted === undefined ? filled[0] : sheets.find(({ name }) => name === wanted);
+  if (sheet === undefined && wanted !== undefined) {
+    const message = `${source.name} has no sheet ${JSON.stringify(wanted)}. There are: ${listed(sheets.map(({ name }) => name))}.`;
+    throw new UsageError('FILE_SHEET', message, { sheet: wanted });
+  }
+  if (wanted === undefined && filled.length > 1) {
+    const others = listed(filled.slice(1).map(({ name }) => name));
+    notes.push(`The sheet ${sheet!.name} is read. --sheet names another one: ${others}.`);
+  }
+  const rows = sheet?.rows ?? [];
+  const index = headerIndex(rows.slice(0, SAMPLE_ROWS));
+  notes.push(...titleNotes(rows, index));
+  return {
+    header: rows[index] ?? null,
+    usualMark: null,
+    *rows() {
+      for (let from = index + 1; from < rows.length; from += BATCH_ROWS) yield rows.slice(from, from + BATCH_ROWS);
+    },
+  };
+}
+
+async function sheetsOf(source: Source): Promise<{ name: string; rows: GridRow[] }[]> {
+  const sheets = await readWorkbook(await checkedWorkbook(source));
+  return sheets.map(({ sheet, data }) => {
+    const rows = data.map((cells, i) => ({ line: i + 1, cells: cells.map(cellOf) }));
+    return { name: sheet, rows: rows.filter((row) => !isBlank(row)) };
+  });
+}
+
+function cellOf(value: unknown): Json {
+  return value instanceof Date ? dateText(value) : (value as Json);
+}
+
+/** The library has no limits, and reads errors as empty cells. So it gets a new archive of parts that were measured and corrected. */
+async function checkedWorkbook(source: Source): Promise<Buffer> {
+  const { files } = await Open.buffer(await contentOf(source));
+  if (!files.some(({ path }) => path === 'xl/workbook.xml')) {
+    const message = `${source.name} is a zip archive, but no xlsx workbook: unpack it, or save the table as xlsx or CSV.`;
+    throw new UsageError('FILE_FORMAT', message, { path: source.name });
+  }
+  const parts: Record<string, Uint8Array> = {};
+  let [bytes, cells] = [0, 0];
+  for (const file of files.filter(({ path }) => /^xl\/.*\.(?:xml|rels)$/.test(path))) {
+    const chunks: Buffer[] = [];
+    for await (const chunk of file.stream()) {
+      bytes += chunk.length;
+      if (bytes > MAX_XML_BYTES) refuseBytes(`The unpacked content of ${source.name}`, MAX_XML_BYTES);
+      chunks.push(chunk);
+    }
+    const xml = Buffer.concat(chunks).toString('latin1');
+    cells += areaOf(xml);
+    if (cells > MAX_CELLS) {
+      const message = `The sheets of ${source.name} span more than ${MAX_CELLS} cells: save the table as CSV.`;
+      throw new UsageError('FILE_BIG', message, { limit: MAX_CELLS });
+    }
+    parts[file.path] = Buffer.from(withVisibleErrors(xml), 'latin1');
+  }
+  return Buffer.from(zipSync(parts, { level: 0 }).buffer);
+}
+
+/** Rows times columns, up to the last row and the last column that has a value. */
+function areaOf(xml: string): number {
+  let [rows, columns] = [0, 1];
+  for (const [tag, name, address = ''] of xml.matchAll(
+    /<(?:\w+:)?(c|row)\s(?:[^<>]*?\s)?r\s*=\s*["']([^"'<>]*)[^<>]*/g,
+  )) {
+    const [, letters, digits] = /^([A-Z]{0,3})(\d+)$/.exec(address) ?? [];
+    if (letters === undefined) return Number.POSITIVE_INFINITY;
+    rows = Math.max(rows, Number(digits));
+    if (name === 'c' && !tag.endsWith('/'))
+      columns = Math.max(
+        columns,
+        [...letters].reduce((sum, letter) => sum * 26 + letter.charCodeAt(0) - 64, 0),
+      );
+  }
+  return rows * columns;
+}
+
+/** Turns errors such as `#DIV/0!`, and formulas that were never calculated, into texts. As empty cells, they would get a model's default. */
+function withVisibleErrors(xml: string): string {
+  return xml
+    .replace(/(<(?:\w+:)?c\s[^<>]*?\bt=)["']e["']/g, '$1"str"')
+    .replace(/<c (r="\w+")([^<>]*)><f\b[^<>]*(?:\/>|>[^<]*<\/f>)(?:<v ?\/>|<v><\/v>)?<\/c>/g, (cell, address, rest) =>
+      rest.includes('t="str"') ? cell : `<c ${address} t="str"><v>#NOT CALCULATED</v></c>`,
+    );
+}
