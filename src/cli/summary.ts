@@ -95,15 +95,17 @@ export interface RunData {
   /** Records that were submitted after the replay. No other figure includes them. */
   readonly lightLoad: LightRun;
   readonly outcomes: readonly Outcome[];
+  /** The outcomes that `seconds` and `proposalsPerSecond` are measured on. Default: all. */
+  readonly paced?: readonly Outcome[];
   /** For each validator, the opinions of its models by proposal id in hex. */
   readonly opinions: readonly ReadonlyMap<string, ProposalOpinion>[];
   readonly before: readonly NodeStats[];
   readonly after: readonly NodeStats[];
 }
 
-export function summarize({ outcomes, lightLoad, opinions, before, after }: RunData): Summary {
+export function summarize({ outcomes, paced = outcomes, lightLoad, opinions, before, after }: RunData): Summary {
   const decided = outcomes.flatMap((outcome) => (outcome.certified === null ? [] : [outcome.certified]));
-  const seconds = spanSeconds(outcomes);
+  const seconds = spanSeconds(paced);
   const network = outcomes.flatMap(networkJudgement);
   const nodes = opinions.map((byId) => nodeJudgements(outcomes, byId));
   const decisions: Record<DecisionName, number> = { APPROVED: 0, REJECTED: 0, CONFLICT: 0, EXPIRED: 0 };
@@ -114,7 +116,7 @@ export function summarize({ outcomes, lightLoad, opinions, before, after }: RunD
     records: outcomes.length,
     finalityMs: finalityOf(outcomes),
     lightLoad: lightLoadOf(lightLoad),
-    proposalsPerSecond: seconds === 0 ? 0 : decided.length / seconds,
+    proposalsPerSecond: seconds === 0 ? 0 : paced.filter(({ certified }) => certified !== null).length / seconds,
     decisions,
     failedReceipts: decided.filter(({ decision }) => decision.receipt !== 0).length,
     undelivered: undeliveredOf(outcomes),

@@ -130,7 +130,7 @@ describe('pq', PATIENCE, () => {
     expect([await missing.code(), missing.output]).toEqual([2, expect.stringMatching(/\nerror MODEL_FILE_MISSING: /)]);
   });
 
-  it('demo learns in spite of a liar, replays records, prints the figures, verifies the last certificate, and ends with nothing left running', async () => {
+  it('demo learns in spite of a liar, decides records, verifies a proof, and writes all figures as JSON', async () => {
     const records = [
       'docs.example,0',
       'metamask-wallet-restore.example,1',
@@ -139,10 +139,15 @@ describe('pq', PATIENCE, () => {
     ];
     writeFileSync(join(folder, 'records.csv'), `origin,label\n${records.join('\n')}\n`);
     const demo = pq('demo', '--file', 'records.csv', '--rate', '10', '--learn-rounds', '20', '--json', 'summary.json');
-    expect([await demo.code(), demo.output]).toEqual([0, expect.stringContaining('VERIFIED  commit')]);
-    for (const phase of ['PHOTON', 'WAVE', 'FOCUS', 'PRISM', 'HORIZON']) expect(demo.output).toContain(phase);
-    expect(demo.output).toMatch(/finality +p50 .*p95 .*p99[\s\S]*p50 .* at light load: 4 more, 10\/s/);
-    expect(demo.output).toMatch(/made by: wasm[\s\S]*\n {2}wasm +p50 .*\n {2}openssl +p50 /);
+    expect([await demo.code(), demo.output]).toEqual([0, expect.stringContaining('VERIFIED  payment')]);
+    expect(demo.output).toMatch(/1\. The members learn.*PHOTON.*WAVE.*FOCUS.*PRISM.*HORIZON.*█ {2}3 of 3 .*\nNext\n/s);
+    const lines = demo.output.split('\n');
+    expect(lines.length).toBeLessThan(70);
+    expect(lines.filter((line) => line.length > 80)).toEqual([]);
+    const [, ...printed] = /npx (pq verify .*)\n/.exec(demo.output)![1]!.split(' ');
+    const again = pq(...printed);
+    const id = /VERIFIED {2}payment (\w+)/.exec(demo.output)![1]!;
+    expect([await again.code(), again.output]).toEqual([0, expect.stringContaining(id)]);
     const summary = JSON.parse(readFileSync(join(folder, 'summary.json'), 'utf8'));
     expect(Object.values(summary.decisions as Record<string, number>).reduce((sum, count) => sum + count, 0)).toBe(4);
     expect(summary).toMatchObject({
@@ -152,6 +157,7 @@ describe('pq', PATIENCE, () => {
       labels: { network: { records: 4 }, nodes: [{ validator: 0, records: 4 }, {}, {}, { validator: 3 }] },
       nodes: [{ validator: 0 }, { validator: 1 }, { validator: 2 }, { validator: 3 }],
       certificate: { verified: true, signers: 3 },
+      proof: { verified: true, signers: 3 },
       signer: 'wasm',
       lightLoadBySigner: { wasm: summary.lightLoad, openssl: { perSecond: 10, records: 4 } },
     });
@@ -171,8 +177,16 @@ describe('pq', PATIENCE, () => {
     expect(await verify(join(folder, 'flipped.bin'), '--genesis', genesis)).toBe(1);
   });
 
+  it('demo --verbose adds the tables, the last certificate and the comparison of signers', async () => {
+    const demo = pq('demo', '--validators', '1', '--count', '4', '--learn-rounds', '0', '--verbose');
+    expect([await demo.code(), demo.output]).toEqual([0, expect.stringContaining('VERIFIED  commit')]);
+    expect(demo.output).toMatch(/finality +p50 .*p95 .*p99[\s\S]*p50 .* at light load: 4 more, 10\/s/);
+    expect(demo.output).toMatch(/Agreement with the labels.*Cost of each node/s);
+    expect(demo.output).toMatch(/made by: wasm[\s\S]*\n {2}wasm +p50 .*\n {2}openssl +p50 /);
+  });
+
   it('demo that is interrupted ends its processes', async () => {
-    const demo = pq('demo', '--validators', '2', '--count', '500', '--rate', '5', '--keep');
+    const demo = pq('demo', '--validators', '2', '--count', '500', '--rate', '5', '--keep', '--verbose');
     await demo.says(/nodes are up/);
     const ports = [...demo.output.matchAll(/localhost:(\d+)/g)].map((match) => Number(match[1]));
     expect(ports.length).toBe(2);

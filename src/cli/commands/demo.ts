@@ -1,6 +1,6 @@
 /**
- * `pq demo`, which `npm start` runs: starts validators as processes of this machine, replays labelled records as transfers, and prints the
- * five phases as one node sees them, the figures of the run, and the check of its last certificate by the verifier alone.
+ * `pq demo`, which `npm start` runs: validators start as processes of this machine and learn together. One record passes the five
+ * phases, the others are decided under a progress bar, and the verifier checks a proof. `--verbose` and `--json` measure more.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,43 +8,42 @@ import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { requireModelRuntime } from '../../agent/runtime.ts';
 import type { Client } from '../../client/client.ts';
-import type { NodeEvent, NodeStats, ProposalOpinion } from '../../client/events.ts';
+import { NEWEST_CERTIFICATE, NO_COMMIT } from '../../client/messages.ts';
 import { mlDsa } from '../../crypto/mldsa.ts';
 import { MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import type { SignerName } from '../../node/signer.ts';
-import type { Committee } from '../../protocol/committee/committee.ts';
+import { hasFailed } from '../client-report.ts';
+import { type DemoRun, decideRecords } from '../devnet/demo-run.ts';
 import { interruptible } from '../devnet/interruptible.ts';
+import { checkOffline, type OfflineCheck } from '../devnet/offline-check.ts';
 import { MAX_RECORDS_BYTES, type PaymentRecord, parseRecords } from '../devnet/records.ts';
-import { type Outcome, replay } from '../devnet/replay.ts';
+import type { Outcome } from '../devnet/replay.ts';
 import { Testbed } from '../devnet/testbed.ts';
-import { TransferDesk } from '../devnet/transfers.ts';
+import { requireAccounts, TransferDesk } from '../devnet/transfers.ts';
 import type { ExitCode } from '../exit.ts';
 import { readText, requireFolderOf } from '../files.ts';
-import { type LearningReport, type LearningResult, LearningRun } from '../learning/learning-run.ts';
+import { type LearningReport, LearningRun } from '../learning/learning-run.ts';
 import { originsTask } from '../learning/origins.ts';
 import { type LearningTask, memberOptions } from '../learning/task.ts';
 import { measureSigner, replaySlowly } from '../light-load.ts';
 import { type Network, networkOf } from '../network.ts';
 import { addSigner, integer, rate } from '../options.ts';
 import { type LightLoad, type Summary, summarize } from '../summary.ts';
-import { duration, plural } from '../ui/format.ts';
-import { PHASE_TOPICS, PhasePrinter } from '../ui/phases.ts';
-import { Progress } from '../ui/progress.ts';
+import { DemoStory } from '../ui/demo-story.ts';
+import { plural } from '../ui/format.ts';
 import { printSigners, printSummary } from '../ui/summary.ts';
 import { Terminal } from '../ui/terminal.ts';
-import { verifyLast } from './last-certificate.ts';
-import type { VerifiedReport } from './verify.ts';
+import { printReport } from './verify.ts';
 
-/** Minimum time between two blocks whose phases are printed. */
-const STORY_GAP_MS = 4000;
-const STATUS_MS = 250;
-/** Folder of the last run's certificate and genesis document. */
+/** Folder of the last run's proof, certificate and genesis document. */
 const RESULTS = join('.pq', 'demo');
 /** Labelled web origins that no shipped model was trained on. data/README.md names their sources. */
 const SHIPPED_RECORDS = fileURLToPath(new URL('../../../data/origins.csv', import.meta.url));
 const SHIPPED_COUNT = 1000;
 /** Number of learning rounds. Each takes a tenth of a second on an idle machine. */
 const LEARN_ROUNDS = 60;
+/** Anybody can compute the keys of a development network, so the faster signer does no harm. */
+const DEFAULT_SIGNER: SignerName = 'wasm';
 
 interface DemoOptions {
   readonly validators: number;
@@ -52,37 +51,51 @@ interface DemoOptions {
   readonly rate: number;
   readonly file?: string;
   readonly json?: string;
-  /** If absent, the run uses wasm, and finality is measured again with openssl. */
+  /** If absent, the run uses wasm, and the figures compare it with openssl. */
   readonly signer?: SignerName;
   readonly keep?: boolean;
+  readonly verbose?: boolean;
   /** 0 means no learning. */
   readonly learnRounds: number;
 }
 
-interface SignerReport {
+/** The content of the file of `--json`. */
+interface DemoReport extends Summary {
   /** The signer of the run. */
   readonly signer: SignerName;
   /** Finality at light load with each signer that was measured. */
   readonly lightLoadBySigner: Readonly<Partial<Record<SignerName, LightLoad>>>;
-}
-
-/** The content of the file of `--json`. */
-interface DemoReport extends Summary, SignerReport {
   /** Null with `--learn-rounds 0`. */
   readonly learning: LearningReport | null;
-  readonly certificate: {
-    readonly verified: boolean;
-    readonly signers: number;
-    readonly bytes: number;
-    readonly commit: number;
-  };
+  /** The last certificate of the run. */
+  readonly certificate: Checked;
+  /** The proof of the first record's decision. */
+  readonly proof: Checked;
+}
+
+interface Checked {
+  readonly verified: boolean;
+  readonly signers: number;
+  readonly bytes: number;
+  readonly commit: number;
+}
+
+/** A demonstration whose validators are running. */
+interface Demo {
+  readonly terminal: Terminal;
+  readonly options: DemoOptions;
+  readonly network: Network;
+  readonly testbed: Testbed;
+  readonly clients: readonly Client[];
+  readonly desk: TransferDesk;
+  readonly records: readonly PaymentRecord[];
+  readonly folder: string;
+  readonly signal: AbortSignal;
 }
 
 export function addDemoCommand(program: Command): void {
   addSigner(program.command('demo'))
-    .description(
-      'what `npm start` runs: a network on this machine, labelled records through it, figures, a verified certificate',
-    )
+    .description('what `npm start` runs: validators on this machine learn, decide on payments, and prove a decision')
     .option(
       '--validators <n>',
       `validators, each a process of its own (1 to ${MAX_DEVNET_VALIDATORS})`,
@@ -93,7 +106,8 @@ export function addDemoCommand(program: Command): void {
     .option('--rate <n>', 'records a second; 0: as fast as the node takes them', rate, 50)
     .option('--file <csv>', 'records of your own instead: CSV or NDJSON with origin and label')
     .option('--learn-rounds <n>', 'rounds of learning; 0: none', integer('learn-rounds', 0, 10_000), LEARN_ROUNDS)
-    .option('--json <file>', 'write the summary as JSON')
+    .option('--verbose', 'also print more blocks, the quality and cost of each node, and a comparison of the signers')
+    .option('--json <file>', 'write all figures as JSON, those of --verbose too')
     .option('--keep', 'leave the network running at the end, until Ctrl-C')
     .action(async (options: DemoOptions) => {
       process.exitCode = await runDemo(options);
@@ -103,116 +117,63 @@ export function addDemoCommand(program: Command): void {
 async function runDemo(options: DemoOptions): Promise<ExitCode> {
   requireModelRuntime();
   if (options.json !== undefined) requireFolderOf(options.json);
+  const records = await readRecords(options);
+  requireAccounts(records);
   const terminal = new Terminal(process.stdout, process.env);
-  return interruptible(terminal, (folder, signal) => demonstrate(terminal, options, folder, signal));
+  return interruptible(terminal, (folder, signal) => demonstrate(terminal, options, records, folder, signal));
 }
 
-/** True if every record has its decision and the certificate is verified. All processes have ended when it returns or throws. */
+/** True if every record has its decision and all checks pass. All processes have ended when it returns or throws. */
 async function demonstrate(
   terminal: Terminal,
   options: DemoOptions,
+  records: readonly PaymentRecord[],
   folder: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const records = await readRecords(options);
+  const { signer = DEFAULT_SIGNER, verbose = false } = options;
   const network = await networkOf({ validators: options.validators });
-  const { committee, genesis } = network;
-  const { signer = 'wasm' } = options;
   const task = await taskOf(options);
-  introduce(terminal, committee);
+  const story = new DemoStory(terminal);
+  story.begin(network.committee);
   const members = task === null ? [] : memberOptions(task, folder);
-  const testbed = await Testbed.start(committee, folder, { signer, members });
+  const testbed = await Testbed.start(network.committee, folder, { signer, members });
   try {
     const learningRun = task === null ? null : new LearningRun(testbed, task);
     const clients = await testbed.ready(signal);
-    terminal.line(`All ${committee.size} nodes are up and connected over QZMQ: ${testbed.endpoints.join(' ')}`);
-    terminal.line(`Their signatures are made by: ${signer}`);
-    if (task !== null) introduceLearning(terminal, task);
-    const learned = (await learningRun?.learn(terminal, signal)) ?? null;
-    introduceRecords(terminal, options, records.length);
-    const run = await runRecords(terminal, testbed, clients, records, network, options.rate, signal);
-    signal.throwIfAborted();
-    testbed.requireRunning();
-    printSummary(terminal, run.summary);
-    const verified = await verifyLast(terminal, clients[0]!, genesis, RESULTS);
-    const bySigner: Partial<Record<SignerName, LightLoad>> = { [signer]: run.summary.lightLoad };
-    // Before Node.js 26 the other signer is JavaScript, so there is no OpenSSL to compare with.
-    if (options.signer === undefined && options.keep !== true && mlDsa.name === 'native') {
-      terminal.line('\nLight load once more, on a new network that signs with OpenSSL: this takes about ten seconds …');
-      // Two networks at once would slow each other down.
-      await testbed.stop();
-      bySigner.openssl = await measureSigner('openssl', network, records, folder, signal);
-      printSigners(terminal, bySigner);
+    if (verbose) {
+      terminal.line(`All nodes are up and connected over QZMQ: ${testbed.endpoints.join(' ')}`);
+      terminal.line(`Their signatures are made by: ${signer}`);
     }
-    if (options.json !== undefined)
-      writeReport(options.json, run.summary, { signer, lightLoadBySigner: bySigner }, verified, learned);
-    const isGood = judge(terminal, run.summary, records.length, verified !== null, learned);
-    if (isGood) conclude(terminal, run.summary, verified?.signers.length ?? 0, learned);
-    if (options.keep === true && isGood) await keep(terminal, testbed, signal);
-    else if (isGood) introduceNext(terminal);
-    return isGood;
+    if (task !== null) story.learning(task);
+    const learning = (await learningRun?.learn(terminal, signal, verbose ? 'full' : 'brief'))?.report ?? null;
+
+    const desk = new TransferDesk(network);
+    const demo = { terminal, options, network, testbed, clients, desk, records, folder, signal };
+    const run = await decideRecords({ ...demo, story, perSecond: options.rate, verbose });
+    const proof = await checkProof(demo, run.outcomes[0]!);
+    const certificate = await checkCertificate(demo);
+    signal.throwIfAborted();
+    story.proof(proof);
+
+    if (verbose || options.json !== undefined) {
+      const figures = await measure(demo, run, certificate);
+      const report: DemoReport = { ...figures, certificate: checked(certificate), proof: checked(proof), learning };
+      if (options.json !== undefined) {
+        writeFileSync(options.json, `${JSON.stringify(report, null, 2)}\n`);
+        terminal.line(`\nThe figures are in ${options.json}.`);
+      }
+    }
+    const failures = failuresOf(run.outcomes, proof, certificate, learning);
+    for (const failure of failures) terminal.line(terminal.paint('red', `FAILED: ${failure}`));
+    if (failures.length > 0) return false;
+    if (options.keep === true) await keep(demo);
+    else story.next(verbose);
+    return true;
   } finally {
     terminal.clearStatus();
     await testbed.stop();
   }
-}
-
-function introduce(terminal: Terminal, committee: Committee): void {
-  const { paint } = terminal;
-  terminal.line(
-    paint.call(terminal, 'bold', 'Photon → Quasar: models learn and vote, a certificate proves the result'),
-  );
-  terminal.line(
-    `${committee.size} validators, each a process with a model of its own; f = ${committee.faulty} may be faulty, a quorum is ${committee.quorum}.`,
-  );
-}
-
-function introduceLearning(terminal: Terminal, { members, liars, heldOut }: LearningTask): void {
-  terminal.line(`\n${terminal.paint('bold', 'Learning together: which web origins are phishing?')}`);
-  const [least, most] = [Math.min, Math.max].map((of) => of(...members.map(({ length }) => length)));
-  terminal.line(
-    `${plural(members.length, 'member')} with ${least === most ? most : `${least} to ${most}`} labelled origins each, and each with its own kind of harmless ones. ` +
-      'No member shows its origins: in each round it proposes one gradient, and the consensus orders the gradients.',
-  );
-  if (liars > 0) terminal.line(`Node ${members.length + 1} lies: it sends −10 times its gradient.`);
-  terminal.line(
-    `The model's quality (AUC) on ${heldOut.length} origins that nobody learned from; 0.5 is guessing, 1 is perfect:`,
-  );
-}
-
-function introduceRecords(terminal: Terminal, options: DemoOptions, records: number): void {
-  terminal.line(`\n${terminal.paint('bold', 'Deciding together: should this payment go through?')}`);
-  const pace = options.rate === 0 ? 'as fast as they are taken' : `at ${options.rate}/s`;
-  const which = options.file === undefined ? 'labelled records that no model was trained on' : 'records';
-  terminal.line(
-    `${records} ${which} become signed transfers, ${pace}, to the nodes in turn. The models that vote were trained before.`,
-  );
-  terminal.line(
-    `Below: the stories of a few blocks as node 1 sees them, one every ${STORY_GAP_MS / 1000} s. Every block is in the figures.\n`,
-  );
-}
-
-/** Prints the results in three lines, because the output before them is long. */
-function conclude(terminal: Terminal, summary: Summary, signers: number, learned: LearningResult | null): void {
-  terminal.line(`\n${terminal.paint('bold', 'In short')}`);
-  if (learned !== null) {
-    const { alone, together, withLiar } = learned.report;
-    const [worst, best] = [Math.min(...alone), Math.max(...alone)].map((auc) => auc.toFixed(2));
-    const liar = withLiar === null ? '' : ', although one lies';
-    const quality = (withLiar ?? together).toFixed(2);
-    terminal.line(`  learned   together the members reach ${quality}${liar}; each alone reaches ${worst} to ${best}`);
-  }
-  const { lightLoad, records } = summary;
-  const pace =
-    lightLoad.finalityMs === null ? '' : `; at light load, half are final within ${duration(lightLoad.finalityMs.p50)}`;
-  terminal.line(`  decided   ${plural(records, 'payment')}${pace}`);
-  terminal.line(`  verified  the last certificate, with ${plural(signers, 'post-quantum signature')}`);
-}
-
-function introduceNext(terminal: Terminal): void {
-  terminal.line('\nNext: let a network decide on your own records, or learn from them (docs/learning.md):');
-  terminal.command('npx pq testnet start');
-  terminal.command('npx pq learn YOUR-RECORDS.csv');
 }
 
 async function taskOf({ learnRounds, validators }: DemoOptions): Promise<LearningTask | null> {
@@ -227,105 +188,77 @@ async function readRecords({ file, count }: DemoOptions): Promise<PaymentRecord[
   return parseRecords(await readText(SHIPPED_RECORDS, MAX_RECORDS_BYTES)).slice(0, count);
 }
 
-interface Run {
-  readonly outcomes: readonly Outcome[];
-  readonly summary: Summary;
+/** Null if no commit holds a decision on the record. */
+async function checkProof({ clients, network }: Demo, { certified, id }: Outcome): Promise<OfflineCheck | null> {
+  const content = certified === null ? null : await clients[0]!.proof(certified.id);
+  return checkOffline(RESULTS, network.genesis, { name: 'proof.bin', content, id });
 }
 
-async function runRecords(
-  terminal: Terminal,
-  testbed: Testbed,
-  clients: readonly Client[],
-  records: readonly PaymentRecord[],
-  network: Network,
-  recordsPerSecond: number,
-  signal: AbortSignal,
-): Promise<Run> {
-  const { opinions, listeners } = await listen(terminal, testbed, clients);
-  const before = await readStats(clients);
-  const progress = new Progress(terminal, records.length);
-  const desk = new TransferDesk(network);
-  const timer = setInterval(() => progress.show(), STATUS_MS);
-  const build = (record: PaymentRecord): Promise<Uint8Array> => desk.build(record);
-  try {
-    const onOutcome = (outcome: Outcome): void => progress.add(outcome);
-    const outcomes = await replay(clients, records, { rate: recordsPerSecond, build, onOutcome, signal });
-    const after = await readStats(clients);
-    // Nobody reads events during the second part, and sending them would take a tenth of a node's CPU.
-    await Promise.all(listeners.map((listener) => listener.close()));
-    const lightLoad = await replaySlowly(clients, records, { build, signal });
-    return { outcomes, summary: summarize({ outcomes, lightLoad, opinions, before, after }) };
-  } finally {
-    clearInterval(timer);
-    terminal.clearStatus();
+async function checkCertificate({ clients, network }: Demo): Promise<OfflineCheck | null> {
+  const content = await clients[0]!.certificate(NEWEST_CERTIFICATE);
+  return checkOffline(RESULTS, network.genesis, { name: 'certificate.bin', content });
+}
+
+function checked(check: OfflineCheck | null): Checked {
+  if (check?.report.verified !== true) return { verified: false, signers: 0, bytes: 0, commit: 0 };
+  const { signers, bytes, commit } = check.report;
+  return { verified: true, signers: signers.length, bytes, commit: commit.index };
+}
+
+/** Measures finality at light load with each signer. With `--verbose`, it prints all figures. It may stop the validators. */
+async function measure(
+  { terminal, options, network, testbed, clients, desk, records, folder, signal }: Demo,
+  run: DemoRun,
+  certificate: OfflineCheck | null,
+): Promise<Summary & Pick<DemoReport, 'signer' | 'lightLoadBySigner'>> {
+  const { signer = DEFAULT_SIGNER, verbose = false } = options;
+  terminal.line('\nMeasuring the time to finality at light load …');
+  const lightLoad = await replaySlowly(clients, records, { build: (record) => desk.build(record), signal });
+  signal.throwIfAborted();
+  testbed.requireRunning();
+  const summary = summarize({ ...run, lightLoad });
+  if (verbose) printSummary(terminal, summary);
+  if (verbose && certificate !== null) {
+    terminal.line(`\n${terminal.paint('bold', 'The last certificate, checked by the verifier alone')}`);
+    terminal.command(certificate.command);
+    printReport(terminal, certificate.report);
+    terminal.line();
   }
-}
-
-/**
- * Prints node 1's phases, and collects the opinions of every node's models. It uses separate sessions, because a node closes the
- * sessions of slow readers.
- */
-async function listen(
-  terminal: Terminal,
-  testbed: Testbed,
-  clients: readonly Client[],
-): Promise<{ readonly opinions: readonly Map<string, ProposalOpinion>[]; readonly listeners: readonly Client[] }> {
-  const listeners: Client[] = [];
-  const names = (await clients[0]!.status()).members.map(({ name }) => name);
-  const printer = new PhasePrinter(terminal, 0, names, { kind: 'sample', gapMs: STORY_GAP_MS });
-  const opinions = clients.map(() => new Map<string, ProposalOpinion>());
-  for (const [i, byId] of opinions.entries()) {
-    const listener = await testbed.client(i);
-    listeners.push(listener);
-    await listener.subscribe(i === 0 ? PHASE_TOPICS : ['opinion'], (event: NodeEvent) => {
-      if (i === 0) printer.handle(event);
-      if (event.type !== 'opinion') return;
-      for (const opinion of event.proposals) if (!byId.has(opinion.id)) byId.set(opinion.id, opinion);
-    });
+  const lightLoadBySigner: Partial<Record<SignerName, LightLoad>> = { [signer]: summary.lightLoad };
+  // Where the other signer falls back to JavaScript, there is no OpenSSL to compare with.
+  if (options.signer === undefined && options.keep !== true && mlDsa.name === 'native') {
+    terminal.line('Measuring it again, on a new network that signs with OpenSSL …');
+    // Two networks at once would slow each other down.
+    await testbed.stop();
+    lightLoadBySigner.openssl = await measureSigner('openssl', network, records, folder, signal);
+    if (verbose) printSigners(terminal, lightLoadBySigner);
   }
-  return { opinions, listeners };
+  return { ...summary, signer, lightLoadBySigner };
 }
 
-function readStats(clients: readonly Client[]): Promise<NodeStats[]> {
-  return Promise.all(clients.map((client) => client.stats()));
+/** Everything that makes the run a failure, in words. */
+function failuresOf(
+  outcomes: readonly Outcome[],
+  proof: OfflineCheck | null,
+  certificate: OfflineCheck | null,
+  learning: LearningReport | null,
+): string[] {
+  const failures: string[] = [];
+  const errors = outcomes.flatMap(({ error }) => (error === null ? [] : [error.code]));
+  if (errors.length > 0) {
+    const codes = [...new Set(errors)].join(', ');
+    failures.push(`${errors.length} of ${outcomes.length} records have no certified decision (${codes})`);
+  }
+  const failed = outcomes.filter(({ certified }) => certified !== null && hasFailed(certified.decision)).length;
+  if (failed > 0) failures.push(`${plural(failed, 'approved transfer')} could not be carried out`);
+  const isInCommit = (outcomes[0]!.certified?.index ?? NO_COMMIT) !== NO_COMMIT;
+  if (isInCommit && !checked(proof).verified) failures.push('the proof is not verified');
+  if (!checked(certificate).verified) failures.push('the last certificate is not verified');
+  if (new Set(learning?.hashes).size > 1) failures.push('the nodes hold different models');
+  return failures;
 }
 
-function writeReport(
-  path: string,
-  summary: Summary,
-  signers: SignerReport,
-  verified: VerifiedReport | null,
-  learned: LearningResult | null,
-): void {
-  const certificate = {
-    verified: verified !== null,
-    signers: verified?.signers.length ?? 0,
-    bytes: verified?.bytes ?? 0,
-    commit: verified?.commit.index ?? 0,
-  };
-  const report: DemoReport = { ...summary, ...signers, certificate, learning: learned?.report ?? null };
-  writeFileSync(path, `${JSON.stringify(report, null, 2)}\n`);
-}
-
-/** True if every record has its decision, the certificate is verified, and all nodes have the same model. Prints what is missing. */
-function judge(
-  terminal: Terminal,
-  summary: Summary,
-  records: number,
-  isVerified: boolean,
-  learned: LearningResult | null,
-): boolean {
-  const decided = Object.values(summary.decisions).reduce((sum, count) => sum + count, 0);
-  const missing: string[] = [];
-  if (decided !== records) missing.push(`${records - decided} of ${records} records have no certified decision`);
-  if (summary.failedReceipts > 0) missing.push(`${summary.failedReceipts} approved transfers were not carried out`);
-  if (!isVerified) missing.push('the last certificate is not verified');
-  if (new Set(learned?.report.hashes).size > 1) missing.push('the nodes hold different models');
-  for (const what of missing) terminal.line(terminal.paint('red', `FAILED: ${what}`));
-  return missing.length === 0;
-}
-
-async function keep(terminal: Terminal, testbed: Testbed, signal: AbortSignal): Promise<void> {
+async function keep({ terminal, testbed, signal }: Demo): Promise<void> {
   terminal.line('\nThe network goes on until Ctrl-C. In another terminal:');
   for (const endpoint of testbed.endpoints) terminal.command(`npx pq client --endpoint ${endpoint}`);
   while (!signal.aborted) {

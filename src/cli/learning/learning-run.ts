@@ -1,7 +1,7 @@
 import { loadKernels } from '../../kernels/load.ts';
 import type { ModelState } from '../../protocol/proofs/model-state.ts';
 import type { Testbed } from '../devnet/testbed.ts';
-import { LearningPrinter } from '../ui/learning.ts';
+import { type Detail, LearningPrinter } from '../ui/learning.ts';
 import type { Terminal } from '../ui/terminal.ts';
 import { compare } from './comparison.ts';
 import { Evaluation } from './evaluation.ts';
@@ -39,11 +39,11 @@ export class LearningRun {
   }
 
   /** Prints the curve while the members learn, then the comparison. Throws `NODE_EXITED`, and the reason of `signal`. */
-  async learn(terminal: Terminal, signal: AbortSignal): Promise<LearningResult> {
+  async learn(terminal: Terminal, signal: AbortSignal, detail: Detail = 'full'): Promise<LearningResult> {
     const task = this.#task;
     const kernels = loadKernels();
     const evaluation = new Evaluation(kernels, task.spec, task.heldOut);
-    const printer = new LearningPrinter(terminal, task);
+    const printer = new LearningPrinter(terminal, task, detail);
     const { curve, auc, hashes, state } = await this.#states.finished(
       evaluation,
       (point) => printer.add(point),

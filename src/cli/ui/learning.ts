@@ -4,38 +4,47 @@ import type { LearningReport } from '../learning/learning-run.ts';
 import type { Point } from '../learning/state-collector.ts';
 import type { LearningTask } from '../learning/task.ts';
 import { plural } from './format.ts';
-import type { Terminal } from './terminal.ts';
+import { progressBar } from './progress.ts';
+import type { Style, Terminal } from './terminal.ts';
 
 const BAR_WIDTH = 30;
 const EIGHTHS = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉'];
 /** Number of lines of the curve, besides the one for the first round. */
-const LINES = 10;
+const LINES = { full: 10, brief: 5 } as const;
+/** Room for the name of a bar in the brief form. */
+const NAME_WIDTH = 26;
 /** The quality of a model that guesses. */
 const CHANCE = 0.5;
 /** Digits of a hash that are printed. */
 const HASH_DIGITS = 40;
 
+/** `brief` has a shorter curve, and sums up the comparison and the hashes. */
+export type Detail = keyof typeof LINES;
+
 /** Prints the learning curve as it grows, and the comparison at its end. */
 export class LearningPrinter {
   readonly #terminal: Terminal;
   readonly #task: LearningTask;
+  readonly #detail: Detail;
   #printed = 0;
   #last: Point | null = null;
 
-  constructor(terminal: Terminal, task: LearningTask) {
+  constructor(terminal: Terminal, task: LearningTask, detail: Detail) {
     this.#terminal = terminal;
     this.#task = task;
+    this.#detail = detail;
   }
 
   add(point: Point): void {
     const { rounds } = this.#task;
     this.#last = point;
-    const step = Math.max(1, Math.floor(rounds / LINES));
+    const step = Math.max(1, Math.floor(rounds / LINES[this.#detail]));
     const isFirst = this.#printed === 0;
     if (isFirst || Math.floor(point.round / step) > Math.floor(this.#printed / step)) this.#print(point);
-    const done = Math.floor((BAR_WIDTH * point.round) / rounds);
-    const progress = `${'█'.repeat(done)}${'░'.repeat(BAR_WIDTH - done)}`;
-    this.#terminal.status(`  learning  ${progress}  ${point.round} of ${rounds}`, performance.now());
+    // In a file, the lines of the curve show the progress.
+    if (!this.#terminal.repaints) return;
+    const status = `  ${progressBar(point.round, rounds)}  round ${point.round} of ${rounds}`;
+    this.#terminal.status(status, performance.now());
   }
 
   end(): void {
@@ -43,7 +52,22 @@ export class LearningPrinter {
     if (this.#last !== null && this.#last.round > this.#printed) this.#print(this.#last);
   }
 
-  compare({ alone, together, withLiar, average, hashes }: LearningReport): void {
+  compare(report: LearningReport): void {
+    if (this.#detail === 'brief') this.#compareBriefly(report);
+    else this.#compareFully(report);
+  }
+
+  #compareBriefly({ alone, average, hashes }: LearningReport): void {
+    this.#bar('the best member alone', Math.max(...alone), 'grey');
+    if (average !== null) this.#bar('together, with no defence', average, 'grey');
+    const isOne = new Set(hashes).size === 1;
+    const what = isOne
+      ? 'All nodes hold the same model.'
+      : this.#terminal.paint('red', 'The nodes hold DIFFERENT models.');
+    this.#terminal.line(`\n  ${what}`);
+  }
+
+  #compareFully({ alone, together, withLiar, average, hashes }: LearningReport): void {
     const { liars, rounds } = this.#task;
     const who = liars === 1 ? `node ${hashes.length} lies` : `${liars} nodes lie`;
     const rows: [string, number][] = alone.map((auc, i) => [`member ${i + 1} alone`, auc]);
@@ -65,7 +89,13 @@ export class LearningPrinter {
 
   #print(point: Point): void {
     this.#printed = point.round;
-    this.#terminal.line(`  round ${String(point.round).padStart(4)}  ${point.auc.toFixed(3)}  ${bar(point.auc)}`);
+    if (this.#detail === 'brief') this.#bar(`together, round ${point.round}`, point.auc, 'cyan');
+    else this.#terminal.line(`  round ${String(point.round).padStart(4)}  ${point.auc.toFixed(3)}  ${bar(point.auc)}`);
+  }
+
+  #bar(name: string, auc: number, style: Style): void {
+    const line = `  ${name.padEnd(NAME_WIDTH)} ${auc.toFixed(3)}  ${this.#terminal.paint(style, bar(auc))}`;
+    this.#terminal.line(line.trimEnd());
   }
 }
 

@@ -12,7 +12,9 @@ export type Telling =
    * Prints one block after another, each from its first phase to its last. Two beginnings are at least `gapMs` apart. Own blocks
    * and those of others take turns.
    */
-  | { readonly kind: 'sample'; readonly gapMs: number };
+  | { readonly kind: 'sample'; readonly gapMs: number }
+  /** No block. Alarms and news about peers are still printed. */
+  | { readonly kind: 'none' };
 
 /** The topics that {@link PhasePrinter} needs. */
 export const PHASE_TOPICS = [
@@ -43,14 +45,14 @@ const MAX_NAME = 16;
 const BLOCK_WIDTH = 12;
 /** Signers of a certificate that are named. */
 const MAX_SIGNERS = 8;
-const PHASE_STYLES = {
+export const PHASE_STYLES = {
   PHOTON: 'magenta',
   WAVE: 'cyan',
   FOCUS: 'yellow',
   PRISM: 'blue',
   HORIZON: 'green',
 } as const satisfies Readonly<Record<string, Style>>;
-type Phase = keyof typeof PHASE_STYLES;
+export type Phase = keyof typeof PHASE_STYLES;
 
 type DagEvent = Extract<NodeEvent, { type: 'dag' }>;
 
@@ -230,6 +232,7 @@ export class PhasePrinter {
 
   /** Null if this block is not printed. */
   #begin(block: BlockName, count: number, nowMs: number): Story | null {
+    if (this.#telling.kind === 'none') return null;
     if (this.#telling.kind === 'sample') {
       const open = [...this.#stories.values()][0];
       if (open !== undefined && nowMs - open.beganMs < STORY_TIMEOUT_MS) return null;
@@ -302,7 +305,7 @@ export const DECISION_STYLES = {
   EXPIRED: 'grey',
 } as const satisfies Readonly<Record<DecisionReport['decision'], Style>>;
 
-const VERDICT_STYLES = { APPROVE: 'green', REJECT: 'red', ABSTAIN: 'grey' } as const;
+export const VERDICT_STYLES = { APPROVE: 'green', REJECT: 'red', ABSTAIN: 'grey' } as const;
 
 function keyOf(block: BlockName): string {
   return `${block.round}/${block.author}/${block.digest}`;

@@ -37,6 +37,11 @@ export class Terminal {
     return this.#isTty ? this.#stream.columns || 100 : Number.POSITIVE_INFINITY;
   }
 
+  /** True if the status line is repainted in place. */
+  get repaints(): boolean {
+    return this.#isTty;
+  }
+
   paint(style: Style, text: string): string {
     return this.colored ? `\u001b[${SGR[style]}m${text}\u001b[0m` : text;
   }
