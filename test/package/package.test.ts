@@ -1,11 +1,11 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ml_dsa65 } from '@noble/post-quantum/ml-dsa.js';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { memberRecords, memberRecordsCsv, originRecords, recordsCsv } from '../../scripts/origin-records.ts';
 import { toHex } from '../../src/bytes.ts';
 import { encodeProof } from '../../src/protocol/proofs/proof.ts';
@@ -14,13 +14,14 @@ import { signedGenesis, signedProof } from '../support/signed.ts';
 import { type Packed, packPackage } from './packed.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-/** Bound of the tarball: models and code, nothing that came along by mistake. */
-const MAX_TARBALL_BYTES = 2 * 1024 * 1024;
+/** Bound of the tarball: models, code and 4 MB of ONNX Runtime, nothing that came along by mistake. */
+const MAX_TARBALL_BYTES = 6 * 1024 * 1024;
 /** All that a package consists of. */
 const SHIPPED = [
   /^(?:package\.json|README\.md|LICENSE|CHANGELOG\.md)$/,
   /^build\/(?:[\w-]+\/)*[\w-]+\.(?:js|d\.ts)$/,
   /^build\/core(?:\.scalar)?\.wasm$/,
+  /^build\/onnxruntime\/(?:ort[\w.-]+\.(?:mjs|wasm)|LICENSE|ThirdPartyNotices\.txt)$/,
   /^data\/(?:(?:origins|labels)\.csv|account-model\.json|README\.md)$/,
   /^models\/origin-\d\.onnx(?:\.json)?$/,
   /^web\/(?:index\.html|(?:[a-z]+\/)?[a-z]+\.(?:js|css))$/,
@@ -62,6 +63,7 @@ describe('the tarball', () => {
       'data/labels.csv',
       'build/core.wasm',
       'build/core.scalar.wasm',
+      'build/onnxruntime/LICENSE',
       'models/origin-1.onnx',
       'web/index.html',
     ];
@@ -122,6 +124,33 @@ describe('in a clone', () => {
   });
 });
 
+describe('without a native ONNX Runtime that works', () => {
+  const program = `
+    import { OnnxModel } from 'photon-quasar';
+    import { ModelPool } from './node_modules/photon-quasar/build/agent/processes/pool.js';
+    const pool = await ModelPool.start(2);
+    const model = await OnnxModel.open('node_modules/photon-quasar/models/origin-1.onnx', { pool });
+    const [p] = await model.score([{ kind: 'transaction', data: { origin: 'github.com' } }], 60_000);
+    console.log(p < 0.3);`;
+
+  it.each([
+    ['is not installed', null],
+    ['does not load: no binary', 'throw new Error("no binary\\nRequire stack: …")'],
+    ['crashes with SIGILL', 'process.kill(process.pid, "SIGILL")'],
+  ])('models run on WebAssembly in two children, and one line says that the package %s', (reason, code) => {
+    const native = join(packed.project, 'node_modules/onnxruntime-node');
+    onTestFinished(() => rmSync(native, { recursive: true, force: true }));
+    if (code !== null) {
+      mkdirSync(native);
+      writeFileSync(join(native, 'index.js'), code);
+    }
+    writeFileSync(join(packed.project, 'score.js'), program);
+    const run = spawnSync(process.execPath, ['score.js'], { cwd: packed.project, encoding: 'utf8' });
+    expect(run.stderr).toMatch(new RegExp(`^warn MODEL_WASM: .*WebAssembly.*onnxruntime-node ${reason}.*\\n$`));
+    expect([run.status, run.stdout]).toEqual([0, 'true\n']);
+  });
+});
+
 describe('in an empty project', () => {
   it('pq on an old Node.js names the version that it needs', () => {
     const older = 'data:text/javascript,Object.defineProperty(process, "versions", { value: { node: "22.11.0" } })';
@@ -130,13 +159,6 @@ describe('in an empty project', () => {
     expect(String(run.stdout)).toBe('');
     expect(String(run.stderr)).toMatch(/^error NODE_VERSION: .*\n$/);
     expect(String(run.stderr)).toContain(`Node.js ${manifest().engines.node.replace('>=', '')} or newer`);
-  });
-
-  it('pq says in one line how to add ONNX Runtime, when a model needs it', () => {
-    const run = spawnSync('npx', ['pq', 'demo'], { cwd: packed.project, encoding: 'utf8' });
-    expect(run.status).toBe(2);
-    expect(run.stdout).toBe('');
-    expect(run.stderr).toMatch(/^error MODEL_RUNTIME: .*npm install --ignore-scripts.*\n$/);
   });
 
   it('photon-quasar/wasm computes a SHA3 and verifies an ML-DSA signature', () => {

@@ -8,7 +8,7 @@ import type { Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { PqError } from '../../errors.ts';
 import { CHILD_START_MS, MAX_CHILD_STDERR } from '../limits.ts';
-import { requireModelRuntime } from '../runtime.ts';
+import { noteFallback, type RuntimeKind, requireModelRuntime } from '../runtime.ts';
 import type { Answer, Question, Reply, Request } from './protocol.ts';
 
 /** The worker is TypeScript when this file is, and JavaScript after a build. */
@@ -27,6 +27,9 @@ function childEnvironment(): NodeJS.ProcessEnv {
   return { ...Object.fromEntries(passedOn), ...NO_TELEMETRY };
 }
 
+/** Signals with which a damaged native library, or one for another processor, ends the process that loads it. */
+const CRASHES: readonly (NodeJS.Signals | null)[] = ['SIGILL', 'SIGSEGV', 'SIGBUS', 'SIGABRT'];
+
 interface Pending {
   readonly resolve: (answer: Answer) => void;
   readonly reject: (error: PqError) => void;
@@ -43,8 +46,8 @@ export class ModelChild {
   /** True while a run is active. The pool gives a child one run at a time. */
   busy = false;
 
-  private constructor(onExit: () => void) {
-    this.#process = fork(WORKER, [], {
+  private constructor(runtime: RuntimeKind, onExit: () => void) {
+    this.#process = fork(WORKER, [runtime], {
       serialization: 'advanced',
       execArgv: [],
       env: childEnvironment(),
@@ -75,15 +78,21 @@ export class ModelChild {
   }
 
   /**
-   * Starts a child and waits until its runtime is loaded. `onExit` is called once, whatever the reason. Throws `MODEL_RUNTIME` if
-   * ONNX Runtime is not installed, `MODEL_CHILD`.
+   * Starts a child and waits until its runtime is loaded. `onExit` is called when a child ends, whatever the reason. Throws `MODEL_RUNTIME` if
+   * ONNX Runtime is missing, `MODEL_CHILD`.
    */
   static async start(onExit: () => void): Promise<ModelChild> {
-    requireModelRuntime();
-    const child = new ModelChild(onExit);
+    const runtime = requireModelRuntime();
+    const child = new ModelChild(runtime, onExit);
     const timer = setTimeout(() => child.kill(), CHILD_START_MS);
     try {
-      await new Promise<Answer>((resolve, reject) => child.#pending.set(0, { resolve, reject }));
+      const answer = await new Promise<Answer>((resolve, reject) => child.#pending.set(0, { resolve, reject }));
+      if (answer.op === 'ready' && answer.nativeError !== undefined)
+        noteFallback(`does not load: ${answer.nativeError}`);
+    } catch (error) {
+      if (runtime === 'wasm' || !CRASHES.includes(child.#process.signalCode)) throw error;
+      noteFallback(`crashes with ${child.#process.signalCode} when it is loaded`);
+      return await ModelChild.start(onExit);
     } finally {
       clearTimeout(timer);
     }

@@ -35,6 +35,7 @@ export type Question =
   | { readonly op: 'score'; readonly model: string; readonly rows: readonly Row[] };
 
 export type Answer =
+  | { readonly op: 'ready'; readonly nativeError: string | undefined }
   | { readonly op: 'done' }
   | { readonly op: 'ran'; readonly results: readonly Feeds[] }
   | { readonly op: 'scored'; readonly p: Float64Array }

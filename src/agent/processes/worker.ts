@@ -3,10 +3,13 @@
  * when a run does not end. Nothing is lost then, because this process stores nothing.
  */
 import { existsSync, writeFileSync } from 'node:fs';
-import { InferenceSession, type OnnxValue, Tensor } from 'onnxruntime-node';
+import type { InferenceSession, OnnxValue } from 'onnxruntime-web';
 import { isPqError } from '../../errors.ts';
+import { loadRuntime } from './load-runtime.ts';
 import type { Answer, Feeds, Question, Reply, Request, TensorData, TensorMessage } from './protocol.ts';
 import { Scorer } from './scorer.ts';
+
+const { ort, nativeError } = await loadRuntime(process.argv[2] === 'wasm' ? 'wasm' : 'native');
 
 interface Loaded {
   readonly session: InferenceSession;
@@ -37,7 +40,7 @@ function send(id: number, answer: Answer): void {
 
 /** Converts an output of the model. Other element types (text, float16, maps) mean that the caller chose a wrong output. */
 function messageOf(value: OnnxValue, name: string): TensorMessage {
-  if (!(value instanceof Tensor)) throw new Error(`the output ${name} is not a tensor`);
+  if (!(value instanceof ort.Tensor)) throw new Error(`the output ${name} is not a tensor`);
   const isPassed = ['float32', 'float64', 'int32', 'int64', 'uint8', 'int8'].includes(value.type);
   if (!isPassed) throw new Error(`the output ${name} is of type ${value.type}`);
   return { type: value.type, dims: value.dims, data: value.data as TensorData };
@@ -48,7 +51,7 @@ async function run(session: InferenceSession, batches: readonly Feeds[], outputs
   for (const feeds of batches) {
     // The types of the constructor need a matching pair of type and data. Both come from one message, so they match.
     const tensors = Object.entries(feeds).map(
-      ([name, { type, data, dims }]) => [name, new Tensor(type as 'float32', data as Float32Array, dims)] as const,
+      ([name, { type, data, dims }]) => [name, new ort.Tensor(type as 'float32', data as Float32Array, dims)] as const,
     );
     const result = await session.run(Object.fromEntries(tensors), [...outputs]);
     results.push(Object.fromEntries(outputs.map((name) => [name, messageOf(result[name] as OnnxValue, name)])));
@@ -65,7 +68,7 @@ function modelNamed(name: string): Loaded {
 async function answer(question: Question): Promise<Answer> {
   switch (question.op) {
     case 'load': {
-      const session = await InferenceSession.create(question.bytes, SESSION_OPTIONS);
+      const session = await ort.InferenceSession.create(question.bytes, SESSION_OPTIONS);
       models.set(question.model, { session, scorer: question.plan && new Scorer(question.plan) });
       return { op: 'done' };
     }
@@ -107,4 +110,4 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => un
 // The parent is gone, so nobody waits for answers.
 process.on('disconnect', () => process.exit(0));
 volunteerForOutOfMemory();
-send(0, { op: 'done' });
+send(0, { op: 'ready', nativeError });
