@@ -1,4 +1,5 @@
 import { isPqError, PqError } from '../errors.ts';
+import { exampleOr } from './example-file.ts';
 import { MAX_CARD_BYTES } from './limits.ts';
 import { LLMModel } from './llm/llm-model.ts';
 import { NeuralModel } from './neural-model.ts';
@@ -23,7 +24,8 @@ export interface OpenModelOptions extends Omit<OnnxModelOptions, 'pool'> {
  * Opens a model's file. The "type" in a `.json` file is `simple` (default), `neural` or `llm`. Any other file is ONNX. Throws
  * `MODEL_TYPE`, and the errors of the model.
  */
-export async function openModel(file: string, { pool, ...options }: OpenModelOptions = {}): Promise<FileModel> {
+export async function openModel(path: string, { pool, ...options }: OpenModelOptions = {}): Promise<FileModel> {
+  const file = exampleOr(path);
   if (!file.endsWith('.json')) {
     const own = typeof pool === 'function' ? await pool() : pool;
     return OnnxModel.open(file, { ...options, ...(own && { pool: own }) });

@@ -2,6 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { PqError } from '../errors.ts';
 import { type Calibration, calibrate, parseCalibration } from './calibration.ts';
+import { exampleOr } from './example-file.ts';
 import type { Extractor } from './features/extractor.ts';
 import type { FieldReader } from './features/fields.ts';
 import { NumericInput, numbersOf } from './features/numeric-input.ts';
@@ -65,7 +66,7 @@ export class SimpleModel implements Model {
 
   /** Reads a model's file. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`, `MODEL_CARD`, `MODEL_INPUT`, `MODEL_FEATURE`. */
   static async open(file: string): Promise<SimpleModel> {
-    return new SimpleModel(file, await readBounded(file, MAX_CARD_BYTES));
+    return new SimpleModel(file, await readBounded(exampleOr(file), MAX_CARD_BYTES));
   }
 
   /** Creates a model from the content of a file. Throws like {@link open}. */

@@ -3,6 +3,7 @@
  * process: commands set the exit code or throw.
  */
 import { Command, CommanderError, Help } from 'commander';
+import { exampleOr } from '../agent/example-file.ts';
 import { packageVersion } from '../node/version.ts';
 import { EXIT, reportError } from './exit.ts';
 
@@ -36,6 +37,17 @@ const COMMANDS: Readonly<Record<string, () => Promise<AddCommand>>> = {
   version: async () => (await import('./commands/version.ts')).addVersionCommand,
 };
 
+/** Arguments and `--model` name files that are only read, so they may be examples of the package. */
+function findExamples(command: Command): void {
+  const found = (value: unknown): unknown => {
+    if (Array.isArray(value)) return value.map(found);
+    return typeof value === 'string' ? exampleOr(value) : value;
+  };
+  command.processedArgs = command.processedArgs.map(found);
+  const model: unknown = command.getOptionValue('model');
+  if (model !== undefined) command.setOptionValue('model', found(model));
+}
+
 async function buildProgram(name: string | undefined): Promise<Command> {
   const program = new Command('pq')
     .description(
@@ -51,6 +63,7 @@ async function buildProgram(name: string | undefined): Promise<Command> {
         return isEmptyList ? option.description : Help.prototype.optionDescription.call(this, option);
       },
     })
+    .hook('preAction', (_, command) => findExamples(command))
     .exitOverride();
   const isOne = name !== undefined && name !== 'completion' && Object.hasOwn(COMMANDS, name);
   const known = isOne ? [COMMANDS[name]!] : Object.values(COMMANDS);

@@ -22,6 +22,7 @@ const SHIPPED = [
   /^build\/(?:[\w-]+\/)*[\w-]+\.(?:js|d\.ts)$/,
   /^build\/core(?:\.scalar)?\.wasm$/,
   /^build\/onnxruntime\/(?:ort[\w.-]+\.(?:mjs|wasm)|LICENSE|ThirdPartyNotices\.txt)$/,
+  /^examples\/(?:[\w-]+\/)?[\w.-]+\.(?:md|ts|mjs|py|go|sh|html|json|csv|txt|onnx)$/,
   /^data\/(?:(?:origins|labels)\.csv|account-model\.json|README\.md)$/,
   /^models\/origin-\d\.onnx(?:\.json)?$/,
   /^web\/(?:index\.html|(?:[a-z]+\/)?[a-z]+\.(?:js|css))$/,
@@ -148,6 +149,47 @@ describe('without a native ONNX Runtime that works', () => {
     const run = spawnSync(process.execPath, ['score.js'], { cwd: packed.project, encoding: 'utf8' });
     expect(run.stderr).toMatch(new RegExp(`^warn MODEL_WASM: .*WebAssembly.*onnxruntime-node ${reason}.*\\n$`));
     expect([run.status, run.stdout]).toEqual([0, 'true\n']);
+  });
+});
+
+describe('the README, in an empty project', () => {
+  const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
+  const blocksOf = (language) =>
+    [...readme.matchAll(new RegExp(`\`\`\`${language}\\n([^]*?)\`\`\``, 'g'))].map(([, text]) => text);
+  /** An ellipsis stands for any text. Ids are random, so the hex digits before one do not count. */
+  const patternOf = (line) => new RegExp(line.split(/[0-9a-f]*…/).map(RegExp.escape).join('.*'));
+
+  it('has commands that run and print what it shows', { timeout: 180_000 }, () => {
+    onTestFinished(() => void spawnSync('npx', ['pq', 'testnet', 'stop'], { cwd: packed.project }));
+    // A command ends with its line, unless a quote is open. The lines up to the next command are its output.
+    const steps = blocksOf('console').flatMap((block) => [
+      ...block.matchAll(/^\$ ((?:[^'\n]|'[^']*')+)\n((?:(?!\$ ).*\n)*)/gm),
+    ]);
+    expect(steps.length).toBeGreaterThan(2);
+    // The network takes other ports if the usual ones are in use.
+    let api = 'localhost:8101';
+    for (const [, command, shown] of steps) {
+      const output = packed.run('sh', ['-c', `exec 2>&1; ${command.replaceAll('localhost:8101', api)}`]);
+      api = /browser: http:\/\/(\S+)/.exec(output)?.[1] ?? api;
+      for (const line of shown.split('\n')) expect(output, command).toMatch(patternOf(line.trim()));
+    }
+  });
+
+  it('has programs that run and print what they say', () => {
+    expect(blocksOf('js').length).toBeGreaterThan(0);
+    for (const code of blocksOf('js')) {
+      const said = [...code.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)].map(([, text]) => `${text}\n`);
+      expect(runModule('readme.js', code)).toBe(said.join(''));
+    }
+  });
+
+  it('takes an example from the package, and says so, unless the project has the file', () => {
+    const check = () => packed.run('sh', ['-c', 'npx pq model check examples/loan.json 2>&1']);
+    expect(check()).toMatch(/^There is no examples\/loan.json in this folder.*\n(?!There)[\s\S]*applicant\.risk/);
+    mkdirSync(join(packed.project, 'examples'));
+    onTestFinished(() => rmSync(join(packed.project, 'examples'), { recursive: true }));
+    writeFileSync(join(packed.project, 'examples/loan.json'), '{"input": ["own"], "weights": [1], "bias": 0}');
+    expect(check()).not.toMatch(/There is no|applicant/);
   });
 });
 

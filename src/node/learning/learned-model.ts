@@ -1,4 +1,5 @@
 import { Agent } from '../../agent/agent.ts';
+import { exampleOr } from '../../agent/example-file.ts';
 import type { FieldReader } from '../../agent/features/fields.ts';
 import { MAX_CARD_BYTES } from '../../agent/limits.ts';
 import type { Model } from '../../agent/model.ts';
@@ -65,7 +66,8 @@ export async function openModelFile(file: string, options: OpenModelOptions): Pr
 
 /** The agent of a validator. It also loads the models that members have learned together. */
 export class NodeAgent extends Agent {
-  override async loadModel(file: string, options: OnnxModelOptions = {}): Promise<Model> {
+  override async loadModel(path: string, options: OnnxModelOptions = {}): Promise<Model> {
+    const file = exampleOr(path);
     const learned = await openLearned(file);
     if (learned === null) return super.loadModel(file, options);
     this.addModel(learned);
