@@ -1,7 +1,8 @@
 /**
- * The package as a user gets it: `node scripts/test-package.ts`. Packs it, installs the tarball in an empty project, and lets a
- * network decide one proposal. Half of its validators run on the oldest Node.js that is supported, half on the one that
- * runs this script; a quorum needs both. Exits with 1 if a step fails.
+ * The package as a user gets it: `node scripts/test-package.ts`. Installs the tarball, and the last commit by its git URL, in empty
+ * projects: without flags, and as behind a firewall. Both must run an ONNX model. Then a network decides one proposal. Half of its
+ * validators run on the oldest Node.js that is supported, half on the one that runs this script; a quorum needs both. Exits with 1 if a
+ * step fails.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -9,10 +10,11 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { freePorts } from '../src/cli/devnet/launch.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
+const PQ = 'node_modules/photon-quasar/build/cli/pq.js';
 const VALIDATORS = 4;
 const READY_MS = 60_000;
 /** Nothing listens there: the install script of ONNX Runtime fails as it does behind a firewall. */
@@ -20,7 +22,7 @@ const NO_DOWNLOADS = { GLOBAL_AGENT_HTTPS_PROXY: 'http://127.0.0.1:9' };
 
 const folder = mkdtempSync(join(tmpdir(), 'pq-package-'));
 const project = join(folder, 'project');
-const pq = join(project, 'node_modules/photon-quasar/build/cli/pq.js');
+const pq = join(project, PQ);
 const nodes: ChildProcess[] = [];
 
 /** What `npm run` tells its children about this repository must not reach an npm that works elsewhere. */
@@ -49,16 +51,27 @@ function oldestNode(): string {
   return join(home, 'node_modules/.bin/node');
 }
 
-function install(): void {
+function tarball(): string {
   npm(ROOT, ['pack', '--silent', '--pack-destination', folder]);
-  mkdirSync(project);
-  writeFileSync(join(project, 'package.json'), '{ "private": true }');
   const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string };
-  npm(project, ['install', join(folder, `photon-quasar-${version}.tgz`)], NO_DOWNLOADS);
-  const { status, stderr } = spawnSync(process.execPath, [pq, 'demo'], { cwd: project, encoding: 'utf8' });
-  const isExplained = /^error MODEL_RUNTIME: .*npm install --ignore-scripts.*\n$/.test(stderr);
-  check(status === 2 && isExplained, 'without ONNX Runtime pq says in one line how to add it');
-  npm(project, ['install', '--ignore-scripts']);
+  return join(folder, `photon-quasar-${version}.tgz`);
+}
+
+/** Installs the package in a new project, and checks that it runs a model without the native ONNX Runtime. */
+function install(home: string, source: string, name: string): void {
+  mkdirSync(home);
+  writeFileSync(join(home, 'package.json'), '{ "private": true }');
+  npm(home, ['install', source], NO_DOWNLOADS);
+  check(fallbackLines(home) === 1, `${name}: an ONNX model runs on WebAssembly, and one line says so`);
+}
+
+/** Scores two orders with the example model. Returns the number of lines that speak of WebAssembly. */
+function fallbackLines(home: string): number {
+  const args = [join(home, PQ), 'model', 'score', 'examples/fraud.onnx', '-'];
+  const input = 'amount,country\n50,DE\n5000,DE\n';
+  const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: home, input, encoding: 'utf8' });
+  if (!/APPROVE\n.*REJECT\n$/.test(stdout)) throw new Error(`no scores: ${stdout}${stderr}`);
+  return stderr.split('\n').filter((line) => line.includes('MODEL_WASM')).length;
 }
 
 async function decide(versions: readonly string[]): Promise<void> {
@@ -106,8 +119,11 @@ async function cleanUp(): Promise<void> {
 for (const signal of ['SIGINT', 'SIGTERM'] as const)
   process.on(signal, () => void cleanUp().then(() => process.exit(1)));
 try {
-  install();
+  install(project, tarball(), 'the tarball');
   await decide([oldestNode(), process.execPath]);
+  npm(project, ['install', '--ignore-scripts']);
+  check(fallbackLines(project) === 0, 'the command that the line names adds the native ONNX Runtime');
+  install(join(folder, 'from-git'), `git+${pathToFileURL(ROOT)}`, 'the git URL');
 } finally {
   await cleanUp();
 }

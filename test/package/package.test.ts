@@ -157,7 +157,13 @@ describe('the README, in an empty project', () => {
   const blocksOf = (language) =>
     [...readme.matchAll(new RegExp(`\`\`\`${language}\\n([^]*?)\`\`\``, 'g'))].map(([, text]) => text);
   /** An ellipsis stands for any text. Ids are random, so the hex digits before one do not count. */
-  const patternOf = (line) => new RegExp(line.split(/[0-9a-f]*…/).map(RegExp.escape).join('.*'));
+  const patternOf = (line) =>
+    new RegExp(
+      line
+        .split(/[0-9a-f]*…/)
+        .map(RegExp.escape)
+        .join('.*'),
+    );
 
   it('has commands that run and print what it shows', { timeout: 180_000 }, () => {
     onTestFinished(() => void spawnSync('npx', ['pq', 'testnet', 'stop'], { cwd: packed.project }));
