@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { PqError } from '../errors.ts';
+import { DAMAGED_STORE_ADVICE } from './advice.ts';
 import {
   brokenFrameAt,
   decodeSegmentHeader,
@@ -87,7 +88,7 @@ export function readLog(
     frameCount += frames.length;
     for (const { sequence, position, payload } of frames) {
       if (sequence > last + 1) {
-        const message = `The log has lost frame ${last + 1} before ${path}: restore the disk from a backup or resync the node`;
+        const message = `The log has lost frame ${last + 1} before ${path}: ${DAMAGED_STORE_ADVICE}`;
         throw new PqError('STORE_CORRUPT', message, { path, position, expected: last + 1, found: sequence });
       }
       last = Math.max(last, sequence);

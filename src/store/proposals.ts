@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { PqError } from '../errors.ts';
+import { DAMAGED_STORE_ADVICE } from './advice.ts';
 import { readU64, u64 } from './keys.ts';
 
 /** Proposals that were acknowledged together. */
@@ -26,7 +27,7 @@ export function encodeProposals(lastCommitIndex: number, payload: Uint8Array): U
 export function decodeProposals(batch: number, bytes: Uint8Array): AcknowledgedBatch {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (bytes.length < HEAD_BYTES || view.getUint32(0) !== crc32(bytes.subarray(4))) {
-    const message = `Acknowledged proposals (batch ${batch}) have changed on the disk: restore it from a backup or resync the node`;
+    const message = `Acknowledged proposals (batch ${batch}) have changed on the disk: ${DAMAGED_STORE_ADVICE}`;
     throw new PqError('STORE_CORRUPT', message, { batch });
   }
   return { batch, lastCommitIndex: readU64(bytes, 4), payload: bytes.subarray(HEAD_BYTES) };

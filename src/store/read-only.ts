@@ -1,8 +1,10 @@
 /** Opens a store to inspect it. Nothing on disk changes, and no other process can use the store meanwhile. */
+
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { isPqError, PqError } from '../errors.ts';
+import { DAMAGED_STORE_ADVICE } from './advice.ts';
 import { type DatabaseStats, indexed, type OrderedBytes, readFlushed } from './database.ts';
 import { type DecisionPlace, indexedPlaces, PendingDecisions } from './decision-index.ts';
 import { DirectoryLock } from './directory-lock.ts';
@@ -48,7 +50,7 @@ export interface StoreOnDisk {
 function unreadable(cause: unknown, directory: string): PqError {
   if (cause instanceof Error && 'code' in cause) return storageError(cause, directory, 'read');
   const reason = cause instanceof Error ? cause.message : String(cause);
-  const message = `The store in ${directory} cannot be read (${reason}): restore the disk from a backup or resync the node`;
+  const message = `The store in ${directory} cannot be read (${reason}): ${DAMAGED_STORE_ADVICE}`;
   return new PqError('STORE_CORRUPT', message, { directory }, cause);
 }
 
@@ -156,7 +158,7 @@ class Index implements SortedReads {
       return read();
     } catch (cause) {
       const reason = cause instanceof Error ? cause.message : String(cause);
-      const message = `The index ${this.#path} cannot be read (${reason}): restore the disk from a backup or resync the node`;
+      const message = `The index ${this.#path} cannot be read (${reason}): ${DAMAGED_STORE_ADVICE}`;
       throw new PqError('STORE_CORRUPT', message, { path: this.#path }, cause);
     }
   }

@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { PqError } from '../errors.ts';
+import { DAMAGED_STORE_ADVICE } from './advice.ts';
 import { storageError } from './durable-file.ts';
 import type { SortedReads } from './merged-view.ts';
 import { isKeptInLog, rangesOf } from './place.ts';
@@ -63,7 +64,7 @@ export class SegmentReads {
 
 function lost(directory: string, segment: number): PqError {
   const path = join(directory, segmentName(segment));
-  const message = `The log has lost blocks in ${path}: restore the disk from a backup or resync the node`;
+  const message = `The log has lost blocks in ${path}: ${DAMAGED_STORE_ADVICE}`;
   return new PqError('STORE_CORRUPT', message, { path });
 }
 

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { PqError } from '../errors.ts';
+import { DAMAGED_STORE_ADVICE } from './advice.ts';
 import { changedByteOf } from './crc32.ts';
 
 /**
@@ -58,7 +59,7 @@ export function decodeSegmentHeader(segment: Buffer, path: string): SegmentHeade
     SEGMENT_MAGIC.every((byte, at) => segment[at] === byte) &&
     segment.readUInt32LE(20) === crc32(segment.subarray(0, 20));
   if (!ok) {
-    throw new PqError('STORE_CORRUPT', `The log segment ${path} has a damaged header: restore the disk or resync`, {
+    throw new PqError('STORE_CORRUPT', `The log segment ${path} has a damaged header: ${DAMAGED_STORE_ADVICE}`, {
       path,
     });
   }

@@ -1,10 +1,12 @@
 /** The store and the tools that all parts of a check share. */
+
 import { kernelCheck, verify } from '../../crypto/verify.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { HEADER_CONTEXT } from '../../protocol/blocks/block.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { MAX_VALIDATORS } from '../../protocol/constants.ts';
+import { DAMAGED_STORE_ADVICE } from '../../store/advice.ts';
 import { type Table, tableEnd, tableStart } from '../../store/keys.ts';
 import type { StoreOnDisk } from '../../store/read-only.ts';
 import type { Findings } from './findings.ts';
@@ -36,7 +38,7 @@ export function* entriesOf({ bytes }: StoreOnDisk, table: Table): Generator<read
   let previous: Buffer = Buffer.alloc(0);
   for (const entry of bytes.range(tableStart(table), tableEnd(table))) {
     if (Buffer.compare(entry[0], previous) <= 0 || entry[0][0] !== table) {
-      const message = 'The keys of the index are out of order: restore the disk from a backup or resync the node';
+      const message = `The keys of the index are out of order: ${DAMAGED_STORE_ADVICE}`;
       throw new PqError('STORE_CORRUPT', message, { table });
     }
     previous = entry[0];

@@ -1,4 +1,5 @@
 /** Recovers the state of the consensus at a start, from the store and the last-signed record. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { equalBytes } from '../../bytes.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
@@ -12,6 +13,7 @@ import { Payload } from '../../protocol/blocks/payload.ts';
 import { isStripped } from '../../protocol/blocks/stripped-block.ts';
 import type { EpochLink } from '../../protocol/proofs/epoch-chain.ts';
 import type { Block, Commit, IdentifiedProposal, Ref, SignedBlock, SignedRecord } from '../../protocol/types.ts';
+import { DAMAGED_STORE_ADVICE } from '../../store/advice.ts';
 import type { CommitEntry, Store } from '../../store/store.ts';
 import type { NodeApplication } from '../drive/application.ts';
 import type { Log } from '../log.ts';
@@ -246,6 +248,5 @@ function unsignedOf({ kernels, store, record }: RecoveryParts): Block | null {
 }
 
 function incomplete(what: string, data: Readonly<Record<string, unknown>>): PqError {
-  const advice = 'restore the data directory from a backup of this node, or start with an empty one and resync';
-  return new PqError('STORE_INCOMPLETE', `${what}: ${advice}.`, data);
+  return new PqError('STORE_INCOMPLETE', `${what}: ${DAMAGED_STORE_ADVICE}.`, data);
 }
