@@ -1,5 +1,5 @@
 /**
- * How well a model is learned while a third of the members attack, by rule, attack and size of the committee:
+ * How well a model is learned while ⌊(n − 1) / 3⌋ of n members attack, by rule, attack and size of the committee:
  * `npm run bench:robust -- [--json F] [--markdown F] [--svg F] [--filter TEXT] [--quick] [--lightgbm PYTHON]`.
  * The kernels and the features of the project, members with rows of their own, and hostile ones that know all; no network between them.
  */

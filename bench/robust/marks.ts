@@ -65,7 +65,7 @@ export function measureMarks(kernels: Kernels, sets: readonly DataSet[], rounds:
     add(`${name}: honest`, isMarked ? wanted : '', honest, ({ auc }) => !isMarked || auc >= 0.965);
     const near = ({ auc }: Quality): boolean => auc >= honest.auc - 0.02;
     const bound = `AUC ≥ ${show(honest.auc - 0.02)}`;
-    add('– a third turn all their labels around', bound, run(name, { ...setting, lie: 'labels' }), near);
+    add('– the liars turn all their labels around', bound, run(name, { ...setting, lie: 'labels' }), near);
     add('– and send −10 times their gradients', bound, run(name, { ...setting, lie: 'gradients' }), near);
     if (python === undefined) continue;
     const own = sets.flatMap((data, seed) => {

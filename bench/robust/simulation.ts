@@ -1,4 +1,4 @@
-/** Members that train one model together while a third of them attack, without a network between them. */
+/** Members that train one model together while ⌊(n − 1) / 3⌋ of them attack, without a network between them. */
 import { logit, sigmoid } from '../../src/agent/calibration.ts';
 import { doesSharedHelp, type LabelledOpinions, pooled } from '../../src/agent/pooling/shared-or-own.ts';
 import type { Kernels } from '../../src/kernels/kernels.ts';
