@@ -7,6 +7,7 @@ import { Client, type ClientOptions } from '../client/client.ts';
 import { linkTo, type Trusted } from '../client/qzmq-link.ts';
 import { isPqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
+import { DecisionProver } from '../library/decision-prover.ts';
 import { devnetChainIds, MAX_DEVNET_VALIDATORS } from '../node/devnet.ts';
 import { homePaths } from '../node/home.ts';
 import { findNetwork } from '../qzmq/find-network.ts';
@@ -91,7 +92,8 @@ export async function reach(choice: NodeChoice, options: Omit<ClientOptions, 'co
   const network = await networkAt(choice);
   const own = choice.home === undefined ? [] : [await keysOf(choice.home)];
   const connect = linkTo(choice.endpoint, network.committee, [...network.later, ...own]);
-  const client = await Client.connect({ ...options, connect }).catch((error: unknown) => {
+  const checks = new DecisionProver(loadKernels(), network.genesis);
+  const client = await Client.connect({ ...options, connect }, checks).catch((error: unknown) => {
     throw isPqError(error, 'QZMQ_NO_ANSWER') ? notKnown(choice) : error;
   });
   return { client, network };
