@@ -22,6 +22,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<AddCommand>>> = {
   doctor: async () => (await import('./own/doctor.ts')).addDoctorCommand,
   node: async () => (await import('./commands/node.ts')).addNodeCommand,
   committee: async () => (await import('./commands/committee.ts')).addCommitteeCommand,
+  propose: async () => (await import('./commands/propose.ts')).addProposeCommand,
   client: async () => (await import('./commands/client.ts')).addClientCommand,
   decision: async () => (await import('./commands/decision.ts')).addDecisionCommand,
   report: async () => (await import('./commands/report.ts')).addReportCommand,

@@ -33,10 +33,10 @@ const TRY_MS = 10_000;
 const PAUSE_MIN_MS = 100;
 const PAUSE_MAX_MS = 2_000;
 /** Codes after which another node, or the same one later, may take the call. */
-const PASSING =
+export const PASSING =
   /^(?:API_UNREACHABLE|NODE_STARTING|NODE_STOPPED|NODE_NOT_SIGNING|NODE_BUSY|RATE_LIMITED|MEMPOOL_FULL|PROPOSAL_UNKNOWN)$/;
 /** Codes of an invalid proof. Another node may have a valid one. */
-const UNPROVEN = /^(?:PROOF_|CERTIFICATE_|SSZ_|LEAF_|MODEL_STATE$)/;
+export const UNPROVEN = /^(?:PROOF_|CERTIFICATE_|SSZ_|LEAF_|MODEL_STATE$)/;
 
 interface JsonStatus {
   readonly chainId: string;

@@ -79,7 +79,7 @@ export function requireAbout(id: string, answer: JsonProposal): void {
   if (answer.id !== id) throw otherProposal(id);
 }
 
-function otherProposal(id: string): PqError {
+export function otherProposal(id: string): PqError {
   return new PqError('PROOF_ID', 'The node answered about another record than the one asked for.', { id });
 }
 

@@ -1,0 +1,192 @@
+/** `pq propose`: a table goes in, and a certified decision on each row comes out. */
+import type { Command } from 'commander';
+import type { Field } from '../../agent/features/fields.ts';
+import { ANY_KIND } from '../../agent/proposals.ts';
+import { isPqError, PqError } from '../../errors.ts';
+import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
+import { collect, integer } from '../options.ts';
+import { OutputFile, printedOutput } from '../propose/output.ts';
+import { MAX_ROWS, TableRecords } from '../propose/records.ts';
+import { proposeAll, type RunOptions, type RunReport } from '../propose/run.ts';
+import { findTarget, type Network, reachTarget, type TargetOptions } from '../propose/target.ts';
+import { STREAMED } from '../table/limits.ts';
+import { addTableOptions, TABLE_HELP, type TableFlags } from '../table/options.ts';
+import { openTable } from '../table/table.ts';
+import { plural } from '../ui/format.ts';
+import { harmless, Terminal } from '../ui/terminal.ts';
+
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+const DEFAULT_LABEL = 'label';
+
+interface ProposeOptions extends TableFlags, TargetOptions {
+  readonly kind?: string;
+  readonly key?: string;
+  /** False with `--no-label`. */
+  readonly label?: string | false;
+  readonly out?: string;
+  readonly proofs?: string;
+  readonly model?: string;
+  readonly wait: number;
+}
+
+/** The part of a model that says how to read a table. */
+interface Reading {
+  readonly kind: string;
+  readonly fields: readonly Field[];
+}
+
+export function addProposeCommand(program: Command): void {
+  const command = program
+    .command('propose')
+    .description('let the network decide on each row of a table, and write the certified decisions as CSV')
+    .argument('<file>', TABLE_HELP)
+    .option('--kind <kind>', 'kind of the records; default: that of the model')
+    .option('--key <column>', "column with a unique key for each row; default: keys from the file's hash")
+    .option('--out <file>', 'write the decisions here, and continue an earlier run; default: standard output')
+    .option('--proofs <folder>', 'write the answer on each row to ID.json in this folder, for pq verify')
+    .option(
+      '--api <url>',
+      'API of a node; may be given several times; default: pq testnet in this folder',
+      collect(String),
+      [],
+    )
+    .option('--api-token-file <file>', 'the token of the API, if it has one')
+    .option('--home <folder>', 'home of a validator that runs on this machine, in place of --api and --genesis')
+    .option('--genesis <file>', 'genesis document of the network, to check the proof of every decision')
+    .option(
+      '--model <file>',
+      'read the columns as this model expects them; default: the models of the test network or home',
+    )
+    .option('--label <column>', `column with known answers, which is not sent; default: ${DEFAULT_LABEL}`)
+    .option('--no-label', 'send all columns')
+    .option('--wait <s>', 'stop when no row has got a decision for so many seconds', integer('wait', 1, 86_400), 120);
+  addTableOptions(command)
+    .addHelpText('after', '\nExit codes: 0 every row has a final decision; 1 not so; 2 wrong usage or a bad table.')
+    .action(async (file: string, options: ProposeOptions) => {
+      const abort = new AbortController();
+      const terminal = new Terminal(process.stderr, process.env);
+      const print = (text: string): void => {
+        if (process.stdout.isTTY) terminal.clearStatus();
+        process.stdout.write(text);
+      };
+      const interrupt = (): void => abort.abort(new PqError('INTERRUPTED', 'Stopped before the end.'));
+      // Until the first record is sent, a signal may end the process at once.
+      const onSending = (): void => {
+        for (const signal of SIGNALS) process.on(signal, interrupt);
+      };
+      try {
+        process.exitCode = await runPropose(file, options, { terminal, print, signal: abort.signal, onSending });
+      } finally {
+        for (const signal of SIGNALS) process.removeListener(signal, interrupt);
+      }
+    });
+}
+
+interface Surroundings extends Pick<RunOptions, 'terminal' | 'signal'> {
+  /** Writes to standard output. */
+  readonly print: (text: string) => void;
+  readonly onSending?: () => void;
+}
+
+export async function runPropose(file: string, options: ProposeOptions, around: Surroundings): Promise<ExitCode> {
+  const { terminal, print, signal } = around;
+  const say = (text: string): void => terminal.line(harmless(text));
+  const out = options.out === undefined || options.out === '-' ? undefined : new OutputFile(options.out, file);
+  const target = await findTarget(options);
+  const models = options.model === undefined ? await readingsOf(target.models, say) : [await readingOf(options.model)];
+  const records = await readRecords(file, options, models, say);
+  await out?.requireOf(records);
+  const network = await reachTarget(target);
+  if (network.verifier === null)
+    say('No proof is checked, so the decisions are the word of the node: give --genesis FILE.');
+  around.onSending?.();
+  const output = out?.open() ?? printedOutput(print);
+  const run = {
+    terminal,
+    signal,
+    output,
+    earlier: out?.earlier(),
+    proofs: options.proofs,
+    patienceMs: 1000 * options.wait,
+  };
+  const report = await proposeAll(records, network, run).catch((error: unknown) => {
+    const kept = output.close(false);
+    if (kept !== undefined) say(`The rows up to this error are in ${kept}.`);
+    throw error;
+  });
+  output.close(true);
+  return printReport(say, report, records.count, network, out === undefined ? undefined : options.out);
+}
+
+/** Throws `USAGE_KIND`, and the errors of the table and its rows. */
+async function readRecords(
+  file: string,
+  options: ProposeOptions,
+  models: readonly Reading[],
+  say: (text: string) => void,
+): Promise<TableRecords> {
+  const { key, sheet, label = DEFAULT_LABEL } = options;
+  const kinds = new Set(models.map((model) => model.kind).filter((each) => each !== ANY_KIND));
+  const kind = options.kind ?? (kinds.size === 1 ? [...kinds][0] : undefined);
+  const judges = models.filter((model) => model.kind === (kinds.has(kind ?? '') ? kind : ANY_KIND));
+  const expects = expectedTypes((options.model === undefined ? judges : models).flatMap(({ fields }) => fields));
+  // A key keeps its spelling, such as 1.10, unless a model computes with it.
+  const text = [...(options.text ?? []), ...(key === undefined || expects(key) === 'number' ? [] : [key])];
+  const table = await openTable(file, { ...options, text, expects, limits: { ...STREAMED, rows: MAX_ROWS } });
+  for (const note of table.notes) say(note);
+  for (const name of [key, options.label]) if (name) table.require(name);
+  if (kind === undefined && !table.envelopeNames.includes('kind')) {
+    throw new UsageError('USAGE_KIND', 'Say which models judge these records: give their kind, such as --kind loan.');
+  }
+  const records = new TableRecords(table, { kind, key, sheet, label: label === false ? undefined : label });
+  for (const note of await records.check(say)) say(note);
+  return records;
+}
+
+function expectedTypes(fields: readonly Field[]): (name: string) => 'number' | 'text' | undefined {
+  const wanted = new Map(
+    fields.flatMap(({ path, wants }) => (wants === 'number' || wants === 'text' ? [[path, wants] as const] : [])),
+  );
+  return (name) => wanted.get(name);
+}
+
+async function readingOf(file: string): Promise<Reading> {
+  const { openModelFile } = await import('../../node/learning/learned-model.ts');
+  const { kind, reader } = await openModelFile(file, {});
+  return { kind, fields: reader.fields };
+}
+
+/** The models of the nodes, as far as this process can open them. */
+async function readingsOf(files: readonly string[], say: (text: string) => void): Promise<Reading[]> {
+  const readings: Reading[] = [];
+  for (const file of files) {
+    try {
+      readings.push(await readingOf(file));
+    } catch (error) {
+      say(
+        `The model ${file} does not say how to read the columns: give --model FILE, or --text and --number. ${errorLine(error)}`,
+      );
+    }
+  }
+  return readings;
+}
+
+function printReport(
+  say: (text: string) => void,
+  report: RunReport,
+  rows: number,
+  { verifier }: Network,
+  out: string | undefined,
+): ExitCode {
+  const { decisions, verified, problems, stopped } = report;
+  const counts = [...decisions].sort().map(([decision, count]) => `${count} ${decision}`);
+  const proofs = verifier === null ? '' : ` ${plural(verified, 'proof')} verified.`;
+  say(
+    `${plural(rows, 'row')}: ${counts.join(', ')}.${proofs}${out === undefined ? '' : ` The decisions are in ${out}.`}`,
+  );
+  for (const problem of problems) say(problem);
+  if (stopped === undefined) return problems.length === 0 ? EXIT.OK : EXIT.NEGATIVE;
+  say('A row that is PENDING may still be approved. Run the same command again to continue: no row is approved twice.');
+  if (!isPqError(stopped.reason, 'INTERRUPTED')) say(errorLine(stopped.reason));
+  return EXIT.NEGATIVE;
+}

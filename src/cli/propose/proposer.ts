@@ -1,0 +1,262 @@
+/**
+ * Gets a decision on each row, however busy the nodes are. Every record has a key, so the network approves it at most once, and any step may
+ * be repeated at any node.
+ */
+import { randomBytes } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
+import { DEFAULT_EXPIRY_MS } from '../../api/limits.ts';
+import type { Outcome } from '../../api/outcome.ts';
+import { SALT_BYTES } from '../../app/record-format.ts';
+import type { HttpNode } from '../../client/http-node.ts';
+import { isPqError, PqError } from '../../errors.ts';
+import { PASSING, UNPROVEN } from '../../library/connection.ts';
+import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from '../../library/json-outcome.ts';
+import { OutcomeChecker, otherProposal, requireAbout, withSalt } from '../../library/outcome-checker.ts';
+import type { Row } from './row.ts';
+import type { Network } from './target.ts';
+import { Window } from './window.ts';
+
+/** How long one node is asked to wait for a decision. Milliseconds. */
+const WAIT_MS = 10_000;
+/** Pause before the next try after a problem. Milliseconds. */
+const PAUSE_MS = 500;
+/** After a stop, running calls get this time to bring their ids and decisions. Milliseconds. */
+const STOP_GRACE_MS = 2000;
+/** The least time for which a proposal is valid when it is sent. Milliseconds. */
+const MIN_LIFETIME_MS = 2000;
+/** A row ends after so many proposals without a result. Each of them halves the load, so the last ones run almost alone. */
+const MAX_REPETITIONS = 12;
+/** Questions about the rows of one batch that are open at once. */
+const QUESTIONS_AT_ONCE = 4;
+/** Codes of a node or a proxy that is out of order, perhaps only for a moment. */
+const OUT_OF_ORDER = /^(?:API_ANSWER|NODE_FAILED|NODE_BEHIND|NODE_NO_QUORUM|STORE_.*)$/;
+
+/** One result of `ProposeMany`. */
+interface JsonResult extends Pick<JsonProposal, 'id' | 'salt' | 'expireTime' | 'winner'> {
+  readonly code?: string;
+  readonly message?: string;
+}
+
+/** One try with some rows at one node. */
+interface Attempt {
+  readonly node: HttpNode;
+  readonly signal: AbortSignal;
+  isOverloaded: boolean;
+}
+
+export interface ProposerOptions {
+  /** The run stops when no row has got a result for so long. Milliseconds. */
+  readonly patienceMs: number;
+  /** Called for each final decision with the node's answer, which then has a proof even without a genesis document. */
+  readonly onProof?: ((row: Row, answer: JsonProposal) => void) | undefined;
+  readonly onEnded: (row: Row) => void;
+  /** Called with each problem after which the work goes on. */
+  readonly onProblem: (problem: PqError) => void;
+}
+
+export class Proposer {
+  readonly #nodes: readonly HttpNode[];
+  readonly #checker: OutcomeChecker | null;
+  readonly #options: ProposerOptions;
+  readonly #window = new Window();
+  readonly #running = new Set<AbortController>();
+  #current = 0;
+  #lifetimeMs = DEFAULT_EXPIRY_MS;
+  #progressMs = performance.now();
+  #lastProblem = '';
+  #stopped: { readonly reason: unknown } | undefined;
+
+  constructor({ nodes, verifier }: Network, options: ProposerOptions) {
+    this.#nodes = nodes;
+    this.#checker = verifier && new OutcomeChecker(verifier);
+    this.#options = options;
+  }
+
+  /** Why the run has stopped early, if it has. */
+  get stopped(): { readonly reason: unknown } | undefined {
+    return this.#stopped;
+  }
+
+  /** Sends nothing more. All calls of {@link decide} resolve soon. */
+  stop(reason: unknown): void {
+    this.#stopped ??= { reason };
+    setTimeout(() => {
+      for (const running of this.#running) running.abort();
+    }, STOP_GRACE_MS).unref();
+  }
+
+  /** Resolves when these rows have ended, or the run has stopped. It never rejects. */
+  async decide(rows: readonly Row[]): Promise<void> {
+    // A slow reader of the output is no fault of the network.
+    if (this.#running.size === 0) this.#progressMs = performance.now();
+    for (let open = rows; open.length > 0 && !this.#stopped; open = open.filter(({ step }) => step !== 'ended')) {
+      const places = await this.#window.take(open.length, rows[0]!.line);
+      const taken = open.slice(0, places.count);
+      const isOverloaded = !this.#stopped && (await this.#attempt(taken));
+      places.release(taken.filter(({ step }) => step === 'ended').length, isOverloaded);
+      if (performance.now() - this.#progressMs > this.#options.patienceMs) {
+        const message = `No row got a decision for ${this.#options.patienceMs / 1000} s. ${this.#lastProblem}`;
+        this.stop(new PqError('PROPOSE_STALLED', message.trim()));
+      }
+    }
+  }
+
+  /** Returns true after a sign of overload. */
+  async #attempt(rows: readonly Row[]): Promise<boolean> {
+    const index = this.#current;
+    const running = new AbortController();
+    this.#running.add(running);
+    const attempt = { node: this.#nodes[index]!, signal: running.signal, isOverloaded: false };
+    try {
+      await this.#send(
+        attempt,
+        rows.filter(({ step }) => step === 'send'),
+      );
+      await this.#askAll(
+        attempt,
+        rows.filter(({ step }) => step === 'find' || step === 'wait'),
+      );
+      if (attempt.isOverloaded) await delay(PAUSE_MS);
+    } catch (error) {
+      if (!isPqError(error) || ![PASSING, UNPROVEN, OUT_OF_ORDER].some((codes) => codes.test(error.code))) {
+        this.stop(error);
+        return false;
+      }
+      this.#problem(error);
+      for (const row of rows) if (row.step === 'wait') row.step = 'find';
+      if (this.#current === index) this.#current = (index + 1) % this.#nodes.length;
+      await delay(PAUSE_MS);
+      return error.code === 'NODE_BUSY';
+    } finally {
+      this.#running.delete(running);
+    }
+    return attempt.isOverloaded;
+  }
+
+  /** A proposal that may be on its way is sent again as it is, so that the record is not judged twice. */
+  async #send(attempt: Attempt, rows: readonly Row[]): Promise<void> {
+    const nowMs = Date.now();
+    const newExpiryMs = nowMs + this.#lifetimeMs;
+    const isUsable = ({ proposal, cells }: Row): boolean =>
+      cells.decision === 'PENDING' && proposal!.expiryMs > nowMs + MIN_LIFETIME_MS && proposal!.expiryMs <= newExpiryMs;
+    for (const [expiryMs, group] of Map.groupBy(rows, (row) =>
+      isUsable(row) ? row.proposal!.expiryMs : newExpiryMs,
+    )) {
+      for (const row of group)
+        row.follow(isUsable(row) ? row.proposal! : row.proposalWith(randomBytes(SALT_BYTES), expiryMs), 'find');
+      const request = {
+        records: group.map(({ record }) => record),
+        salts: group.map(({ proposal }) => toBase64(proposal!.salt)),
+        expireTime: new Date(expiryMs).toISOString(),
+      };
+      const { results } = await attempt.node.call<{ results?: JsonResult[] }>(
+        'ProposeMany',
+        request,
+        WAIT_MS,
+        attempt.signal,
+      );
+      if (results?.length !== group.length) {
+        throw new PqError('API_ANSWER', `${attempt.node.url} did not answer for each record: check the address.`);
+      }
+      // The network allows less time, or its clock is behind.
+      if (results.some(({ code }) => code === 'PROPOSAL_EXPIRY_FAR'))
+        this.#lifetimeMs = Math.max(MIN_LIFETIME_MS, (expiryMs - nowMs) / 2) | 0;
+      for (const [i, row] of group.entries()) await this.#sent(attempt, row, results[i]!);
+    }
+  }
+
+  async #sent(attempt: Attempt, row: Row, result: JsonResult): Promise<void> {
+    const { id, code, message = '', winner } = result;
+    if (code === undefined) {
+      if (id === row.proposal!.id) return row.follow(row.proposal!, 'wait');
+      // The node knows an earlier proposal of this record.
+      row.step = 'send';
+      const { salt = '', expireTime = '' } = await withSalt(attempt.node, result, attempt.signal);
+      const earlier = salt === '' ? undefined : row.proposalWith(fromBase64(salt), Date.parse(expireTime));
+      if (earlier?.id !== id) throw otherProposal(id);
+      return row.follow(earlier, 'wait');
+    }
+    if (PASSING.test(code) || code.startsWith('PROPOSAL_EXPIR')) {
+      row.step = 'send';
+      attempt.isOverloaded = true;
+      return this.#problem(new PqError(code, message));
+    }
+    row.refuse(code, message, winner);
+    this.#progressMs = performance.now();
+    this.#options.onEnded(row);
+  }
+
+  async #askAll(attempt: Attempt, rows: readonly Row[]): Promise<void> {
+    const left = rows.toReversed();
+    const lanes = Array.from({ length: QUESTIONS_AT_ONCE }, async () => {
+      try {
+        for (let row = left.pop(); row !== undefined; row = left.pop()) await this.#ask(attempt, row);
+      } finally {
+        left.length = 0;
+      }
+    });
+    for (const lane of await Promise.allSettled(lanes)) if (lane.status === 'rejected') throw lane.reason;
+  }
+
+  async #ask(attempt: Attempt, row: Row): Promise<void> {
+    const { node, signal } = attempt;
+    const { id } = row.proposal!;
+    // A node would also wait for an id that it does not know.
+    const waitMs = row.step === 'wait' ? WAIT_MS : 0;
+    const request = {
+      id,
+      wait: `${waitMs / 1000}s`,
+      proof: this.#checker !== null || this.#options.onProof !== undefined,
+    };
+    const answer = await node
+      .call<JsonProposal>('Get', request, Math.max(waitMs, WAIT_MS), signal)
+      .catch((error: unknown) => {
+        if (isPqError(error, 'PROPOSAL_UNKNOWN') && waitMs === 0) return null;
+        throw error;
+      });
+    if (answer === null) {
+      row.step = 'send';
+      return;
+    }
+    requireAbout(id, answer);
+    const outcome = (await this.#checker?.check(node, answer, id, signal)) ?? outcomeOf(answer);
+    if (outcome.state === 'FINAL') return this.#final(attempt, row, outcome, answer);
+    row.step = 'wait';
+    if (waitMs === 0) return;
+    const code = outcome.problem ?? 'NODE_BUSY';
+    throw new PqError(code, `${node.url} has no decision after ${WAIT_MS / 1000} s. The records wait there.`);
+  }
+
+  #final(attempt: Attempt, row: Row, outcome: Outcome, answer: JsonProposal): void {
+    row.decide(outcome);
+    const { decision, reason, execution } = outcome;
+    // Another proposal has the key. It may be an earlier one of this record: the node says so when the record is sent again.
+    const hasLostKey = decision === 'CONFLICT' || execution === 'KEY_EXISTS';
+    if (hasLostKey || (decision === 'EXPIRED' && reason !== 'SPLIT')) {
+      const problem = {
+        code: hasLostKey ? 'KEY_TAKEN' : reason!,
+        message: `The row has no result after ${MAX_REPETITIONS} proposals.`,
+      };
+      if (!hasLostKey) {
+        attempt.isOverloaded = true;
+        this.#problem(
+          new PqError(reason!, 'Some records got too few votes in time. They are sent again, more slowly.'),
+        );
+      }
+      if (++row.repetitions < MAX_REPETITIONS) {
+        row.step = 'send';
+        return;
+      }
+      row.problem = problem;
+    } else {
+      this.#progressMs = performance.now();
+      this.#options.onProof?.(row, answer);
+    }
+    this.#options.onEnded(row);
+  }
+
+  #problem(problem: PqError): void {
+    this.#lastProblem = `The last problem was ${problem.code}: ${problem.message}`;
+    this.#options.onProblem(problem);
+  }
+}

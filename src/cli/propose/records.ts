@@ -1,0 +1,116 @@
+/** Makes a record with a key of each row of a table. This folder has the parts of `pq propose`. */
+import { createHash } from 'node:crypto';
+import { type JsonRecord, recordText } from '../../app/record-format.ts';
+import { isPqError } from '../../errors.ts';
+import { UsageError } from '../exit.ts';
+import { ProblemSummary, quoted } from '../table/problem.ts';
+import { type TableRow, valueIn, without } from '../table/row.ts';
+import type { Table } from '../table/table.ts';
+
+/** A network remembers 2^20 keys. With more rows, a second run could approve the first rows again. */
+export const MAX_ROWS = 1_000_000;
+const FILE_HASH_DIGITS = 20;
+
+export interface RecordOptions {
+  /** For rows that name no kind. */
+  readonly kind: string | undefined;
+  /** The column with the keys. */
+  readonly key: string | undefined;
+  /** The column that is left out. */
+  readonly label: string | undefined;
+  readonly sheet: string | undefined;
+}
+
+export interface KeyedRecord extends JsonRecord {
+  readonly key: string;
+}
+
+export class TableRecords {
+  readonly #table: Table;
+  readonly #options: RecordOptions;
+  readonly #keyPrefix: string;
+
+  constructor(table: Table, options: RecordOptions) {
+    this.#table = table;
+    this.#options = options;
+    this.#keyPrefix = hashOf(`${table.hash}${options.sheet ?? ''}`, 'hex').slice(0, FILE_HASH_DIGITS);
+  }
+
+  get count(): number {
+    return this.#table.count;
+  }
+
+  /** Checks every row, and returns notes for the user. Throws `RECORD_ROWS` after it has told `report` about the bad ones. */
+  async check(report: (problem: string) => void): Promise<string[]> {
+    const problems = new ProblemSummary();
+    /** The first line of each key, or of each record that has no key of its own. */
+    const lines = new Map<string, number>();
+    const counts = { rows: 0, bad: 0, keyless: 0, repeated: 0, labelled: 0 };
+    const { label } = this.#options;
+    for await (const row of this.#table.rows()) {
+      const { line } = row;
+      const record = this.#recordOf(row, ++counts.rows);
+      const isKeyless = this.#options.key === undefined && row.envelope?.key == null;
+      const name = hashOf(JSON.stringify([record.kind, isKeyless ? record.data : record.key]), 'binary');
+      const first = lines.get(name);
+      if (first === undefined) lines.set(name, line);
+      if (isKeyless) counts.keyless += 1;
+      if (isKeyless && first !== undefined) counts.repeated += 1;
+      if (label !== undefined && valueIn(row, label) !== undefined) counts.labelled += 1;
+      const own = row.problems.filter(({ field }) => field !== label);
+      const problem = own.length > 0 ? null : problemOf(record, isKeyless ? undefined : first);
+      if (problem)
+        own.push({ code: problem.code, message: `Line ${line}: ${problem.message}`, line, column: 0, field: null });
+      for (const each of own) problems.add(each);
+      if (own.length > 0) counts.bad += 1;
+    }
+    if (counts.bad > 0) {
+      for (const problem of problems.lines()) report(problem);
+      const message = `${counts.bad} of ${counts.rows} rows cannot be sent, so none was sent: correct them, and run this again.`;
+      throw new UsageError('RECORD_ROWS', message, { rows: counts.bad });
+    }
+    return [
+      counts.labelled > 0 &&
+        `The column ${label} is not sent, and has no effect on the decisions. Add --no-label to send it as data.`,
+      counts.keyless > 0 &&
+        "Keys are made from the file's hash and the row's number, so the same file is approved only once. A changed file gets new keys, and all its rows are decided again: --key COLUMN avoids this.",
+      counts.repeated > 0 && `Rows that are equal to an earlier row: ${counts.repeated}. Each is decided on its own.`,
+    ].filter((note) => note !== false);
+  }
+
+  /** The records in the order of the file. Call {@link check} first. */
+  async *all(): AsyncGenerator<{ readonly line: number; readonly record: KeyedRecord }> {
+    let number = 0;
+    for await (const row of this.#table.rows()) yield { line: row.line, record: this.#recordOf(row, ++number) };
+  }
+
+  #recordOf(row: TableRow, number: number): KeyedRecord {
+    const { kind, key: column, label } = this.#options;
+    const key = column === undefined ? (row.envelope?.key ?? `${this.#keyPrefix}-${number}`) : valueIn(row, column);
+    return {
+      kind: (row.envelope?.kind ?? kind) as string,
+      key: typeof key === 'string' || typeof key === 'number' ? String(key) : '',
+      data: label === undefined ? row.data : without(row.data, label),
+    };
+  }
+}
+
+/** Why a record cannot be sent; null if it can. `sameKeyLine`: an earlier line with its key. */
+function problemOf(record: KeyedRecord, sameKeyLine: number | undefined): { code: string; message: string } | null {
+  if (record.key === '') return { code: 'RECORD_KEY', message: 'The row has no key.' };
+  if (sameKeyLine !== undefined) {
+    const message = `The key ${quoted(record.key)} is in line ${sameKeyLine} too, and only one record can be approved under a key.`;
+    return { code: 'RECORD_KEY_TWICE', message };
+  }
+  try {
+    recordText(record);
+    return null;
+  } catch (error) {
+    if (!isPqError(error)) throw error;
+    return error;
+  }
+}
+
+function hashOf(text: string, encoding: 'hex' | 'binary'): string {
+  return createHash('sha256').update(text).digest(encoding);
+}

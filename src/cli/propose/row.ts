@@ -1,0 +1,114 @@
+/** One row on its way to a decision. */
+import type { Outcome } from '../../api/outcome.ts';
+import { SALT_BYTES } from '../../app/record-format.ts';
+import { fromHex, toHex } from '../../bytes.ts';
+import { loadKernels } from '../../kernels/load.ts';
+import { idOf } from '../../library/answer-verifier.ts';
+import { decodeProof } from '../../protocol/proofs/proof.ts';
+import type { DecisionRules } from '../../protocol/types.ts';
+import type { Cells } from './output.ts';
+import type { KeyedRecord } from './records.ts';
+
+/** A proposal of a row's record. Its id was computed here, so it cannot be that of another record. */
+export interface RowProposal {
+  readonly id: string;
+  readonly salt: Uint8Array;
+  readonly expiryMs: number;
+}
+
+export class Row {
+  readonly line: number;
+  readonly record: KeyedRecord;
+  readonly #rules: DecisionRules;
+  /** The row of an earlier run, if it is about the same record. */
+  readonly #earlier: Cells | undefined;
+  #result: Cells = { decision: 'NOT_SENT' };
+  #proposal: RowProposal | undefined;
+  /** `send`: to be submitted. `find`: a node may have the proposal. `wait`: the node has it. `ended`: nothing more to do in this run. */
+  step: 'send' | 'find' | 'wait' | 'ended' = 'send';
+  /** The number of its proposals that ended without a result. */
+  repetitions = 0;
+  /** Why it has no decision, if it has ended without one. */
+  problem: { readonly code: string; readonly message: string } | undefined;
+
+  /** `earlier`: the row with this key in the output of an earlier run. */
+  constructor(line: number, record: KeyedRecord, rules: DecisionRules, earlier: Cells = {}) {
+    this.line = line;
+    this.record = record;
+    this.#rules = rules;
+    const { id, salt = '', expireTime = '', accepted, winner } = earlier;
+    const expiryMs = Date.parse(expireTime);
+    const isReadable = /^[0-9a-f]+$/.test(salt) && salt.length === 2 * SALT_BYTES && expiryMs >= 0;
+    const proposal = isReadable ? this.proposalWith(fromHex(salt), expiryMs) : undefined;
+    if (proposal !== undefined && proposal.id === id) {
+      this.#earlier = earlier;
+      this.follow(proposal, 'find');
+    } else this.#result = { ...this.#result, winner: (accepted === 'true' ? id : winner) ?? '' };
+  }
+
+  get proposal(): RowProposal | undefined {
+    return this.#proposal;
+  }
+
+  get cells(): Cells {
+    const { id, salt, expiryMs } = this.#proposal ?? {};
+    const made = id && { id, salt: toHex(salt!), expireTime: new Date(expiryMs!).toISOString() };
+    return {
+      accepted: 'false',
+      verified: 'false',
+      ...this.#result,
+      ...made,
+      key: this.record.key,
+      line: String(this.line),
+    };
+  }
+
+  proposalWith(salt: Uint8Array, expiryMs: number): RowProposal {
+    return { id: idOf(loadKernels(), this.#rules, { record: this.record, salt, expiryMs }), salt, expiryMs };
+  }
+
+  /** From now on the output has the id of this proposal. */
+  follow(proposal: RowProposal, step: 'find' | 'wait'): void {
+    this.#proposal = proposal;
+    this.#result = proposal.id === this.#earlier?.id ? this.#earlier : { decision: 'PENDING' };
+    this.step = step;
+  }
+
+  /** Its proposal is final. */
+  decide({
+    accepted,
+    decision,
+    reason,
+    execution = 'OK',
+    confidence,
+    verified = false,
+    winner = '',
+    proof,
+  }: Outcome): void {
+    const timeMs = verified && proof ? decodeProof(proof).certificate.commits[0]!.timestampMs : undefined;
+    this.#result = {
+      accepted: String(accepted),
+      decision: decision ?? '',
+      reason: execution === 'OK' ? (reason ?? '') : execution,
+      confidence: String(confidence),
+      time: timeMs === undefined ? '' : new Date(timeMs).toISOString(),
+      verified: String(verified),
+      winner,
+    };
+    this.step = 'ended';
+  }
+
+  /** The node has not taken the record, and would not take it later. */
+  refuse(code: string, message: string, winner = ''): void {
+    this.step = 'ended';
+    // The node has deleted the approved proposal, but its id shows that it was this record.
+    if (winner === this.#earlier?.id && this.#earlier.accepted === 'true') {
+      this.#proposal = undefined;
+      this.#result = this.#earlier;
+      return;
+    }
+    this.#proposal = undefined;
+    this.#result = { decision: 'REFUSED', reason: code, winner };
+    this.problem = { code, message };
+  }
+}

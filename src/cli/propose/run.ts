@@ -1,0 +1,104 @@
+/** One run of `pq propose`: reads the records a little ahead, and writes their rows in the order of the file. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type JsonProposal, toBase64 } from '../../library/json-outcome.ts';
+import { ProblemSummary } from '../table/problem.ts';
+import { Progress } from '../ui/progress.ts';
+import { harmless, type Terminal } from '../ui/terminal.ts';
+import type { Cells, Output } from './output.ts';
+import { Proposer } from './proposer.ts';
+import type { TableRecords } from './records.ts';
+import { Row } from './row.ts';
+import type { Network } from './target.ts';
+import { BATCH_RECORDS } from './window.ts';
+
+/** Batches in memory. One that needs repetitions holds back the output of the later ones. */
+const MAX_BATCHES = 16;
+const STATUS_MS = 250;
+
+export interface RunOptions {
+  readonly terminal: Terminal;
+  readonly output: Output;
+  /** The rows of an earlier run, which belong to the first records. */
+  readonly earlier: AsyncIterator<Cells> | undefined;
+  /** The folder for the proofs. */
+  readonly proofs: string | undefined;
+  readonly patienceMs: number;
+  /** Stops the run. The output still gets a row for each record. */
+  readonly signal: AbortSignal;
+}
+
+export interface RunReport {
+  /** The number of rows for each value of the column `decision`. */
+  readonly decisions: ReadonlyMap<string, number>;
+  readonly verified: number;
+  /** Lines about the rows that ended without a decision. */
+  readonly problems: readonly string[];
+  /** Why the run has stopped early, if it has. */
+  readonly stopped: { readonly reason: unknown } | undefined;
+}
+
+/** Throws the errors of reading and writing files. Every row that was sent is in the output then too, if that can be written. */
+export async function proposeAll(records: TableRecords, network: Network, options: RunOptions): Promise<RunReport> {
+  const { terminal, output, earlier, proofs, patienceMs, signal } = options;
+  if (proofs !== undefined) mkdirSync(proofs, { recursive: true });
+  const progress = new Progress(terminal, records.count);
+  const told = new Set<string>();
+  const proposer = new Proposer(network, {
+    patienceMs,
+    onProof: proofs === undefined ? undefined : (row, answer) => saveProof(proofs, row, answer),
+    onEnded: ({ problem }) => progress.add({ certified: problem === undefined }),
+    onProblem: ({ code, message }) => {
+      if (!told.has(code)) terminal.line(terminal.paint('yellow', harmless(`${code}: ${message} The run goes on.`)));
+      told.add(code);
+    },
+  });
+  const report = { decisions: new Map<string, number>(), verified: 0 };
+  const problems = new ProblemSummary();
+  const batches: { readonly rows: readonly Row[]; readonly ended: Promise<void> }[] = [];
+  const writeFirst = async (): Promise<void> => {
+    const { rows, ended } = batches.shift()!;
+    await ended;
+    const cells = rows.map((row) => row.cells);
+    output.write(cells);
+    for (const { decision = '', verified } of cells) {
+      report.decisions.set(decision, (report.decisions.get(decision) ?? 0) + 1);
+      if (verified === 'true') report.verified += 1;
+    }
+    for (const { problem, line } of rows) {
+      if (problem)
+        problems.add({ code: problem.code, message: `Line ${line}: ${problem.message}`, line, column: 0, field: null });
+    }
+  };
+
+  const stop = (): void => proposer.stop(signal.reason);
+  signal.addEventListener('abort', stop);
+  const timer = setInterval(() => progress.show(), STATUS_MS);
+  try {
+    let rows: Row[] = [];
+    let count = 0;
+    for await (const { line, record } of records.all()) {
+      rows.push(new Row(line, record, network.rules, (await earlier?.next())?.value));
+      if (++count < records.count && rows.length < BATCH_RECORDS) continue;
+      batches.push({ rows, ended: proposer.decide(rows) });
+      rows = [];
+      if (batches.length === MAX_BATCHES) await writeFirst();
+    }
+    while (batches.length > 0) await writeFirst();
+  } catch (error) {
+    proposer.stop(error);
+    while (batches.length > 0) await writeFirst();
+    throw error;
+  } finally {
+    clearInterval(timer);
+    terminal.clearStatus();
+    signal.removeEventListener('abort', stop);
+  }
+  return { ...report, problems: problems.lines(), stopped: proposer.stopped };
+}
+
+/** Writes the answer with its record, as `pq verify` reads it. */
+function saveProof(folder: string, { record, proposal, cells }: Row, answer: JsonProposal): void {
+  const whole = { ...answer, record, salt: toBase64(proposal!.salt), expireTime: cells.expireTime };
+  writeFileSync(join(folder, `${proposal!.id}.json`), `${JSON.stringify(whole)}\n`);
+}

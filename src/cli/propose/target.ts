@@ -1,0 +1,99 @@
+/** The nodes that `pq propose` sends to, and what this machine knows about their network. */
+import { existsSync } from 'node:fs';
+import { HttpNode } from '../../client/http-node.ts';
+import { PqError } from '../../errors.ts';
+import { loadKernels } from '../../kernels/load.ts';
+import { AnswerVerifier } from '../../library/answer-verifier.ts';
+import { homePaths } from '../../node/home.ts';
+import type { DecisionRules } from '../../protocol/types.ts';
+import { formatEndpoint, isWildcard } from '../../qzmq/endpoint.ts';
+import { UsageError } from '../exit.ts';
+import { readText } from '../files.ts';
+import { readGenesis } from '../network.ts';
+import { givenSettings, parseSettings } from '../own/settings.ts';
+
+const DEFAULT_API = 'http://127.0.0.1:8101';
+const MAX_TOKEN_BYTES = 4096;
+
+export interface TargetOptions {
+  readonly api: readonly string[];
+  readonly apiTokenFile?: string;
+  readonly home?: string;
+  readonly genesis?: string;
+}
+
+export interface Target {
+  readonly nodes: readonly HttpNode[];
+  /** Path of the genesis document, if there is one. */
+  readonly genesis: string | undefined;
+  /** The model files of the nodes, as far as they are known. */
+  readonly models: readonly string[];
+}
+
+interface Found {
+  readonly apis: readonly string[];
+  readonly tokenFile?: string | undefined;
+  readonly genesis?: string | undefined;
+  readonly models?: readonly string[] | undefined;
+}
+
+/** The network behind the nodes of a {@link Target}. */
+export interface Network {
+  readonly nodes: readonly HttpNode[];
+  readonly rules: DecisionRules;
+  /** Null without a genesis document. */
+  readonly verifier: AnswerVerifier | null;
+}
+
+/** The options come first, then the home, then a test network in this folder. Throws `USAGE_API`, `API_URL`, and the errors of the files. */
+export async function findTarget(options: TargetOptions): Promise<Target> {
+  const found = await foundBy(options);
+  const apis = options.api.length > 0 ? options.api : found.apis;
+  if (apis.length === 0) {
+    const message = `The settings of ${options.home} name no API: add "api: 8080" to its config.yaml, or give --api URL.`;
+    throw new UsageError('USAGE_API', message);
+  }
+  const tokenFile = options.apiTokenFile ?? found.tokenFile;
+  const token = tokenFile === undefined ? undefined : (await readText(tokenFile, MAX_TOKEN_BYTES)).trim();
+  const urlOf = (api: string): string =>
+    api.includes('://') ? api : `http://${/^\d+$/.test(api) ? '127.0.0.1:' : ''}${api}`;
+  const nodes = apis.map((api) => new HttpNode(urlOf(api), token));
+  return { nodes, genesis: options.genesis ?? found.genesis, models: found.models ?? [] };
+}
+
+async function foundBy({ api, home }: TargetOptions): Promise<Found> {
+  if (home === undefined) {
+    if (api.length > 0) return { apis: api };
+    return (await import('../commands/testnet.ts')).runningNetwork() ?? { apis: [DEFAULT_API] };
+  }
+  const { genesis } = homePaths(home);
+  if (!existsSync(genesis)) {
+    throw new UsageError('NODE_NOT_RUNNING', `No validator runs in ${home}: start it with pq start --home ${home}.`);
+  }
+  const { api: address, apiTokenFile: tokenFile, models } = parseSettings(givenSettings(home, {}, process.env));
+  const host = address?.host === undefined || isWildcard(address.host) ? '127.0.0.1' : address.host;
+  return {
+    apis: address === undefined ? [] : [formatEndpoint({ host, port: address.port })],
+    tokenFile,
+    genesis,
+    models,
+  };
+}
+
+/** Asks all nodes for their status. One must answer. Throws its error, `CLIENT_OTHER_CHAIN` and `GENESIS_…`. */
+export async function reachTarget({ nodes, genesis: file }: Target): Promise<Network> {
+  const genesis = file === undefined ? undefined : await readGenesis(file);
+  const verifier = genesis === undefined ? null : new AnswerVerifier(loadKernels(), genesis);
+  const asked = await Promise.allSettled(
+    nodes.map((node) => node.call<{ readonly chainId: string; readonly pooledKinds?: string[] }>('Status', {}, 0)),
+  );
+  const statuses = asked.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
+  const [first] = statuses;
+  if (first === undefined) throw (asked[0] as PromiseRejectedResult).reason;
+  if (statuses.some(({ chainId }) => chainId !== (verifier ?? first).chainId)) {
+    const message = `The nodes do not all belong to ${file === undefined ? 'one network' : `the network of ${file}`}: check --api and --genesis.`;
+    throw new PqError('CLIENT_OTHER_CHAIN', message);
+  }
+  const told: DecisionRules = Object.fromEntries((first.pooledKinds ?? []).map((kind) => [kind, 'pooled']));
+  return { nodes, verifier, rules: genesis === undefined ? told : (genesis.application.decide ?? {}) };
+}

@@ -1,0 +1,204 @@
+import { existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { parse } from 'csv-parse/sync';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { runPropose } from '../../src/cli/commands/propose.ts';
+import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
+import { Terminal } from '../../src/cli/ui/terminal.ts';
+import { PqError } from '../../src/errors.ts';
+import { Agent } from '../../src/index.ts';
+import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+
+const EXAMPLES = new URL('../../examples/', import.meta.url).pathname;
+const judged = [];
+let network: TestNetwork;
+
+beforeAll(async () => {
+  const agent = () => {
+    const judge = new Agent({ timeoutPhase: 900 });
+    const verdictOf = ({ data }) => {
+      judged.push(data);
+      return { verdict: data.amount > 50_000 ? 'reject' : 'approve', weight: 1 };
+    };
+    judge.addModule('limit', verdictOf, ['loan']);
+    return judge;
+  };
+  network = await startTestNetwork({ validators: 2, api: true, agent, log: () => {} });
+});
+afterAll(() => network?.stop());
+
+/** A folder with this table, and a function that runs the command on it. */
+function tableOf(text, name = 'loans.csv') {
+  const folder = temporaryDirectory();
+  const [file, out, genesis] = [name, 'decisions.csv', 'genesis.json'].map((each) => join(folder, each));
+  writeFileSync(file, text);
+  writeFileSync(genesis, JSON.stringify(network.genesis));
+  const run = async (options = {}, signal = new AbortController().signal) => {
+    let [said, printed] = ['', ''];
+    const terminal = new Terminal({ write: (part) => (said += part) }, {});
+    const all = { api: [network.urls[0]], kind: 'loan', genesis, out, wait: 60, ...options };
+    const around = { terminal, signal, print: (part) => (printed += part) };
+    const code = await runPropose(file, all, around).catch((error) => error.code);
+    const written = printed || (existsSync(out) ? readFileSync(out, 'utf8') : '');
+    return { code, said, written, rows: typeof code === 'number' ? parse(written, { columns: true }) : [] };
+  };
+  return { folder, file, out, run };
+}
+
+const loans = (prefix, count) =>
+  `ref,amount\n${Array.from({ length: count }, (_, i) => `${prefix}${i},${i % 3 ? i : 60_000}\n`).join('')}`;
+const expected = (count) => Array.from({ length: count }, (_, i) => String(i % 3 !== 0));
+const approvals = ({ rows }) => rows.filter(({ accepted }) => accepted === 'true').map(({ key, id }) => [key, id]);
+
+/** Stands before the first node. `handle` may change a call: `pass` gets the true answer, and null ends the connection. */
+async function proxy(handle) {
+  const server = createServer(async (request, response) => {
+    const body = Buffer.concat(await Array.fromAsync(request));
+    let status = 200;
+    const pass = async () => {
+      const headers = { 'content-type': 'application/json' };
+      const answer = await fetch(`${network.urls[0]}${request.url}`, { method: 'POST', headers, body });
+      status = answer.status;
+      return answer.json();
+    };
+    const answer = await handle(request.url.split('/').at(-1), JSON.parse(body), pass);
+    if (answer === null) response.destroy();
+    else response.writeHead(status).end(JSON.stringify(answer));
+  });
+  await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => {
+    server.closeAllConnections();
+    server.close();
+  });
+  return `127.0.0.1:${server.address().port}`;
+}
+
+it('the sample table gets decisions whose proofs show each row', async () => {
+  const { run, folder } = tableOf(readFileSync(join(EXAMPLES, 'loans.csv')));
+  const proofs = join(folder, 'proofs');
+  const { code, rows } = await run({ kind: undefined, model: join(EXAMPLES, 'loan.json'), key: 'ref', proofs });
+  expect(code).toBe(0);
+  expect(rows[0]).toMatchObject({ key: 'L-1001', accepted: 'true', decision: 'APPROVED', verified: 'true', line: '2' });
+  expect(rows[1]).toMatchObject({ key: 'L-1002', accepted: 'false', decision: 'REJECTED', verified: 'true' });
+  expect(readdirSync(proofs)).toHaveLength(rows.length);
+  const report = await verifyWithGenesis(readFileSync(join(proofs, `${rows[3].id}.json`)), network.genesis);
+  expect(report.record.data).toEqual({ ref: 'L-1004', amount: 24_999.5, applicant: { risk: 0.15 }, secured: true });
+  expect(new Date(report.commit.timestampMs).toISOString()).toBe(rows[3].time);
+});
+
+it('a second run reports the same approvals, also at another node, after a restart and without the first output', async () => {
+  const { run } = tableOf(`${loans('a', 120)}a119,119\n`);
+  const first = await run();
+  expect(first.rows.map(({ accepted }) => accepted)).toEqual([...expected(120), 'true']);
+  expect(first.said).toMatch(/Keys are made from the file's hash.*equal to an earlier row: 1/s);
+  await network.restart(1);
+  judged.length = 0;
+  expect((await run({ api: [network.urls[1]] })).written).toBe(first.written);
+  expect(judged).toEqual([]);
+  expect(approvals(await run({ api: [network.urls[1]], out: undefined }))).toEqual(approvals(first));
+});
+
+it('an interrupted run keeps the id of every row that was sent, and the next run continues', async () => {
+  const { run } = tableOf(loans('b', 150));
+  const abort = new AbortController();
+  const sent = [];
+  const api = await proxy(async (method, _, pass) => {
+    const answer = await pass();
+    if (method !== 'ProposeMany') return answer;
+    if (sent.push(...answer.results.map(({ id }) => id)) < 10) return answer;
+    abort.abort(new PqError('INTERRUPTED', 'Stopped.'));
+    return null;
+  });
+  const first = await run({ key: 'ref', api: [api] }, abort.signal);
+  expect(first.code).toBe(1);
+  expect(first.rows.map(({ id }) => id)).toEqual(expect.arrayContaining(sent));
+  expect(first.rows.map(({ decision }) => decision)).toEqual(expect.arrayContaining(['PENDING', 'NOT_SENT']));
+  const second = await run({ key: 'ref' });
+  expect(second.code).toBe(0);
+  expect(second.rows.map(({ accepted }) => accepted)).toEqual(expected(150));
+  expect(second.rows.map(({ id }) => id)).toEqual(expect.arrayContaining(sent));
+});
+
+it('rate limits, lost answers, timeouts and a new epoch lose no row', async () => {
+  const refusals = ['RATE_LIMITED', 'NODE_BUSY', 'PROPOSAL_EXPIRY_FAR'];
+  const expiries = ['TIMEOUT', 'EPOCH'];
+  let lost = 0;
+  const api = await proxy(async (method, { records, id }, pass) => {
+    if (method === 'ProposeMany' && refusals.length > 0) {
+      const code = refusals.pop();
+      return { results: records.map(() => ({ code, message: 'Later.' })) };
+    }
+    const answer = await pass();
+    if (method === 'ProposeMany' && lost++ === 0) return null;
+    if (method !== 'Get' || expiries.length === 0) return answer;
+    return { id, state: 'FINAL', decision: 'EXPIRED', reason: expiries.pop() };
+  });
+  const { code, rows } = await tableOf(loans('c', 12)).run({ key: 'ref', api: [await proxy(() => null), api] });
+  expect(code).toBe(0);
+  expect(rows.map(({ accepted }) => accepted)).toEqual(expected(12));
+});
+
+it('a node that changes a rejection gets no approval into the output', async () => {
+  const api = await proxy(async (method, _, pass) => ({
+    ...(await pass()),
+    ...(method === 'Get' && { accepted: true, decision: 'APPROVED' }),
+  }));
+  const { code, rows, said } = await tableOf(loans('d', 1)).run({ key: 'ref', api: [api], wait: 1 });
+  expect([code, rows[0].accepted, rows[0].decision]).toEqual([1, 'false', 'PENDING']);
+  expect(said).toMatch(/PROPOSE_STALLED.*PROOF_MISMATCH/);
+});
+
+it('a row that was changed after its approval is refused, and names the approved proposal', async () => {
+  const { run, file } = tableOf('ref,amount\ne1,5\n');
+  const [{ id }] = (await run({ key: 'ref' })).rows;
+  writeFileSync(file, 'ref,amount\ne1,6\ne2,7\n');
+  const { code, rows } = await run({ key: 'ref' });
+  expect(code).toBe(1);
+  expect(rows).toMatchObject([
+    { id: '', accepted: 'false', decision: 'REFUSED', reason: 'KEY_TAKEN', winner: id },
+    { accepted: 'true' },
+  ]);
+});
+
+it('keys keep their spelling and cannot become formulas, and the label is not sent', async () => {
+  const { run } = tableOf('ref,amount,label\n=1+1,1,fraud\n007,2,ok\n1.10,3,ok\n"@a,\nb",4,ok\n');
+  judged.length = 0;
+  const { rows, said, written } = await run({ key: 'ref' });
+  expect(rows.map(({ key }) => key)).toEqual(["'=1+1", '007', '1.10', "'@a,\nb"]);
+  expect(judged).toContainEqual({ ref: '=1+1', amount: 1 });
+  expect(said).toContain('The column label is not sent');
+  expect((await run({ key: 'ref' })).written).toBe(written);
+});
+
+it('JSON records keep their own kind and key, and a kind that nobody judges costs only its row', async () => {
+  const lines = ['loan', 'order'].map((kind) => JSON.stringify({ kind, key: 'f1', data: { amount: 1 } }));
+  const { code, rows } = await tableOf(lines.join('\n'), 'loans.jsonl').run({ kind: undefined });
+  expect(code).toBe(1);
+  expect(rows).toMatchObject([
+    { key: 'f1', accepted: 'true' },
+    { decision: 'REFUSED', reason: 'KIND_UNJUDGED' },
+  ]);
+});
+
+it('nothing is sent if a row is bad, and each kind of problem is named with its line', async () => {
+  judged.length = 0;
+  const { run, out } = tableOf(`ref,note\ng1,a\ng1,b\n,c\ng2,${'x'.repeat(9000)}\n`);
+  const { code, said } = await run({ key: 'ref' });
+  expect(code).toBe('RECORD_ROWS');
+  expect(said).toMatch(/RECORD_KEY_TWICE: Line 3.*RECORD_KEY: Line 4.*RECORD_BIG: Line 5/s);
+  expect([judged, existsSync(out)]).toEqual([[], false]);
+});
+
+it('--out replaces neither the input, nor a foreign file, nor the decisions on another table', async () => {
+  const { run, file, out, folder } = tableOf(loans('h', 2));
+  symlinkSync(file, join(folder, 'link.csv'));
+  for (const path of [file, join(folder, 'link.csv'), folder, join(folder, 'genesis.json')]) {
+    expect((await run({ out: path })).code).toBe('FILE_OUT');
+  }
+  const { written } = await run();
+  writeFileSync(file, loans('h', 3));
+  expect((await run()).code).toBe('FILE_OUT');
+  expect(readFileSync(out, 'utf8')).toBe(written);
+});
