@@ -2,14 +2,14 @@
  * Takes the pictures of docs/page.md from a live network (`npm run screenshots`): four validators in this process judge payments with the
  * models that ship, and train a shared model on their own labels. Needs a Chromium: set CHROMIUM to its path if it is not found.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { type Browser, chromium } from 'playwright-core';
 import { shippedModel } from '../src/cli/devnet/launch.ts';
-import { parseRecords } from '../src/cli/devnet/records.ts';
+import { readPayments } from '../src/cli/devnet/records.ts';
 import { replay } from '../src/cli/devnet/replay.ts';
 import { TransferDesk } from '../src/cli/devnet/transfers.ts';
 import { networkOf } from '../src/cli/network.ts';
@@ -30,7 +30,7 @@ const SIZE = { width: 1440, height: 900 };
 const PICTURES = { 'page-light.png': 'light', 'page-dark.png': 'dark' } as const;
 
 const fileOf = (path: string): string => fileURLToPath(new URL(`../${path}`, import.meta.url));
-const records = parseRecords(readFileSync(fileOf('data/origins.csv'), 'utf8'));
+const records = await readPayments(fileOf('data/origins.csv'));
 
 async function startNodes(folder: string): Promise<OwnNode[]> {
   const { genesis } = await networkOf({ validators: VALIDATORS });

@@ -2,15 +2,17 @@
 import { fstatSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { Client } from '../../client/client.ts';
-import type { PqError } from '../../errors.ts';
+import { isPqError, type PqError } from '../../errors.ts';
 import { hasFailed, jsonReport } from '../client-report.ts';
-import { MAX_RECORDS_BYTES, type PaymentRecord, parseRecords, SAMPLES } from '../devnet/records.ts';
+import { type PaymentRecord, readPayments, SAMPLES } from '../devnet/records.ts';
 import { type Outcome, replay } from '../devnet/replay.ts';
 import { requireAccounts, TransferDesk } from '../devnet/transfers.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
-import { readText, requireFolderOf } from '../files.ts';
+import { requireFolderOf } from '../files.ts';
 import { rate } from '../options.ts';
 import { addNodeChoice, type NodeChoice, reach } from '../reach.ts';
+import type { LabelFlags } from '../table/labels.ts';
+import { addFormatOptions, addLabelOptions, type TableFlags } from '../table/options.ts';
 import { printOutcome, printRun } from '../ui/outcomes.ts';
 import { Progress } from '../ui/progress.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
@@ -22,7 +24,7 @@ const MAX_LISTED = 200;
 const RECONNECT_MS = 60_000;
 const STATUS_MS = 250;
 
-interface ClientCommandOptions extends NodeChoice {
+interface ClientCommandOptions extends NodeChoice, TableFlags, LabelFlags {
   readonly file?: string;
   readonly rate: number;
   readonly proof?: string;
@@ -30,11 +32,11 @@ interface ClientCommandOptions extends NodeChoice {
 }
 
 export function addClientCommand(program: Command): void {
-  addNodeChoice(program.command('client'))
+  addFormatOptions(addLabelOptions(addNodeChoice(program.command('client'))))
     .description('submit records as signed transfers and follow each to its certified decision')
     .option(
       '--file <file>',
-      'CSV (origin[,label], or a header with origin, label, from, to, amount) or NDJSON; - is standard input',
+      'table with the column origin, and any of label, from, to, amount (docs/files.md); - is standard input',
     )
     .option('--rate <n>', 'records a second; 0: as fast as the node takes them', rate, 0)
     .option('--proof <file>', 'write the proof of the decision, for pq verify, to this file; needs a single record')
@@ -48,7 +50,7 @@ export function addClientCommand(program: Command): void {
 async function runClient(options: ClientCommandOptions): Promise<ExitCode> {
   // With --json, only the object goes to stdout.
   const terminal = new Terminal(options.json === true ? process.stderr : process.stdout, process.env);
-  const records = await readRecords(terminal, options.file);
+  const records = await readRecords(terminal, options);
   requireSingle(records, options.proof);
   requireAccounts(records);
   if (options.proof !== undefined) requireFolderOf(options.proof);
@@ -133,10 +135,16 @@ function requireSingle(records: readonly PaymentRecord[], proofFile: string | un
 }
 
 /** Records from the named file, from standard input if something is piped into it, or else the samples. */
-async function readRecords(terminal: Terminal, file: string | undefined): Promise<readonly PaymentRecord[]> {
-  if (file !== undefined) return parseRecords(await readText(file, MAX_RECORDS_BYTES));
-  const text = stdinIsPiped() ? await readText('-', MAX_RECORDS_BYTES) : '';
-  if (text !== '') return parseRecords(text);
+async function readRecords(terminal: Terminal, options: ClientCommandOptions): Promise<readonly PaymentRecord[]> {
+  const { file } = options;
+  const notes: string[] = [];
+  try {
+    if (file !== undefined || stdinIsPiped()) return await readPayments(file ?? '-', options, notes);
+  } catch (error) {
+    if (file !== undefined || !isPqError(error) || error.data.isEmpty !== true) throw error;
+  } finally {
+    for (const note of notes) terminal.line(harmless(note));
+  }
   terminal.line(`No --file: submitting ${SAMPLES.length} built-in samples`);
   return SAMPLES;
 }

@@ -16,12 +16,12 @@ import { hasFailed } from '../client-report.ts';
 import { type DemoRun, decideRecords } from '../devnet/demo-run.ts';
 import { interruptible } from '../devnet/interruptible.ts';
 import { checkOffline, type OfflineCheck } from '../devnet/offline-check.ts';
-import { MAX_RECORDS_BYTES, type PaymentRecord, parseRecords } from '../devnet/records.ts';
+import { type PaymentRecord, readPayments } from '../devnet/records.ts';
 import type { Outcome } from '../devnet/replay.ts';
 import { Testbed } from '../devnet/testbed.ts';
 import { requireAccounts, TransferDesk } from '../devnet/transfers.ts';
 import type { ExitCode } from '../exit.ts';
-import { readText, requireFolderOf } from '../files.ts';
+import { requireFolderOf } from '../files.ts';
 import { type LearningReport, LearningRun } from '../learning/learning-run.ts';
 import { originsTask } from '../learning/origins.ts';
 import { type LearningTask, memberOptions } from '../learning/task.ts';
@@ -104,7 +104,7 @@ export function addDemoCommand(program: Command): void {
     )
     .option('--count <n>', 'held-out records to replay', integer('count', 1, SHIPPED_COUNT), SHIPPED_COUNT)
     .option('--rate <n>', 'records a second; 0: as fast as the node takes them', rate, 50)
-    .option('--file <csv>', 'records of your own instead: CSV or NDJSON with origin and label')
+    .option('--file <csv>', 'records of your own instead: a table with origin and label (docs/files.md)')
     .option('--learn-rounds <n>', 'rounds of learning; 0: none', integer('learn-rounds', 0, 10_000), LEARN_ROUNDS)
     .option('--verbose', 'also print more blocks, the quality and cost of each node, and a comparison of the signers')
     .option('--json <file>', 'write all figures as JSON, those of --verbose too')
@@ -178,14 +178,14 @@ async function demonstrate(
 
 async function taskOf({ learnRounds, validators }: DemoOptions): Promise<LearningTask | null> {
   if (learnRounds === 0) return null;
-  const heldOut = parseRecords(await readText(SHIPPED_RECORDS, MAX_RECORDS_BYTES));
+  const heldOut = await readPayments(SHIPPED_RECORDS);
   return originsTask(validators, heldOut, learnRounds);
 }
 
 /** The records of the given file, or the first `count` of the shipped ones. */
 async function readRecords({ file, count }: DemoOptions): Promise<PaymentRecord[]> {
-  if (file !== undefined) return parseRecords(await readText(file, MAX_RECORDS_BYTES));
-  return parseRecords(await readText(SHIPPED_RECORDS, MAX_RECORDS_BYTES)).slice(0, count);
+  if (file !== undefined) return readPayments(file);
+  return (await readPayments(SHIPPED_RECORDS)).slice(0, count);
 }
 
 /** Null if no commit holds a decision on the record. */

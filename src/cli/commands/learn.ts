@@ -16,6 +16,7 @@ import { type FileOptions, type FileTask, readTask } from '../learning/labelled-
 import { LearningRun } from '../learning/learning-run.ts';
 import { memberOptions } from '../learning/task.ts';
 import { collect, integer } from '../options.ts';
+import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table/options.ts';
 import { percent, plural } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
@@ -32,10 +33,9 @@ const OWN_NETWORK_MS = 2000;
 const MAX_ROUNDS = 10_000;
 
 export function addLearnCommand(program: Command): void {
-  program
-    .command('learn')
+  addTableOptions(addLabelOptions(program.command('learn')))
     .description('members of a network on this machine learn one model from your labelled records (docs/learning.md)')
-    .argument('<records>', 'CSV with a header, or one JSON object a line; - for standard input')
+    .argument('<records>', TABLE_HELP)
     .option('--label <name>', 'column that says what should be rejected: 1 or 0, fraud or ok, …; default: by its name')
     .option('--kind <name>', 'kind of the records, if they do not name it themselves', kindNamed)
     .option('--without <name>', 'leave out this column; may be given several times', collect(String), [])
@@ -102,12 +102,13 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
   });
 }
 
-function describe(terminal: Terminal, path: string, { task, label, columns, unlabelled }: FileTask): void {
+function describe(terminal: Terminal, path: string, { task, label, columns, unlabelled, notes }: FileTask): void {
   const { members, liars, heldOut, spec } = task;
   const all = [...members.flat(), ...heldOut];
   const rejected = all.filter(({ reject }) => reject).length;
   const name = path === '-' ? 'standard input' : path;
   terminal.line(terminal.paint('bold', harmless(`Learning together from ${name}`)));
+  for (const note of notes) terminal.line(harmless(note));
   const skipped = unlabelled === 0 ? '' : `; ${unlabelled} without a label are left out`;
   terminal.line(
     harmless(

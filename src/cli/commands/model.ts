@@ -5,13 +5,20 @@ import { TRANSFORMATION_TEXTS } from '../../agent/features/transformations.ts';
 import { UsageError } from '../exit.ts';
 import { calibrateModel } from '../model/calibrate.ts';
 import { type CheckOptions, checkModelFile } from '../model/check.ts';
+import { TOLERANCE } from '../model/expected.ts';
 import { type FeaturesOptions, printFeatures } from '../model/features.ts';
+import { DEFAULT_LABEL } from '../model/records.ts';
 import { type ScoreOptions, scoreRecords } from '../model/score.ts';
 import { collect } from '../options.ts';
+import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table/options.ts';
 
 const FILE = ['<file>', 'an ONNX model with its card, or a .json model'] as const;
-const RECORDS = ['<records>', 'CSV with a header, or one JSON object a line; - for standard input'] as const;
-const LABEL = ['--label <name>', 'column that says what should be rejected: 1 or 0, fraud or ok, …', 'label'] as const;
+const RECORDS = ['<records>', TABLE_HELP] as const;
+const LABEL = [
+  '--label <name>',
+  'column that says what should be rejected: 1 or 0, fraud or ok, …',
+  DEFAULT_LABEL,
+] as const;
 
 export function addModelCommand(program: Command): void {
   const model = program.command('model').description('models that judge records: look at one, try it, train the next');
@@ -19,30 +26,34 @@ export function addModelCommand(program: Command): void {
     model
       .command(name)
       .option('--allow-operator <name>', 'let the model use this operator, such as Loop', collect(String), []);
+  const addReading = (name: string): Command => addTableOptions(addLabelOptions(add(name).option(...LABEL)));
   add('check')
     .description('show what a model reads and returns, and a record that it can judge')
     .argument(...FILE)
     .option('--json', 'print JSON')
     .action((file: string, options: CheckOptions) => checkModelFile(file, options));
-  add('score')
+  addReading('score')
     .description('the verdict of a model on each record, as CSV; with labels, how often it is right')
     .argument(...FILE)
     .argument(...RECORDS)
-    .option(...LABEL)
     .option('--threshold <p>', 'how sure a verdict must be', threshold, DEFAULT_AGENT_CONFIG.confidenceThreshold)
-    .action((file: string, records: string, options: ScoreOptions) => scoreRecords(file, records, options));
-  add('calibrate')
+    .option(
+      '--expect <column>',
+      `compare each score with this column; exit with 1 if one is missing or off by more than ${TOLERANCE}`,
+    )
+    .action(async (file: string, records: string, options: ScoreOptions) => {
+      process.exitCode = await scoreRecords(file, records, options);
+    });
+  addReading('calibrate')
     .description('fit the "calibration" of a card on labelled records that the model was not trained on')
     .argument(...FILE)
     .argument(...RECORDS)
-    .option(...LABEL)
     .action((file: string, records: string, options: ScoreOptions) => calibrateModel(file, records, options));
-  add('features')
+  addReading('features')
     .description('the numbers that a model gets for each record, as CSV: train on them')
     .argument(...RECORDS)
     .option('--input <feature>', "such as 'log1p(amount)'; may be given several times", collect(String), [])
     .option('--model <file>', 'take the features of this model')
-    .option(...LABEL)
     .addHelpText(
       'after',
       `\nFeatures are fields (amount, applicant.risk), or one of\n${transformationLines().join('\n')}`,

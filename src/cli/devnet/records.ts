@@ -1,7 +1,14 @@
-/** The records that `pq client` reads: payments to be judged, from CSV, NDJSON, or a built-in handful. */
+/** The payments that `pq client` and `pq demo` submit: the rows of a table, or a built-in handful. */
 import { MAX_ORIGIN_BYTES } from '../../app/payments-format.ts';
+import type { Json } from '../../app/record-format.ts';
 import { UsageError } from '../exit.ts';
-import { type Cell, parseCsv } from './csv.ts';
+import type { GridRow } from '../table/grid.ts';
+import { type LabelFlags, type LabelReader, labelReader } from '../table/labels.ts';
+import { KEPT } from '../table/limits.ts';
+import type { TableFlags } from '../table/options.ts';
+import { listed, type Place, problemAt, quoted, type RowProblem } from '../table/problem.ts';
+import { type Column, type TableRow, valueIn } from '../table/row.ts';
+import { openTable, type Table } from '../table/table.ts';
 
 /** A payment to submit. The client chooses the values that are absent. */
 export interface PaymentRecord {
@@ -18,14 +25,15 @@ export interface PaymentRecord {
   readonly line: number;
 }
 
-export const MAX_RECORDS = 100_000;
-export const MAX_RECORDS_BYTES = 64 * 1024 * 1024;
-
-const COLUMNS = ['origin', 'label', 'from', 'to', 'amount'] as const;
-type Column = (typeof COLUMNS)[number];
-
-const POSITIVE = new Set(['1', 'true', 'phishing', 'reject', 'bad', 'positive']);
-const NEGATIVE = new Set(['0', 'false', 'benign', 'approve', 'good', 'negative']);
+/** The columns of a payment with their types. A file may write their names in capitals. */
+const TYPES = new Map<string, 'number' | 'text'>([
+  ['origin', 'text'],
+  ['label', 'text'],
+  ['from', 'number'],
+  ['to', 'number'],
+  ['amount', 'number'],
+]);
+const HEADLESS = ['origin', 'label'];
 
 /**
  * Five ordinary origins, and five that look like phishing. Their names are reserved for examples (RFC 2606), so nobody owns them.
@@ -45,153 +53,95 @@ export const SAMPLES: readonly PaymentRecord[] = [
 ].map((origin, i) => ({ origin, line: i + 1 }));
 
 /**
- * All records of a text, which is NDJSON if its first character is `{`, else CSV: `origin` or `origin,label` without a
- * header, or any of origin, label, from, to, amount under a header. Everything is checked before the first is returned.
- * Throws `RECORD_…` with the line and the column.
+ * All payments of a table with the column origin, and any of label, from, to and amount. CSV may also hold `origin` or `origin,label`
+ * without a header. One bad row refuses the file, because a second try would repeat the other payments. `notes` gets lines for the
+ * user. Throws the errors of the table, and `RECORD_…` with the line and the column.
  */
-export function parseRecords(text: string): PaymentRecord[] {
-  const records = /^\uFEFF?\s*\{/.test(text) ? parseNdjson(text) : parseTable(text);
-  if (records.length === 0)
-    throw new UsageError(
-      'RECORD_NONE',
-      'There is not one record: give a CSV or NDJSON file with an origin on each line.',
-    );
-  return records;
-}
-
-function parseTable(text: string): PaymentRecord[] {
-  const rows = parseCsv(text);
-  requireCount(rows.length - 1);
-  const first = rows[0];
-  if (first === undefined) return [];
-  const hasHeader = first.some((cell) => cell.text.toLowerCase() === 'origin');
-  const columns = hasHeader ? first.map(columnOf) : COLUMNS.slice(0, 2);
-  if (!hasHeader && first.length > columns.length) {
-    refuse('RECORD_HEADER', 'With more columns than origin and label the first line must name them', first[0]!);
-  }
-  requireDistinct(columns, first);
-  return rows.slice(hasHeader ? 1 : 0).map((row) => recordOf(columns, row, hasHeader));
-}
-
-function columnOf(cell: Cell): Column {
-  const column = COLUMNS.find((name) => name === cell.text.toLowerCase());
-  return (
-    column ??
-    refuse('RECORD_HEADER', `There is no column ${JSON.stringify(cell.text)}; known are ${COLUMNS.join(', ')}`, cell)
-  );
-}
-
-function requireDistinct(columns: readonly Column[], header: readonly Cell[]): void {
-  columns.forEach((column, i) => {
-    if (columns.indexOf(column) !== i) refuse('RECORD_HEADER', `The column ${column} is there twice`, header[i]!);
+export async function readPayments(
+  path: string,
+  flags: TableFlags & LabelFlags = {},
+  notes: string[] = [],
+): Promise<PaymentRecord[]> {
+  const table = await openTable(path, {
+    ...flags,
+    limits: KEPT,
+    expects: (name) => TYPES.get(name.toLowerCase()),
+    headless: { names: HEADLESS, applies: lacksHeader },
   });
+  const columns = paymentColumns(table);
+  const others = table.columns.map(({ name }) => name).filter((name) => !TYPES.has(name.toLowerCase()));
+  notes.push(...table.notes, ...(others.length > 0 ? [`Payments do not use these columns: ${listed(others)}.`] : []));
+  const labelOf = labelReader(flags);
+  return Array.fromAsync(table.rows(), (row) => paymentOf(row, columns, labelOf));
 }
 
-function recordOf(columns: readonly Column[], row: readonly Cell[], exact: boolean): PaymentRecord {
-  const last = row.at(-1)!;
-  if (row.length > columns.length)
-    refuse('RECORD_COLUMNS', `A row has ${row.length} cells where ${columns.length} are due`, row[columns.length]!);
-  if (exact && row.length < columns.length)
-    refuse('RECORD_COLUMNS', `A row has ${row.length} cells where ${columns.length} are due`, last);
-  const cells = new Map(row.map((cell, i) => [columns[i]!, cell]));
-  const missing = { text: '', line: last.line, column: last.column };
-  return toRecord((column) => cells.get(column), missing);
+/** A first cell without a dot above cells with one is a name, such as `url`. */
+function lacksHeader(rows: readonly GridRow[]): boolean {
+  const isDotted = ({ cells }: GridRow): boolean => /[.:]|^localhost$/.test(String(cells[0]));
+  const hasName = rows.some(({ cells }) => cells.some((cell) => String(cell).toLowerCase() === 'origin'));
+  return !hasName && rows[0]!.cells.length <= HEADLESS.length && (isDotted(rows[0]!) || !rows.some(isDotted));
 }
 
-function parseNdjson(text: string): PaymentRecord[] {
-  const records: PaymentRecord[] = [];
-  text.split('\n').forEach((raw, i) => {
-    const line = raw.replace(/^\uFEFF/, '');
-    if (line.trim() === '') return;
-    requireCount(records.length);
-    records.push(jsonRecord(line, i + 1));
-  });
-  return records;
-}
-
-function jsonRecord(text: string, line: number): PaymentRecord {
-  const place = { text, line, column: 1 };
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    refuse('RECORD_JSON', 'A line is not JSON', place);
+/** The columns of a payment, by their names in lower case. */
+function paymentColumns({ name, columns }: Table): Map<string, Column> {
+  const found = new Map<string, Column>();
+  for (const column of columns) {
+    const known = (column.repeats ?? column.name).toLowerCase();
+    if (found.has(known)) throw new UsageError('RECORD_HEADER', `The column ${known} is there twice: remove one.`);
+    if (TYPES.has(known)) found.set(known, column);
   }
-  if (typeof value !== 'object' || value === null || Array.isArray(value))
-    refuse('RECORD_JSON', 'A line is not a JSON object', place);
-  const fields = new Map(Object.entries(value));
-  for (const key of fields.keys()) {
-    if (!COLUMNS.some((name) => name === key))
-      refuse(
-        'RECORD_HEADER',
-        `There is no field ${JSON.stringify(key)}; known are ${COLUMNS.join(', ')}`,
-        at(place, key),
-      );
-  }
-  return toRecord((column) => {
-    const field: unknown = fields.get(column);
-    if (field === undefined || field === null) return undefined;
-    if (typeof field === 'object')
-      refuse('RECORD_JSON', `The field ${column} must be a text, a number or a truth value`, at(place, column));
-    return { text: String(field), line, column: at(place, column).column };
-  }, place);
+  if (found.has('origin')) return found;
+  const message = `${name} has no column origin, only ${listed(columns.map((column) => column.name))}: name the column of the web origins so. pq propose submits other records.`;
+  throw new UsageError('RECORD_HEADER', message);
 }
 
-/** The place of a field in its line, which is the first text that looks like its key. */
-function at(place: Cell, key: string): Cell {
-  return { ...place, column: place.text.indexOf(`"${key}"`) + 1 };
-}
-
-function toRecord(cellOf: (column: Column) => Cell | undefined, missing: Cell): PaymentRecord {
-  const origin = cellOf('origin');
-  if (origin === undefined || origin.text === '') refuse('RECORD_ORIGIN', 'A record has no origin', origin ?? missing);
-  if (Buffer.byteLength(origin.text) > MAX_ORIGIN_BYTES) {
-    refuse('RECORD_ORIGIN', `An origin is longer than ${MAX_ORIGIN_BYTES} bytes`, origin);
-  }
-  if (/[\s\p{Cc}]/u.test(origin.text) || !origin.text.isWellFormed())
-    refuse('RECORD_ORIGIN', 'An origin holds blanks or control characters', origin);
-  const label = cellOf('label');
-  const from = cellOf('from');
-  const to = cellOf('to');
-  const amount = cellOf('amount');
+function paymentOf(row: TableRow, columns: ReadonlyMap<string, Column>, labelOf: LabelReader): PaymentRecord {
+  const { line } = row;
+  const problem = row.problems.find(({ field }) => field === null || TYPES.has(field.toLowerCase()));
+  if (problem !== undefined) refuse(problem);
+  const cell = (name: string): [Json | undefined, Place] => {
+    const column = columns.get(name);
+    const value = column && valueIn(row, column.name);
+    const place = { line, column: column?.column || 1 };
+    if (typeof value === 'object')
+      refuse(problemAt('RECORD_JSON', `The field ${name} must be a text or a number`, place));
+    return [value === '' ? undefined : value, place];
+  };
+  const origin = originOf(...cell('origin'));
+  const label = labelOf(...cell('label'));
+  if (label !== null && typeof label === 'object') refuse(label);
+  const from = integerOf(...cell('from'), 'an account number', 0);
+  const to = integerOf(...cell('to'), 'an account number', 0);
+  const amount = integerOf(...cell('amount'), 'an amount', 1);
   return {
-    origin: origin.text,
-    line: origin.line,
-    ...(isGiven(label) ? { positive: labelOf(label) } : {}),
-    ...(isGiven(from) ? { from: integerOf(from, 'an account number', 0) } : {}),
-    ...(isGiven(to) ? { to: integerOf(to, 'an account number', 0) } : {}),
-    ...(isGiven(amount) ? { amount: integerOf(amount, 'an amount', 1) } : {}),
+    origin,
+    line,
+    ...(label !== null && { positive: label }),
+    ...(from !== undefined && { from }),
+    ...(to !== undefined && { to }),
+    ...(amount !== undefined && { amount }),
   };
 }
 
-function isGiven(cell: Cell | undefined): cell is Cell {
-  return cell !== undefined && cell.text !== '';
+function originOf(value: Json | undefined, place: Place): string {
+  if (value === undefined) refuse(problemAt('RECORD_ORIGIN', 'A record has no origin', place));
+  const origin = String(value);
+  if (Buffer.byteLength(origin) > MAX_ORIGIN_BYTES)
+    refuse(problemAt('RECORD_ORIGIN', `An origin is longer than ${MAX_ORIGIN_BYTES} bytes`, place));
+  if (/[\s\p{Cc}]/u.test(origin) || !origin.isWellFormed())
+    refuse(problemAt('RECORD_ORIGIN', 'An origin holds blanks or control characters', place));
+  return origin;
 }
 
-function labelOf(cell: Cell): boolean {
-  const text = cell.text.toLowerCase();
-  if (POSITIVE.has(text)) return true;
-  if (NEGATIVE.has(text)) return false;
+function integerOf(value: Json | undefined, place: Place, what: string, min: number): number | undefined {
+  if (value === undefined) return undefined;
+  const number = /^\d+$/.test(String(value)) ? Number(value) : Number.NaN;
+  if (Number.isSafeInteger(number) && number >= min) return number;
   return refuse(
-    'RECORD_LABEL',
-    `${JSON.stringify(cell.text)} is no label; write 1 for what should be rejected, 0 for the rest`,
-    cell,
+    problemAt('RECORD_NUMBER', `${quoted(String(value))} is not ${what}: write a whole number from ${min}`, place),
   );
 }
 
-function integerOf(cell: Cell, what: string, min: number): number {
-  const value = /^\d{1,16}$/.test(cell.text) ? Number(cell.text) : Number.NaN;
-  if (!Number.isSafeInteger(value) || value < min)
-    refuse('RECORD_NUMBER', `${JSON.stringify(cell.text)} is not ${what} (a whole number from ${min})`, cell);
-  return value;
-}
-
-function requireCount(count: number): void {
-  if (count >= MAX_RECORDS)
-    throw new UsageError('RECORD_MANY', `A file may hold ${MAX_RECORDS} records: split it.`, { limit: MAX_RECORDS });
-}
-
-function refuse(code: string, what: string, cell: Cell): never {
-  const { line, column } = cell;
-  throw new UsageError(code, `${what} (line ${line}, column ${column}). Nothing was submitted.`, { line, column });
+function refuse({ code, message, line, column }: RowProblem): never {
+  throw new UsageError(code, `${message} Nothing was submitted.`, { line, column });
 }

@@ -19,13 +19,14 @@ export interface Column {
   readonly values: readonly (string | number)[];
 }
 
-/** All fields with numbers, truth values or texts. If a column has one text, all of its values are texts. */
-export function columnsOf(records: readonly ModelRecord[]): Column[] {
+/** All fields with numbers, truth values or texts. `texts`: the columns of text. Values of another type than their column are left out. */
+export function columnsOf(records: readonly ModelRecord[], texts: ReadonlySet<string>): Column[] {
   const columns = new Map<string, (string | number)[]>();
   for (const { item } of records) {
     const open: [string, unknown][] = Object.entries(item.data);
     // The loop also visits the entries that are added while it runs.
     for (const [path, value] of open) {
+      if (typeof value === 'string' && !texts.has(path)) continue;
       if (typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean') {
         const values = columns.get(path) ?? [];
         columns.set(path, values);
@@ -35,9 +36,7 @@ export function columnsOf(records: readonly ModelRecord[]): Column[] {
       }
     }
   }
-  return [...columns].map(([path, values]) => {
-    return { path, values, isText: values.some((value) => typeof value === 'string') };
-  });
+  return [...columns].map(([path, values]) => ({ path, values, isText: texts.has(path) }));
 }
 
 /** Leaves out columns with a single value, which say nothing. Throws `RECORD_COLUMNS` if too many columns are left, or none. */

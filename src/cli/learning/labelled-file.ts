@@ -1,12 +1,17 @@
+import { FieldTally } from '../../agent/features/field-tally.ts';
+import { FieldReader } from '../../agent/features/fields.ts';
+import { valueAt } from '../../agent/features/values.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { toHex, utf8 } from '../../bytes.ts';
 import { sha3_256 } from '../../crypto/bytes.ts';
 import type { TrainingItem } from '../../node/learning/private-labels.ts';
-import { parseCsv } from '../devnet/csv.ts';
-import { MAX_RECORDS_BYTES } from '../devnet/records.ts';
 import { UsageError } from '../exit.ts';
-import { readText } from '../files.ts';
-import { isJsonLines, type ModelRecord, parseModelRecords } from '../model/records.ts';
+import { type ModelRecord, soundRecords } from '../model/records.ts';
+import type { LabelFlags } from '../table/labels.ts';
+import { KEPT } from '../table/limits.ts';
+import type { TableFlags } from '../table/options.ts';
+import { listed } from '../table/problem.ts';
+import { openTable, type Table } from '../table/table.ts';
 import { type Column, columnsOf, featuresOf } from './columns.ts';
 import type { LearningTask } from './task.ts';
 
@@ -33,7 +38,7 @@ const LEAST_OF_LABEL = 10;
 /** A step size that suits rows with a norm of 1. */
 const RATE_PER_MILLE = 30_000;
 
-export interface FileOptions {
+export interface FileOptions extends TableFlags, LabelFlags {
   /** Kind of the records that do not name theirs. */
   readonly kind?: string;
   readonly label?: string;
@@ -52,30 +57,26 @@ export interface FileTask {
   readonly columns: readonly Column[];
   /** Records without a label. */
   readonly unlabelled: number;
+  /** Lines for the user about how the file was read. */
+  readonly notes: readonly string[];
 }
 
 /** Reads labelled records and divides them among members. Throws `RECORD_…`, with the line if a single line is wrong. */
 export async function readTask(path: string, options: FileOptions): Promise<FileTask> {
-  const text = await readText(path, MAX_RECORDS_BYTES);
-  const label = labelNamed(namesIn(text), options.label);
-  const named = { label, ...(options.kind !== undefined && { kind: options.kind }) };
-  const found = columnsOf(parseModelRecords(text, path, named));
-  for (const name of [...options.without, ...(options.by === undefined ? [] : [options.by])])
-    if (!found.some((column) => column.path === name))
-      refuseColumn(
-        name,
-        found.map((column) => column.path),
-      );
-  const fields = found
-    .filter(({ isText }) => isText)
-    .map((column) => ({ path: column.path, wants: 'text', isOptional: true }) as const);
-  // The columns of texts are known now, so that a cell such as 007 in one of them is read as a text.
-  const records = parseModelRecords(text, path, { ...named, fields });
-  const labelled = records.filter((record) => record.label !== null);
+  const table = await openTable(path, { ...options, limits: KEPT });
+  const label = labelNamed(table, options.label);
+  const unused = [...options.without, ...(options.by === undefined ? [] : [options.by])];
+  for (const name of unused) table.require(name);
+  const used = table.columns.filter(({ name, type }) => type !== 'other' && name !== label && !unused.includes(name));
+  const texts = new Set(used.flatMap(({ name, type }) => (type === 'text' ? [name] : [])));
+  const notes = [...table.notes];
+  const reading = { ...options, label, needs: (name: string) => !unused.includes(name) };
+  const records = await Array.fromAsync(soundRecords(table, reading, notes));
+  const withLabel = records.filter((record) => record.label !== null);
+  const labelled = wellTyped(withLabel, used, notes);
   const kind = kindOf(labelled);
-  const columns = columnsOf(labelled).filter(
-    (column) => column.path !== options.by && !options.without.includes(column.path),
-  );
+  requireTwoLabels(labelled, label);
+  const columns = columnsOf(labelled, texts).filter((column) => !unused.includes(column.path));
   const { learning, heldOut } = divide(labelled);
   const members =
     options.by === undefined
@@ -85,7 +86,7 @@ export async function readTask(path: string, options: FileOptions): Promise<File
     requireBoth(rows, i === members.length ? 'the held-out part' : `member ${i + 1}`);
   const rejected = labelled.filter((record) => record.label === true).length;
   const features = featuresOf(
-    columnsOf(learning).filter(({ path: name }) => columns.some((column) => column.path === name)),
+    columnsOf(learning, texts).filter(({ path: name }) => columns.some((column) => column.path === name)),
   );
   const parts = features.type === 'joined' ? features.parts.length : 1;
   const spec: SharedModelSpec = {
@@ -103,7 +104,7 @@ export async function readTask(path: string, options: FileOptions): Promise<File
     heldOut: heldOut.map(itemOf),
     rounds: options.rounds,
   };
-  return { task, label, columns, unlabelled: records.length - labelled.length };
+  return { task, label, columns, unlabelled: records.length - withLabel.length, notes };
 }
 
 function itemOf({ item, label }: ModelRecord): TrainingItem {
@@ -118,36 +119,41 @@ function kindOf(records: readonly ModelRecord[]): string {
   throw new UsageError('RECORD_KIND', message, { kind, other });
 }
 
-/** Names of the columns, or of the first object's fields. */
-function namesIn(text: string): string[] {
-  const [first = ''] = text.trimStart().split('\n', 1);
-  if (!isJsonLines(text)) return (parseCsv(first)[0] ?? []).map((cell) => cell.text);
-  try {
-    const record = JSON.parse(first) as Readonly<Record<string, unknown>>;
-    return [...Object.keys(record), ...Object.keys(record.data ?? {})];
-  } catch {
-    // The parser of the whole file reports the error in this line.
-    return ['label'];
-  }
+/** Leaves out records of JSON with a value that does not have the type of its column. The learned model would abstain on them. */
+function wellTyped(records: readonly ModelRecord[], columns: Table['columns'], notes: string[]): ModelRecord[] {
+  const reader = new FieldReader(
+    columns.map(({ name, type }) => ({ path: name, wants: type === 'text' ? 'text' : 'number', isOptional: true })),
+  );
+  const tally = new FieldTally(reader);
+  const kept = records.filter(({ item, line }) => {
+    const isRead = reader.read(item) !== null;
+    tally.add(item, line, isRead);
+    return isRead;
+  });
+  if (kept.length < records.length) notes.push(...tally.lines().map((line) => `Left out: ${line}.`));
+  return kept;
 }
 
-function labelNamed(names: readonly string[], wanted: string | undefined): string {
-  const [only = ''] = names;
-  // The parser of the whole file reports that columns must be separated by commas.
-  if (names.length === 1 && /[;\t|]/.test(only)) return only;
-  if (wanted !== undefined) return names.includes(wanted) ? wanted : refuseColumn(wanted, names);
+/** A misspelled `--reject` gives all records the same label. */
+function requireTwoLabels(records: readonly ModelRecord[], column: string): void {
+  const missing = [true, false].find((label) => !records.some((record) => record.label === label));
+  if (missing === undefined) return;
+  const message = `By the column ${column}, no record should be ${missing ? 'rejected' : 'approved'}: check --label, --reject and --approve.`;
+  throw new UsageError('RECORD_FEW', message, { column });
+}
+
+function labelNamed(table: Table, wanted: string | undefined): string {
+  if (wanted !== undefined) {
+    table.require(wanted);
+    return wanted;
+  }
+  const names = [...table.envelopeNames, ...table.columns.map(({ name }) => name)];
   for (const usual of LABEL_NAMES) {
     const found = names.find((name) => name.toLowerCase() === usual);
     if (found !== undefined) return found;
   }
-  const message = `No column has a usual name for labels, such as label or class: name it with --label. There are: ${names.join(', ')}.`;
+  const message = `No column has a usual name for labels, such as label or class: name it with --label. There are: ${listed(names)}.`;
   throw new UsageError('RECORD_LABEL', message, { names });
-}
-
-function refuseColumn(name: string, names: readonly string[]): never {
-  throw new UsageError('RECORD_HEADER', `There is no column ${JSON.stringify(name)}. There are: ${names.join(', ')}.`, {
-    name,
-  });
 }
 
 /** Orders the records by a hash, and holds some out. Equal records stay on one side. */
@@ -179,12 +185,7 @@ function dealt(records: readonly ModelRecord[], members: number): ModelRecord[][
  */
 function grouped(records: readonly ModelRecord[], column: string, members: number): ModelRecord[][] {
   const parts: ModelRecord[][] = Array.from({ length: members }, () => []);
-  const groupOf = ({ item }: ModelRecord): string =>
-    JSON.stringify(
-      column
-        .split('.')
-        .reduce<unknown>((value, name) => (value as Record<string, unknown> | undefined)?.[name], item.data),
-    );
+  const groupOf = ({ item }: ModelRecord): string => JSON.stringify(valueAt(item.data, column.split('.')));
   const groups = [...Map.groupBy(records, groupOf).values()].sort((a, b) => b.length - a.length);
   for (const group of groups) parts.reduce((least, part) => (part.length < least.length ? part : least)).push(...group);
   return parts;

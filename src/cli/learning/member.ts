@@ -6,9 +6,12 @@ import { fieldsOf } from '../../node/learning/source-reader.ts';
 import type { Node } from '../../node/node.ts';
 import { encodeState } from '../../protocol/proofs/model-state.ts';
 import { UsageError } from '../exit.ts';
-import { readModelRecords } from '../model/records.ts';
+import { DEFAULT_LABEL, readingFor, soundRecords } from '../model/records.ts';
 import { integer } from '../options.ts';
+import { KEPT } from '../table/limits.ts';
+import { openTable } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
+import { harmless } from '../ui/terminal.ts';
 
 export interface MemberOptions {
   /** File with labelled records. */
@@ -46,21 +49,22 @@ export function learningOf({ learn, learnRounds, lie = false }: MemberOptions): 
 /** Gives the node the records of a file. Returns lines that tell of them. Throws `RECORD_…`. */
 export async function teach(node: Pick<Node, 'sharedModels' | 'teach'>, file: string): Promise<string[]> {
   const kinds = new Set(node.sharedModels().map(({ spec }) => spec.kind));
+  const fields = node.sharedModels().flatMap(({ spec }) => fieldsOf(spec.features));
+  const { expects, needs } = readingFor(fields);
+  const table = await openTable(file, { expects, limits: KEPT });
+  const notes = [...table.notes];
   const labels: boolean[] = [];
   for (const kind of kinds) {
-    const records = await readModelRecords(file, { kind, label: 'label' });
-    for (const { item, label } of records)
+    for await (const { item, label } of soundRecords(table, { kind, label: DEFAULT_LABEL, needs }, notes))
       if (label !== null && node.teach({ kind: item.kind, data: item.data, reject: label }) > 0) labels.push(label);
   }
   if (labels.length > 0) {
     const told = `it learns from ${plural(labels.length, 'labelled record')}; its gradients can reveal them to the other members`;
     const hasBoth = new Set(labels).size === 2;
-    return hasBoth
-      ? [told]
-      : [told, 'all of them have the same label: it cannot begin before it has some of the other'];
+    const waits = hasBoth ? [] : ['all of them have the same label: it cannot begin before it has some of the other'];
+    return [told, ...waits, ...new Set(notes.map(harmless))];
   }
-  const fields = node.sharedModels().flatMap(({ spec }) => fieldsOf(spec.features).map(fieldText));
-  const message = `No record of ${file} has a label and ${fields.join(', ') || 'a shared model to learn for'}: name the columns so.`;
+  const message = `No record of ${file} has a label and ${fields.map(fieldText).join(', ') || 'a shared model to learn for'}: name the columns so.`;
   throw new UsageError('RECORD_LEARN', message, { file });
 }
 

@@ -2,7 +2,8 @@ import { fileURLToPath } from 'node:url';
 import { ORIGINS } from '../../node/devnet.ts';
 import type { TrainingItem } from '../../node/learning/private-labels.ts';
 import type { PaymentRecord } from '../devnet/records.ts';
-import { readModelRecords } from '../model/records.ts';
+import { DEFAULT_LABEL, soundRecords } from '../model/records.ts';
+import { openTable } from '../table/table.ts';
 import type { LearningTask } from './task.ts';
 
 /** Labelled web origins, with the member that knows each. data/README.md names their sources. */
@@ -18,7 +19,7 @@ export async function originsTask(
   heldOut: readonly PaymentRecord[],
   rounds: number,
 ): Promise<LearningTask> {
-  const records = await readModelRecords(SHIPPED_LABELS, { label: 'label' });
+  const records = await Array.fromAsync(soundRecords(await openTable(SHIPPED_LABELS), { label: DEFAULT_LABEL }, []));
   const liars = validators < MIN_WITH_LIAR ? 0 : 1;
   const honest = validators - liars;
   const members: TrainingItem[][] = Array.from({ length: honest }, () => []);

@@ -1,11 +1,15 @@
 import { fitPlatt, logit } from '../../agent/calibration.ts';
+import { FieldTally } from '../../agent/features/field-tally.ts';
 import { LLMModel } from '../../agent/llm/llm-model.ts';
-import { openModel } from '../../agent/model-file.ts';
+import { type FileModel, openModel } from '../../agent/model-file.ts';
 import { loadOnnx } from '../../agent/onnx/load.ts';
 import { OnnxModel } from '../../agent/onnx-model.ts';
 import { UsageError } from '../exit.ts';
-import { inBatches } from './file.ts';
-import { readModelRecords } from './records.ts';
+import { KEPT, type Limits, STREAMED } from '../table/limits.ts';
+import { openTable } from '../table/table.ts';
+import { batchesOf, inBatches } from './file.ts';
+import { printRemarks } from './output.ts';
+import { type ModelRecord, readingFor, soundRecords } from './records.ts';
 import type { ScoreOptions } from './score.ts';
 
 /** Minimum number of records for each label. With fewer, a calibration says nothing. */
@@ -24,20 +28,21 @@ export async function calibrateModel(file: string, path: string, options: ScoreO
   // A model with an anomaly score does not open without a calibration. This one is not used.
   const placeholder = { method: 'platt', a: 1, b: 0 } as const;
   const model = await OnnxModel.open(file, { ...loading, card: { facts: {}, ...card, calibration: placeholder } });
-  const { fields } = model.reader;
-  const records = await readModelRecords(path, { fields, kind: model.kind, label: options.label });
-  const outputs = await inBatches(
-    records.map(({ item }) => item),
-    (items, deadlineMs) => model.outputs(items, deadlineMs),
-  );
   const scores: number[] = [];
   const labels: number[] = [];
-  for (const [i, output] of outputs.entries()) {
-    const { label } = records[i]!;
-    if (!Number.isFinite(output) || label === null) continue;
-    scores.push(model.head.scale === 'probability' ? logit(output) : output);
-    labels.push(Number(label));
+  const fields = new FieldTally(model.reader);
+  for await (const batch of batchesOf(labelledRecords(model, path, options, STREAMED))) {
+    const items = batch.map(({ item }) => item);
+    const outputs = await inBatches(items, (some, deadlineMs) => model.outputs(some, deadlineMs));
+    for (const [i, { item, line, label }] of batch.entries()) {
+      const output = outputs[i]!;
+      fields.add(item, line, Number.isFinite(output));
+      if (!Number.isFinite(output)) continue;
+      scores.push(model.head.scale === 'probability' ? logit(output) : output);
+      labels.push(Number(label));
+    }
   }
+  printRemarks(fields.lines());
   const rejected = labels.filter(Boolean).length;
   if (Math.min(rejected, labels.length - rejected) < MIN_LABELLED) {
     const message = `There are ${rejected} records to reject and ${labels.length - rejected} to approve that the model gives a number for; a calibration needs ${MIN_LABELLED} of each, labelled in the column "${options.label}".`;
@@ -52,15 +57,29 @@ async function calibrateLanguageModel(
   model: LLMModel,
   file: string,
   path: string,
-  { label }: ScoreOptions,
+  options: ScoreOptions,
 ): Promise<void> {
-  const records = await readModelRecords(path, { fields: model.reader.fields, kind: model.kind, label });
-  const labelled = records.flatMap(({ item, label: reject }) => {
-    return reject === null ? [] : [{ input: item, label: reject ? 'reject' : 'approve' } as const];
+  const labelled = await Array.fromAsync(labelledRecords(model, path, options, KEPT), ({ item, label }) => {
+    return { input: item, label: label ? 'reject' : 'approve' } as const;
   });
   await model.calibrate(labelled);
   await model.save(file);
   process.stderr.write(`Fitted on ${labelled.length} records and written into ${file}. Brier score: ${model.brier}.\n`);
+}
+
+/** The records of a table that have a label. Says which rows are left out. */
+async function* labelledRecords(
+  { reader, kind }: FileModel,
+  path: string,
+  options: ScoreOptions,
+  limits: Limits,
+): AsyncIterable<ModelRecord> {
+  const { expects, needs } = readingFor(reader.fields);
+  const table = await openTable(path, { ...options, expects, limits });
+  const notes = [...table.notes];
+  for await (const record of soundRecords(table, { ...options, kind, needs }, notes))
+    if (record.label !== null) yield record;
+  printRemarks(notes);
 }
 
 /** Scales the scores first, because Newton's method starts near the solution only if they have the size of log-odds. */

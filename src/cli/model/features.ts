@@ -1,14 +1,23 @@
-import { allocateRows, type Extractor, type FeatureArray } from '../../agent/features/extractor.ts';
+/** `pq model features`: the values that a model gets for each row of a table, as CSV to train on. */
+import { allocateRows, type Extractor, type FeatureArray, type InputSlot } from '../../agent/features/extractor.ts';
+import { FieldTally } from '../../agent/features/field-tally.ts';
 import { FieldReader } from '../../agent/features/fields.ts';
 import { listExtractor } from '../../agent/features/list.ts';
-import { TRANSFORMATION_CALL } from '../../agent/features/transformations.ts';
+import { isTextDefault, TRANSFORMATION_CALL } from '../../agent/features/transformations.ts';
 import { LLMModel } from '../../agent/llm/llm-model.ts';
 import { LearnedModel, openModelFile } from '../../node/learning/learned-model.ts';
 import { UsageError } from '../exit.ts';
-import { type ModelRecord, readModelRecords } from './records.ts';
-import { missingLines } from './score.ts';
+import type { LabelFlags } from '../table/labels.ts';
+import type { TableFlags } from '../table/options.ts';
+import { errorOf, ProblemSummary } from '../table/problem.ts';
+import { openTable, type Table } from '../table/table.ts';
+import { harmless } from '../ui/terminal.ts';
+import { Occurrences } from './expected.ts';
+import { batchesOf } from './file.ts';
+import { printLines, printRemarks } from './output.ts';
+import { type RecordOptions, readingFor, recordsOf } from './records.ts';
 
-export interface FeaturesOptions {
+export interface FeaturesOptions extends TableFlags, LabelFlags {
   readonly allowOperator: readonly string[];
   readonly input: readonly string[];
   readonly model?: string;
@@ -18,30 +27,63 @@ export interface FeaturesOptions {
 interface Features {
   readonly names: readonly string[];
   readonly extractor: Extractor;
-  readonly records: readonly ModelRecord[];
+  readonly table: Table;
 }
 
-/** Prints one line of features for each record that has all of them, and its label if there are labels. */
+/** How a formula begins. A negative number is none. */
+const FORMULA = /^(?:[=@\t\r]|[-+](?![\d.]*$))/;
+
+/** Prints one line of features for each record that has all of them, and its label if there are labels. Throws `RECORD_LABEL`. */
 export async function printFeatures(path: string, options: FeaturesOptions): Promise<void> {
-  const { names, extractor, records } = await (options.model === undefined
+  const { names, extractor, table } = await (options.model === undefined
     ? listedFeatures(path, options)
     : featuresOfModel(options.model, path, options));
-  const reader = new FieldReader(extractor.fields);
-  const hasLabels = records.some(({ label }) => label !== null);
-  const lines = [[...names, ...(hasLabels ? [options.label] : [])].map(cellOf).join(',')];
-  for (const { item, label } of records) {
-    const values = reader.read(item);
-    const arrays = allocateRows(extractor, 1);
-    if (values === null || !extractor.extract(values, 0, arrays)) continue;
-    const labels = hasLabels ? [label === null ? '' : Number(label)] : [];
-    lines.push([...arrays.flatMap((array: FeatureArray) => [...array]), ...labels].map(cellOf).join(','));
+  const reader = new FieldReader(extractor.fields, extractor.refusal);
+  const reading = { ...options, needs: readingFor(extractor.fields).needs };
+  const hasLabels = await checkLabels(table, reading);
+  printRemarks(table.notes);
+  const fields = new FieldTally(reader);
+  const summary = new ProblemSummary();
+  const formulas = new Occurrences();
+  const csvLine = (cells: readonly (string | number)[], line: number): string => {
+    if (cells.some((cell) => typeof cell === 'string' && FORMULA.test(cell))) formulas.add(line);
+    return cells.map(cellOf).join(',');
+  };
+  await printLines([csvLine([...names, ...(hasLabels ? [options.label] : [])], 1)]);
+  let printed = 0;
+  for await (const batch of batchesOf(recordsOf(table, reading))) {
+    const lines: string[] = [];
+    for (const { item, line, label, problems } of batch) {
+      for (const problem of problems) summary.add(problem);
+      if (problems.length > 0) continue;
+      const values = reader.read(item);
+      const arrays = allocateRows(extractor, 1);
+      const isWhole = values !== null && extractor.extract(values, 0, arrays);
+      fields.add(item, line, isWhole);
+      const labels = hasLabels ? [label === null ? '' : Number(label)] : [];
+      if (isWhole) lines.push(csvLine([...arrays.flatMap((array: FeatureArray) => [...array]), ...labels], line));
+    }
+    printed += lines.length;
+    await printLines(lines);
   }
-  process.stdout.write(`${lines.join('\n')}\n`);
-  const left = records.length - lines.length + 1;
-  if (left > 0)
-    process.stderr.write(
-      `${[`${left} of ${records.length} left out`, ...missingLines({ reader }, records)].join('\n')}\n`,
-    );
+  printRemarks([
+    ...(printed < table.count ? [`${table.count - printed} of ${table.count} left out`] : []),
+    ...summary.lines(),
+    ...fields.lines(),
+    ...formulas.lines('with a text that a spreadsheet would run as a formula'),
+  ]);
+}
+
+/** True if any record has a label. Throws `RECORD_LABEL` before anything is printed. */
+async function checkLabels(table: Table, options: RecordOptions): Promise<boolean> {
+  const records = recordsOf(table, options);
+  if (!table.has(options.label)) return false;
+  let hasLabels = false;
+  for await (const { label, labelProblem } of records) {
+    if (labelProblem !== null) throw errorOf(labelProblem);
+    hasLabels ||= label !== null;
+  }
+  return hasLabels;
 }
 
 async function featuresOfModel(file: string, path: string, options: FeaturesOptions): Promise<Features> {
@@ -52,39 +94,30 @@ async function featuresOfModel(file: string, path: string, options: FeaturesOpti
     const message = `${file} was learned in a network and makes its features itself: name another model, or none.`;
     throw new UsageError('MODEL_LEARNED', message, { file });
   }
-  const { input, extractor, kind } = model;
-  const { fields } = extractor;
-  const records = await readModelRecords(path, { fields, kind, label: options.label });
+  const { input, extractor } = model;
+  const table = await openTable(path, { ...options, expects: readingFor(extractor.fields).expects });
   const width = extractor.tensors.reduce((sum, tensor) => sum + tensor.width, 0);
   const names = typeof input === 'string' ? Array.from({ length: width }, (_, i) => `${input} ${i}`) : input;
-  return { names, extractor, records };
+  return { names, extractor, table };
 }
 
 /** The features of `--input`, or without it every field with a number or a text. */
 async function listedFeatures(path: string, options: FeaturesOptions): Promise<Features> {
-  const records = await readModelRecords(path, { label: options.label });
-  const found = new Map<string, boolean>();
-  for (const { item } of records) {
-    for (const [name, isText] of plainFields(item.data)) found.set(name, isText || found.get(name) === true);
-  }
-  const names = options.input.length > 0 ? options.input : [...found.keys()];
+  const slotsOf = (names: readonly string[], texts: ReadonlySet<string> = new Set()): InputSlot[] =>
+    names.map((name) => ({ isText: TRANSFORMATION_CALL.test(name) ? isTextDefault(name) : texts.has(name), width: 1 }));
+  const calls = options.input.filter((name) => TRANSFORMATION_CALL.test(name));
+  const { expects } = readingFor(calls.length === 0 ? [] : listExtractor(calls, slotsOf(calls)).fields);
+  const table = await openTable(path, { ...options, expects });
+  const columns = table.columns.filter(({ name, type }) => type !== 'other' && name !== options.label);
+  const names = options.input.length > 0 ? options.input : columns.map(({ name }) => name);
   if (names.length === 0)
-    throw new UsageError('RECORD_NONE', `The records of ${path} have no fields with numbers or texts.`);
-  const isText = (name: string): boolean => !TRANSFORMATION_CALL.test(name) && found.get(name) === true;
-  const slots = names.map((name) => ({ isText: isText(name), width: 1 }));
-  return { names, extractor: listExtractor(names, slots), records };
-}
-
-/** Paths of all numbers, truth values and texts, and whether each is a text. The recursion is bounded, because the depth of records is. */
-function plainFields(data: object, before = ''): [string, boolean][] {
-  return Object.entries(data).flatMap(([name, value]: [string, unknown]) => {
-    if (Array.isArray(value) || value === null) return [];
-    if (typeof value === 'object') return plainFields(value, `${before}${name}.`);
-    return [[`${before}${name}`, typeof value === 'string']];
-  });
+    throw new UsageError('RECORD_NONE', `The records of ${table.name} have no fields with numbers or texts.`);
+  const texts = new Set(columns.flatMap(({ name, type }) => (type === 'text' ? [name] : [])));
+  return { names, extractor: listExtractor(names, slotsOf(names, texts)), table };
 }
 
 function cellOf(value: string | number): string {
-  const text = Number.isNaN(value) ? '' : String(value);
+  const exact = Number.isNaN(value) ? '' : String(value);
+  const text = process.stdout.isTTY ? harmless(exact) : exact;
   return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

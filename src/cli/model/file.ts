@@ -8,6 +8,17 @@ const BATCH = 1000;
 /** Time for one batch, milliseconds. No vote waits for it. */
 const BATCH_MS = 60_000;
 
+/** Groups the records of a stream into the batches that a model gets. */
+export async function* batchesOf<Item>(records: AsyncIterable<Item>): AsyncIterable<Item[]> {
+  let batch: Item[] = [];
+  for await (const record of records) {
+    if (batch.push(record) < BATCH) continue;
+    yield batch;
+    batch = [];
+  }
+  if (batch.length > 0) yield batch;
+}
+
 /** Calls `score` with batches of the items, and joins the results. Throws `MODEL_LATE`. */
 export async function inBatches(
   items: readonly ProposalData[],

@@ -1,13 +1,13 @@
-/** The records that `pq model` reads: CSV with a header, or one JSON object a line. */
+/** The rows of a table as records for a model, with their labels. */
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
-import { rejects } from '../../agent/onnx/labels.ts';
 import { ANY_KIND, type ProposalData } from '../../agent/proposals.ts';
-import type { Json, JsonObject, JsonRecord } from '../../app/record-format.ts';
+import type { JsonObject } from '../../app/record-format.ts';
+import { isPqError } from '../../errors.ts';
 import { recordData } from '../../node/drive/described.ts';
-import { type Cell, parseCsv } from '../devnet/csv.ts';
-import { MAX_RECORDS, MAX_RECORDS_BYTES } from '../devnet/records.ts';
-import { UsageError } from '../exit.ts';
-import { readText } from '../files.ts';
+import { type LabelFlags, labelReader } from '../table/labels.ts';
+import { errorOf, ProblemSummary, problemAt, type RowProblem } from '../table/problem.ts';
+import { type MutableObject, put, stepsOf, type TableOptions, type TableRow, valueIn, without } from '../table/row.ts';
+import type { Table } from '../table/table.ts';
 
 export interface ModelRecord {
   readonly item: ProposalData;
@@ -17,136 +17,100 @@ export interface ModelRecord {
   readonly label: boolean | null;
 }
 
-export interface ReadOptions {
-  /** The fields that a model reads. They are needed because a CSV file does not tell numbers from texts. */
-  readonly fields?: readonly Field[];
+/** A record, with all that could not be read of its row. */
+export interface RowRecord extends ModelRecord {
+  readonly row: TableRow;
+  /** A model must not judge the record if there is one. */
+  readonly problems: readonly RowProblem[];
+  readonly labelProblem: RowProblem | null;
+}
+
+export interface RecordOptions extends LabelFlags {
   /** Kind of the records that do not name theirs. */
   readonly kind?: string;
   /** Name of the column or field with the label. */
   readonly label: string;
+  /** A further column that is no part of the records. */
+  readonly expect?: string;
+  /** Says whether a column is needed. A bad cell in another column does not cost its row. Default: all are needed. */
+  readonly needs?: (column: string) => boolean;
 }
 
-type MutableObject = { [name: string]: Json };
-
+export const DEFAULT_LABEL = 'label';
 const DEFAULT_KIND = 'record';
+/** With a larger share of rows that cannot be read, the others are no fair sample of the file. */
+const MAX_SKIPPED_SHARE = 0.05;
 
-/** All records of a file; `-` is standard input. Throws `RECORD_…` with the line, and the codes of files. */
-export async function readModelRecords(path: string, options: ReadOptions): Promise<ModelRecord[]> {
-  return parseModelRecords(await readText(path, MAX_RECORDS_BYTES), path, options);
+/** How to read a table for a model with these fields. A CSV file does not tell numbers from texts. */
+export function readingFor(
+  fields: readonly Field[],
+): Required<Pick<TableOptions, 'expects'> & Pick<RecordOptions, 'needs'>> {
+  const types = new Map<string, 'number' | 'text'>();
+  for (const { path, wants } of fields) if (wants !== 'value' && types.get(path) !== 'number') types.set(path, wants);
+  return {
+    expects: (name) => types.get(name),
+    needs: (name) => fields.some(({ path }) => path === WHOLE_RECORD || path === name || name.startsWith(`${path}.`)),
+  };
 }
 
-/** As {@link readModelRecords}, from the content of the file `path`. */
-export function parseModelRecords(text: string, path: string, options: ReadOptions): ModelRecord[] {
-  const records = isJsonLines(text) ? parseLines(text, options) : parseTable(text, options);
-  if (records.length === 0) throw new UsageError('RECORD_NONE', `${path} holds no records: a header alone is none.`);
-  if (records.length > MAX_RECORDS)
-    throw new UsageError('RECORD_MANY', `A file may hold ${MAX_RECORDS} records: split it.`, { limit: MAX_RECORDS });
-  return records;
-}
-
-/** False if the text is CSV. A byte order mark counts as white space here. */
-export function isJsonLines(text: string): boolean {
-  return /^\s*\{/.test(text);
-}
-
-function parseTable(text: string, options: ReadOptions): ModelRecord[] {
-  const [header = [], ...rows] = parseCsv(text);
-  const wanted = new Map((options.fields ?? []).map(({ path, wants }) => [path, wants]));
-  const names = header.map((cell) => cell.text);
-  if (names.length === 1 && /[;\t|]/.test(names[0]!))
-    refuse('RECORD_HEADER', 'The columns must be separated by commas', header[0]!);
-  const known = new Set<string>();
-  for (const [i, name] of names.entries()) {
-    if (name === '') refuse('RECORD_HEADER', 'The first line must name every column', header[i]!);
-    if (known.has(name)) refuse('RECORD_HEADER', `The column ${name} is there twice`, header[i]!);
-    known.add(name);
-  }
-  return rows.map((row) => {
-    if (row.length !== header.length)
-      refuse('RECORD_COLUMNS', `A row has ${row.length} cells where the header has ${header.length}`, row.at(-1)!);
-    const data: MutableObject = {};
-    let label: boolean | null = null;
-    for (const [i, cell] of row.entries()) {
-      const name = names[i]!;
-      if (cell.text === '') continue;
-      if (name === options.label) label = labelOf(cell.text, cell);
-      else put(data, name, wanted.get(name) === 'text' ? cell.text : jsonOf(cell.text));
+/** One record for each row. Throws `USAGE_LABEL`, and `RECORD_HEADER` if labels are named and their column is missing. */
+export function recordsOf(table: Table, options: RecordOptions): AsyncIterable<RowRecord> {
+  const { label: labelName, expect, needs = () => true, reject = [], approve = [] } = options;
+  if (reject.length + approve.length > 0) table.require(labelName);
+  const labelOf = labelReader(options);
+  const column = table.columns.find(({ name }) => name === labelName)?.column || 1;
+  const isNeeded = ({ field }: RowProblem): boolean =>
+    field === null || (field !== labelName && field !== expect && needs(field));
+  return (async function* () {
+    for await (const row of table.rows()) {
+      const { line, envelope } = row;
+      const kind = (envelope?.kind as string | undefined) ?? options.kind ?? ANY_KIND;
+      const data = without(expect === undefined ? row.data : without(row.data, expect), labelName);
+      const item = recordData({ kind: kind === ANY_KIND ? DEFAULT_KIND : kind, data });
+      const problems = [...row.problems.filter(isNeeded), ...refusalOf(item, line)];
+      const label = labelOf(valueIn(row, labelName), { line, column });
+      yield typeof label === 'boolean'
+        ? { item, line, row, problems, label, labelProblem: null }
+        : { item, line, row, problems, label: null, labelProblem: label };
     }
-    return { item: itemOf({ kind: options.kind ?? DEFAULT_KIND, data }, row[0]!), line: row[0]!.line, label };
-  });
+  })();
 }
 
-function parseLines(text: string, options: ReadOptions): ModelRecord[] {
-  const lines = text.replace(/^\uFEFF/, '').split('\n');
-  return lines.flatMap((raw, i) => {
-    if (raw.trim() === '') return [];
-    const place = { line: i + 1, column: 1 };
-    let value: JsonObject;
-    try {
-      value = JSON.parse(raw) as JsonObject;
-    } catch (error) {
-      return refuse('RECORD_JSON', `This is not JSON: ${error instanceof Error ? error.message : error}`, place);
-    }
-    if (typeof value !== 'object' || value === null || Array.isArray(value))
-      return refuse('RECORD_JSON', 'A line must hold one JSON object', place);
-    const isRecord = typeof value.kind === 'string' && typeof value.data === 'object' && value.data !== null;
-    const { [options.label]: inside, ...data } = (isRecord ? value.data : value) as JsonObject;
-    const label = inside ?? (isRecord ? value[options.label] : undefined) ?? null;
-    const kind = isRecord ? (value.kind as string) : (options.kind ?? DEFAULT_KIND);
-    const item = itemOf({ kind, data }, place);
-    return [{ item, line: i + 1, label: label === null ? null : labelOf(String(label), place) }];
-  });
-}
-
-/** Throws for a record that the network would refuse. */
-function itemOf(record: JsonRecord, place: Pick<Cell, 'line' | 'column'>): ProposalData {
-  const item = recordData({ ...record, kind: record.kind === ANY_KIND ? DEFAULT_KIND : record.kind });
+/** The problem of a record that the network would refuse. */
+function refusalOf(item: ProposalData, line: number): RowProblem[] {
   try {
     void item.text;
+    return [];
   } catch (error) {
-    refuse('RECORD_VALUE', error instanceof Error ? error.message.replace(/\.$/, '') : String(error), place);
+    if (!isPqError(error)) throw error;
+    return [problemAt('RECORD_VALUE', error.message.replace(/\.$/, ''), { line, column: 1 })];
   }
-  return item;
 }
 
-/** `applicant.risk` becomes a value inside of `applicant`, as in the JSON of a record. */
-function put(data: MutableObject, name: string, value: Json): void {
-  const steps = name.split('.');
-  const last = steps.pop()!;
-  let inner = data;
-  for (const step of steps) {
-    const next = Object.hasOwn(inner, step) ? inner[step] : {};
-    if (typeof next !== 'object' || next === null || step === '__proto__') {
-      data[name] = value;
-      return;
-    }
-    inner[step] = next;
-    inner = next as MutableObject;
+/**
+ * The records to learn from. Rows that cannot be read are left out, and `notes` gets lines about them. Throws the first problem
+ * if there are many such rows. Throws `RECORD_LABEL` for any unknown label, because it may be a whole class.
+ */
+export async function* soundRecords(table: Table, options: RecordOptions, notes: string[]): AsyncIterable<ModelRecord> {
+  const summary = new ProblemSummary();
+  let skipped = 0;
+  let first: RowProblem | undefined;
+  for await (const { item, line, label, problems, labelProblem } of recordsOf(table, options)) {
+    if (labelProblem !== null) throw errorOf(labelProblem);
+    const [problem] = problems;
+    first ??= problem;
+    if (problem === undefined) yield { item, line, label };
+    else if (++skipped > MAX_SKIPPED_SHARE * table.count) throw errorOf(first ?? problem);
+    else summary.add(problem);
   }
-  inner[last] = value;
-}
-
-function jsonOf(text: string): Json {
-  if (/^(?:true|false)$/i.test(text)) return text.toLowerCase() === 'true';
-  const value = /^[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?$/i.test(text) ? Number(text) : Number.NaN;
-  const isKept = Number.isFinite(value) && (!Number.isInteger(value) || Number.isSafeInteger(value));
-  return isKept ? value : text;
-}
-
-function labelOf(text: string, place: Pick<Cell, 'line' | 'column'>): boolean {
-  return (
-    rejects(text) ??
-    refuse('RECORD_LABEL', `${JSON.stringify(text)} is no label: write 1 for what should be rejected, else 0`, place)
-  );
-}
-
-function refuse(code: string, what: string, { line, column }: Pick<Cell, 'line' | 'column'>): never {
-  throw new UsageError(code, `${what} (line ${line}, column ${column}).`, { line, column });
+  if (skipped > 0) notes.push(`Left out: ${skipped} of ${table.count} rows, which cannot be read.`, ...summary.lines());
 }
 
 /** Data with a value in every field, to show what a record may look like. `textOf`: a text for a field. */
 export function exampleData(fields: readonly Field[], textOf: (path: string) => string): JsonObject {
   const data: MutableObject = {};
-  for (const { path, wants } of fields) if (path !== WHOLE_RECORD) put(data, path, wants === 'text' ? textOf(path) : 1);
+  const paths = new Set(fields.map(({ path }) => path));
+  for (const { path, wants } of fields)
+    if (path !== WHOLE_RECORD) put(data, stepsOf(path, paths), wants === 'text' ? textOf(path) : 1);
   return data;
 }

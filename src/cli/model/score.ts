@@ -1,60 +1,109 @@
-import { fieldText } from '../../agent/features/fields.ts';
-import type { FileModel } from '../../agent/model-file.ts';
+/** `pq model score`: the verdict of a model on each row of a table. */
+import { FieldTally } from '../../agent/features/field-tally.ts';
+import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
+import { EXIT, type ExitCode } from '../exit.ts';
+import type { LabelFlags } from '../table/labels.ts';
+import type { TableFlags } from '../table/options.ts';
+import { listed, ProblemSummary } from '../table/problem.ts';
+import { openTable, type Table } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
-import { inBatches, verdictText } from './file.ts';
-import { type ModelRecord, readModelRecords } from './records.ts';
+import { ExpectedScores, Occurrences } from './expected.ts';
+import { batchesOf, inBatches, verdictText } from './file.ts';
+import { printLines, printRemarks } from './output.ts';
+import { DEFAULT_LABEL, readingFor, recordsOf } from './records.ts';
 
-export interface ScoreOptions {
+export interface ScoreOptions extends TableFlags, LabelFlags {
   readonly allowOperator: readonly string[];
   readonly label: string;
   readonly threshold: number;
+  /** The column with the scores that the model should give. */
+  readonly expect?: string;
 }
 
 type Verdict = ReturnType<typeof verdictText>;
 
-/** Prints `line,p,verdict` for each record, and a summary on standard error. */
-export async function scoreRecords(file: string, path: string, options: ScoreOptions): Promise<void> {
+/** Prints `line,p,verdict` for each record, and a summary on standard error. The exit code is 1 if the scores are not as expected. */
+export async function scoreRecords(file: string, path: string, options: ScoreOptions): Promise<ExitCode> {
   const model = await openModelFile(file, { allowOperators: options.allowOperator });
-  const { fields } = model.reader;
-  const records = await readModelRecords(path, { fields, kind: model.kind, label: options.label });
-  const p = await inBatches(
-    records.map(({ item }) => item),
-    (items, deadlineMs) => model.score(items, deadlineMs),
-  );
-  const verdicts = records.map((_, i) => verdictText(p[i]!, options.threshold));
-  const rows = records.map(({ line }, i) => `${line},${Number.isNaN(p[i]) ? '' : p[i]!.toFixed(6)},${verdicts[i]}`);
-  process.stdout.write(`line,p,verdict\n${rows.join('\n')}\n`);
-  const lines = [countText(verdicts), ...missingLines(model, records), ...labelLines(records, verdicts)];
-  process.stderr.write(`${lines.join('\n')}\n`);
-}
-
-function countText(verdicts: readonly Verdict[]): string {
-  const count = (wanted: Verdict): number => verdicts.filter((verdict) => verdict === wanted).length;
-  return `${plural(verdicts.length, 'record')}: ${count('APPROVE')} APPROVE, ${count('REJECT')} REJECT, ${count('ABSTAIN')} ABSTAIN`;
-}
-
-/** Which fields are missing, in how many records, and where first. */
-export function missingLines({ reader }: Pick<FileModel, 'reader'>, records: readonly ModelRecord[]): string[] {
-  const places = new Map<string, number[]>();
-  for (const { item, line } of records) {
-    for (const name of reader.missing(item).map(fieldText)) {
-      const lines = places.get(name) ?? [];
-      places.set(name, lines);
-      lines.push(line);
+  const { reader, kind } = model;
+  const { expects, needs } = readingFor(reader.fields);
+  const number = [...(options.number ?? []), ...(options.expect === undefined ? [] : [options.expect])];
+  const table = await openTable(path, { ...options, number, expects });
+  const records = recordsOf(table, { ...options, kind, needs });
+  printRemarks([...table.notes, ...labelNotes(table, options.label)]);
+  const verdicts = new VerdictCounts();
+  const problems = new ProblemSummary();
+  const fields = new FieldTally(reader);
+  const unexplained = new Occurrences();
+  const expected = options.expect === undefined ? null : new ExpectedScores(options.expect);
+  let lines = ['line,p,verdict'];
+  for await (const batch of batchesOf(records)) {
+    const items = batch.flatMap((record) => (record.problems.length === 0 ? [record.item] : []));
+    const scores = (await inBatches(items, (some, deadlineMs) => model.score(some, deadlineMs))).values();
+    for (const record of batch) {
+      const { item, line, label, labelProblem } = record;
+      const isRead = record.problems.length === 0;
+      const p = isRead ? scores.next().value! : Number.NaN;
+      const verdict = verdictText(p, options.threshold);
+      lines.push(`${line},${Number.isNaN(p) ? '' : p.toFixed(6)},${verdict}`);
+      verdicts.add(verdict, label);
+      expected?.add(record, p);
+      for (const problem of record.problems) problems.add(problem);
+      if (labelProblem !== null) problems.add(labelProblem);
+      if (isRead) fields.add(item, line, !Number.isNaN(p));
+      if (isRead && Number.isNaN(p) && reader.missing(item).length === 0) unexplained.add(line);
     }
+    await printLines(lines);
+    lines = [];
   }
-  return [...places].map(
-    ([name, lines]) => `${plural(lines.length, 'record')} without ${name}, first in line ${lines[0]}`,
-  );
+  printRemarks([
+    verdicts.total(),
+    ...problems.lines(),
+    ...fields.lines(),
+    ...columnNotes(table, reader.fields),
+    ...unexplained.lines('for which the model gave no number'),
+    ...verdicts.byLabel(),
+    ...(expected?.lines() ?? []),
+  ]);
+  return expected?.isMet === false ? EXIT.NEGATIVE : EXIT.OK;
 }
 
-function labelLines(records: readonly ModelRecord[], verdicts: readonly Verdict[]): string[] {
-  const share = (label: boolean): string => {
-    const own = verdicts.filter((_, i) => records[i]!.label === label);
-    const right = own.filter((verdict) => verdict === (label ? 'REJECT' : 'APPROVE')).length;
-    const wrong = own.filter((verdict) => verdict === (label ? 'APPROVE' : 'REJECT')).length;
-    return `of ${own.length} that should be ${label ? 'rejected' : 'approved'}: ${right} right, ${wrong} wrong, ${own.length - right - wrong} abstained`;
-  };
-  return records.some(({ label }) => label !== null) ? [share(false), share(true)] : [];
+function labelNotes(table: Table, label: string): string[] {
+  const isThere = label === DEFAULT_LABEL || table.has(label);
+  return isThere ? [] : [`There is no column ${label}, so the records have no labels.`];
+}
+
+/** If the model reads a field that is no column, the names of the columns show the misspelling. */
+function columnNotes({ name, columns }: Table, fields: readonly Field[]): string[] {
+  const names = columns.map((column) => column.name);
+  const isColumn = ({ path }: Field): boolean =>
+    path === WHOLE_RECORD || names.some((one) => one === path || one.startsWith(`${path}.`));
+  return fields.every(isColumn) ? [] : [`The columns of ${name} are: ${listed(names)}`];
+}
+
+class VerdictCounts {
+  readonly #counts = new Map([true, false, null].map((label) => [label, { APPROVE: 0, REJECT: 0, ABSTAIN: 0 }]));
+
+  add(verdict: Verdict, label: boolean | null): void {
+    this.#counts.get(label)![verdict] += 1;
+  }
+
+  total(): string {
+    const sum = (verdict: Verdict): number => this.#counts.values().reduce((all, counts) => all + counts[verdict], 0);
+    const [approved, rejected, abstained] = [sum('APPROVE'), sum('REJECT'), sum('ABSTAIN')];
+    return `${plural(approved + rejected + abstained, 'record')}: ${approved} APPROVE, ${rejected} REJECT, ${abstained} ABSTAIN`;
+  }
+
+  /** No lines if no record has a label. */
+  byLabel(): string[] {
+    const shares = [false, true].map((label) => {
+      const { APPROVE, REJECT, ABSTAIN } = this.#counts.get(label)!;
+      const [right, wrong] = label ? [REJECT, APPROVE] : [APPROVE, REJECT];
+      const count = right + wrong + ABSTAIN;
+      const text = `of ${count} that should be ${label ? 'rejected' : 'approved'}: ${right} right, ${wrong} wrong, ${ABSTAIN} abstained`;
+      return { count, text };
+    });
+    return shares.some(({ count }) => count > 0) ? shares.map(({ text }) => text) : [];
+  }
 }

@@ -16,7 +16,9 @@ export interface LabelFlags {
 export type LabelReader = (value: Json | undefined, place: Place) => boolean | null | RowProblem;
 
 /** Without flags, the labels are the usual words, which also name the classes of models. Throws `USAGE_LABEL`. */
-export function labelReader({ reject = [], approve = [] }: LabelFlags): LabelReader {
+export function labelReader(flags: LabelFlags): LabelReader {
+  const { reject = [], approve = [] } = flags;
+  const advice = flags.reject === undefined ? '' : ', or name your labels with --reject and --approve';
   const [rejected, approved] = [new Set(reject.map(wordOf)), new Set(approve.map(wordOf))];
   const [both] = rejected.intersection(approved);
   if (both !== undefined)
@@ -28,7 +30,7 @@ export function labelReader({ reject = [], approve = [] }: LabelFlags): LabelRea
     if (word === '' || isMissing(word)) return null;
     if (rejected.size > 0 !== approved.size > 0) return approved.size > 0;
     const usual = rejected.size === 0 ? rejects(word) : null;
-    const what = `${quoted(text)} is no known label: write 1 to reject and 0 to approve, or name your labels with --reject and --approve`;
+    const what = `${quoted(text)} is no known label: write 1 to reject and 0 to approve${advice}`;
     return usual ?? problemAt('RECORD_LABEL', what, place);
   };
 }

@@ -12,10 +12,16 @@ export interface TableFlags {
 
 export const TABLE_HELP = 'CSV, JSON, xlsx or Parquet (docs/files.md); - for standard input';
 
+/** `--text`, `--number`, and the options of {@link addFormatOptions}. */
 export function addTableOptions(command: Command): Command {
-  return command
+  return addFormatOptions(command)
     .option('--text <column>', 'read this column as text; may be given several times', collect(String), [])
-    .option('--number <column>', 'read this column as numbers; may be given several times', collect(String), [])
+    .option('--number <column>', 'read this column as numbers; may be given several times', collect(String), []);
+}
+
+/** `--decimal` and `--sheet`. */
+export function addFormatOptions(command: Command): Command {
+  return command
     .addOption(new Option('--decimal <mark>', 'decimal mark, if the file does not show it').choices(['point', 'comma']))
     .option('--sheet <name>', 'sheet of a workbook; default: the first one');
 }

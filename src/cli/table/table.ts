@@ -29,6 +29,8 @@ export interface Table {
   readonly hash: string;
   /** Reads the file again each time. Throws `FILE_CHANGED`. */
   rows(): AsyncIterable<TableRow>;
+  /** True for the name of a column, and of a field beside `data`. */
+  has(name: string): boolean;
   /** Throws `RECORD_HEADER` if there is no such column. */
   require(name: string): void;
 }
@@ -42,11 +44,14 @@ const MAX_NOTES = 12;
 export async function openTable(path: string, options: TableOptions = {}): Promise<Table> {
   const source = await openSource(path, (options.limits ?? STREAMED).bytes);
   const { name } = source;
+  if (source.head.length === 0)
+    throw new UsageError('RECORD_NONE', `${name} holds no records: it is empty.`, { isEmpty: true });
   const notes: string[] = [];
   const { columns, envelopeNames = [], count, batches } = await rowsOf(source, options, notes);
   if (count === 0) throw new UsageError('RECORD_NONE', `${name} holds no records: a header alone is none.`);
   const hash = createHash('sha256');
   for await (const chunk of source.chunks()) hash.update(chunk);
+  const names = [...columns.map((column) => column.name), ...envelopeNames];
   const table: Table = {
     name,
     columns,
@@ -60,9 +65,9 @@ export async function openTable(path: string, options: TableOptions = {}): Promi
     async *rows() {
       for await (const batch of batches()) for (const row of batch) yield row;
     },
+    has: (wanted) => names.includes(wanted),
     require(wanted) {
-      const names = [...columns.map((column) => column.name), ...envelopeNames];
-      if (names.includes(wanted)) return;
+      if (table.has(wanted)) return;
       const message = `There is no column ${JSON.stringify(wanted)}. There are: ${listed(names)}.`;
       throw new UsageError('RECORD_HEADER', message, { name: wanted });
     },

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import { node, valueInfo, writeModel } from '../../../src/agent/onnx/write.ts';
-import { readModelRecords } from '../../../src/cli/model/records.ts';
 import { isolationForest, namedColumns, write } from '../../agent/fixtures.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 
@@ -115,21 +114,4 @@ test('pq model calibrate fits what a card of an anomaly score needs', () => {
   expect(calibration.a).toBeCloseTo(-2 * Math.log(9), 0);
   expect(calibration.b).toBeCloseTo(0, 1);
   expect(model('calibrate', file, fileOf('r.csv', 'x,y,label\n1,0,1\n'))).toMatchObject({ status: 2 });
-});
-
-test.each([
-  ['amount,amount\n1,2', 'RECORD_HEADER', { line: 1, column: 8 }],
-  ['amount,risk\n1', 'RECORD_COLUMNS', { line: 2, column: 1 }],
-  ['amount;risk\n1;2', 'RECORD_HEADER', { line: 1, column: 1 }],
-  ['amount,label\n1,perhaps', 'RECORD_LABEL', { line: 2, column: 3 }],
-  ['{"amount":1}\n{"amount":', 'RECORD_JSON', { line: 2, column: 1 }],
-  ['amount\n', 'RECORD_NONE', {}],
-])('the place of a mistake in %j is named', async (text, code, data) => {
-  await expect(readModelRecords(fileOf('r.csv', text), { label: 'label' })).rejects.toMatchObject({ code, data });
-});
-
-test('a column that is there twice is found among a hundred thousand, and soon', async () => {
-  const names = Array.from({ length: 100_000 }, (_, i) => `c${i}`);
-  const reading = readModelRecords(fileOf('wide.csv', `${names.join()},c0\n`), { label: 'label' });
-  await expect(reading).rejects.toMatchObject({ code: 'RECORD_HEADER', data: { line: 1 } });
 });

@@ -59,20 +59,45 @@ describe('a file of labelled records', () => {
     expect(JSON.stringify(task.spec.features)).not.toContain('"bank"');
   });
 
+  test('keeps a column of numbers that has gaps and a bad cell, which costs only its row', async () => {
+    const { task, columns, notes } = await read(`${CSV}\nrent,NA,bank-1,ok\ngas,12 EUR,bank-1,ok\nwater,5`);
+    expect(columns.find(({ path }) => path === 'amount').isText).toBe(false);
+    expect([...task.members.flat(), ...task.heldOut]).toHaveLength(301);
+    expect(notes.join()).toMatch(/2 of 303 rows.*line 303, column 2.*line 304/);
+  });
+
+  test('keeps the rows with a bad cell in a column that is left out', async () => {
+    const { task } = await read(`${CSV}\ngas,12 EUR,bank-1,ok`, { without: ['amount'] });
+    expect([...task.members.flat(), ...task.heldOut]).toHaveLength(301);
+  });
+
+  test('leaves out a record of JSON with a text in a column of numbers', async () => {
+    const lines = ROWS.map(([, amount, , label], i) => JSON.stringify({ amount: i === 7 ? 'ten' : +amount, label }));
+    const { task, notes } = await read(lines.join('\n'));
+    expect(task.spec.features.parts).toMatchObject([{ type: 'bins' }]);
+    expect(notes.join()).toContain('line 8');
+  });
+
+  test('may have labels of its own, also such that usually mean the opposite', async () => {
+    const { task } = await read(CSV.replaceAll('fraud', '2').replaceAll(',ok', ',1'), { reject: ['2'] });
+    expect(task.spec).toEqual((await read(CSV)).task.spec);
+  });
+
   test.each([
     ['memo,amount\na,1', {}, 'RECORD_LABEL', 'memo, amount'],
     [CSV, { label: 'result' }, 'RECORD_HEADER', '"result"'],
     [CSV, { without: ['sum'] }, 'RECORD_HEADER', '"sum"'],
     [CSV, { without: ['memo', 'amount', 'bank'] }, 'RECORD_COLUMNS', 'not 0'],
     [CSV, { members: 16 }, 'RECORD_FEW', '--members'],
-    [`${CSV}\nrent,5,bank-1,perhaps`, {}, 'RECORD_LABEL', 'line 302, column 15'],
+    [`${CSV}\nrent,5,bank-1,perhaps`, {}, 'RECORD_LABEL', 'line 302, column 4'],
     [
       '{"kind":"loan","data":{"a":1},"label":1}\n{"kind":"card","data":{"a":2},"label":0}',
       {},
       'RECORD_KIND',
       'loan and card',
     ],
-    [`${CSV}\nrent,5,ok`, {}, 'RECORD_COLUMNS', 'line 302'],
+    [`${CSV}${'\nrent,5,ok'.repeat(30)}`, {}, 'RECORD_COLUMNS', 'line 302'],
+    [CSV, { reject: ['frod'] }, 'RECORD_FEW', '--reject'],
   ])('that cannot be learned from is refused: %#', async (content, options, code, text) => {
     await expect(read(content, options)).rejects.toThrow(
       expect.objectContaining({ code, message: expect.stringContaining(text) }),
