@@ -69,7 +69,8 @@ export class DemoStory {
     if (count(outcomes, 'CONFLICT') > 0) names.push('CONFLICT');
     const rows = LABELS.flatMap(([label, positive]) => {
       const among = outcomes.filter(({ record }) => record.positive === positive);
-      return among.length === 0 ? [] : [[`${among.length} ${label}`, ...names.map((name) => `${count(among, name)}`)]];
+      const size = String(among.length).padStart(String(outcomes.length).length);
+      return among.length === 0 ? [] : [[`${size} ${label}`, ...names.map((name) => `${count(among, name)}`)]];
     });
     const [header, ...lines] = table(['', ...names], rows);
     const paint = (name: string): string => this.#terminal.paint(DECISION_STYLES[name as DecisionName], name);

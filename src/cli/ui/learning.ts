@@ -58,13 +58,13 @@ export class LearningPrinter {
   }
 
   #compareBriefly({ alone, average, hashes }: LearningReport): void {
-    this.#bar('the best member alone', Math.max(...alone), 'grey');
-    if (average !== null) this.#bar('together, with no defence', average, 'grey');
     const isOne = new Set(hashes).size === 1;
     const what = isOne
       ? 'All nodes hold the same model.'
       : this.#terminal.paint('red', 'The nodes hold DIFFERENT models.');
-    this.#terminal.line(`\n  ${what}`);
+    this.#terminal.line(`\n  ${what} For comparison, without the network:\n`);
+    this.#bar('the best member alone', Math.max(...alone), 'grey');
+    if (average !== null) this.#bar('if they trusted the liar', average, 'grey');
   }
 
   #compareFully({ alone, together, withLiar, average, hashes }: LearningReport): void {
