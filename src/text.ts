@@ -30,18 +30,34 @@ export function unicodeEncodingOf([a, b, c, d]: Uint8Array): 'utf-8' | 'utf-16le
   return 'utf-8';
 }
 
-/** The text of the file `name`, which is UTF-8 or UTF-16, without a byte order mark. Throws `FILE_TEXT`. */
+/**
+ * The text of the file `name`, without a byte order mark. It is UTF-8 or UTF-16. A line that is neither is read as Windows-1252, which
+ * older editors write. Throws `FILE_TEXT`.
+ */
 export function decodeText(bytes: Uint8Array, name: string): string {
   const format = binaryFormatOf(bytes);
-  if (format !== null)
-    throw new PqError('FILE_TEXT', `${name} is not UTF-8 text: its format is ${format}.`, { path: name });
   const encoding = unicodeEncodingOf(bytes);
+  const text = format === null ? strictly(bytes, encoding) : null;
+  if (text !== null) return text;
+  if (format !== null || encoding !== 'utf-8' || bytes.includes(0)) {
+    const message = `${name} is not UTF-8 text${format === null ? '' : `, but ${format}`}: name a text file.`;
+    throw new PqError('FILE_TEXT', message, { path: name });
+  }
+  const lines: string[] = [];
+  for (let from = 0; from < bytes.length; ) {
+    const line = bytes.subarray(from, bytes.indexOf(0x0a, from) + 1 || bytes.length);
+    // Without `stream`, some versions of Node.js decode Latin-1 instead.
+    lines.push(strictly(line, 'utf-8') ?? new TextDecoder('windows-1252').decode(line, { stream: true }));
+    from += line.length;
+  }
+  return lines.join('');
+}
+
+function strictly(bytes: Uint8Array, encoding: string): string | null {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch (cause) {
-    const [readable = ''] = new TextDecoder(encoding).decode(bytes).split('\uFFFD', 1);
-    const line = readable.split('\n').length;
-    const message = `${name} is not UTF-8 text (line ${line}): save it as UTF-8.`;
-    throw new PqError('FILE_TEXT', message, { path: name, line }, cause);
+  } catch {
+    // The bytes are not of this encoding.
+    return null;
   }
 }

@@ -1,4 +1,5 @@
 import { isPqError, PqError } from '../errors.ts';
+import { decodeText } from '../text.ts';
 import { exampleOr } from './example-file.ts';
 import { MAX_CARD_BYTES } from './limits.ts';
 import { LLMModel } from './llm/llm-model.ts';
@@ -30,7 +31,7 @@ export async function openModel(path: string, { pool, ...options }: OpenModelOpt
     const own = typeof pool === 'function' ? await pool() : pool;
     return OnnxModel.open(file, { ...options, ...(own && { pool: own }) });
   }
-  const value = parseJson(new TextDecoder().decode(await readBounded(file, MAX_CARD_BYTES)), file);
+  const value = parseJson(decodeText(await readBounded(file, MAX_CARD_BYTES), file), file);
   const { type = 'simple' } = (value ?? {}) as { readonly type?: unknown };
   const kinds = { simple: SimpleModel, neural: NeuralModel, llm: LLMModel } as const;
   const found = Object.hasOwn(kinds, String(type)) ? kinds[type as keyof typeof kinds] : undefined;

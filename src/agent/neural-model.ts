@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { PqError } from '../errors.ts';
 import type { NeuralNetworkKernel } from '../kernels/learning/learning.ts';
 import { loadKernels } from '../kernels/load.ts';
+import { decodeText } from '../text.ts';
 import { type Calibration, calibrate, parseCalibration } from './calibration.ts';
 import type { Extractor } from './features/extractor.ts';
 import type { FieldReader, Row } from './features/fields.ts';
@@ -50,7 +51,7 @@ export class NeuralModel implements Model {
   readonly #calibration: Calibration;
 
   private constructor(name: string, bytes: Uint8Array) {
-    const card = parseCard(parseJson(new TextDecoder().decode(bytes), name));
+    const card = parseCard(parseJson(decodeText(bytes, name), name));
     this.name = name;
     this.kind = card.kind ?? ANY_KIND;
     this.sha256 = sha256(bytes);

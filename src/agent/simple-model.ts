@@ -1,6 +1,7 @@
 /** Logistic regression over named features, stored in a JSON file. It is computed here, in double precision. */
 import { writeFile } from 'node:fs/promises';
 import { PqError } from '../errors.ts';
+import { decodeText } from '../text.ts';
 import { type Calibration, calibrate, parseCalibration } from './calibration.ts';
 import { exampleOr } from './example-file.ts';
 import type { Extractor } from './features/extractor.ts';
@@ -48,7 +49,7 @@ export class SimpleModel implements Model {
   readonly #calibration: Calibration;
 
   private constructor(name: string, bytes: Uint8Array) {
-    const card = parseCard(parseJson(new TextDecoder().decode(bytes), name));
+    const card = parseCard(parseJson(decodeText(bytes, name), name));
     const { weights, bias } = card.facts;
     this.name = name;
     this.kind = card.kind ?? ANY_KIND;

@@ -1,9 +1,9 @@
 /** Options of commands that serve a node's API. */
-import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { type Api, openApi } from '../api/server.ts';
 import { stderrLog } from '../node/log.ts';
 import { UsageError } from './exit.ts';
+import { readTextSync } from './files.ts';
 import { addSpelling, collect } from './options.ts';
 
 export interface ApiCommandOptions {
@@ -40,7 +40,7 @@ export async function withApi<Result>(
     if (apiTokenFile === undefined && apiOrigin.length === 0) return run(undefined);
     throw new UsageError('USAGE_API', 'There is no API without --api PORT: add it.');
   }
-  const token = apiTokenFile === undefined ? undefined : readFileSync(apiTokenFile, 'utf8').trim();
+  const token = apiTokenFile === undefined ? undefined : readTextSync(apiTokenFile).trim();
   const api = await openApi({ ...address, token, origins: apiOrigin, log: stderrLog });
   try {
     return await run(api);

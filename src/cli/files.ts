@@ -1,5 +1,5 @@
 /** Files that people name on the command line. Input is read up to a size limit. Output paths are checked before long work begins. */
-import { accessSync, constants, createReadStream, existsSync, statSync } from 'node:fs';
+import { accessSync, constants, createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Readable } from 'node:stream';
 import { decodeText } from '../text.ts';
@@ -33,9 +33,14 @@ export function requireNoFolder(path: string): void {
   if (statSync(path).isDirectory()) throw new UsageError('FILE_FOLDER', `${path} is a folder; name a file.`, { path });
 }
 
-/** As {@link readBounded}, for UTF-8 and UTF-16. Throws `FILE_TEXT` for other bytes. */
+/** As {@link readBounded}, for text. Throws `FILE_TEXT` for other bytes. */
 export async function readText(path: string, maxBytes: number): Promise<string> {
   return decodeText(await readBounded(path, maxBytes), path);
+}
+
+/** The text of a file of the operator, such as settings or a token. Throws `FILE_TEXT`, and the system's errors. */
+export function readTextSync(path: string): string {
+  return decodeText(readFileSync(path), path);
 }
 
 async function collect(stream: Readable, name: string, maxBytes: number): Promise<Uint8Array> {

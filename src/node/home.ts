@@ -9,6 +9,7 @@ import { loadKernels } from '../kernels/load.ts';
 import { chainIdOf, type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import { readKeystore, writeKeystore } from '../store/keystore.ts';
 import { createSignedRecord } from '../store/signed-record.ts';
+import { decodeText } from '../text.ts';
 
 /** A genesis document of 128 validators has about 0.5 MB, and an application's first state some more. */
 const MAX_GENESIS_BYTES = 64 * 1024 * 1024;
@@ -121,7 +122,7 @@ function parseJson(bytes: Uint8Array, path: string): unknown {
     throw new PqError('GENESIS_JSON', `${path} is larger than ${MAX_GENESIS_BYTES} bytes.`, { path });
   }
   try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
+    return JSON.parse(decodeText(bytes, path));
   } catch (cause) {
     throw new PqError('GENESIS_JSON', `${path} is not JSON: copy the genesis document again.`, { path }, cause);
   }

@@ -1,8 +1,8 @@
 /** `pq report`: tells a node whether a proposal should have been approved or rejected. */
-import { readFileSync } from 'node:fs';
 import { Argument, type Command } from 'commander';
 import { toHex } from '../../bytes.ts';
 import { HttpNode } from '../../client/http-node.ts';
+import { readTextSync } from '../files.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { proposalId } from './decision.ts';
 
@@ -38,7 +38,7 @@ export function addReportCommand(program: Command): void {
 
 async function report(id: Uint8Array, label: Label, options: ReportOptions): Promise<void> {
   const { api, apiTokenFile, publish = false, json = false } = options;
-  const token = apiTokenFile === undefined ? undefined : readFileSync(apiTokenFile, 'utf8').trim();
+  const token = apiTokenFile === undefined ? undefined : readTextSync(apiTokenFile).trim();
   const request = { id: toHex(id), label: label.toUpperCase(), publish };
   const url = api.includes('://') ? api : `http://${api}`;
   const answer = await new HttpNode(url, token).call<JsonReported>('Report', request, 0);

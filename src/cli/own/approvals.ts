@@ -2,9 +2,10 @@
  * Changes of the committee that an operator approves. They are lines of `approvals.txt` in the home, written before the change is
  * proposed.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Module } from '../../agent/modules.ts';
+import { readTextSync } from '../files.ts';
 
 /** The line that approves one change in one epoch. */
 export function approvalLine({
@@ -25,7 +26,7 @@ export function approvalsFile(home: string): string {
 export function approvals(home: string): Module {
   const file = approvalsFile(home);
   return ({ data }) => {
-    const lines = existsSync(file) ? readFileSync(file, 'utf8').split(/\r?\n/) : [];
+    const lines = existsSync(file) ? readTextSync(file).split(/\r?\n/) : [];
     const isApproved = lines.some((line) => line.trim() === approvalLine(data));
     return { verdict: isApproved ? 'approve' : 'reject', weight: 1 };
   };

@@ -11,7 +11,7 @@ import { requireEndpoint } from '../../qzmq/endpoint.ts';
 import { EXIT } from '../exit.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { entryOfHome } from './entry.ts';
-import { passwordFrom } from './password.ts';
+import { unlock } from './password.ts';
 import { addressFile } from './running.ts';
 import { addSettings, givenSettings, parseSettings, type Settings } from './settings.ts';
 
@@ -76,7 +76,7 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   findings.push(examineSigner(signer));
   if (passwordFile !== undefined || process.env.PQ_PASSWORD !== undefined) {
     await add('password', async () => {
-      await readSeed(home, await passwordFrom(passwordFile));
+      await unlock(passwordFile, (password) => readSeed(home, password));
       return null;
     });
   }

@@ -1,5 +1,5 @@
 /** `pq keys`: shows the keys of a validator, takes them out of its home and back, and replaces them by new ones. */
-import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { fromHex, toHex } from '../../bytes.ts';
@@ -11,12 +11,13 @@ import { readKeystore, writeKeystore } from '../../store/keystore.ts';
 import { withNode } from '../commands/committee.ts';
 import { authorNamed } from '../commands/committee-changes.ts';
 import { EXIT, UsageError } from '../exit.ts';
+import { readTextSync } from '../files.ts';
 import { addNodeChoice, type NodeChoice, sameNode } from '../reach.ts';
 import { shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { entryOfHome } from './entry.ts';
 import { makeHome } from './init.ts';
-import { passwordFileOf, passwordFrom, seedOf } from './password.ts';
+import { passwordFileOf, passwordFrom, seedOf, unlock } from './password.ts';
 import { configTemplate } from './settings.ts';
 
 const PASSWORD = ['--password-file <file>', 'file with the password; default: PQ_PASSWORD, or you type it'] as const;
@@ -85,8 +86,8 @@ interface ExportOptions {
 /** Accepts only the keys that the home had. Others would sign without a record of what they signed last. */
 async function importKeys(file: string, { home, passwordFile }: HomeOptions): Promise<void> {
   const { name, publicKey } = await entryOfHome(home);
-  const password = await passwordFrom(passwordFile, { question: `Password of ${file}` });
-  const seed = await readKeystore(file, password);
+  const open = async (password: string) => ({ password, seed: await readKeystore(file, password) });
+  const { password, seed } = await unlock(passwordFile, open, { question: `Password of ${file}` });
   if (toHex(identityFromSeed(seed).signing.publicKey) !== publicKey) {
     const message = `${file} has other keys than ${name} in ${home}: name its own home, or give the validator new keys with pq keys rotate.`;
     throw new UsageError('KEYSTORE_OTHER', message, { file, home });
@@ -110,7 +111,7 @@ async function rotate(options: RotateOptions): Promise<void> {
     const old = homePaths(home).config;
     // The new home has the same settings, so it finds its password in the same file.
     const passwordFile = options.passwordFile ?? passwordFileOf(home);
-    const config = existsSync(old) ? readFileSync(old, 'utf8') : configTemplate();
+    const config = existsSync(old) ? readTextSync(old) : configTemplate();
     const seed = await makeHome(to, { name, stake, endpoint }, { passwordFile, config });
     copyFileSync(genesis, homePaths(to).genesis);
     const consent = join(to, 'consent.json');

@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
+import { isPqError } from '../../errors.ts';
 import { readSeed } from '../../node/home.ts';
+import { decodeText } from '../../text.ts';
 import { UsageError } from '../exit.ts';
 import { givenSettings, parseSettings } from './settings.ts';
 
@@ -18,7 +20,37 @@ interface Wanted {
 
 /** The master seed of a home, whose password comes from `passwordFile`, the settings of the home, PQ_PASSWORD, or a person. */
 export async function seedOf(home: string, passwordFile?: string): Promise<Uint8Array> {
-  return readSeed(home, await passwordFrom(passwordFile ?? passwordFileOf(home)));
+  return unlock(passwordFile ?? passwordFileOf(home), (password) => readSeed(home, password));
+}
+
+/** Calls `open` with the password of an existing keystore, which comes from where {@link passwordFrom} takes it. */
+export async function unlock<Opened>(
+  file: string | undefined,
+  open: (password: string) => Promise<Opened>,
+  wanted: Wanted = {},
+): Promise<Opened> {
+  if (file === undefined) return open(await passwordFrom(file, wanted));
+  const { decoded, raw } = passwordsIn(file);
+  return open(decoded).catch((error: unknown) => {
+    if (raw === decoded || !isPqError(error, 'KEYSTORE_PASSWORD')) throw error;
+    return open(raw);
+  });
+}
+
+/**
+ * The first line of a file. `raw` takes its bytes as UTF-8, with a byte order mark too: version 0.1.0 encrypted keystores with it. A file
+ * of random bytes has no other reading.
+ */
+function passwordsIn(file: string): { readonly decoded: string; readonly raw: string } {
+  const bytes = readFileSync(file);
+  const firstLine = (text: string): string => text.split(/\r?\n/, 1)[0]!;
+  const raw = firstLine(bytes.toString('utf8'));
+  try {
+    return { decoded: firstLine(decodeText(bytes, file)), raw };
+  } catch (error) {
+    if (!isPqError(error, 'FILE_TEXT')) throw error;
+    return { decoded: raw, raw };
+  }
 }
 
 /** The file with the password that the settings of a home name. */
@@ -32,7 +64,7 @@ export function passwordFileOf(home: string): string | undefined {
  */
 export async function passwordFrom(file: string | undefined, wanted: Wanted = {}): Promise<string> {
   const { isNew = false, variable = 'PQ_PASSWORD', question = 'Password of the keystore' } = wanted;
-  const given = file === undefined ? process.env[variable] : readFileSync(file, 'utf8').split(/\r?\n/)[0];
+  const given = file === undefined ? process.env[variable] : passwordsIn(file).decoded;
   const password = given ?? (await ask(`${question}: `, variable));
   if (isNew && password.length < MIN_LENGTH) {
     throw new UsageError('PASSWORD_SHORT', `Choose a password of at least ${MIN_LENGTH} characters.`);

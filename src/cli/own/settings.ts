@@ -2,7 +2,7 @@
  * Settings of `pq start`. Each can be given as an option, as an environment variable `PQ_…`, or in `config.yaml` of the home. The
  * first of these that has it counts. This folder has the commands with which organisations set up and run a network of their own.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { parse, YAMLParseError } from 'yaml';
 import { DEFAULT_HISTORY } from '../../node/history/history.ts';
@@ -10,6 +10,7 @@ import { homePaths } from '../../node/home.ts';
 import { SIGNERS, signerNamed } from '../../node/signer.ts';
 import { apiAddress } from '../api-options.ts';
 import { UsageError } from '../exit.ts';
+import { readTextSync } from '../files.ts';
 import { addSpelling, endpoint, integer } from '../options.ts';
 import { DEFAULT_RETAIN_BYTES, retainedBytes } from '../retention.ts';
 import { TIMEOUT_PHASE_OPTION } from '../time-options.ts';
@@ -162,7 +163,7 @@ function fromFile(path: string): Map<string, readonly string[]> {
   if (!existsSync(path)) return new Map();
   let content: unknown;
   try {
-    content = parse(readFileSync(path, 'utf8')) ?? {};
+    content = parse(readTextSync(path)) ?? {};
   } catch (error) {
     // The latter for an alias that stands for nothing, such as `*.onnx`.
     if (!(error instanceof YAMLParseError || error instanceof ReferenceError)) throw error;

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { Command } from 'commander';
 import { PROTOCOL_DATA } from '../../agent/proposals.ts';
@@ -14,6 +14,7 @@ import { openIdentity } from '../../node/signer.ts';
 import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
 import { formatEndpoint, requireEndpoint } from '../../qzmq/endpoint.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
+import { readTextSync } from '../files.ts';
 import { collectGarbageLessOften } from '../heap.ts';
 import { teach } from '../learning/member.ts';
 import { readGenesis } from '../network.ts';
@@ -22,7 +23,7 @@ import { Terminal } from '../ui/terminal.ts';
 import { approvals } from './approvals.ts';
 import { entryOfHome } from './entry.ts';
 import { operatorLog } from './operator-log.ts';
-import { passwordFrom } from './password.ts';
+import { unlock } from './password.ts';
 import { announce } from './running.ts';
 import { addSettings, givenSettings, parseSettings, type SETTINGS, type Settings } from './settings.ts';
 
@@ -52,7 +53,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
   const log = operatorLog(new Terminal(process.stdout, process.env), process.stdout.isTTY === true);
   const api = settings.api === undefined ? undefined : await openApi({ ...apiOptions(settings), log });
   try {
-    const seed = await readSeed(home, await passwordFrom(settings.passwordFile));
+    const seed = await unlock(settings.passwordFile, (password) => readSeed(home, password));
     const identity = openIdentity(seed, settings.signer ?? 'openssl', log);
     const place = genesis.validators.find(({ publicKey }) => publicKey === toHex(identity.signing.publicKey));
     const joining = place === undefined;
@@ -117,7 +118,7 @@ async function genesisFor({ home, genesis: file }: StartOptions): Promise<Genesi
 }
 
 function apiOptions({ api, apiTokenFile, apiOrigins = [] }: Settings) {
-  const token = apiTokenFile === undefined ? undefined : readFileSync(apiTokenFile, 'utf8').trim();
+  const token = apiTokenFile === undefined ? undefined : readTextSync(apiTokenFile).trim();
   return { ...(api as ReturnType<typeof SETTINGS.api.parse>), token, origins: apiOrigins };
 }
 

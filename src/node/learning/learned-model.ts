@@ -12,6 +12,7 @@ import { firstWeights, parseSpecs, type SharedModelSpec } from '../../app/learni
 import { toHex } from '../../bytes.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { bytesOf } from '../../protocol/proofs/model-state.ts';
+import { decodeText } from '../../text.ts';
 import { SharedScorer } from './shared-voter.ts';
 
 /** The content of a learned model's file. In a genesis document, the same text describes a shared model that begins with these weights. */
@@ -40,7 +41,7 @@ export class LearnedModel implements Model {
   /** Reads a model's file; null if it is a model of another type. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`, `MODEL_CARD`, `APP_STATE_INVALID`. */
   static async open(file: string): Promise<LearnedModel | null> {
     const bytes = await readBounded(file, MAX_CARD_BYTES);
-    const content = parseJson(new TextDecoder().decode(bytes), file) as Partial<SharedModelSpec> | null;
+    const content = parseJson(decodeText(bytes, file), file) as Partial<SharedModelSpec> | null;
     if (typeof content?.features !== 'object') return null;
     const [spec] = parseSpecs({ models: [content] });
     return new LearnedModel(file, bytes, spec!);
