@@ -1,5 +1,5 @@
 /**
- * Takes the pictures of docs/page.md from a live network (`npm run screenshots`): four validators in this process judge payments with the
+ * Takes the pictures of the page from a live network (`npm run screenshots`): four validators in this process judge payments with the
  * models that ship, and train a shared model on their own labels. Needs a Chromium: set CHROMIUM to its path if it is not found.
  */
 import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
