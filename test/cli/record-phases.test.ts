@@ -38,7 +38,7 @@ test('the phases of one record leave out other records, other blocks, earlier ce
     '    12 ms  WAVE     bob votes REJECT, 90.0 % sure',
     '    30 ms  FOCUS    the votes are counted: REJECTED, confidence 90.0 %',
     '    30 ms  PRISM    all nodes put it in the same order, in commit 7',
-    '    45 ms  HORIZON  3 of 4 have signed the result: it is final',
+    '    45 ms  HORIZON  a certificate with 3 of 4 signatures makes it final',
   ]);
 });
 

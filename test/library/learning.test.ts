@@ -29,7 +29,7 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(() => network?.stop());
 
-test('four validators learn one model from labels that none of them shows, and prove it', async () => {
+test('four validators learn one model from their own labels, and prove it', async () => {
   const { head, inForce, commit, proof, model } = await nodes[0]!.syncSharedMemory({ round: 6, timeout: 60_000 });
   expect([model, inForce.round]).toEqual(['origins', 0]);
   expect(head.contributors.length).toBeGreaterThanOrEqual(3);

@@ -32,7 +32,7 @@ import { type LightLoad, type Summary, summarize } from '../summary.ts';
 import { DemoStory } from '../ui/demo-story.ts';
 import { plural } from '../ui/format.ts';
 import { printSigners, printSummary } from '../ui/summary.ts';
-import { Terminal } from '../ui/terminal.ts';
+import { harmless, Terminal } from '../ui/terminal.ts';
 import { printReport } from './verify.ts';
 
 /** Folder of the last run's proof, certificate and genesis document. */
@@ -117,9 +117,11 @@ export function addDemoCommand(program: Command): void {
 async function runDemo(options: DemoOptions): Promise<ExitCode> {
   requireModelRuntime();
   if (options.json !== undefined) requireFolderOf(options.json);
-  const records = await readRecords(options);
+  const notes: string[] = [];
+  const records = await readRecords(options, notes);
   requireAccounts(records);
   const terminal = new Terminal(process.stdout, process.env);
+  for (const note of notes) terminal.line(harmless(note));
   return interruptible(terminal, (folder, signal) => demonstrate(terminal, options, records, folder, signal));
 }
 
@@ -182,9 +184,9 @@ async function taskOf({ learnRounds, validators }: DemoOptions): Promise<Learnin
   return originsTask(validators, heldOut, learnRounds);
 }
 
-/** The records of the given file, or the first `count` of the shipped ones. */
-async function readRecords({ file, count }: DemoOptions): Promise<PaymentRecord[]> {
-  if (file !== undefined) return readPayments(file);
+/** The records of the given file, or the first `count` of the shipped ones. `notes` gets remarks on the file. */
+async function readRecords({ file, count }: DemoOptions, notes: string[]): Promise<PaymentRecord[]> {
+  if (file !== undefined) return readPayments(file, {}, notes);
   return (await readPayments(SHIPPED_RECORDS)).slice(0, count);
 }
 

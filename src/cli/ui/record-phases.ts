@@ -81,7 +81,11 @@ export class RecordPhases {
   }
 
   #horizon({ signers, atMs }: EventOf<'horizon'>): void {
-    this.#say('HORIZON', atMs, `${signers.length} of ${this.#names.length} have signed the result: it is final`);
+    this.#say(
+      'HORIZON',
+      atMs,
+      `a certificate with ${signers.length} of ${this.#names.length} signatures makes it final`,
+    );
     this.#isOver = true;
     this.#ended.resolve();
   }

@@ -9,7 +9,7 @@ const BATCH = 128;
 /** Share of its earlier gradients that a member's momentum keeps. */
 const MOMENTUM = 0.9;
 
-/** A member's private labels for one shared model, and the gradients that it computes of them. */
+/** A member's own labels for one shared model, and the gradients that it computes of them. */
 export class PrivateGradients {
   readonly labels: PrivateLabels;
   readonly #spec: SharedModelSpec;
