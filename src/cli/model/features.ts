@@ -79,8 +79,8 @@ async function checkLabels(table: Table, options: RecordOptions): Promise<boolea
   const records = recordsOf(table, options);
   if (!table.has(options.label)) return false;
   let hasLabels = false;
-  for await (const { label, labelProblem } of records) {
-    if (labelProblem !== null) throw errorOf(labelProblem);
+  for await (const { label, problems, labelProblem } of records) {
+    if (problems.length === 0 && labelProblem !== null) throw errorOf(labelProblem);
     hasLabels ||= label !== null;
   }
   return hasLabels;

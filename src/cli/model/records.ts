@@ -96,8 +96,8 @@ export async function* soundRecords(table: Table, options: RecordOptions, notes:
   let skipped = 0;
   let first: RowProblem | undefined;
   for await (const { item, line, label, problems, labelProblem } of recordsOf(table, options)) {
-    if (labelProblem !== null) throw errorOf(labelProblem);
     const [problem] = problems;
+    if (problem === undefined && labelProblem !== null) throw errorOf(labelProblem);
     first ??= problem;
     if (problem === undefined) yield { item, line, label };
     else if (++skipped > MAX_SKIPPED_SHARE * table.count) throw errorOf(first ?? problem);

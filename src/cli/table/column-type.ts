@@ -1,6 +1,6 @@
 /** Decides the one type of a column from all of its cells, and converts the cells to it. */
 import type { Json } from '../../app/record-format.ts';
-import { type DecimalMark, fitsRecord, isMissing, readingsOf } from './numbers.ts';
+import { type DecimalMark, fitsRecord, isMissing, rareReadingsOf, readingsOf } from './numbers.ts';
 import { quoted } from './problem.ts';
 
 /** `other`: lists, or no value at all. */
@@ -12,6 +12,8 @@ const TRUTH = /^(?:true|false)$/i;
 const LEADING_ZERO = /^[-+]?0\d/;
 /** Card and account numbers. */
 const LONG_ID = /^\d{16,}$/;
+/** Calculations that failed. They cost their rows, but do not make a column text. */
+const FAILED = /^(?:#[A-Z/0 ]+[!?]|[-+]?(?:inf|Inf|Infinity))$/;
 const IP_ADDRESS = /^\d{3}(?:\.\d{3}){3}$/;
 
 /** Counts what the cells of one column look like. */
@@ -23,12 +25,17 @@ export class ColumnProfile {
   #numbers = 0;
   #texts = 0;
   #longIds = 0;
-  #missing = 0;
+  /** Cells such as `NA`, which fit a column of either type. */
+  #undecided = 0;
   #hasLeadingZero = false;
 
   /** Counts a cell whose type the file does not state. */
   addCell(text: string, line: number): void {
     const readings = readingsOf(text);
+    if (readings === null && rareReadingsOf(text) !== null) {
+      this.#undecided += 1;
+      return;
+    }
     if (readings === null || IP_ADDRESS.test(text)) {
       this.addValue(TRUTH.test(text) || text, line);
       return;
@@ -47,9 +54,9 @@ export class ColumnProfile {
   /** Counts a value whose type the file states. */
   addValue(value: Json, line: number): void {
     if (typeof value === 'number' || typeof value === 'boolean') this.#numbers += 1;
-    if (typeof value !== 'string' || value === '') return;
+    if (typeof value !== 'string' || value === '' || FAILED.test(value)) return;
     if (isMissing(value)) {
-      this.#missing += 1;
+      this.#undecided += 1;
       return;
     }
     if (LONG_ID.test(value)) this.#longIds += 1;
@@ -65,7 +72,7 @@ export class ColumnProfile {
   get type(): ColumnType {
     if (this.#hasLeadingZero) return 'text';
     const others = this.#texts + this.#longIds;
-    if (this.#numbers === 0) return others + this.#missing > 0 ? 'text' : 'other';
+    if (this.#numbers === 0) return others + this.#undecided > 0 ? 'text' : 'other';
     const tolerated = Math.max(this.#longIds > 0 ? 0 : 1, STRAY_SHARE * (this.#numbers + others));
     return this.looksNumeric && others <= tolerated ? 'number' : 'text';
   }
@@ -120,7 +127,7 @@ export class Unreadable {
 export function numberIn(cell: string | number, notation: Notation): number | boolean | undefined | Unreadable {
   if (typeof cell === 'number') return fitsRecord(cell) ? cell : tooLarge(String(cell));
   const text = cell.trim();
-  const readings = readingsOf(text);
+  const readings = readingsOf(text) ?? rareReadingsOf(text);
   if (readings === null) {
     if (TRUTH.test(text)) return text.toLowerCase() === 'true';
     return text === '' || isMissing(text) ? undefined : new Unreadable(`${quoted(text)}, which is no number`);

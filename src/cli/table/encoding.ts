@@ -23,7 +23,8 @@ export async function textOf(source: Source, notes: string[]): Promise<Text> {
   for await (const { bytes, line } of wholeLines(source)) {
     if (unicode !== 'utf-8') continue;
     if (bytes.includes(0)) {
-      const message = `${source.name} is no table, or it is damaged: it has zero bytes. Give CSV, JSON, xlsx or Parquet.`;
+      const at = line + lineEnds(bytes.toString('latin1', 0, bytes.indexOf(0)));
+      const message = `${source.name} is no table, or it is damaged: line ${at} has a zero byte. Give CSV, JSON, xlsx or Parquet.`;
       throw new UsageError('FILE_TEXT', message, { path: source.name });
     }
     if (isAscii(bytes) || (utf8Line !== undefined && isUtf8(bytes))) continue;

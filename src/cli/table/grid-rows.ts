@@ -3,7 +3,8 @@ import type { Json } from '../../app/record-format.ts';
 import { ColumnProfile, type Notation, notationOf, numberIn, Unreadable } from './column-type.ts';
 import { type Grid, type GridRow, isEmpty, namesOf } from './grid.ts';
 import { refuseRows, STREAMED } from './limits.ts';
-import { errorOf, problemAt, type RowProblem } from './problem.ts';
+import { readingsOf } from './numbers.ts';
+import { errorOf, problemAt, quoted, type RowProblem } from './problem.ts';
 import {
   type Column,
   type MutableObject,
@@ -22,6 +23,8 @@ interface TypedColumn extends Column {
   readonly notation: Notation;
 }
 
+const TOTAL = /^(?:(?:grand )?totals?|sum|summe|gesamt|totale|totaal):?$/i;
+
 /** Reads the grid once to find the types. Throws `RECORD_MANY`, `RECORD_COLUMNS` if no row fits the header, and the grid's errors. */
 export async function gridRows(grid: Grid, options: TableOptions, notes: string[]): Promise<Rows> {
   const { header } = grid;
@@ -38,6 +41,7 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
   const { rows: maxRows } = options.limits ?? STREAMED;
   let count = 0;
   let misfits = 0;
+  let last: GridRow | undefined;
   let firstMisfit: RowProblem | null = null;
   for await (const batch of grid.rows()) {
     for (const row of batch) {
@@ -47,9 +51,11 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
       if (misfit === null) profileRow(profiles, row, grid.isTyped === true);
       else misfits += 1;
       firstMisfit ??= misfit;
+      last = row;
     }
   }
   if (firstMisfit !== null && misfits === count) throw errorOf(firstMisfit);
+  const total = last !== undefined && count > 2 ? totalIn(last) : null;
   const columns = typedColumns(grid, names, profiles, options, notes);
   return {
     columns,
@@ -59,12 +65,21 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
         yield batch
           .filter((row) => !isHeaderAgain(row))
           .map((row) => {
-            const misfit = misfitOf(row);
+            const misfit = row.line === total?.line ? total : misfitOf(row);
             return misfit === null ? typedRow(row, columns) : { line: row.line, data: {}, problems: [misfit] };
           });
       }
     },
   };
+}
+
+/** The last row of a report often holds sums. As a record, it would be the largest of all. */
+function totalIn({ line, cells }: GridRow): RowProblem | null {
+  const [first, ...rest] = cells.filter((cell) => !isEmpty(cell));
+  if (typeof first !== 'string' || !TOTAL.test(first) || rest.length === 0) return null;
+  if (!rest.every((cell) => readingsOf(String(cell)) !== null)) return null;
+  const what = `The last row begins with ${quoted(first)} and seems to hold sums: delete it, or move it up if it is a record`;
+  return problemAt('RECORD_TOTAL', what, { line, column: cells.indexOf(first) + 1 });
 }
 
 function profileRow(profiles: readonly ColumnProfile[], { line, cells }: GridRow, isTyped: boolean): void {

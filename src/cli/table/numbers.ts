@@ -31,6 +31,13 @@ export function readingsOf(text: string): Readings | null {
   };
 }
 
+/** As {@link readingsOf}, for forms that are numbers only among other numbers: accountants' `(42)` and `42-`, and full-width digits. */
+export function rareReadingsOf(text: string): Readings | null {
+  if (!/[)）０-９-]$/.test(text)) return null;
+  const usual = text.replace(/[（-９]/g, (char) => char.normalize('NFKC')).replace(/^\((.+)\)$|^(.+)-$/, '-$1$2');
+  return usual === text ? null : readingsOf(usual);
+}
+
 /** True for the numbers that a record can hold. */
 export function fitsRecord(value: number): boolean {
   return Math.abs(value) <= Number.MAX_SAFE_INTEGER;

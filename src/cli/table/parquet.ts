@@ -7,9 +7,11 @@ import {
   parquetRead,
   parquetSchema,
   type SchemaElement,
+  type SchemaTree,
 } from 'hyparquet';
 import { compressors } from 'hyparquet-compressors';
 import { type Json, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
+import { namedValue } from '../../protocol/named-value.ts';
 import { dateText, type Grid, type GridRow } from './grid.ts';
 import { type Limits, MAX_HELD_BYTES, refuseBytes, refuseRows } from './limits.ts';
 import { contentOf, damaged, type Source } from './source.ts';
@@ -30,12 +32,14 @@ export async function parquetGrid(source: Source, limits: Limits): Promise<Grid>
     const chunks = metadata.row_groups.flatMap((group) => group.columns);
     const bytes = chunks.reduce((sum, chunk) => sum + Number(chunk.meta_data?.total_uncompressed_size ?? 0), 0);
     if (bytes > limits.bytes) refuseBytes(`The unpacked content of ${name}`, limits.bytes);
-    const elements = parquetSchema(metadata).children.map(({ element }) => element);
-    const converters = elements.map(converterOf);
+    const columns = parquetSchema(metadata).children.flatMap((tree, index) =>
+      leavesOf(tree).map((leaf) => columnOf(leaf, index)),
+    );
+    const elements = new Set(columns.map(({ element }) => element));
     const options = { file, metadata: withRawDecimals(metadata, elements), compressors: bounded(name), utf8: false };
     const batchRows = Math.ceil(BATCH_CELLS / Math.max(1, chunks.length / metadata.row_groups.length));
     return {
-      header: { line: 0, cells: elements.map((element) => (PANDAS_INDEX.test(element.name) ? null : element.name)) },
+      header: { line: 0, cells: columns.map((column) => (PANDAS_INDEX.test(column.name) ? null : column.name)) },
       usualMark: null,
       isTyped: true,
       async *rows() {
@@ -44,7 +48,7 @@ export async function parquetGrid(source: Source, limits: Limits): Promise<Grid>
           const onComplete = (values: unknown[][]): void => {
             rows = values.map((row, i) => ({
               line: rowStart + i + 1,
-              cells: row.map((one, j) => converters[j]!(one)),
+              cells: columns.map(({ cellIn }) => cellIn(row)),
             }));
           };
           const rowEnd = Math.min(count, rowStart + batchRows);
@@ -60,6 +64,27 @@ export async function parquetGrid(source: Source, limits: Limits): Promise<Grid>
   }
 }
 
+/** The fields of a struct are columns, such as `applicant.risk`. A list or a map is one value. */
+function leavesOf(tree: SchemaTree): SchemaTree[] {
+  const { element, children, path } = tree;
+  const isPlain = element.converted_type === undefined && element.logical_type === undefined;
+  const isStruct = children.length > 0 && isPlain && element.repetition_type !== 'REPEATED';
+  return isStruct && path.length < MAX_RECORD_DEPTH ? children.flatMap(leavesOf) : [tree];
+}
+
+interface ParquetColumn {
+  readonly name: string;
+  readonly element: SchemaElement;
+  cellIn(row: readonly unknown[]): Json;
+}
+
+/** `index`: the place of its outermost struct in a row. */
+function columnOf({ element, path }: SchemaTree, index: number): ParquetColumn {
+  const convert = converterOf(element);
+  const inner = path.slice(1);
+  return { name: path.join('.'), element, cellIn: (row) => convert(namedValue(row[index], inner)) };
+}
+
 /** A page states its own size, which need not agree with the file's metadata. */
 function bounded(name: string): Compressors {
   const entries = Object.entries(compressors).map(([codec, unpack]) => [
@@ -71,9 +96,9 @@ function bounded(name: string): Compressors {
 }
 
 /** The library turns decimals into floats, which rounds long ids. Without their annotation it hands over their digits. */
-function withRawDecimals(metadata: FileMetaData, columns: readonly SchemaElement[]): FileMetaData {
+function withRawDecimals(metadata: FileMetaData, columns: ReadonlySet<SchemaElement>): FileMetaData {
   const schema = metadata.schema.map((element) => {
-    if (element.converted_type !== 'DECIMAL' || !columns.includes(element)) return element;
+    if (element.converted_type !== 'DECIMAL' || !columns.has(element)) return element;
     const { converted_type: _converted, logical_type: _logical, ...raw } = element;
     return raw;
   });

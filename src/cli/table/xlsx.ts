@@ -104,6 +104,6 @@ function withVisibleErrors(xml: string): string {
   return xml
     .replace(/(<(?:\w+:)?c\s[^<>]*?\bt=)["']e["']/g, '$1"str"')
     .replace(/<c (r="\w+")([^<>]*)><f\b[^<>]*(?:\/>|>[^<]*<\/f>)(?:<v ?\/>|<v><\/v>)?<\/c>/g, (cell, address, rest) =>
-      rest.includes('t="str"') ? cell : `<c ${address} t="str"><v>#NOT CALCULATED</v></c>`,
+      rest.includes('t="str"') ? cell : `<c ${address} t="str"><v>#NOT CALCULATED!</v></c>`,
     );
 }
