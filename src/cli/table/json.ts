@@ -22,6 +22,7 @@ export async function jsonItems(text: Text): Promise<JsonItems | null> {
   }
   // SQL Server writes the names of columns in brackets.
   if (/^\[\s*(?:[{[\]]|$)/.test(head)) return () => scannedItems(text(), true);
+  if (/^(?:```|\/\/|#).*[\r\n]+[{[]\s*["{]/.test(head)) refuse('JSON has no comments or fences: delete this line', 1);
   if (!head.startsWith('{')) return null;
   const [first = '', second = '{'] = head.split(/\s*[\r\n]\s*/, 2);
   const isLines = 'value' in itemOf(first, 1) || (second.startsWith('{') && !/[[,:]$/.test(first));

@@ -23,7 +23,7 @@ export function addTableOptions(command: Command): Command {
 export function addFormatOptions(command: Command): Command {
   return command
     .addOption(new Option('--decimal <mark>', 'decimal mark, if the file does not show it').choices(['point', 'comma']))
-    .option('--sheet <name>', 'sheet of a workbook; default: the first one');
+    .option('--sheet <name>', 'sheet to read, if a workbook has several tables');
 }
 
 /** `--reject` and `--approve`. */

@@ -35,7 +35,7 @@ export interface TableOptions {
   /** The type that the caller expects of a column. It does not change the values of JSON, which state their types. */
   readonly expects?: (name: string) => 'number' | 'text' | undefined;
   readonly decimal?: DecimalMark;
-  /** The sheet of a workbook; default: the first one that is not empty. */
+  /** The sheet of a workbook; default: the only one with a table. */
   readonly sheet?: string;
   /** Default: `STREAMED`. */
   readonly limits?: Limits;
@@ -53,6 +53,9 @@ export interface Rows {
 
 export type MutableObject = { [name: string]: Json };
 
+/** A fraction that is stored as text, or a number with a currency or a percent sign. */
+const AMOUNT = /^-?(?:\d+\.\d+|\p{Sc}\s?\d[\d.,]*|\d[\d.,]*\s?[\p{Sc}%])$/u;
+
 export const NO_PROBLEMS: readonly RowProblem[] = [];
 
 /** The type that the user has named for a column. */
@@ -61,9 +64,9 @@ export function namedType(name: string, { text, number }: TableOptions): 'number
   return number?.includes(name) === true ? 'number' : undefined;
 }
 
-/** Tells the user why a column that mostly holds numbers is read as text. */
+/** Tells the user why a column that looks like numbers is read as text. */
 export function typeNotes(name: string, { type, looksNumeric, firstText }: ColumnProfile): string[] {
-  if (type !== 'text' || !looksNumeric || firstText === null) return [];
+  if (type !== 'text' || firstText === null || !(looksNumeric || AMOUNT.test(firstText.text))) return [];
   return [`The column ${name} is read as text, because line ${firstText.line} has ${quoted(firstText.text)}.`];
 }
 

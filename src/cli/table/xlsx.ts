@@ -4,7 +4,7 @@ import readWorkbook from 'read-excel-file/node';
 import { Open } from 'unzipper-esm';
 import type { Json } from '../../app/record-format.ts';
 import { UsageError } from '../exit.ts';
-import { dateText, type Grid, type GridRow, headerIndex, isBlank, SAMPLE_ROWS, titleNotes } from './grid.ts';
+import { dateText, extentOf, type Grid, type GridRow, headerIndex, isBlank, SAMPLE_ROWS, titleNotes } from './grid.ts';
 import { refuseBytes } from './limits.ts';
 import { listed } from './problem.ts';
 import { contentOf, damaged, type Source } from './source.ts';
@@ -20,16 +20,13 @@ export async function xlsxGrid(source: Source, wanted: string | undefined, notes
   const sheets = await sheetsOf(source).catch((error: unknown) => {
     throw damaged(source.name, 'xlsx', error);
   });
-  const filled = sheets.filter(({ rows }) => rows.length > 0);
-  const sheet = wanted === undefined ? filled[0] : sheets.find(({ name }) => name === wanted);
+  const sheet = wanted === undefined ? onlyTable(sheets, source.name) : sheets.find(({ name }) => name === wanted);
   if (sheet === undefined && wanted !== undefined) {
     const message = `${source.name} has no sheet ${JSON.stringify(wanted)}. There are: ${listed(sheets.map(({ name }) => name))}.`;
     throw new UsageError('FILE_SHEET', message, { sheet: wanted });
   }
-  if (wanted === undefined && filled.length > 1) {
-    const others = listed(filled.slice(1).map(({ name }) => name));
-    notes.push(`The sheet ${sheet!.name} is read. --sheet names another one: ${others}.`);
-  }
+  if (wanted === undefined && sheet !== undefined && sheets.filter(({ rows }) => rows.length > 0).length > 1)
+    notes.push(`The sheet ${sheet.name} is read. --sheet names another one.`);
   const rows = sheet?.rows ?? [];
   const index = headerIndex(rows.slice(0, SAMPLE_ROWS));
   notes.push(...titleNotes(rows, index));
@@ -42,7 +39,22 @@ export async function xlsxGrid(source: Source, wanted: string | undefined, notes
   };
 }
 
-async function sheetsOf(source: Source): Promise<{ name: string; rows: GridRow[] }[]> {
+interface Sheet {
+  readonly name: string;
+  readonly rows: readonly GridRow[];
+}
+
+/** Sheets with a single row are no tables. Beside a wider table, a single column is a cover or a note. */
+function onlyTable(sheets: readonly Sheet[], file: string): Sheet | undefined {
+  const long = sheets.filter(({ rows }) => rows.length > 1);
+  const wide = long.filter(({ rows }) => rows.some((row) => extentOf(row) > 1));
+  const tables = wide.length > 0 ? wide : long;
+  if (tables.length <= 1) return tables[0];
+  const message = `${file} has tables on several sheets: name one with --sheet. There are: ${listed(tables.map(({ name }) => name))}.`;
+  throw new UsageError('FILE_SHEET', message);
+}
+
+async function sheetsOf(source: Source): Promise<Sheet[]> {
   const sheets = await readWorkbook(await checkedWorkbook(source));
   return sheets.map(({ sheet, data }) => {
     const rows = data.map((cells, i) => ({ line: i + 1, cells: cells.map(cellOf) }));
