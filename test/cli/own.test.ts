@@ -105,8 +105,10 @@ test('init, genesis, start and status make a network that decides on a record, a
     // A second start is refused, and does not disturb the first.
     const twice = await pq('start', '--home', 'alice', '--api', '21979');
     expect(twice).toMatchObject({ code: 2, stderr: expect.stringContaining('STORE_LOCKED') });
-    const healthy = await pq('doctor', '--home', 'alice');
+    const healthy = await pq('doctor', '--home', 'alice', '--signer', 'wasm');
+    // A warning does not change the exit code.
     expect(healthy).not.toHaveProperty('code');
+    expect(healthy.stdout).toContain('warn   signer: ');
     expect((await pq('status', '--home', 'alice')).stdout).toMatch(/^alice: ready\n/);
     expect(healthy.stdout).toContain('well   model loan.json\n');
     writeFileSync(join(folder, 'loan.json'), '{}');

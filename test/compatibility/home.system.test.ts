@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/launch.ts';
 import { connect } from '../../src/connect.ts';
-import { readKeystore } from '../../src/crypto/keystore.ts';
+import { readKeystore } from '../../src/store/keystore.ts';
 import { PATIENCE, Running } from '../cli/running.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { released, releasedJson, releasedLines } from './release.ts';
