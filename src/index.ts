@@ -3,7 +3,8 @@
  * docs/library.md has a program for each of them.
  */
 export type { AgentConfig, AgentStats, OwnVerdict } from './agent/agent.ts';
-export { LLMModel, type LLMModelConfig } from './agent/llm/llm-model.ts';
+export type { LLMModelConfig } from './agent/llm/config.ts';
+export { type CalibrationCounts, LLMModel } from './agent/llm/llm-model.ts';
 export type { Model } from './agent/model.ts';
 export type { Module, ModuleContext, ModuleVerdict } from './agent/modules.ts';
 export { NeuralModel, type NeuralTrainingOptions } from './agent/neural-model.ts';

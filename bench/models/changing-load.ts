@@ -71,13 +71,15 @@ async function judgeOf(items: readonly ProposalData[], bounds: RunBounds | undef
   const judge = new Judge({
     clock: wallClock(),
     agent: {
-      opine: (some, deadlineMs, author) => agent.opine(some, deadlineMs, author),
+      opine: (some, deadlineMs, author, totalMs) => agent.opine(some, deadlineMs, author, totalMs),
       expectedMs: (waiting, author) => (bounds === undefined ? agent.expectedMs(waiting, author) : 0),
       ruleFor: () => null,
     },
     application: { areOpaque: () => false, describe: ({ id }) => items[id[0]! % items.length]! },
     problemOf: () => null,
     deadlineMs: () => DEADLINE_MS,
+    windowMs: () => DEADLINE_MS,
+    pooledKinds: new Set(),
     onFailure: () => undefined,
   });
   return { judge, model };

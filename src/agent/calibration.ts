@@ -101,3 +101,14 @@ export function fitPlatt(scores: readonly number[], labels: readonly number[]): 
   }
   return { a, b };
 }
+
+/** Like {@link fitPlatt}, for scores of any size. Newton's method starts near the solution only if they have the size of log-odds. */
+export function fitScaledPlatt(scores: readonly number[], labels: readonly number[]): { a: number; b: number } {
+  const mean = scores.reduce((sum, score) => sum + score, 0) / scores.length;
+  const deviation = Math.sqrt(scores.reduce((sum, score) => sum + (score - mean) ** 2, 0) / scores.length) || 1;
+  const { a, b } = fitPlatt(
+    scores.map((score) => (score - mean) / deviation),
+    labels,
+  );
+  return { a: a / deviation, b: b - (a * mean) / deviation };
+}

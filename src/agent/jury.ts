@@ -2,6 +2,8 @@
  * The models of an agent, by the kind of data that they judge. Several models for one kind are pooled, and shared models of the
  * network may vote too.
  */
+import { type Assessment, unknown } from './assessment.ts';
+import type { Budget } from './budget.ts';
 import { LESSON_ITEMS, MAX_LESSONS } from './limits.ts';
 import type { LabelledItem, Model } from './model.ts';
 import { EnsembleModel, type ModelProblem, type ModelStanding } from './pooling/ensemble-model.ts';
@@ -20,6 +22,12 @@ export class Jury {
   readonly #models: Model[] = [];
   #lessons: Lesson[] = [];
   #isStudying = false;
+  readonly #lessonBudget: () => Budget;
+
+  /** `lessonBudget` makes the budget for one list of labelled proposals. */
+  constructor(lessonBudget: () => Budget) {
+    this.#lessonBudget = lessonBudget;
+  }
 
   /** The agent's own models. */
   get models(): readonly Model[] {
@@ -49,26 +57,30 @@ export class Jury {
     return this.#own.get(kind) ?? (KIND_NAME.test(kind) ? this.#own.get(ANY_KIND) : undefined);
   }
 
-  /** p for each item, NaN if no model is for its kind. Null if the models for one kind were late. */
-  async score(items: readonly ProposalData[], deadlineMs: number, owner?: number): Promise<Float64Array | null> {
+  /** The opinion of the models on each item; its p is NaN if no model is for its kind. Null if load kept a model from judging in time. */
+  async assess(items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {
     const first = items[0]?.kind ?? ANY_KIND;
     // Most blocks have one kind of data, which need not be divided.
     if (items.every(({ kind }) => kind === first)) {
       const judge = this.#judgeOf(first);
-      return judge === undefined ? unknown(items) : judge.score(items, deadlineMs, owner);
+      return judge === undefined ? { p: unknown(items) } : judge.assess(items, budget);
     }
-    const p = unknown(items);
+    const [p, gaps] = [unknown(items), new Uint8Array(items.length)];
     const judges = new Map(Array.from(new Set(items.map(({ kind }) => kind)), (kind) => [kind, this.#judgeOf(kind)]));
     const scored = await Promise.all(
       [...Map.groupBy(items.keys(), (i) => judges.get(items[i]!.kind))].map(async ([judge, places]) => {
         if (judge === undefined) return true;
         const own = places.map((i) => items[i]!);
-        const scores = await judge.score(own, deadlineMs, owner);
-        for (const [i, place] of places.entries()) p[place] = scores?.[i] ?? Number.NaN;
-        return scores !== null;
+        const answer = await judge.assess(own, budget);
+        if (answer === null) return false;
+        for (const [i, place] of places.entries()) {
+          p[place] = answer.p[i]!;
+          gaps[place] = answer.gaps?.[i] ?? 0;
+        }
+        return true;
       }),
     );
-    return scored.includes(false) ? null : p;
+    return scored.includes(false) ? null : { p, gaps };
   }
 
   /** True if a model, own or shared, is for data of this kind. */
@@ -105,7 +117,7 @@ export class Jury {
     return Object.fromEntries(known);
   }
 
-  #judgeOf(kind: string): Pick<Model, 'score'> | undefined {
+  #judgeOf(kind: string): Pick<EnsembleModel, 'assess'> | undefined {
     return this.#sharedFor(kind) ?? this.ownFor(kind);
   }
 
@@ -120,13 +132,11 @@ export class Jury {
     while (this.#lessons.length > 0) {
       const lessons = this.#lessons.splice(0, LESSON_ITEMS);
       for (const [kind, labelled] of Map.groupBy(lessons, ({ item }) => item.kind)) {
-        await this.ownFor(kind)?.learn(labelled);
+        await this.ownFor(kind)?.learn(labelled, this.#lessonBudget());
         const heldOut = labelled.filter(({ isHeldOut }) => isHeldOut);
-        if (heldOut.length > 0) await this.#sharedFor(kind)?.learn(heldOut);
+        if (heldOut.length > 0) await this.#sharedFor(kind)?.learn(heldOut, this.#lessonBudget());
       }
     }
     this.#isStudying = false;
   }
 }
-
-const unknown = ({ length }: readonly unknown[]): Float64Array => new Float64Array(length).fill(Number.NaN);

@@ -37,6 +37,10 @@ export const CHILD_START_MS = 20_000;
  * take forever.
  */
 export const MODEL_LOAD_MS = 20_000;
+/** A large model gets one more millisecond to load for each of this many bytes. */
+export const MODEL_LOAD_BYTES_PER_MS = 4096;
+/** Milliseconds that a pool keeps its spare child after the last slow run. */
+export const SPARE_CHILD_MS = 60_000;
 /** Pause before a child that failed to start is started again, milliseconds. It doubles from the first value to the second. */
 export const CHILD_BACKOFF_MS_MIN = 100;
 export const CHILD_BACKOFF_MS_MAX = 10_000;
@@ -57,15 +61,16 @@ export const RUN_MS = 25;
 export const PROBE_MS = 10_000;
 /** Largest `timeoutPhase`, milliseconds. */
 export const MAX_TIMEOUT_PHASE_MS = 60_000;
+/** A voting window of this many time limits leaves room to find a slow record, and to vote on the other records of its block. */
+export const LIMITS_PER_WINDOW = 4;
 /** Maximum number of models of one agent for one kind. */
 export const MAX_MODELS_PER_KIND = 16;
-/**
- * Share of an opinion's time that each model has, if there are several. So a slow model loses its own vote and does not delay the
- * opinion.
- */
-export const MEMBER_TIME_SHARE = 0.8;
-/** Milliseconds after the deadline when a model that has not answered is given up. */
+/** Extra time for a caller with a single deadline, in which a late model can be named. Milliseconds. */
 export const LATE_ANSWER_MS = 100;
+/** A model that has answered no call for this long is down. Its records then abstain without a run of their own. Milliseconds. */
+export const SILENCE_IS_DOWN_MS = 30_000;
+/** The same for a server that only says that it is busy. Rate limits are often for a minute, so this is longer. */
+export const BUSY_IS_DOWN_MS = 90_000;
 /** Number of labelled proposals that models judge at once, and the time for them in milliseconds. No vote waits for this. */
 export const LESSON_ITEMS = 64;
 export const LEARNING_MS = 30_000;
@@ -73,8 +78,6 @@ export const LEARNING_MS = 30_000;
 export const MAX_LESSONS = 4096;
 /** Maximum number of modules of one agent. */
 export const MAX_MODULES = 32;
-/** Share of an opinion's time that modules have. So a slow module loses its own vote and does not delay the opinion. */
-export const MODULE_TIME_SHARE = 0.8;
 /** Largest weight of one module. The model has a weight of 1. */
 export const MAX_MODULE_WEIGHT = 10;
 /** Characters of a child's error output that are kept for messages. Older ones are dropped. */

@@ -1,11 +1,14 @@
 /** Modules: checks that the operator wrote. Their verdicts are added to the model's, each with a weight. */
 import { PqError } from '../errors.ts';
+import { reportFailures } from './assessment.ts';
+import type { Budget } from './budget.ts';
+import { CallQueue } from './call-queue.ts';
 import { MAX_MODULE_WEIGHT, MAX_MODULES } from './limits.ts';
 import type { ProposalData } from './proposals.ts';
 
 /** The time that a {@link Module} has. */
 export interface ModuleContext {
-  /** Time for all proposals of the block, milliseconds. Later verdicts are ignored. */
+  /** Time for this proposal, milliseconds. If the module is late, throws or returns no verdict, the proposal is not approved. */
   readonly deadlineMs: number;
 }
 
@@ -23,11 +26,12 @@ export type Module = (item: ProposalData, context: ModuleContext) => ModuleVerdi
 export interface ModuleSum {
   readonly weight: number;
   readonly rejectWeight: number;
+  /** True if a module was late, threw, or gave a malformed verdict. */
+  readonly hasFailed: boolean;
 }
 
 const VERDICTS: readonly unknown[] = ['approve', 'reject', 'abstain'];
 const FORM = `return { verdict: 'approve', 'reject' or 'abstain', weight: 0 to ${MAX_MODULE_WEIGHT} }`;
-const LATE = Symbol('late');
 
 /**
  * Weighted mean of the model's p (NaN if it could not judge) and the modules' verdicts, which count as p = 0 or 1. NaN if there
@@ -42,23 +46,16 @@ interface Entry {
   readonly module: Module | ModuleVerdict;
   /** The kinds that it is asked about; null for every kind. */
   readonly kinds: readonly string[] | null;
+  readonly calls: CallQueue;
 }
 
 const isAsked = ({ kinds }: Entry, kind: string): boolean => kinds === null || kinds.includes(kind);
 
 export class ModuleSet {
   readonly #modules = new Map<string, Entry>();
-  readonly #onProblem: (message: string) => void;
-  /** Problems that the listener knows, by module and cause. */
-  readonly #told = new Set<string>();
   #leftOut = 0;
 
-  /** Calls `onProblem` when a verdict is ignored, once for each module and cause. */
-  constructor(onProblem: (message: string) => void) {
-    this.#onProblem = onProblem;
-  }
-
-  /** Number of verdicts that were ignored because the module threw, was late, or gave a malformed verdict. */
+  /** Number of verdicts that are missing because the module threw, was late, or gave a malformed verdict. */
   get leftOut(): number {
     return this.#leftOut;
   }
@@ -76,7 +73,7 @@ export class ModuleSet {
         { name },
       );
     }
-    this.#modules.set(name, { module, kinds });
+    this.#modules.set(name, { module, kinds, calls: new CallQueue() });
   }
 
   get size(): number {
@@ -104,42 +101,43 @@ export class ModuleSet {
     return sumOf(verdicts);
   }
 
-  /** Asks every module about every item of its kinds, all at once. Resolves within the context's deadline. Never rejects. */
-  async ask(items: readonly ProposalData[], context: ModuleContext): Promise<ModuleSum[]> {
+  /** Asks every module about every item of its kinds. Null if load kept a module from answering in time. Never rejects. */
+  async ask(items: readonly ProposalData[], budget: Budget): Promise<ModuleSum[] | null> {
     const sums = new Map(Array.from(new Set(items.map(({ kind }) => kind)), (kind) => [kind, this.sumFor(kind)]));
     if (!sums.values().some((sum) => sum === null)) return items.map(({ kind }) => sums.get(kind)!);
-    const entries = [...this.#modules];
-    const asked = items.map(({ kind }) => entries.filter(([, entry]) => isAsked(entry, kind)));
-    let timer: NodeJS.Timeout | undefined;
-    const timeout = new Promise<typeof LATE>((resolve) => {
-      timer = setTimeout(() => resolve(LATE), context.deadlineMs);
-    });
-    const askOne = async (name: string, module: Entry['module'], item: ProposalData): Promise<ModuleVerdict | null> => {
-      if (typeof module !== 'function') return module;
-      try {
-        const given: unknown = await Promise.race([module(item, context), timeout]);
-        if (isVerdict(given)) return given;
-        if (given === LATE) this.#leaveOut(name, 'was late', `it has ${Math.floor(context.deadlineMs)} ms`);
-        else this.#leaveOut(name, 'returned no verdict', FORM);
-      } catch (error) {
-        // A module's failure does not affect the model.
-        this.#leaveOut(name, 'failed', String(error));
-      }
-      return null;
-    };
-    const given = await Promise.all(
-      items.map((item, i) => Promise.all(asked[i]!.map(([name, { module }]) => askOne(name, module, item)))),
+    const given = items.map((): (ModuleVerdict | null)[] => []);
+    const answered = await Promise.all(
+      Array.from(this.#modules, async ([name, entry]) => {
+        const places = [...items.keys()].filter((i) => isAsked(entry, items[i]!.kind));
+        const asked = places.map((i) => items[i]!);
+        const verdicts = await this.#askOne(name, entry, asked, budget);
+        for (const [i, verdict] of verdicts?.entries() ?? []) given[places[i]!]!.push(verdict);
+        return verdicts !== null;
+      }),
     );
-    clearTimeout(timer);
-    return given.map(sumOf);
+    return answered.includes(false) ? null : given.map(sumOf);
   }
 
-  #leaveOut(name: string, cause: 'was late' | 'returned no verdict' | 'failed', hint: string): void {
-    this.#leftOut += 1;
-    const key = `${cause} ${name}`;
-    if (this.#told.has(key)) return;
-    this.#told.add(key);
-    this.#onProblem(`The module "${name}" ${cause}, so it is left out: ${hint}.`);
+  /** One verdict for each item, or null where the module failed. */
+  async #askOne(
+    name: string,
+    { module, calls }: Entry,
+    items: readonly ProposalData[],
+    budget: Budget,
+  ): Promise<(ModuleVerdict | null)[] | null> {
+    if (typeof module !== 'function') return items.map(() => module);
+    const context = { deadlineMs: budget.limitMs };
+    const tasks = items.map((item) => async () => {
+      const given: unknown = await module(item, context);
+      if (isVerdict(given)) return given;
+      throw new PqError('MODULE_INVALID', `It returned no verdict: ${FORM}.`, { name });
+    });
+    const outcomes = await calls.each(tasks, budget);
+    const onFailure: Budget['onFailure'] = (failure) => {
+      this.#leftOut += 1;
+      budget.onFailure({ ...failure, source: `The module "${name}"` });
+    };
+    return reportFailures(outcomes, { ...budget, onFailure }) ? outcomes.map(({ answer }) => answer ?? null) : null;
   }
 }
 
@@ -156,5 +154,5 @@ function sumOf(verdicts: readonly (ModuleVerdict | null)[]): ModuleSum {
     weight += given.weight;
     if (given.verdict === 'reject') rejectWeight += given.weight;
   }
-  return { weight, rejectWeight };
+  return { weight, rejectWeight, hasFailed: verdicts.includes(null) };
 }

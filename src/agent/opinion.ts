@@ -14,6 +14,8 @@ export interface Opinion {
   readonly verdicts: Uint8Array;
   /** P(should be rejected) per proposal, 0 … 1; 0.5 where nothing could judge it. */
   readonly p: Float64Array;
+  /** 1 for each proposal on which a model or module was late or failed. Absent if there is none. */
+  readonly failed?: Uint8Array;
 }
 
 /** p ≤ 1 − t approves, p ≥ t rejects. Any other p abstains, NaN included. */

@@ -103,7 +103,7 @@ describe('an opinion', () => {
     expect((await made.validateProposal(BAD))?.verdict).toBe('abstain');
   });
 
-  test('is lost, and nothing else, when a model fails', async () => {
+  test('abstains when a model fails', async () => {
     const made = agent();
     made.addModel({
       name: 'broken',
@@ -111,16 +111,17 @@ describe('an opinion', () => {
       sha256: '00',
       score: () => Promise.reject(new Error('out of order')),
     });
-    expect(await made.opine([GOOD])).toBeNull();
+    expect([...(await made.opine([GOOD]))!.verdicts]).toEqual([VERDICT.ABSTAIN]);
     expect(made.stats()).toMatchObject({ scored: 0, failed: 1, lastError: 'out of order' });
+    expect(await made.validateProposal(GOOD)).toBeNull();
   });
 
-  test('that is late is none; the model is started again and judges the next', async () => {
+  test('on a record that is late abstains; the model is started again and judges the next', async () => {
     const made = agent();
     await made.loadModel(write(slowForBigAmounts(), { kind: 'transaction', input: ['log1p(amount)'] }));
     const quick = transaction({ amount: 1 });
     expect((await made.opine([quick]))?.p[0]).toBe(0.5);
-    expect(await made.opine([transaction({ amount: 1e12 })], 300)).toBeNull();
+    expect((await made.opine([transaction({ amount: 1e12 })], 300, 0, 30_000))?.failed).toEqual(Uint8Array.of(1));
     expect(made.stats()).toMatchObject({ scored: 1, late: 1 });
     expect((await made.opine([quick]))?.p[0]).toBe(0.5);
     expect(made.stats()).toMatchObject({ scored: 2, late: 1, restarts: 1, failed: 0 });
@@ -130,11 +131,11 @@ describe('an opinion', () => {
   test('that waits behind a late one is formed by the new child, if its own time allows', async () => {
     const made = agent();
     await made.loadModel(write(slowForBigAmounts(), { kind: 'transaction', input: ['log1p(amount)'] }));
-    const late = made.opine([transaction({ amount: 1e12 })], 300);
+    const late = made.opine([transaction({ amount: 1e12 })], 300, 0, 30_000);
     const patient = made.opine([transaction({ amount: 1 })]);
-    const hasty = made.opine([transaction({ amount: 1 })], 100);
+    const hasty = made.opine([transaction({ amount: 1 })], 50, 0, 50);
     expect(await hasty).toBeNull();
-    expect(await late).toBeNull();
+    expect((await late)?.failed).toEqual(Uint8Array.of(1));
     expect((await patient)?.p[0]).toBe(0.5);
     expect(made.stats()).toMatchObject({ scored: 1, late: 2, restarts: 1 });
   });
@@ -302,11 +303,10 @@ describe('modules', () => {
     expect([...opinion!.verdicts]).toEqual([VERDICT.REJECT, VERDICT.APPROVE]);
   });
 
-  test('that throw, lie about their weight or never answer are left out, counted, and named once to the operator', async () => {
+  test('that throw, lie about their weight or never answer prevent an approval, and are counted and named once to the operator', async () => {
     const made = agent();
     const problems: string[] = [];
     made.onProblem((message) => problems.push(message));
-    made.configure({ timeoutPhase: 500 });
     made.addModel(SELF);
     made.addModule('throws', () => {
       throw new Error('no');
@@ -315,15 +315,15 @@ describe('modules', () => {
     made.addModule('heavy', verdict('reject', 1e9));
     made.addModule('nonsense', (() => 'reject') as unknown as () => ModuleVerdict);
     made.addModule('hangs', () => new Promise<ModuleVerdict>(() => undefined));
-    expect((await made.validateProposal(GOOD))?.p).toBeCloseTo(sigmoid(-4), 12);
-    expect(made.stats()).toMatchObject({ scored: 1, modulesLeftOut: 5 });
-    await made.validateProposal(GOOD);
+    expect((await made.opine([GOOD], 50, 0, 30_000))?.verdicts).toEqual(Uint8Array.of(VERDICT.ABSTAIN));
+    expect(made.stats()).toMatchObject({ failed: 1, modulesLeftOut: 5 });
+    expect((await made.opine([BAD], 50, 0, 30_000))?.p[0]).toBeCloseTo(sigmoid(4), 12);
     expect(problems.sort()).toEqual([
-      expect.stringMatching(/^The module "hangs" was late, .* 400 ms\.$/),
-      expect.stringMatching(/^The module "heavy" returned no verdict, .* weight: 0 to 10 }\.$/),
-      expect.stringMatching(/^The module "nonsense" returned no verdict, /),
-      expect.stringMatching(/^The module "rejects" failed, .*: Error: no\.$/),
-      expect.stringMatching(/^The module "throws" failed, .*: Error: no\.$/),
+      expect.stringMatching(/^The module "hangs" needed more than 50 ms/),
+      expect.stringMatching(/^The module "heavy" failed: It returned no verdict: .* weight: 0 to 10 }\./),
+      expect.stringMatching(/^The module "nonsense" failed: It returned no verdict/),
+      expect.stringMatching(/^The module "rejects" failed: no\./),
+      expect.stringMatching(/^The module "throws" failed: no\./),
     ]);
   });
 

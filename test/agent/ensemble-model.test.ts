@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { Model } from '../../src/agent/model.ts';
 import { EnsembleModel } from '../../src/agent/pooling/ensemble-model.ts';
 import { doesSharedHelp, SharedOrOwn } from '../../src/agent/pooling/shared-or-own.ts';
+import { budgetOf } from './budget.ts';
 import { transaction } from './fixtures.ts';
 
 const ITEMS = [transaction({ amount: 1 }), transaction({ amount: 2 })];
@@ -18,19 +19,21 @@ const knows = (name: string, sure: number, rest?: Partial<Model>): Model =>
 const labelled = (count: number) =>
   Array.from({ length: count }, (_, i) => ({ item: i % 2 === 0 ? BAD : ITEMS[0]!, reject: i % 2 === 0 }));
 
-test('an ensemble votes without its members that hang, throw, answer late, say NaN or answer with nonsense', async () => {
+test('an ensemble with a member that throws or answers with nonsense can reject, but not approve', async () => {
   const pooled = new EnsembleModel([
-    says('good', 0.2),
-    model('hangs', () => new Promise(() => undefined)),
+    knows('good', 0.8),
     model('throws', () => Promise.reject(new Error('out of order'))),
-    model('late', async () => null),
     says('unsure', Number.NaN),
-    model('short', async () => new Float64Array(1)),
+    model('long', async () => new Float64Array(3)),
   ]);
-  for (let i = 0; i < 2; i += 1) expect([...(await pooled.score(ITEMS, 50))!]).toEqual([0.2, 0.2]);
-  for (let i = 0; i < 2; i += 1) await pooled.score(ITEMS, 50);
+  expect([...(await pooled.score([ITEMS[0]!, BAD], 30_000))!]).toEqual([Number.NaN, 0.8]);
   const problems = pooled.problems().map((problem) => `${problem.model} ${problem.cause}`);
-  expect(problems).toEqual(['hangs late', 'throws late', 'late late', 'short late']);
+  expect(problems).toEqual(['throws failure', 'long failure']);
+});
+
+test('an ensemble votes without a member that has no opinion', async () => {
+  const pooled = new EnsembleModel([says('good', 0.2), says('unsure', Number.NaN)]);
+  expect([...(await pooled.score(ITEMS, 30_000))!]).toEqual([0.2, 0.2]);
 });
 
 test('an ensemble without any answer is late, or fails with the error of a member', async () => {
@@ -40,18 +43,13 @@ test('an ensemble without any answer is late, or fails with the error of a membe
   await expect(new EnsembleModel([late, broken]).score(ITEMS, 50)).rejects.toThrow('out of order');
 });
 
-test('a member that fails again and again is asked less and less, and counts again once it works', async () => {
-  let [asked, isBroken] = [0, true];
-  const moody = model('moody', async (items) => {
-    asked += 1;
-    return isBroken ? null : new Float64Array(items.length).fill(0.4);
-  });
+test('a member that failed again and again counts as soon as it works', async () => {
+  let isBroken = true;
+  const moody = model('moody', async (items) => (isBroken ? null : new Float64Array(items.length).fill(0.4)));
   const pooled = new EnsembleModel([says('good', 0.2), moody]);
-  for (let i = 0; i < 100; i += 1) await pooled.score(ITEMS, 50);
-  expect(asked).toBeLessThan(8);
+  for (let i = 0; i < 100; i += 1) await pooled.score(ITEMS, 30_000);
   isBroken = false;
-  for (let i = 0; i < 64; i += 1) await pooled.score(ITEMS, 50);
-  expect((await pooled.score(ITEMS, 50))![0]).toBeGreaterThan(0.25);
+  expect((await pooled.score(ITEMS, 30_000))![0]).toBeGreaterThan(0.25);
   expect(pooled.problems()).toEqual([]);
 });
 
@@ -99,14 +97,14 @@ test("a shared model votes beside the agent's own model only while this judges h
     },
   };
   const contest = new SharedOrOwn(shared, () => says('own', 0.4));
-  const pOf = async () => (await contest.score([BAD], 50))![0]!;
+  const pOf = async () => (await contest.assess([BAD], budgetOf()))!.p[0]!;
   expect([contest.isShared, await pOf()]).toEqual([false, 0.4]);
-  await contest.learn(labelled(8));
+  await contest.learn(labelled(8), budgetOf());
   [state, sure] = ['second', 0.99];
   await contest.compare();
   // Five of each label are needed.
   expect(contest.isShared).toBe(false);
-  await contest.learn(labelled(2));
+  await contest.learn(labelled(2), budgetOf());
   expect([contest.isShared, await pOf()]).toEqual([true, expect.closeTo(0.89, 2)]);
   [state, sure] = ['third', 0.1];
   expect(await pOf()).toBe(0.4);
@@ -116,9 +114,9 @@ test("a shared model votes beside the agent's own model only while this judges h
 
 test('a shared model votes alone for an agent without models of its own', async () => {
   const contest = new SharedOrOwn(knows('shared', 0.9), () => undefined);
-  expect((await contest.score([BAD], 50))![0]).toBeNaN();
-  await contest.learn(labelled(20));
-  expect((await contest.score([BAD], 50))![0]).toBe(0.9);
+  expect((await contest.assess([BAD], budgetOf()))!.p[0]).toBeNaN();
+  await contest.learn(labelled(20), budgetOf());
+  expect((await contest.assess([BAD], budgetOf()))!.p[0]).toBe(0.9);
 });
 
 /** 20 proposals, the first `right` of them judged rightly with p or 1 − p. */

@@ -1,75 +1,52 @@
 import { createHash } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
-import { PqError } from '../../errors.ts';
-import { type Calibration, calibrate, fitPlatt, logit, parseCalibration } from '../calibration.ts';
-import { FairQueue } from '../fair-queue.ts';
-import { FieldReader, WHOLE_RECORD } from '../features/fields.ts';
-import { MAX_CARD_BYTES, MAX_LLM_CALLS, MAX_QUEUED_RUNS, MAX_RECORD_CHARACTERS } from '../limits.ts';
+import { isPqError, PqError } from '../../errors.ts';
+import { reportFailures } from '../assessment.ts';
+import { type Budget, errorText, failureText, withinDeadline } from '../budget.ts';
+import { calibrate, fitScaledPlatt, logit, parseCalibration } from '../calibration.ts';
+import { CallQueue, type Outcome, Retry, type Task } from '../call-queue.ts';
+import { FieldReader, type Row, type Unread, WHOLE_RECORD } from '../features/fields.ts';
+import { MAX_CARD_BYTES, MAX_RECORD_CHARACTERS } from '../limits.ts';
 import type { Model } from '../model.ts';
 import { brierOfCard, parseCard, parseJson } from '../onnx/card.ts';
 import { readBounded } from '../onnx/parse.ts';
 import { ANY_KIND, type ProposalData } from '../proposals.ts';
 import { type LabelledRecord, labelledItem } from '../training/labelled-records.ts';
-import { askYesOrNo, type Endpoint } from './endpoint.ts';
+import { checkConfig, DEFAULT_CALLS, type LLMModelConfig, unknownFieldsText } from './config.ts';
+import { askYesOrNo } from './endpoint.ts';
 import { promptOf } from './prompt.ts';
-
-/** The endpoint of a language model, and the question that it answers. */
-export interface LLMModelConfig extends Endpoint {
-  /** A question about one record. "yes" means that the record should be rejected. */
-  readonly question: string;
-  /** Default: records of every kind. */
-  readonly kind?: string;
-  /** Maximum number of concurrent calls, 1 … 64; default 4. */
-  readonly calls?: number;
-  /** The calibration that {@link LLMModel.calibrate} fits. */
-  readonly calibration?: Calibration;
-  readonly metrics?: { readonly brier: number; readonly heldOut: number };
-}
 
 /** Minimum number of labelled records for each label. */
 const MIN_LABELLED = 20;
-/** Time for one answer while calibrating, milliseconds. */
-const CALIBRATION_CALL_MS = 60_000;
-const DEFAULT_CALLS = 4;
-/** Owner of the calls that do not come from a validator's proposals. */
-const OPERATOR = -1;
-/** Whoever wrote a model's file chose the endpoint, too: it must not get the operator's other secrets, such as `PQ_PASSWORD`. */
-const KEY_VARIABLE = /^PQ_LLM_KEY\w*$/;
+/** Time for one answer when no vote waits for it, milliseconds. */
+const OFFLINE_CALL_MS = 60_000;
+/** Time for the call that makes a server load its model, milliseconds. */
+const WARM_UP_MS = 120_000;
+const RECORD_FIELD = { path: WHOLE_RECORD, wants: 'text', isOptional: false } as const;
 
-interface Call {
-  readonly owner: number;
-  readonly record: string;
-  readonly signal: AbortSignal;
-  readonly resolve: (answer: Promise<number> | null) => void;
-}
-
-function checkConfig(config: LLMModelConfig): void {
-  const { url, model, question, calls = DEFAULT_CALLS, keyVariable } = config;
-  const refuse = (field: string, wanted: string): never => {
-    throw new PqError('MODEL_CARD', `"${field}" of an LLMModel must be ${wanted}.`, { field });
-  };
-  if (typeof url !== 'string' || !/^https?:\/\/\S+$/.test(url))
-    refuse('url', 'that of the endpoint, such as http://127.0.0.1:8080/v1');
-  if (typeof model !== 'string' || model === '') refuse('model', 'the name that the endpoint knows the model by');
-  if (typeof question !== 'string' || question.trim() === '')
-    refuse('question', 'a question that "yes" answers if a record should be rejected');
-  if (!Number.isInteger(calls) || calls < 1 || calls > MAX_LLM_CALLS)
-    refuse('calls', `a number of 1 to ${MAX_LLM_CALLS}`);
-  if (keyVariable !== undefined && !KEY_VARIABLE.test(String(keyVariable)))
-    refuse('keyVariable', 'the name of an environment variable that begins with PQ_LLM_KEY');
+/** The records behind a calibration. */
+export interface CalibrationCounts {
+  /** Records that the model answered on. */
+  readonly fitted: number;
+  /** Records of the model's kind that got no answer. */
+  readonly unanswered: number;
+  /** Why one of these got none; null if there are none. */
+  readonly reason: string | null;
 }
 
 /**
- * A language model that reads each record as text. It runs behind any OpenAI-compatible endpoint that returns log-probabilities.
- * It abstains on records that it does not answer in time.
+ * A language model that reads each record as text. It runs behind any OpenAI-compatible endpoint. It abstains on a record that it does not
+ * answer with yes or no.
  */
 export class LLMModel implements Model {
   readonly name: string;
   readonly kind: string;
-  readonly #reader = new FieldReader([{ path: WHOLE_RECORD, wants: 'text', isOptional: false }]);
-  readonly #queue = new FairQueue<Call>();
+  readonly #reader = new FieldReader([RECORD_FIELD], tooLong);
+  readonly #calls: CallQueue;
   #config: LLMModelConfig;
-  #running = 0;
+  #warmingUp: Promise<void> | null = null;
+  /** Why a record of the last list got no answer; null if all got one. */
+  #failure: string | null = null;
 
   /** Throws `MODEL_CARD` with the field that is wrong. */
   constructor(config: LLMModelConfig, name = `llm ${config.model}`) {
@@ -78,6 +55,11 @@ export class LLMModel implements Model {
     this.name = name;
     this.kind = kind;
     this.#config = config;
+    this.#calls = new CallQueue({
+      maxCalls: config.calls ?? DEFAULT_CALLS,
+      drained: (signal) => this.warmUp(signal),
+      isLoading: () => this.#warmingUp !== null,
+    });
   }
 
   /** Reads a configuration from a JSON file. Throws `MODEL_FILE_MISSING`, `MODEL_CARD`. */
@@ -93,9 +75,10 @@ export class LLMModel implements Model {
 
   /** Hash of the configuration without the address, because the same model may run elsewhere. */
   get sha256(): string {
-    const { model, question, kind, calibration } = this.#config;
+    const { model, question, kind, calibration, body, answer } = this.#config;
+    const form = body === undefined && answer === undefined ? [] : [body, answer];
     return createHash('sha256')
-      .update(JSON.stringify([model, question, kind, calibration]))
+      .update(JSON.stringify([model, question, kind, calibration, ...form]))
       .digest('hex');
   }
 
@@ -108,7 +91,8 @@ export class LLMModel implements Model {
   }
 
   problem(): string | null {
-    return this.#reader.problem();
+    const problems = [this.#failure ?? this.#reader.problem(), unknownFieldsText(this.#config)];
+    return problems.filter((text) => text !== null).join('. It ') || null;
   }
 
   /** Writes the configuration and its calibration to a file, but not the key of the endpoint. */
@@ -121,9 +105,41 @@ export class LLMModel implements Model {
    * every call failed.
    */
   async score(items: readonly ProposalData[], deadlineMs: number, owner?: number): Promise<Float64Array | null> {
-    const calibration = this.#config.calibration ?? parseCalibration({ method: 'none' });
-    const p = await this.#outputs(items, AbortSignal.timeout(Math.max(1, Math.ceil(deadlineMs))), owner);
-    return p?.map((output) => calibrate(calibration, 'probability', output)) ?? null;
+    return this.#reader.score(items, async (rows) => {
+      const outputs = await this.#outputsWithin(rows, deadlineMs, owner);
+      return outputs?.map((output) => this.#calibrated(output)) ?? null;
+    });
+  }
+
+  /** @internal */
+  scoreEach(items: readonly ProposalData[], budget: Budget): Promise<Float64Array | null> {
+    return this.#reader.score(items, async (rows) => {
+      const outcomes = await this.#ask(rows, budget);
+      if (!reportFailures(outcomes, budget)) return null;
+      return Float64Array.from(outcomes, ({ answer = Number.NaN }) => this.#calibrated(answer));
+    });
+  }
+
+  /**
+   * Makes one call that nobody cancels, at the start and after a late answer. Ollama loads a model when it is first asked, and stops loading
+   * when the caller leaves. The answer also shows that the server is done with the calls that were cancelled. Never rejects.
+   * @internal
+   */
+  warmUp(signal: AbortSignal): Promise<void> {
+    this.#warmingUp ??= this.#askPatiently(signal).finally(() => {
+      this.#warmingUp = null;
+    });
+    return this.#warmingUp;
+  }
+
+  async #askPatiently(signal: AbortSignal): Promise<void> {
+    const context = { signal: AbortSignal.any([signal, AbortSignal.timeout(WARM_UP_MS)]), attempt: 0 };
+    try {
+      await askYesOrNo(this.#config, promptOf(this.#config.question, '{}'), context);
+    } catch (thrown) {
+      const error = thrown instanceof Retry ? thrown.cause : thrown;
+      if (isPqError(error, 'MODEL_ENDPOINT')) this.#failure = failureText({ cause: 'error', error }, WARM_UP_MS);
+    }
   }
 
   /**
@@ -131,22 +147,22 @@ export class LLMModel implements Model {
    * probability of fraud. The model uses the calibration from now on; {@link save} stores it. Throws `MODEL_LABELS` with fewer
    * than 20 answers for a label, `MODEL_ENDPOINT`.
    */
-  async calibrate(records: readonly LabelledRecord[]): Promise<void> {
+  async calibrate(records: readonly LabelledRecord[]): Promise<CalibrationCounts> {
     const labelled = records.map(labelledItem).filter(({ item }) => this.kind === ANY_KIND || item.kind === this.kind);
-    const signal = AbortSignal.timeout(CALIBRATION_CALL_MS * Math.max(1, labelled.length));
-    const outputs = await this.#outputs(
+    const outputs = await this.#reader.score(
       labelled.map(({ item }) => item),
-      signal,
-      OPERATOR,
-      Number.POSITIVE_INFINITY,
+      (rows) => this.#outputsWithin(rows, OFFLINE_CALL_MS * rows.length),
     );
     const known = labelled.flatMap(({ reject }, i) => {
       const output = outputs?.[i] ?? Number.NaN;
       return Number.isFinite(output) ? [{ odds: logit(output), label: Number(reject) }] : [];
     });
+    const unanswered = labelled.length - known.length;
+    const cause = this.#failure ?? `reads no record of more than ${MAX_RECORD_CHARACTERS} characters`;
+    const reason = unanswered === 0 ? null : `The model ${cause}.`;
     const rejected = known.filter(({ label }) => label === 1).length;
     if (Math.min(rejected, known.length - rejected) < MIN_LABELLED) {
-      const message = `The model answered on ${rejected} records to reject and ${known.length - rejected} to approve: a calibration needs ${MIN_LABELLED} of each.`;
+      const message = `The model answered on ${rejected} records to reject and ${known.length - rejected} to approve: a calibration needs ${MIN_LABELLED} of each.${reason === null ? '' : ` ${reason}`}`;
       throw new PqError('MODEL_LABELS', message, { rejected, approved: known.length - rejected });
     }
     // Takes half of each label, whatever the order of the records.
@@ -158,72 +174,47 @@ export class LLMModel implements Model {
     const calibration = { method: 'platt', ...plattOf(known) } as const;
     const metrics = { brier: Number(brier.toFixed(4)), heldOut: heldOut.length };
     this.#config = { ...this.#config, calibration, metrics };
+    return { fitted: known.length, unanswered, reason };
   }
 
-  /** P(yes) for each item. A failed call counts as a missing answer, unless all calls failed. */
-  async #outputs(
-    items: readonly ProposalData[],
-    signal: AbortSignal,
-    owner = OPERATOR,
-    mostWaiting: number = MAX_QUEUED_RUNS,
-  ): Promise<Float64Array | null> {
-    const output = new Float64Array(items.length).fill(Number.NaN);
-    const errors: unknown[] = [];
-    let answered = 0;
-    const isOver = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
-    const asked = this.#reader.score(items, async (rows) => {
-      const answers = rows.map(async ([record], i) => {
-        if ((record as string).length > MAX_RECORD_CHARACTERS || this.#queue.sizeOf(owner) >= mostWaiting) return;
-        try {
-          const p = await this.#ask(record as string, signal, owner);
-          if (p === null) return;
-          answered += 1;
-          output[i] = p;
-        } catch (error) {
-          if (!signal.aborted) errors.push(error);
-        }
-      });
-      await Promise.race([Promise.all(answers), isOver]);
-      return output.slice(0, rows.length);
-    });
-    const p = await asked;
-    if (answered > 0 || items.length === 0) return p;
+  #calibrated(output: number): number {
+    return calibrate(this.#config.calibration ?? parseCalibration({ method: 'none' }), 'probability', output);
+  }
+
+  /** P(yes) for each row, or NaN. If the model answered nothing, throws the error of the endpoint, or returns null if it was only late. */
+  async #outputsWithin(rows: readonly Row[], totalMs: number, owner?: number): Promise<Float64Array | null> {
+    const times = { limitMs: Math.min(totalMs, OFFLINE_CALL_MS), totalMs, owner };
+    const { result: outcomes } = await withinDeadline(times, (budget) => this.#ask(rows, budget));
+    const errors = outcomes.map(({ failure, busy }) => failure?.error ?? busy).filter((error) => error !== undefined);
+    const outputs = Float64Array.from(outcomes, ({ answer = Number.NaN }) => answer);
+    if (outputs.some(Number.isFinite) || errors.some((error) => isPqError(error, 'MODEL_NO_ANSWER'))) return outputs;
     if (errors.length > 0) throw errors[0];
-    return signal.aborted ? null : p;
+    return null;
   }
 
-  async #ask(record: string, signal: AbortSignal, owner: number): Promise<number | null> {
-    const { promise, resolve } = Promise.withResolvers<Promise<number> | null>();
-    this.#queue.push(owner, { owner, record, signal, resolve });
-    this.#pump();
-    return promise;
-  }
-
-  /** Starts calls until the maximum number is running. Owners take turns. */
-  #pump(): void {
-    while (this.#running < (this.#config.calls ?? DEFAULT_CALLS)) {
-      const call = this.#queue.shift();
-      if (call === undefined) return;
-      if (call.signal.aborted) {
-        call.resolve(null);
-        continue;
-      }
-      this.#running += 1;
-      const answer = askYesOrNo(this.#config, promptOf(this.#config.question, call.record), call.signal);
-      const startedMs = performance.now();
-      const done = (): void => {
-        this.#queue.charge(call.owner, performance.now() - startedMs);
-        this.#running -= 1;
-        this.#pump();
-      };
-      answer.then(done, done);
-      call.resolve(answer);
-    }
+  async #ask(rows: readonly Row[], budget: Budget): Promise<readonly Outcome<number>[]> {
+    const tasks = rows.map(([record]): Task<number> => {
+      return (context) => askYesOrNo(this.#config, promptOf(this.#config.question, record as string), context);
+    });
+    const outcomes = await this.#calls.each(tasks, budget);
+    const missed = outcomes.find(({ answer }) => answer === undefined);
+    this.#failure = missed === undefined ? null : missedText(missed, budget);
+    return outcomes;
   }
 }
 
+function missedText({ failure, busy }: Outcome<number>, { limitMs }: Budget): string {
+  if (failure !== undefined) return failureText(failure, limitMs);
+  return busy === undefined ? 'did not answer every record in time' : `is busy: ${errorText(busy).replace(/\.$/, '')}`;
+}
+
+function tooLong([record]: Row): Unread | null {
+  if ((record as string).length <= MAX_RECORD_CHARACTERS) return null;
+  return { ...RECORD_FIELD, problem: `has more than ${MAX_RECORD_CHARACTERS} characters` };
+}
+
 function plattOf(known: readonly { readonly odds: number; readonly label: number }[]): { a: number; b: number } {
-  return fitPlatt(
+  return fitScaledPlatt(
     known.map(({ odds }) => odds),
     known.map(({ label }) => label),
   );

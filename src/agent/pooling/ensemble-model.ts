@@ -1,7 +1,9 @@
-/** Pools several models into one. Each is weighted by how well it judged labelled proposals. Models that are late or fail are left out. */
+/** Pools several models into one. Each is weighted by how well it judged labelled proposals. */
 import { createHash } from 'node:crypto';
 import { PqError } from '../../errors.ts';
-import { LATE_ANSWER_MS, LEARNING_MS, MAX_MODELS_PER_KIND, MEMBER_TIME_SHARE } from '../limits.ts';
+import { type Assessment, assess, GAP, mergeGaps } from '../assessment.ts';
+import { type Budget, failureText, withinDeadline } from '../budget.ts';
+import { LATE_ANSWER_MS, LEARNING_MS, MAX_MODELS_PER_KIND } from '../limits.ts';
 import type { LabelledItem, Model } from '../model.ts';
 import { ANY_KIND, type ProposalData } from '../proposals.ts';
 import { pooledOpinion, weightsOf } from './pooled-opinion.ts';
@@ -24,7 +26,7 @@ export interface ModelStanding {
 /** A problem that keeps one model from judging, or from judging well. */
 export interface ModelProblem {
   readonly model: string;
-  readonly cause: 'drift' | 'late' | 'records';
+  readonly cause: 'drift' | 'failure' | 'records';
   /** For people. */
   readonly message: string;
 }
@@ -32,16 +34,14 @@ export interface ModelProblem {
 interface Member {
   readonly model: Model;
   readonly record: TrackRecord;
-  /** How many times in a row it was late or failed. */
-  misses: number;
-  /** Number of opinions that are formed without it before it is asked again. */
-  pause: number;
+  /** How it failed when it was last asked; null if it did not. */
+  failure: string | null;
 }
 
-/** Longest pause of a member that fails again and again, in opinions. */
-const LONGEST_PAUSE = 63;
-
-/** Several models as one. Each is weighted by how well it judged labelled proposals. Models that are late or fail are left out. */
+/**
+ * Several models as one. Each is weighted by how well it judged labelled proposals. If one is late or fails on a proposal, the others can
+ * reject that proposal but cannot approve it.
+ */
 export class EnsembleModel implements Model {
   readonly name: string;
   readonly #members: Member[] = [];
@@ -84,51 +84,72 @@ export class EnsembleModel implements Model {
       const message = `At most ${MAX_MODELS_PER_KIND} models judge one kind: remove the worst.`;
       throw new PqError('MODEL_MANY', message, { limit: MAX_MODELS_PER_KIND });
     }
-    this.#members.push({ model, record: new TrackRecord(model.brier), misses: 0, pause: 0 });
+    this.#members.push({ model, record: new TrackRecord(model.brier), failure: null });
   }
 
-  /** See {@link Model}. Null if all models were late. Throws a model's error if no model gave an answer. */
+  /**
+   * See {@link Model}. If a model is late or fails on an item, the item gets NaN unless the others lean towards rejection. If that leaves no
+   * p at all, throws the error of a model, or returns null if they were only late.
+   */
   async score(items: readonly ProposalData[], deadlineMs: number, owner?: number): Promise<Float64Array | null> {
-    const isAlone = this.#members.length === 1;
-    const limitMs = isAlone ? deadlineMs : MEMBER_TIME_SHARE * deadlineMs;
-    const errors: unknown[] = [];
-    const answers = await Promise.all(
-      this.#asked().map(async (member) => {
-        const p = await answerOf(member.model, items, limitMs, owner).catch((error: unknown) => {
-          errors.push(error);
-          return null;
-        });
-        member.misses = p === null ? member.misses + 1 : 0;
-        member.pause = p === null ? Math.min(LONGEST_PAUSE, 2 ** member.misses - 1) : 0;
-        return { member, p };
-      }),
-    );
-    const heard = answers.flatMap(({ member, p }) => (p === null ? [] : [{ record: member.record, p }]));
-    if (heard.length === 0 && errors.length > 0) throw errors[0];
-    if (heard.length === 0) return null;
-    const voices = heard.filter(({ record }) => !record.hasDrifted);
+    const times = { limitMs: deadlineMs, totalMs: deadlineMs + LATE_ANSWER_MS, owner };
+    const { result, errors } = await withinDeadline(times, (budget) => this.assess(items, budget));
+    if (result?.gaps === undefined) return result?.p ?? null;
+    const { gaps } = result;
+    const p = result.p.map((value, i) => (gaps[i]! >= GAP.UNREADABLE && value <= 0.5 ? Number.NaN : value));
+    if (p.some(Number.isFinite) || gaps.some((gap) => gap !== GAP.FAILED)) return p;
+    if (errors.length > 0) throw errors[0];
+    return null;
+  }
+
+  /** See {@link Model}. A model that has drifted does not vote, so it is not asked. @internal */
+  async assess(items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {
+    const voting = this.#members.filter(({ record }) => !record.hasDrifted);
+    const answers = await Promise.all(voting.map((member) => this.#ask(member, items, budget)));
+    if (!answers.every((answer) => answer !== null)) return null;
     // One voice has nothing to be pooled or compared with.
-    if (heard.length === 1 && voices.length === 1) return heard[0]!.p;
-    return Float64Array.from(items, (_, i) => {
-      this.#compare(heard.map(({ p }) => p[i]!));
-      return pooledOpinion(voices.map(({ p, record }) => ({ p: p[i]!, loss: record.loss })));
+    if (answers.length === 1) return answers[0]!;
+    const p = Float64Array.from(items, (_, i) => {
+      this.#compare(answers.map((answer) => answer.p[i]!));
+      return pooledOpinion(voting.map(({ record }, place) => ({ p: answers[place]!.p[i]!, loss: record.loss })));
     });
+    return { p, gaps: voting.length === 0 ? new Uint8Array(items.length).fill(GAP.SILENT) : mergeGaps(answers) };
+  }
+
+  async #ask(member: Member, items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {
+    let text: string | null = null;
+    const onFailure: Budget['onFailure'] = (failure) => {
+      text ??= failureText(failure, budget.limitMs);
+      budget.onFailure(failure);
+    };
+    const answer = await assess(member.model, items, { ...budget, onFailure });
+    if (answer !== null || text !== null) member.failure = text;
+    return answer;
   }
 
   /** Lets every model judge labelled proposals. The scores set the weights, and show whether a model has drifted. @internal */
-  async learn(labelled: readonly LabelledItem[]): Promise<void> {
+  async learn(labelled: readonly LabelledItem[], budget?: Budget): Promise<void> {
+    if (budget === undefined) {
+      await withinDeadline({ limitMs: LEARNING_MS }, (made) => this.learn(labelled, made));
+      return;
+    }
     const items = labelled.map(({ item }) => item);
     await Promise.all(
       this.#members.map(async ({ model, record }) => {
+        const answer = await assess(model, items, budget);
+        for (const [i, { reject }] of labelled.entries()) record.add(answer?.p[i] ?? Number.NaN, reject);
         try {
-          const p = await answerOf(model, items, LEARNING_MS);
-          for (const [i, { reject }] of labelled.entries()) record.add(p?.[i] ?? Number.NaN, reject);
           await model.learn?.(labelled);
         } catch {
           // A failing model is noticed when it votes.
         }
       }),
     );
+  }
+
+  /** @internal */
+  async warmUp(signal: AbortSignal): Promise<void> {
+    await Promise.all(this.#members.map(({ model }) => model.warmUp?.(signal)));
   }
 
   /** The expected time of its fastest model. @internal */
@@ -148,13 +169,11 @@ export class EnsembleModel implements Model {
 
   /** @internal */
   problems(): ModelProblem[] {
-    return this.#members.flatMap(({ model, record, misses }): ModelProblem[] => {
-      const isLeftOut = this.#members.length > 1 && misses > 1;
-      const late = isLeftOut ? `was late or failed ${misses} times in a row: the others vote without it` : null;
+    return this.#members.flatMap(({ model, record, failure }): ModelProblem[] => {
       const [cause, problem] =
         [
           ['drift', record.problem()] as const,
-          ['late', late] as const,
+          ['failure', failure] as const,
           ['records', model.problem?.() ?? null] as const,
         ].find(([, text]) => text !== null) ?? [];
       return cause === undefined ? [] : [{ cause, model: model.name, message: `The model ${model.name} ${problem}.` }];
@@ -177,41 +196,10 @@ export class EnsembleModel implements Model {
     };
   }
 
-  /** Members whose pause is over, or all members if there are none. */
-  #asked(): readonly Member[] {
-    const asked = this.#members.filter((member) => member.pause === 0);
-    for (const member of this.#members) if (member.pause > 0) member.pause -= 1;
-    return asked.length > 0 ? asked : this.#members;
-  }
-
   #compare(p: readonly number[]): void {
     const known = p.filter(Number.isFinite);
     if (known.length < 2) return;
     this.#spreads += Math.max(...known) - Math.min(...known);
     this.#compared += 1;
-  }
-}
-
-/**
- * Asks one model, which should keep the deadline itself. If it does not, it is given up a little later. An answer of a wrong
- * length is an error.
- */
-async function answerOf(
-  model: Model,
-  items: readonly ProposalData[],
-  limitMs: number,
-  owner?: number,
-): Promise<Float64Array | null> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<null>((resolve) => {
-    timer = setTimeout(resolve, limitMs + LATE_ANSWER_MS, null);
-  });
-  try {
-    const p = await Promise.race([model.score(items, limitMs, owner), late]);
-    if (p === null || p.length === items.length) return p;
-    const message = `The model ${model.name} gave ${p.length} numbers for ${items.length} proposals.`;
-    throw new PqError('MODEL_OUTPUT', message, { given: p.length, wanted: items.length });
-  } finally {
-    clearTimeout(timer);
   }
 }

@@ -1,3 +1,5 @@
+import { type Assessment, assess, GAP, mergeGaps, unknown } from '../assessment.ts';
+import type { Budget } from '../budget.ts';
 import type { LabelledItem, Model } from '../model.ts';
 import type { ProposalData } from '../proposals.ts';
 import { pooledOpinion } from './pooled-opinion.ts';
@@ -52,22 +54,30 @@ export class SharedOrOwn {
     return false;
   }
 
-  /** See {@link Model}. */
-  async score(items: readonly ProposalData[], deadlineMs: number, owner?: number): Promise<Float64Array | null> {
-    const shared = this.isShared ? await this.#shared.score(items, deadlineMs, owner) : null;
-    const unknown = new Float64Array(items.length).fill(Number.NaN);
-    const own = await (this.#own()?.score(items, deadlineMs, owner) ?? unknown);
-    if (own === null || shared === null) return own ?? shared;
-    return own.map((p, i) => pooled({ own: p, shared: shared[i]! }));
+  /** See {@link Model}. Neither model stands in for the other if that one is late or fails. */
+  async assess(items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {
+    if (!this.isShared) return this.#assessOwn(items, budget);
+    const [own, shared] = await Promise.all([this.#assessOwn(items, budget), assess(this.#shared, items, budget)]);
+    if (own === null || shared === null) return null;
+    // A shared model is silent on records without its fields. The operator did not choose it, so that silence does not bind the modules.
+    const failures = { ...shared, gaps: shared.gaps?.map((gap) => (gap === GAP.SILENT ? GAP.NONE : gap)) };
+    return { p: own.p.map((p, i) => pooled({ own: p, shared: shared.p[i]! })), gaps: mergeGaps([own, failures]) };
+  }
+
+  async #assessOwn(items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {
+    const own = this.#own();
+    return own === undefined ? { p: unknown(items) } : assess(own, items, budget);
   }
 
   /** Takes labelled proposals that no shared model learns from. */
-  async learn(labelled: readonly LabelledItem[]): Promise<void> {
+  async learn(labelled: readonly LabelledItem[], budget: Budget): Promise<void> {
     const items = labelled.map(({ item }) => item);
-    const own = await this.#own()
-      ?.score(items, COMPARISON_MS)
-      .catch(() => null);
-    const added = labelled.map((each, i) => ({ ...each, own: own?.[i] ?? Number.NaN }));
+    const own = await this.#assessOwn(items, budget);
+    // If the agent's own models counted as ignorant whenever they are late, load would make the shared model look helpful.
+    if (own === null) return;
+    const added = labelled
+      .map((each, i) => ({ ...each, own: own.p[i]! }))
+      .filter((_, i) => own.gaps?.[i] !== GAP.FAILED);
     this.#heldOut = [...this.#heldOut, ...added].slice(-MAX_HELD_OUT);
     await this.compare();
   }

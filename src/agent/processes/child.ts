@@ -128,7 +128,7 @@ export class ModelChild {
   /** Ends the child at once, even during a computation. Resolves when it is gone. */
   kill(): Promise<void> {
     if (this.#alive) {
-      this.#cpuMs = Math.max(this.#cpuMs, this.#cpuMsFromSystem());
+      this.#cpuMs = Math.max(this.#cpuMs, this.cpuMsNow() ?? 0);
       // Keeps this process alive until the child has ended, for callers that wait for that.
       this.#process.ref();
       this.#process.kill('SIGKILL');
@@ -169,16 +169,16 @@ export class ModelChild {
     );
   }
 
-  /** A killed child can no longer report its last run. Linux knows the time; on other systems the last report counts. */
-  #cpuMsFromSystem(): number {
-    if (process.platform !== 'linux' || this.pid === undefined) return 0;
+  /** Processor time so far, with the present run. The child cannot report during a run, so this is null on other systems than Linux. */
+  cpuMsNow(): number | null {
+    if (process.platform !== 'linux' || this.pid === undefined) return null;
     try {
       const stat = readFileSync(`/proc/${this.pid}/stat`, 'utf8');
       const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
       return (Number(fields[11]) + Number(fields[12])) * TICK_MS;
     } catch {
       // The child ended between the check and the read, so its last report counts.
-      return 0;
+      return null;
     }
   }
 }

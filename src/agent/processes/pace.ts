@@ -13,6 +13,9 @@ const MAX_OWNERS = 1024;
 /** Rows of an owner's first run. */
 const FIRST_ROWS = 128;
 
+/** Processor time of a run without rows, at most. Milliseconds. */
+const RUN_OVERHEAD_MS = 2;
+
 /** Duration of a run, or of a row. */
 interface Times {
   readonly wallMs: number;
@@ -27,6 +30,8 @@ export class Pace {
   readonly #runs: RunBounds;
   /** Duration of one row, by owner. */
   readonly #rows = new Map<number, Times>();
+  /** Processor time of one row in the last run, by model. Milliseconds. */
+  readonly #modelRowMs = new Map<string, number>();
 
   constructor(runs: RunBounds = { least: RUN_ROWS_MIN, most: RUN_ROWS_MAX }) {
     this.#runs = runs;
@@ -39,6 +44,16 @@ export class Pace {
     if (known === undefined && this.#rows.size >= MAX_OWNERS) this.#rows.clear();
     const next = (ms: number, before = ms / rows): number => NEWEST * (ms / rows) + (1 - NEWEST) * before;
     this.#rows.set(owner, { wallMs: next(run.wallMs, known?.wallMs), cpuMs: next(run.cpuMs, known?.cpuMs) });
+  }
+
+  modelTook(model: string, rows: number, cpuMs: number): void {
+    this.#modelRowMs.set(model, Math.max(0, cpuMs - RUN_OVERHEAD_MS) / rows);
+  }
+
+  /** Number of rows that a model judges in `ms`, at least 1. It keeps the runs of a slow model within their time limit. */
+  rowsWithin(model: string, ms: number): number {
+    const rowMs = this.#modelRowMs.get(model);
+    return rowMs === undefined ? this.#runs.least : Math.max(1, Math.floor(ms / rowMs));
   }
 
   /**

@@ -1,4 +1,4 @@
-import { fitPlatt, logit } from '../../agent/calibration.ts';
+import { fitScaledPlatt, logit } from '../../agent/calibration.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import { LLMModel } from '../../agent/llm/llm-model.ts';
 import { type FileModel, openModel } from '../../agent/model-file.ts';
@@ -48,7 +48,7 @@ export async function calibrateModel(file: string, path: string, options: ScoreO
     const message = `There are ${rejected} records to reject and ${labels.length - rejected} to approve that the model gives a number for; a calibration needs ${MIN_LABELLED} of each, labelled in the column "${options.label}".`;
     throw new UsageError('MODEL_LABELS', message, { rejected, approved: labels.length - rejected });
   }
-  process.stdout.write(`"calibration": ${JSON.stringify({ method: 'platt', ...fitScaled(scores, labels) })}\n`);
+  process.stdout.write(`"calibration": ${JSON.stringify({ method: 'platt', ...fitScaledPlatt(scores, labels) })}\n`);
   process.stderr.write(`Fitted on ${labels.length} records. Put it into ${file}.json.\n`);
 }
 
@@ -62,9 +62,11 @@ async function calibrateLanguageModel(
   const labelled = await Array.fromAsync(labelledRecords(model, path, options, KEPT), ({ item, label }) => {
     return { input: item, label: label ? 'reject' : 'approve' } as const;
   });
-  await model.calibrate(labelled);
+  const { fitted, unanswered, reason } = await model.calibrate(labelled);
   await model.save(file);
-  process.stderr.write(`Fitted on ${labelled.length} records and written into ${file}. Brier score: ${model.brier}.\n`);
+  if (unanswered > 0)
+    printRemarks([`${unanswered} of ${fitted + unanswered} records got no answer, and are left out. ${reason}`]);
+  process.stderr.write(`Fitted on ${fitted} records and written into ${file}. Brier score: ${model.brier}.\n`);
 }
 
 /** The records of a table that have a label. Says which rows are left out. */
@@ -80,15 +82,4 @@ async function* labelledRecords(
   for await (const record of soundRecords(table, { ...options, kind, needs }, notes))
     if (record.label !== null) yield record;
   printRemarks(notes);
-}
-
-/** Scales the scores first, because Newton's method starts near the solution only if they have the size of log-odds. */
-function fitScaled(scores: readonly number[], labels: readonly number[]): { a: number; b: number } {
-  const mean = scores.reduce((sum, score) => sum + score, 0) / scores.length;
-  const deviation = Math.sqrt(scores.reduce((sum, score) => sum + (score - mean) ** 2, 0) / scores.length) || 1;
-  const { a, b } = fitPlatt(
-    scores.map((score) => (score - mean) / deviation),
-    labels,
-  );
-  return { a: a / deviation, b: b - (a * mean) / deviation };
 }

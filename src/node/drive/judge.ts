@@ -1,6 +1,6 @@
 import type { Agent } from '../../agent/agent.ts';
 import { FairQueue } from '../../agent/fair-queue.ts';
-import { logitByte, verdictOf } from '../../agent/opinion.ts';
+import { type Opinion as AgentOpinion, logitByte, verdictOf } from '../../agent/opinion.ts';
 import { PROTOCOL_DATA, type ProposalData } from '../../agent/proposals.ts';
 import type { Opinion } from '../../consensus/io.ts';
 import type { PqError } from '../../errors.ts';
@@ -9,7 +9,7 @@ import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
 import { PROTOCOL_KINDS } from '../../protocol/committee/upgrade.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
-import type { IdentifiedProposal, Proposal } from '../../protocol/types.ts';
+import type { IdentifiedProposal, PooledKinds, Proposal } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';
 import { settled } from '../settled.ts';
 import type { NodeApplication } from './application.ts';
@@ -37,28 +37,31 @@ export const OWN = -1;
 export interface Judgement extends Opinion {
   /** P(should be rejected) per proposal, 0 … 1. */
   readonly p: Float64Array;
+  /** Empty if a model failed on a proposal that is decided by pooled score. */
   readonly logits: Uint8Array;
 }
+
+type Said = Pick<AgentOpinion, 'verdicts' | 'p' | 'failed'>;
 
 export interface JudgeParts {
   /** This node's models and rules. */
   readonly agent: {
-    /** Resolves with null if the models are late, and rejects if they fail. `deadlineMs`: milliseconds from now. */
-    opine(
-      items: readonly ProposalData[],
-      deadlineMs: number,
-      author: number,
-    ): Promise<{ readonly verdicts: Uint8Array; readonly p: Float64Array } | null>;
+    /** Resolves with null if load makes the models late. `deadlineMs`: time for one proposal. `totalMs`: time for all, from now. */
+    opine(items: readonly ProposalData[], deadlineMs: number, author: number, totalMs: number): Promise<Said | null>;
   } & Pick<Agent, 'expectedMs' | 'ruleFor'>;
   readonly application: Pick<NodeApplication, 'areOpaque' | 'describe'>;
   /** Checks a proposal without looking at the state: format and signature. Returns the problem, or null if there is none. */
   readonly problemOf: (proposal: IdentifiedProposal, author: number) => PqError | null | Promise<PqError | null>;
   /** P(should be rejected) of a proposal that a rule of this node judges in place of its models; undefined for all others. */
   readonly ruleOn?: (proposal: IdentifiedProposal) => number | undefined;
-  /** Milliseconds that the models may take, from `timeoutPhase`. */
+  /** Milliseconds that the models may take for one proposal, from `timeoutPhase`. */
   readonly deadlineMs: () => number;
+  /** The voting window in milliseconds. An opinion that is not ready after this time is given up. */
+  readonly windowMs: () => number;
+  /** The kinds of proposals that are decided by pooled score. */
+  readonly pooledKinds: PooledKinds;
   readonly clock: Clock;
-  /** Called when the models fail. It is not called when they are late. */
+  /** Called when no opinion can be formed because of an error. The agent reports the failures of single models itself. */
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -68,7 +71,13 @@ interface Waiting extends Piece {
   readonly end: () => void;
 }
 
-const NOTHING_JUDGED = { verdicts: new Uint8Array(0), p: new Float64Array(0) };
+/**
+ * Added to the verdict on a proposal that is decided by pooled score, if a model failed on it. An abstention would count towards the quorum
+ * there, and so help to approve. A vote without logits says nothing about such proposals, and still counts for the others of the block.
+ */
+const WITHOUT_LOGITS = 0x10;
+const NO_LOGITS = new Uint8Array(0);
+const NOTHING_JUDGED: Said = { verdicts: new Uint8Array(0), p: new Float64Array(0) };
 /** Threshold for the verdicts of rules, which return 0, 1, or one half for an abstention. */
 const RULE_THRESHOLD = 0.7;
 
@@ -103,7 +112,7 @@ export class Judge {
   }
 
   /**
-   * Returns one opinion on all proposals of a payload. Null if the models were late or failed, or if too many proposals of this author wait.
+   * Returns one opinion on all proposals of a payload. Null if load made the models late, or if too many proposals of this author wait.
    * `author`: the author of the block that carries them, or {@link OWN}. Never rejects.
    */
   async judge(payload: Payload, author: number): Promise<Judgement | null> {
@@ -136,7 +145,7 @@ export class Judge {
     }
     const pieces = new Set(shared.map(({ expected }) => expected.piece));
     if (forming.size + fresh.length <= MAX_WAITING_PER_AUTHOR && this.#isInTime(fresh.length, author)) {
-      const untilMs = this.#parts.clock.now() + this.#parts.deadlineMs();
+      const untilMs = this.#parts.clock.now() + this.#parts.windowMs();
       for (let from = 0; from < fresh.length; from += PIECE_PROPOSALS) {
         const { promise: ended, resolve: end } = Promise.withResolvers<void>();
         const positions = fresh.slice(from, from + PIECE_PROPOSALS);
@@ -153,6 +162,7 @@ export class Judge {
       setOpinion(opinions, i, verdicts[expected.position]!, p[expected.position]!);
     }
     if (!opinions.verdicts.includes(OPINION.NONE)) return judgementOf(opinions);
+    // An abstention is a vote: it would end a record as SPLIT, and let a shared model be adopted. So lateness under load casts no vote.
     this.#late++;
     return null;
   }
@@ -192,9 +202,9 @@ export class Judge {
     this.#begin();
   }
 
-  /** Fills in the opinions of a piece. They stay as they are if the models are late or fail. */
+  /** Fills in the opinions of a piece. They stay as they are if load makes the models late. */
   async #form({ payload, positions, opinions, author, untilMs }: Waiting): Promise<void> {
-    const { clock, agent, application, problemOf, ruleOn } = this.#parts;
+    const { clock, agent, application, problemOf, ruleOn, deadlineMs, pooledKinds } = this.#parts;
     const leftMs = untilMs - clock.now();
     if (leftMs <= 0) return;
     const proposals = positions.map((i) => payload.at(i));
@@ -202,7 +212,9 @@ export class Judge {
     const judged = proposals.filter((_, place) => ruled[place] === undefined);
     // The models are asked first: signatures are checked while a child process runs them.
     const opining =
-      judged.length === 0 ? NOTHING_JUDGED : agent.opine(judged.map(application.describe), leftMs, author);
+      judged.length === 0
+        ? NOTHING_JUDGED
+        : agent.opine(judged.map(application.describe), deadlineMs(), author, leftMs);
     const problems = settled(proposals.map((proposal) => problemOf(proposal, author)));
     const [said, known] = await Promise.all([opining, problems]);
     if (said === null) return;
@@ -211,7 +223,9 @@ export class Judge {
     for (const [place, i] of positions.entries()) {
       const rule = ruled[place];
       let p = rule ?? said.p[next]!;
+      const hasFailed = rule === undefined && said.failed?.[next] === 1;
       let verdict = rule === undefined ? said.verdicts[next++]! : verdictOf(rule, RULE_THRESHOLD);
+      if (hasFailed && pooledKinds.has(proposals[place]!.proposal.kind)) verdict |= WITHOUT_LOGITS;
       if (known[place] !== null) [p, verdict] = [1, OPINION.REJECT];
       setOpinion(opinions, i, verdict, p);
       this.#known.set(payload.ids, i * DIGEST_BYTES, verdict, p);
@@ -227,11 +241,14 @@ function setOpinion({ verdicts, p }: Opinions, i: number, verdict: number, value
 function judgementOf({ verdicts, p }: Opinions): Judgement {
   const logits = new Uint8Array(p.length);
   let sum = 0;
+  let flags = 0;
   for (let i = 0; i < p.length; i++) {
     // Most neighbours are alike, and a logarithm costs more than all else here.
     logits[i] = i > 0 && p[i] === p[i - 1] ? logits[i - 1]! : logitByte(p[i]!);
     sum += Math.max(p[i]!, 1 - p[i]!);
+    flags |= verdicts[i]!;
   }
   const confidence = p.length === 0 ? 0 : Math.round((sum / p.length) * CONFIDENCE_MAX);
-  return { confidence, verdicts, p, logits };
+  if ((flags & WITHOUT_LOGITS) === 0) return { confidence, verdicts, p, logits };
+  return { confidence, verdicts: verdicts.map((verdict) => verdict & ~WITHOUT_LOGITS), p, logits: NO_LOGITS };
 }

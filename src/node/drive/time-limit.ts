@@ -1,10 +1,8 @@
 /** The time that models get (`timeoutPhase`, a local setting) must fit into the voting window (`openMs`, agreed by all validators). */
+import { LIMITS_PER_WINDOW } from '../../agent/limits.ts';
 import { PqError } from '../../errors.ts';
 import { DEFAULT_PARAMETERS } from '../../protocol/committee/genesis.ts';
 import type { Log } from '../log.ts';
-
-/** A voting window of this many time limits leaves room to find a slow record, and to vote on the other records of its block. */
-const LIMITS_PER_WINDOW = 4;
 
 /** The voting window for a new network whose models get `timeoutPhase`. Both are in milliseconds. */
 export function openMsFor(timeoutPhase: number): number {

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { Agent } from '../../../src/agent/agent.ts';
 import { PROTOCOL_DATA, type ProposalData } from '../../../src/agent/proposals.ts';
 import { CREATE_KIND, SET_KIND } from '../../../src/app/kv.ts';
+import { ADOPTION_KIND } from '../../../src/app/learning/learning-format.ts';
 import { toHex } from '../../../src/bytes.ts';
 import { PqError } from '../../../src/errors.ts';
 import { OPINION } from '../../../src/kernels/kernels.ts';
@@ -50,6 +51,8 @@ function setUp({
     },
     problemOf: () => null,
     deadlineMs: () => 500,
+    windowMs: () => 60_000,
+    pooledKinds: new Set(),
     onFailure: (error) => failures.push(error),
     ...parts,
   });
@@ -120,6 +123,43 @@ test('has no opinion when the models fail, and says why', async () => {
   expect(failures).toEqual([failure]);
 });
 
+const ofKind = (kind: number, each: IdentifiedProposal) => ({ ...each, proposal: { ...each.proposal, kind } });
+/** The models approve all proposals but the first, on which one of them fails. */
+const failsOnFirst: JudgeParts['agent']['opine'] = async (items) => {
+  const { verdicts, p } = approvalOf(items);
+  return {
+    verdicts: verdicts.fill(OPINION.ABSTAIN, 0, 1),
+    p: p.fill(0.5, 0, 1),
+    failed: Uint8Array.from(items, (_, i) => Number(i === 0)),
+  };
+};
+
+test('a vote has no logits if a model failed on a proposal that is decided by pooled score, in every block that carries it', async () => {
+  const POOLED = 77;
+  const [a, b, c] = makeProposals(kernels, 3) as [IdentifiedProposal, IdentifiedProposal, IdentifiedProposal];
+  const { judge } = setUp({ opine: failsOnFirst, pooledKinds: new Set([POOLED]) });
+  const payload = payloadOf(ofKind(POOLED, a), b);
+  const together = await Promise.all([judge.judge(payload, AUTHOR), judge.judge(payload, AUTHOR)]);
+  for (const judgement of [...together, await judge.judge(payload, LIAR)]) {
+    expect([...judgement!.verdicts]).toEqual([OPINION.ABSTAIN, OPINION.APPROVE]);
+    expect(judgement!.logits).toHaveLength(0);
+  }
+  const other = setUp({ opine: failsOnFirst, pooledKinds: new Set([POOLED]) });
+  expect((await other.judge.judge(payloadOf(b, ofKind(POOLED, c)), AUTHOR))!.logits).toHaveLength(2);
+});
+
+test('lateness never makes this node abstain on the adoption of a shared model', async () => {
+  const [record, other] = makeProposals(kernels, 2) as [IdentifiedProposal, IdentifiedProposal];
+  const payload = payloadOf(ofKind(ADOPTION_KIND, other), record);
+  const ruleOn: JudgeParts['ruleOn'] = ({ proposal }) => (proposal.kind === ADOPTION_KIND ? 1 : undefined);
+  const verdictsOf = async (options: Options) =>
+    (await setUp({ ruleOn, ...options }).judge.judge(payload, AUTHOR))?.verdicts;
+  expect(await verdictsOf({ opine: failsOnFirst })).toEqual(Uint8Array.of(OPINION.REJECT, OPINION.ABSTAIN));
+  // The models are overloaded, or the window is over before they are asked.
+  expect(await verdictsOf({ opine: async () => null })).toBeUndefined();
+  expect(await verdictsOf({ windowMs: () => 0 })).toBeUndefined();
+});
+
 test('a full payload of signed proposals delays the opinions on blocks of other authors by one piece only', async () => {
   const clock = new ManualClock();
   const turns: [number, number][] = [];
@@ -170,8 +210,6 @@ test('an honest proposal that a liar copies into a payload without end is judged
 
 test('an author with more than eight full payloads waiting gets no opinion on a further one; others do', async () => {
   const { judge } = setUp({
-    // Long enough for a slow machine to begin all pieces, which would then wait for ever.
-    deadlineMs: () => 60_000,
     opine: (items, _, author) => (author === LIAR ? new Promise(() => undefined) : Promise.resolve(approvalOf(items))),
   });
   const proposals = makeProposals(kernels, 8 * 4096 + 1);
@@ -258,7 +296,6 @@ test('each proposal gets its own opinion, whatever payloads carry it and in what
     fc.asyncProperty(fc.array(anyCall, { maxLength: 8 }), async (calls) => {
       let turns = 0;
       const { judge, failures } = setUp({
-        deadlineMs: () => 60_000,
         describe: ({ id }) => protocolData(PROTOCOL_DATA.OTHER, { id: toHex(id) }),
         opine: async (items) => {
           for (let turn = turns; turn > 0; turn--) await nextTurn();

@@ -1,0 +1,121 @@
+/** Asks any model about a list of proposals so that a failure costs only the proposal that caused it. */
+import { PqError } from '../errors.ts';
+import { type Budget, batchLimitMs } from './budget.ts';
+import { CallQueue, type Outcome } from './call-queue.ts';
+import type { Model } from './model.ts';
+import { ANY_KIND, type ProposalData } from './proposals.ts';
+
+/** Why the opinion of a model on a proposal is missing. When several models judge it, the highest value counts. */
+export const GAP = {
+  /** No opinion is missing, or the model is not for such proposals. */
+  NONE: 0,
+  /** The model has no opinion, perhaps because a field is absent. Other models may approve, but modules alone may not. */
+  SILENT: 1,
+  /** The model cannot read a value. Nobody may approve, or a client could avoid a model by the way it writes a value. */
+  UNREADABLE: 2,
+  /** The model was late, or failed. Nobody may approve, and the vote must not count for a pooled score. */
+  FAILED: 3,
+} as const;
+
+/** The opinion of models on a list of proposals. */
+export interface Assessment {
+  /** P(should be rejected) by the models that answered; NaN if none did. */
+  readonly p: Float64Array;
+  /** {@link GAP} for each proposal. Absent if all are `NONE`. */
+  readonly gaps?: Uint8Array | undefined;
+}
+
+/** The calls to models that do not keep a budget themselves. Agents that share a model share its load. */
+const queues = new WeakMap<Model, CallQueue>();
+
+/** The opinion of one model. Null if load kept it from judging every proposal in time. Never rejects. */
+export async function assess(model: Model, items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {
+  let hasReason = false;
+  const onFailure: Budget['onFailure'] = (failure) => {
+    hasReason = true;
+    budget.onFailure({ source: `The model ${model.name}`, ...failure });
+  };
+  const own = { ...budget, onFailure };
+  try {
+    if (model.assess !== undefined) return await model.assess(items, own);
+    const p = await (model.scoreEach?.(items, own) ?? scoreInQueue(model, items, own));
+    if (p === null) return null;
+    if (p.every(isProbability)) return { p };
+    const gaps = Uint8Array.from(items, (item, i) => gapOf(model, item, p[i]!));
+    const failed = gaps.indexOf(GAP.FAILED);
+    if (failed >= 0 && !hasReason) {
+      const error = new PqError('MODEL_OUTPUT', `The model gave ${p[failed]}, which is no probability.`);
+      onFailure({ cause: 'error', error });
+    }
+    return { p: p.map((value) => (isProbability(value) ? value : Number.NaN)), gaps };
+  } catch (error) {
+    onFailure({ cause: 'error', error });
+    return { p: unknown(items), gaps: new Uint8Array(items.length).fill(GAP.FAILED) };
+  }
+}
+
+/** The highest gap of each proposal. */
+export function mergeGaps(parts: readonly Assessment[]): Uint8Array | undefined {
+  const [first, ...rest] = parts.flatMap(({ gaps }) => (gaps === undefined ? [] : [gaps]));
+  return first?.map((gap, i) => rest.reduce((most, gaps) => Math.max(most, gaps[i]!), gap));
+}
+
+/** NaN for each item. */
+export const unknown = ({ length }: readonly unknown[]): Float64Array => new Float64Array(length).fill(Number.NaN);
+
+const isProbability = (value: number): boolean => value >= 0 && value <= 1;
+
+/** Stands for the answer of a call that failed. It is not NaN, which a model may return on purpose. */
+const NO_ANSWER = Number.POSITIVE_INFINITY;
+
+function gapOf(model: Model, item: ProposalData, p: number): number {
+  if (isProbability(p)) return GAP.NONE;
+  if (!Number.isNaN(p)) return GAP.FAILED;
+  const unread = model.reader?.missing(item);
+  if (unread === undefined) return GAP.SILENT;
+  if (unread.length === 0) return GAP.FAILED;
+  if (unread.some(({ problem }) => problem !== undefined)) return GAP.UNREADABLE;
+  // A model for every kind judges only the records that have its fields.
+  return model.kind === ANY_KIND ? GAP.NONE : GAP.SILENT;
+}
+
+/** Asks about all items at once. If that fails or is late, asks about each item. */
+async function scoreInQueue(
+  model: Model,
+  items: readonly ProposalData[],
+  budget: Budget,
+): Promise<Float64Array | null> {
+  const queue = queues.get(model) ?? new CallQueue();
+  queues.set(model, queue);
+  const ask = async (some: readonly ProposalData[], limitMs: number): Promise<Float64Array | null> => {
+    const p: unknown = await model.score(some, limitMs, budget.owner);
+    return p === null ? null : checked(p, some.length);
+  };
+  if (items.length > 1) {
+    const { answer, failure } = await queue.batch(() => ask(items, batchLimitMs(budget)), budget);
+    if (failure === undefined) return answer ?? null;
+  }
+  const outcomes = await queue.each(
+    items.map((item) => () => ask([item], budget.limitMs)),
+    budget,
+  );
+  const isComplete = reportFailures(outcomes, budget);
+  return isComplete ? Float64Array.from(outcomes, ({ answer }) => answer?.[0] ?? NO_ANSWER) : null;
+}
+
+/** Reports the failures among the outcomes. Returns false if load left a call without answer or failure. */
+export function reportFailures(outcomes: readonly Outcome<unknown>[], { onFailure }: Budget): boolean {
+  for (const { failure } of outcomes) if (failure !== undefined) onFailure(failure);
+  return outcomes.every(({ answer, failure }) => answer !== undefined || failure !== undefined);
+}
+
+/** Throws `MODEL_OUTPUT` unless the answer is a list of `wanted` values. A value that is no number, such as null, must not become 0. */
+function checked(answer: unknown, wanted: number): Float64Array {
+  const values = Array.isArray(answer) || ArrayBuffer.isView(answer) ? (answer as ArrayLike<unknown>) : [];
+  if (values.length !== wanted) {
+    const message = `The model gave ${values.length} numbers for ${wanted} proposals.`;
+    throw new PqError('MODEL_OUTPUT', message, { given: values.length, wanted });
+  }
+  if (values instanceof Float64Array) return values;
+  return Float64Array.from(values, (value) => (typeof value === 'number' ? value : NO_ANSWER));
+}

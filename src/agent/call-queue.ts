@@ -1,0 +1,356 @@
+/**
+ * Runs the asynchronous calls to one model or module, and tells a slow record from load. A call is late only if it takes longer than the
+ * limit while no other call runs. When a call is overdue, no new one starts, so that it soon runs alone.
+ */
+import { type Budget, batchLimitMs, type Failure } from './budget.ts';
+import { FairQueue } from './fair-queue.ts';
+import { BUSY_IS_DOWN_MS, SILENCE_IS_DOWN_MS } from './limits.ts';
+
+/** Makes one call. Null means that the call gave up because it was late. `attempt` counts its {@link Retry} errors so far. */
+export type Task<Answer> = (context: {
+  readonly signal: AbortSignal;
+  readonly attempt: number;
+}) => Answer | null | Promise<Answer | null>;
+
+/** The end of one call. It has neither answer nor failure if its time ran out because of load; `busy` is then the last refusal, if any. */
+export interface Outcome<Answer> {
+  readonly answer?: Answer;
+  readonly failure?: Failure;
+  readonly busy?: unknown;
+}
+
+/** Thrown by a task that should be run again after `afterMs`. `isBusy`: the server is overloaded, so all calls wait. */
+export class Retry extends Error {
+  readonly afterMs: number;
+  readonly isBusy: boolean;
+
+  constructor(cause: unknown, afterMs: number, isBusy: boolean) {
+    super('The call should be repeated.', { cause });
+    this.afterMs = afterMs;
+    this.isBusy = isBusy;
+  }
+}
+
+export interface CallQueueOptions {
+  /** Calls at once. Default: no limit. */
+  readonly maxCalls?: number;
+  /**
+   * For calls that can be aborted: resolves when the server has room again. An aborted call ends at once, but the server may still work on
+   * it. Without this function, an abandoned call counts as load until it ends.
+   */
+  readonly drained?: (signal: AbortSignal) => Promise<unknown>;
+  /** True while the server may still be loading its model. */
+  readonly isLoading?: () => boolean;
+}
+
+/** Milliseconds between two looks at the calls. */
+const TICK_MS = 20;
+/** If a look comes this much too late, this process stood still. The calls are not to blame for that time. Milliseconds. */
+const STANDSTILL_MS = 100;
+/** Times that a busy server is asked about one record. */
+const MAX_BUSY_ATTEMPTS = 8;
+/** Abandoned calls that are remembered. */
+const MAX_ABANDONED = 1024;
+
+/** The calls for one list of proposals. */
+interface List {
+  readonly budget: Budget;
+  readonly startedMs: number;
+  /** If its only call judges several proposals: the time for this call. */
+  readonly batchMs: number | undefined;
+  readonly outcomes: Outcome<unknown>[];
+  readonly end: () => void;
+  open: number;
+  /** True once one of its calls was late alone. That explains why its other calls were abandoned. */
+  hasSlowRecord: boolean;
+}
+
+interface Call {
+  readonly task: Task<unknown>;
+  readonly list: List;
+  readonly place: number;
+  attempt: number;
+  /** True if no other call may run beside it. */
+  isExclusive: boolean;
+  isDone: boolean;
+}
+
+/** One attempt of a call. */
+class Run {
+  readonly call: Call;
+  readonly attempt: number;
+  /** The value of the queue's count of changes when it started. */
+  readonly order: number;
+  readonly startedMs = performance.now();
+  #abort: AbortController | undefined;
+
+  constructor(call: Call, order: number) {
+    this.call = call;
+    this.attempt = call.attempt;
+    this.order = order;
+  }
+
+  /** Made when it is first read, because most tasks cannot be aborted. */
+  get signal(): AbortSignal {
+    this.#abort ??= new AbortController();
+    return this.#abort.signal;
+  }
+
+  abort(): void {
+    this.#abort?.abort();
+  }
+}
+
+const LATE: Outcome<never> = { failure: { cause: 'late' } };
+const UNFINISHED: Outcome<never> = {};
+
+export class CallQueue {
+  readonly #options: CallQueueOptions;
+  readonly #lists = new Set<List>();
+  readonly #waiting = new FairQueue<Call>();
+  /** Calls that wait for a retry, with the time of it. */
+  readonly #delayed = new Map<Call, number>();
+  /** Oldest first, like the next set. */
+  readonly #running = new Set<Run>();
+  /** Runs that nobody waits for, but that may still keep the model busy. */
+  readonly #abandoned = new Set<Run>();
+  /** Starts and ends of runs so far, and the time of the last one. */
+  #changes = 0;
+  #changedMs = 0;
+  /** The start of the time in which calls were made and none came back; null if the last one came back. */
+  #silentSinceMs: number | null = null;
+  /** Set while the server has said nothing but "busy". */
+  #busy: { readonly sinceMs: number; readonly error: unknown } | null = null;
+  #pausedUntilMs = 0;
+  #isTicking = false;
+  #tickedMs = 0;
+
+  constructor(options: CallQueueOptions = {}) {
+    this.#options = options;
+  }
+
+  /** Runs one call for each proposal. Resolves by the end of the budget, and never rejects. */
+  each<Answer>(tasks: readonly Task<Answer>[], budget: Budget): Promise<readonly Outcome<Answer>[]> {
+    return this.#add(tasks, budget, undefined);
+  }
+
+  /** Runs one call for several proposals. It is late after {@link batchLimitMs}, which says nothing about any single proposal. */
+  async batch<Answer>(task: Task<Answer>, budget: Budget): Promise<Outcome<Answer>> {
+    return (await this.#add([task], budget, batchLimitMs(budget)))[0]!;
+  }
+
+  async #add<Answer>(tasks: readonly Task<Answer>[], budget: Budget, batchMs: number | undefined) {
+    if (tasks.length === 0) return [];
+    const { promise, resolve: end } = Promise.withResolvers<void>();
+    const outcomes = new Array<Outcome<Answer>>(tasks.length).fill(UNFINISHED);
+    const startedMs = performance.now();
+    const list = { budget, startedMs, batchMs, outcomes, end, open: tasks.length, hasSlowRecord: false };
+    // After a long pause, nothing is known about the model.
+    if (!this.#isTicking && startedMs - this.#tickedMs > SILENCE_IS_DOWN_MS) this.#cameBack();
+    this.#lists.add(list);
+    for (const [place, task] of tasks.entries())
+      this.#waiting.push(budget.owner, { task, list, place, attempt: 0, isExclusive: false, isDone: false });
+    this.#pump();
+    if (!this.#isTicking) this.#scheduleTick();
+    await promise;
+    return outcomes;
+  }
+
+  #isWanted(call: Call): boolean {
+    return !call.isDone && this.#lists.has(call.list);
+  }
+
+  #pump(): void {
+    const { maxCalls = Number.POSITIVE_INFINITY } = this.#options;
+    const nowMs = performance.now();
+    const isNext = (call: Call): boolean => {
+      if (!this.#isWanted(call)) return true;
+      if (nowMs < this.#pausedUntilMs || this.#running.size >= maxCalls) return false;
+      const oldest = this.#running.values().next().value;
+      if (oldest === undefined) return true;
+      return (
+        !call.isExclusive && !oldest.call.isExclusive && nowMs - oldest.startedMs < oldest.call.list.budget.limitMs
+      );
+    };
+    while (this.#waiting.size > 0) {
+      const call = this.#waiting.shift(isNext);
+      if (call === undefined) return;
+      if (this.#isWanted(call)) void this.#run(call);
+    }
+  }
+
+  async #run(call: Call): Promise<void> {
+    const run = new Run(call, this.#change());
+    this.#running.add(run);
+    this.#silentSinceMs ??= run.startedMs;
+    try {
+      this.#onAnswer(run, await attempt(run));
+    } catch (error) {
+      this.#onError(run, error);
+    }
+    this.#pump();
+  }
+
+  #onAnswer(run: Run, answer: unknown): void {
+    const { call } = run;
+    const wasAlone = this.#running.size === 1 && run.order === this.#changes;
+    const wasRunning = this.#leave(run);
+    if (answer !== null) {
+      this.#cameBack();
+      // Earlier runs did not hold this one up, so they will not hold up others.
+      for (const earlier of this.#abandoned) if (earlier.order < run.order) this.#abandoned.delete(earlier);
+      return this.#settle(call, { answer });
+    }
+    if (!wasRunning) return;
+    if (call.list.batchMs !== undefined || (wasAlone && this.#isToBlame(run))) return this.#settleLate(call);
+    call.isExclusive = true;
+    if (wasAlone) this.#delayed.set(call, performance.now() + STANDSTILL_MS);
+    else this.#waiting.push(call.list.budget.owner, call);
+  }
+
+  #onError(run: Run, error: unknown): void {
+    const { call } = run;
+    if (!this.#leave(run)) return;
+    const nowMs = performance.now();
+    const busySinceMs = this.#busy?.sinceMs ?? nowMs;
+    this.#cameBack();
+    if (!(error instanceof Retry)) return this.#settle(call, { failure: { cause: 'error', error } });
+    call.attempt += 1;
+    if (error.isBusy) {
+      this.#busy = { sinceMs: busySinceMs, error: error.cause };
+      this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs + error.afterMs);
+      if (call.attempt >= MAX_BUSY_ATTEMPTS) return this.#settle(call, { busy: error.cause });
+    }
+    this.#delayed.set(call, nowMs + error.afterMs);
+  }
+
+  #cameBack(): void {
+    this.#silentSinceMs = null;
+    this.#busy = null;
+  }
+
+  #change(): number {
+    this.#changedMs = performance.now();
+    this.#changes += 1;
+    return this.#changes;
+  }
+
+  /** Notes that a run has ended. Returns false if it was abandoned before. */
+  #leave(run: Run): boolean {
+    if (this.#running.delete(run)) {
+      this.#change();
+      this.#waiting.charge(run.call.list.budget.owner, this.#changedMs - run.startedMs);
+      return true;
+    }
+    if (this.#options.drained === undefined && this.#abandoned.delete(run)) this.#change();
+    return false;
+  }
+
+  #abandon(run: Run): void {
+    this.#leave(run);
+    run.abort();
+    const { signal } = run.call.list.budget;
+    if (signal.aborted || this.#abandoned.size >= MAX_ABANDONED) return;
+    this.#abandoned.add(run);
+    void this.#options.drained?.(signal).then(() => this.#abandoned.delete(run));
+  }
+
+  #settle(call: Call, outcome: Outcome<unknown>): void {
+    if (!this.#isWanted(call)) return;
+    const { list, place } = call;
+    call.isDone = true;
+    list.outcomes[place] = outcome;
+    list.open -= 1;
+    if (list.open === 0) this.#end(list, UNFINISHED);
+  }
+
+  #settleLate(call: Call): void {
+    call.list.hasSlowRecord = call.list.batchMs === undefined;
+    this.#settle(call, LATE);
+  }
+
+  /** Ends a list. Its running calls go on, so that the load that they cause stays known. */
+  #end(list: List, rest: Outcome<unknown>): void {
+    this.#lists.delete(list);
+    for (let i = 0; list.open > 0 && i < list.outcomes.length; i++)
+      if (list.outcomes[i] === UNFINISHED) list.outcomes[i] = rest;
+    list.end();
+  }
+
+  /**
+   * Decides whether the record of a run that was alone is to blame for its lateness. It may have waited for an abandoned run. If that run
+   * was abandoned under load, the record is not to blame. If it had a slow record, or if the model is being loaded, this one
+   * gets as much time as its list can spare.
+   */
+  #isToBlame({ call, order }: Run): boolean {
+    const { budget } = call.list;
+    const earlier = [...this.#abandoned].filter((run) => run.order < order).map((run) => run.call.list);
+    if (earlier.length === 0 && this.#options.isLoading?.() !== true) return true;
+    if (earlier.some((list) => list.budget !== budget && !list.hasSlowRecord)) return false;
+    return budget.untilMs - performance.now() <= budget.limitMs;
+  }
+
+  #scheduleTick(): void {
+    this.#isTicking = this.#lists.size > 0 || this.#running.size > 0;
+    this.#tickedMs = performance.now();
+    // Answers that have arrived are read before the immediate runs.
+    if (this.#isTicking) setTimeout(() => setImmediate(() => this.#tick()), TICK_MS);
+  }
+
+  #tick(): void {
+    const nowMs = performance.now();
+    const stoodMs = nowMs - this.#tickedMs - TICK_MS;
+    if (stoodMs > STANDSTILL_MS) this.#changedMs = Math.min(nowMs, this.#changedMs + stoodMs);
+    for (const run of this.#running) {
+      const { budget, batchMs = Number.POSITIVE_INFINITY } = run.call.list;
+      const isLate = nowMs - run.startedMs >= batchMs;
+      if (isLate || budget.signal.aborted) this.#abandon(run);
+      if (isLate) this.#settleLate(run.call);
+    }
+    this.#endStall(nowMs);
+    for (const list of this.#lists) this.#endIfOver(list, nowMs);
+    for (const [call, atMs] of this.#delayed) {
+      if (atMs > nowMs && this.#isWanted(call)) continue;
+      this.#delayed.delete(call);
+      this.#waiting.push(call.list.budget.owner, call);
+    }
+    this.#pump();
+    this.#scheduleTick();
+  }
+
+  /** Acts when no run has started or ended for a whole limit. A lone run is late. Of several, one goes on and the others run later, alone. */
+  #endStall(nowMs: number): void {
+    const runs = [...this.#running];
+    const stalled = runs.filter(({ call }) => nowMs - this.#changedMs >= call.list.budget.limitMs);
+    if (stalled.length === 0) return;
+    const kept = stalled.find(({ call }) => this.#isWanted(call));
+    if (kept !== undefined && runs.length === 1) {
+      if (!this.#isToBlame(kept)) return;
+      this.#abandon(kept);
+      return this.#settleLate(kept.call);
+    }
+    for (const run of kept === undefined ? stalled : runs) {
+      if (run === kept) continue;
+      this.#abandon(run);
+      run.call.isExclusive = true;
+      this.#waiting.push(run.call.list.budget.owner, run.call);
+    }
+  }
+
+  /** Ends a list whose time is over, or whose model is down. A model that answers nobody for long has failed, whatever the load. */
+  #endIfOver(list: List, nowMs: number): void {
+    const { limitMs, untilMs, signal } = list.budget;
+    const busy = this.#busy;
+    const hasLasted = (sinceMs: number, leastMs: number): boolean =>
+      nowMs - sinceMs >= Math.max(leastMs, 2 * limitMs) && nowMs - list.startedMs >= limitMs;
+    if (nowMs >= untilMs || signal.aborted) this.#end(list, busy === null ? UNFINISHED : { busy: busy.error });
+    else if (busy !== null && hasLasted(busy.sinceMs, BUSY_IS_DOWN_MS))
+      this.#end(list, { failure: { cause: 'error', error: busy.error } });
+    else if (this.#silentSinceMs !== null && hasLasted(this.#silentSinceMs, SILENCE_IS_DOWN_MS)) this.#end(list, LATE);
+  }
+}
+
+/** Turns an exception of a task into a rejection, so that the queue is never entered again while it starts calls. */
+async function attempt(run: Run): Promise<unknown> {
+  return run.call.task(run);
+}

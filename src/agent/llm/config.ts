@@ -1,0 +1,57 @@
+/** The settings of a language model, as its file holds them. */
+import { PqError } from '../../errors.ts';
+import type { Calibration } from '../calibration.ts';
+import { MAX_LLM_CALLS } from '../limits.ts';
+import type { Endpoint } from './endpoint.ts';
+
+/** The endpoint of a language model, and the question that it answers. */
+export interface LLMModelConfig extends Endpoint {
+  /** A question about one record. "yes" means that the record should be rejected. */
+  readonly question: string;
+  /** Default: records of every kind. */
+  readonly kind?: string;
+  /** Maximum number of concurrent calls, 1 … 64; default 4. */
+  readonly calls?: number;
+  /** The calibration that {@link LLMModel.calibrate} fits. */
+  readonly calibration?: Calibration;
+  readonly metrics?: { readonly brier: number; readonly heldOut: number };
+}
+
+export const DEFAULT_CALLS = 4;
+const FIELDS: readonly string[] = [
+  ...['type', 'url', 'model', 'question', 'kind', 'calls', 'keyVariable', 'keyHeader', 'body', 'answer'],
+  ...['calibration', 'metrics'],
+];
+/** Whoever wrote a model's file chose the endpoint, too: it must not get the operator's other secrets, such as `PQ_PASSWORD`. */
+const KEY_VARIABLE = /^PQ_LLM_KEY\w*$/;
+const HEADER_NAME = /^[A-Za-z][\w-]*$/;
+
+/** Throws `MODEL_CARD` with the field that is wrong. */
+export function checkConfig(config: LLMModelConfig): void {
+  const { url, model, question, calls = DEFAULT_CALLS, keyVariable, keyHeader, body = {}, answer = 'text' } = config;
+  const refuse = (field: string, wanted: string): never => {
+    throw new PqError('MODEL_CARD', `"${field}" of an LLMModel must be ${wanted}.`, { field });
+  };
+  if (typeof url !== 'string' || !/^https?:\/\/\S+$/.test(url) || !URL.canParse(url))
+    refuse('url', 'that of the endpoint, such as http://127.0.0.1:8080/v1');
+  if (typeof model !== 'string' || model === '') refuse('model', 'the name that the endpoint knows the model by');
+  if (typeof question !== 'string' || question.trim() === '')
+    refuse('question', 'a question that "yes" answers if a record should be rejected');
+  if (!Number.isInteger(calls) || calls < 1 || calls > MAX_LLM_CALLS)
+    refuse('calls', `a number of 1 to ${MAX_LLM_CALLS}`);
+  if (keyVariable !== undefined && !KEY_VARIABLE.test(String(keyVariable)))
+    refuse('keyVariable', 'the name of an environment variable that begins with PQ_LLM_KEY');
+  if (keyHeader !== undefined && (typeof keyHeader !== 'string' || !HEADER_NAME.test(keyHeader)))
+    refuse('keyHeader', 'the name of a header, such as api-key');
+  if (typeof body !== 'object' || body === null || Array.isArray(body) || 'messages' in body || body.stream)
+    refuse('body', 'an object with fields of the request, other than "messages" and "stream"');
+  if (answer !== 'logprobs' && answer !== 'text') refuse('answer', '"logprobs" or "text"');
+}
+
+/** Continues a sentence that begins with the model; null if all fields are known. */
+export function unknownFieldsText(config: LLMModelConfig): string | null {
+  const unknown = Object.keys(config).filter((field) => !FIELDS.includes(field));
+  if (unknown.length === 0) return null;
+  const names = unknown.map((field) => JSON.stringify(field)).join(', ');
+  return `ignores the unknown ${unknown.length === 1 ? 'field' : 'fields'} ${names}: fields of the request belong into "body"`;
+}
