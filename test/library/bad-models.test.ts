@@ -27,12 +27,11 @@ test('a model that hangs, crashes, says NaN or answers 10 s late costs its own v
     'says NaN': async (items) => nan(items.length),
     'is late': (items) => new Promise((resolve) => setTimeout(resolve, 10_000, nan(items.length)).unref()),
   };
-  let fault = 'hangs';
   const bad: Model = {
     name: 'bad',
     kind: 'order',
     sha256: '00'.repeat(32),
-    score: (items, deadlineMs) => faults[fault]!(items, deadlineMs),
+    score: (items, deadlineMs) => faults[items[0]!.data.fault as string]!(items, deadlineMs),
   };
   const genesis = devnetGenesis(4);
   const nodes = [];
@@ -51,12 +50,12 @@ test('a model that hangs, crashes, says NaN or answers 10 s late costs its own v
   }
   onTestFinished(() => pool.close());
   await Promise.all(nodes.map((node) => node.ready()));
-  for (fault of Object.keys(faults)) {
+  for (const fault of Object.keys(faults)) {
     for (const [amount, decision] of [
       [10, 'APPROVED'],
       [90, 'REJECTED'],
     ] as const) {
-      const { id, ...outcome } = await nodes[0]!.propose({ kind: 'order', data: { amount } });
+      const { id, ...outcome } = await nodes[0]!.propose({ kind: 'order', data: { amount, fault } });
       expect(outcome, fault).toMatchObject({ state: 'FINAL', decision });
       const { votes = [] } = await nodes[0]!.get(id, { votes: true });
       const spoken = votes.filter(({ validator, verdict }) => validator === 'node-4' && verdict !== 'ABSTAIN');
@@ -64,6 +63,9 @@ test('a model that hangs, crashes, says NaN or answers 10 s late costs its own v
     }
   }
   await expect.poll(() => agents[3]!.stats().late, { timeout: 10_000 }).toBeGreaterThanOrEqual(4);
+  const crashing = { kind: 'order', data: { amount: 10, fault: 'crashes' } };
+  await expect.poll(() => pool.pids(), { timeout: 30_000 }).toHaveLength(1);
+  expect(await agents[3]!.validateProposal(crashing)).toBeNull();
   expect(agents[3]!.stats().failed).toBeGreaterThanOrEqual(1);
   expect(agents[0]!.stats()).toMatchObject({ late: 0, failed: 0 });
 });

@@ -99,12 +99,13 @@ export class FieldReader {
       rows.push(row);
       places.push(place);
     }
+    const p = new Float64Array(items.length).fill(Number.NaN);
+    const scores = rows.length === 0 ? p : await score(rows);
+    if (scores === null) return null;
+    // Counted only now, or a model that is still at work would seem to give no number.
     this.#asked += items.length;
     this.#read += rows.length;
-    const p = new Float64Array(items.length).fill(Number.NaN);
     if (rows.length === 0) return p;
-    const scores = await score(rows);
-    if (scores === null) return null;
     for (const [i, place] of places.entries()) p[place] = scores[i]!;
     this.#hasJudged ||= scores.some(Number.isFinite);
     if (!this.#hasJudged) this.#refused = this.#refusal?.(rows[0]!) ?? null;
