@@ -4,6 +4,7 @@ import type { Field } from '../../agent/features/fields.ts';
 import { ANY_KIND } from '../../agent/proposals.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
+import { DEFAULT_LABEL, readingFor } from '../model/records.ts';
 import { collect, integer } from '../options.ts';
 import { OutputFile, printedOutput } from '../propose/output.ts';
 import { MAX_ROWS, TableRecords } from '../propose/records.ts';
@@ -15,8 +16,7 @@ import { openTable } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
-const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-const DEFAULT_LABEL = 'label';
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 interface ProposeOptions extends TableFlags, TargetOptions {
   readonly kind?: string;
@@ -129,7 +129,7 @@ async function readRecords(
   const kinds = new Set(models.map((model) => model.kind).filter((each) => each !== ANY_KIND));
   const kind = options.kind ?? (kinds.size === 1 ? [...kinds][0] : undefined);
   const judges = models.filter((model) => model.kind === (kinds.has(kind ?? '') ? kind : ANY_KIND));
-  const expects = expectedTypes((options.model === undefined ? judges : models).flatMap(({ fields }) => fields));
+  const { expects } = readingFor((options.model === undefined ? judges : models).flatMap(({ fields }) => fields));
   // A key keeps its spelling, such as 1.10, unless a model computes with it.
   const text = [...(options.text ?? []), ...(key === undefined || expects(key) === 'number' ? [] : [key])];
   const table = await openTable(file, { ...options, text, expects, limits: { ...STREAMED, rows: MAX_ROWS } });
@@ -141,13 +141,6 @@ async function readRecords(
   const records = new TableRecords(table, { kind, key, sheet, label: label === false ? undefined : label });
   for (const note of await records.check(say)) say(note);
   return records;
-}
-
-function expectedTypes(fields: readonly Field[]): (name: string) => 'number' | 'text' | undefined {
-  const wanted = new Map(
-    fields.flatMap(({ path, wants }) => (wants === 'number' || wants === 'text' ? [[path, wants] as const] : [])),
-  );
-  return (name) => wanted.get(name);
 }
 
 async function readingOf(file: string): Promise<Reading> {
@@ -178,12 +171,14 @@ function printReport(
   { verifier }: Network,
   out: string | undefined,
 ): ExitCode {
-  const { decisions, verified, problems, stopped } = report;
+  const { decisions, verified, splits, problems, stopped } = report;
   const counts = [...decisions].sort().map(([decision, count]) => `${count} ${decision}`);
   const proofs = verifier === null ? '' : ` ${plural(verified, 'proof')} verified.`;
   say(
     `${plural(rows, 'row')}: ${counts.join(', ')}.${proofs}${out === undefined ? '' : ` The decisions are in ${out}.`}`,
   );
+  if (splits > 0)
+    say(`${splits} of the EXPIRED rows have the reason SPLIT: the models disagree or are unsure, so review them.`);
   for (const problem of problems) say(problem);
   if (stopped === undefined) return problems.length === 0 ? EXIT.OK : EXIT.NEGATIVE;
   say('A row that is PENDING may still be approved. Run the same command again to continue: no row is approved twice.');

@@ -2,12 +2,10 @@
 import type { Outcome } from '../../api/outcome.ts';
 import { SALT_BYTES } from '../../app/record-format.ts';
 import { fromHex, toHex } from '../../bytes.ts';
-import { loadKernels } from '../../kernels/load.ts';
-import { idOf } from '../../library/answer-verifier.ts';
 import { decodeProof } from '../../protocol/proofs/proof.ts';
-import type { DecisionRules } from '../../protocol/types.ts';
 import type { Cells } from './output.ts';
 import type { KeyedRecord } from './records.ts';
+import type { Network } from './target.ts';
 
 /** A proposal of a row's record. Its id was computed here, so it cannot be that of another record. */
 export interface RowProposal {
@@ -19,7 +17,9 @@ export interface RowProposal {
 export class Row {
   readonly line: number;
   readonly record: KeyedRecord;
-  readonly #rules: DecisionRules;
+  readonly #idOf: Network['idOf'];
+  /** The proposal that an earlier run saw approved under this key. Its id must not get lost, whatever a node says now. */
+  readonly #winner: string;
   /** The row of an earlier run, if it is about the same record. */
   readonly #earlier: Cells | undefined;
   #result: Cells = { decision: 'NOT_SENT' };
@@ -32,18 +32,19 @@ export class Row {
   problem: { readonly code: string; readonly message: string } | undefined;
 
   /** `earlier`: the row with this key in the output of an earlier run. */
-  constructor(line: number, record: KeyedRecord, rules: DecisionRules, earlier: Cells = {}) {
+  constructor(line: number, record: KeyedRecord, idOf: Network['idOf'], earlier: Cells = {}) {
     this.line = line;
     this.record = record;
-    this.#rules = rules;
+    this.#idOf = idOf;
     const { id, salt = '', expireTime = '', accepted, winner } = earlier;
+    this.#winner = (accepted === 'true' ? id : winner) ?? '';
     const expiryMs = Date.parse(expireTime);
     const isReadable = /^[0-9a-f]+$/.test(salt) && salt.length === 2 * SALT_BYTES && expiryMs >= 0;
     const proposal = isReadable ? this.proposalWith(fromHex(salt), expiryMs) : undefined;
     if (proposal !== undefined && proposal.id === id) {
       this.#earlier = earlier;
       this.follow(proposal, 'find');
-    } else this.#result = { ...this.#result, winner: (accepted === 'true' ? id : winner) ?? '' };
+    }
   }
 
   get proposal(): RowProposal | undefined {
@@ -58,13 +59,14 @@ export class Row {
       verified: 'false',
       ...this.#result,
       ...made,
+      winner: this.#result.accepted === 'true' ? '' : this.#result.winner || this.#winner,
       key: this.record.key,
       line: String(this.line),
     };
   }
 
   proposalWith(salt: Uint8Array, expiryMs: number): RowProposal {
-    return { id: idOf(loadKernels(), this.#rules, { record: this.record, salt, expiryMs }), salt, expiryMs };
+    return { id: this.#idOf({ record: this.record, salt, expiryMs }), salt, expiryMs };
   }
 
   /** From now on the output has the id of this proposal. */
@@ -101,13 +103,12 @@ export class Row {
   /** The node has not taken the record, and would not take it later. */
   refuse(code: string, message: string, winner = ''): void {
     this.step = 'ended';
+    this.#proposal = undefined;
     // The node has deleted the approved proposal, but its id shows that it was this record.
     if (winner === this.#earlier?.id && this.#earlier.accepted === 'true') {
-      this.#proposal = undefined;
       this.#result = this.#earlier;
       return;
     }
-    this.#proposal = undefined;
     this.#result = { decision: 'REFUSED', reason: code, winner };
     this.problem = { code, message };
   }

@@ -32,6 +32,8 @@ export interface RunReport {
   /** The number of rows for each value of the column `decision`. */
   readonly decisions: ReadonlyMap<string, number>;
   readonly verified: number;
+  /** Rows that expired because no majority was possible. */
+  readonly splits: number;
   /** Lines about the rows that ended without a decision. */
   readonly problems: readonly string[];
   /** Why the run has stopped early, if it has. */
@@ -53,7 +55,7 @@ export async function proposeAll(records: TableRecords, network: Network, option
       told.add(code);
     },
   });
-  const report = { decisions: new Map<string, number>(), verified: 0 };
+  const report = { decisions: new Map<string, number>(), verified: 0, splits: 0 };
   const problems = new ProblemSummary();
   const batches: { readonly rows: readonly Row[]; readonly ended: Promise<void> }[] = [];
   const writeFirst = async (): Promise<void> => {
@@ -61,9 +63,10 @@ export async function proposeAll(records: TableRecords, network: Network, option
     await ended;
     const cells = rows.map((row) => row.cells);
     output.write(cells);
-    for (const { decision = '', verified } of cells) {
+    for (const { decision = '', reason, verified } of cells) {
       report.decisions.set(decision, (report.decisions.get(decision) ?? 0) + 1);
       if (verified === 'true') report.verified += 1;
+      if (reason === 'SPLIT') report.splits += 1;
     }
     for (const { problem, line } of rows) {
       if (problem)
@@ -78,7 +81,7 @@ export async function proposeAll(records: TableRecords, network: Network, option
     let rows: Row[] = [];
     let count = 0;
     for await (const { line, record } of records.all()) {
-      rows.push(new Row(line, record, network.rules, (await earlier?.next())?.value));
+      rows.push(new Row(line, record, network.idOf, (await earlier?.next())?.value));
       if (++count < records.count && rows.length < BATCH_RECORDS) continue;
       batches.push({ rows, ended: proposer.decide(rows) });
       rows = [];

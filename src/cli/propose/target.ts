@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { HttpNode } from '../../client/http-node.ts';
 import { PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { AnswerVerifier } from '../../library/answer-verifier.ts';
+import { AnswerVerifier, idOf, type Submission } from '../../library/answer-verifier.ts';
 import { homePaths } from '../../node/home.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
 import { formatEndpoint, isWildcard } from '../../qzmq/endpoint.ts';
@@ -40,7 +40,8 @@ interface Found {
 /** The network behind the nodes of a {@link Target}. */
 export interface Network {
   readonly nodes: readonly HttpNode[];
-  readonly rules: DecisionRules;
+  /** The id that a record gets in this network. */
+  readonly idOf: (submission: Submission) => string;
   /** Null without a genesis document. */
   readonly verifier: AnswerVerifier | null;
 }
@@ -83,7 +84,8 @@ async function foundBy({ api, home }: TargetOptions): Promise<Found> {
 /** Asks all nodes for their status. One must answer. Throws its error, `CLIENT_OTHER_CHAIN` and `GENESIS_…`. */
 export async function reachTarget({ nodes, genesis: file }: Target): Promise<Network> {
   const genesis = file === undefined ? undefined : await readGenesis(file);
-  const verifier = genesis === undefined ? null : new AnswerVerifier(loadKernels(), genesis);
+  const kernels = loadKernels();
+  const verifier = genesis === undefined ? null : new AnswerVerifier(kernels, genesis);
   const asked = await Promise.allSettled(
     nodes.map((node) => node.call<{ readonly chainId: string; readonly pooledKinds?: string[] }>('Status', {}, 0)),
   );
@@ -95,5 +97,6 @@ export async function reachTarget({ nodes, genesis: file }: Target): Promise<Net
     throw new PqError('CLIENT_OTHER_CHAIN', message);
   }
   const told: DecisionRules = Object.fromEntries((first.pooledKinds ?? []).map((kind) => [kind, 'pooled']));
-  return { nodes, verifier, rules: genesis === undefined ? told : (genesis.application.decide ?? {}) };
+  const rules = genesis === undefined ? told : (genesis.application.decide ?? {});
+  return { nodes, verifier, idOf: (submission) => idOf(kernels, rules, submission) };
 }
