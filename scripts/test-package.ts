@@ -1,8 +1,8 @@
 /**
- * The package as a user gets it: `node scripts/test-package.ts`. Installs the tarball, and the last commit by its git URL, in empty
- * projects: without flags, and as behind a firewall. Both must run an ONNX model. Then a network decides one proposal. Half of its
- * validators run on the oldest Node.js that is supported, half on the one that runs this script; a quorum needs both. Exits with 1 if a
- * step fails.
+ * The package as a user gets it: `node scripts/test-package.ts [--git]`. Installs the tarball in an empty project, without flags and as
+ * behind a firewall. With `--git`, it installs the last commit by its git URL instead, which takes longer because npm builds it. The
+ * package must run an ONNX model. Then a network decides one proposal. Half of its validators run on the oldest Node.js that is supported,
+ * half on the one that runs this script; a quorum needs both. Exits with 1 if a step fails.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -14,7 +14,6 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { freePorts } from '../src/cli/devnet/launch.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
-const PQ = 'node_modules/photon-quasar/build/cli/pq.js';
 const VALIDATORS = 4;
 const READY_MS = 60_000;
 /** Nothing listens there: the install script of ONNX Runtime fails as it does behind a firewall. */
@@ -22,7 +21,7 @@ const NO_DOWNLOADS = { GLOBAL_AGENT_HTTPS_PROXY: 'http://127.0.0.1:9' };
 
 const folder = mkdtempSync(join(tmpdir(), 'pq-package-'));
 const project = join(folder, 'project');
-const pq = join(project, PQ);
+const pq = join(project, 'node_modules/photon-quasar/build/cli/pq.js');
 const nodes: ChildProcess[] = [];
 
 /** What `npm run` tells its children about this repository must not reach an npm that works elsewhere. */
@@ -57,19 +56,17 @@ function tarball(): string {
   return join(folder, `photon-quasar-${version}.tgz`);
 }
 
-/** Installs the package in a new project, and checks that it runs a model without the native ONNX Runtime. */
-function install(home: string, source: string, name: string): void {
-  mkdirSync(home);
-  writeFileSync(join(home, 'package.json'), '{ "private": true }');
-  npm(home, ['install', source], NO_DOWNLOADS);
-  check(fallbackLines(home) === 1, `${name}: an ONNX model runs on WebAssembly, and one line says so`);
+function install(source: string): void {
+  mkdirSync(project);
+  writeFileSync(join(project, 'package.json'), '{ "private": true }');
+  npm(project, ['install', source], NO_DOWNLOADS);
 }
 
 /** Scores two orders with the example model. Returns the number of lines that speak of WebAssembly. */
-function fallbackLines(home: string): number {
-  const args = [join(home, PQ), 'model', 'score', 'examples/fraud.onnx', '-'];
+function fallbackLines(): number {
+  const args = [pq, 'model', 'score', 'examples/fraud.onnx', '-'];
   const input = 'amount,country\n50,DE\n5000,DE\n';
-  const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: home, input, encoding: 'utf8' });
+  const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: project, input, encoding: 'utf8' });
   if (!/APPROVE\n.*REJECT\n$/.test(stdout)) throw new Error(`no scores: ${stdout}${stderr}`);
   return stderr.split('\n').filter((line) => line.includes('MODEL_WASM')).length;
 }
@@ -119,11 +116,11 @@ async function cleanUp(): Promise<void> {
 for (const signal of ['SIGINT', 'SIGTERM'] as const)
   process.on(signal, () => void cleanUp().then(() => process.exit(1)));
 try {
-  install(project, tarball(), 'the tarball');
+  install(process.argv.includes('--git') ? `git+${pathToFileURL(ROOT)}` : tarball());
+  check(fallbackLines() === 1, 'without the native ONNX Runtime, a model runs on WebAssembly, and one line says so');
   await decide([oldestNode(), process.execPath]);
   npm(project, ['install', '--ignore-scripts']);
-  check(fallbackLines(project) === 0, 'the command that the line names adds the native ONNX Runtime');
-  install(join(folder, 'from-git'), `git+${pathToFileURL(ROOT)}`, 'the git URL');
+  check(fallbackLines() === 0, 'the command that the line names adds the native ONNX Runtime');
 } finally {
   await cleanUp();
 }

@@ -1,5 +1,5 @@
 /**
- * Chooses the build of ONNX Runtime. The native one is faster, but it is an optional dependency: npm leaves it out when its install
+ * Chooses the build of ONNX Runtime. The native one is faster for large models, but it is an optional dependency: npm leaves it out when its install
  * script fails, and it has no binary for some systems. The package has the WebAssembly build for these cases.
  */
 import { existsSync } from 'node:fs';
@@ -47,7 +47,9 @@ export function noteFallback(reason: string): void {
   if (hasFallenBack) return;
   hasFallenBack = true;
   const line = reason.split('\n', 1)[0]!.slice(0, MAX_REASON);
-  process.stderr.write(`warn MODEL_WASM: ONNX models run on WebAssembly, which is slower: onnxruntime-node ${line}\n`);
+  process.stderr.write(
+    `warn MODEL_WASM: ONNX models run on WebAssembly, which can be slower: onnxruntime-node ${line}\n`,
+  );
 }
 
 function isNativeInstalled(): boolean {
