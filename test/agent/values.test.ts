@@ -86,6 +86,7 @@ describe('a value that the record has is used, or the model says why it abstains
     ["default(x, '')", 'DE', undefined, 'DE'],
     ["default(x, '')", 7995, undefined, '7995'],
     ["default(x, '')", true, undefined, abstains('x is a boolean and must be text')],
+    ['x', 'DE\0 and more', undefined, abstains('x has the character U+0000')],
     ['x', 1.5, undefined, abstains('x is a fraction and must be text')],
     ['x', ['DE'], undefined, abstains('x is a list and must be text')],
     ['x', 7995, ['5411.0', '7995.0'], '7995.0'],

@@ -84,6 +84,8 @@ export function listExtractor(names: readonly string[], slots: readonly InputSlo
 /** The value of a column. A number that its input would round to an integer, wrap around or make infinite is {@link Unusable}. */
 function cellOf({ feature, places, type }: Column, values: Row): unknown {
   const value = feature.valueOf(places.map((place) => values[place]));
+  // The WebAssembly build of ONNX Runtime ends a text at this character, so the rest would be hidden from the model.
+  if (typeof value === 'string' && value.includes('\0')) return new Unusable('has the character U+0000');
   if (typeof value !== 'number') return value;
   const { least, most, isWhole } = RANGES[type] ?? FLOAT64;
   if (value < least || value > most) return new Unusable(`is outside the range of the model's ${type} input`);
