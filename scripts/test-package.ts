@@ -103,6 +103,15 @@ async function decide(versions: readonly string[]): Promise<void> {
   }
 }
 
+/** The oldest Node.js lacks ML-DSA, and some newer functions of JavaScript. */
+async function examineHome(oldest: string): Promise<void> {
+  const options = { cwd: project, env: { ...environment, PQ_PASSWORD: 'correct horse' }, encoding: 'utf8' } as const;
+  const run = (...args: string[]): string => spawnSync(oldest, [pq, ...args, '--home', 'alice'], options).stdout;
+  const [port] = await freePorts(1);
+  run('init', '--name', 'alice', '--address', `localhost:${port}`);
+  check(run('doctor').includes('warn   signer: '), 'pq doctor warns that the oldest Node.js signs in JavaScript');
+}
+
 /** Also when a step failed or was interrupted. */
 async function cleanUp(): Promise<void> {
   for (const node of nodes) {
@@ -118,7 +127,9 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const)
 try {
   install(process.argv.includes('--git') ? `git+${pathToFileURL(ROOT)}` : tarball());
   check(fallbackLines() === 1, 'without the native ONNX Runtime, a model runs on WebAssembly, and one line says so');
-  await decide([oldestNode(), process.execPath]);
+  const oldest = oldestNode();
+  await examineHome(oldest);
+  await decide([oldest, process.execPath]);
   npm(project, ['install', '--ignore-scripts']);
   check(fallbackLines() === 0, 'the command that the line names adds the native ONNX Runtime');
 } finally {
