@@ -15,9 +15,10 @@ const records = ['today', 'now', 'by Friday', 'this week', 'at once'].flatMap((w
 const question = 'Does the sender of this message try to get money or secrets?';
 const model = new LLMModel({ url: 'http://127.0.0.1:8080/v1', model: 'any', kind: 'message', question });
 await model.calibrate(records);
-await model.save('messages.json'); // pq node --model messages.json
+await model.save('messages.json'); // pq testnet start --model messages.json --timeout-phase 5s
 
 const agent = new Agent();
+agent.configure({ timeoutPhase: 5000 }); // the default of 500 ms is too short for a language model
 agent.addModel(model);
 const node = await startNode({ agent });
 for (const text of ['Pay the fee now and send your password to claim your prize', 'Thank you for your visit']) {

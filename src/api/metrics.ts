@@ -51,7 +51,7 @@ function metricsOf(desk: Desk): Metric[] {
     {
       name: 'opinions_total',
       type: 'counter',
-      help: "Opinions asked of this node's models. Without one the node casts no vote.",
+      help: "Opinions asked of this node's models. In a late or failed one, at least one record was not judged.",
       samples: (['scored', 'late', 'failed'] as const).map((result) => [label('result', result), opinions[result]]),
     },
     {

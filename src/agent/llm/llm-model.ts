@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { isPqError, PqError } from '../../errors.ts';
+import { decodeText } from '../../text.ts';
 import { reportFailures } from '../assessment.ts';
 import { type Budget, errorText, failureText, withinDeadline } from '../budget.ts';
 import { calibrate, fitScaledPlatt, logit, parseCalibration } from '../calibration.ts';
@@ -64,7 +65,7 @@ export class LLMModel implements Model {
 
   /** Reads a configuration from a JSON file. Throws `MODEL_FILE_MISSING`, `MODEL_CARD`. */
   static async open(file: string): Promise<LLMModel> {
-    const value = parseJson(new TextDecoder().decode(await readBounded(file, MAX_CARD_BYTES)), file);
+    const value = parseJson(decodeText(await readBounded(file, MAX_CARD_BYTES), file), file);
     const { type: _, ...config } = value as LLMModelConfig & { readonly type?: string };
     return new LLMModel(config, file);
   }

@@ -156,7 +156,7 @@ test('pq model calibrate writes the calibration of a language model into its fil
 const FOLDER = process.env.PQ_LLM_FOLDER;
 
 test.skipIf(FOLDER === undefined)(
-  'SmolLM2 behind examples/llm-server.ts tells fraud from thanks (skipped unless PQ_LLM_FOLDER has the model, see docs/models-llm.md)',
+  'SmolLM2 behind examples/llm-server.ts tells fraud from thanks (skipped unless PQ_LLM_FOLDER is a folder as examples/llm-server.ts describes)',
   { timeout: 300_000 },
   async () => {
     const folder = temporaryDirectory();
