@@ -1,7 +1,15 @@
 /** All limits of the agent. */
 
-/** Size of a model file in bytes, checked before it is read. */
-export const MAX_MODEL_BYTES = 64 * 1024 * 1024;
+/** Size of a model with its external data in bytes, checked before it is read. */
+export const MAX_MODEL_BYTES = 512 * 1024 * 1024;
+/** Size of a model file without its weight tensors in bytes, checked before it is parsed. Trees count in full. */
+export const MAX_GRAPH_BYTES = 64 * 1024 * 1024;
+/** Files with external data of one model. */
+export const MAX_DATA_FILES = 1024;
+/** Size of a `tokenizer.json` in bytes. */
+export const MAX_TOKENIZER_BYTES = 32 * 1024 * 1024;
+/** Tokens of one text. */
+export const MAX_TOKENS = 8192;
 /** Size of a card, or of a SimpleModel's file, in bytes. */
 export const MAX_CARD_BYTES = 4 * 1024 * 1024;
 /** Nodes of a model's graph, subgraphs included. */

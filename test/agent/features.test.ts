@@ -132,8 +132,13 @@ describe('origin-ngrams/1', () => {
     const head = { tensor: 'sum', task: 'classifier', scale: 'probability', columns: [0], isNegated: false } as const;
     const rowsFor = async (width: number | null): Promise<{ width: number; ids: number[][] }> => {
       const inputs = [{ name: 'ids', type: 'int32', dims: [null, width] }];
-      const plan = { input: 'origin-ngrams/1', parameters: PARAMETERS, inputs };
-      const scorer = new Scorer({ ...plan, head: { ...head, calibration: { method: 'none' }, inferred: [] } });
+      const plan = { input: 'origin-ngrams/1', parameters: PARAMETERS, inputs, unused: [], tokenizer: null };
+      const graph = { categories: {}, textSteps: {}, mixesRows: false };
+      const scorer = new Scorer({
+        ...plan,
+        ...graph,
+        head: { ...head, transform: 'none', calibration: { method: 'none' } },
+      });
       let given: Feeds = {};
       await scorer.score(origins, async ([feeds]) => {
         given = feeds!;

@@ -62,7 +62,7 @@ describe('a file that is loaded', () => {
       'LinearClassifier',
       'Normalizer',
       'Cast',
-      'Identity',
+      'Cast',
     ]);
     expect(file.operators).toContain('ai.onnx.ml.ZipMap');
   });
@@ -105,8 +105,18 @@ describe('a file that is refused', () => {
 
   test('is too big', async () => {
     const file = write(new Uint8Array(0));
-    truncateSync(file, 65 * 1024 * 1024);
+    truncateSync(file, 513 * 1024 * 1024);
     expect(await refusal(file)).toEqual(code('MODEL_TOO_BIG'));
+  });
+
+  test('has too many bytes that are no weights', async () => {
+    const bytes = new Uint8Array(65 * 1024 * 1024);
+    const withWeights = (part: 'rawData' | 'stringData') =>
+      changed(torchMlp('Sigmoid'), ({ graph }) => {
+        Object.assign(graph.initializer[0]!, { [part]: part === 'rawData' ? bytes : [bytes] });
+      });
+    expect(() => parseModel(withWeights('rawData'))).not.toThrow();
+    expect(() => parseModel(withWeights('stringData'))).toThrow(code('MODEL_TOO_BIG'));
   });
 
   test.each([
@@ -153,10 +163,10 @@ describe('a file that is refused', () => {
     expect(found).toMatchObject({ code: 'MODEL_OPERATOR', data: { operator: 'evil.example.Thing' } });
   });
 
-  test('keeps data outside', async () => {
+  test('keeps data outside of its folder', async () => {
     const outside = tensor('w1', Float32Array.of(1, 0, 0, 1), [2, 2]);
     outside.dataLocation = TensorProto_DataLocation.EXTERNAL;
-    outside.externalData = [create(StringStringEntryProtoSchema, { key: 'location', value: '/etc/passwd' })];
+    outside.externalData = [create(StringStringEntryProtoSchema, { key: 'location', value: '/elsewhere/weights' })];
     const initializer = changed(torchMlp('Sigmoid'), ({ graph }) => {
       graph.initializer[0] = outside;
     });

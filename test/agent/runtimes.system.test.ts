@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'csv-parse/sync';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { exportedName } from '../../src/agent/onnx/exported-names.ts';
 import { OnnxModel } from '../../src/agent/onnx-model.ts';
 import { ModelPool } from '../../src/agent/processes/pool.ts';
 import { recordData } from '../../src/node/drive/described.ts';
@@ -43,7 +44,9 @@ async function scoresOf(file, table, pool) {
   const numeric = new Set(model.reader.fields.filter(({ wants }) => wants === 'number').map(({ path }) => path));
   const items = table.map((row) => {
     const cells = Object.entries(row).filter(([, cell]) => cell !== '');
-    const data = Object.fromEntries(cells.map(([name, cell]) => [name, numeric.has(name) ? Number(cell) : cell]));
+    const data = Object.fromEntries(
+      cells.map(([name, cell]) => [name, numeric.has(exportedName(name)) ? Number(cell) : cell]),
+    );
     return recordData({ kind: 'record', data });
   });
   return [...(await model.score(items, 60_000))];

@@ -2,6 +2,7 @@
 import { basename, dirname, extname, join } from 'node:path';
 import type { ModelProto } from 'onnx-buf';
 import { isPqError, PqError } from '../../errors.ts';
+import { decodeText } from '../../text.ts';
 import { type Calibration, type OutputScale, parseCalibration } from '../calibration.ts';
 import { MAX_CARD_BYTES } from '../limits.ts';
 import { ANY_KIND, KIND_NAME, PROTOCOL_DATA } from '../proposals.ts';
@@ -24,10 +25,13 @@ export interface Card {
   readonly output?: {
     readonly tensor?: string;
     readonly task?: Task;
-    readonly scale?: OutputScale;
+    /** `logits`: the softmax makes probabilities of the columns. */
+    readonly scale?: OutputScale | 'logits';
     /** Columns, or class labels, whose probabilities add up to P(should be rejected). */
     readonly rejectClasses?: readonly (number | string)[];
   };
+  /** Other fields inside of `output`. They are most likely misspelt or misplaced. @internal */
+  readonly outputFacts?: Readonly<Record<string, unknown>>;
   readonly calibration?: Calibration;
   readonly sha256?: string;
   /** Licence, data, split, metrics and whatever else the card says, for people. */
@@ -40,25 +44,26 @@ export interface FoundCard {
   readonly source: string;
 }
 
-const FIELDS = ['kind', 'input', 'parameters', 'output', 'calibration', 'sha256'] as const;
+/** Keys of a file's metadata that make its card. `rejectClasses` does not belong there, and is read to report that. */
+const FIELDS = ['kind', 'input', 'parameters', 'output', 'calibration', 'sha256', 'rejectClasses'] as const;
 
 function refuse(field: string, wanted: string, value: unknown): never {
   throw new PqError('MODEL_CARD', `The card's "${field}" must be ${wanted}.`, { field, value });
 }
 
-const isRecord = (value: unknown): value is Record<string, unknown> =>
+export const isRecord = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 const isStrings = (value: unknown): value is string[] =>
   Array.isArray(value) && value.every((entry) => typeof entry === 'string');
 
-function parseOutput(value: unknown): NonNullable<Card['output']> {
+function parseOutput(value: unknown): Pick<Card, 'output' | 'outputFacts'> {
   if (!isRecord(value)) refuse('output', 'an object', value);
-  const { tensor, task, scale, rejectClasses } = value;
+  const { tensor, task, scale, rejectClasses, ...outputFacts } = value;
   if (tensor !== undefined && typeof tensor !== 'string') refuse('output.tensor', 'the name of an output', tensor);
   const knownTask = TASKS.find((name) => name === task);
   if (task !== undefined && knownTask === undefined) refuse('output.task', `one of ${TASKS.join(', ')}`, task);
-  if (scale !== undefined && scale !== 'probability' && scale !== 'score')
-    refuse('output.scale', '"probability" or "score"', scale);
+  if (scale !== undefined && scale !== 'probability' && scale !== 'logits' && scale !== 'score')
+    refuse('output.scale', '"probability", "logits" or "score"', scale);
   const isClasses = Array.isArray(rejectClasses) && rejectClasses.length > 0;
   if (
     rejectClasses !== undefined &&
@@ -66,12 +71,13 @@ function parseOutput(value: unknown): NonNullable<Card['output']> {
   ) {
     refuse('output.rejectClasses', 'a list of column numbers or class labels', rejectClasses);
   }
-  return {
+  const output: Card['output'] = {
     ...(tensor !== undefined && { tensor }),
     ...(knownTask && { task: knownTask }),
     ...(scale !== undefined && { scale }),
     ...(isClasses && { rejectClasses: rejectClasses as (number | string)[] }),
   };
+  return { output, ...(Object.keys(outputFacts).length > 0 && { outputFacts }) };
 }
 
 const PROTOCOL_KINDS: readonly unknown[] = Object.values(PROTOCOL_DATA);
@@ -95,7 +101,7 @@ export function parseCard(value: unknown): Card {
     ...(kind !== undefined && { kind }),
     ...(input !== undefined && { input }),
     ...(parameters !== undefined && { parameters }),
-    ...(output !== undefined && { output: parseOutput(output) }),
+    ...(output !== undefined && parseOutput(output)),
     ...(calibration !== undefined && { calibration: parseCalibration(calibration) }),
     ...(typeof sha256 === 'string' && { sha256 }),
     facts,
@@ -114,7 +120,7 @@ export function parseJson(text: string, source: string): unknown {
 
 /** Reads a card's file. An error names the file. Throws `MODEL_CARD`. */
 function cardIn(path: string, bytes: Uint8Array): Card {
-  const value = parseJson(new TextDecoder().decode(bytes), path);
+  const value = parseJson(decodeText(bytes, path), path);
   try {
     return parseCard(value);
   } catch (error) {

@@ -1,39 +1,35 @@
 /** Names of the classes of a classifier, in the order of its columns. */
-import { type GraphProto, type NodeProto, type TensorProto, TensorProto_DataType } from 'onnx-buf';
-
-const utf8 = new TextDecoder();
+import type { NodeProto } from 'onnx-buf';
+import { attributeOf, textsOf, type Wiring } from './wiring.ts';
 
 /** Class labels of a classifier or a ZipMap; empty for other operators. */
-export function labelsOf({ attribute }: NodeProto): string[] {
-  for (const { name, ints, strings } of attribute) {
-    if (name === 'classlabels_ints' || name === 'classlabels_int64s') return ints.map(String);
-    if (name === 'classlabels_strings') return strings.map((label) => utf8.decode(label));
-  }
-  return [];
+export function labelsOf(node: NodeProto): string[] {
+  const integers = attributeOf(node, 'classlabels_ints') ?? attributeOf(node, 'classlabels_int64s');
+  const texts = textsOf(node, 'classlabels_strings');
+  return texts.length > 0 ? texts : (integers?.ints.map(String) ?? []);
 }
 
-/**
- * Class labels of the first operator that has some. Otherwise, the labels in the list from which the predicted label is taken.
- * Empty if there is no such list.
- */
-export function classLabelsOf(graph: GraphProto): string[] {
-  const named = graph.node.map(labelsOf).find((labels) => labels.length > 0);
-  if (named !== undefined) return named;
-  // scikit-learn's other classifiers end in ArrayFeatureExtractor(classes, ArgMax(probabilities)).
-  const argMax = new Set(graph.node.filter(({ opType }) => opType === 'ArgMax').map(({ output }) => output[0]));
-  const pick = graph.node.find(({ opType, input }) => opType === 'ArrayFeatureExtractor' && argMax.has(input[1]));
-  const list = graph.initializer.find(({ name }) => name === pick?.input[0]);
-  return list === undefined ? [] : valuesOf(list);
+export interface Classes {
+  /** The classes of the graph's own outputs; empty if these name none. */
+  readonly own: readonly string[];
+  /** The classes of the first model inside of the graph. An ensemble trains such models on 0 and 1, whatever its own classes are. */
+  readonly inner: readonly string[];
 }
 
-/** Integers or texts of a constant. */
-function valuesOf({ dataType, stringData, int32Data, int64Data, rawData }: TensorProto): string[] {
-  if (stringData.length > 0) return stringData.map((text) => utf8.decode(text));
-  if (int64Data.length + int32Data.length > 0) return [...int64Data, ...int32Data].map(String);
-  const view = new DataView(rawData.buffer, rawData.byteOffset, rawData.byteLength);
-  const isLong = dataType === TensorProto_DataType.INT64;
-  if (!isLong && dataType !== TensorProto_DataType.INT32) return [];
-  return Array.from({ length: Math.floor(rawData.length / (isLong ? 8 : 4)) }, (_, i) =>
-    String(isLong ? view.getBigInt64(8 * i, true) : view.getInt32(4 * i, true)),
-  );
+export function classesOf(wiring: Wiring): Classes {
+  const { output, node: nodes } = wiring.graph;
+  const last = output.flatMap(({ name }) => wiring.pathTo(name));
+  // Most of scikit-learn's classifiers end in ArrayFeatureExtractor(classes, ArgMax(probabilities)).
+  const picked = ({ opType, input }: NodeProto): string[] =>
+    opType === 'ArrayFeatureExtractor' && wiring.sourceOf(input[1])?.opType === 'ArgMax' ? wiring.listOf(input[0]) : [];
+  const own =
+    firstList(last, (node) => (node.opType === 'ZipMap' ? labelsOf(node) : [])) ??
+    firstList(last, picked) ??
+    firstList(last, labelsOf);
+  return { own: own ?? firstList(nodes, picked) ?? [], inner: firstList(nodes, labelsOf) ?? [] };
+}
+
+function firstList(nodes: readonly NodeProto[], listOf: (node: NodeProto) => string[]): string[] | null {
+  const found = nodes.find((node) => listOf(node).length > 0);
+  return found === undefined ? null : listOf(found);
 }

@@ -2,9 +2,11 @@
 import { type GraphProto, type NodeProto, TensorProto_DataType, type ValueInfoProto } from 'onnx-buf';
 import { PqError } from '../../errors.ts';
 import { MAX_ROW_ELEMENTS } from '../limits.ts';
-import { classLabelsOf } from './classes.ts';
+import { type Categories, categoriesOf } from './categories.ts';
+import type { Classes } from './classes.ts';
 import { type ScoreKind, scoreKindOf } from './margins.ts';
-import { operatorName } from './operators.ts';
+import { type TextStep, textStepsOf } from './vectorizers.ts';
+import { attributeOf, operatorOf, Wiring } from './wiring.ts';
 
 /** Element types that the pool passes on. */
 const ELEMENT_TYPES: Readonly<Record<number, string>> = {
@@ -36,12 +38,19 @@ export interface GraphFacts {
   readonly outputs: readonly TensorFacts[];
   /** Class labels of a classifier or ZipMap, in column order; empty if there are none. */
   readonly classLabels: readonly string[];
+  /** Where these labels come from. They are the inner ones if the outputs name none. */
+  readonly classes: Classes;
   /** By output: the operator that makes it. Operators that only change shape or type are skipped. */
   readonly madeBy: Readonly<Record<string, string>>;
   /** By output: the meaning of its numbers, as far as that operator shows it. */
   readonly scores: Readonly<Record<string, ScoreKind>>;
-  /** By input: the texts that its encoder was trained on; empty without an encoder. */
-  readonly categories: Readonly<Record<string, readonly string[]>>;
+  /** By input: the columns that an encoder reads. */
+  readonly categories: Readonly<Record<string, readonly Categories[]>>;
+  readonly unusedInputs: readonly string[];
+  /** By input: the steps that its texts need before the graph gets them. */
+  readonly textSteps: Readonly<Record<string, readonly TextStep[]>>;
+  /** True if the result of a row depends on the other rows of its batch. */
+  readonly mixesRows: boolean;
 }
 
 function factsOf(value: ValueInfoProto): TensorFacts {
@@ -55,48 +64,37 @@ function factsOf(value: ValueInfoProto): TensorFacts {
   return { name: value.name, type: ELEMENT_TYPES[type.value.elemType] ?? 'unknown', dims };
 }
 
-const SHAPE_ONLY = new Set([
-  'Identity',
-  'Cast',
-  'Reshape',
-  'Squeeze',
-  'Unsqueeze',
-  'Flatten',
-  'Slice',
-  'Gather',
-  'ai.onnx.ml.ZipMap',
-  // Turns probabilities into probabilities.
-  'ai.onnx.ml.Normalizer',
-]);
+/** The values in one row of a tensor; null if the file leaves that open. Without a second dimension, a row has one value. */
+export const widthOf = ({ dims }: TensorFacts): number | null =>
+  dims
+    .slice(1)
+    .reduce<number | null>((product, size) => (size === null || product === null ? null : product * size), 1);
 
-/** Follows a tensor back through operators that only change shape or type. Returns the node that made it, or the name of an input. */
-function sourceOf(byOutput: ReadonlyMap<string, NodeProto>, tensor: string): NodeProto | string {
-  let name = tensor;
-  for (let step = 0; step <= byOutput.size; step += 1) {
-    const node = byOutput.get(name);
-    if (node === undefined) return name;
-    if (!SHAPE_ONLY.has(operatorName(node.domain, node.opType))) return node;
-    name = node.input[0] ?? '';
-  }
-  return name;
+/** The inputs, without the initializers, which old files list too. */
+function inputsOf(wiring: Wiring): TensorFacts[] {
+  return wiring.graph.input.filter(({ name }) => wiring.constantOf(name) === undefined).map(factsOf);
 }
 
-/** Texts of the encoders that read an input directly, by the name of the input. */
-function categoriesOf(graph: GraphProto, byOutput: ReadonlyMap<string, NodeProto>): Record<string, string[]> {
-  const utf8 = new TextDecoder();
-  const found: Record<string, string[]> = {};
-  for (const node of graph.node) {
-    const texts = node.attribute.find(({ name }) => name === 'cats_strings' || name === 'keys_strings')?.strings ?? [];
-    const input = texts.length === 0 ? null : sourceOf(byOutput, node.input[0] ?? '');
-    if (typeof input === 'string') found[input] = texts.map((text) => utf8.decode(text));
-  }
-  return found;
+/** Names of the inputs on which no output depends. */
+function unusedOf(wiring: Wiring, inputs: readonly TensorFacts[]): string[] {
+  if (wiring.hasSubgraphs) return [];
+  // A set is walked in the order of insertion, and entries that are added on the way are walked too.
+  const used = new Set(wiring.graph.output.map(({ name }) => name));
+  for (const tensor of used) for (const name of wiring.makerOf(tensor)?.input ?? []) used.add(name);
+  return inputs.map(({ name }) => name).filter((name) => !used.has(name));
 }
 
-/** Reads inputs (without initializers, which old files list too), outputs and class labels. Throws `MODEL_TOO_BIG`. */
-export function graphFacts(graph: GraphProto): GraphFacts {
-  const initialized = new Set(graph.initializer.map((tensor) => tensor.name));
-  const inputs = graph.input.filter((value) => !initialized.has(value.name)).map(factsOf);
+/** Dynamic quantisation scales a batch by its largest value. A list of stop words drops the rows that consist of one. */
+const mixesRows = (node: NodeProto): boolean =>
+  node.opType.startsWith('DynamicQuantize') ||
+  (node.opType === 'StringNormalizer' && attributeOf(node, 'stopwords') !== undefined);
+
+/** Reads the facts of a rewritten graph. Its classes and its float16 tensors are those of the file. Throws `MODEL_TOO_BIG`. */
+export function graphFacts(graph: GraphProto, classes: Classes, float16: readonly string[]): GraphFacts {
+  const wiring = new Wiring(graph);
+  const inputs = inputsOf(wiring).map((input) =>
+    float16.includes(input.name) ? { ...input, type: 'float16' } : input,
+  );
   const outputs = graph.output.map(factsOf);
   for (const { name, dims } of [...inputs, ...outputs]) {
     const elements = dims.slice(1).reduce<number>((product, size) => product * (size ?? 1), 1);
@@ -108,20 +106,17 @@ export function graphFacts(graph: GraphProto): GraphFacts {
       );
     }
   }
-  const classLabels = classLabelsOf(graph);
-  const byOutput = new Map(graph.node.flatMap((node) => node.output.map((name) => [name, node] as const)));
-  const makers = outputs.map(({ name }) => {
-    const source = sourceOf(byOutput, name);
-    return [name, typeof source === 'string' ? undefined : source] as const;
-  });
+  const makers = outputs.map(({ name }) => [name, wiring.sourceOf(name)] as const);
   return {
     inputs,
     outputs,
-    classLabels,
-    madeBy: Object.fromEntries(
-      makers.map(([name, node]) => [name, node ? operatorName(node.domain, node.opType) : '']),
-    ),
-    scores: Object.fromEntries(makers.map(([name, node]) => [name, scoreKindOf(node)])),
-    categories: categoriesOf(graph, byOutput),
+    classLabels: classes.own.length > 0 ? classes.own : classes.inner,
+    classes,
+    madeBy: Object.fromEntries(makers.map(([name, node]) => [name, node ? operatorOf(node) : ''])),
+    scores: Object.fromEntries(makers.map(([name, node]) => [name, scoreKindOf(node, wiring)])),
+    categories: categoriesOf(wiring, new Map(inputs.map((input) => [input.name, widthOf(input)]))),
+    unusedInputs: unusedOf(wiring, inputs),
+    textSteps: Object.fromEntries(inputs.map(({ name }) => [name, textStepsOf(wiring, name)])),
+    mixesRows: graph.node.some(mixesRows),
   };
 }

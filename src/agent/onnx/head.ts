@@ -12,15 +12,33 @@ import { rejectColumns } from './labels.ts';
 export interface Head {
   readonly tensor: string;
   readonly task: Task;
+  /** Makes probabilities of the columns, before they are added up. */
+  readonly transform: 'none' | 'softmax' | 'exp';
+  /** Scale of the sum. */
   readonly scale: OutputScale;
   /** Columns that are added up. If empty, the result is the mean squared error against the input (autoencoder). */
   readonly columns: readonly number[];
   /** True if the sum's sign is changed, because it is a margin for the class that approves. */
   readonly isNegated: boolean;
   readonly calibration: Calibration;
-  /** Properties that the card does not state and that were inferred, as text. */
-  readonly inferred: readonly string[];
 }
+
+/** Statements about a head, as text. */
+interface Notes {
+  /** Properties that the card does not state and that were inferred. */
+  readonly inferred: string[];
+  /** Reasons why the scores may differ from those in Python, each with what to do. */
+  readonly warnings: string[];
+}
+
+export interface ResolvedHead extends Notes {
+  readonly head: Head;
+  /** The classes that mean "reject", as columns of the classifier. */
+  readonly rejected: readonly number[];
+}
+
+type Output = NonNullable<Card['output']>;
+type StatedScale = NonNullable<Output['scale']>;
 
 function refuse(message: string, { outputs }: GraphFacts): never {
   throw new PqError('MODEL_OUTPUT', `${message} The model's outputs: ${outputs.map(tensorText).join('; ')}.`, {
@@ -28,18 +46,35 @@ function refuse(message: string, { outputs }: GraphFacts): never {
   });
 }
 
-function pickTensor(facts: GraphFacts, card: Card): TensorFacts {
-  const wanted = card.output?.tensor;
-  const floats = facts.outputs.filter(({ type }) => type === 'float32' || type === 'float64');
+function needCalibration(task: string): never {
+  throw new PqError(
+    'MODEL_NEEDS_CALIBRATION',
+    `The score of an ${task} is not a probability: fit one with "pq model calibrate FILE labelled.csv" and put it into the card.`,
+    { task },
+  );
+}
+
+const floatOutputs = ({ outputs }: GraphFacts): TensorFacts[] =>
+  outputs.filter(({ type }) => type === 'float32' || type === 'float64');
+const columnsOf = ({ dims }: TensorFacts): number | null => (dims.length < 2 ? 1 : (dims.at(-1) ?? null));
+
+function inferTensor(facts: GraphFacts): TensorFacts | undefined {
+  const floats = floatOutputs(facts);
+  const likely = floats.filter(({ name }) => /prob|score/i.test(name));
+  return likely.length === 1 ? likely[0] : floats.length === 1 ? floats[0] : undefined;
+}
+
+function pickTensor(facts: GraphFacts, { tensor: wanted }: Output): TensorFacts {
   if (wanted !== undefined) {
-    const found = floats.find(({ name }) => name === wanted);
+    const found = floatOutputs(facts).find(({ name }) => name === wanted);
     return found ?? refuse(`The card's output "${wanted}" is not a float tensor of this model: name one.`, facts);
   }
-  const likely = floats.filter(({ name }) => /prob|score/i.test(name));
-  const only = likely.length === 1 ? likely[0] : floats.length === 1 ? floats[0] : undefined;
-  if (only === undefined)
-    refuse('It is not clear which output to read: name a float tensor as "output": {"tensor": …} in the card.', facts);
-  return only;
+  if (floatOutputs(facts).length === 0)
+    refuse('The model gives no probabilities or scores: export a classifier with its probabilities.', facts);
+  return (
+    inferTensor(facts) ??
+    refuse('It is not clear which output to read: name a float tensor as "output": {"tensor": …} in the card.', facts)
+  );
 }
 
 const sameShape = (a: TensorFacts, b: TensorFacts): boolean =>
@@ -47,95 +82,184 @@ const sameShape = (a: TensorFacts, b: TensorFacts): boolean =>
   a.dims.length > 1 &&
   a.dims.slice(1).every((size, i) => size !== null && size === b.dims[i + 1]);
 
-function pickTask(tensor: TensorFacts, facts: GraphFacts, card: Card, inferred: string[]): Task {
-  const stated = card.output?.task;
-  if (stated !== undefined) return stated;
-  const [input] = facts.inputs;
-  const width = tensor.dims.at(-1) ?? null;
-  const isProbability = facts.scores[tensor.name] !== 'unknown' || /prob/i.test(tensor.name);
+function inferTask(tensor: TensorFacts, facts: GraphFacts, { scale }: Output): Task {
+  if (scale === 'logits' || facts.scores[tensor.name] !== 'unknown' || /prob/i.test(tensor.name)) return 'classifier';
+  const [input, other] = facts.inputs;
+  const width = tensor.dims.at(-1) ?? 0;
   const hasLabel = facts.outputs.some(({ type, name }) => type === 'int64' && /label/i.test(name));
-  let task: Task = 'classifier';
-  if (!isProbability && hasLabel && width === 1 && /score/i.test(tensor.name)) task = 'anomaly';
-  else if (
-    !isProbability &&
-    facts.inputs.length === 1 &&
-    input !== undefined &&
-    (width ?? 0) > 2 &&
-    sameShape(input, tensor)
-  )
-    task = 'autoencoder';
-  if (task !== 'classifier') inferred.push(`the model is an ${task}`);
-  return task;
+  if (hasLabel && width === 1 && /score/i.test(tensor.name)) return 'anomaly';
+  return input !== undefined && other === undefined && width > 2 && sameShape(input, tensor)
+    ? 'autoencoder'
+    : 'classifier';
 }
 
-function pickColumns(tensor: TensorFacts, facts: GraphFacts, card: Card, inferred: string[]): number[] {
-  const width = tensor.dims.length < 2 ? 1 : (tensor.dims.at(-1) ?? null);
-  const wanted = card.output?.rejectClasses;
-  if (wanted !== undefined) {
-    const columns = wanted.map((entry) => (typeof entry === 'number' ? entry : facts.classLabels.indexOf(entry)));
-    const isInside = columns.every((column) => column >= 0 && (width === null || column < width));
-    if (!isInside)
-      refuse(
-        `"rejectClasses" names what the output does not have (labels: ${facts.classLabels.join(', ') || 'none'}): use column numbers below ${width}.`,
-        facts,
+function statedColumns(
+  wanted: readonly (number | string)[],
+  width: number | null,
+  facts: GraphFacts,
+  notes: Notes,
+): number[] {
+  const labels = facts.classLabels;
+  const columnOf = (entry: number | string): number => {
+    if (typeof entry === 'string' && labels.includes(entry)) return labels.indexOf(entry);
+    const column = typeof entry === 'number' ? entry : facts.classes.inner.indexOf(entry);
+    if (column in labels && (typeof entry === 'string' || ![-1, column].includes(labels.indexOf(String(entry))))) {
+      notes.warnings.push(
+        `${JSON.stringify(entry)} in "rejectClasses" is read as column ${column}, which has the class "${labels[column]}": write the name of the class that rejects, in quotes.`,
       );
-    return columns;
+    }
+    return column;
+  };
+  const columns = [...new Set(wanted.map(columnOf))];
+  if (!columns.every((column) => column >= 0 && (width === null || column < width))) {
+    const names = labels.length > 0 ? `the names "${labels.join('", "')}", or ` : '';
+    refuse(
+      `"rejectClasses" names a class that the output does not have: use ${names}column numbers from 0${width === null ? '' : ` to ${width - 1}`}.`,
+      facts,
+    );
   }
+  return columns;
+}
+
+/** Null if the names of the classes do not show which ones mean "reject". */
+function inferColumns(width: number | null, { classLabels }: GraphFacts): number[] | null {
   if (width === 1) return [0];
-  const columns = rejectColumns(facts.classLabels);
-  if (columns !== null && (width === null || width === facts.classLabels.length)) {
-    inferred.push(`class ${columns.map((column) => facts.classLabels[column]).join(', ')} means reject`);
-    return columns;
+  return width === null || width === classLabels.length ? rejectColumns(classLabels) : null;
+}
+
+/** The last class, as an example for a card. */
+const lastClass = (width: number | null, { classLabels }: GraphFacts): number | string =>
+  classLabels.at(-1) ?? (width ?? 2) - 1;
+
+function pickColumns(tensor: TensorFacts, facts: GraphFacts, { rejectClasses }: Output, notes: Notes): number[] {
+  const width = columnsOf(tensor);
+  if (rejectClasses !== undefined) return statedColumns(rejectClasses, width, facts, notes);
+  const labels = facts.classLabels;
+  const columns = inferColumns(width, facts);
+  if (columns === null) {
+    const classes = labels.length > 0 ? `"${labels.join('", "')}"` : `${width ?? 'several'} without names`;
+    refuse(
+      `It is not clear which class means "reject" (classes: ${classes}): name it in the card, such as "output": {"rejectClasses": [${JSON.stringify(lastClass(width, facts))}]}.`,
+      facts,
+    );
   }
-  const classes =
-    facts.classLabels.length > 0 ? `"${facts.classLabels.join('", "')}"` : `${width ?? 'several'} without names`;
-  const example = facts.classLabels.length > 0 ? JSON.stringify(facts.classLabels.at(-1)) : '1';
+  if (width === 1) return columns;
+  notes.inferred.push(`class ${columns.map((column) => labels[column]).join(', ')} means reject`);
+  if (facts.classes.own.length === 0) {
+    notes.warnings.push(
+      'The outputs name no classes, so those of a model inside of the graph are used: state the column that rejects in the card, as "output": {"rejectClasses": […]}.',
+    );
+  }
+  return columns;
+}
+
+/** Scale of a classifier's output, from the operator that makes it, or else from its name. Null if neither shows it. */
+function inferScale({ name }: TensorFacts, facts: GraphFacts): StatedScale | null {
+  const kind = facts.scores[name] ?? 'unknown';
+  if (kind === 'margins' || kind === 'second-margin') return null;
+  if (kind === 'unknown') return /prob/i.test(name) ? 'probability' : null;
+  return kind === 'margin' ? 'score' : kind === 'log-probability' ? 'logits' : 'probability';
+}
+
+/** Refuses raw margins that are not a log-odds. */
+function pickScale(tensor: TensorFacts, facts: GraphFacts, { inferred }: Notes): StatedScale {
+  const scale = inferScale(tensor, facts);
+  const maker = facts.madeBy[tensor.name] || 'the input';
+  if (scale === 'score')
+    inferred.push(`${tensor.name} holds raw margins of ${maker}: the sigmoid makes probabilities of them`);
+  if (scale === 'logits') inferred.push(`${tensor.name} holds logarithms of probabilities`);
+  if (scale !== null) return scale;
+  if (facts.scores[tensor.name] !== 'unknown') {
+    refuse(
+      `"${tensor.name}" holds raw margins, not probabilities: export the model with probabilities, or say "output": {"scale": "score"} and fit a "calibration" with pq model calibrate.`,
+      facts,
+    );
+  }
   return refuse(
-    `It is not clear which class means "reject" (classes: ${classes}): name it in the card, such as "output": {"rejectClasses": [${example}]}.`,
+    `It is not clear whether "${tensor.name}" (made by ${maker}) is a probability: say "output": {"scale": "logits"} if Python applies a softmax or a sigmoid to it, or else "probability".`,
     facts,
   );
 }
 
-/** Scale of a classifier's output, from the operator that makes it, or else from its name. Refuses raw margins that are not a log-odds. */
-function pickScale(tensor: TensorFacts, facts: GraphFacts, inferred: string[]): OutputScale {
-  const kind = facts.scores[tensor.name] ?? 'unknown';
-  const maker = facts.madeBy[tensor.name] || 'the input';
-  if (kind === 'margins') {
+/** Reads the columns of a classifier's output on the scale that its card states. */
+function readingOf(
+  tensor: TensorFacts,
+  facts: GraphFacts,
+  { scale, columns, calibration }: { scale: StatedScale; columns: number[]; calibration: Calibration },
+  { warnings }: Notes,
+): Pick<Head, 'transform' | 'scale' | 'columns' | 'isNegated'> {
+  const [kind, maker = '', width] = [facts.scores[tensor.name], facts.madeBy[tensor.name], columnsOf(tensor)];
+  // Such a calibration was fitted on the numbers as they are read without a transform, whatever they mean.
+  const isFitted = calibration.method === 'platt' || calibration.method === 'isotonic';
+  const plain = { transform: 'none', scale: 'probability', columns, isNegated: false } as const;
+  if (scale === 'probability') {
+    if (kind === 'mirrored-softmax' && calibration.method === 'none') {
+      warnings.push(
+        'If this is a LinearDiscriminantAnalysis, its export doubles the log-odds: write "calibration": {"method": "temperature", "t": 2} into the card. For any other model, write "t": 1.',
+      );
+    }
+    return plain;
+  }
+  if ((maker === 'Softmax' || maker === 'Sigmoid') && (scale === 'logits' || !isFitted))
     refuse(
-      `"${tensor.name}" holds raw margins of ${maker}, not probabilities: export the model with probabilities, or say "output": {"scale": "score"} and fit a "calibration".`,
+      `"${tensor.name}" comes from ${maker} and holds probabilities already: remove "scale" from the card.`,
       facts,
     );
-  }
-  if (kind === 'margin') {
-    inferred.push(`${tensor.name} holds raw margins of ${maker}: the sigmoid makes probabilities of them`);
-    return 'score';
-  }
-  if (kind === 'unknown' && !/prob/i.test(tensor.name)) {
-    refuse(
-      `It is not clear whether "${tensor.name}" (made by ${maker}) is a probability: say "output": {"scale": "probability"} or, for a logit, "score".`,
-      facts,
+  if (kind === 'log-probability' && (scale === 'logits' || !isFitted)) return { ...plain, transform: 'exp' };
+  const score = { ...plain, scale: 'score' } as const;
+  // Reads the margin of the second class. ONNX Runtime's value for the first class depends on the signs of the leaves.
+  if (kind === 'margin' && width !== 1) return { ...score, columns: [1], isNegated: columns[0] === 0 };
+  if (kind === 'second-margin') return { ...score, columns: [0], isNegated: columns[0] === 0 && !isFitted };
+  // The runtime gives the margins of an SVM with the opposite sign of scikit-learn's decision_function.
+  if (kind === 'margins' && maker === 'ai.onnx.ml.SVMClassifier' && !isFitted) needCalibration('SVM');
+  if (width === 1) return score;
+  // A classifier with two classes has one margin. Exporters put it into the second column, and differ in the first.
+  if (width === 2 && facts.classLabels.length === 2)
+    return isFitted ? score : { ...score, columns: [1], isNegated: columns[0] === 0 };
+  if (scale === 'logits') return { ...plain, transform: 'softmax' };
+  if (!isFitted) {
+    warnings.push(
+      `"scale": "score" applies a sigmoid to some columns of "${tensor.name}", and ignores the others. If Python applies a softmax, write "scale": "logits". If it applies a sigmoid, add "calibration": {"method": "platt", "a": 1, "b": 0}.`,
     );
   }
-  return 'probability';
+  return score;
 }
 
 /** Reads or infers the head. Throws `MODEL_OUTPUT`, `MODEL_NEEDS_CALIBRATION`. */
-export function resolveHead(facts: GraphFacts, card: Card): Head {
-  const inferred: string[] = [];
-  const tensor = pickTensor(facts, card);
-  const task = pickTask(tensor, facts, card, inferred);
-  const columns = task === 'autoencoder' ? [] : pickColumns(tensor, facts, card, inferred);
-  const scale = card.output?.scale ?? (task === 'classifier' ? pickScale(tensor, facts, inferred) : 'score');
-  const calibration = card.calibration ?? { method: 'none' };
-  if (task !== 'classifier' && calibration.method === 'none') {
-    throw new PqError(
-      'MODEL_NEEDS_CALIBRATION',
-      `The score of an ${task} is not a probability: fit one with "pq model calibrate FILE labelled.csv" and put it into the card.`,
-      { task },
-    );
+export function resolveHead(facts: GraphFacts, card: Card): ResolvedHead {
+  const { output = {}, calibration = { method: 'none' } } = card;
+  const notes: Notes = { inferred: [], warnings: [] };
+  const tensor = pickTensor(facts, output);
+  const task = output.task ?? inferTask(tensor, facts, output);
+  if (task !== 'classifier' && output.task === undefined) notes.inferred.push(`the model is an ${task}`);
+  const columns = task === 'autoencoder' ? [] : pickColumns(tensor, facts, output, notes);
+  const resolved = (reading: ReturnType<typeof readingOf>): ResolvedHead => ({
+    head: { tensor: tensor.name, task, ...reading, calibration },
+    rejected: columns,
+    ...notes,
+  });
+  if (task === 'classifier') {
+    const scale = output.scale ?? pickScale(tensor, facts, notes);
+    return resolved(readingOf(tensor, facts, { scale, columns, calibration }, notes));
   }
-  // Reads the margin of the second class. ONNX Runtime's value for the first class depends on the signs of the leaves.
-  const isMargin = scale === 'score' && facts.scores[tensor.name] === 'margin' && tensor.dims.at(-1) !== 1;
-  const isNegated = isMargin && columns[0] === 0;
-  return { tensor: tensor.name, task, scale, columns: isMargin ? [1] : columns, isNegated, calibration, inferred };
+  if (calibration.method === 'none') needCalibration(task);
+  const scale = output.scale === 'probability' ? 'probability' : 'score';
+  return resolved({ transform: 'none', scale, columns, isNegated: false });
+}
+
+/** An `output` with every field, for a card to start from. Fields that neither `stated` nor the graph shows get a likely value. */
+export function draftOutput(facts: GraphFacts, stated: Output): Output | null {
+  const floats = floatOutputs(facts);
+  const tensor = floats.find(({ name }) => name === stated.tensor) ?? inferTensor(facts) ?? floats[0];
+  if (tensor === undefined) return null;
+  const task = stated.task ?? inferTask(tensor, facts, stated);
+  if (task !== 'classifier') return { tensor: tensor.name, task };
+  const width = columnsOf(tensor);
+  const named = inferColumns(width, facts)?.map((column) => facts.classLabels[column] ?? column);
+  const likelyScale = facts.scores[tensor.name] === 'unknown' ? 'logits' : 'score';
+  return {
+    tensor: tensor.name,
+    ...(width !== 1 && { rejectClasses: stated.rejectClasses ?? named ?? [lastClass(width, facts)] }),
+    scale: stated.scale ?? inferScale(tensor, facts) ?? likelyScale,
+  };
 }

@@ -19,6 +19,8 @@ export function rejects(label: string): boolean | null {
 export function rejectColumns(labels: readonly string[]): number[] | null {
   const known = labels.map(rejects);
   const [first, second] = known;
+  // Classes that are counted from 1 say nothing: in many tables, 1 is good and 2 is bad.
+  if (labels.some((label) => Number(label) > 1) && labels.includes('1')) return null;
   if (known.length === 2 && first !== second) {
     if (first === null) known[0] = !second;
     if (second === null) known[1] = !first;

@@ -1,17 +1,24 @@
 /** Loads an ONNX file from an untrusted source. Every refusal is an error with a code, and says what to change. */
+import { toBinary } from '@bufbuild/protobuf';
+import { ModelProtoSchema } from 'onnx-buf';
 import { PqError } from '../../errors.ts';
 import { MAX_MODEL_BYTES } from '../limits.ts';
 import { type Card, type FoundCard, findCard } from './card.ts';
+import { classesOf } from './classes.ts';
+import { inlineExternalData, ModelFolder } from './folder.ts';
 import { type GraphFacts, graphFacts } from './graph.ts';
-import { checkModel, parseModel, readBounded, sha256 } from './parse.ts';
+import { checkModel, parseModel, readBounded } from './parse.ts';
 import { rewriteGraph } from './rewrite.ts';
+import { readTokenizer, TOKENS, type TokenizerFiles, tokenizerWarnings } from './tokens.ts';
+import { patternWarnings } from './vectorizers.ts';
+import { Wiring } from './wiring.ts';
 
 /** A model file that passed all checks that do not run it. */
 export interface OnnxFile {
   readonly file: string;
-  /** SHA-256 of the file on disk, in hex. */
+  /** SHA-256 of the file on disk, in hex. If the model has external data or a tokenizer, it covers their files too. */
   readonly sha256: string;
-  /** The bytes for the runtime: the file, changed by `rewriteGraph`. */
+  /** The bytes for the runtime: the file with its external data, changed by `rewriteGraph`. */
   readonly bytes: Uint8Array;
   readonly facts: GraphFacts;
   /** Names of the operators used, sorted. */
@@ -19,6 +26,10 @@ export interface OnnxFile {
   readonly card: Card | null;
   /** Path of the card, `metadata`, or null. */
   readonly cardSource: string | null;
+  /** Null unless the card's input is `tokens/1`. */
+  readonly tokenizer: TokenizerFiles | null;
+  /** Reasons why the graph may compute other scores than the model in Python. */
+  readonly warnings: readonly string[];
 }
 
 export interface LoadOptions {
@@ -31,28 +42,33 @@ export interface LoadOptions {
 /**
  * Hashes and parses the file, checks its limits and operators, rewrites it for the runtime, and looks for its card. The card is
  * optional: without one, a file can still be inspected and run on raw tensors. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`,
- * `MODEL_NOT_ONNX`, `MODEL_VERSION`, `MODEL_FUNCTIONS`, `MODEL_OPERATOR`, `MODEL_EXTERNAL_DATA`, `MODEL_CARD`, `MODEL_HASH`.
+ * `MODEL_NOT_ONNX`, `MODEL_VERSION`, `MODEL_FUNCTIONS`, `MODEL_OPERATOR`, `MODEL_EXTERNAL_DATA`, `MODEL_CARD`, `MODEL_INPUT`,
+ * `MODEL_HASH`.
  */
 export async function loadOnnx(file: string, options: LoadOptions = {}): Promise<OnnxFile> {
   const raw = await readBounded(file, MAX_MODEL_BYTES);
-  const hash = sha256(raw);
   const model = parseModel(raw);
-  const operators = checkModel(model, options.allowOperators ?? []);
-  const labelled = graphFacts(model.graph);
-  const { bytes, graph } = rewriteGraph(model, raw);
-  const facts = { ...graphFacts(graph), classLabels: labelled.classLabels };
+  const { operators, tensors } = checkModel(model, options.allowOperators ?? []);
+  const folder = new ModelFolder(file, raw);
+  const hasExternalData = await inlineExternalData(tensors, folder, raw.length);
+  const classes = classesOf(new Wiring(model.graph));
+  const { isChanged, float16 } = rewriteGraph(model);
+  const facts = graphFacts(model.graph, classes, float16);
   const found: FoundCard | null = options.card ? { card: options.card, source: 'given' } : await findCard(file, model);
-  const expected = found?.card.sha256;
-  if (expected !== undefined && expected !== hash) {
+  const card = found?.card ?? null;
+  const tokenizer = card?.input === TOKENS ? await readTokenizer(card.parameters, folder) : null;
+  const { sha256 } = folder;
+  if (card?.sha256 !== undefined && card.sha256 !== sha256) {
     throw new PqError(
       'MODEL_HASH',
-      `${file} is not the file its card describes: get the right one, or write its hash ${hash} into the card.`,
-      {
-        file,
-        expected,
-        hash,
-      },
+      `${file} is not the file its card describes: get the right one, or write its hash ${sha256} into the card.`,
+      { file, expected: card.sha256, hash: sha256 },
     );
   }
-  return { file, sha256: hash, bytes, facts, operators, card: found?.card ?? null, cardSource: found?.source ?? null };
+  const bytes = isChanged || hasExternalData ? toBinary(ModelProtoSchema, model) : raw;
+  const warnings = [
+    ...patternWarnings(model.graph.node),
+    ...(tokenizer ? tokenizerWarnings(tokenizer, facts.inputs) : []),
+  ];
+  return { file, sha256, bytes, facts, operators, card, cardSource: found?.source ?? null, tokenizer, warnings };
 }

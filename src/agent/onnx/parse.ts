@@ -2,15 +2,11 @@
 import { createHash } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { fromBinary } from '@bufbuild/protobuf';
-import {
-  type GraphProto,
-  type ModelProto,
-  ModelProtoSchema,
-  type TensorProto,
-  TensorProto_DataLocation,
-} from 'onnx-buf';
+import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
+import { type GraphProto, type ModelProto, ModelProtoSchema, type TensorProto } from 'onnx-buf';
 import { isPqError, PqError } from '../../errors.ts';
 import {
+  MAX_GRAPH_BYTES,
   MAX_IR_VERSION,
   MAX_ML_OPSET,
   MAX_MODEL_NODES,
@@ -37,14 +33,42 @@ export async function readBounded(file: string, limit: number): Promise<Uint8Arr
       limit,
     });
   }
-  return new Uint8Array(await readFile(file));
+  const { buffer, byteOffset, length } = await readFile(file);
+  return new Uint8Array(buffer, byteOffset, length);
 }
 
 export const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
-/** Parses bytes as an ONNX model with a graph. Throws `MODEL_NOT_ONNX`. */
+/** Field numbers of `ModelProto.graph`, `GraphProto.initializer` and `TensorProto.raw_data`. */
+const PATH_TO_WEIGHTS = [7, 5, 9];
+
+/** The bytes of a message that lie in the fields at `path`. */
+function bytesAt(message: Uint8Array, [field, ...path]: readonly number[]): number {
+  if (field === undefined) return message.length;
+  const reader = new BinaryReader(message);
+  let bytes = 0;
+  while (reader.pos < reader.len) {
+    const [number, type] = reader.tag();
+    if (number === field && type === WireType.LengthDelimited) bytes += bytesAt(reader.bytes(), path);
+    else reader.skip(type, number);
+  }
+  return bytes;
+}
+
+/** Weights stay bytes when a file is parsed. Everything else becomes objects, which take many times as much memory. */
+function checkGraphSize(bytes: Uint8Array): void {
+  if (bytes.length <= MAX_GRAPH_BYTES || bytes.length - bytesAt(bytes, PATH_TO_WEIGHTS) <= MAX_GRAPH_BYTES) return;
+  throw new PqError(
+    'MODEL_TOO_BIG',
+    `Without its weight tensors, the model has more than ${MAX_GRAPH_BYTES} bytes: use fewer or smaller trees.`,
+    { size: bytes.length, limit: MAX_GRAPH_BYTES },
+  );
+}
+
+/** Parses bytes as an ONNX model with a graph. Throws `MODEL_NOT_ONNX`, `MODEL_TOO_BIG`. */
 export function parseModel(bytes: Uint8Array): ModelProto & { graph: GraphProto } {
   try {
+    checkGraphSize(bytes);
     const model = fromBinary(ModelProtoSchema, bytes);
     // Other bytes may be valid protobuf by chance, but every model has these three fields.
     if (model.graph !== undefined && model.irVersion > 0n && model.opsetImport.length > 0)
@@ -94,29 +118,28 @@ function checkVersions(model: ModelProto): void {
   }
 }
 
-function checkInline(tensor: TensorProto): void {
-  if (tensor.dataLocation !== TensorProto_DataLocation.EXTERNAL && tensor.externalData.length === 0) return;
-  throw new PqError(
-    'MODEL_EXTERNAL_DATA',
-    `The tensor "${tensor.name}" is kept in another file: save the model with its data inside (save_as_external_data=False).`,
-    {
-      tensor: tensor.name,
-    },
-  );
+/** The tensors of a graph and of its nodes, without those of subgraphs. */
+function tensorsOf({ initializer, sparseInitializer, node }: GraphProto): TensorProto[] {
+  const attributes = node.flatMap(({ attribute }) => attribute);
+  const sparse = [...sparseInitializer, ...attributes.flatMap((each) => [each.sparseTensor, ...each.sparseTensors])];
+  return [
+    ...initializer,
+    ...attributes.flatMap(({ t, tensors }) => [t, ...tensors]),
+    ...sparse.flatMap((each) => [each?.values, each?.indices]),
+  ].filter((tensor) => tensor !== undefined);
 }
 
-function checkTensors(graph: GraphProto): void {
-  graph.initializer.forEach(checkInline);
-  for (const sparse of graph.sparseInitializer) {
-    for (const tensor of [sparse.values, sparse.indices]) if (tensor !== undefined) checkInline(tensor);
-  }
+export interface Contents {
+  /** Names of the operators, sorted. */
+  readonly operators: readonly string[];
+  readonly tensors: readonly TensorProto[];
 }
 
 /**
- * Checks limits and operators of the graph and its subgraphs. Returns the names of the operators. It is iterative, because the
- * file decides how deep the graphs are nested.
+ * Checks limits and operators of the graph and its subgraphs. Returns their operators and tensors. It is iterative, because
+ * the file decides how deep the graphs are nested.
  */
-export function checkModel(model: ModelProto & { graph: GraphProto }, allowOperators: readonly string[]): string[] {
+export function checkModel(model: ModelProto & { graph: GraphProto }, allowOperators: readonly string[]): Contents {
   checkVersions(model);
   if (model.functions.length > 0) {
     throw new PqError(
@@ -146,7 +169,6 @@ export function checkModel(model: ModelProto & { graph: GraphProto }, allowOpera
         { nodes },
       );
     }
-    checkTensors(graph);
     for (const node of graph.node) {
       const name = operatorName(node.domain, node.opType);
       if (!isAllowed(name, allowOperators)) {
@@ -160,14 +182,8 @@ export function checkModel(model: ModelProto & { graph: GraphProto }, allowOpera
         );
       }
       operators.add(name);
-      for (const { g, graphs: more, t, tensors, sparseTensor, sparseTensors } of node.attribute) {
-        graphs.push(...more, ...(g === undefined ? [] : [g]));
-        [...tensors, ...(t === undefined ? [] : [t])].forEach(checkInline);
-        for (const sparse of [...sparseTensors, ...(sparseTensor === undefined ? [] : [sparseTensor])]) {
-          for (const tensor of [sparse.values, sparse.indices]) if (tensor !== undefined) checkInline(tensor);
-        }
-      }
+      for (const { g, graphs: more } of node.attribute) graphs.push(...more, ...(g === undefined ? [] : [g]));
     }
   }
-  return [...operators].sort();
+  return { operators: [...operators].sort(), tensors: graphs.flatMap(tensorsOf) };
 }

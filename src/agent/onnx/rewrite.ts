@@ -1,53 +1,44 @@
-/** Changes a graph so that ONNX Runtime can run it here. */
-import { create, toBinary } from '@bufbuild/protobuf';
+/** Changes a graph so that ONNX Runtime can run it here, and computes what the model computes in Python. */
+import { create } from '@bufbuild/protobuf';
 import {
   type GraphProto,
   type ModelProto,
-  ModelProtoSchema,
   type NodeProto,
-  NodeProtoSchema,
   OperatorSetIdProtoSchema,
-  type ValueInfoProto,
+  TensorProto_DataType,
 } from 'onnx-buf';
 import { labelsOf } from './classes.ts';
-import { attribute, valueInfo } from './write.ts';
+import { acceptFractions, cast, float64Imputer, float64Tensors, widenFloat16 } from './element-types.ts';
+import { repairVectorizer } from './vectorizers.ts';
+import { Wiring } from './wiring.ts';
+import { valueInfo } from './write.ts';
 
-/** Every Linux has it; the runtime's default, en_US, is missing on many servers. */
-const LOCALE = 'C.UTF-8';
-
-/**
- * Bytes of the model as the runtime gets it, and their graph. Unchanged bytes if nothing needs a change.
- *
- * - A ZipMap gives a sequence of maps, which Node.js cannot read. An Identity replaces it, and gives its tensor `[rows, classes]`
- * under the same name.
- * - A StringNormalizer gets a locale that the machine has.
- */
-export function rewriteGraph(
-  model: ModelProto & { graph: GraphProto },
-  bytes: Uint8Array,
-): { bytes: Uint8Array; graph: GraphProto } {
-  const { graph } = model;
-  const node = graph.node.map(rewriteNode);
-  if (node.every((changed, i) => changed === graph.node[i])) return { bytes, graph };
-  const zipped = new Map(
-    graph.node.filter(({ opType }) => opType === 'ZipMap').map((old) => [old.output[0] ?? '', labelsOf(old).length]),
-  );
-  const output = graph.output.map((value): ValueInfoProto => {
-    const classes = zipped.get(value.name);
-    return classes === undefined ? value : valueInfo(value.name, 'float32', ['rows', classes || 'classes']);
-  });
-  const hasDefaultDomain = model.opsetImport.some(({ domain }) => domain === '' || domain === 'ai.onnx');
-  const opsetImport = hasDefaultDomain
-    ? model.opsetImport
-    : [...model.opsetImport, create(OperatorSetIdProtoSchema, { domain: '', version: 13n })];
-  const rewritten = { ...graph, node, output };
-  return { bytes: toBinary(ModelProtoSchema, { ...model, opsetImport, graph: rewritten }), graph: rewritten };
+export interface Rewritten {
+  readonly isChanged: boolean;
+  /** Names of the inputs and outputs that are float16 in the file, and float32 now. */
+  readonly float16: readonly string[];
 }
 
-function rewriteNode(old: NodeProto): NodeProto {
-  if (old.opType === 'ZipMap')
-    return create(NodeProtoSchema, { opType: 'Identity', name: old.name, input: old.input, output: old.output });
-  if (old.opType !== 'StringNormalizer' || process.platform !== 'linux') return old;
-  const others = old.attribute.filter(({ name }) => name !== 'locale');
-  return { ...old, attribute: [...others, attribute('locale', LOCALE)] };
+/** Changes the model in place. */
+export function rewriteGraph({ graph, opsetImport }: ModelProto & { graph: GraphProto }): Rewritten {
+  const wiring = new Wiring(graph);
+  const hasFractions = acceptFractions(wiring);
+  const float64 = float64Tensors(graph);
+  const replace = (old: NodeProto): NodeProto[] => {
+    // A ZipMap gives a sequence of maps, which Node.js cannot read. Its tensor `[rows, classes]` takes its name.
+    if (old.opType === 'ZipMap') return [cast(old.input[0] ?? '', old.output[0] ?? '', TensorProto_DataType.FLOAT)];
+    if (old.opType === 'Imputer' && float64.has(old.input[0] ?? '')) return float64Imputer(old);
+    return repairVectorizer(old, wiring);
+  };
+  const before = graph.node;
+  graph.node = before.flatMap(replace);
+  graph.output = graph.output.map((value) => {
+    const maker = wiring.makerOf(value.name);
+    if (maker?.opType !== 'ZipMap') return value;
+    return valueInfo(value.name, 'float32', ['rows', labelsOf(maker).length || 'classes']);
+  });
+  const float16 = widenFloat16(graph);
+  if (!opsetImport.some(({ domain }) => domain === '' || domain === 'ai.onnx'))
+    opsetImport.push(create(OperatorSetIdProtoSchema, { domain: '', version: 13n }));
+  return { isChanged: hasFractions || graph.node.some((each, i) => each !== before[i]), float16 };
 }

@@ -104,6 +104,10 @@ export function node(
   });
 }
 
+/** A copy of a node with other parts. A plain spread would lose the defaults, which a parsed message has in its prototype. */
+export const nodeWith = (old: NodeProto, parts: Partial<NodeProto>): NodeProto =>
+  Object.assign(create(NodeProtoSchema), old, parts);
+
 export interface ModelParts {
   readonly nodes: readonly NodeProto[];
   readonly inputs: readonly ValueInfoProto[];

@@ -4,7 +4,7 @@
  * probe the model.
  */
 import { PqError } from '../../errors.ts';
-import { calibrate } from '../calibration.ts';
+import { calibrate, sigmoid } from '../calibration.ts';
 import {
   allocateRows,
   type Extractor,
@@ -13,38 +13,53 @@ import {
   type InputSlot,
 } from '../features/extractor.ts';
 import type { Row } from '../features/fields.ts';
-import { type TensorFacts, tensorText } from '../onnx/graph.ts';
+import { encodedFeatures, refusingUnknown } from '../onnx/categories.ts';
+import { type GraphFacts, type TensorFacts, tensorText, widthOf } from '../onnx/graph.ts';
 import type { Head } from '../onnx/head.ts';
+import { END_OF_TOKENS, type TokenizerFiles, tokensExtractor } from '../onnx/tokens.ts';
+import { applyTextSteps } from '../onnx/vectorizers.ts';
 import type { Feeds, TensorData, TensorMessage } from './protocol.ts';
 
 /** Everything that scoring needs besides the graph. It is plain data, because it is sent to the child process. */
-export interface ScorePlan {
+export interface ScorePlan extends Pick<GraphFacts, 'categories' | 'textSteps' | 'mixesRows'> {
   readonly input: string | readonly string[];
   readonly parameters: unknown;
+  /** The inputs that get features. */
   readonly inputs: readonly TensorFacts[];
+  /** Inputs on which no output depends. The runtime still wants a value for them. */
+  readonly unused: readonly TensorFacts[];
+  readonly tokenizer: TokenizerFiles | null;
   readonly head: Head;
 }
 
 /** Runs the graph on each batch of inputs and returns the head's output of each, or null if that was too late. */
 export type RunBatches = (batches: readonly Feeds[], outputs: readonly string[]) => Promise<readonly Feeds[] | null>;
 
-const NUMERIC = new Set(['float32', 'float64', 'int32', 'int64', 'bool']);
+const NUMERIC = new Set(['float16', 'float32', 'float64', 'int32', 'int64', 'bool']);
 
 function refuse(message: string, inputs: readonly TensorFacts[]): never {
   throw new PqError('MODEL_INPUT', `${message} The model's inputs: ${inputs.map(tensorText).join('; ')}.`, { inputs });
 }
 
 /** The type and width of each input of a graph. Throws `MODEL_INPUT`. */
-function slotsOf(inputs: readonly TensorFacts[]): InputSlot[] {
-  return inputs.map(({ name, type, dims }) => {
+function slotsOf({ inputs, categories }: ScorePlan): InputSlot[] {
+  return inputs.map((input) => {
+    const { name, type } = input;
     if (type !== 'string' && !NUMERIC.has(type))
       refuse(`The input "${name}" is ${type}: export the model with inputs of numbers or text.`, inputs);
-    // An input without a second dimension takes one value per row.
-    const width = dims
-      .slice(1)
-      .reduce<number | null>((product, size) => (size === null || product === null ? null : product * size), 1);
-    return { isText: type === 'string', width };
+    const width = widthOf(input);
+    if (type !== 'string') return { isText: false, width, type };
+    return { isText: true, width, categories: categories[name]?.[0]?.values.map(String) };
   });
+}
+
+function extractorOf(plan: ScorePlan, slots: readonly InputSlot[]): Extractor {
+  const { input, parameters, inputs, tokenizer, categories } = plan;
+  if (tokenizer !== null) return tokensExtractor(tokenizer, parameters, inputs);
+  const extractor = extractorFor(input, parameters, slots);
+  if (typeof input === 'string') return extractor;
+  const known = inputs.map(({ name }) => categories[name] ?? []);
+  return refusingUnknown(extractor, encodedFeatures(extractor, input, known));
 }
 
 /** Throws `MODEL_INPUT` if the tensors of a named extractor do not fit the graph's inputs. */
@@ -70,7 +85,7 @@ function hasSingleRow(inputs: readonly TensorFacts[]): boolean {
   return batch === 1;
 }
 
-/** Converts values to the element type of an input. `NaN` becomes 0 where the model takes integers. */
+/** Converts values to the element type of an input. Only the probe has fractions for an input that takes integers. */
 function convert(type: string, values: FeatureArray): TensorData {
   if (Array.isArray(values)) return values;
   switch (type) {
@@ -100,6 +115,26 @@ function withoutPadding(values: Int32Array, width: number): Int32Array {
   return rows;
 }
 
+/** The tensor for an input. The rewritten graph takes float32 in place of float16. */
+const tensorOf = (type: string, dims: readonly number[], values: FeatureArray): TensorMessage => ({
+  type: type === 'float16' ? 'float32' : type,
+  dims,
+  data: convert(type, values),
+});
+
+/** The sum of the head's columns in one row of an output. */
+function sumOf({ columns, transform, isNegated }: Head, row: Float32Array | Float64Array): number {
+  const sum = (termOf: (value: number) => number): number =>
+    columns.reduce((total, column) => total + termOf(row[column]!), 0);
+  if (transform === 'exp') return sum(Math.exp);
+  if (transform !== 'softmax') return (isNegated ? -1 : 1) * sum((value) => value);
+  if (row.length === 1) return sigmoid(row[0]!);
+  const logits = Array.from(row);
+  const largest = logits.reduce((a, b) => Math.max(a, b));
+  const weightOf = (logit: number): number => Math.exp(logit - largest);
+  return sum(weightOf) / logits.reduce((total, logit) => total + weightOf(logit), 0);
+}
+
 export class Scorer {
   readonly extractor: Extractor;
   readonly #plan: ScorePlan;
@@ -107,22 +142,46 @@ export class Scorer {
 
   /** Throws `MODEL_INPUT`, `MODEL_FEATURE` if features and graph do not fit. */
   constructor(plan: ScorePlan) {
-    const slots = slotsOf(plan.inputs);
+    const slots = slotsOf(plan);
     this.#plan = plan;
-    this.extractor = extractorFor(plan.input, plan.parameters, slots);
+    this.extractor = extractorOf(plan, slots);
     checkTensors(plan.inputs, slots, this.extractor);
-    this.#isSingleRow = hasSingleRow(plan.inputs);
+    // A text alone needs no padding, so its score and its time do not depend on the other texts.
+    this.#isSingleRow = hasSingleRow(plan.inputs) || plan.mixesRows || plan.tokenizer !== null;
   }
 
   /** Calibrated P(should be rejected) per row of values, NaN where they make no features; null if `run` was late. Throws `MODEL_OUTPUT`. */
   async score(rows: readonly Row[], run: RunBatches): Promise<Float64Array | null> {
-    const arrays = allocateRows(this.extractor, rows.length);
-    const isKnown = rows.map((values, row) => this.extractor.extract(values, row, arrays));
-    if (!isKnown.includes(true)) return new Float64Array(rows.length).fill(Number.NaN);
-    const outputs = await this.#outputsOfGood(arrays, rows.length, run);
-    if (outputs === null) return null;
     const { calibration, scale } = this.#plan.head;
-    return outputs.map((output, row) => (isKnown[row] === true ? calibrate(calibration, scale, output) : Number.NaN));
+    const outputs = await this.uncalibrated(rows, run);
+    return outputs?.map((output) => calibrate(calibration, scale, output)) ?? null;
+  }
+
+  /** Like {@link score}, without the calibration. */
+  async uncalibrated(rows: readonly Row[], run: RunBatches): Promise<Float64Array | null> {
+    const arrays = allocateRows(this.extractor, rows.length);
+    // The graph only gets the rows that have features, because it may fail on an empty one.
+    const places: number[] = [];
+    for (const [place, values] of rows.entries()) {
+      const row = places.length;
+      if (this.extractor.extract(values, row, arrays)) places.push(place);
+      else this.#clear(arrays, row);
+    }
+    const all = new Float64Array(rows.length).fill(Number.NaN);
+    if (places.length === 0) return all;
+    const known = places.length === rows.length ? arrays : this.rowsOf(arrays, 0, places.length);
+    const outputs = await this.#outputsOfGood(known, places.length, run);
+    if (outputs === null) return null;
+    for (const [row, place] of places.entries()) all[place] = outputs[row]!;
+    return all;
+  }
+
+  /** An extractor expects zeros in the row that it writes. */
+  #clear(arrays: readonly FeatureArray[], row: number): void {
+    for (const [i, array] of arrays.entries()) {
+      const { width } = this.extractor.tensors[i]!;
+      if (!Array.isArray(array)) array.fill(0, row * width, (row + 1) * width);
+    }
   }
 
   /**
@@ -164,9 +223,7 @@ export class Scorer {
     const batches: Feeds[] = [];
     for (let from = 0; from < rows; from += step) {
       const part = step === rows ? arrays : this.rowsOf(arrays, from, from + step);
-      batches.push(
-        Object.fromEntries(this.#plan.inputs.map((input, i) => [input.name, this.#tensor(i, part[i]!, step)])),
-      );
+      batches.push(this.#feeds(part, step));
     }
     const { tensor } = this.#plan.head;
     const results = await run(batches, [tensor]);
@@ -177,20 +234,36 @@ export class Scorer {
     return output;
   }
 
+  #feeds(arrays: readonly FeatureArray[], rows: number): Feeds {
+    const { inputs, unused } = this.#plan;
+    const empty = ({ type, dims }: TensorFacts): TensorMessage => {
+      const values = type === 'string' ? new Array<string>(rows).fill('') : new Float64Array(rows);
+      return tensorOf(type, [rows, ...dims.slice(1).map(() => 1)], values);
+    };
+    return Object.fromEntries([
+      ...inputs.map((input, i) => [input.name, this.#tensor(i, arrays[i]!, rows)]),
+      ...unused.map((input) => [input.name, empty(input)]),
+    ]);
+  }
+
   /** The tensor of input `i`, in the shape that the model file gives. */
-  #tensor(i: number, values: FeatureArray, rows: number): TensorMessage {
-    const { type, dims } = this.#plan.inputs[i]!;
+  #tensor(i: number, features: FeatureArray, rows: number): TensorMessage {
+    const { name, type, dims } = this.#plan.inputs[i]!;
+    const steps = this.#plan.textSteps[name] ?? [];
+    const values = Array.isArray(features) ? features.map((text) => applyTextSteps(text, steps)) : features;
     const inner = dims.slice(1);
     const isNamed = dims.length > 0 && inner.every((size) => size !== null);
-    if (isNamed) return { type, dims: [rows, ...(inner as number[])], data: convert(type, values) };
+    if (isNamed) return tensorOf(type, [rows, ...(inner as number[])], values);
     const { width, isPadded } = this.extractor.tensors[i]!;
-    const data = isPadded === true ? withoutPadding(values as Int32Array, width) : values;
-    return { type, dims: [rows, data.length / rows], data: convert(type, data) };
+    let data = isPadded === true ? withoutPadding(values as Int32Array, width) : values;
+    if (this.#plan.tokenizer !== null) data = (values as Int32Array).filter((id) => id !== END_OF_TOKENS);
+    return tensorOf(type, [rows, data.length / rows], data);
   }
 
   /** The head's output of one batch as one number per row. */
   #reduce(tensor: TensorMessage | undefined, feeds: Feeds, rows: number): Float64Array {
-    const { columns, isNegated, task, tensor: name } = this.#plan.head;
+    const { head } = this.#plan;
+    const { columns, task, tensor: name } = head;
     const data = tensor?.data;
     const width = data === undefined ? 0 : data.length / rows;
     const isFloat = data instanceof Float32Array || data instanceof Float64Array;
@@ -204,13 +277,10 @@ export class Scorer {
         },
       );
     }
-    if (task !== 'autoencoder') {
-      const sign = isNegated ? -1 : 1;
-      return Float64Array.from(
-        { length: rows },
-        (_, row) => sign * columns.reduce((sum, column) => sum + (data[row * width + column] ?? Number.NaN), 0),
+    if (task !== 'autoencoder')
+      return Float64Array.from({ length: rows }, (_, row) =>
+        sumOf(head, data.subarray(row * width, (row + 1) * width)),
       );
-    }
     const input = Object.values(feeds)[0]?.data ?? new Float32Array(0);
     if (input.length !== data.length) {
       throw new PqError('MODEL_OUTPUT', 'An autoencoder must give back as many numbers as it takes.', {

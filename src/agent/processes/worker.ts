@@ -25,6 +25,8 @@ const SESSION_OPTIONS: InferenceSession.SessionOptions = {
   executionMode: 'sequential',
   graphOptimizationLevel: 'all',
   logSeverityLevel: 3,
+  // Without this, sums of 8-bit products overflow on processors without VNNI, and quantised models give other scores there.
+  extra: { session: { x64quantprecision: '1' } },
 };
 
 function cpuMs(): number {

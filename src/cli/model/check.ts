@@ -1,45 +1,65 @@
 import { stat } from 'node:fs/promises';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/agent.ts';
-import { fieldText } from '../../agent/features/fields.ts';
+import { exampleOr } from '../../agent/example-file.ts';
+import { type Field, fieldText, unreadText, WHOLE_RECORD } from '../../agent/features/fields.ts';
+import { draftCard } from '../../agent/onnx/draft-card.ts';
+import { loadOnnx } from '../../agent/onnx/load.ts';
 import { OnnxModel } from '../../agent/onnx-model.ts';
 import { ANY_KIND } from '../../agent/proposals.ts';
+import type { Json, JsonObject } from '../../app/record-format.ts';
+import { isPqError, PqError } from '../../errors.ts';
 import { proposalData, recordData } from '../../node/drive/described.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
+import { type MutableObject, put, stepsOf } from '../table/row.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { inBatches, verdictText } from './file.ts';
-import { exampleData } from './records.ts';
 
 /** Example texts by field name, for fields of which the model has no example. */
-const EXAMPLE_TEXTS: Readonly<Record<string, string>> = { origin: 'shop.example' };
+const EXAMPLE_TEXTS: ReadonlyMap<string, string> = new Map([['origin', 'shop.example']]);
 const PAYMENT = {
   kind: 'transaction',
   read: () => ({ from: 'aa', to: 'bb', amount: 1, fee: 1, origin: 'shop.example', nonce: 1 }),
 } as const;
+
+/** Errors that a complete card helps with. */
+const CARD_CODES = ['MODEL_NO_CARD', 'MODEL_OUTPUT', 'MODEL_NEEDS_CALIBRATION'];
 
 export interface CheckOptions {
   readonly allowOperator: readonly string[];
   readonly json?: boolean;
 }
 
-/** Prints how a node would use a model. Throws the errors of opening it. */
+/** Prints how a node would use a model. Throws the errors of opening it, and then prints a card if the model needs one. */
 export async function checkModelFile(file: string, { allowOperator, json }: CheckOptions): Promise<void> {
   const terminal = new Terminal(process.stdout, process.env);
-  const model = await openModelFile(file, { allowOperators: allowOperator });
-  const categories = model instanceof OnnxModel ? model.file.facts.categories : {};
-  const data = exampleData(model.reader.fields, (path) => categories[path]?.[0] ?? EXAMPLE_TEXTS[path] ?? 'text');
+  const loading = { allowOperators: allowOperator };
+  const model = await openModelFile(file, loading).catch(async (error: unknown) => {
+    if (!isPqError(error) || !CARD_CODES.includes(error.code)) throw error;
+    const card = draftCard(await loadOnnx(exampleOr(file), loading));
+    if (card === null) throw error;
+    process.stdout.write(`${JSON.stringify(card, null, 2)}\n`);
+    const advice = `Save the card above as ${file}.json. Its fields, classes and scale are guesses: correct them, and compare with Python by "pq model score --expect".`;
+    throw new PqError(error.code, `${error.message} ${advice}`, { ...error.data, card }, error);
+  });
+  const data = exampleData(model.reader.fields, model instanceof OnnxModel ? model.exampleCategories : new Map());
   const record = recordData({ kind: model.kind === ANY_KIND ? 'example' : model.kind, data });
   const [p = Number.NaN] = await inBatches([record], (items, deadlineMs) => model.score(items, deadlineMs));
   if (json === true) {
     const reads = model.reader.fields.map(({ path, wants }) => ({ path, wants }));
     // JSON has no NaN: null says that the model abstains.
     const example = { data, reject: Number.isNaN(p) ? null : p };
-    return terminal.line(JSON.stringify({ file, kind: model.kind, sha256: model.sha256, reads, example }, null, 2));
+    const { kind, sha256 } = model;
+    const warnings = model instanceof OnnxModel ? model.warnings : [];
+    return terminal.line(JSON.stringify({ file, kind, sha256, reads, example, warnings }, null, 2));
   }
   const say = (name: string, text: string): void => terminal.line(`  ${name.padEnd(9)}  ${text}`);
   const judged =
     model.kind === ANY_KIND ? 'records of every kind that have its fields' : `records of kind ${model.kind}`;
   terminal.line(`${file} judges ${judged}.`);
-  say('file', `${(await stat(file)).size} bytes, sha256 ${model.sha256}`);
+  say(
+    'file',
+    `${(await stat(model instanceof OnnxModel ? model.file.file : file)).size} bytes, sha256 ${model.sha256}`,
+  );
   say('reads', model.reader.fields.map(fieldText).join(', '));
   if (model instanceof OnnxModel) {
     const { card, cardSource } = model.file;
@@ -55,15 +75,34 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
     '',
     Number.isNaN(p) ? 'no number: ABSTAIN' : `P(reject) = ${p.toFixed(3)}: ${verdictText(p, confidenceThreshold)}`,
   );
+  const problem = model.problem();
+  if (problem !== null) say('warning', `The model ${problem}.`);
   if (model.kind === ANY_KIND || model.kind === PAYMENT.kind) {
-    const missing = model.reader.missing(proposalData(PAYMENT)).map(fieldText);
-    say('payments', missing.length === 0 ? 'are judged too' : `are not judged: they have no ${missing.join(', no ')}`);
+    const unread = model.reader.missing(proposalData(PAYMENT));
+    const reason = unread.some((field) => field.problem !== undefined)
+      ? unread.map(unreadText).join('; ')
+      : `they have no ${unread.map(fieldText).join(', no ')}`;
+    say('payments', unread.length === 0 ? 'are judged too' : `are not judged: ${reason}`);
   }
 }
 
-function saysText({ head, file }: OnnxModel): string {
-  const { tensor, task, columns, isNegated, calibration } = head;
-  const classes = (isNegated ? [0] : columns).map((column) => file.facts.classLabels[column] ?? `in column ${column}`);
-  const source = task === 'autoencoder' ? `error of "${tensor}"` : `"${tensor}", class ${classes.join(' + ')}`;
+/** Data with a value in every field, to show what a record may look like. `categories`: values that the model knows, by field. */
+function exampleData(fields: readonly Field[], categories: ReadonlyMap<string, Json>): JsonObject {
+  const data: MutableObject = {};
+  const paths = new Set(fields.map(({ path }) => path));
+  for (const { path, wants, categories: texts } of fields) {
+    const text = texts?.[0] ?? EXAMPLE_TEXTS.get(path) ?? 'text';
+    if (path !== WHOLE_RECORD) put(data, stepsOf(path, paths), categories.get(path) ?? (wants === 'text' ? text : 1));
+  }
+  return data;
+}
+
+function saysText({ head, rejected, file }: OnnxModel): string {
+  const { tensor, task, transform, calibration } = head;
+  const classes = rejected.map((column) => file.facts.classLabels[column] ?? `in column ${column}`);
+  const source =
+    task === 'autoencoder'
+      ? `error of "${tensor}"`
+      : `${transform === 'none' ? '' : `${transform} of `}"${tensor}", class ${classes.join(' + ')}`;
   return `P(reject) from ${source}; calibration ${calibration.method}`;
 }

@@ -5,8 +5,8 @@ import { PqError } from '../../errors.ts';
 
 /** Number of records that a model gets at once. */
 const BATCH = 1000;
-/** Time for one batch, milliseconds. No vote waits for it. */
-const BATCH_MS = 60_000;
+/** Time for one batch, milliseconds. No vote waits for it, and a text model can need half a second for a long text. */
+const BATCH_MS = 1_000_000;
 
 /** Groups the records of a stream into the batches that a model gets. */
 export async function* batchesOf<Item>(records: AsyncIterable<Item>): AsyncIterable<Item[]> {

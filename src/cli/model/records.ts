@@ -1,12 +1,12 @@
 /** The rows of a table as records for a model, with their labels. */
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
+import { exportedName } from '../../agent/onnx/exported-names.ts';
 import { ANY_KIND, type ProposalData } from '../../agent/proposals.ts';
-import type { JsonObject } from '../../app/record-format.ts';
 import { isPqError } from '../../errors.ts';
 import { recordData } from '../../node/drive/described.ts';
 import { type LabelFlags, labelReader } from '../table/labels.ts';
 import { errorOf, ProblemSummary, problemAt, type RowProblem } from '../table/problem.ts';
-import { type MutableObject, put, stepsOf, type TableOptions, type TableRow, valueIn, without } from '../table/row.ts';
+import { type TableOptions, type TableRow, valueIn, without } from '../table/row.ts';
 import type { Table } from '../table/table.ts';
 
 export interface ModelRecord {
@@ -48,8 +48,12 @@ export function readingFor(
   const types = new Map<string, 'number' | 'text'>();
   for (const { path, wants } of fields) if (wants !== 'value' && types.get(path) !== 'number') types.set(path, wants);
   return {
-    expects: (name) => types.get(name),
-    needs: (name) => fields.some(({ path }) => path === WHOLE_RECORD || path === name || name.startsWith(`${path}.`)),
+    // A model without a card knows its fields by the names that the exporter gave them.
+    expects: (name) => types.get(name) ?? types.get(exportedName(name)),
+    needs: (name) => {
+      const names = [WHOLE_RECORD, name, exportedName(name)];
+      return fields.some(({ path }) => names.includes(path) || name.startsWith(`${path}.`));
+    },
   };
 }
 
@@ -104,13 +108,4 @@ export async function* soundRecords(table: Table, options: RecordOptions, notes:
     else summary.add(problem);
   }
   if (skipped > 0) notes.push(`Left out: ${skipped} of ${table.count} rows, which cannot be read.`, ...summary.lines());
-}
-
-/** Data with a value in every field, to show what a record may look like. `textOf`: a text for a field. */
-export function exampleData(fields: readonly Field[], textOf: (path: string) => string): JsonObject {
-  const data: MutableObject = {};
-  const paths = new Set(fields.map(({ path }) => path));
-  for (const { path, wants } of fields)
-    if (path !== WHOLE_RECORD) put(data, stepsOf(path, paths), wants === 'text' ? textOf(path) : 1);
-  return data;
 }

@@ -61,7 +61,7 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
     verdicts.total(),
     ...problems.lines(),
     ...fields.lines(),
-    ...columnNotes(table, reader.fields),
+    ...(fields.lines().length > 0 ? columnNotes(table, reader.fields) : []),
     ...unexplained.lines('for which the model gave no number'),
     ...verdicts.byLabel(),
     ...(expected?.lines() ?? []),

@@ -1,0 +1,83 @@
+/** Finds the fields of a card that are misspelt or misplaced. A card may have fields for people, so other names are no mistake. */
+import { isDeepStrictEqual } from 'node:util';
+import { isPqError, PqError } from '../../errors.ts';
+import { type Card, parseCard } from './card.ts';
+import type { GraphFacts } from './graph.ts';
+import { type ResolvedHead, resolveHead } from './head.ts';
+
+/** The fields of a card, and the names that can stand for them: in lower case, and only letters. */
+const SPELLINGS: Readonly<Record<string, RegExp>> = {
+  kind: /^kind$/,
+  input: /^inputs?$/,
+  parameters: /^param(eter)?s$/,
+  output: /^outputs?$/,
+  calibration: /^calibration$/,
+  'output.tensor': /^(output)?tensor$/,
+  'output.scale': /^(output)?scale$/,
+  'output.rejectClasses': /^(output)?reject(ed)?(class(es)?|labels?)?$/,
+};
+
+/** The value of a call, or null if it throws a coded error. */
+function unlessRefused<T>(call: () => T): T | null {
+  try {
+    return call();
+  } catch (error) {
+    if (!isPqError(error)) throw error;
+    return null;
+  }
+}
+
+/** The card with `value` in the field at `path`. Null if the card has this field, or if the value does not fit it. */
+function withField(card: Card, path: string, value: unknown): Card | null {
+  const [name = '', inner] = path.split('.');
+  const holder: object = inner === undefined ? card : (card.output ?? {});
+  if (Object.hasOwn(holder, inner ?? name)) return null;
+  const field = inner === 'rejectClasses' ? [value].flat() : value;
+  const parsed = unlessRefused(() =>
+    parseCard({ [name]: inner === undefined ? field : { ...card.output, [inner]: field } }),
+  );
+  return parsed && { ...card, ...parsed, facts: card.facts };
+}
+
+export interface Mistakes {
+  /** The card as its author most likely meant it. */
+  readonly meant: Card;
+  /** One sentence for each mistake. */
+  readonly mistakes: readonly string[];
+}
+
+export function findMistakes(card: Card): Mistakes {
+  let meant = card;
+  const mistakes: string[] = [];
+  const places = [
+    ['', card.facts],
+    [' inside of "output"', card.outputFacts ?? {}],
+  ] as const;
+  for (const [place, fields] of places) {
+    for (const [written, value] of Object.entries(fields)) {
+      const letters = written.toLowerCase().replace(/[^a-z]/g, '');
+      const path = Object.keys(SPELLINGS).find((each) => SPELLINGS[each]!.test(letters));
+      const corrected = path === undefined ? null : withField(meant, path, value);
+      if (path === undefined || corrected === null) {
+        if (place !== '')
+          mistakes.push(`The card's ${JSON.stringify(written)}${place} is not read: correct or remove it.`);
+        continue;
+      }
+      meant = corrected;
+      const [name, inner] = path.split('.');
+      const right = inner === undefined ? `"${name}": … at the top level` : `"output": {"${inner}": …}`;
+      mistakes.push(`The card's ${JSON.stringify(written)}${place} is not read: write it as ${right}.`);
+    }
+  }
+  return { meant, mistakes };
+}
+
+/** Like {@link resolveHead}. A mistake in the card throws `MODEL_CARD` if it changes the scores. Any other one is a warning. */
+export function resolveCheckedHead(facts: GraphFacts, card: Card): ResolvedHead {
+  const { meant, mistakes } = findMistakes(card);
+  const [asWritten, asMeant] = [card, meant].map((each) => unlessRefused(() => resolveHead(facts, each))?.head);
+  if (asMeant !== undefined && !isDeepStrictEqual(asWritten, asMeant))
+    throw new PqError('MODEL_CARD', mistakes.join(' '), { mistakes });
+  const resolved = resolveHead(facts, card);
+  return { ...resolved, warnings: [...mistakes, ...resolved.warnings] };
+}

@@ -1,0 +1,97 @@
+/** Runs a freshly loaded model on made-up rows, to find out whether its output can be read as its card says. */
+import { PqError } from '../../errors.ts';
+import { allocateRows, type FeatureArray } from '../features/extractor.ts';
+import { PROBE_MS } from '../limits.ts';
+import type { Feeds } from '../processes/protocol.ts';
+import type { RunBatches, ScorePlan, Scorer } from '../processes/scorer.ts';
+import type { OnnxFile } from './load.ts';
+
+/** Rows of the second probe; the first has 1. It is prime, so that a batch size built into the model is noticed. */
+const PROBE_ROWS = 7;
+/** Largest difference between the result of a row alone and in a batch. Rounding causes smaller ones. */
+const BATCH_TOLERANCE = 1e-4;
+const PROBABILITY_TOLERANCE = 1e-3;
+
+/**
+ * Runs rows of small numbers, alone and together. Shapes must fit, and a row's result must not depend on the other rows. `run` must
+ * be late after `PROBE_MS`. Throws `MODEL_PROBE`, `MODEL_OUTPUT`, and the errors of `run`.
+ */
+export async function probe(file: OnnxFile, plan: ScorePlan, scorer: Scorer, run: RunBatches): Promise<void> {
+  const { head } = plan;
+  const arrays = probeRows(plan, scorer);
+  let firstRow: Feeds | undefined;
+  const alone = await scorer.outputs(scorer.rowsOf(arrays, 0, 1), 1, async (batches, names) => {
+    const results = await run(batches, names);
+    firstRow = results?.[0];
+    return results;
+  });
+  const together = alone && (await scorer.outputs(arrays, PROBE_ROWS, run));
+  if (alone === null || together === null) {
+    throw new PqError(
+      'MODEL_PROBE',
+      `A probe of ${PROBE_ROWS} rows took more than ${PROBE_MS} ms: use a smaller model.`,
+      {
+        limitMs: PROBE_MS,
+      },
+    );
+  }
+  if (!together.some(Number.isFinite)) {
+    throw new PqError('MODEL_PROBE', 'The model gave no number for any probe row: check its weights and scaling.', {
+      outputs: [...together],
+    });
+  }
+  const row = Array.from(firstRow?.[head.tensor]?.data ?? [], Number);
+  // Margins of a classifier can look like probabilities in the column that is read, but not in all columns.
+  const classes = head.transform === 'none' && row.length === file.facts.classes.own.length ? row : [];
+  const outside = [...together, ...classes].find(
+    (value) => value < -PROBABILITY_TOLERANCE || value > 1 + PROBABILITY_TOLERANCE,
+  );
+  if (head.scale === 'probability' && outside !== undefined) {
+    throw new PqError(
+      'MODEL_OUTPUT',
+      `"${head.tensor}" gave ${outside.toPrecision(3)}, which is no probability. If Python applies a softmax or a sigmoid to it, say "output": {"scale": "logits"} in the card. Otherwise say "score", and fit a "calibration" with pq model calibrate.`,
+      { tensor: head.tensor, value: outside },
+    );
+  }
+  checkColumns(file, plan, row.length);
+  const [a = Number.NaN, b = Number.NaN] = [alone[0], together[0]];
+  if (Number.isFinite(a) && Number.isFinite(b) && Math.abs(a - b) > BATCH_TOLERANCE * Math.max(1, Math.abs(a))) {
+    throw new PqError(
+      'MODEL_PROBE',
+      'A row gives another result alone than in a batch: export the model in inference mode, or with a batch size of 1.',
+      { alone: a, together: b },
+    );
+  }
+}
+
+/** If the card names no classes, the columns were chosen by the shape that the file declares. So the output must have this shape. */
+function checkColumns({ facts, card }: OnnxFile, { head }: ScorePlan, given: number): void {
+  const dims = facts.outputs.find(({ name }) => name === head.tensor)?.dims ?? [];
+  const declared = dims.length < 2 ? 1 : dims.at(-1);
+  if (head.task !== 'classifier' || card?.output?.rejectClasses !== undefined || declared !== 1 || given === 1) return;
+  throw new PqError(
+    'MODEL_OUTPUT',
+    `The file declares one column for "${head.tensor}", but the model gives ${given}: export it again, with probabilities.`,
+    { tensor: head.tensor, declared, given },
+  );
+}
+
+function probeRows({ inputs, categories, tokenizer }: ScorePlan, { extractor }: Scorer): FeatureArray[] {
+  const arrays = allocateRows(extractor, PROBE_ROWS);
+  if (tokenizer !== null) {
+    for (let row = 0; row < PROBE_ROWS; row += 1) extractor.extract(['text '.repeat(row + 1)], row, arrays);
+    return arrays;
+  }
+  for (const [input, array] of arrays.entries()) {
+    for (let i = 0; i < array.length; i += 1) {
+      if (Array.isArray(array)) array[i] = 'text';
+      else array[i] = array instanceof Int32Array ? i % 2 : 0.5 + (i % 5) / 8;
+    }
+    // An encoder may refuse values that it was not trained on.
+    const { width } = extractor.tensors[input]!;
+    for (const { column, values } of categories[inputs[input]!.name] ?? []) {
+      for (let row = 0; row < PROBE_ROWS; row += 1) (array as unknown[])[row * width + column] = values[0];
+    }
+  }
+  return arrays;
+}

@@ -1,0 +1,180 @@
+/** `tokens/1`: the token ids of a text, as the `tokenizer.json` of a Hugging Face model makes them. */
+import { Tokenizer } from '@huggingface/tokenizers';
+import { PqError } from '../../errors.ts';
+import { decodeText } from '../../text.ts';
+import type { Extractor } from '../features/extractor.ts';
+import { WHOLE_RECORD } from '../features/fields.ts';
+import { MAX_CARD_BYTES, MAX_TOKENIZER_BYTES, MAX_TOKENS } from '../limits.ts';
+import { isRecord, parseJson } from './card.ts';
+import type { ModelFolder } from './folder.ts';
+import { type TensorFacts, widthOf } from './graph.ts';
+
+export const TOKENS = 'tokens/1';
+/** Fills a row behind its last token, if the graph takes rows of any width. The graph never gets it. */
+export const END_OF_TOKENS = -1;
+
+const CONFIG = 'tokenizer_config.json';
+const TOKEN_INPUTS = ['input_ids', 'attention_mask', 'token_type_ids', 'position_ids'] as const;
+type TokenInput = (typeof TOKEN_INPUTS)[number];
+const isTokenInput = (name: string): name is TokenInput => TOKEN_INPUTS.some((known) => known === name);
+
+/** True for a graph with the inputs of a Hugging Face text model. */
+export const takesTokens = (inputs: readonly TensorFacts[]): boolean =>
+  inputs.some(({ name }) => name === 'input_ids') && inputs.every(({ name }) => isTokenInput(name));
+
+/** The texts of the files, because they are sent to the child process. */
+export interface TokenizerFiles {
+  readonly tokenizer: string;
+  /** `tokenizer_config.json`; `{}` if the folder has none. */
+  readonly config: string;
+  /** The length at which a text is cut, with its special tokens; null if neither the card nor these files state it. */
+  readonly maxTokens: number | null;
+}
+
+interface TokenParameters {
+  readonly field: string;
+  readonly tokenizer: string;
+  readonly maxTokens: number | undefined;
+}
+
+const isLength = (value: unknown): value is number =>
+  Number.isInteger(value) && Number(value) > 0 && Number(value) <= MAX_TOKENS;
+const recordOf = (value: unknown): Record<string, unknown> => (isRecord(value) ? value : {});
+
+function parse(parameters: unknown): TokenParameters {
+  const { field, tokenizer = 'tokenizer.json', maxTokens, ...others } = recordOf(parameters);
+  const hasNames = typeof field === 'string' && field !== '' && typeof tokenizer === 'string';
+  if (hasNames && (maxTokens === undefined || isLength(maxTokens)) && Object.keys(others).length === 0)
+    return { field, tokenizer, maxTokens };
+  throw new PqError(
+    'MODEL_INPUT',
+    `"${TOKENS}" takes the "parameters" {"field": name or "${WHOLE_RECORD}", "tokenizer": file, "maxTokens": at most ${MAX_TOKENS}}. Only "field" is required.`,
+    { parameters },
+  );
+}
+
+/** Throws `MODEL_INPUT`, and the errors of {@link ModelFolder}. */
+export async function readTokenizer(parameters: unknown, folder: ModelFolder): Promise<TokenizerFiles> {
+  const { tokenizer: name, maxTokens } = parse(parameters);
+  const tokenizer = decodeText(await folder.require(name, MAX_TOKENIZER_BYTES), name);
+  const configBytes = await folder.read(CONFIG, MAX_CARD_BYTES);
+  const config = configBytes === null ? '{}' : decodeText(configBytes, CONFIG);
+  const { truncation } = recordOf(parseJson(tokenizer, name));
+  const lengths = [maxTokens, recordOf(truncation).max_length, recordOf(parseJson(config, CONFIG)).model_max_length];
+  return { tokenizer, config, maxTokens: lengths.find(isLength) ?? null };
+}
+
+export function tokenizerWarnings({ maxTokens }: TokenizerFiles, inputs: readonly TensorFacts[]): string[] {
+  if (maxTokens !== null || inputs.some((input) => widthOf(input) !== null)) return [];
+  return [
+    `The tokenizer does not say where to cut a long text, so the model abstains on texts that are too long for it: add "maxTokens", such as 512, to the card's "parameters".`,
+  ];
+}
+
+/** Chinese characters beyond U+FFFF, which BERT's normalizer sets apart as words. */
+const RARE_CHINESE = /[\u{20000}-\u{2a6df}\u{2a700}-\u{2b81f}\u{2b920}-\u{2ceaf}\u{2f800}-\u{2fa1f}]/gu;
+
+/** Returns a function that prepares a text where the library's normalizers differ from those in Python. */
+function preparationFor(normalizer: Record<string, unknown>): (text: string) => string {
+  const steps = Array.isArray(normalizer.normalizers) ? normalizer.normalizers.map(recordOf) : [normalizer];
+  const lowers = steps.some(({ type, lowercase }) => type === 'Lowercase' || lowercase === true);
+  const spacesChinese = steps.some((step) => step.handle_chinese_chars === true);
+  return (text) => {
+    // Python's tokenizers lower each letter alone, so Σ at the end of a word does not become ς.
+    const lowered = lowers ? text.replaceAll('Σ', 'σ') : text;
+    return spacesChinese ? lowered.replace(RARE_CHINESE, ' $& ') : lowered;
+  };
+}
+
+/** A tokenizer with the truncation and the padding of Python's `tokenizer(text, truncation=True)`, which the library lacks. */
+class TextEncoding {
+  /** Most tokens of a row, special ones included. */
+  readonly width: number;
+  readonly #tokenizer: Tokenizer;
+  readonly #prepare: (text: string) => string;
+  /** Tokens of a text that fit beside the special ones. */
+  readonly #room: number;
+  /** The end at which a long text is cut; null if no file states a length. */
+  readonly #cuts: 'left' | 'right' | null;
+  /** Null if rows have no fixed width. */
+  readonly #padding: { readonly id: number; readonly isLeft: boolean } | null;
+
+  constructor(files: TokenizerFiles, name: string, graphWidth: number | null) {
+    const file = recordOf(parseJson(files.tokenizer, name));
+    const config = recordOf(parseJson(files.config, CONFIG));
+    const { maxTokens } = files;
+    this.#prepare = preparationFor(recordOf(file.normalizer));
+    const [truncation, padding] = [recordOf(file.truncation), recordOf(file.padding)];
+    try {
+      // The other settings of Python's classes are part of tokenizer.json already.
+      this.#tokenizer = new Tokenizer(file, {});
+      const limit = Math.min(maxTokens ?? MAX_TOKENS, graphWidth ?? MAX_TOKENS);
+      const isLeft = (...sides: unknown[]): boolean => /^left$/i.test(String(sides.find((side) => side !== undefined)));
+      const cutEnd = isLeft(truncation.direction, config.truncation_side) ? 'left' : 'right';
+      this.#cuts = maxTokens === null && graphWidth === null ? null : cutEnd;
+      this.#room = limit - this.#withSpecialTokens([]).tokens.length;
+      const fixed = [graphWidth, recordOf(padding.strategy).Fixed].find(isLength);
+      const id = padding.pad_id ?? this.#tokenizer.token_to_id(String(config.pad_token)) ?? 0;
+      this.#padding = fixed ? { id: Number(id), isLeft: isLeft(padding.direction, config.padding_side) } : null;
+      this.width = Math.max(limit, fixed ?? 0);
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error);
+      const message = `${name} is not a tokenizer that can be read here (${reason}): write it with tokenizer.save_pretrained().`;
+      throw new PqError('MODEL_INPUT', message, { file: name }, error);
+    }
+    if (this.#room < 1 || (graphWidth ?? 0) > MAX_TOKENS) {
+      const message = `A row must have room for a text beside its special tokens, and at most ${MAX_TOKENS} tokens: change "maxTokens", or export the model with rows of any length.`;
+      throw new PqError('MODEL_INPUT', message, { maxTokens, graphWidth });
+    }
+  }
+
+  /** One row for each input; null if the text is too long and no file says where to cut it. */
+  encode(text: string): Record<TokenInput, number[]> | null {
+    const all = this.#tokenizer.tokenize(this.#prepare(text));
+    if (all.length > this.#room && this.#cuts === null) return null;
+    const kept = this.#cuts === 'left' ? all.slice(-this.#room) : all.slice(0, this.#room);
+    const { tokens, token_type_ids: types = tokens.map(() => 0) } = this.#withSpecialTokens(kept);
+    const unknown = this.#tokenizer.model?.unk_token_id ?? 0;
+    const ids = tokens.map((token) => this.#tokenizer.token_to_id(token) ?? unknown);
+    return {
+      input_ids: this.#padded(ids, this.#padding?.id),
+      attention_mask: this.#padded(ids.map(() => 1)),
+      token_type_ids: this.#padded(types),
+      position_ids: this.#padded(ids.map((_, position) => position)),
+    };
+  }
+
+  #withSpecialTokens(tokens: string[]): { tokens: string[]; token_type_ids?: number[] } {
+    return this.#tokenizer.post_processor?.post_process(tokens, null, true) ?? { tokens };
+  }
+
+  #padded(values: number[], padding = 0): number[] {
+    const rest = new Array<number>(this.width - values.length).fill(this.#padding === null ? END_OF_TOKENS : padding);
+    return this.#padding?.isLeft === true ? [...rest, ...values] : [...values, ...rest];
+  }
+}
+
+/** One int32 tensor for each input of the graph. Throws `MODEL_INPUT`. */
+export function tokensExtractor(files: TokenizerFiles, parameters: unknown, inputs: readonly TensorFacts[]): Extractor {
+  const names = inputs.map(({ name }) => name);
+  if (!takesTokens(inputs)) {
+    throw new PqError(
+      'MODEL_INPUT',
+      `"${TOKENS}" fills the inputs ${TOKEN_INPUTS.join(', ')}, and the model has ${names.join(', ')}: export it with these "input_names".`,
+      { inputs },
+    );
+  }
+  const parsed = parse(parameters);
+  const encoding = new TextEncoding(files, parsed.tokenizer, widthOf(inputs[0]!));
+  const { width } = encoding;
+  return {
+    fields: [{ path: parsed.field, wants: 'text', isOptional: false }],
+    tensors: names.map(() => ({ type: 'int32', width })),
+    extract: ([text], row, out) => {
+      const encoded = encoding.encode(text as string);
+      if (encoded === null) return false;
+      for (const [i, name] of names.entries()) (out[i] as Int32Array).set(encoded[name as TokenInput], row * width);
+      return true;
+    },
+  };
+}
