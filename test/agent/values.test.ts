@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
-import { allocateRows } from '../../src/agent/features/extractor.ts';
+import { allocateRows, extractorFor } from '../../src/agent/features/extractor.ts';
 import { FieldTally } from '../../src/agent/features/field-tally.ts';
 import { FieldReader, unreadText } from '../../src/agent/features/fields.ts';
 import { listExtractor } from '../../src/agent/features/list.ts';
@@ -104,6 +104,17 @@ describe('a value that the record has is used, or the model says why it abstains
   ])('the feature %s is refused (text input: %s)', (feature, isText) => {
     expect(() => cell(feature, {}, { isText })).toThrow(expect.objectContaining({ code: 'MODEL_FEATURE' }));
   });
+});
+
+test.each([
+  ['origin-ngrams/1', { seed: 1, buckets: 64, maxIds: 8 }, 'https:///path', 'origin has no host, or is too long'],
+  ['text-ngrams/1', { field: 'origin', lengths: [5, 6] }, 'ab', 'origin is too short for the model'],
+])('%s says why a text gives no features', (name, parameters, origin, reason) => {
+  const extractor = extractorFor(name, parameters, []);
+  const reader = new FieldReader(extractor.fields, extractor.refusal);
+  expect(extractor.extract([origin], 0, allocateRows(extractor, 1))).toBe(false);
+  expect(reader.missing(item({ origin })).map(unreadText)).toEqual([reason]);
+  expect(reader.missing(item({ origin: 'a.b' }))).toEqual([]);
 });
 
 test('the author of a record and the operator are told that an amount is text', async () => {

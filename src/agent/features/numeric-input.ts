@@ -32,7 +32,7 @@ export class NumericInput {
     }
     this.width = tensor.width;
     this.#largest = largest;
-    const refusal = typeof input === 'string' ? undefined : (values: Row) => this.#refusal(values, input);
+    const refusal = typeof input === 'string' ? this.extractor.refusal : (values: Row) => this.#refusal(values, input);
     this.reader = new FieldReader(this.extractor.fields, refusal);
     const { mean, scale } = facts;
     this.#mean = mean === undefined ? new Array<number>(this.width).fill(0) : numbersOf(mean, 'mean', this.width);

@@ -3,7 +3,7 @@ import { PqError } from '../../errors.ts';
 import { hash32, hashEnd, hashStart, hashStep, hashText } from '../../protocol/text-hash.ts';
 import type { Extractor } from './extractor.ts';
 import { decodeKnown, domainIn } from './known.ts';
-import { foldedOf, type OriginParts, partsOf, skeletonOf } from './origin.ts';
+import { foldedOf, hostOf, type OriginParts, partsOf, skeletonOf } from './origin.ts';
 
 /** [shortest, longest] n-gram. */
 export type NgramRange = readonly [number, number];
@@ -202,8 +202,9 @@ export function originNgrams(value: unknown): Extractor {
   const parameters = parseOriginNgramParameters(value);
   const { maxIds } = parameters;
   const idsOf = originReader(parameters);
+  const field = { path: 'origin', wants: 'text', isOptional: false } as const;
   return {
-    fields: [{ path: 'origin', wants: 'text', isOptional: false }],
+    fields: [field],
     tensors: [{ type: 'int32', width: maxIds, isPadded: true }],
     extract: ([origin], row, out) => {
       const parts = partsOf(origin as string);
@@ -211,5 +212,7 @@ export function originNgrams(value: unknown): Extractor {
       (out[0] as Int32Array).set(idsOf(parts), row * maxIds);
       return true;
     },
+    refusal: ([origin]) =>
+      hostOf(origin as string) === '' ? { ...field, problem: 'has no host, or is too long' } : null,
   };
 }

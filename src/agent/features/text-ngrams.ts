@@ -39,8 +39,9 @@ function parse(parameters: unknown): NgramParameters {
 export function textNgrams(parameters: unknown): Extractor {
   const { field, size, lengths } = parse(parameters);
   const [shortest, longest] = lengths;
+  const read = { path: field, wants: 'text', isOptional: false } as const;
   return {
-    fields: [{ path: field, wants: 'text', isOptional: false }],
+    fields: [read],
     tensors: [{ type: 'float64', width: size }],
     extract: ([text], row, out) => {
       const marked = `<${(text as string).slice(0, MAX_TEXT)}>`;
@@ -56,5 +57,6 @@ export function textNgrams(parameters: unknown): Extractor {
       for (const id of found) target[row * size + id] = 1 / Math.sqrt(found.size);
       return found.size > 0;
     },
+    refusal: ([text]) => (`<${text}>`.length < shortest ? { ...read, problem: 'is too short for the model' } : null),
   };
 }
