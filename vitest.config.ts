@@ -1,12 +1,38 @@
+import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
+import { SYSTEM_TESTS } from './test/tiers.ts';
+
+const EVERY_TEST = {
+  // Native addons (zeromq, lmdb, onnxruntime) do not survive worker threads being torn down.
+  pool: 'forks',
+  testTimeout: 60_000,
+  hookTimeout: 60_000,
+};
 
 export default defineConfig({
   test: {
-    include: ['test/**/*.test.ts'],
     globalSetup: ['test/kernels/global-setup.ts'],
-    // Native addons (zeromq, lmdb, onnxruntime) do not survive worker threads being torn down.
-    pool: 'forks',
-    testTimeout: 60_000,
-    hookTimeout: 60_000,
+    projects: [
+      {
+        test: {
+          ...EVERY_TEST,
+          name: 'quick',
+          include: ['test/**/*.test.ts'],
+          exclude: SYSTEM_TESTS,
+          // Vitest's default leaves one core free, which is half of a small machine.
+          maxWorkers: availableParallelism(),
+        },
+      },
+      {
+        test: {
+          ...EVERY_TEST,
+          name: 'system',
+          include: SYSTEM_TESTS,
+          // Each file starts several processes, and their validators must vote in time.
+          maxWorkers: Math.max(1, Math.floor(availableParallelism() / 2)),
+          sequence: { groupOrder: 1 },
+        },
+      },
+    ],
   },
 });

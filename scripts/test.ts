@@ -1,6 +1,7 @@
 /**
- * Runs the tests (`npm test [-- vitest arguments]`). The last line printed is `N passed, N failed`, with `, N skipped`
- * where tests were skipped; the exit code is 1 when a test failed, a file did not load, or nothing ran.
+ * Runs one tier of the tests: `npm test` or `npm run test:system`. Arguments after `--` go to Vitest, and a test file that is named there
+ * runs whatever its tier. `--name-skipped` lists the skipped tests. The last line printed is `N passed, N failed`, with `, N skipped`
+ * where tests were skipped. The exit code is 1 when a test failed, a file did not load, or nothing ran.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,40 +9,26 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import type { Totals } from './test-reporter.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const VITEST = join(ROOT, 'node_modules/vitest/vitest.mjs');
-
-/** What is used of vitest's JSON report. */
-interface Report {
-  readonly numPassedTests: number;
-  readonly numFailedTests: number;
-  readonly numPendingTests: number;
-  readonly numTodoTests: number;
-  readonly testResults: readonly {
-    readonly name: string;
-    readonly status: string;
-    readonly assertionResults: readonly unknown[];
-  }[];
-}
+const REPORTERS = ['--reporter=minimal', '--reporter=./scripts/test-reporter.ts'];
+const NAME_SKIPPED = '--name-skipped';
 
 async function run(): Promise<number> {
   // The tests' temporary directory: what they leave behind, crashed or killed ones too, goes with it.
   const folder = mkdtempSync(join(tmpdir(), 'pq-test-'));
   try {
-    const output = join(folder, 'report.json');
-    const args = [
-      VITEST,
-      'run',
-      '--reporter=default',
-      '--reporter=json',
-      `--outputFile.json=${output}`,
-      ...process.argv.slice(2),
-    ];
+    const output = join(folder, 'totals.json');
+    const [tier = 'quick', ...given] = process.argv.slice(2).filter((word) => word !== NAME_SKIPPED);
+    const namesFiles = given.some((word) => /^(?:\.\/)?test\//.test(word));
+    const args = [VITEST, 'run', ...REPORTERS, ...(namesFiles ? [] : [`--project=${tier}`]), ...given];
     const vitest = spawn(process.execPath, args, {
       cwd: ROOT,
       stdio: 'inherit',
-      env: { ...process.env, TMPDIR: folder },
+      // With a compile cache, each `pq` process that a test starts needs half the CPU time.
+      env: { ...process.env, TMPDIR: folder, NODE_COMPILE_CACHE: join(folder, 'compiled'), PQ_TEST_TOTALS: output },
     });
     // vitest ends its workers itself; this process waits for that and then removes the folder.
     process.on('SIGINT', () => undefined).on('SIGTERM', () => vitest.kill());
@@ -54,22 +41,20 @@ async function run(): Promise<number> {
 
 /** Prints the last line and returns the exit code. */
 function summarize(path: string, status: number): number {
-  let report: Report;
+  let totals: Totals;
   try {
-    report = JSON.parse(readFileSync(path, 'utf8')) as Report;
+    totals = JSON.parse(readFileSync(path, 'utf8')) as Totals;
   } catch (error) {
     console.error(`The tests wrote no report: ${error instanceof Error ? error.message : error}`);
     console.log('0 passed, 1 failed');
     return 1;
   }
-  // A file that does not load has no tests to fail: it counts as one.
-  const broken = report.testResults.filter((file) => file.status === 'failed' && file.assertionResults.length === 0);
-  for (const file of broken) console.error(`${file.name} did not run.`);
-  const failed = report.numFailedTests + broken.length;
-  const skipped = report.numPendingTests + report.numTodoTests;
-  console.log(`${report.numPassedTests} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`);
-  if (failed > 0 || report.numPassedTests === 0) return 1;
-  return status;
+  const { passed, failed, skipped, skippedNames } = totals;
+  if (process.argv.includes(NAME_SKIPPED)) for (const name of skippedNames) console.log(`skipped: ${name}`);
+  else if (skipped > 0)
+    console.log(`Some tests need files or programs that are not here. To list them, add: -- ${NAME_SKIPPED}`);
+  console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`);
+  return failed > 0 || passed === 0 ? 1 : status;
 }
 
 process.exitCode = await run();

@@ -1,0 +1,22 @@
+/**
+ * The files of `npm run test:system`: tests with networks of validators, sockets, processes, browsers or packaging. All other test files
+ * belong to `npm test`, which must stay quick. Name a new system test `*.system.test.ts`; the other patterns are for older files.
+ */
+export const SYSTEM_TESTS = [
+  'test/**/*.system.test.ts',
+  'test/agent/pool.test.ts',
+  'test/api/{connections,desk,page,page-browser,server}.test.ts',
+  'test/cli/{commands,compose,devnet,epochs,operators,own,processes,retention}.test.ts',
+  'test/cli/commands/{bench,learn,model,store}.test.ts',
+  'test/client/network.test.ts',
+  'test/crash/crash.test.ts',
+  'test/docs/{api,docstrings,formal-model}.test.ts',
+  'test/{examples,faults,package}/*.test.ts',
+  // test-network.test.ts is the one real network of `npm test`.
+  'test/library/{bad-models,browser,connect,dying-node,epochs,learning,pooled,start-node}.test.ts',
+  'test/node/{behaviour,check-store,devnet,home,learning,model-problem,network,strangers,trouble}.test.ts',
+  'test/node/history/{bodies,history}.test.ts',
+  'test/qzmq/{client,committee,hostile,sniffer,strangers,transport}.test.ts',
+  'test/store/crash.test.ts',
+  'test/verify/browser.test.ts',
+];
