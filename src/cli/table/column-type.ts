@@ -1,6 +1,6 @@
 /** Decides the one type of a column from all of its cells, and converts the cells to it. */
 import type { Json } from '../../app/record-format.ts';
-import { type DecimalMark, fitsRecord, isMissing, rareReadingsOf, readingsOf } from './numbers.ts';
+import { type DecimalMark, fitsRecord, isMissing, type Readings, rareReadingsOf, readingsOf } from './numbers.ts';
 import { quoted } from './problem.ts';
 
 /** `other`: lists, or no value at all. */
@@ -80,10 +80,10 @@ export class ColumnProfile {
 
 /** How the cells of a column of numbers are read. */
 export interface Notation {
-  /** The mark of the column, if its cells show one. A cell that fits only the other mark cannot be read. */
-  readonly required: DecimalMark | null;
-  /** The mark for cells such as `1,200`, which fit both; null if it is unknown. */
-  readonly assumed: DecimalMark | null;
+  /** The decimal mark of cells such as `1,200`, which fit both marks; null if it is unknown. */
+  readonly mark: DecimalMark | null;
+  /** True if the other mark may be taken for a separator of thousands. That makes a number 1000 times larger, so it needs evidence. */
+  readonly isCertain: boolean;
 }
 
 /** The only mark that the counts show; `both` or `none` otherwise. */
@@ -94,7 +94,7 @@ function shownMark({ point, comma }: ColumnProfile['marks']): DecimalMark | 'bot
 
 /**
  * The notation of a column. Its own cells count first, then those of the table's other columns of numbers, and then the mark that is
- * `usual` in this format. Taking a mark for a separator of thousands makes a number 1000 times larger, so one odd cell is not enough for it.
+ * `usual` in this format.
  */
 export function notationOf(
   own: ColumnProfile['marks'],
@@ -105,13 +105,14 @@ export function notationOf(
   if (inColumn === 'both') {
     const most = own.point >= own.comma ? 'point' : 'comma';
     const isClear = Math.min(own.point, own.comma) <= Math.max(1, STRAY_SHARE * own[most]) && own.point !== own.comma;
-    return { required: isClear ? most : null, assumed: isClear ? most : null };
+    return { mark: isClear ? most : null, isCertain: isClear };
   }
   const shown = inColumn === 'none' ? shownMark(table) : inColumn;
-  if (shown === 'none') return { required: null, assumed: usual };
-  if (shown === 'both') return { required: null, assumed: usual === 'point' ? usual : null };
+  if (shown === 'none') return { mark: usual, isCertain: false };
+  if (shown === 'both') return { mark: usual === 'point' ? usual : null, isCertain: false };
+  // One odd cell must not turn 1.234 into 1234 in a format that usually has points.
   const isDoubted = usual !== null && usual !== shown && (usual === 'point' || table[shown] < 2);
-  return { required: null, assumed: isDoubted ? null : shown };
+  return { mark: shown, isCertain: !isDoubted };
 }
 
 /** Why a cell cannot be read. */
@@ -132,15 +133,21 @@ export function numberIn(cell: string | number, notation: Notation): number | bo
     if (TRUTH.test(text)) return text.toLowerCase() === 'true';
     return text === '' || isMissing(text) ? undefined : new Unreadable(`${quoted(text)}, which is no number`);
   }
+  const value = chosenReading(text, readings, notation);
+  return value instanceof Unreadable || fitsRecord(value) ? value : tooLarge(text);
+}
+
+function chosenReading(text: string, readings: Readings, { mark, isCertain }: Notation): number | Unreadable {
   const { point, comma } = readings;
-  const only = Number.isNaN(point) ? 'comma' : 'point';
-  const fitsBoth = !Number.isNaN(point) && !Number.isNaN(comma);
-  if (!fitsBoth && notation.required !== null && notation.required !== only)
-    return new Unreadable(`${quoted(text)}, which is no number with a decimal ${notation.required}`);
-  const mark = fitsBoth && point !== comma ? notation.assumed : only;
-  if (mark === null)
-    return new Unreadable(`${quoted(text)}, which can be ${point} or ${comma}: add --decimal point or --decimal comma`);
-  return fitsRecord(readings[mark]) ? readings[mark] : tooLarge(text);
+  if (point === comma) return point;
+  if (mark !== null && isCertain) {
+    const value = readings[mark];
+    return Number.isNaN(value) ? new Unreadable(`${quoted(text)}, which is no number with a decimal ${mark}`) : value;
+  }
+  if (Number.isNaN(point) || Number.isNaN(comma)) return Number.isNaN(point) ? comma : point;
+  // Of the two readings, the smaller one takes the separator for a decimal mark.
+  if (mark !== null && Math.abs(readings[mark]) === Math.min(Math.abs(point), Math.abs(comma))) return readings[mark];
+  return new Unreadable(`${quoted(text)}, which can be ${point} or ${comma}: add --decimal point or --decimal comma`);
 }
 
 function tooLarge(text: string): Unreadable {

@@ -118,8 +118,7 @@ function typedColumns(
       ...column,
       ...(written !== column.name && { repeats: written }),
       steps: stepsOf(column.name, all),
-      notation:
-        decimal === undefined ? notationOf(marks, tableMarks, usualMark) : { required: decimal, assumed: decimal },
+      notation: decimal === undefined ? notationOf(marks, tableMarks, usualMark) : { mark: decimal, isCertain: true },
     };
   });
 }

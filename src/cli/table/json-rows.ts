@@ -79,14 +79,14 @@ function checkOnlyObject(data: JsonObject, notes: string[]): void {
 }
 
 function typedRow(row: TableRow, numeric: ReadonlySet<string>, options: TableOptions): TableRow {
-  const { decimal = 'point' } = options;
+  const { decimal } = options;
   let { problems } = row;
   forEachValue(row.data, (name, value, holder, key) => {
     const named = namedType(name, options);
     if (named === 'text' && typeof value !== 'object') holder[key] = String(value);
     if (typeof value !== 'string' || !numeric.has(name)) return;
     if (named === undefined && (!isMissing(value) || options.expects?.(name) === 'text')) return;
-    const number = numberIn(value, { required: decimal, assumed: decimal });
+    const number = numberIn(value, { mark: decimal ?? 'point', isCertain: decimal !== undefined });
     if (number instanceof Unreadable) {
       const place = { line: row.line, column: 1 };
       problems = [...problems, problemAt('RECORD_NUMBER', `${name} is ${number.reason}`, place, name)];

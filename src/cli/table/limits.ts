@@ -14,7 +14,7 @@ export const STREAMED: Limits = { bytes: 1024 * MIB, rows: 10_000_000 };
 /** For commands that keep all rows in memory. */
 export const KEPT: Limits = { bytes: 64 * MIB, rows: 100_000 };
 
-/** Standard input, a Parquet file and the unpacked parts of a workbook are held in memory. */
+/** Standard input, a Parquet file and a workbook are held in memory. */
 export const MAX_HELD_BYTES = 256 * MIB;
 /** Longest row of CSV, and longest object of JSON. */
 export const MAX_ROW_BYTES = MIB;

@@ -80,7 +80,7 @@ async function rowsOf(source: Source, options: TableOptions, notes: string[]): P
   const format = binaryFormatOf(source.head);
   if (format === 'zip') {
     const { xlsxGrid } = await import('./xlsx.ts');
-    return gridRows(await xlsxGrid(source, options.sheet, notes), options, notes);
+    return gridRows(await xlsxGrid(source, options, notes), options, notes);
   }
   if (format === 'Parquet') {
     const { parquetGrid } = await import('./parquet.ts');

@@ -5,8 +5,9 @@ import { Open } from 'unzipper-esm';
 import type { Json } from '../../app/record-format.ts';
 import { UsageError } from '../exit.ts';
 import { dateText, extentOf, type Grid, type GridRow, headerIndex, isBlank, SAMPLE_ROWS, titleNotes } from './grid.ts';
-import { refuseBytes } from './limits.ts';
+import { refuseBytes, STREAMED } from './limits.ts';
 import { listed } from './problem.ts';
+import type { TableOptions } from './row.ts';
 import { contentOf, damaged, type Source } from './source.ts';
 
 /** All cells of a workbook are in memory at once. */
@@ -16,8 +17,9 @@ const MAX_CELLS = 10_000_000;
 const BATCH_ROWS = 1000;
 
 /** Throws `FILE_BIG`, `FILE_DAMAGED`, `FILE_FORMAT` and `FILE_SHEET`. */
-export async function xlsxGrid(source: Source, wanted: string | undefined, notes: string[]): Promise<Grid> {
-  const sheets = await sheetsOf(source).catch((error: unknown) => {
+export async function xlsxGrid(source: Source, options: TableOptions, notes: string[]): Promise<Grid> {
+  const { sheet: wanted, limits = STREAMED } = options;
+  const sheets = await sheetsOf(source, Math.min(limits.bytes, MAX_XML_BYTES)).catch((error: unknown) => {
     throw damaged(source.name, 'xlsx', error);
   });
   const sheet = wanted === undefined ? onlyTable(sheets, source.name) : sheets.find(({ name }) => name === wanted);
@@ -54,8 +56,8 @@ function onlyTable(sheets: readonly Sheet[], file: string): Sheet | undefined {
   throw new UsageError('FILE_SHEET', message);
 }
 
-async function sheetsOf(source: Source): Promise<Sheet[]> {
-  const sheets = await readWorkbook(await checkedWorkbook(source));
+async function sheetsOf(source: Source, maxBytes: number): Promise<Sheet[]> {
+  const sheets = await readWorkbook(await checkedWorkbook(source, maxBytes));
   return sheets.map(({ sheet, data }) => {
     const rows = data.map((cells, i) => ({ line: i + 1, cells: cells.map(cellOf) }));
     return { name: sheet, rows: rows.filter((row) => !isBlank(row)) };
@@ -67,7 +69,7 @@ function cellOf(value: unknown): Json {
 }
 
 /** The library has no limits, and reads errors as empty cells. So it gets a new archive of parts that were measured and corrected. */
-async function checkedWorkbook(source: Source): Promise<Buffer> {
+async function checkedWorkbook(source: Source, maxBytes: number): Promise<Buffer> {
   const { files } = await Open.buffer(await contentOf(source));
   if (!files.some(({ path }) => path === 'xl/workbook.xml')) {
     const message = `${source.name} is a zip archive, but no xlsx workbook: unpack it, or save the table as xlsx or CSV.`;
@@ -79,7 +81,7 @@ async function checkedWorkbook(source: Source): Promise<Buffer> {
     const chunks: Buffer[] = [];
     for await (const chunk of file.stream()) {
       bytes += chunk.length;
-      if (bytes > MAX_XML_BYTES) refuseBytes(`The unpacked content of ${source.name}`, MAX_XML_BYTES);
+      if (bytes > maxBytes) refuseBytes(`The unpacked content of ${source.name}`, maxBytes);
       chunks.push(chunk);
     }
     const xml = Buffer.concat(chunks).toString('latin1');
