@@ -20,6 +20,8 @@ const MODELS = [
   ['examples/fraud.onnx', orders],
   ...exported.map((file) => [file, tableOf(file.replace(/onnx$/, 'csv'))]),
 ];
+/** Some exports are there to be refused. These use the features in which the builds could differ, so they must give scores. */
+const MUST_SCORE = /\b(?:origin-\d|fraud|torch|half|float64|quantised|text|text-imputer|tf-idf)\.onnx$/;
 
 let native: ModelPool;
 let wasm: ModelPool;
@@ -55,7 +57,10 @@ async function scoresOf(file, table, pool) {
 test.each(MODELS)('both builds of ONNX Runtime give the same scores for %s', async (file, table) => {
   const wanted = await scoresOf(file, table, native);
   const found = await scoresOf(file, table, wasm);
-  if (typeof wanted === 'string') return expect(found).toBe(wanted);
+  if (typeof wanted === 'string') {
+    expect(file, `refused with ${wanted}`).not.toMatch(MUST_SCORE);
+    return expect(found).toBe(wanted);
+  }
   expect(wanted.some(Number.isFinite)).toBe(true);
   expect(found).toEqual(wanted.map((p) => (Number.isNaN(p) ? p : expect.closeTo(p, 5))));
 });
