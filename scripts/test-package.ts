@@ -112,6 +112,18 @@ async function examineHome(oldest: string): Promise<void> {
   check(run('doctor').includes('warn   signer: '), 'pq doctor warns that the oldest Node.js signs in JavaScript');
 }
 
+/** Some libraries are loaded only when a file needs them, so no other step shows that they are installed and work. */
+function loadOnDemand(oldest: string): void {
+  const [tables, models] = [join(ROOT, 'test/cli/table/fixtures'), join(ROOT, 'test/agent/fixtures/exports')];
+  const commands = [
+    ['features', join(tables, 'loans.xlsx')],
+    ['features', join(tables, 'zstd.parquet')],
+    ['score', join(models, 'text.onnx'), join(models, 'text.csv'), '--expect', 'python_p'],
+  ];
+  for (const args of commands) execFileSync(oldest, [pq, 'model', ...args], { cwd: project, stdio: 'pipe' });
+  console.log('ok: the oldest Node.js reads xlsx and Parquet, and runs a model with a tokenizer');
+}
+
 /** Also when a step failed or was interrupted. */
 async function cleanUp(): Promise<void> {
   for (const node of nodes) {
@@ -129,6 +141,7 @@ try {
   check(fallbackLines() === 1, 'without the native ONNX Runtime, a model runs on WebAssembly, and one line says so');
   const oldest = oldestNode();
   await examineHome(oldest);
+  loadOnDemand(oldest);
   await decide([oldest, process.execPath]);
   npm(project, ['install', '--ignore-scripts']);
   check(fallbackLines() === 0, 'the command that the line names adds the native ONNX Runtime');
