@@ -96,7 +96,7 @@ describe('an export scores as in Python', () => {
     { name: 'word-pattern' },
     { name: 'text' },
     { name: 'lightgbm', card: { input: INPUT, task: 'fraud detection', scale: 'national', licence: 'MIT' } },
-  ])('$name, with the card $card', async ({ name, card, within = 1e-4 }) => {
+  ])('$name with the card $card gives the scores of Python', async ({ name, card, within = 1e-4 }) => {
     const { result, stderr, p, python } = await score(name, card);
     expect(result).toBe(0);
     expect(stderr).not.toContain('MODEL_DOUBT');
@@ -137,6 +137,7 @@ describe('an export is refused with advice', () => {
 describe('an export that may score wrongly loads with a warning', () => {
   test.each([
     { name: 'two-columns', says: '"scale": "logits"' },
+    { name: 'scaled-trees', says: 'without the scaler' },
     { name: 'discriminant', says: '"t": 2' },
     { name: 'classes-1-2', card: { input: INPUT, output: { rejectClasses: [1] } }, says: 'the class "2"' },
     { name: 'voting', card: { input: INPUT, output: { rejectClasses: ['0'] } }, says: 'the class "fraud"' },
@@ -184,6 +185,16 @@ test.each(['voting', 'classes-1-2', 'four-logits', 'ridge', 'text'])(
     });
   },
 );
+
+test.each([
+  { name: 'voting', output: { rejectClasses: ['thief'] }, wanted: { rejectClasses: ['fraud'] } },
+  { name: 'hinge-sgd', output: {}, wanted: { scale: 'score' } },
+])('the card that pq model check prints for $name corrects the output, and keeps the rest', async (each) => {
+  const card = { kind: 'loan', input: INPUT, licence: 'MIT' };
+  const { file } = copyOf(each.name, { ...card, output: each.output });
+  const { stdout } = await printed(() => checkModelFile(file, { allowOperator: [] }));
+  expect(JSON.parse(stdout)).toMatchObject({ ...card, output: each.wanted });
+});
 
 test('the example of pq model check has categories that the model knows', async () => {
   const file = join(FOLDER, 'imputed-categories.onnx');

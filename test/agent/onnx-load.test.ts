@@ -62,7 +62,7 @@ describe('a file that is loaded', () => {
       'LinearClassifier',
       'Normalizer',
       'Cast',
-      'Cast',
+      'Identity',
     ]);
     expect(file.operators).toContain('ai.onnx.ml.ZipMap');
   });

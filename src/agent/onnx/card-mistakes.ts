@@ -18,7 +18,7 @@ const SPELLINGS: Readonly<Record<string, RegExp>> = {
 };
 
 /** The value of a call, or null if it throws a coded error. */
-function unlessRefused<T>(call: () => T): T | null {
+export function unlessRefused<T>(call: () => T): T | null {
   try {
     return call();
   } catch (error) {

@@ -1,8 +1,8 @@
 /** Writes a complete card for a model, which a person then corrects. */
 import { ANY_KIND } from '../proposals.ts';
-import { findMistakes } from './card-mistakes.ts';
+import { findMistakes, unlessRefused } from './card-mistakes.ts';
 import { type GraphFacts, widthOf } from './graph.ts';
-import { draftOutput } from './head.ts';
+import { draftOutput, resolveHead } from './head.ts';
 import { hasColumnInputs } from './inputs.ts';
 import type { OnnxFile } from './load.ts';
 import { TOKENS, takesTokens } from './tokens.ts';
@@ -18,10 +18,20 @@ function draftInput({ inputs, unusedInputs }: GraphFacts): Record<string, unknow
   return { input: Array.from({ length: Math.min(length, MAX_PLACEHOLDERS) }, (_, i) => `field_${i + 1}`) };
 }
 
-/** The JSON of the card, with the fields of the present one. Null if the graph has no output that a card could name. */
-export function draftCard({ facts, card }: OnnxFile): Record<string, unknown> | null {
-  const { kind = ANY_KIND, input, parameters, output = {}, calibration } = findMistakes(card ?? { facts: {} }).meant;
-  const drafted = draftOutput(facts, output);
+/** Lets a head be checked before its calibration is fitted. */
+const ANY_CALIBRATION = { method: 'platt', a: 1, b: 0 } as const;
+
+/**
+ * The JSON of the card. It keeps the fields of the present one, unless they do not fit the graph. `isNoProbability`: a run has
+ * shown that the output is none. Null if the graph has no output that a card could name.
+ */
+export function draftCard({ facts, card }: OnnxFile, isNoProbability: boolean): Record<string, unknown> | null {
+  const { meant } = findMistakes(card ?? { facts: {} });
+  const { kind = ANY_KIND, input, parameters, calibration, sha256 } = meant;
+  const kept = draftOutput(facts, meant.output ?? {});
+  if (kept === null) return null;
+  const fits = unlessRefused(() => resolveHead(facts, { facts: {}, output: kept, calibration: ANY_CALIBRATION }));
+  const output = { ...(fits ? kept : draftOutput(facts, {})), ...(isNoProbability && { scale: 'score' }) };
   const reads = input === undefined ? draftInput(facts) : { input, parameters };
-  return drafted && { kind, ...reads, output: drafted, calibration };
+  return { kind, ...reads, output, calibration, sha256, ...meant.facts };
 }

@@ -11,6 +11,8 @@ export const cast = (from: string, to: string, type: TensorProto_DataType): Node
 const typeOf = ({ type }: ValueInfoProto): number | undefined =>
   type?.value.case === 'tensorType' ? type.value.value.elemType : undefined;
 
+const isInteger = (value: ValueInfoProto): boolean => typeOf(value) === INT64 || typeOf(value) === INT32;
+
 function setType({ type }: ValueInfoProto, elemType: number): void {
   if (type?.value.case === 'tensorType') type.value.value.elemType = elemType;
 }
@@ -86,7 +88,6 @@ export function acceptFractions(wiring: Wiring): boolean {
   const { graph } = wiring;
   if (wiring.hasSubgraphs) return false;
   const outputs = new Set(graph.output.map(({ name }) => name));
-  const isInteger = (value: ValueInfoProto): boolean => typeOf(value) === INT64 || typeOf(value) === INT32;
   const integers = graph.input.filter((value) => isInteger(value) && wiring.constantOf(value.name) === undefined);
   const byName = new Map(integers.map((value) => [value.name, value]));
   const changed = new Set<string>();
@@ -111,4 +112,19 @@ export function acceptFractions(wiring: Wiring): boolean {
   }
   graph.valueInfo = graph.valueInfo.filter(({ name }) => !changed.has(name));
   return changed.size > 0;
+}
+
+/**
+ * A warning for trees that read scaled integers. A threshold lies halfway between two training values, which is often an integer too.
+ * Rounding then decides the branch, and the file does not have the float64 numbers with which Python scales.
+ */
+export function scaledIntegerWarnings(wiring: Wiring): string[] {
+  const integers = wiring.graph.input.filter(isInteger).map(({ name }) => name);
+  const keepsValues = ({ opType }: NodeProto): boolean => ['Concat', 'Cast', 'Imputer'].includes(opType);
+  const scalers = wiring.nodesAfter(integers, keepsValues).filter(({ opType }) => opType === 'Scaler');
+  const after = wiring.nodesAfter(scalers.map(({ output }) => output[0]));
+  if (!after.some(({ opType }) => opType.startsWith('TreeEnsemble'))) return [];
+  return [
+    'The trees read integer columns that are scaled in float32, so some records take other branches than in Python: train without the scaler, which trees do not need.',
+  ];
 }

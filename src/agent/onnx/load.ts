@@ -5,6 +5,7 @@ import { PqError } from '../../errors.ts';
 import { MAX_MODEL_BYTES } from '../limits.ts';
 import { type Card, type FoundCard, findCard } from './card.ts';
 import { classesOf } from './classes.ts';
+import { scaledIntegerWarnings } from './element-types.ts';
 import { inlineExternalData, ModelFolder } from './folder.ts';
 import { type GraphFacts, graphFacts } from './graph.ts';
 import { checkModel, parseModel, readBounded } from './parse.ts';
@@ -51,7 +52,9 @@ export async function loadOnnx(file: string, options: LoadOptions = {}): Promise
   const { operators, tensors } = checkModel(model, options.allowOperators ?? []);
   const folder = new ModelFolder(file, raw);
   const hasExternalData = await inlineExternalData(tensors, folder, raw.length);
-  const classes = classesOf(new Wiring(model.graph));
+  const exported = new Wiring(model.graph);
+  const classes = classesOf(exported);
+  const warnings = scaledIntegerWarnings(exported);
   const { isChanged, float16 } = rewriteGraph(model);
   const facts = graphFacts(model.graph, classes, float16);
   const found: FoundCard | null = options.card ? { card: options.card, source: 'given' } : await findCard(file, model);
@@ -66,9 +69,6 @@ export async function loadOnnx(file: string, options: LoadOptions = {}): Promise
     );
   }
   const bytes = isChanged || hasExternalData ? toBinary(ModelProtoSchema, model) : raw;
-  const warnings = [
-    ...patternWarnings(model.graph.node),
-    ...(tokenizer ? tokenizerWarnings(tokenizer, facts.inputs) : []),
-  ];
+  warnings.push(...patternWarnings(model.graph.node), ...(tokenizer ? tokenizerWarnings(tokenizer, facts.inputs) : []));
   return { file, sha256, bytes, facts, operators, card, cardSource: found?.source ?? null, tokenizer, warnings };
 }

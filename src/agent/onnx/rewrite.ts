@@ -11,7 +11,7 @@ import { labelsOf } from './classes.ts';
 import { acceptFractions, cast, float64Imputer, float64Tensors, widenFloat16 } from './element-types.ts';
 import { repairVectorizer } from './vectorizers.ts';
 import { Wiring } from './wiring.ts';
-import { valueInfo } from './write.ts';
+import { node, valueInfo } from './write.ts';
 
 export interface Rewritten {
   readonly isChanged: boolean;
@@ -26,7 +26,11 @@ export function rewriteGraph({ graph, opsetImport }: ModelProto & { graph: Graph
   const float64 = float64Tensors(graph);
   const replace = (old: NodeProto): NodeProto[] => {
     // A ZipMap gives a sequence of maps, which Node.js cannot read. Its tensor `[rows, classes]` takes its name.
-    if (old.opType === 'ZipMap') return [cast(old.input[0] ?? '', old.output[0] ?? '', TensorProto_DataType.FLOAT)];
+    if (old.opType === 'ZipMap') {
+      const [from = '', to = ''] = [old.input[0], old.output[0]];
+      // The runtime has no Cast for the oldest operator sets.
+      return [float64.size > 0 ? cast(from, to, TensorProto_DataType.FLOAT) : node('Identity', [from], [to])];
+    }
     if (old.opType === 'Imputer' && float64.has(old.input[0] ?? '')) return float64Imputer(old);
     return repairVectorizer(old, wiring);
   };

@@ -23,11 +23,7 @@ function withAttribute(old: NodeProto, name: string, value: string): NodeProto {
 /** The nodes that read a tensor, behind those that only reshape it. */
 function readersBehind(wiring: Wiring, tensor: string | undefined): NodeProto[] {
   const reshapes = ({ opType }: NodeProto): boolean => ['Reshape', 'Flatten', 'Identity'].includes(opType);
-  const readers = new Set(wiring.readersOf(tensor));
-  for (const reader of readers) {
-    if (reshapes(reader)) for (const next of wiring.readersOf(reader.output[0])) readers.add(next);
-  }
-  return [...readers].filter((reader) => !reshapes(reader));
+  return wiring.nodesAfter([tensor], reshapes).filter((reader) => !reshapes(reader));
 }
 
 /** The pattern with which the runtime finds the tokens that Python finds. */

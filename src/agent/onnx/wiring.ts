@@ -71,6 +71,16 @@ export class Wiring {
     return this.#constants.get(tensor ?? '');
   }
 
+  /** The nodes that depend on these tensors. `passes`: true for the nodes behind which the search goes on. */
+  nodesAfter(tensors: readonly (string | undefined)[], passes: (node: NodeProto) => boolean = () => true): NodeProto[] {
+    // A set is walked in the order of insertion, and entries that are added on the way are walked too.
+    const nodes = new Set(tensors.flatMap((tensor) => this.readersOf(tensor)));
+    for (const node of nodes) {
+      if (passes(node)) for (const next of node.output.flatMap((name) => this.readersOf(name))) nodes.add(next);
+    }
+    return [...nodes];
+  }
+
   /** The nodes that a tensor comes from, last one first: those that only change shape or type, then the one that computes it. */
   pathTo(tensor: string | undefined): NodeProto[] {
     // A set, because a damaged file can have a cycle.

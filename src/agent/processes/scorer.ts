@@ -185,7 +185,7 @@ export class Scorer {
   }
 
   /**
-   * Like {@link outputs}, with NaN for rows that the graph fails on, such as a category that an encoder was not trained on. One
+   * Like {@link outputs}, with NaN for rows that the graph fails on, such as an index beyond the end of an embedding. One
    * client's record must not cost the opinions on all others.
    */
   async #outputsOfGood(arrays: readonly FeatureArray[], rows: number, run: RunBatches): Promise<Float64Array | null> {

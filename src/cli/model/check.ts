@@ -35,7 +35,7 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
   const loading = { allowOperators: allowOperator };
   const model = await openModelFile(file, loading).catch(async (error: unknown) => {
     if (!isPqError(error) || !CARD_CODES.includes(error.code)) throw error;
-    const card = draftCard(await loadOnnx(exampleOr(file), loading));
+    const card = draftCard(await loadOnnx(exampleOr(file), loading), 'value' in error.data);
     if (card === null) throw error;
     process.stdout.write(`${JSON.stringify(card, null, 2)}\n`);
     const advice = `Save the card above as ${file}.json. Its fields, classes and scale are guesses: correct them, and compare with Python by "pq model score --expect".`;
