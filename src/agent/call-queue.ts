@@ -161,6 +161,7 @@ export class CallQueue {
   }
 
   #pump(): void {
+    if (this.#waiting.size === 0) return;
     const { maxCalls = Number.POSITIVE_INFINITY } = this.#options;
     const nowMs = performance.now();
     const isNext = (call: Call): boolean => {
@@ -351,6 +352,10 @@ export class CallQueue {
 }
 
 /** Turns an exception of a task into a rejection, so that the queue is never entered again while it starts calls. */
-async function attempt(run: Run): Promise<unknown> {
-  return run.call.task(run);
+function attempt(run: Run): unknown {
+  try {
+    return run.call.task(run);
+  } catch (error) {
+    return Promise.reject(error);
+  }
 }

@@ -127,10 +127,13 @@ export class ModuleSet {
   ): Promise<(ModuleVerdict | null)[] | null> {
     if (typeof module !== 'function') return items.map(() => module);
     const context = { deadlineMs: budget.limitMs };
-    const tasks = items.map((item) => async () => {
-      const given: unknown = await module(item, context);
+    const checked = (given: unknown): ModuleVerdict => {
       if (isVerdict(given)) return given;
       throw new PqError('MODULE_INVALID', `It returned no verdict: ${FORM}.`, { name });
+    };
+    const tasks = items.map((item) => () => {
+      const given = module(item, context);
+      return isVerdict(given) ? given : Promise.resolve(given).then(checked);
     });
     const outcomes = await calls.each(tasks, budget);
     const onFailure: Budget['onFailure'] = (failure) => {

@@ -16,19 +16,21 @@ export class ProblemLog {
 
   /** Takes all problems that hold now. Each is reported when it begins. */
   lasting(now: ReadonlyMap<string, string>): void {
-    for (const [key, message] of now) if (!this.#lasting.has(key)) this.#tell(message);
+    for (const [key, message] of now) if (!this.#lasting.has(key)) this.#report(key, message, true);
     this.#lasting = now;
   }
 
-  /** Takes the problems of one opinion. Each is reported the first times that it begins, and then once a minute at most. */
+  /** Takes the problems of one opinion. Each is reported when it begins, and once a minute while it goes on. */
   passing(now: ReadonlyMap<string, string>): void {
-    for (const [key, message] of now) {
-      const nowMs = performance.now();
-      const { count = 0, lastMs = nowMs } = this.#reports.get(key) ?? {};
-      if ((this.#passing.has(key) || count >= PROMPT_REPORTS) && nowMs - lastMs < REPEAT_MS) continue;
-      this.#reports.set(key, { count: count + 1, lastMs: nowMs });
-      this.#tell(message);
-    }
+    for (const [key, message] of now) this.#report(key, message, !this.#passing.has(key));
     this.#passing = now;
+  }
+
+  #report(key: string, message: string, isNew: boolean): void {
+    const nowMs = performance.now();
+    const { count = 0, lastMs = nowMs } = this.#reports.get(key) ?? {};
+    if ((!isNew || count >= PROMPT_REPORTS) && nowMs - lastMs < REPEAT_MS) return;
+    this.#reports.set(key, { count: count + 1, lastMs: nowMs });
+    this.#tell(message);
   }
 }

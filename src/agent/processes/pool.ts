@@ -76,7 +76,7 @@ function togetherOf(jobs: readonly Job[]): Question {
 
 /** The error of the jobs of a run that took longer than its limit. */
 const LATE = Symbol('late');
-/** A run is late only if its child had a core for this share of the limit. Otherwise the machine is overloaded, and the run goes on. */
+/** A single row is late only if its child had a core for this share of the limit. Otherwise the machine is overloaded, and the run goes on. */
 const LATE_CPU_SHARE = 0.5;
 /** After this share of the limit in processor time, a run looks stuck. A spare child then starts, to be ready when the run is late. */
 const SPARE_CPU_SHARE = 0.25;
@@ -99,7 +99,7 @@ export class ModelPool {
   /** Children that are starting, and models that are being loaded. */
   #starting = 0;
   #loading = 0;
-  /** Ends the spare child. */
+  /** Set while the pool keeps a spare child, and ends it. */
   #spareTimer: NodeJS.Timeout | undefined;
 
   /** Number of children without the spare one. */
@@ -296,7 +296,7 @@ export class ModelPool {
     // A child that ended while loading was never added. The caller that started it gets the error.
     if (!this.#children.delete(child) || this.#closed) return;
     this.#restarts += 1;
-    this.#fillUpTo(this.#size);
+    this.#fillUpTo(this.#spareTimer === undefined ? this.#size : this.#size + 1);
   }
 
   /** Starts a child if there are fewer than `count`. If that fails and the pool is short of children, tries again after `backoffMs`. */
@@ -318,9 +318,10 @@ export class ModelPool {
     this.#fillUpTo(this.#size + 1);
     clearTimeout(this.#spareTimer);
     this.#spareTimer = setTimeout(() => {
+      const idle = [...this.#children].find(({ busy }) => !busy);
+      if (idle === undefined || this.#loading + this.#starting > 0) return void this.#spareTimer?.refresh();
+      this.#spareTimer = undefined;
       if (this.#children.size <= this.#size) return;
-      const idle = [...this.#children].find(({ busy }) => !busy && this.#loading === 0);
-      if (idle === undefined) return void this.#spareTimer?.refresh();
       this.#children.delete(idle);
       void idle.kill();
     }, SPARE_CHILD_MS).unref();
@@ -407,8 +408,9 @@ export class ModelPool {
       if (first.ended) return;
       const wallMs = performance.now() - startedMs;
       const cpuMs = (child.cpuMsNow() ?? cpuBeforeMs + wallMs) - cpuBeforeMs;
-      if (cpuMs >= SPARE_CPU_SHARE * limitMs) this.#startSpare();
-      if (!isLate && wallMs >= limitMs && cpuMs >= LATE_CPU_SHARE * limitMs) {
+      if (cpuMs < SPARE_CPU_SHARE * limitMs) return;
+      this.#startSpare();
+      if (!isLate && wallMs >= limitMs && (!ranAlone || cpuMs >= LATE_CPU_SHARE * limitMs)) {
         isLate = true;
         this.#late += 1;
         for (const job of jobs) this.#settle(job, () => job.reject(LATE));

@@ -14,6 +14,8 @@ import type { ScoreOptions } from './score.ts';
 
 /** Minimum number of records for each label. With fewer, a calibration says nothing. */
 const MIN_LABELLED = 20;
+/** A language model is of little use if its Brier score is above this share of the score that guessing gets. */
+const GUESSING_SHARE = 0.8;
 
 /** Prints the `calibration` that a card needs, fitted by Platt's method. Throws `MODEL_LABELS` without enough labels. */
 export async function calibrateModel(file: string, path: string, options: ScoreOptions): Promise<void> {
@@ -67,6 +69,12 @@ async function calibrateLanguageModel(
   if (unanswered > 0)
     printRemarks([`${unanswered} of ${fitted + unanswered} records got no answer, and are left out. ${reason}`]);
   process.stderr.write(`Fitted on ${fitted} records and written into ${file}. Brier score: ${model.brier}.\n`);
+  const rejected = labelled.filter(({ label }) => label === 'reject').length / labelled.length;
+  const guessing = rejected * (1 - rejected);
+  if (model.brier! > GUESSING_SHARE * guessing)
+    printRemarks([
+      `Guessing scores ${guessing.toFixed(4)}, so this model knows little: try another question or a larger model.`,
+    ]);
 }
 
 /** The records of a table that have a label. Says which rows are left out. */

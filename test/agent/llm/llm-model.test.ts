@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { auc } from '../../../scripts/origin-metrics.ts';
 import type { LLMModelConfig } from '../../../src/agent/llm/config.ts';
 import { LLMModel } from '../../../src/agent/llm/llm-model.ts';
@@ -151,6 +151,22 @@ test('pq model calibrate writes the calibration of a language model into its fil
   writeFileSync(table, ['text,label', ...rows].join('\n'));
   await calibrateModel(file, table, { allowOperator: [], label: 'label', threshold: 0.7 });
   expect((await LLMModel.open(file)).brier).toBeLessThan(0.05);
+});
+
+test('pq model calibrate prints how many records got no answer, and warns of a model that only guesses', async () => {
+  const { url } = await startEndpoint((response, { messages }) => {
+    if (messages[1]!.content.includes('limited')) response.writeHead(429, { 'retry-after': '0' }).end();
+    else response.end(ANSWER);
+  });
+  const folder = temporaryDirectory();
+  const [file, table] = [join(folder, 'llm.json'), join(folder, 'labelled.csv')];
+  await modelAt(url).save(file);
+  const rows = Array.from({ length: 44 }, (_, i) => `${i < 40 ? 'hello' : 'limited'},${i % 2}`);
+  writeFileSync(table, ['text,label', ...rows].join('\n'));
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => stderr.mockRestore());
+  await calibrateModel(file, table, { allowOperator: [], label: 'label', threshold: 0.7 });
+  expect(stderr.mock.calls.map(([text]) => text).join('')).toMatch(/4 of 44 .*429.*Fitted on 40 .*knows little/s);
 });
 
 const FOLDER = process.env.PQ_LLM_FOLDER;

@@ -1,0 +1,57 @@
+/** Rows that hang or crash a real child process. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type { Failure } from '../../src/agent/budget.ts';
+import { OnnxModel } from '../../src/agent/onnx-model.ts';
+import { ModelChild } from '../../src/agent/processes/child.ts';
+import { ModelPool } from '../../src/agent/processes/pool.ts';
+import { budgetOf } from './budget.ts';
+import { slowForBigAmounts, torchMlp, transaction, write } from './fixtures.ts';
+
+const QUICK = transaction({ amount: 0.1 });
+const SLOW = transaction({ amount: 1e12 });
+
+async function setUp(limitMs: number) {
+  const pool = await ModelPool.start();
+  onTestFinished(() => pool.close());
+  const file = write(slowForBigAmounts(), { kind: 'transaction', input: ['log1p(amount)'] });
+  const model = await OnnxModel.open(file, { pool });
+  const failures: Failure[] = [];
+  const score = async (items: (typeof QUICK)[], changes = {}) => {
+    const p = await model.scoreEach(items, budgetOf({ limitMs, onFailure: (each) => failures.push(each), ...changes }));
+    return p && [...p];
+  };
+  return { pool, score, failures };
+}
+
+test('a row that never ends costs only itself: not its list, nor the lists that share its run or wait behind it', async () => {
+  const { score, failures } = await setUp(300);
+  const lists = [score([QUICK]), score([QUICK, SLOW, QUICK]), score([QUICK]), score([QUICK], { owner: 1 })];
+  expect(await Promise.all(lists)).toEqual([[0.5], [0.5, Number.NaN, 0.5], [0.5], [0.5]]);
+  expect(failures).toEqual([{ cause: 'late' }]);
+});
+
+test('a row that crashes its process costs only itself', async () => {
+  const { score, failures } = await setUp(30_000);
+  const { ask } = ModelChild.prototype;
+  const spy = vi.spyOn(ModelChild.prototype, 'ask').mockImplementation(function (this: ModelChild, question) {
+    const answer = ask.call(this, question);
+    if (question.op === 'score' && question.rows.some(([amount]) => amount === 1e12))
+      process.kill(this.pid!, 'SIGKILL');
+    return answer;
+  });
+  onTestFinished(() => spy.mockRestore());
+  expect(await score([QUICK, SLOW, QUICK])).toEqual([0.5, Number.NaN, 0.5]);
+  expect(failures).toMatchObject([{ cause: 'error', error: { code: 'MODEL_CHILD' } }]);
+});
+
+test.skipIf(process.platform !== 'linux')('a row whose process gets no processor is not to blame', async () => {
+  const { pool, score, failures } = await setUp(100);
+  const [pid] = pool.pids();
+  process.kill(pid!, 'SIGSTOP');
+  expect(await score([QUICK], { untilMs: performance.now() + 400 })).toBeNull();
+  // This one waits while the stopped child is replaced, and while another model is loaded.
+  const waiting = score([QUICK]);
+  await expect.poll(() => pool.pids().includes(pid!), { timeout: 30_000 }).toBe(false);
+  await pool.load('other', torchMlp('Sigmoid'));
+  expect([await waiting, failures]).toEqual([[0.5], []]);
+});
