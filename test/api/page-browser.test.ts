@@ -56,6 +56,18 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     expect(problems).toEqual([]);
   });
 
+  it('refuses a record that its node has changed, and does not show it', async () => {
+    const page = await open();
+    await page.route('**/pq.v1.Decisions/Get?*', async (route) => {
+      const json = await (await route.fetch()).json();
+      await route.fulfill({ json: { ...json, record: json.record && { ...json.record, key: 'loan-18' } } });
+    });
+    await page.click('#stream button');
+    await expect.poll(() => text(page, '#proved'), SOON).toContain('refused: PROOF_MISMATCH');
+    expect(await text(page, '#record')).toBe('');
+    await page.close();
+  });
+
   it('fits a desktop screen and the width of a phone', async () => {
     for (const width of [1440, 390]) {
       const page = await open({ width });

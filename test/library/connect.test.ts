@@ -3,6 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../src/connect.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
+import { devnetGenesis } from '../../src/node/devnet.ts';
 import { Verifier } from '../../src/protocol/proofs/verifier.ts';
 import { signedGenesis } from '../support/signed.ts';
 
@@ -123,6 +124,15 @@ test('without a genesis document, an answer that contradicts itself is not accep
     expect(await network.get(ID)).toMatchObject({ accepted: false });
     await expect(network.get('cd'.repeat(32))).rejects.toMatchObject({ code: 'PROOF_ID' });
   }
+});
+
+test('the genesis document names the default shared model, not the node', async () => {
+  const genesis = devnetGenesis(1);
+  const { chainId } = new Verifier(loadKernels(), genesis);
+  const { url, asked } = await standIn(() => [200, {}], { ...STATUS, chainId });
+  const syncing = (await connect(url, { genesis })).syncSharedMemory({ timeout: 0 });
+  await expect(syncing).rejects.toMatchObject({ code: 'MODEL_UNPROVEN' });
+  expect(asked[0]!.body.model).toBe('origins');
 });
 
 test('a node that takes a call and never answers is given up', async () => {

@@ -71,7 +71,7 @@ export type EquivocationReport = VerifiedEquivocation & { readonly verified: tru
 export function addVerifyCommand(program: Command): void {
   program
     .command('verify')
-    .description('check a certificate or a proof offline, with nothing but the genesis document')
+    .description('check an answer, a proof or a certificate offline, with nothing but the genesis document')
     .argument(
       '<file>',
       'certificate, or proof of a decision or of a shared model: binary, hex, or JSON with a field "certificate" or "proof", as the API answers; - is standard input',

@@ -74,7 +74,10 @@ export async function proposeAll(records: TableRecords, network: Network, option
     }
   };
 
-  const stop = (): void => proposer.stop(signal.reason);
+  const stop = (): void => {
+    proposer.stop(signal.reason);
+    terminal.line('Nothing more is sent. Wait until all rows are written.');
+  };
   signal.addEventListener('abort', stop);
   const timer = setInterval(() => progress.show(), STATUS_MS);
   try {
