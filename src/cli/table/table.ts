@@ -42,7 +42,15 @@ const MAX_NOTES = 12;
  * and the system's errors.
  */
 export async function openTable(path: string, options: TableOptions = {}): Promise<Table> {
-  const source = await openSource(path, (options.limits ?? STREAMED).bytes);
+  try {
+    return await tableOf(await openSource(path, (options.limits ?? STREAMED).bytes), options);
+  } finally {
+    // After an error, an open pipe would keep the process alive.
+    if (path === '-') process.stdin.destroy();
+  }
+}
+
+async function tableOf(source: Source, options: TableOptions): Promise<Table> {
   const { name } = source;
   if (source.head.length === 0)
     throw new UsageError('RECORD_NONE', `${name} holds no records: it is empty.`, { isEmpty: true });
