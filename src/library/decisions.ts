@@ -1,6 +1,6 @@
 /**
  * The library: a validator inside a program, a client of nodes that run elsewhere, and a network for tests. This folder may import every
- * other one but `src/cli`, `src/sim` and `src/consensus`. Only the package's entry points import it.
+ * other one but `src/cli`, `src/sim` and `src/consensus`. The package's entry points and `src/cli` import it.
  */
 import type { Label } from '../agent/training/labelled-records.ts';
 import type { Outcome } from '../api/outcome.ts';
