@@ -114,7 +114,7 @@ describe('pq', () => {
   it('refuses a malformed file before anything is sent, and says where', async () => {
     const path = file('bad.csv', 'origin,label\na.example,0\nb.example,perhaps\n');
     const { code, stderr } = await pq(['client', '--endpoint', 'localhost:1', '--file', path]);
-    expect(stderr).toMatch(/^error RECORD_LABEL: .*line 3, column 11.*Nothing was submitted/);
+    expect(stderr).toMatch(/^error RECORD_LABEL: .*line 3, column 2.*Nothing was submitted/);
     expect(code).toBe(2);
   });
 

@@ -1,7 +1,7 @@
 /** CSV with commas, semicolons, tabs or bars between its cells. */
 import { CsvError, Parser } from 'csv-parse';
 import { lineEnds, type Text } from './encoding.ts';
-import { extentOf, type Grid, type GridRow, headerIndex, isBlank, SAMPLE_ROWS, titleNotes } from './grid.ts';
+import { extentOf, type Grid, type GridRow, headerIndex, headerNotes, isBlank, isNames, SAMPLE_ROWS } from './grid.ts';
 import { MAX_ROW_BYTES, refuseLongRow } from './limits.ts';
 import type { DecimalMark } from './numbers.ts';
 import { errorOf, problemAt } from './problem.ts';
@@ -33,7 +33,7 @@ export async function csvGrid(text: Text, notes: string[], lacksHeader?: LacksHe
   const header = rows[index];
   if (header === undefined || lacksHeader?.(rows) === true)
     return { header: null, usualMark, rows: () => csvRows(text(), delimiter, firstLine) };
-  notes.push(...titleNotes(rows, index));
+  notes.push(...headerNotes(rows, index));
   const body = rows.slice(index + 1);
   const firstRecord = header.line + 1 + lineEnds(header.cells.join());
   return { header, widths: widthsOf(header, body), usualMark, rows: () => csvRows(text(), delimiter, firstRecord) };
@@ -69,8 +69,10 @@ async function sampleOf(head: string, delimiter: string, firstLine: number): Pro
   const index = headerIndex(rows);
   const width = rows[index]?.cells.length ?? 0;
   const fitting = rows.slice(index).filter((row) => row.cells.length >= width && extentOf(row) <= width).length;
+  // One word above nothing but texts is the name of a single column, whose texts happen to contain the delimiter.
+  const isOneColumn = delimiter !== ',' && index === 1 && /^\w+$/.test(rows[0]!.cells.join()) && rows.every(isNames);
   // The number of rows that fit counts first, and then the number of columns.
-  return { delimiter, rows, index, fit: width > 1 ? fitting + 1 - 1 / width : 0 };
+  return { delimiter, rows, index, fit: width > 1 && !isOneColumn ? fitting + 1 - 1 / width : 0 };
 }
 
 /** The beginning of the text, with enough lines for a sample. */

@@ -54,7 +54,7 @@ export function headerIndex(rows: readonly GridRow[]): number {
     /^# ./.test(String(cells[0])) && cells.length !== table[0]?.cells.length;
   const isSparse = (row: GridRow): boolean => extentOf(row) < extent && 2 * filledCells(row) <= most + 1;
   const index = rows.findIndex((row) => row.cells.length >= extent && !isSparse(row) && !isComment(row));
-  return index > 0 && index <= MAX_TITLE_ROWS && isNames(rows[index]) ? index : 0;
+  return index > 0 && index <= MAX_TITLE_ROWS && index < rows.length - 1 && isNames(rows[index]) ? index : 0;
 }
 
 function filledCells({ cells }: GridRow): number {
@@ -62,13 +62,16 @@ function filledCells({ cells }: GridRow): number {
 }
 
 /** False for a row with a number. */
-function isNames(row: GridRow | undefined): boolean {
+export function isNames(row: GridRow | undefined): boolean {
   return row?.cells.every((cell) => isEmpty(cell) || (typeof cell === 'string' && readingsOf(cell) === null)) ?? false;
 }
 
-/** Tells the user of the rows above the header. */
-export function titleNotes(rows: readonly GridRow[], index: number): string[] {
-  return index === 0 ? [] : [`The header is in line ${rows[index]!.line}. The text above it is skipped.`];
+/** Tells the user of the rows above the header, and of a header that may be a record. */
+export function headerNotes(rows: readonly GridRow[], index: number): string[] {
+  const header = rows[index];
+  if (header === undefined) return [];
+  if (index > 0) return [`The header is in line ${header.line}. The text above it is skipped.`];
+  return isNames(header) ? [] : [`Line ${header.line} is read as the header, although it has a number.`];
 }
 
 /** The name of each column; null for a column without one. A repeated name gets a number: `amount`, `amount_2`. */

@@ -4,7 +4,7 @@ import readWorkbook from 'read-excel-file/node';
 import { Open } from 'unzipper-esm';
 import type { Json } from '../../app/record-format.ts';
 import { UsageError } from '../exit.ts';
-import { dateText, extentOf, type Grid, type GridRow, headerIndex, isBlank, SAMPLE_ROWS, titleNotes } from './grid.ts';
+import { dateText, extentOf, type Grid, type GridRow, headerIndex, headerNotes, isBlank, SAMPLE_ROWS } from './grid.ts';
 import { refuseBytes, STREAMED } from './limits.ts';
 import { listed } from './problem.ts';
 import type { TableOptions } from './row.ts';
@@ -31,7 +31,7 @@ export async function xlsxGrid(source: Source, options: TableOptions, notes: str
     notes.push(`The sheet ${sheet.name} is read. --sheet names another one.`);
   const rows = sheet?.rows ?? [];
   const index = headerIndex(rows.slice(0, SAMPLE_ROWS));
-  notes.push(...titleNotes(rows, index));
+  notes.push(...headerNotes(rows, index));
   return {
     header: rows[index] ?? null,
     usualMark: null,

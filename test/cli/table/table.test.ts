@@ -136,6 +136,12 @@ describe('CSV', () => {
     ]);
   });
 
+  test('takes no record for a header', async () => {
+    expect((await read('text\nhello; world\nbye; now')).data).toEqual([{ text: 'hello; world' }, { text: 'bye; now' }]);
+    expect((await read('name,city\na,b\nc,d,e,f')).data[0]).toEqual({ name: 'a', city: 'b' });
+    expect((await read('1,2\n3,4')).notes).toEqual([expect.stringContaining('Line 1 is read as the header')]);
+  });
+
   test('does not take a row of sums for a record', async () => {
     expect((await read('shop,amount\na,1\nb,2\nTotal,3')).problems).toMatchObject([{ code: 'RECORD_TOTAL', line: 4 }]);
     expect((await read('shop,amount\na,1\nTotal,3\nb,2')).problems).toEqual([]);
