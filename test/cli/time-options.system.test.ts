@@ -1,0 +1,20 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { temporaryDirectory } from '../node/temporary.ts';
+import { PATIENCE, Running } from './running.ts';
+
+test('a test network fits its voting window to --timeout-phase, and its client finds it', PATIENCE, async () => {
+  const folder = temporaryDirectory();
+  const pq = async (...args: string[]) => {
+    const running = new Running(args, folder);
+    return { code: await running.code(), output: running.output };
+  };
+  const refused = { code: 2, output: expect.stringContaining('CONFIG_TIMEOUT_PHASE') };
+  expect(await pq('testnet', 'start', '--timeout-phase', '5s', '--open-ms', '4000')).toEqual(refused);
+  onTestFinished(async () => void (await pq('testnet', 'stop')), PATIENCE.timeout);
+  expect(await pq('testnet', 'start', '--validators', '1', '--timeout-phase', '5s')).toMatchObject({ code: 0 });
+  const genesis = JSON.parse(readFileSync(join(folder, '.pq', 'testnet', 'genesis.json'), 'utf8'));
+  expect(genesis.parameters.openMs).toBe(20_000);
+  expect(await pq('client')).toEqual({ code: 0, output: expect.stringContaining('APPROVED') });
+});
