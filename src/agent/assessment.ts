@@ -37,8 +37,9 @@ export async function assess(model: Model, items: readonly ProposalData[], budge
   };
   const own = { ...budget, onFailure };
   try {
-    if (model.assess !== undefined) return await model.assess(items, own);
-    const p = await (model.scoreEach?.(items, own) ?? scoreInQueue(model, items, own));
+    const direct = keepsBudget(model) ? model : undefined;
+    if (direct?.assessInBudget !== undefined) return await direct.assessInBudget(items, own);
+    const p = await (direct?.scoreInBudget?.(items, own) ?? scoreInQueue(model, items, own));
     if (p === null) return null;
     if (p.every(isProbability)) return { p };
     const gaps = Uint8Array.from(items, (item, i) => gapOf(model, item, p[i]!));
@@ -52,6 +53,13 @@ export async function assess(model: Model, items: readonly ProposalData[], budge
     onFailure({ cause: 'error', error });
     return { p: unknown(items), gaps: new Uint8Array(items.length).fill(GAP.FAILED) };
   }
+}
+
+/** True if the model has a method that takes a budget, and no subclass has replaced its `score`. A replaced `score` must not be bypassed. */
+function keepsBudget(model: Model): boolean {
+  let holder: object | null = model;
+  while (holder !== null && !Object.hasOwn(holder, 'score')) holder = Object.getPrototypeOf(holder) as object | null;
+  return holder !== null && (Object.hasOwn(holder, 'scoreInBudget') || Object.hasOwn(holder, 'assessInBudget'));
 }
 
 /** The highest gap of each proposal. */

@@ -63,7 +63,7 @@ export class Jury {
     // Most blocks have one kind of data, which need not be divided.
     if (items.every(({ kind }) => kind === first)) {
       const judge = this.#judgeOf(first);
-      return judge === undefined ? { p: unknown(items) } : judge.assess(items, budget);
+      return judge === undefined ? { p: unknown(items) } : judge.assessInBudget(items, budget);
     }
     const [p, gaps] = [unknown(items), new Uint8Array(items.length)];
     const judges = new Map(Array.from(new Set(items.map(({ kind }) => kind)), (kind) => [kind, this.#judgeOf(kind)]));
@@ -71,7 +71,7 @@ export class Jury {
       [...Map.groupBy(items.keys(), (i) => judges.get(items[i]!.kind))].map(async ([judge, places]) => {
         if (judge === undefined) return true;
         const own = places.map((i) => items[i]!);
-        const answer = await judge.assess(own, budget);
+        const answer = await judge.assessInBudget(own, budget);
         if (answer === null) return false;
         for (const [i, place] of places.entries()) {
           p[place] = answer.p[i]!;
@@ -117,7 +117,7 @@ export class Jury {
     return Object.fromEntries(known);
   }
 
-  #judgeOf(kind: string): Pick<EnsembleModel, 'assess'> | undefined {
+  #judgeOf(kind: string): Pick<EnsembleModel, 'assessInBudget'> | undefined {
     return this.#sharedFor(kind) ?? this.ownFor(kind);
   }
 

@@ -97,7 +97,7 @@ test("a shared model votes beside the agent's own model only while this judges h
     },
   };
   const contest = new SharedOrOwn(shared, () => says('own', 0.4));
-  const pOf = async () => (await contest.assess([BAD], budgetOf()))!.p[0]!;
+  const pOf = async () => (await contest.assessInBudget([BAD], budgetOf()))!.p[0]!;
   expect([contest.isShared, await pOf()]).toEqual([false, 0.4]);
   await contest.learn(labelled(8), budgetOf());
   [state, sure] = ['second', 0.99];
@@ -114,9 +114,9 @@ test("a shared model votes beside the agent's own model only while this judges h
 
 test('a shared model votes alone for an agent without models of its own', async () => {
   const contest = new SharedOrOwn(knows('shared', 0.9), () => undefined);
-  expect((await contest.assess([BAD], budgetOf()))!.p[0]).toBeNaN();
+  expect((await contest.assessInBudget([BAD], budgetOf()))!.p[0]).toBeNaN();
   await contest.learn(labelled(20), budgetOf());
-  expect((await contest.assess([BAD], budgetOf()))!.p[0]).toBe(0.9);
+  expect((await contest.assessInBudget([BAD], budgetOf()))!.p[0]).toBe(0.9);
 });
 
 /** 20 proposals, the first `right` of them judged rightly with p or 1 − p. */

@@ -17,7 +17,10 @@ async function setUp(limitMs: number) {
   const model = await OnnxModel.open(file, { pool });
   const failures: Failure[] = [];
   const score = async (items: (typeof QUICK)[], changes = {}) => {
-    const p = await model.scoreEach(items, budgetOf({ limitMs, onFailure: (each) => failures.push(each), ...changes }));
+    const p = await model.scoreInBudget(
+      items,
+      budgetOf({ limitMs, onFailure: (each) => failures.push(each), ...changes }),
+    );
     return p && [...p];
   };
   return { pool, score, failures };

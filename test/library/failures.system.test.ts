@@ -50,6 +50,8 @@ test('two failed models of four do not make up the quorum of a pooled score', as
   onTestFinished(() => network.stop());
   const outcomes = await Promise.all([loan(1), { kind: 'order', data: {} }].map((record) => network.propose(record)));
   expect(outcomes).toMatchObject([{ decision: 'EXPIRED', reason: 'TIMEOUT' }, { decision: 'APPROVED' }]);
+  const { votes } = await network.get(outcomes[0]!.id, { votes: true });
+  expect(votes?.map(({ validator }) => validator)).toEqual(['node-1', 'node-2']);
 });
 
 test('a network of one node widens its voting window for an agent with a timeoutPhase of ten seconds', async () => {

@@ -58,7 +58,7 @@ export class LLMModel implements Model {
     this.#config = config;
     this.#calls = new CallQueue({
       maxCalls: config.calls ?? DEFAULT_CALLS,
-      drained: (signal) => this.warmUp(signal),
+      drained: (signal) => this.wakeServer(signal),
       isLoading: () => this.#warmingUp !== null,
     });
   }
@@ -113,7 +113,7 @@ export class LLMModel implements Model {
   }
 
   /** @internal */
-  scoreEach(items: readonly ProposalData[], budget: Budget): Promise<Float64Array | null> {
+  scoreInBudget(items: readonly ProposalData[], budget: Budget): Promise<Float64Array | null> {
     return this.#reader.score(items, async (rows) => {
       const outcomes = await this.#ask(rows, budget);
       if (!reportFailures(outcomes, budget)) return null;
@@ -126,7 +126,7 @@ export class LLMModel implements Model {
    * when the caller leaves. The answer also shows that the server is done with the calls that were cancelled. Never rejects.
    * @internal
    */
-  warmUp(signal: AbortSignal): Promise<void> {
+  wakeServer(signal: AbortSignal): Promise<void> {
     this.#warmingUp ??= this.#askPatiently(signal).finally(() => {
       this.#warmingUp = null;
     });

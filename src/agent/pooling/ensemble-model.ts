@@ -93,7 +93,7 @@ export class EnsembleModel implements Model {
    */
   async score(items: readonly ProposalData[], deadlineMs: number, owner?: number): Promise<Float64Array | null> {
     const times = { limitMs: deadlineMs, totalMs: deadlineMs + LATE_ANSWER_MS, owner };
-    const { result, errors } = await withinDeadline(times, (budget) => this.assess(items, budget));
+    const { result, errors } = await withinDeadline(times, (budget) => this.assessInBudget(items, budget));
     if (result?.gaps === undefined) return result?.p ?? null;
     const { gaps } = result;
     const p = result.p.map((value, i) => (gaps[i]! >= GAP.UNREADABLE && value <= 0.5 ? Number.NaN : value));
@@ -103,7 +103,7 @@ export class EnsembleModel implements Model {
   }
 
   /** See {@link Model}. A model that has drifted does not vote, so it is not asked. @internal */
-  async assess(items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {
+  async assessInBudget(items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {
     const voting = this.#members.filter(({ record }) => !record.hasDrifted);
     const answers = await Promise.all(voting.map((member) => this.#ask(member, items, budget)));
     if (!answers.every((answer) => answer !== null)) return null;
@@ -148,8 +148,8 @@ export class EnsembleModel implements Model {
   }
 
   /** @internal */
-  async warmUp(signal: AbortSignal): Promise<void> {
-    await Promise.all(this.#members.map(({ model }) => model.warmUp?.(signal)));
+  async wakeServer(signal: AbortSignal): Promise<void> {
+    await Promise.all(this.#members.map(({ model }) => model.wakeServer?.(signal)));
   }
 
   /** The expected time of its fastest model. @internal */

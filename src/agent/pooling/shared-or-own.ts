@@ -55,7 +55,7 @@ export class SharedOrOwn {
   }
 
   /** See {@link Model}. Neither model stands in for the other if that one is late or fails. */
-  async assess(items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {
+  async assessInBudget(items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {
     if (!this.isShared) return this.#assessOwn(items, budget);
     const [own, shared] = await Promise.all([this.#assessOwn(items, budget), assess(this.#shared, items, budget)]);
     if (own === null || shared === null) return null;

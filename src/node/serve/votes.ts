@@ -4,7 +4,7 @@ import { bitAt, refKey } from '../../protocol/blocks/block.ts';
 import { decodeDecisionLeaf } from '../../protocol/blocks/commit.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
-import type { Block, IdentifiedProposal, ReasonName, Vote } from '../../protocol/types.ts';
+import type { Block, IdentifiedProposal, PooledKinds, ReasonName, Vote } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';
 import { TokenBucket } from '../token-bucket.ts';
 import { type BlockSources, PacedBlocks } from './paced-blocks.ts';
@@ -39,6 +39,8 @@ interface VotesSources extends BlockSources {
   /** Undefined where the node does not know the committee of an epoch any more. */
   readonly committeeOf: (epoch: number) => Voters | undefined;
   readonly clock: Clock;
+  /** The kinds of proposals that are decided by pooled score. Default: none. */
+  readonly pooledKinds?: PooledKinds;
 }
 
 /** Searches the committed blocks for the votes on decided proposals. */
@@ -63,7 +65,7 @@ export class VoteSearch {
     const decided = this.#sources.store.decision(id);
     if (decided === undefined) return undefined;
     const { commitIndex, leaf } = decided;
-    const tally = new Tally(id, decodeDecisionLeaf(leaf).reason);
+    const tally = new Tally(id, decodeDecisionLeaf(leaf).reason, this.#sources.pooledKinds);
     const near = Math.max(0, commitIndex - NEAR_COMMITS);
     const isFound = await this.#search(tally, commitIndex, near, () => undefined);
     if (isFound || near === 0) return this.#answer(tally);
@@ -125,6 +127,7 @@ interface CountedVote extends ReadVote {
 class Tally {
   readonly reason: ReasonName;
   readonly #id: Uint8Array;
+  readonly #pooledKinds: PooledKinds | undefined;
   /** The votes that were read, by the block that they judge. */
   readonly #votes = new Map<string, ReadVote[]>();
   /** The first vote of each author. Focus counts only this one. */
@@ -134,8 +137,9 @@ class Tally {
   /** The epoch of the proposal's block. */
   epoch = 0;
 
-  constructor(id: Uint8Array, reason: ReasonName) {
+  constructor(id: Uint8Array, reason: ReasonName, pooledKinds: PooledKinds | undefined) {
     this.#id = id;
+    this.#pooledKinds = pooledKinds;
     this.reason = reason;
   }
 
@@ -172,7 +176,10 @@ class Tally {
     if (position < 0 || header.epoch < this.epoch) return false;
     this.proposal = payload.at(position);
     this.epoch = header.epoch;
+    const isPooled = this.#pooledKinds?.has(this.proposal.proposal.kind) === true;
     for (const read of this.#votes.get(refKey(ref)) ?? []) {
+      // Focus does not count such a vote.
+      if (isPooled && read.vote.logits.length === 0) continue;
       const known = this.#counted.get(read.author);
       if (known === undefined || read.number > known.number) this.#counted.set(read.author, { ...read, position });
     }

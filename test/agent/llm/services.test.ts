@@ -227,6 +227,20 @@ test('a late answer is followed by a call that is not cancelled, so that the ser
   expect(await vote(['hello'])).toEqual([APPROVE]);
 });
 
+test('an agent asks a subclass through the score that it has overridden', async () => {
+  class Redacting extends LLMModel {
+    override score(items: readonly unknown[], deadlineMs: number) {
+      return super.score(
+        items.map(() => note('redacted')),
+        deadlineMs,
+      );
+    }
+  }
+  const { url, requests } = await startEndpoint(answer);
+  expect(await agentOf(new Redacting(modelAt(url).config)).vote(['secret'])).toEqual([APPROVE]);
+  expect(JSON.stringify(requests)).not.toContain('secret');
+});
+
 test('a calibration counts only the records that got an answer', async () => {
   const { url } = await startEndpoint((response, request) =>
     has(request, 'limited')
