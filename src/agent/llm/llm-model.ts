@@ -106,7 +106,7 @@ export class LLMModel implements Model {
    * every call failed.
    */
   async score(items: readonly ProposalData[], deadlineMs: number, owner?: number): Promise<Float64Array | null> {
-    return this.#reader.score(items, async (rows) => {
+    return this.#scoreRows(items, async (rows) => {
       const outputs = await this.#outputsWithin(rows, deadlineMs, owner);
       return outputs?.map((output) => this.#calibrated(output)) ?? null;
     });
@@ -114,7 +114,7 @@ export class LLMModel implements Model {
 
   /** @internal */
   scoreInBudget(items: readonly ProposalData[], budget: Budget): Promise<Float64Array | null> {
-    return this.#reader.score(items, async (rows) => {
+    return this.#scoreRows(items, async (rows) => {
       const outcomes = await this.#ask(rows, budget);
       if (!reportFailures(outcomes, budget)) return null;
       return Float64Array.from(outcomes, ({ answer = Number.NaN }) => this.#calibrated(answer));
@@ -150,7 +150,7 @@ export class LLMModel implements Model {
    */
   async calibrate(records: readonly LabelledRecord[]): Promise<CalibrationCounts> {
     const labelled = records.map(labelledItem).filter(({ item }) => this.kind === ANY_KIND || item.kind === this.kind);
-    const outputs = await this.#reader.score(
+    const outputs = await this.#scoreRows(
       labelled.map(({ item }) => item),
       (rows) => this.#outputsWithin(rows, OFFLINE_CALL_MS * rows.length),
     );
@@ -176,6 +176,19 @@ export class LLMModel implements Model {
     const metrics = { brier: Number(brier.toFixed(4)), heldOut: heldOut.length };
     this.#config = { ...this.#config, calibration, metrics };
     return { fitted: known.length, unanswered, reason };
+  }
+
+  /** Scores the items that are short enough. The others get NaN. */
+  #scoreRows(
+    items: readonly ProposalData[],
+    score: (rows: readonly Row[]) => Promise<Float64Array | null>,
+  ): Promise<Float64Array | null> {
+    return this.#reader.score(items, async (rows) => {
+      const short = rows.filter((row) => tooLong(row) === null);
+      const scores = (short.length === 0 ? new Float64Array(0) : await score(short))?.values();
+      if (scores === undefined) return null;
+      return Float64Array.from(rows, (row) => (tooLong(row) === null ? scores.next().value! : Number.NaN));
+    });
   }
 
   #calibrated(output: number): number {
