@@ -2,7 +2,7 @@ import type { IdentifiedProposal } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';
 import { TokenBucket } from '../token-bucket.ts';
 import { type BlockSources, PacedBlocks } from './paced-blocks.ts';
-import { MAX_SEARCHED_COMMITS } from './votes.ts';
+import { searchedCommits } from './votes.ts';
 
 /**
  * Bytes of blocks that are read in a second because of labels. Each label of an old proposal makes every node search its store. Each member
@@ -16,6 +16,8 @@ const BURST_BYTES = 4 * 1024 * 1024;
 
 interface Sources extends BlockSources {
   readonly clock: Clock;
+  /** The voting window in milliseconds. Default: the usual one. */
+  readonly openMs?: () => number;
   /** Number of members of the committee. */
   readonly members: () => number;
 }
@@ -41,7 +43,7 @@ export class DecidedProposals {
     if (budget.isEmpty) return undefined;
     budget.take(SEARCH_BYTES);
     const last = store.decision(id)?.commitIndex ?? 0;
-    const end = Math.max(0, last - MAX_SEARCHED_COMMITS);
+    const end = Math.max(0, last - searchedCommits(this.#sources.openMs?.()));
     const search = { bytesLeft: 0 };
     for (let index = last; index > end && !budget.isEmpty && !isStopped(); index--) {
       for await (const { bytes, payload } of this.#blocks.of(index, search)) {

@@ -3,19 +3,31 @@ import { PqError } from '../../errors.ts';
 import { bitAt, refKey } from '../../protocol/blocks/block.ts';
 import { decodeDecisionLeaf } from '../../protocol/blocks/commit.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
+import { DEFAULT_PARAMETERS } from '../../protocol/committee/genesis.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import type { Block, IdentifiedProposal, PooledKinds, ReasonName, Vote } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';
 import { TokenBucket } from '../token-bucket.ts';
 import { type BlockSources, PacedBlocks } from './paced-blocks.ts';
 
-/** Commits that are searched, from the one that decided the proposal back. Twice as many as usually pass while a proposal is open. */
-export const MAX_SEARCHED_COMMITS = 400;
+/**
+ * Commits that are searched with the default voting window, from the one that decided the proposal back. Twice as many as usually pass while
+ * a proposal is open.
+ */
+const SEARCHED_COMMITS = 400;
+/** The most commits that are searched with any voting window: enough for a record with the default expiry. */
+const MAX_SEARCHED_COMMITS = 8000;
 /** The votes on most proposals are in at most so many commits. Reading more takes long, so such requests have to wait. */
 const NEAR_COMMITS = 16;
 /** Bytes of blocks that are read in a second for votes further back: a tenth of the node's time. */
 const FAR_BYTES_PER_SECOND = 8 * 1024 * 1024;
 const MODEL_HEX_DIGITS = 16;
+
+/** The number of commits to search. Commits go on while slow models work, so it grows with the voting window. */
+export function searchedCommits(openMs = DEFAULT_PARAMETERS.openMs): number {
+  const windows = Math.max(1, openMs / DEFAULT_PARAMETERS.openMs);
+  return Math.min(MAX_SEARCHED_COMMITS, Math.ceil(windows * SEARCHED_COMMITS));
+}
 
 export interface ValidatorVote {
   /** The validator's name in the committee that decided. */
@@ -39,6 +51,8 @@ interface VotesSources extends BlockSources {
   /** Undefined where the node does not know the committee of an epoch any more. */
   readonly committeeOf: (epoch: number) => Voters | undefined;
   readonly clock: Clock;
+  /** The voting window in milliseconds. Default: the usual one. */
+  readonly openMs?: () => number;
   /** The kinds of proposals that are decided by pooled score. Default: none. */
   readonly pooledKinds?: PooledKinds;
 }
@@ -74,7 +88,7 @@ export class VoteSearch {
     }
     this.#isFar = true;
     try {
-      const last = Math.max(0, commitIndex - MAX_SEARCHED_COMMITS);
+      const last = Math.max(0, commitIndex - searchedCommits(this.#sources.openMs?.()));
       await this.#search(tally, near, last, (bytes) => this.#farBytes.take(bytes));
     } finally {
       this.#isFar = false;
