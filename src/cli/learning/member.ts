@@ -55,7 +55,9 @@ export async function teach(node: Pick<Node, 'sharedModels' | 'teach'>, file: st
   const notes = [...table.notes];
   const labels: boolean[] = [];
   for (const kind of kinds) {
-    for await (const { item, label } of soundRecords(table, { kind, label: DEFAULT_LABEL, needs }, notes))
+    // The node must get all records at once. Otherwise it would begin to learn from the top of the file alone.
+    const records = await Array.fromAsync(soundRecords(table, { kind, label: DEFAULT_LABEL, needs }, notes));
+    for (const { item, label } of records)
       if (label !== null && node.teach({ kind: item.kind, data: item.data, reject: label }) > 0) labels.push(label);
   }
   if (labels.length > 0) {

@@ -16,3 +16,16 @@ test('a member whose records all have the same label says why it does not begin 
     expect.stringContaining('same label'),
   ]);
 });
+
+test('a member gets all records of a long file before a learning round can begin', async () => {
+  const file = join(temporaryDirectory(), 'labels.csv');
+  writeFileSync(file, `origin,label\n${'a.example,1\n'.repeat(20_000)}b.example,0\n`);
+  let taught = 0;
+  let nextTurn = null;
+  const count = () => {
+    nextTurn ??= new Promise((resolve) => setImmediate(() => resolve(taught)));
+    return ++taught;
+  };
+  await teach({ sharedModels: () => [new SharedModel(loadKernels(), ORIGINS)], teach: count }, file);
+  expect(await nextTurn).toBe(20_001);
+});
