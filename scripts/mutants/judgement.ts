@@ -100,7 +100,7 @@ export const JUDGEMENT_MUTANTS: readonly Mutant[] = [
     file: 'agent/processes/pool.ts',
     from: 'job.watch.ranAlone = rows === 1',
     to: 'job.watch.ranAlone = true',
-    tests: ['agent/onnx-failures'],
+    tests: ['agent/onnx-failures.system'],
   },
   {
     name: 'late proposals abstain, the adoption of a shared model too',

@@ -96,6 +96,8 @@ export class ModelPool {
   #closed = false;
   /** How long the last child took to start and to load its models. */
   #startMs = 0;
+  /** The same in processor time. */
+  #startCpuMs = 0;
   /** Children that are starting, and models that are being loaded. */
   #starting = 0;
   #loading = 0;
@@ -287,6 +289,7 @@ export class ModelPool {
     }
     if (this.#closed) return child.kill();
     this.#startMs = performance.now() - startedMs;
+    this.#startCpuMs = child.cpuMs;
     this.#children.add(child);
     this.#pump();
   }
@@ -416,8 +419,8 @@ export class ModelPool {
         for (const job of jobs) this.#settle(job, () => job.reject(LATE));
         this.#endIfStuck(first, child);
       }
-      // With a spare child at hand, nobody needs to wait for this one.
-      if (isLate && this.#children.size > this.#size) void child.kill();
+      // If a spare child is at hand or starts quickly, this one would only take processor time from it.
+      if (isLate && (this.#children.size > this.#size || this.#startCpuMs < budget.limitMs)) void child.kill();
     };
     // This process may have been blocked itself. Then the answer has arrived, and is read before the immediate runs.
     return setInterval(() => setImmediate(look), RUN_SHARE * limitMs);
