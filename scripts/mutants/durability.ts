@@ -3,6 +3,13 @@ import type { Mutant } from '../mutants.ts';
 
 export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
+    name: 'restart: a data directory is opened although the kernel has locked it',
+    file: 'store/directory-lock.ts',
+    from: 'if (tryLock(fd)) {',
+    to: 'if (tryLock(fd) || fd > 0) {',
+    tests: ['store/crash'],
+  },
+  {
     name: 'each acknowledgement delays the next block by a write',
     file: 'store/log.ts',
     from: 'if (isPatient) this.#patience',

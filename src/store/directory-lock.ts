@@ -1,9 +1,12 @@
 import * as fs from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { PqError } from '../errors.ts';
 
-/** The most dead holders that a takeover follows. Each one was a crash during an earlier takeover. */
-const MAX_TAKEOVERS = 16;
+/** The file that the kernel locks. It is never deleted: otherwise two processes could lock two files of this name. */
+const KERNEL_LOCK_FILE = 'kernel-lock';
+/** The errors of a system that has no binary of the library, and of a file system without locks. */
+const NO_LOCKS: readonly unknown[] = ['ADDON_NOT_FOUND', 'CANNOT_LOAD', 'ENOLCK', 'ENOSYS', 'ENOTSUP'];
 
 /** The process that holds a lock. The pid alone is not enough, because another process may have the same pid by now. */
 interface Holder {
@@ -13,67 +16,95 @@ interface Holder {
 }
 
 /**
- * Lets only one process use a data directory. Node.js has no file locks, so the lock is a file that names its holder. If the holder is dead
- * (`kill -9`, power loss), another process takes over.
+ * Lets only one process use a data directory. The kernel holds the lock, so it works between containers, and ends with the process.
  *
- * To take over from holder H, a process must first create the file `LOCK.after-H`. Then `LOCK` must still name a holder that it found dead.
- * So if two processes try at once, only one succeeds. Processes that share the directory must share a process namespace too. The
- * orchestrator must make sure that a volume is mounted only once.
+ * Older releases know only the file `LOCK`, which names its holder. So this file is written too, and respected while its holder is alive.
  */
 export class DirectoryLock {
   readonly #path: string;
   readonly #self: Holder;
+  /** Ends the kernel's lock; undefined after the release. */
+  #unlock: (() => void) | undefined;
 
-  private constructor(path: string, self: Holder) {
+  private constructor(path: string, self: Holder, unlock: () => void) {
     this.#path = path;
     this.#self = self;
+    this.#unlock = unlock;
   }
 
   /** Takes the lock, or throws `STORE_LOCKED`. */
   static acquire(directory: string): DirectoryLock {
     const path = join(directory, 'LOCK');
     const self: Holder = { pid: process.pid, started: startOf(process.pid) ?? '' };
-    const mine = `${path}.${nameOf(self)}`;
-    fs.writeFileSync(mine, JSON.stringify(self), { mode: 0o600 });
+    const unlock = lockInKernel(join(directory, KERNEL_LOCK_FILE));
+    if (unlock === undefined) throw locked(path);
     try {
-      if (!claim(mine, path)) takeOver(mine, path);
-    } finally {
-      fs.rmSync(mine, { force: true });
+      writeHolder(path, self);
+    } catch (error) {
+      unlock();
+      throw error;
     }
-    return new DirectoryLock(path, self);
+    return new DirectoryLock(path, self, unlock);
   }
 
   release(): void {
-    const holder = read(this.#path);
-    if (holder && nameOf(holder) === nameOf(this.#self)) fs.rmSync(this.#path, { force: true });
+    const unlock = this.#unlock;
+    if (unlock === undefined) return;
+    this.#unlock = undefined;
+    try {
+      const holder = read(this.#path);
+      if (holder && nameOf(holder) === nameOf(this.#self)) fs.rmSync(this.#path, { force: true });
+    } finally {
+      unlock();
+    }
   }
 }
 
-/** Replaces a dead holder's lock by `mine`, or throws `STORE_LOCKED`. */
-function takeOver(mine: string, path: string): void {
-  const dead = new Set<string>();
-  for (let current = path, attempt = 0; attempt < MAX_TAKEOVERS; attempt++) {
-    const holder = read(current);
-    if (!holder && current === path && claim(mine, path)) return; // It has just been released.
-    if (!holder || isAlive(holder)) break;
-    dead.add(nameOf(holder));
-    const after = `${path}.after-${nameOf(holder)}`;
-    if (!claim(mine, after)) {
-      current = after; // Somebody is taking over, or died doing so.
-      continue;
+/** Locks a file, and returns the function that unlocks it. Undefined if it is locked already. */
+function lockInKernel(path: string): (() => void) | undefined {
+  const fd = fs.openSync(path, 'a', 0o600);
+  try {
+    // The library is loaded here, so that a system without its binary can still run everything else.
+    const { tryLock, unlock }: typeof import('fs-native-extensions') = createRequire(import.meta.url)(
+      'fs-native-extensions',
+    );
+    if (tryLock(fd)) {
+      return () => {
+        // Closing is not enough while a child process that is just starting shares the descriptor.
+        unlock(fd);
+        fs.closeSync(fd);
+      };
     }
-    const now = read(path);
-    if (now && dead.has(nameOf(now))) {
-      fs.renameSync(mine, path);
-      for (const name of dead) fs.rmSync(`${path}.after-${name}`, { force: true });
-      return;
-    }
-    fs.rmSync(after, { force: true });
-    break;
+  } catch (error) {
+    fs.closeSync(fd);
+    const { code } = error as NodeJS.ErrnoException;
+    if (!NO_LOCKS.includes(code)) throw error;
+    const message = `This system cannot lock ${path} (${code}): make sure that only one process ever uses this folder.`;
+    process.emitWarning(message, { code: 'STORE_LOCK_WEAK' });
+    return () => undefined;
   }
+  fs.closeSync(fd);
+  return undefined;
+}
+
+/** Names this process in `LOCK`. Throws `STORE_LOCKED` if the file names a process that is alive. */
+function writeHolder(path: string, self: Holder): void {
+  const mine = `${path}.${nameOf(self)}`;
+  fs.writeFileSync(mine, JSON.stringify(self), { mode: 0o600 });
+  try {
+    if (claim(mine, path)) return;
+    const holder = read(path);
+    if (holder && isAlive(holder)) throw locked(path);
+    fs.renameSync(mine, path);
+  } finally {
+    fs.rmSync(mine, { force: true });
+  }
+}
+
+function locked(path: string): PqError {
   const pid = read(path)?.pid ?? 'unknown';
-  const message = `Another process (pid ${pid}) uses this data directory: stop it first; if it is surely gone, delete ${path}`;
-  throw new PqError('STORE_LOCKED', message, { path, pid });
+  const message = `Another process (pid ${pid}, perhaps in another container) uses this data directory: stop it first`;
+  return new PqError('STORE_LOCKED', message, { path, pid });
 }
 
 /** Creates `to` with the content of `from`, in one step, unless it exists. */

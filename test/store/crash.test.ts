@@ -1,5 +1,5 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
@@ -133,7 +133,29 @@ test('one process per directory; a dead one is no obstacle', async () => {
   await (await openStore(directory)).close();
   writeFileSync(join(directory, 'LOCK'), '');
   await (await openStore(directory)).close();
-  expect(readdirSync(directory).sort()).toEqual(['lmdb', 'log']);
+  expect(readdirSync(directory).sort()).toEqual(['kernel-lock', 'lmdb', 'log']);
+});
+
+test('a holder whose pid cannot be seen, as in another container, keeps its lock', async () => {
+  const directory = temporaryDirectory();
+  const store = await openStore(directory);
+  const unseen = JSON.stringify({ pid: 1, started: 'another namespace' });
+  writeFileSync(join(directory, 'LOCK'), unseen);
+  const other = spawnSync(process.execPath, [WRITER, directory, String(SEGMENT_BYTES), '1'], { encoding: 'utf8' });
+  expect(other.stdout).toBe('STORE_LOCKED\n');
+  expect(readFileSync(join(directory, 'LOCK'), 'utf8')).toBe(unseen);
+  await store.close();
+  await (await openStore(directory)).close();
+});
+
+test('a running older release, which knows only the file LOCK, keeps its lock', async () => {
+  const [older, directory] = [temporaryDirectory(), temporaryDirectory()];
+  const store = await openStore(older);
+  cpSync(join(older, 'LOCK'), join(directory, 'LOCK'));
+  await expect(openStore(directory)).rejects.toMatchObject({ code: 'STORE_LOCKED' });
+  rmSync(join(directory, 'LOCK'));
+  await (await openStore(directory)).close();
+  await store.close();
 });
 
 test('of many processes that find a dead lock, one gets it', async () => {
