@@ -47,6 +47,9 @@ export interface CallQueueOptions {
 const TICK_MS = 20;
 /** If a look comes this much too late, this process stood still. The calls are not to blame for that time. Milliseconds. */
 const STANDSTILL_MS = 100;
+/** Extra time for a lone call that may be waiting for a slow record: so many limits, and so many milliseconds at most. */
+const GRACE_LIMITS = 2;
+const MAX_GRACE_MS = 5000;
 /** Times that a busy server is asked about one record. */
 const MAX_BUSY_ATTEMPTS = 8;
 /** Abandoned calls that are remembered. */
@@ -73,6 +76,8 @@ interface Call {
   /** True if no other call may run beside it. */
   isExclusive: boolean;
   isDone: boolean;
+  /** The end of its extra time, once that has begun. */
+  graceUntilMs?: number;
 }
 
 /** One attempt of a call. */
@@ -281,14 +286,16 @@ export class CallQueue {
   /**
    * Decides whether the record of a run that was alone is to blame for its lateness. It may have waited for an abandoned run. If that run
    * was abandoned under load, the record is not to blame. If it had a slow record, or if the model is being loaded, this one
-   * gets as much time as its list can spare.
+   * gets some extra time, if its list can spare it.
    */
   #isToBlame({ call, order }: Run): boolean {
     const { budget } = call.list;
     const earlier = [...this.#abandoned].filter((run) => run.order < order).map((run) => run.call.list);
     if (earlier.length === 0 && this.#options.isLoading?.() !== true) return true;
     if (earlier.some((list) => list.budget !== budget && !list.hasSlowRecord)) return false;
-    return budget.untilMs - performance.now() <= budget.limitMs;
+    const nowMs = performance.now();
+    call.graceUntilMs ??= nowMs + Math.min(GRACE_LIMITS * budget.limitMs, MAX_GRACE_MS);
+    return nowMs >= Math.min(call.graceUntilMs, budget.untilMs - budget.limitMs);
   }
 
   #scheduleTick(): void {

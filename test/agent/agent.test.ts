@@ -124,7 +124,9 @@ describe('an opinion', () => {
     expect((await made.opine([transaction({ amount: 1e12 })], 300, 0, 30_000))?.failed).toEqual(Uint8Array.of(1));
     expect(made.stats()).toMatchObject({ scored: 1, late: 1 });
     expect((await made.opine([quick]))?.p[0]).toBe(0.5);
-    expect(made.stats()).toMatchObject({ scored: 2, late: 1, restarts: 1, failed: 0 });
+    await expect
+      .poll(() => made.stats(), { timeout: 10_000 })
+      .toMatchObject({ scored: 2, late: 1, restarts: 1, failed: 0 });
     expect(made.stats().cpuMs).toBeGreaterThan(0);
   });
 
@@ -137,7 +139,7 @@ describe('an opinion', () => {
     expect(await hasty).toBeNull();
     expect((await late)?.failed).toEqual(Uint8Array.of(1));
     expect((await patient)?.p[0]).toBe(0.5);
-    expect(made.stats()).toMatchObject({ scored: 1, late: 2, restarts: 1 });
+    await expect.poll(() => made.stats(), { timeout: 10_000 }).toMatchObject({ scored: 1, late: 2, restarts: 1 });
   });
 
   test('comes out as none when the agent is closed', async () => {

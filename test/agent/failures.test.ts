@@ -236,6 +236,17 @@ test.each([5000, 10_000])('a model that needs nearly all of a timeoutPhase of %i
   expect([...(await pending)!.verdicts]).toEqual([VERDICT.APPROVE, VERDICT.REJECT]);
 });
 
+test('in a wide voting window, a second slow record does not hold its block until the records expire', async () => {
+  const agent = agentOf(faulty('hangs'));
+  agent.configure({ timeoutPhase: 10_000 });
+  for (let block = 0; block < 2; block++) {
+    const done = vi.fn();
+    void verdictsOf(agent, [TRAP]).then(done);
+    await vi.advanceTimersByTimeAsync(16_000);
+    expect(done).toHaveBeenCalledWith('-');
+  }
+});
+
 test('records that fail in turn with good ones do not fill the log', async () => {
   const agent = agentOf(faulty('rejects'));
   const told: string[] = [];
