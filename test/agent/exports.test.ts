@@ -10,6 +10,7 @@ import { ModelFolder } from '../../src/agent/onnx/folder.ts';
 import { loadOnnx } from '../../src/agent/onnx/load.ts';
 import { parseModel, sha256 } from '../../src/agent/onnx/parse.ts';
 import { readTokenizer, tokensExtractor } from '../../src/agent/onnx/tokens.ts';
+import { node, valueInfo, writeModel } from '../../src/agent/onnx/write.ts';
 import { OnnxModel } from '../../src/agent/onnx-model.ts';
 import { checkModelFile } from '../../src/cli/model/check.ts';
 import { scoreRecords } from '../../src/cli/model/score.ts';
@@ -66,6 +67,9 @@ describe('an export scores as in Python', () => {
     { name: 'stacking' },
     { name: 'lightgbm' },
     { name: 'ridge' },
+    { name: 'ridge', card: { input: INPUT, output: { rejectClasses: [0], scale: 'score' } } },
+    { name: 'svc' },
+    { name: 'torch', card: { input: INPUT, output: { rejectClasses: ['1'] } } },
     { name: 'classes-1-2', card: { input: INPUT, output: { rejectClasses: ['2'] } } },
     { name: 'discriminant', card: { input: INPUT, calibration: { method: 'temperature', t: 2 } } },
     { name: 'two-columns', card: logits },
@@ -124,7 +128,27 @@ describe('an export is refused with advice', () => {
     { name: 'voting', card: { inputs: INPUT }, code: 'MODEL_NO_CARD', says: '"inputs" is not read' },
     { name: 'swapped', card: { input: ['risk', 'sum', 'age'] }, code: 'MODEL_INPUT', says: 'amount, risk, age' },
     { name: 'torch', card: { input: INPUT, output: { scale: 'logits' } }, code: 'MODEL_OUTPUT', says: 'already' },
-    { name: 'svc', code: 'MODEL_NEEDS_CALIBRATION', says: 'pq model calibrate' },
+    { name: 'torch', card: { input: INPUT, output: { rejectClasses: [1] } }, code: 'MODEL_OUTPUT', says: '["0"]' },
+    ...['lightgbm', 'voting', 'discriminant'].map((name) => ({
+      name,
+      card: { input: INPUT, output: { scale: 'logits' } },
+      code: 'MODEL_OUTPUT',
+      says: 'already',
+    })),
+    ...[
+      { ouput: { rejectClasses: ['ok'] } },
+      { output: { rejectClases: ['ok'] } },
+      { rejectCalsses: ['ok'] },
+      { calibraton: { method: 'temperature', t: 2 } },
+      { parameters: { rejectClasses: ['ok'] } },
+      { head: { rejectClasses: ['ok'] } },
+    ].map((fields) => ({ name: 'voting', card: { input: INPUT, ...fields }, code: 'MODEL_CARD', says: 'write it as' })),
+    {
+      name: 'svc',
+      card: { input: INPUT, output: { rejectClasses: [0], scale: 'score' } },
+      code: 'MODEL_OUTPUT',
+      says: 'in quotes',
+    },
     { name: 'ridge', card: { input: INPUT }, code: 'MODEL_OUTPUT', says: 'raw margins' },
     { name: 'hinge-sgd', code: 'MODEL_OUTPUT', says: 'no probability' },
     { name: 'hinge-xgboost', code: 'MODEL_OUTPUT', says: 'declares one column' },
@@ -137,6 +161,8 @@ describe('an export is refused with advice', () => {
 describe('an export that may score wrongly loads with a warning', () => {
   test.each([
     { name: 'two-columns', says: '"scale": "logits"' },
+    { name: 'torch', card: { input: INPUT, output: { rejectClasses: [0] } }, says: '["0"]' },
+    { name: 'lightgbm', card: { input: INPUT, output: { scale: 'score' } }, says: 'already' },
     { name: 'scaled-trees', says: 'without the scaler' },
     { name: 'discriminant', says: '"t": 2' },
     { name: 'classes-1-2', card: { input: INPUT, output: { rejectClasses: [1] } }, says: 'the class "2"' },
@@ -147,6 +173,40 @@ describe('an export that may score wrongly loads with a warning', () => {
     expect(result).toBe(0);
     expect(stderr.split('\n').find((line) => line.startsWith('warn MODEL_DOUBT'))).toContain(says);
   });
+});
+
+test.each([
+  { name: 'torch', output: { rejectClasses: ['0'] } },
+  { name: 'svc', output: { rejectClasses: ['0'], scale: 'score' } },
+])('$name gives 1 − p if its card says that class 0 rejects', async ({ name, output }) => {
+  const { p, python } = await score(name, { input: INPUT, output });
+  expect(p).toEqual(python.map((wanted) => expect.closeTo(1 - wanted, 4)));
+});
+
+describe('a graph with one column', () => {
+  /** The score of the value 2 in a graph that applies these operators to it. */
+  async function scoreOfTwo(operators, output) {
+    const nodes = operators.map((operator, i) => node(operator, [`x${i}`], [`x${i + 1}`]));
+    const [inputs, outputs] = [0, operators.length].map((i) => [valueInfo(`x${i}`, 'float32', ['rows', 1])]);
+    const file = join(temporaryDirectory(), 'model.onnx');
+    writeFileSync(file, writeModel({ nodes, inputs, outputs }));
+    const model = await OnnxModel.open(file, { card: parseCard({ output }) });
+    return (await model.score([recordData({ kind: 'loan', data: { x0: 2 } })], 30_000))[0];
+  }
+
+  test.each([
+    { operators: ['Identity'], output: { scale: 'logits' } },
+    { operators: ['Sigmoid', 'Log'], output: { scale: 'logits' } },
+    { operators: ['Sigmoid', 'Log', 'Identity'], output: {} },
+  ])('that ends in $operators gives σ(x) or 1 − σ(x) with $output', async ({ operators, output }) => {
+    expect(await scoreOfTwo(operators, output)).toBeCloseTo(0.880797, 5);
+    expect(await scoreOfTwo(operators, { ...output, rejectClasses: ['0'] })).toBeCloseTo(0.119203, 5);
+  });
+});
+
+test('a feature that is computed from the field of another input keeps its place', async () => {
+  const input = ['present(risk)', 'ratio(risk, age)', 'age'];
+  expect((await OnnxModel.open(copyOf('swapped', { input }).file)).input).toEqual(input);
 });
 
 test.each(['sparse-one-hot', 'timestamps'])('--expect finds the line at which %s differs from Python', async (name) => {
@@ -279,6 +339,8 @@ describe('the tokens of a text', () => {
   test.each([
     [{ parameters: { maxTokens: 4 }, config: { model_max_length: 3 } }, [CLS, RENT, FOR, SEP]],
     [{ config: { model_max_length: 3 } }, [CLS, RENT, SEP]],
+    [{ tokenizer: { truncation: { max_length: 3 } } }, [CLS, RENT, SEP]],
+    [{ tokenizer: { truncation: { max_length: 3 } }, config: { model_max_length: 4 } }, [CLS, RENT, FOR, SEP]],
     [{ config: { model_max_length: 4, truncation_side: 'left' } }, [CLS, FOR, GIFT, SEP]],
     [{ config: { model_max_length: 1e30 } }, [CLS, RENT, FOR, GIFT, SEP]],
     [{ width: 4 }, [CLS, RENT, FOR, SEP]],
@@ -288,6 +350,12 @@ describe('the tokens of a text', () => {
 
   test('are padded and masked for a graph with rows of a fixed width', async () => {
     expect(await tokensOf('rent', { width: 5 })).toEqual({ ids: [CLS, RENT, SEP, 0, 0], mask: [1, 1, 1, 0, 0] });
+  });
+
+  test('are padded to the length of the tokenizer, and not to the length at which they are cut', async () => {
+    const settings = { tokenizer: { padding: { strategy: { Fixed: 4 } } }, config: { model_max_length: 8 } };
+    expect((await tokensOf('rent', settings)).ids).toEqual([CLS, RENT, SEP, 0]);
+    expect((await tokensOf('rent for gift', settings)).ids).toEqual([CLS, RENT, FOR, GIFT, SEP]);
   });
 
   test('are those of Python for a final sigma and for rare Chinese characters', async () => {

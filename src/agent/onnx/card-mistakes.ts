@@ -1,7 +1,7 @@
 /** Finds the fields of a card that are misspelt or misplaced. A card may have fields for people, so other names are no mistake. */
 import { isDeepStrictEqual } from 'node:util';
 import { isPqError, PqError } from '../../errors.ts';
-import { type Card, parseCard } from './card.ts';
+import { type Card, isRecord, parseCard } from './card.ts';
 import type { GraphFacts } from './graph.ts';
 import { type ResolvedHead, resolveHead } from './head.ts';
 
@@ -16,6 +16,35 @@ const SPELLINGS: Readonly<Record<string, RegExp>> = {
   'output.scale': /^(output)?scale$/,
   'output.rejectClasses': /^(output)?reject(ed)?(class(es)?|labels?)?$/,
 };
+
+/** True if one letter is missing, added or wrong, or if two neighbours are swapped. */
+function isTypoOf(written: string, name: string): boolean {
+  const at = [...name].findIndex((letter, i) => letter !== written[i]);
+  if (at < 0) return written.length === name.length + 1;
+  const [rest, wanted] = [written.slice(at), name.slice(at)];
+  const swapped = `${wanted[1]}${wanted[0]}${wanted.slice(2)}`;
+  return rest === swapped || rest.slice(1) === wanted || [rest, rest.slice(1)].includes(wanted.slice(1));
+}
+
+/** The field that a name most likely stands for; undefined if there is none. */
+function pathOf(written: string): string | undefined {
+  const letters = written.toLowerCase().replace(/[^a-z]/g, '');
+  // Many ordinary words differ from "kind" in one letter.
+  const isTypo = (path: string): boolean => path !== 'kind' && isTypoOf(letters, path.split('.').at(-1)!.toLowerCase());
+  return Object.keys(SPELLINGS).find((path) => SPELLINGS[path]!.test(letters) || isTypo(path));
+}
+
+/** The entries that are not read, each with its place as text. In other objects than `output`, only `rejectClasses` is a mistake. */
+function unreadEntries({ facts, outputFacts = {}, parameters }: Card): (readonly [string, string, unknown])[] {
+  const entriesOf = (holder: string, fields: unknown) =>
+    Object.entries(isRecord(fields) ? fields : {}).map(
+      ([name, value]) => [holder && ` inside of ${JSON.stringify(holder)}`, name, value] as const,
+    );
+  const nested = Object.entries({ ...facts, parameters })
+    .flatMap(([holder, fields]) => entriesOf(holder, fields))
+    .filter(([, name]) => name === 'rejectClasses');
+  return [...entriesOf('', facts), ...entriesOf('output', outputFacts), ...nested];
+}
 
 /** The value of a call, or null if it throws a coded error. */
 export function unlessRefused<T>(call: () => T): T | null {
@@ -49,25 +78,18 @@ export interface Mistakes {
 export function findMistakes(card: Card): Mistakes {
   let meant = card;
   const mistakes: string[] = [];
-  const places = [
-    ['', card.facts],
-    [' inside of "output"', card.outputFacts ?? {}],
-  ] as const;
-  for (const [place, fields] of places) {
-    for (const [written, value] of Object.entries(fields)) {
-      const letters = written.toLowerCase().replace(/[^a-z]/g, '');
-      const path = Object.keys(SPELLINGS).find((each) => SPELLINGS[each]!.test(letters));
-      const corrected = path === undefined ? null : withField(meant, path, value);
-      if (path === undefined || corrected === null) {
-        if (place !== '')
-          mistakes.push(`The card's ${JSON.stringify(written)}${place} is not read: correct or remove it.`);
-        continue;
-      }
-      meant = corrected;
-      const [name, inner] = path.split('.');
-      const right = inner === undefined ? `"${name}": … at the top level` : `"output": {"${inner}": …}`;
-      mistakes.push(`The card's ${JSON.stringify(written)}${place} is not read: write it as ${right}.`);
+  for (const [place, written, value] of unreadEntries(card)) {
+    const path = pathOf(written);
+    const corrected = path === undefined ? null : withField(meant, path, value);
+    if (path === undefined || corrected === null) {
+      if (place !== '')
+        mistakes.push(`The card's ${JSON.stringify(written)}${place} is not read: correct or remove it.`);
+      continue;
     }
+    meant = corrected;
+    const [name, inner] = path.split('.');
+    const right = inner === undefined ? `"${name}": … at the top level` : `"output": {"${inner}": …}`;
+    mistakes.push(`The card's ${JSON.stringify(written)}${place} is not read: write it as ${right}.`);
   }
   return { meant, mistakes };
 }

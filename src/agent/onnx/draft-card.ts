@@ -22,16 +22,16 @@ function draftInput({ inputs, unusedInputs }: GraphFacts): Record<string, unknow
 const ANY_CALIBRATION = { method: 'platt', a: 1, b: 0 } as const;
 
 /**
- * The JSON of the card. It keeps the fields of the present one, unless they do not fit the graph. `isNoProbability`: a run has
- * shown that the output is none. Null if the graph has no output that a card could name.
+ * The JSON of the card. It keeps the fields of the present one, unless they do not fit the graph. `scale`: the one that a run
+ * has shown, if any. Null if the graph has no output that a card could name.
  */
-export function draftCard({ facts, card }: OnnxFile, isNoProbability: boolean): Record<string, unknown> | null {
+export function draftCard({ facts, card }: OnnxFile, scale: unknown): Record<string, unknown> | null {
   const { meant } = findMistakes(card ?? { facts: {} });
   const { kind = ANY_KIND, input, parameters, calibration, sha256 } = meant;
   const kept = draftOutput(facts, meant.output ?? {});
   if (kept === null) return null;
   const fits = unlessRefused(() => resolveHead(facts, { facts: {}, output: kept, calibration: ANY_CALIBRATION }));
-  const output = { ...(fits ? kept : draftOutput(facts, {})), ...(isNoProbability && { scale: 'score' }) };
+  const output = { ...(fits ? kept : draftOutput(facts, {})), ...(scale !== undefined && { scale }) };
   const reads = input === undefined ? draftInput(facts) : { input, parameters };
   return { kind, ...reads, output, calibration, sha256, ...meant.facts };
 }

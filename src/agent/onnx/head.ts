@@ -18,7 +18,7 @@ export interface Head {
   readonly scale: OutputScale;
   /** Columns that are added up. If empty, the result is the mean squared error against the input (autoencoder). */
   readonly columns: readonly number[];
-  /** True if the sum's sign is changed, because it is a margin for the class that approves. */
+  /** True if the sum is about the class that approves. Then a score changes its sign, and a probability p becomes 1 − p. */
   readonly isNegated: boolean;
   readonly calibration: Calibration;
 }
@@ -47,9 +47,11 @@ function refuse(message: string, { outputs }: GraphFacts): never {
 }
 
 function needCalibration(task: string): never {
+  const otherwise =
+    task === 'autoencoder' ? ' If the model is a classifier, say "output": {"task": "classifier"}.' : '';
   throw new PqError(
     'MODEL_NEEDS_CALIBRATION',
-    `The score of an ${task} is not a probability: fit one with "pq model calibrate FILE labelled.csv" and put it into the card.`,
+    `The score of an ${task} is not a probability: fit one with "pq model calibrate FILE labelled.csv" and put it into the card.${otherwise}`,
     { task },
   );
 }
@@ -121,6 +123,16 @@ function statedColumns(
   return columns;
 }
 
+/** The class that a card names for a classifier whose only column is about class 1. */
+function statedClassOfOneColumn(wanted: readonly (number | string)[], facts: GraphFacts, { warnings }: Notes): number {
+  const [entry, other] = new Set(wanted);
+  const advice = 'write "rejectClasses": ["0"] if class 0 rejects, or else remove this field';
+  if (other !== undefined || (entry !== 0 && entry !== '0' && entry !== '1'))
+    refuse(`The output has one column, which is about class 1: ${advice}.`, facts);
+  if (entry === 0) warnings.push(`0 in "rejectClasses" is read as the only column, which is about class 1: ${advice}.`);
+  return entry === '0' ? 0 : 1;
+}
+
 /** Null if the names of the classes do not show which ones mean "reject". */
 function inferColumns(width: number | null, { classLabels }: GraphFacts): number[] | null {
   if (width === 1) return [0];
@@ -176,7 +188,21 @@ function pickScale(tensor: TensorFacts, facts: GraphFacts, { inferred }: Notes):
     );
   }
   return refuse(
-    `It is not clear whether "${tensor.name}" (made by ${maker}) is a probability: say "output": {"scale": "logits"} if Python applies a softmax or a sigmoid to it, or else "probability".`,
+    `It is not clear whether "${tensor.name}" (made by ${maker}) is a probability: say "output": {"scale": "logits"} if Python applies a softmax to it, "score" if it applies a sigmoid, or else "probability".`,
+    facts,
+  );
+}
+
+/** True for a calibration that was fitted on the numbers as they are read without a transform, whatever they mean. */
+export const wasFitted = ({ method }: Calibration): boolean => method === 'platt' || method === 'isotonic';
+
+/** In a `second-margin`, column 0 is about the second class. So the number 0 in a card may mean either class, unless the names show it. */
+function checkFirstColumn({ name }: TensorFacts, facts: GraphFacts, { rejectClasses }: Output): void {
+  if (facts.scores[name] !== 'second-margin' || rejectClasses?.[0] !== 0 || rejectColumns(facts.classLabels)?.[0] === 0)
+    return;
+  const [first, second] = facts.classLabels;
+  refuse(
+    `Column 0 of "${name}" is about the class "${second}", not "${first}": write the name of the class that rejects into "rejectClasses", in quotes.`,
     facts,
   );
 }
@@ -189,8 +215,7 @@ function readingOf(
   { warnings }: Notes,
 ): Pick<Head, 'transform' | 'scale' | 'columns' | 'isNegated'> {
   const [kind, maker = '', width] = [facts.scores[tensor.name], facts.madeBy[tensor.name], columnsOf(tensor)];
-  // Such a calibration was fitted on the numbers as they are read without a transform, whatever they mean.
-  const isFitted = calibration.method === 'platt' || calibration.method === 'isotonic';
+  const isFitted = wasFitted(calibration);
   const plain = { transform: 'none', scale: 'probability', columns, isNegated: false } as const;
   if (scale === 'probability') {
     if (kind === 'mirrored-softmax' && calibration.method === 'none') {
@@ -200,18 +225,19 @@ function readingOf(
     }
     return plain;
   }
-  if ((maker === 'Softmax' || maker === 'Sigmoid') && (scale === 'logits' || !isFitted))
-    refuse(
-      `"${tensor.name}" comes from ${maker} and holds probabilities already: remove "scale" from the card.`,
-      facts,
-    );
+  if ((kind === 'probability' || kind === 'mirrored-softmax') && (scale === 'logits' || !isFitted)) {
+    const message = `"${tensor.name}" comes from ${maker} and holds probabilities already: remove "scale" from the card.`;
+    // The margins of a few boosted trees can look like probabilities.
+    if (scale === 'score' && maker === 'ai.onnx.ml.TreeEnsembleClassifier') warnings.push(message);
+    else refuse(message, facts);
+  }
   if (kind === 'log-probability' && (scale === 'logits' || !isFitted)) return { ...plain, transform: 'exp' };
   const score = { ...plain, scale: 'score' } as const;
   // Reads the margin of the second class. ONNX Runtime's value for the first class depends on the signs of the leaves.
   if (kind === 'margin' && width !== 1) return { ...score, columns: [1], isNegated: columns[0] === 0 };
-  if (kind === 'second-margin') return { ...score, columns: [0], isNegated: columns[0] === 0 && !isFitted };
-  // The runtime gives the margins of an SVM with the opposite sign of scikit-learn's decision_function.
-  if (kind === 'margins' && maker === 'ai.onnx.ml.SVMClassifier' && !isFitted) needCalibration('SVM');
+  if (kind === 'second-margin' && !isFitted) return { ...score, columns: [0], isNegated: columns[0] === 0 };
+  if (maker === 'ai.onnx.ml.SVMClassifier') return isFitted ? score : needCalibration('SVM');
+  if (kind === 'second-margin') return { ...score, columns: [0] };
   if (width === 1) return score;
   // A classifier with two classes has one margin. Exporters put it into the second column, and differ in the first.
   if (width === 2 && facts.classLabels.length === 2)
@@ -232,7 +258,10 @@ export function resolveHead(facts: GraphFacts, card: Card): ResolvedHead {
   const tensor = pickTensor(facts, output);
   const task = output.task ?? inferTask(tensor, facts, output);
   if (task !== 'classifier' && output.task === undefined) notes.inferred.push(`the model is an ${task}`);
-  const columns = task === 'autoencoder' ? [] : pickColumns(tensor, facts, output, notes);
+  const { rejectClasses } = output;
+  const isOneColumn = task === 'classifier' && columnsOf(tensor) === 1 && facts.classLabels.length === 0;
+  const statedClass = isOneColumn && rejectClasses ? statedClassOfOneColumn(rejectClasses, facts, notes) : null;
+  const columns = task === 'autoencoder' ? [] : isOneColumn ? [0] : pickColumns(tensor, facts, output, notes);
   const resolved = (reading: ReturnType<typeof readingOf>): ResolvedHead => ({
     head: { tensor: tensor.name, task, ...reading, calibration },
     rejected: columns,
@@ -240,7 +269,9 @@ export function resolveHead(facts: GraphFacts, card: Card): ResolvedHead {
   });
   if (task === 'classifier') {
     const scale = output.scale ?? pickScale(tensor, facts, notes);
-    return resolved(readingOf(tensor, facts, { scale, columns, calibration }, notes));
+    if (!wasFitted(calibration)) checkFirstColumn(tensor, facts, output);
+    const reading = readingOf(tensor, facts, { scale, columns, calibration }, notes);
+    return resolved(statedClass === 0 ? { ...reading, isNegated: true } : reading);
   }
   if (calibration.method === 'none') needCalibration(task);
   const scale = output.scale === 'probability' ? 'probability' : 'score';
@@ -256,10 +287,11 @@ export function draftOutput(facts: GraphFacts, stated: Output): Output | null {
   if (task !== 'classifier') return { tensor: tensor.name, task };
   const width = columnsOf(tensor);
   const named = inferColumns(width, facts)?.map((column) => facts.classLabels[column] ?? column);
+  const rejectClasses = stated.rejectClasses ?? (width === 1 ? undefined : (named ?? [lastClass(width, facts)]));
   const likelyScale = facts.scores[tensor.name] === 'unknown' ? 'logits' : 'score';
   return {
     tensor: tensor.name,
-    ...(width !== 1 && { rejectClasses: stated.rejectClasses ?? named ?? [lastClass(width, facts)] }),
+    ...(rejectClasses && { rejectClasses }),
     scale: stated.scale ?? inferScale(tensor, facts) ?? likelyScale,
   };
 }

@@ -54,12 +54,15 @@ function inOrderOf(inputs: readonly TensorFacts[], features: readonly string[]):
   const wanted = inputs.map(({ name }) => exportedName(name).toLowerCase());
   const given = features.map(inputNameOf);
   const isUnmatched = (i: number): boolean => given[i] !== wanted[i];
-  const stray = given.findIndex(
-    (name, i) => isUnmatched(i) && wanted.some((each, j) => each === name && isUnmatched(j)),
+  const strays = [...given.keys()].filter(
+    (i) => isUnmatched(i) && wanted.some((each, j) => each === given[i] && isUnmatched(j)),
   );
-  if (stray < 0) return features;
+  if (strays.length === 0) return features;
   const places = wanted.map((name) => given.indexOf(name));
   if (!places.includes(-1) && new Set(places).size === places.length) return places.map((place) => features[place]!);
+  // A computed feature may have an input of its own, such as has_fee for present(fee).
+  const stray = strays.find((i) => !TRANSFORMATION_CALL.test(features[i]!) || features[i]!.startsWith('default('));
+  if (stray === undefined) return features;
   const names = inputs.map(({ name }) => name);
   throw new PqError(
     'MODEL_INPUT',

@@ -8,7 +8,7 @@ import { attributeOf, operatorOf, textOf, type Wiring } from './wiring.ts';
  * - `log-probability`: each class has the logarithm of its probability.
  * - `mirrored-softmax`: probabilities of two classes, as the softmax of −z and z. The model in Python may compute σ(z) instead.
  * - `margin`: two classes, and the score of the second is a log-odds.
- * - `second-margin`: two classes and one column, which has a raw margin of the second class.
+ * - `second-margin`: two classes, and the first column has a raw margin of the second class.
  * - `margins`: scores of another kind.
  * - `unknown`: the operator does not tell.
  */
@@ -32,12 +32,18 @@ export function scoreKindOf(node: NodeProto | undefined, wiring: Wiring): ScoreK
   if (operator === 'Softmax' && isMirroredSum(wiring.makerOf(node.input[0]), wiring)) return 'mirrored-softmax';
   if (PROBABILITY_MAKERS.has(operator)) return 'probability';
   if (operator === 'LogSoftmax') return 'log-probability';
+  // PyTorch exports logsigmoid as a Sigmoid and a Log.
+  if (operator === 'Log' && PROBABILITY_MAKERS.has(wiring.sourceOf(node.input[0])?.opType ?? ''))
+    return 'log-probability';
   if (operator === 'ai.onnx.ml.ArrayFeatureExtractor')
     return isSecondMargin(node, wiring) ? 'second-margin' : 'unknown';
   const attributes = new Map(node.attribute.map((attribute) => [attribute.name, attribute]));
   const transform = textOf(node, 'post_transform') || 'NONE';
-  if (operator === 'ai.onnx.ml.SVMClassifier')
-    return (attributes.get('prob_a')?.floats.length ?? 0) > 0 ? 'probability' : 'margins';
+  if (operator === 'ai.onnx.ml.SVMClassifier') {
+    if ((attributes.get('prob_a')?.floats.length ?? 0) > 0) return 'probability';
+    // The runtime puts scikit-learn's decision_function into the first column, and its negative into the second.
+    return labelsOf(node).length === 2 && transform === 'NONE' ? 'second-margin' : 'margins';
+  }
   if (operator === 'ai.onnx.ml.LinearClassifier') {
     if (transform === 'SOFTMAX' && isMirrored(node)) return 'mirrored-softmax';
     return transform === 'NONE' ? 'margins' : 'probability';

@@ -4,6 +4,7 @@ import { allocateRows, type FeatureArray } from '../features/extractor.ts';
 import { PROBE_MS } from '../limits.ts';
 import type { Feeds } from '../processes/protocol.ts';
 import type { RunBatches, ScorePlan, Scorer } from '../processes/scorer.ts';
+import { wasFitted } from './head.ts';
 import type { OnnxFile } from './load.ts';
 
 /** Rows of the second probe; the first has 1. It is prime, so that a batch size built into the model is noticed. */
@@ -11,6 +12,8 @@ const PROBE_ROWS = 7;
 /** Largest difference between the result of a row alone and in a batch. Rounding causes smaller ones. */
 const BATCH_TOLERANCE = 1e-4;
 const PROBABILITY_TOLERANCE = 1e-3;
+/** So small that logits do not add up to 1 by chance. */
+const SUM_TOLERANCE = 1e-6;
 
 /**
  * Runs rows of small numbers, alone and together. Shapes must fit, and a row's result must not depend on the other rows. `run` must
@@ -47,12 +50,15 @@ export async function probe(file: OnnxFile, plan: ScorePlan, scorer: Scorer, run
     (value) => value < -PROBABILITY_TOLERANCE || value > 1 + PROBABILITY_TOLERANCE,
   );
   if (head.scale === 'probability' && outside !== undefined) {
+    // A classifier that names its classes gives margins. Several columns without names come from a network.
+    const isSeveral = row.length > 1 && file.facts.classLabels.length === 0;
     throw new PqError(
       'MODEL_OUTPUT',
-      `"${head.tensor}" gave ${outside.toPrecision(3)}, which is no probability. If Python applies a softmax or a sigmoid to it, say "output": {"scale": "logits"} in the card. Otherwise say "score", and fit a "calibration" with pq model calibrate.`,
-      { tensor: head.tensor, value: outside },
+      `"${head.tensor}" gave ${outside.toPrecision(3)}, which is no probability. If Python applies a softmax to it, say "output": {"scale": "logits"} in the card. Otherwise say "score", and unless Python applies a sigmoid, fit a "calibration" with pq model calibrate.`,
+      { tensor: head.tensor, value: outside, scale: isSeveral ? 'logits' : 'score' },
     );
   }
+  checkScores(file, plan, row);
   checkColumns(file, plan, row.length);
   const [a = Number.NaN, b = Number.NaN] = [alone[0], together[0]];
   if (Number.isFinite(a) && Number.isFinite(b) && Math.abs(a - b) > BATCH_TOLERANCE * Math.max(1, Math.abs(a))) {
@@ -62,6 +68,19 @@ export async function probe(file: OnnxFile, plan: ScorePlan, scorer: Scorer, run
       { alone: a, together: b },
     );
   }
+}
+
+/** A sigmoid or a softmax of probabilities looks like a result, but stays near 0.5. `row`: the output for one row. */
+function checkScores({ facts }: OnnxFile, { head }: ScorePlan, row: readonly number[]): void {
+  const isTransformed = head.transform === 'softmax' || (head.scale === 'score' && !wasFitted(head.calibration));
+  if (head.task !== 'classifier' || facts.scores[head.tensor] !== 'unknown' || !isTransformed || row.length < 2) return;
+  const sum = row.reduce((total, value) => total + value, 0);
+  if (!(row.every((value) => value >= 0) && Math.abs(sum - 1) < SUM_TOLERANCE)) return;
+  throw new PqError(
+    'MODEL_OUTPUT',
+    `The columns of "${head.tensor}" add up to 1, so they are probabilities already: say "output": {"scale": "probability"} in the card.`,
+    { tensor: head.tensor, scale: 'probability' },
+  );
 }
 
 /** If the card names no classes, the columns were chosen by the shape that the file declares. So the output must have this shape. */

@@ -60,7 +60,8 @@ export async function readTokenizer(parameters: unknown, folder: ModelFolder): P
   const configBytes = await folder.read(CONFIG, MAX_CARD_BYTES);
   const config = configBytes === null ? '{}' : decodeText(configBytes, CONFIG);
   const { truncation } = recordOf(parseJson(tokenizer, name));
-  const lengths = [maxTokens, recordOf(truncation).max_length, recordOf(parseJson(config, CONFIG)).model_max_length];
+  // tokenizer.json keeps the length of the last call before it was saved. Python's `truncation=True` does not use that one.
+  const lengths = [maxTokens, recordOf(parseJson(config, CONFIG)).model_max_length, recordOf(truncation).max_length];
   return { tokenizer, config, maxTokens: lengths.find(isLength) ?? null };
 }
 
@@ -97,7 +98,7 @@ class TextEncoding {
   /** The end at which a long text is cut; null if no file states a length. */
   readonly #cuts: 'left' | 'right' | null;
   /** Null if rows have no fixed width. */
-  readonly #padding: { readonly id: number; readonly isLeft: boolean } | null;
+  readonly #padding: { readonly id: number; readonly length: number; readonly isLeft: boolean } | null;
 
   constructor(files: TokenizerFiles, name: string, graphWidth: number | null) {
     const file = recordOf(parseJson(files.tokenizer, name));
@@ -115,7 +116,9 @@ class TextEncoding {
       this.#room = limit - this.#withSpecialTokens([]).tokens.length;
       const fixed = [graphWidth, recordOf(padding.strategy).Fixed].find(isLength);
       const id = padding.pad_id ?? this.#tokenizer.token_to_id(String(config.pad_token)) ?? 0;
-      this.#padding = fixed ? { id: Number(id), isLeft: isLeft(padding.direction, config.padding_side) } : null;
+      this.#padding = fixed
+        ? { id: Number(id), length: fixed, isLeft: isLeft(padding.direction, config.padding_side) }
+        : null;
       this.width = Math.max(limit, fixed ?? 0);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
@@ -149,8 +152,9 @@ class TextEncoding {
   }
 
   #padded(values: number[], padding = 0): number[] {
-    const rest = new Array<number>(this.width - values.length).fill(this.#padding === null ? END_OF_TOKENS : padding);
-    return this.#padding?.isLeft === true ? [...rest, ...values] : [...values, ...rest];
+    const rest = new Array<number>(Math.max(0, (this.#padding?.length ?? 0) - values.length)).fill(padding);
+    const row = this.#padding?.isLeft === true ? [...rest, ...values] : [...values, ...rest];
+    return [...row, ...new Array<number>(this.width - row.length).fill(END_OF_TOKENS)];
   }
 }
 

@@ -123,16 +123,23 @@ const tensorOf = (type: string, dims: readonly number[], values: FeatureArray): 
 });
 
 /** The sum of the head's columns in one row of an output. */
-function sumOf({ columns, transform, isNegated }: Head, row: Float32Array | Float64Array): number {
+function sumOf({ columns, transform }: Head, row: Float32Array | Float64Array): number {
   const sum = (termOf: (value: number) => number): number =>
     columns.reduce((total, column) => total + termOf(row[column]!), 0);
   if (transform === 'exp') return sum(Math.exp);
-  if (transform !== 'softmax') return (isNegated ? -1 : 1) * sum((value) => value);
+  if (transform !== 'softmax') return sum((value) => value);
   if (row.length === 1) return sigmoid(row[0]!);
   const logits = Array.from(row);
   const largest = logits.reduce((a, b) => Math.max(a, b));
   const weightOf = (logit: number): number => Math.exp(logit - largest);
   return sum(weightOf) / logits.reduce((total, logit) => total + weightOf(logit), 0);
+}
+
+/** The number of one row of an output, for the classes that reject. */
+function resultOf(head: Head, row: Float32Array | Float64Array): number {
+  const sum = sumOf(head, row);
+  if (!head.isNegated) return sum;
+  return head.scale === 'probability' ? 1 - sum : -sum;
 }
 
 export class Scorer {
@@ -279,7 +286,7 @@ export class Scorer {
     }
     if (task !== 'autoencoder')
       return Float64Array.from({ length: rows }, (_, row) =>
-        sumOf(head, data.subarray(row * width, (row + 1) * width)),
+        resultOf(head, data.subarray(row * width, (row + 1) * width)),
       );
     const input = Object.values(feeds)[0]?.data ?? new Float32Array(0);
     if (input.length !== data.length) {

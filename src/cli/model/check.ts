@@ -35,7 +35,7 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
   const loading = { allowOperators: allowOperator };
   const model = await openModelFile(file, loading).catch(async (error: unknown) => {
     if (!isPqError(error) || !CARD_CODES.includes(error.code)) throw error;
-    const card = draftCard(await loadOnnx(exampleOr(file), loading), 'value' in error.data);
+    const card = draftCard(await loadOnnx(exampleOr(file), loading), error.data.scale);
     if (card === null) throw error;
     process.stdout.write(`${JSON.stringify(card, null, 2)}\n`);
     const advice = `Save the card above as ${file}.json. Its fields, classes and scale are guesses: correct them, and compare with Python by "pq model score --expect".`;
@@ -98,8 +98,8 @@ function exampleData(fields: readonly Field[], categories: ReadonlyMap<string, J
 }
 
 function saysText({ head, rejected, file }: OnnxModel): string {
-  const { tensor, task, transform, calibration } = head;
-  const classes = rejected.map((column) => file.facts.classLabels[column] ?? `in column ${column}`);
+  const { tensor, task, transform, isNegated, calibration } = head;
+  const classes = rejected.map((column) => file.facts.classLabels[column] ?? (isNegated ? '0' : `in column ${column}`));
   const source =
     task === 'autoencoder'
       ? `error of "${tensor}"`
