@@ -10,7 +10,7 @@ import { ModelFolder } from '../../src/agent/onnx/folder.ts';
 import { loadOnnx } from '../../src/agent/onnx/load.ts';
 import { parseModel, sha256 } from '../../src/agent/onnx/parse.ts';
 import { readTokenizer, tokensExtractor } from '../../src/agent/onnx/tokens.ts';
-import { node, valueInfo, writeModel } from '../../src/agent/onnx/write.ts';
+import { node, tensor, valueInfo, writeModel } from '../../src/agent/onnx/write.ts';
 import { OnnxModel } from '../../src/agent/onnx-model.ts';
 import { checkModelFile } from '../../src/cli/model/check.ts';
 import { scoreRecords } from '../../src/cli/model/score.ts';
@@ -202,6 +202,32 @@ describe('a graph with one column', () => {
     expect(await scoreOfTwo(operators, output)).toBeCloseTo(0.880797, 5);
     expect(await scoreOfTwo(operators, { ...output, rejectClasses: ['0'] })).toBeCloseTo(0.119203, 5);
   });
+});
+
+test('quantised probabilities are read as probabilities', async () => {
+  const file = join(temporaryDirectory(), 'model.onnx');
+  const nodes = [
+    node('Sigmoid', ['x'], ['exact']),
+    node('QuantizeLinear', ['exact', 'step'], ['rounded']),
+    node('DequantizeLinear', ['rounded', 'step'], ['y']),
+  ];
+  const [inputs, outputs] = ['x', 'y'].map((name) => [valueInfo(name, 'float32', ['rows', 1])]);
+  writeFileSync(file, writeModel({ nodes, inputs, outputs, constants: [tensor('step', Float32Array.of(0.01), [])] }));
+  const model = await OnnxModel.open(file);
+  expect((await model.score([recordData({ kind: 'loan', data: { x: 2 } })], 30_000))[0]).toBeCloseTo(0.88, 5);
+  const card = parseCard({ output: { scale: 'logits' } });
+  await expect(OnnxModel.open(file, { card })).rejects.toMatchObject({ code: 'MODEL_OUTPUT' });
+});
+
+test('the card of a Hugging Face model may name the classes of its config.json', async () => {
+  const { folder, file } = copyOf('text');
+  writeFileSync(join(folder, 'config.json'), JSON.stringify({ id2label: { 0: 'NEGATIVE', 1: 'POSITIVE' } }));
+  const open = (name) => {
+    const output = { rejectClasses: [name], scale: 'logits' };
+    return OnnxModel.open(file, { card: parseCard({ input: 'tokens/1', parameters: { field: 'memo' }, output }) });
+  };
+  expect([(await open('NEGATIVE')).rejected, (await open('POSITIVE')).rejected]).toEqual([[0], [1]]);
+  await expect(open('bad')).rejects.toMatchObject({ code: 'MODEL_CARD', message: expect.stringContaining('NEGATIVE') });
 });
 
 test('a feature that is computed from the field of another input keeps its place', async () => {

@@ -85,7 +85,9 @@ const sameShape = (a: TensorFacts, b: TensorFacts): boolean =>
   a.dims.slice(1).every((size, i) => size !== null && size === b.dims[i + 1]);
 
 function inferTask(tensor: TensorFacts, facts: GraphFacts, { scale }: Output): Task {
-  if (scale === 'logits' || facts.scores[tensor.name] !== 'unknown' || /prob/i.test(tensor.name)) return 'classifier';
+  // A quantised autoencoder may end in a Sigmoid too.
+  const isScore = facts.scores[tensor.name] !== 'unknown' && facts.madeBy[tensor.name] !== 'DequantizeLinear';
+  if (scale === 'logits' || isScore || /prob/i.test(tensor.name)) return 'classifier';
   const [input, other] = facts.inputs;
   const width = tensor.dims.at(-1) ?? 0;
   const hasLabel = facts.outputs.some(({ type, name }) => type === 'int64' && /label/i.test(name));

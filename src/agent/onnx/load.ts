@@ -10,7 +10,7 @@ import { inlineExternalData, ModelFolder } from './folder.ts';
 import { type GraphFacts, graphFacts } from './graph.ts';
 import { checkModel, parseModel, readBounded } from './parse.ts';
 import { rewriteGraph } from './rewrite.ts';
-import { readTokenizer, TOKENS, type TokenizerFiles, tokenizerWarnings } from './tokens.ts';
+import { readTokenizer, TOKENS, type TokenizerFiles, tokenizerWarnings, withClassColumns } from './tokens.ts';
 import { patternWarnings } from './vectorizers.ts';
 import { Wiring } from './wiring.ts';
 
@@ -58,8 +58,9 @@ export async function loadOnnx(file: string, options: LoadOptions = {}): Promise
   const { isChanged, float16 } = rewriteGraph(model);
   const facts = graphFacts(model.graph, classes, float16);
   const found: FoundCard | null = options.card ? { card: options.card, source: 'given' } : await findCard(file, model);
-  const card = found?.card ?? null;
-  const tokenizer = card?.input === TOKENS ? await readTokenizer(card.parameters, folder) : null;
+  const written = found?.card ?? null;
+  const tokenizer = written?.input === TOKENS ? await readTokenizer(written.parameters, folder) : null;
+  const card = written && tokenizer ? await withClassColumns(written, folder) : written;
   const { sha256 } = folder;
   if (card?.sha256 !== undefined && card.sha256 !== sha256) {
     throw new PqError(

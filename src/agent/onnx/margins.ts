@@ -26,7 +26,8 @@ const PROBABILITY_MAKERS = new Set(['Sigmoid', 'Softmax']);
 const TOLERANCE = 1e-3;
 
 /** Reads the kind from the operator that makes the scores, and for trees from their leaves. */
-export function scoreKindOf(node: NodeProto | undefined, wiring: Wiring): ScoreKind {
+export function scoreKindOf(maker: NodeProto | undefined, wiring: Wiring): ScoreKind {
+  const node = beforeQuantisation(maker, wiring);
   if (node === undefined) return 'unknown';
   const operator = operatorOf(node);
   if (operator === 'Softmax' && isMirroredSum(wiring.makerOf(node.input[0]), wiring)) return 'mirrored-softmax';
@@ -52,6 +53,12 @@ export function scoreKindOf(node: NodeProto | undefined, wiring: Wiring): ScoreK
   if (transform !== 'NONE' || givesProbabilities(attributes)) return 'probability';
   // If all leaves belong to one class, there are two classes, and the sum is a log-odds.
   return new Set(attributes.get('class_ids')?.ints).size === 1 ? 'margin' : 'margins';
+}
+
+/** Static quantisation rounds the result of an operator with two more nodes. */
+function beforeQuantisation(node: NodeProto | undefined, wiring: Wiring): NodeProto | undefined {
+  const quantiser = node?.opType === 'DequantizeLinear' ? wiring.sourceOf(node.input[0]) : undefined;
+  return quantiser?.opType === 'QuantizeLinear' ? wiring.sourceOf(quantiser.input[0]) : node;
 }
 
 /** True for a linear model of two classes, in which the weights of the first are the negated weights of the second. */

@@ -5,7 +5,7 @@ import { decodeText } from '../../text.ts';
 import type { Extractor } from '../features/extractor.ts';
 import { WHOLE_RECORD } from '../features/fields.ts';
 import { MAX_CARD_BYTES, MAX_TOKENIZER_BYTES, MAX_TOKENS } from '../limits.ts';
-import { isRecord, parseJson } from './card.ts';
+import { type Card, isRecord, parseJson } from './card.ts';
 import type { ModelFolder } from './folder.ts';
 import { type TensorFacts, widthOf } from './graph.ts';
 
@@ -14,6 +14,7 @@ export const TOKENS = 'tokens/1';
 export const END_OF_TOKENS = -1;
 
 const CONFIG = 'tokenizer_config.json';
+const MODEL_CONFIG = 'config.json';
 const TOKEN_INPUTS = ['input_ids', 'attention_mask', 'token_type_ids', 'position_ids'] as const;
 type TokenInput = (typeof TOKEN_INPUTS)[number];
 const isTokenInput = (name: string): name is TokenInput => TOKEN_INPUTS.some((known) => known === name);
@@ -63,6 +64,26 @@ export async function readTokenizer(parameters: unknown, folder: ModelFolder): P
   // tokenizer.json keeps the length of the last call before it was saved. Python's `truncation=True` does not use that one.
   const lengths = [maxTokens, recordOf(parseJson(config, CONFIG)).model_max_length, recordOf(truncation).max_length];
   return { tokenizer, config, maxTokens: lengths.find(isLength) ?? null };
+}
+
+/**
+ * The card with a column in place of each class that it names. The graph of a Hugging Face model has no names, but its `config.json`
+ * has. Throws `MODEL_CARD`, and the errors of {@link ModelFolder}.
+ */
+export async function withClassColumns(card: Card, folder: ModelFolder): Promise<Card> {
+  const stated = card.output?.rejectClasses ?? [];
+  const bytes = stated.every(Number.isInteger) ? null : await folder.read(MODEL_CONFIG, MAX_CARD_BYTES);
+  if (bytes === null) return card;
+  const names = recordOf(recordOf(parseJson(decodeText(bytes, MODEL_CONFIG), MODEL_CONFIG)).id2label);
+  // The only column of a model is about class 1, whatever its name is.
+  if (Object.keys(names).length < 2) return card;
+  const rejectClasses = stated.map((entry) => {
+    const column = typeof entry === 'number' ? entry : Object.keys(names).find((key) => names[key] === entry);
+    if (column !== undefined) return Number(column);
+    const message = `"rejectClasses" names ${JSON.stringify(entry)}, which is not in the "id2label" of ${MODEL_CONFIG}: use one of ${JSON.stringify(Object.values(names))}, or a column number.`;
+    throw new PqError('MODEL_CARD', message, { field: 'output.rejectClasses', value: entry });
+  });
+  return { ...card, output: { ...card.output, rejectClasses } };
 }
 
 export function tokenizerWarnings({ maxTokens }: TokenizerFiles, inputs: readonly TensorFacts[]): string[] {
