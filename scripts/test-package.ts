@@ -16,8 +16,8 @@ import { freePorts } from '../src/cli/devnet/launch.ts';
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const VALIDATORS = 4;
 const READY_MS = 60_000;
-/** Nothing listens there: the install script of ONNX Runtime fails as it does behind a firewall. */
-const NO_DOWNLOADS = { GLOBAL_AGENT_HTTPS_PROXY: 'http://127.0.0.1:9' };
+/** Nothing listens at a free port, so the install script of ONNX Runtime fails as it does behind a firewall. */
+const NO_DOWNLOADS = { GLOBAL_AGENT_HTTPS_PROXY: `http://127.0.0.1:${(await freePorts(1))[0]}` };
 
 const folder = mkdtempSync(join(tmpdir(), 'pq-package-'));
 const project = join(folder, 'project');
