@@ -117,7 +117,10 @@ function placeOf(field: Field, fields: Field[]): number {
       path === field.path &&
       wants === field.wants &&
       isOptional === field.isOptional &&
-      categories === field.categories,
+      (wants === 'value' || categories === field.categories),
   );
-  return known >= 0 ? known : fields.push(field) - 1;
+  if (known < 0) return fields.push(field) - 1;
+  if (field.wants === 'value' && field.categories !== undefined)
+    fields[known] = { ...field, categories: [...(fields[known]!.categories ?? []), ...field.categories] };
+  return known;
 }

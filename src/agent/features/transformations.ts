@@ -114,6 +114,8 @@ export function numberFeature(text: string): Feature {
   const parts = argumentsOf(list);
   if (parts.length !== takes.length)
     refuse(text, `"${text}" must have ${takes.length} argument(s): see docs/models.md for what ${name} takes.`);
+  const compared = quotedText(parts[1] ?? '');
+  const known = compared ? { categories: [compared] } : {};
   const fields: Field[] = [];
   const sources = parts.map((part, i) => {
     const wants = takes[i]!;
@@ -121,7 +123,7 @@ export function numberFeature(text: string): Feature {
     const literal = wants === 'value' && i > 0 ? (quotedText(part) ?? scalarOf(part)) : undefined;
     if (literal !== undefined) return { constant: literal };
     if (part.startsWith('"')) refuse(text, `Write a text in single quotes, as in equal(country, 'DE'), not ${text}.`);
-    return { field: fields.push({ ...fieldAt(part, wants, text), isOptional }) - 1 };
+    return { field: fields.push({ ...fieldAt(part, wants, text), isOptional, ...known }) - 1 };
   });
   const call = apply as (...values: unknown[]) => number | Unusable;
   return {

@@ -1,5 +1,6 @@
 /** The rows of a table as records for a model, with their labels. */
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
+import { scalarOf } from '../../agent/features/values.ts';
 import { exportedName } from '../../agent/onnx/exported-names.ts';
 import { ANY_KIND, type ProposalData } from '../../agent/proposals.ts';
 import { isPqError } from '../../errors.ts';
@@ -46,7 +47,11 @@ export function readingFor(
   fields: readonly Field[],
 ): Required<Pick<TableOptions, 'expects'> & Pick<RecordOptions, 'needs'>> {
   const types = new Map<string, 'number' | 'text'>();
-  for (const { path, wants } of fields) if (wants !== 'value' && types.get(path) !== 'number') types.set(path, wants);
+  for (const { path, wants, categories = [] } of fields) {
+    // `equal(children, 'none')` looks for a word, which a column of numbers would lose.
+    const type = wants === 'value' && categories.some((text) => scalarOf(text) === undefined) ? 'text' : wants;
+    if (type !== 'value' && types.get(path) !== 'number') types.set(path, type);
+  }
   return {
     // A model without a card knows its fields by the names that the exporter gave them.
     expects: (name) => types.get(name) ?? types.get(exportedName(name)),

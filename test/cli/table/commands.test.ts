@@ -20,8 +20,8 @@ async function printed(run) {
   return { exit, ...text };
 }
 
-async function score(table, options = {}) {
-  const model = fileOf(JSON.stringify(LOAN), 'loan.json');
+async function score(table, options = {}, content = LOAN) {
+  const model = fileOf(JSON.stringify(content), 'loan.json');
   const result = await printed(() => scoreRecords(model, fileOf(table), { ...OPTIONS, ...options }));
   const rows = result.stdout.trim().split('\n').slice(1);
   return { ...result, p: rows.map((row) => row.split(',')[1]) };
@@ -45,6 +45,16 @@ describe('pq model score', () => {
     const { p, stderr } = await score(`amount,memo\n4000,${'x'.repeat(9000)}\n4000,rent`);
     expect(p).toEqual(['', '0.500000']);
     expect(stderr).toMatch(/RECORD_VALUE.*line 2/);
+  });
+
+  test.each(['none', 'many'])('finds the word %s among numbers, if the model looks for it', async (word) => {
+    const model = {
+      kind: 'loan',
+      input: ['equal(children, 0)', `equal(children, '${word}')`],
+      weights: [1, 20],
+      bias: 0,
+    };
+    expect((await score(`children\n1\n2\n${word}`, {}, model)).p).toEqual(['0.500000', '0.500000', '1.000000']);
   });
 
   test('counts by the labels that are named', async () => {
