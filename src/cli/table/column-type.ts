@@ -1,6 +1,14 @@
 /** Decides the one type of a column from all of its cells, and converts the cells to it. */
 import type { Json } from '../../app/record-format.ts';
-import { type DecimalMark, fitsRecord, isMissing, type Readings, rareReadingsOf, readingsOf } from './numbers.ts';
+import {
+  type DecimalMark,
+  fitsRecord,
+  isMissing,
+  type Readings,
+  rareReadingsOf,
+  readingsOf,
+  truthOf,
+} from './numbers.ts';
 import { quoted } from './problem.ts';
 
 /** `other`: lists, or no value at all. */
@@ -16,12 +24,19 @@ const LONG_ID = /^\d{16,}$/;
 const FAILED = /^(?:#[A-Z/0 ]+[!?]|[-+]?(?:inf|Inf|Infinity))$/;
 const IP_ADDRESS = /^\d{3}(?:\.\d{3}){3}$/;
 
+interface Cell {
+  readonly text: string;
+  readonly line: number;
+}
+
 /** Counts what the cells of one column look like. */
 export class ColumnProfile {
   /** Cells that fit only this decimal mark. */
   readonly marks: Record<DecimalMark, number> = { point: 0, comma: 0 };
   /** The first cell that speaks against a column of numbers. */
-  firstText: { readonly text: string; readonly line: number } | null = null;
+  firstText: Cell | null = null;
+  /** The first cell such as `1,200`, whose value depends on the decimal mark. */
+  firstAmbiguous: Cell | null = null;
   #numbers = 0;
   #texts = 0;
   #longIds = 0;
@@ -41,7 +56,8 @@ export class ColumnProfile {
       return;
     }
     if (Number.isNaN(readings.comma)) this.marks.point += 1;
-    if (Number.isNaN(readings.point)) this.marks.comma += 1;
+    else if (Number.isNaN(readings.point)) this.marks.comma += 1;
+    else if (readings.point !== readings.comma) this.firstAmbiguous ??= { text, line };
     if (LEADING_ZERO.test(text)) this.#hasLeadingZero = true;
     else if (LONG_ID.test(text)) this.#longIds += 1;
     else {
@@ -115,6 +131,15 @@ export function notationOf(
   return { mark: shown, isCertain: !isDoubted };
 }
 
+/** Tells the user how a cell such as `1.200` is read, if no other cell of its column shows the mark. */
+export function markNotes(name: string, { marks, firstAmbiguous }: ColumnProfile, notation: Notation): string[] {
+  if (firstAmbiguous === null || shownMark(marks) !== 'none') return [];
+  const { text, line } = firstAmbiguous;
+  const value = numberIn(text, notation);
+  if (typeof value !== 'number') return [];
+  return [`In the column ${name}, ${quoted(text)} (line ${line}) is read as ${value}. --decimal names another mark.`];
+}
+
 /** Why a cell cannot be read. */
 export class Unreadable {
   readonly reason: string;
@@ -130,8 +155,8 @@ export function numberIn(cell: string | number, notation: Notation): number | bo
   const text = cell.trim();
   const readings = readingsOf(text) ?? rareReadingsOf(text);
   if (readings === null) {
-    if (TRUTH.test(text)) return text.toLowerCase() === 'true';
-    return text === '' || isMissing(text) ? undefined : new Unreadable(`${quoted(text)}, which is no number`);
+    if (text === '' || isMissing(text)) return undefined;
+    return truthOf(text) ?? new Unreadable(`${quoted(text)}, which is no number`);
   }
   const value = chosenReading(text, readings, notation);
   return value instanceof Unreadable || fitsRecord(value) ? value : tooLarge(text);

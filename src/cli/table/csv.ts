@@ -1,9 +1,19 @@
 /** CSV with commas, semicolons, tabs or bars between its cells. */
 import { CsvError, Parser } from 'csv-parse';
 import { lineEnds, type Text } from './encoding.ts';
-import { extentOf, type Grid, type GridRow, headerIndex, headerNotes, isBlank, isNames, SAMPLE_ROWS } from './grid.ts';
+import {
+  extentOf,
+  type Grid,
+  type GridRow,
+  headerIndex,
+  headerNotes,
+  isBlank,
+  isNames,
+  lineAfter,
+  SAMPLE_ROWS,
+} from './grid.ts';
 import { MAX_ROW_BYTES, refuseLongRow } from './limits.ts';
-import type { DecimalMark } from './numbers.ts';
+import { type DecimalMark, readingsOf } from './numbers.ts';
 import { errorOf, problemAt } from './problem.ts';
 
 /** The delimiters with their usual decimal marks. If several fit a file equally well, the first wins. */
@@ -28,15 +38,30 @@ export async function csvGrid(text: Text, notes: string[], lacksHeader?: LacksHe
   for (const delimiter of named === undefined ? DELIMITERS.keys() : [named])
     samples.push(await sampleOf(head, delimiter, firstLine));
   const best = samples.reduce((one, other) => (other.fit > one.fit ? other : one));
-  const { delimiter, rows, index } = best.fit > 0 ? best : (samples.find((one) => one.delimiter === ',') ?? best);
+  const { delimiter, rows, index } = best.fit > 0 ? best : (oneColumnOf(samples) ?? best);
   const usualMark = DELIMITERS.get(delimiter) ?? null;
-  const header = rows[index];
-  if (header === undefined || lacksHeader?.(rows) === true)
+  const written = rows[index];
+  if (written === undefined || lacksHeader?.(rows) === true)
     return { header: null, usualMark, rows: () => csvRows(text(), delimiter, firstLine) };
   notes.push(...headerNotes(rows, index));
   const body = rows.slice(index + 1);
-  const firstRecord = header.line + 1 + lineEnds(header.cells.join());
+  const firstRecord = lineAfter(written);
+  const header = hasRowNames(head, written, body) ? { ...written, cells: ['', ...written.cells] } : written;
   return { header, widths: widthsOf(header, body), usualMark, rows: () => csvRows(text(), delimiter, firstRecord) };
+}
+
+/** A single column is read as if it had commas, unless these are all inside of numbers: spreadsheets do not quote a decimal comma. */
+function oneColumnOf(samples: readonly Sample[]): Sample | undefined {
+  const [tabs, commas] = ['\t', ','].map((delimiter) => samples.find((one) => one.delimiter === delimiter));
+  const split = commas?.rows.filter(({ cells }) => cells.length > 1) ?? [];
+  return split.length > 0 && split.every(({ cells }) => readingsOf(cells.join()) !== null) ? tabs : commas;
+}
+
+/** R's `write.table` begins each record with its number in quotes, and has no cell for it in the header. */
+function hasRowNames(head: string, header: GridRow, body: readonly GridRow[]): boolean {
+  const width = header.cells.length + 1;
+  const isNumbered = ({ cells }: GridRow, i: number): boolean => cells[0] === String(i + 1) && cells.length === width;
+  return /^".*[\r\n]+"1"/.test(head) && body.every(isNumbered) && body.some((row) => extentOf(row) === width);
 }
 
 /**

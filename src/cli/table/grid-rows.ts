@@ -1,10 +1,9 @@
 /** Turns the cells of a grid into typed rows. */
 import type { Json } from '../../app/record-format.ts';
-import { ColumnProfile, type Notation, notationOf, numberIn, Unreadable } from './column-type.ts';
+import { ColumnProfile, markNotes, type Notation, notationOf, numberIn, Unreadable } from './column-type.ts';
 import { type Grid, type GridRow, isEmpty, namesOf } from './grid.ts';
 import { refuseRows, STREAMED } from './limits.ts';
-import { readingsOf } from './numbers.ts';
-import { errorOf, problemAt, quoted, type RowProblem } from './problem.ts';
+import { errorOf, problemAt, type RowProblem } from './problem.ts';
 import {
   type Column,
   type MutableObject,
@@ -17,13 +16,12 @@ import {
   type TableRow,
   typeNotes,
 } from './row.ts';
+import { totalIn } from './total.ts';
 
 interface TypedColumn extends Column {
   readonly steps: readonly string[];
   readonly notation: Notation;
 }
-
-const TOTAL = /^(?:(?:grand )?totals?|sum|summe|gesamt|totale|totaal):?$/i;
 
 /** Reads the grid once to find the types. Throws `RECORD_MANY`, `RECORD_COLUMNS` if no row fits the header, and the grid's errors. */
 export async function gridRows(grid: Grid, options: TableOptions, notes: string[]): Promise<Rows> {
@@ -55,8 +53,8 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
     }
   }
   if (firstMisfit !== null && misfits === count) throw errorOf(firstMisfit);
-  const total = last !== undefined && count > 2 ? totalIn(last) : null;
   const columns = typedColumns(grid, names, profiles, options, notes);
+  const total = last !== undefined && count > 2 ? await totalIn(last, grid, columns) : null;
   return {
     columns,
     count,
@@ -71,15 +69,6 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
       }
     },
   };
-}
-
-/** The last row of a report often holds sums. As a record, it would be the largest of all. */
-function totalIn({ line, cells }: GridRow): RowProblem | null {
-  const [first, ...rest] = cells.filter((cell) => !isEmpty(cell));
-  if (typeof first !== 'string' || !TOTAL.test(first) || rest.length === 0) return null;
-  if (!rest.every((cell) => readingsOf(String(cell)) !== null)) return null;
-  const what = `The last row begins with ${quoted(first)} and seems to hold sums: delete it, or move it up if it is a record`;
-  return problemAt('RECORD_TOTAL', what, { line, column: cells.indexOf(first) + 1 });
 }
 
 function profileRow(profiles: readonly ColumnProfile[], { line, cells }: GridRow, isTyped: boolean): void {
@@ -99,26 +88,33 @@ function typedColumns(
   notes: string[],
 ): TypedColumn[] {
   const named = names.flatMap((name, i) => {
-    if (name === null) return [];
     const profile = profiles[i]!;
+    // In the first column, pandas and R write the numbers of the rows.
+    if (name === null && i > 0 && profile.type !== 'other') notes.push(`Column ${i + 1} has no name and is skipped.`);
+    if (name === null) return [];
     const given = namedType(name, options) ?? options.expects?.(name);
     if (given === undefined) notes.push(...typeNotes(name, profile));
-    return [{ name, column: i + 1, type: given ?? profile.type, marks: profile.marks }];
+    return [{ name, column: i + 1, type: given ?? profile.type, profile }];
   });
   const numeric = named.filter(({ type }) => type === 'number');
   const tableMarks = {
-    point: numeric.reduce((sum, { marks }) => sum + marks.point, 0),
-    comma: numeric.reduce((sum, { marks }) => sum + marks.comma, 0),
+    point: numeric.reduce((sum, { profile }) => sum + profile.marks.point, 0),
+    comma: numeric.reduce((sum, { profile }) => sum + profile.marks.comma, 0),
   };
   const { decimal } = options;
   const all = new Set(names);
-  return named.map(({ marks, ...column }) => {
+  return named.map(({ profile, ...column }) => {
+    const notation =
+      decimal === undefined ? notationOf(profile.marks, tableMarks, usualMark) : { mark: decimal, isCertain: true };
+    const isPlain = usualMark === 'point' && notation.mark === 'point';
+    if (column.type === 'number' && decimal === undefined && !isPlain)
+      notes.push(...markNotes(column.name, profile, notation));
     const written = String(header?.cells[column.column - 1] ?? column.name);
     return {
       ...column,
       ...(written !== column.name && { repeats: written }),
       steps: stepsOf(column.name, all),
-      notation: decimal === undefined ? notationOf(marks, tableMarks, usualMark) : { mark: decimal, isCertain: true },
+      notation,
     };
   });
 }

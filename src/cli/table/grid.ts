@@ -1,7 +1,8 @@
 /** Tables of cells, as CSV, xlsx and Parquet have them: where the header is, and what the columns are called. */
 import type { Json } from '../../app/record-format.ts';
+import { lineEnds } from './encoding.ts';
 import { MAX_COLUMNS, refuseColumns } from './limits.ts';
-import { type DecimalMark, readingsOf } from './numbers.ts';
+import { type DecimalMark, isMissing, readingsOf } from './numbers.ts';
 
 export interface GridRow {
   readonly line: number;
@@ -54,7 +55,31 @@ export function headerIndex(rows: readonly GridRow[]): number {
     /^# ./.test(String(cells[0])) && cells.length !== table[0]?.cells.length;
   const isSparse = (row: GridRow): boolean => extentOf(row) < extent && 2 * filledCells(row) <= most + 1;
   const index = rows.findIndex((row) => row.cells.length >= extent && !isSparse(row) && !isComment(row));
-  return index > 0 && index <= MAX_TITLE_ROWS && index < rows.length - 1 && isNames(rows[index]) ? index : 0;
+  const first = index > 0 && index <= MAX_TITLE_ROWS && index < rows.length - 1 && isNames(rows[index]) ? index : 0;
+  return Math.max(first, headerAfterGap(rows));
+}
+
+/** A title may be as wide as the table. Then the header follows an empty line, and has a name above a column of numbers. -1 if none does. */
+function headerAfterGap(rows: readonly GridRow[]): number {
+  const index = rows.findIndex((row, i) => i > 0 && row.line > lineAfter(rows[i - 1]!));
+  const [header, ...body] = rows.slice(index);
+  if (index < 0 || index > MAX_TITLE_ROWS || !isNames(header) || body[0]?.line !== lineAfter(header!)) return -1;
+  const isAboveNumbers = (name: Json, i: number): boolean =>
+    !isEmpty(name) &&
+    !isMissing(String(name)) &&
+    body.every(({ cells }) => isNumber(cells[i])) &&
+    !rows.slice(0, index).some(({ cells }) => isNumber(cells[i]));
+  const isFull = body.every((row) => filledCells(row) <= filledCells(header!) + 1);
+  return body.length > 1 && isFull && header!.cells.some(isAboveNumbers) ? index : -1;
+}
+
+/** The line below a row. */
+export function lineAfter({ line, cells }: GridRow): number {
+  return line + 1 + lineEnds(cells.join());
+}
+
+function isNumber(cell: Json | undefined): boolean {
+  return typeof cell === 'number' || (typeof cell === 'string' && readingsOf(cell) !== null);
 }
 
 function filledCells({ cells }: GridRow): number {

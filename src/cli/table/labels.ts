@@ -2,7 +2,7 @@
 import { rejects } from '../../agent/onnx/labels.ts';
 import type { Json } from '../../app/record-format.ts';
 import { UsageError } from '../exit.ts';
-import { isMissing } from './numbers.ts';
+import { isMissing, truthOf } from './numbers.ts';
 import { type Place, problemAt, quoted, type RowProblem } from './problem.ts';
 
 export interface LabelFlags {
@@ -35,10 +35,8 @@ export function labelReader(flags: LabelFlags): LabelReader {
   };
 }
 
-/** pandas writes 1.0 in a column that has a gap. */
+/** One spelling for each label. pandas writes 1.0 in a column that has a gap, and a column of numbers turns +1 into 1. */
 function wordOf(text: string): string {
-  return text
-    .trim()
-    .toLowerCase()
-    .replace(/^([-+]?\d+)[.,]0+$/, '$1');
+  const word = text.trim().toLowerCase();
+  return String(truthOf(word) ?? word).replace(/^\+?(-?\d+)(?:[.,]0+)?$/, '$1');
 }

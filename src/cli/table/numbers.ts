@@ -5,8 +5,10 @@ export type DecimalMark = 'point' | 'comma';
 /** The value of a text under each decimal mark; NaN under a mark that it does not fit. `1,200` fits both, with different values. */
 export type Readings = Readonly<Record<DecimalMark, number>>;
 
-const MISSING = /^(?:na|#?n\/a|<na>|nan|null|none|\\n|\?)$/i;
+const MISSING = /^(?:na|#?n\/a|#nv|<na>|nan|null|none|\\n|\?)$/i;
 const WHOLE = /^[-+]?\d+$/;
+/** The usual fraction, which needs no further test: no group of thousands has so few or so many digits. */
+const FRACTION = /^-?\d+\.(?:\d\d?|\d{4,})$/;
 const PLAIN_POINT = /^[-+−]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?$/i;
 const PLAIN_COMMA = /^[-+−]?(?:\d+(?:,\d+)?|,\d+)(?:e[-+]?\d+)?$/i;
 /** The last form is India's: 12,34,567. */
@@ -18,9 +20,16 @@ export function isMissing(text: string): boolean {
   return MISSING.test(text);
 }
 
+/** The truth value that a cell spells, also as German and French spreadsheets write it; undefined for any other text. */
+export function truthOf(text: string): boolean | undefined {
+  if (/^(?:true|wahr|vrai)$/i.test(text)) return true;
+  return /^(?:false|falsch|faux)$/i.test(text) ? false : undefined;
+}
+
 /** Null if the text is no number under either mark. */
 export function readingsOf(text: string): Readings | null {
   if (WHOLE.test(text)) return { point: Number(text), comma: Number(text) };
+  if (FRACTION.test(text)) return { point: Number(text), comma: Number.NaN };
   const isPoint = PLAIN_POINT.test(text) || GROUPED_POINT.test(text);
   const isComma = PLAIN_COMMA.test(text) || GROUPED_COMMA.test(text);
   if (!isPoint && !isComma) return null;

@@ -15,6 +15,9 @@ const MAX_XML_BYTES = 128 * 1024 * 1024;
 /** Rows times columns of all sheets. The library fills the gaps between cells. */
 const MAX_CELLS = 10_000_000;
 const BATCH_ROWS = 1000;
+/** The day of a time that has no date. */
+const DAY_ZERO = Date.UTC(1899, 11, 30);
+const DAY_MS = 24 * 60 * 60 * 1000;
 
 /** Throws `FILE_BIG`, `FILE_DAMAGED`, `FILE_FORMAT` and `FILE_SHEET`. */
 export async function xlsxGrid(source: Source, options: TableOptions, notes: string[]): Promise<Grid> {
@@ -58,14 +61,22 @@ function onlyTable(sheets: readonly Sheet[], file: string): Sheet | undefined {
 
 async function sheetsOf(source: Source, maxBytes: number): Promise<Sheet[]> {
   const sheets = await readWorkbook(await checkedWorkbook(source, maxBytes));
-  return sheets.map(({ sheet, data }) => {
+  // A sheet that holds only a chart has no data.
+  return sheets.map(({ sheet, data = [] }) => {
     const rows = data.map((cells, i) => ({ line: i + 1, cells: cells.map(cellOf) }));
     return { name: sheet, rows: rows.filter((row) => !isBlank(row)) };
   });
 }
 
 function cellOf(value: unknown): Json {
-  return value instanceof Date ? dateText(value) : (value as Json);
+  if (!(value instanceof Date)) return value as Json;
+  // A workbook stores fractions of days, and the library rounds them down: 08:20 would be 08:19:59.999.
+  const date = value.getUTCMilliseconds() === 999 ? new Date(value.getTime() + 1) : value;
+  return date.getTime() >= DAY_ZERO && date.getTime() < DAY_ZERO + DAY_MS ? timeText(date) : dateText(date);
+}
+
+function timeText(date: Date): string {
+  return date.toISOString().replace(/^.*T|(?:\.000)?Z$/g, '');
 }
 
 /** The library has no limits, and reads errors as empty cells. So it gets a new archive of parts that were measured and corrected. */
@@ -75,7 +86,7 @@ async function checkedWorkbook(source: Source, maxBytes: number): Promise<Buffer
     const message = `${source.name} is a zip archive, but no xlsx workbook: unpack it, or save the table as xlsx or CSV.`;
     throw new UsageError('FILE_FORMAT', message, { path: source.name });
   }
-  const parts: Record<string, Uint8Array> = {};
+  const parts = new Map<string, string>();
   let [bytes, cells] = [0, 0];
   for (const file of files.filter(({ path }) => /^xl\/.*\.(?:xml|rels)$/.test(path))) {
     const chunks: Buffer[] = [];
@@ -90,9 +101,33 @@ async function checkedWorkbook(source: Source, maxBytes: number): Promise<Buffer
       const message = `The sheets of ${source.name} span more than ${MAX_CELLS} cells: save the table as CSV.`;
       throw new UsageError('FILE_BIG', message, { limit: MAX_CELLS });
     }
-    parts[file.path] = Buffer.from(withVisibleErrors(xml), 'latin1');
+    parts.set(file.path, xml);
   }
-  return Buffer.from(zipSync(parts, { level: 0 }).buffer);
+  const widths = paddedStyles(parts.get('xl/styles.xml') ?? '');
+  const corrected = [...parts].map(([path, xml]) => [
+    path,
+    Buffer.from(withLeadingZeros(withVisibleErrors(xml), widths), 'latin1'),
+  ]);
+  return Buffer.from(zipSync(Object.fromEntries(corrected), { level: 0 }).buffer);
+}
+
+/** For each style of cells, the number of digits of a format such as `00000`; 0 for other formats. */
+function paddedStyles(xml: string): number[] {
+  const idOf = (tag: string): string | undefined => /\snumFmtId="(\d+)"/.exec(tag)?.[1];
+  const formats = new Map<string | undefined, number>();
+  for (const [tag] of xml.matchAll(/<numFmt\s[^<>]*/g))
+    formats.set(idOf(tag), /\sformatCode="(0{2,20})"/.exec(tag)?.[1]?.length ?? 0);
+  const [, styles = ''] = xml.split(/<\/?cellXfs\b/, 2);
+  return Array.from(styles.matchAll(/<xf\s[^<>]*/g), ([tag]) => formats.get(idOf(tag)) ?? 0);
+}
+
+/** Turns a number that is shown as the postcode 01067 into this text, as saving the sheet as CSV does. */
+function withLeadingZeros(xml: string, widths: readonly number[]): string {
+  if (widths.every((width) => width === 0)) return xml;
+  return xml.replace(/<c (r="\w+") s="(\d+)"(?: t="n")?><v>(\d+)<\/v>/g, (cell, address, style, digits) => {
+    const width = widths[Number(style)] ?? 0;
+    return digits.length < width ? `<c ${address} t="str"><v>${digits.padStart(width, '0')}</v>` : cell;
+  });
 }
 
 /** Rows times columns, up to the last row and the last column that has a value. */

@@ -36,6 +36,9 @@ describe('the same two loans are read from', () => {
     ["R's export", '"","amount","debt","country"\n"1",1200.5,4500,"DE"\n"2",300,NA,"FR"'],
     ['a title above the header', `Loans of March\nExported on,2024-03-31\n\n${CSV}`],
     ['a title that a spreadsheet has padded', `Loans,,\n,,\n${CSV}`],
+    ["R's table with numbered rows", '"amount"\t"debt"\t"country"\n"1"\t1200.5\t4500\t"DE"\n"2"\t300\tNA\t"FR"'],
+    ['a title with a date at its right', `Loans,,2024-03-31\n,,\n${CSV}`],
+    ["German Excel's word for an absent value", 'amount;debt;country\n1200,5;4500;DE\n300;#NV;FR'],
     ['empty rows', 'amount,debt,country\n\n1200.50,4500,DE\n,,\n \n300,,FR\n\n'],
     ['records that end with a delimiter', 'amount,debt,country\n1200.50,4500,DE,\n300,,FR,\n'],
     ['two files that were joined', 'amount,debt,country\n1200.50,4500,DE\namount,debt,country\n300,,FR'],
@@ -97,6 +100,25 @@ describe('a column', () => {
     expect(await columnOf(['1.234'], { decimal: 'point' }, ';')).toEqual([1.234]);
   });
 
+  test('says how it reads a number that fits both marks, unless the file is plain CSV', async () => {
+    const { notes } = await read('amount;month\n1.200;11.2024\n2.500;12.2024');
+    expect(notes).toEqual([expect.stringContaining('"1.200" (line 2) is read as 1.2.')]);
+    expect((await read('amount,n\n1.200,1')).notes).toEqual([]);
+  });
+
+  test('that stands alone may have decimal commas', async () => {
+    expect((await read('amount\n1.200,50\n300\n7,5')).data.map(({ amount }) => amount)).toEqual([1200.5, 300, 7.5]);
+    expect((await read('amount\n1,200\n300')).problems).toMatchObject([{ code: BAD, line: 2 }]);
+  });
+
+  test('of numbers may have the truth values of German and French spreadsheets', async () => {
+    expect(await columnOf(['WAHR', 'FALSCH', 'VRAI', 'FAUX'], { number: ['x'] })).toEqual([true, false, true, false]);
+  });
+
+  test('without a name is not skipped in silence', async () => {
+    expect((await read(',a,,\n0,1,2,')).notes).toEqual(['Column 3 has no name and is skipped.']);
+  });
+
   test('has the type that the user names', async () => {
     expect(await columnOf(['1.50', 'NA'], { text: ['x'] })).toEqual(['1.50', 'NA']);
     expect(await columnOf(['007', 'x', 'y'], { number: ['x'] })).toEqual([7, BAD, BAD]);
@@ -144,7 +166,18 @@ describe('CSV', () => {
 
   test('does not take a row of sums for a record', async () => {
     expect((await read('shop,amount\na,1\nb,2\nTotal,3')).problems).toMatchObject([{ code: 'RECORD_TOTAL', line: 4 }]);
+    expect((await read('shop;amount\na;-1,5\nb;4\nGesamtergebnis;2,5')).problems).toHaveLength(1);
+    expect((await read('shop,amount\na,1\nb,2\nSubtotal,3\nc,4\nTotal,7')).problems).toHaveLength(1);
     expect((await read('shop,amount\na,1\nTotal,3\nb,2')).problems).toEqual([]);
+  });
+
+  test('keeps a last record that is named Total', async () => {
+    expect((await read('shop,id,amount,label\nShell,1,50,1\nBP,7,70,0\nTotal,9,40,1')).problems).toEqual([]);
+  });
+
+  test('takes no record after an empty line for a header', async () => {
+    for (const text of ['a,b\n\nx,NA\ny,1\nz,2', 'a,b\n\nx,y\n\ny,1\n\nz,2', 'a,b\nw,0\n\nx,y\ny,1\nz,2'])
+      expect((await read(text)).columns.map(({ name }) => name)).toEqual(['a', 'b']);
   });
 
   test('is Windows-1252 if a byte far down shows it', async () => {
@@ -215,6 +248,13 @@ describe('a workbook', () => {
     const { data, lines, problems } = await readFile(fixture('sheets.xlsx'));
     expect([lines[0], data[0]]).toEqual([4, { amount: 1.234, code: '01067', day: '2024-01-31', ok: true }]);
     expect(problems).toMatchObject([6, 7].map((line) => ({ line, column: 2, field: 'amount' })));
+  });
+
+  test('gives codes and times as they are shown, also beside a chart', async () => {
+    expect((await readFile(fixture('formats.xlsx'))).data).toEqual([
+      { postcode: '01067', amount: 7, at: '2024-01-31T08:20:00', time: '08:20:00' },
+      { postcode: '10115', amount: 8, at: '2024-01-31T23:59:59', time: '00:00:00' },
+    ]);
   });
 
   test('gives the sheet that is named', async () => {
@@ -310,6 +350,8 @@ test.each([
     [true, false, true, false, true, null, null, 'RECORD_LABEL'],
   ],
   [{ reject: ['2'] }, [2, '2.0', 1, 'NA'], [true, true, false, null]],
+  [{}, ['WAHR', 'FAUX', '+1'], [true, false, true]],
+  [{ reject: ['+1'] }, [1, -1], [true, false]],
   [{ approve: ['Paid'] }, ['paid', 'late'], [false, true]],
   [{ reject: ['late'], approve: ['paid'] }, ['late', 'paid', '1'], [true, false, 'RECORD_LABEL']],
 ])('with %j, the labels %j mean %j', (flags, labels, meanings) => {
