@@ -58,7 +58,9 @@ export function addModelCommand(program: Command): void {
       'after',
       `\nFeatures are fields (amount, applicant.risk), or one of\n${transformationLines().join('\n')}`,
     )
-    .action((records: string, options: FeaturesOptions) => printFeatures(records, options));
+    .action(async (records: string, options: FeaturesOptions) => {
+      process.exitCode = await printFeatures(records, options);
+    });
 }
 
 function transformationLines(): string[] {

@@ -6,7 +6,7 @@ import { listExtractor } from '../../agent/features/list.ts';
 import { isTextDefault, TRANSFORMATION_CALL } from '../../agent/features/transformations.ts';
 import { LLMModel } from '../../agent/llm/llm-model.ts';
 import { LearnedModel, openModelFile } from '../../node/learning/learned-model.ts';
-import { UsageError } from '../exit.ts';
+import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import type { LabelFlags } from '../table/labels.ts';
 import type { TableFlags } from '../table/options.ts';
 import { errorOf, ProblemSummary } from '../table/problem.ts';
@@ -33,8 +33,11 @@ interface Features {
 /** How a formula begins. A negative number is none. */
 const FORMULA = /^(?:[=@\t\r]|[-+](?![\d.]*$))/;
 
-/** Prints one line of features for each record that has all of them, and its label if there are labels. Throws `RECORD_LABEL`. */
-export async function printFeatures(path: string, options: FeaturesOptions): Promise<void> {
+/**
+ * Prints one line of features for each record that has all of them, and its label if there are labels. The exit code is 2 if a whole row
+ * cannot be read. Throws `RECORD_LABEL`.
+ */
+export async function printFeatures(path: string, options: FeaturesOptions): Promise<ExitCode> {
   const { names, extractor, table } = await (options.model === undefined
     ? listedFeatures(path, options)
     : featuresOfModel(options.model, path, options));
@@ -72,6 +75,7 @@ export async function printFeatures(path: string, options: FeaturesOptions): Pro
     ...fields.lines(),
     ...formulas.lines('with a text that a spreadsheet would run as a formula'),
   ]);
+  return summary.hasBrokenRow ? EXIT.USAGE : EXIT.OK;
 }
 
 /** True if any record has a label. Throws `RECORD_LABEL` before anything is printed. */

@@ -23,7 +23,10 @@ export interface ScoreOptions extends TableFlags, LabelFlags {
 
 type Verdict = ReturnType<typeof verdictText>;
 
-/** Prints `line,p,verdict` for each record, and a summary on standard error. The exit code is 1 if the scores are not as expected. */
+/**
+ * Prints `line,p,verdict` for each record, and a summary on standard error. The exit code is 2 if a whole row or a label cannot be read,
+ * and otherwise 1 if the scores are not as expected.
+ */
 export async function scoreRecords(file: string, path: string, options: ScoreOptions): Promise<ExitCode> {
   const model = await openModelFile(file, { allowOperators: options.allowOperator });
   const { reader, kind } = model;
@@ -66,6 +69,7 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
     ...verdicts.byLabel(),
     ...(expected?.lines() ?? []),
   ]);
+  if (problems.hasBrokenRow) return EXIT.USAGE;
   return expected?.isMet === false ? EXIT.NEGATIVE : EXIT.OK;
 }
 

@@ -43,8 +43,15 @@ export function listed(names: readonly string[]): string {
 export class ProblemSummary {
   readonly #kinds = new Map<string, { readonly first: RowProblem; count: number }>();
   #others = 0;
+  #hasBrokenRow = false;
+
+  /** True if a whole row or a label could not be read, and not only single values. */
+  get hasBrokenRow(): boolean {
+    return this.#hasBrokenRow;
+  }
 
   add(problem: RowProblem): void {
+    this.#hasBrokenRow ||= problem.field === null;
     const key = `${problem.code} ${problem.field}`;
     const kind = this.#kinds.get(key);
     if (kind !== undefined) kind.count += 1;

@@ -57,6 +57,16 @@ describe('pq model score', () => {
     expect((await score(`children\n1\n2\n${word}`, {}, model)).p).toEqual(['0.500000', '0.500000', '1.000000']);
   });
 
+  test.each([
+    ['a cell too many', 'amount,debt\n4000,0\n4,000,0', 2],
+    ['a line that is not JSON', '{"amount":4000}\n{"amount":', 2],
+    ['an unknown label', 'amount,label\n4000,1\n4000,2', 2],
+    ['a value on which the model abstains', 'amount\n4000\nmuch', 0],
+  ])('scores the other rows beside %s, and has its exit code', async (_, table, code) => {
+    const { p, exit } = await score(table);
+    expect([p[0], exit]).toEqual(['0.500000', code]);
+  });
+
   test('counts by the labels that are named', async () => {
     const { stderr } = await score('amount,state\n9000,late\n10,paid', { label: 'state', reject: ['late'] });
     expect(stderr).toContain('of 1 that should be rejected: 1 right');
@@ -83,6 +93,10 @@ describe('pq model features', () => {
   test('keeps leading zeros, and leaves out only the row with NA', async () => {
     const { stdout } = await features('postcode,amount\n01067,5\n10115,NA\n20095,7');
     expect(stdout).toBe('postcode,amount\n01067,5\n20095,7\n');
+  });
+
+  test('exits with 2 after a row that does not fit the header', async () => {
+    expect(await features('a,b\n1,2\n3')).toMatchObject({ stdout: 'a,b\n1,2\n', exit: 2 });
   });
 
   test('keeps a formula as it is, and warns of it', async () => {
