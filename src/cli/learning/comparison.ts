@@ -45,7 +45,7 @@ export async function compare(
   };
   const alone: number[] = [];
   for (const member of members) alone.push(await learn([member]));
-  const together = await learn(members);
+  const together = liars === 0 ? null : await learn(members);
   const liar = members.flat();
   const average =
     liars === 0

@@ -16,3 +16,11 @@ test('a member learns something alone, and a liar spoils the plain average of al
   for (const quality of [...alone, together!]) expect(quality).toBeGreaterThan(0.6);
   expect(average).toBeLessThan(0.5);
 });
+
+test('without a liar, the figure for learning together is left to the network', async () => {
+  const task = await originsTask(1, [], 1);
+  const kernels = loadKernels();
+  const evaluation = new Evaluation(kernels, task.spec, task.members[0].slice(0, 100));
+  const { together } = await compare(kernels, task, evaluation, new AbortController().signal);
+  expect(together).toBeNull();
+});
