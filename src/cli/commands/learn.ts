@@ -87,6 +87,8 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
     const testbed = await Testbed.start(committee, folder, launch);
     try {
       const learned = await new LearningRun(testbed, task).learn(terminal, signal);
+      // The curve has pushed the first warning out of sight.
+      if (read.leftOut[0] !== undefined) terminal.line(`\n${terminal.paint('yellow', harmless(read.leftOut[0]))}`);
       if (svg !== undefined)
         writeFileSync(svg, curveSvg(learned, `${basename(path)}: AUC on ${task.heldOut.length} held-out records`));
       if (json !== undefined)
@@ -102,22 +104,24 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
   });
 }
 
-function describe(terminal: Terminal, path: string, { task, label, columns, unlabelled, notes }: FileTask): void {
+function describe(terminal: Terminal, path: string, read: FileTask): void {
+  const { task, label, columns, unlabelled, notes, leftOut } = read;
   const { members, liars, heldOut, spec } = task;
   const all = [...members.flat(), ...heldOut];
   const rejected = all.filter(({ reject }) => reject).length;
   const name = path === '-' ? 'standard input' : path;
   terminal.line(terminal.paint('bold', harmless(`Learning together from ${name}`)));
   for (const note of notes) terminal.line(harmless(note));
+  for (const warning of leftOut) terminal.line(terminal.paint('yellow', harmless(warning)));
   const skipped = unlabelled === 0 ? '' : `; ${unlabelled} without a label are left out`;
   terminal.line(
     harmless(
       `${plural(all.length, 'record')}; by the column "${label}", ${percent(rejected / all.length)} should be rejected${skipped}.`,
     ),
   );
-  const read = new Set(spec.features.type === 'joined' ? spec.features.parts.map(nameOf) : []);
+  const used = new Set(spec.features.type === 'joined' ? spec.features.parts.map(nameOf) : []);
   const names = (isText: boolean): string =>
-    columns.flatMap((column) => (read.has(column.path) && column.isText === isText ? [column.path] : [])).join(', ');
+    columns.flatMap((column) => (used.has(column.path) && column.isText === isText ? [column.path] : [])).join(', ');
   for (const [kind, list] of [
     ['texts', names(true)],
     ['numbers', names(false)],

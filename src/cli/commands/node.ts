@@ -165,11 +165,11 @@ async function runNode(given: NodeCommandOptions, api: Api | undefined): Promise
     }
     if (options.learn !== undefined) {
       reportStates(node);
-      const lines = await teach(node, options.learn).catch(async (error: unknown) => {
+      const { lines, warnings } = await teach(node, options.learn, options).catch(async (error: unknown) => {
         await node.stop();
         throw error;
       });
-      for (const line of lines) terminal.line(line);
+      for (const line of [...lines, ...warnings]) terminal.line(line);
     }
     return await serve(terminal, node, options.node, options.quiet === true);
   } finally {

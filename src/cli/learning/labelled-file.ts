@@ -7,7 +7,7 @@ import { sha3_256 } from '../../crypto/bytes.ts';
 import type { TrainingItem } from '../../node/learning/private-labels.ts';
 import { UsageError } from '../exit.ts';
 import { type ModelRecord, soundRecords } from '../model/records.ts';
-import type { LabelFlags } from '../table/labels.ts';
+import { type LabelFlags, labelColumnOf } from '../table/labels.ts';
 import { KEPT } from '../table/limits.ts';
 import type { TableFlags } from '../table/options.ts';
 import { listed } from '../table/problem.ts';
@@ -15,23 +15,6 @@ import { openTable, type Table } from '../table/table.ts';
 import { type Column, columnsOf, featuresOf } from './columns.ts';
 import type { LearningTask } from './task.ts';
 
-/** Usual names of the column with the label, in order of preference. */
-const LABEL_NAMES = [
-  'label',
-  'labels',
-  'class',
-  'target',
-  'outcome',
-  'flag',
-  'verdict',
-  'fraud',
-  'is_fraud',
-  'isfraud',
-  'phishing',
-  'spam',
-  'reject',
-  'y',
-];
 const HELD_OUT_SHARE = 0.2;
 /** Minimum number of records of each label for every member, and for the held-out part. */
 const LEAST_OF_LABEL = 10;
@@ -59,6 +42,8 @@ export interface FileTask {
   readonly unlabelled: number;
   /** Lines for the user about how the file was read. */
   readonly notes: readonly string[];
+  /** Warnings about rows that cannot be read. */
+  readonly leftOut: readonly string[];
 }
 
 /** Reads labelled records and divides them among members. Throws `RECORD_…`, with the line if a single line is wrong. */
@@ -69,11 +54,11 @@ export async function readTask(path: string, options: FileOptions): Promise<File
   for (const name of unused) table.require(name);
   const used = table.columns.filter(({ name, type }) => type !== 'other' && name !== label && !unused.includes(name));
   const texts = new Set(used.flatMap(({ name, type }) => (type === 'text' ? [name] : [])));
-  const notes = [...table.notes];
+  const leftOut: string[] = [];
   const reading = { ...options, label, needs: (name: string) => !unused.includes(name) };
-  const records = await Array.fromAsync(soundRecords(table, reading, notes));
+  const records = await Array.fromAsync(soundRecords(table, reading, leftOut));
   const withLabel = records.filter((record) => record.label !== null);
-  const labelled = wellTyped(withLabel, used, notes);
+  const labelled = wellTyped(withLabel, used, leftOut);
   const kind = kindOf(labelled);
   requireTwoLabels(labelled, label);
   const columns = columnsOf(labelled, texts).filter((column) => !unused.includes(column.path));
@@ -104,7 +89,7 @@ export async function readTask(path: string, options: FileOptions): Promise<File
     heldOut: heldOut.map(itemOf),
     rounds: options.rounds,
   };
-  return { task, label, columns, unlabelled: records.length - withLabel.length, notes };
+  return { task, label, columns, unlabelled: records.length - withLabel.length, notes: table.notes, leftOut };
 }
 
 function itemOf({ item, label }: ModelRecord): TrainingItem {
@@ -143,15 +128,9 @@ function requireTwoLabels(records: readonly ModelRecord[], column: string): void
 }
 
 function labelNamed(table: Table, wanted: string | undefined): string {
-  if (wanted !== undefined) {
-    table.require(wanted);
-    return wanted;
-  }
+  const found = labelColumnOf(table, wanted);
+  if (found !== undefined) return found;
   const names = [...table.envelopeNames, ...table.columns.map(({ name }) => name)];
-  for (const usual of LABEL_NAMES) {
-    const found = names.find((name) => name.toLowerCase() === usual);
-    if (found !== undefined) return found;
-  }
   const message = `No column has a usual name for labels, such as label or class: name it with --label. There are: ${listed(names)}.`;
   throw new UsageError('RECORD_LABEL', message, { names });
 }

@@ -7,13 +7,25 @@ import type { Node } from '../../node/node.ts';
 import { encodeState } from '../../protocol/proofs/model-state.ts';
 import { UsageError } from '../exit.ts';
 import { DEFAULT_LABEL, readingFor, soundRecords } from '../model/records.ts';
-import { integer } from '../options.ts';
+import { collect, integer } from '../options.ts';
+import { labelColumnOf } from '../table/labels.ts';
 import { KEPT } from '../table/limits.ts';
+import type { DecimalMark } from '../table/numbers.ts';
+import { decimalMarkNamed } from '../table/options.ts';
 import { openTable } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
 import { harmless } from '../ui/terminal.ts';
 
-export interface MemberOptions {
+/** How the table of `--learn` is read: as with `--label`, `--reject`, `--approve`, `--decimal` and `--sheet` of `pq learn`. */
+interface ReadingOptions {
+  readonly learnLabel?: string;
+  readonly learnReject?: readonly string[];
+  readonly learnApprove?: readonly string[];
+  readonly learnDecimal?: DecimalMark;
+  readonly learnSheet?: string;
+}
+
+export interface MemberOptions extends ReadingOptions {
   /** File with labelled records. */
   readonly learn?: string;
   readonly learnRounds?: number;
@@ -35,6 +47,11 @@ export function addMember(command: Command): Command {
       '--learn <file>',
       'table of labelled records to learn from; the gradients that it sends can reveal them (docs/learning.md)',
     )
+    .option('--learn-label <name>', 'column with its labels; default: by its name')
+    .option('--learn-reject <value>', 'label of records to reject; may be given several times', collect(String), [])
+    .option('--learn-approve <value>', 'label of records to approve; may be given several times', collect(String), [])
+    .option('--learn-decimal <mark>', 'its decimal mark: point or comma', decimalMarkNamed)
+    .option('--learn-sheet <name>', 'its sheet, if a workbook has several tables')
     .option('--learn-rounds <n>', 'stop learning after this round', integer('learn-rounds', 1, MAX_ROUNDS))
     .option('--lie', 'send -10 times its gradients, to see that the others learn all the same');
 }
@@ -46,17 +63,29 @@ export function learningOf({ learn, learnRounds, lie = false }: MemberOptions): 
   return { lies: lie, ...(learnRounds !== undefined && { lastRound: learnRounds }) };
 }
 
-/** Gives the node the records of a file. Returns lines that tell of them. Throws `RECORD_…`. */
-export async function teach(node: Pick<Node, 'sharedModels' | 'teach'>, file: string): Promise<string[]> {
+/** Gives the node the records of a file. Returns lines that tell of them, and warnings about rows that are left out. Throws `RECORD_…`. */
+export async function teach(
+  node: Pick<Node, 'sharedModels' | 'teach'>,
+  file: string,
+  options: ReadingOptions = {},
+): Promise<{ lines: string[]; warnings: string[] }> {
+  const { learnReject: reject = [], learnApprove: approve = [], learnDecimal: decimal, learnSheet: sheet } = options;
   const kinds = new Set(node.sharedModels().map(({ spec }) => spec.kind));
   const fields = node.sharedModels().flatMap(({ spec }) => fieldsOf(spec.features));
   const { expects, needs } = readingFor(fields);
-  const table = await openTable(file, { expects, limits: KEPT });
-  const notes = [...table.notes];
+  const table = await openTable(file, { expects, limits: KEPT, ...(decimal && { decimal }), ...(sheet && { sheet }) });
+  const reading = {
+    label: labelColumnOf(table, options.learnLabel) ?? DEFAULT_LABEL,
+    reject,
+    approve,
+    prefix: '--learn-',
+    needs,
+  };
+  const leftOut: string[] = [];
   const labels: boolean[] = [];
   for (const kind of kinds) {
     // The node must get all records at once. Otherwise it would begin to learn from the top of the file alone.
-    const records = await Array.fromAsync(soundRecords(table, { kind, label: DEFAULT_LABEL, needs }, notes));
+    const records = await Array.fromAsync(soundRecords(table, { ...reading, kind }, leftOut));
     for (const { item, label } of records)
       if (label !== null && node.teach({ kind: item.kind, data: item.data, reject: label }) > 0) labels.push(label);
   }
@@ -64,7 +93,7 @@ export async function teach(node: Pick<Node, 'sharedModels' | 'teach'>, file: st
     const told = `it learns from ${plural(labels.length, 'labelled record')}; its gradients can reveal them to the other members`;
     const hasBoth = new Set(labels).size === 2;
     const waits = hasBoth ? [] : ['all of them have the same label: it cannot begin before it has some of the other'];
-    return [told, ...waits, ...new Set(notes.map(harmless))];
+    return { lines: [told, ...waits, ...table.notes.map(harmless)], warnings: [...new Set(leftOut.map(harmless))] };
   }
   const message = `No record of ${file} has a label and ${fields.map(fieldText).join(', ') || 'a shared model to learn for'}: name the columns so.`;
   throw new UsageError('RECORD_LEARN', message, { file });

@@ -102,7 +102,7 @@ function refusalOf(item: ProposalData, line: number): RowProblem[] {
  */
 export async function* soundRecords(table: Table, options: RecordOptions, notes: string[]): AsyncIterable<ModelRecord> {
   const summary = new ProblemSummary();
-  let skipped = 0;
+  let [skipped, rejected] = [0, 0];
   let first: RowProblem | undefined;
   for await (const { item, line, label, problems, labelProblem } of recordsOf(table, options)) {
     const [problem] = problems;
@@ -111,6 +111,10 @@ export async function* soundRecords(table: Table, options: RecordOptions, notes:
     if (problem === undefined) yield { item, line, label };
     else if (++skipped > MAX_SKIPPED_SHARE * table.count) throw errorOf(first ?? problem);
     else summary.add(problem);
+    if (problem !== undefined && label === true) rejected += 1;
   }
-  if (skipped > 0) notes.push(`Left out: ${skipped} of ${table.count} rows, which cannot be read.`, ...summary.lines());
+  // Records to reject are often rare, so a few rows can be most of them.
+  const share = rejected === 0 ? '' : ` At least ${rejected} of them should be rejected.`;
+  if (skipped > 0)
+    notes.push(`Left out: ${skipped} of ${table.count} rows, which cannot be read.${share}`, ...summary.lines());
 }

@@ -13,6 +13,7 @@ import { UsageError } from '../exit.ts';
 import { readTextSync } from '../files.ts';
 import { addSpelling, endpoint, integer } from '../options.ts';
 import { DEFAULT_RETAIN_BYTES, retainedBytes } from '../retention.ts';
+import { decimalMarkNamed } from '../table/options.ts';
 import { TIMEOUT_PHASE_OPTION } from '../time-options.ts';
 
 interface Setting {
@@ -67,6 +68,15 @@ export const SETTINGS = {
     example: 'labels.csv',
     parse: anyText,
   },
+  learnLabel: { what: 'column with the labels to learn from; default: by its name', example: 'state', parse: anyText },
+  learnReject: { what: 'labels of records to reject (docs/files.md)', example: 'late', parse: anyText, isList: true },
+  learnApprove: { what: 'labels of records to approve', example: 'paid', parse: anyText, isList: true },
+  learnDecimal: {
+    what: 'decimal mark of the table to learn from: point or comma',
+    example: 'comma',
+    parse: decimalMarkNamed,
+  },
+  learnSheet: { what: 'sheet to learn from, if a workbook has several tables', example: 'Loans', parse: anyText },
   passwordFile: { what: 'file with the password of the keystore', example: '/run/secrets/keystore', parse: anyText },
   signer: { what: `how signatures are made: ${SIGNERS.join(' or ')}`, example: 'openssl', parse: signerNamed },
   retain: {

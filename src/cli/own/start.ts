@@ -89,11 +89,12 @@ async function start(options: StartOptions): Promise<ExitCode> {
       log({ level: 'warn', code: 'NOT_A_MEMBER', message });
     }
     if (settings.learn !== undefined) {
-      const lines = await teach(node, settings.learn).catch(async (error: unknown) => {
+      const { lines, warnings } = await teach(node, settings.learn, settings).catch(async (error: unknown) => {
         await node.stop();
         throw error;
       });
       for (const message of lines) log({ level: 'info', code: 'LEARNING', message });
+      for (const message of warnings) log({ level: 'warn', code: 'LEARNING', message });
     }
     const stop = (): void => void node.stop();
     process.once('SIGINT', stop).once('SIGTERM', stop);

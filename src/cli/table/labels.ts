@@ -4,25 +4,59 @@ import type { Json } from '../../app/record-format.ts';
 import { UsageError } from '../exit.ts';
 import { isMissing, truthOf } from './numbers.ts';
 import { type Place, problemAt, quoted, type RowProblem } from './problem.ts';
+import type { Table } from './table.ts';
 
 export interface LabelFlags {
   /** Labels of records to reject. Without `approve`, all other labels approve. */
   readonly reject?: readonly string[];
   /** Labels of records to approve. Without `reject`, all other labels reject. */
   readonly approve?: readonly string[];
+  /** How the names of these two options begin, for messages. Default: `--`. */
+  readonly prefix?: string;
 }
 
 /** True: should be rejected. Null: the record has no label. */
 export type LabelReader = (value: Json | undefined, place: Place) => boolean | null | RowProblem;
 
+/** Usual names of the column with the label, in order of preference. */
+const LABEL_NAMES = [
+  'label',
+  'labels',
+  'class',
+  'target',
+  'outcome',
+  'flag',
+  'verdict',
+  'fraud',
+  'is_fraud',
+  'isfraud',
+  'phishing',
+  'spam',
+  'reject',
+  'y',
+];
+
+/** The column with the labels: the one that is named, or one with a usual name. Throws `RECORD_HEADER`. */
+export function labelColumnOf(table: Table, wanted: string | undefined): string | undefined {
+  if (wanted !== undefined) {
+    table.require(wanted);
+    return wanted;
+  }
+  const names = [...table.envelopeNames, ...table.columns.map(({ name }) => name)];
+  return LABEL_NAMES.flatMap((usual) =>
+    table.has(usual) ? [usual] : names.filter((name) => name.toLowerCase() === usual),
+  )[0];
+}
+
 /** Without flags, the labels are the usual words, which also name the classes of models. Throws `USAGE_LABEL`. */
 export function labelReader(flags: LabelFlags): LabelReader {
-  const { reject = [], approve = [] } = flags;
-  const advice = flags.reject === undefined ? '' : ', or name your labels with --reject and --approve';
+  const { reject = [], approve = [], prefix = '--' } = flags;
+  const options = `${prefix}reject and ${prefix}approve`;
+  const advice = flags.reject === undefined ? '' : `, or name your labels with ${options}`;
   const [rejected, approved] = [new Set(reject.map(wordOf)), new Set(approve.map(wordOf))];
   const [both] = rejected.intersection(approved);
   if (both !== undefined)
-    throw new UsageError('USAGE_LABEL', `--reject and --approve both name ${quoted(both)}: give it to one of them.`);
+    throw new UsageError('USAGE_LABEL', `${options} both name ${quoted(both)}: give it to one of them.`);
   return (value, place) => {
     const text = typeof value === 'object' && value !== null ? JSON.stringify(value) : String(value ?? '');
     const word = wordOf(text);

@@ -1,8 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { SharedModel } from '../../../src/app/learning/shared-model.ts';
 import { teach } from '../../../src/cli/learning/member.ts';
+import { parseSettings } from '../../../src/cli/own/settings.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { ORIGINS } from '../../../src/node/devnet.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
@@ -11,7 +12,7 @@ test('a member whose records all have the same label says why it does not begin 
   const file = join(temporaryDirectory(), 'labels.csv');
   const node = { sharedModels: () => [new SharedModel(loadKernels(), ORIGINS)], teach: () => 1 };
   writeFileSync(file, 'origin,label\na.example,1\nb.example,1\n');
-  expect(await teach(node, file)).toEqual([
+  expect((await teach(node, file)).lines).toEqual([
     expect.stringContaining('2 labelled records'),
     expect.stringContaining('same label'),
   ]);
@@ -28,4 +29,32 @@ test('a member gets all records of a long file before a learning round can begin
   };
   await teach({ sharedModels: () => [new SharedModel(loadKernels(), ORIGINS)], teach: count }, file);
   expect(await nextTurn).toBe(20_001);
+});
+
+describe('a member reads its table as pq learn does', () => {
+  const features = { type: 'bins', fields: [{ name: 'amount', edges: [0, 1000, 2000], decimals: 0 }] };
+  async function taught(text, options) {
+    const file = join(temporaryDirectory(), 'labels.csv');
+    writeFileSync(file, text);
+    const items = [];
+    const sharedModels = () => [{ spec: { kind: 'loan', features } }];
+    const { warnings } = await teach({ sharedModels, teach: (item) => items.push(item) }, file, options);
+    return { warnings, items: items.map(({ data, reject }) => [data.amount, reject]) };
+  }
+
+  test('with the labels and the decimal mark of its settings', async () => {
+    const given = { learnLabel: 'state', learnReject: 'late', learnDecimal: 'comma' };
+    const settings = parseSettings(Object.entries(given).map(([name, value]) => ({ name, values: [value] })));
+    const { items } = await taught('amount;state\n1.200;late\n300;paid', settings);
+    expect(items.flat()).toEqual([1200, true, 300, false]);
+  });
+
+  test('finds a column with a usual name, and names its own options for unknown labels', async () => {
+    await expect(taught('amount,Class\n1,late')).rejects.toThrow('--learn-reject and --learn-approve');
+  });
+
+  test('warns of rows that are left out, and counts those to reject', async () => {
+    const { warnings } = await taught(`amount,label\n${'5,0\n'.repeat(30)}6,1\n$900,1`);
+    expect(warnings[0]).toMatch(/1 of 32 rows.*At least 1 of them should be rejected/);
+  });
 });
