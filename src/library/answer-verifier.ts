@@ -41,6 +41,11 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** The fields of an answer that make its id. */
 const SUBMISSION_FIELDS = ['record', 'salt', 'expiryMs', 'expireTime'];
+/** The fields of an answer that speak of a decision. */
+export const DECISION_FIELDS = ['id', 'state', 'accepted', 'decision', 'reason', 'confidence', 'execution', 'record'];
+const CHECKED_NAMES = new Map(
+  [...DECISION_FIELDS, ...SUBMISSION_FIELDS, 'commit', 'verified', 'proof'].map((name) => [folded(name), name]),
+);
 
 /** The id of a record's proposal in a chain with these rules. Throws `RECORD_…` for a record that no node takes. */
 export function idOf(kernels: Kernels, rules: DecisionRules, { record, salt, expiryMs }: Submission): string {
@@ -67,7 +72,7 @@ export class AnswerVerifier extends Verifier {
    * the proof, and the codes of {@link Verifier.verifyProof}.
    */
   async verifyAnswer(answer: object, expected: ExpectedAnswer = {}): Promise<VerifiedAnswer> {
-    const said = withoutEmpty(answer);
+    const said = fieldsOf(answer);
     const proof = bytesOf(said.proof);
     if (proof === undefined || proof.length === 0) {
       throw new PqError(
@@ -96,7 +101,7 @@ export class AnswerVerifier extends Verifier {
    * @internal
    */
   recordOf(id: string, answer: object, expected?: JsonRecord): JsonRecord | undefined {
-    const said = withoutEmpty(answer);
+    const said = fieldsOf(answer);
     const shown = said.record === undefined ? undefined : (withoutEmpty(said.record) as unknown as JsonRecord);
     if (shown !== undefined && !this.#hashesTo(id, shown, said)) {
       const message =
@@ -143,6 +148,32 @@ export function provedOutcome({ decision: decided, commit }: VerifiedDecision): 
     ...(isApproved && { execution: receiptName(receipt) }),
     verified: true,
   };
+}
+
+/** The name under which a field is checked. The schema has `expire_time`, and parsers such as Go's read `Accepted` as `accepted`. */
+export function checkedName(name: string): string {
+  return CHECKED_NAMES.get(folded(name)) ?? name;
+}
+
+function folded(name: string): string {
+  return name
+    .normalize('NFKC')
+    .toUpperCase()
+    .replace(/[\s_\p{Cf}-]/gu, '');
+}
+
+/** The fields that say something, by {@link checkedName}. Throws `PROOF_MISMATCH` if one is there in two spellings. */
+export function fieldsOf(answer: object): Fields {
+  const fields = new Map<string, unknown>();
+  for (const [name, value] of Object.entries(withoutEmpty(answer))) {
+    const field = checkedName(name);
+    if (fields.has(field)) {
+      const message = `The answer has the field "${field}" in two spellings: do not use this answer.`;
+      throw new PqError('PROOF_MISMATCH', message, { field });
+    }
+    fields.set(field, value);
+  }
+  return Object.fromEntries(fields);
 }
 
 /** Some gRPC tools print fields that are not set: as null, as an empty text or as an empty list. Such a field says nothing. */

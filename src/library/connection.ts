@@ -36,7 +36,7 @@ const PAUSE_MAX_MS = 2_000;
 export const PASSING =
   /^(?:API_UNREACHABLE|NODE_STARTING|NODE_STOPPED|NODE_NOT_SIGNING|NODE_BUSY|RATE_LIMITED|MEMPOOL_FULL|PROPOSAL_UNKNOWN)$/;
 /** Codes of an invalid proof. Another node may have a valid one. */
-export const UNPROVEN = /^(?:PROOF_|CERTIFICATE_|SSZ_|LEAF_|MODEL_STATE$)/;
+export const UNPROVEN = /^(?:PROOF_|CERTIFICATE_|CLOSING_|SSZ_|LEAF_|MODEL_STATE$)/;
 
 interface JsonStatus {
   readonly chainId: string;

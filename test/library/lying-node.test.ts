@@ -78,6 +78,11 @@ const CHANGED = [
   ['the reason', { ...GOOD, reason: 'POOLED' }],
   ['the confidence', { ...GOOD, confidence: 1 }],
   ['the commit', { ...GOOD, commit: '8' }],
+  ['accepted, in another spelling beside the true one', { ...BAD, Accepted: true }],
+  ['accepted, in another spelling alone', { ...BAD, accepted: undefined, ACCEPTED: true }],
+  ['the decision, with a long s', { ...BAD, 'deci\u017fion': 'APPROVED' }],
+  ['the record, in another spelling', { ...GOOD, Record: { ...GOOD.record, data: { amount: 5_000_000 } } }],
+  ['the expiry, in another spelling', { ...GOOD, expire_time: '2030-01-01T00:00:00Z' }],
 ];
 
 describe('pq verify', () => {
@@ -98,6 +103,7 @@ describe('pq verify', () => {
     ['the state', { ...GOOD, state: 'PENDING' }],
     ['the proof, for that of another record', { ...BAD, proof: GOOD.proof }],
     ['the proof, for a certificate', { ...GOOD, proof: base64(encodeCertificate(commit.certificate)) }],
+    ['a certificate, beside a decision', { Decision: 'APPROVED', proof: toHex(encodeCertificate(commit.certificate)) }],
     ['the commit of a certificate', { commit: 8, certificate: toHex(encodeCertificate(commit.certificate)) }],
   ])('refuses an answer after a change of %s', async (_, answer) => {
     expect(await verify(answer)).toMatchObject({ verified: false, code: 'PROOF_MISMATCH' });
@@ -106,6 +112,29 @@ describe('pq verify', () => {
   it('refuses a field that is there twice, also in another spelling', async () => {
     const text = JSON.stringify(GOOD).replace('"amount"', '"\\u0061mount":5000000,"amount"');
     expect(await verifyWithGenesis(Buffer.from(text), genesis)).toMatchObject({ code: 'CERTIFICATE_FILE' });
+  });
+
+  it.each(['5000.0000000000000001', '4999.99999999999999999', '5.0000000000000000001e3'])(
+    'refuses the amount %s, which parsing turns into the decided one',
+    async (amount) => {
+      const text = JSON.stringify(GOOD).replace('"amount":5000', `"amount":${amount}`);
+      expect(await verifyWithGenesis(Buffer.from(text), genesis)).toMatchObject({ code: 'PROOF_MISMATCH' });
+    },
+  );
+
+  it.each(['5000.0', '5e3', '5.000000000000000000E+03', '0.5e4'])('takes the amount 5000 as %s', async (amount) => {
+    const own = `"amount":${amount}}},"ns":12345678901234567891`;
+    const text = JSON.stringify(GOOD).replace('"amount":5000}}', own);
+    expect(await verifyWithGenesis(Buffer.from(text), genesis)).toMatchObject({ verified: true });
+  });
+
+  it('takes the field names of the schema, as gRPC tools can print them', async () => {
+    const report = await verify({ ...GOOD, expireTime: undefined, expire_time: GOOD.expireTime });
+    expect(report).toMatchObject({ verified: true, record: GOOD.record, unchecked: ['votes'] });
+  });
+
+  it.each([undefined, ''])('says how to get the proof if it is %j', async (proof) => {
+    expect((await verify({ ...GOOD, proof })).reason).toContain('"proof": true');
   });
 
   it.each(['utf8', 'utf16le'])('reads an answer that Windows has saved as %s', async (encoding) => {

@@ -5,7 +5,7 @@ import { receiptName } from '../../app/application.ts';
 import { recordText } from '../../app/record-format.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { AnswerVerifier, type VerifiedAnswer } from '../../library/answer-verifier.ts';
+import { AnswerVerifier, DECISION_FIELDS, fieldsOf, type VerifiedAnswer } from '../../library/answer-verifier.ts';
 import { EPOCH_CHAIN_FIXED_BYTES } from '../../protocol/proofs/epoch-chain.ts';
 import { MODEL_PROOF_FIXED_BYTES } from '../../protocol/proofs/model-proof.ts';
 import type { Hallucination } from '../../protocol/proofs/model-state.ts';
@@ -19,6 +19,7 @@ import {
 import { MAX_CHAIN_BYTES } from '../epochs.ts';
 import { EXIT, type ExitCode } from '../exit.ts';
 import { readBounded } from '../files.ts';
+import { requireOneReading } from '../json-reading.ts';
 import { readGenesis } from '../network.ts';
 import { confidence as sure } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
@@ -26,8 +27,6 @@ import { harmless, Terminal } from '../ui/terminal.ts';
 /** Errors that a chain of epochs, or a newer chain, may solve. */
 const OTHER_EPOCH = new Set(['CERTIFICATE_EPOCH', 'EVIDENCE_EPOCH']);
 const MAX_CERTIFICATE_BYTES = 4 * 1024 * 1024;
-/** JSON with one of these fields speaks of a decision, so it needs the proof of this decision. */
-const DECISION_FIELDS = ['id', 'state', 'accepted', 'decision', 'execution', 'record'];
 
 /** The bytes of a certificate or proof, and the other fields of the file if it is JSON. */
 interface Content {
@@ -206,29 +205,15 @@ function jsonContent(text: string): Content {
   } catch (cause) {
     throw new PqError('CERTIFICATE_FILE', 'The file begins like JSON and is not.', {}, cause);
   }
-  requireUniqueNames(text);
-  const all = value as Content['fields'];
-  const { [all.proof == null ? 'certificate' : 'proof']: field, ...fields } = all;
-  if (typeof field !== 'string')
-    throw new PqError('CERTIFICATE_FILE', 'The JSON has no field "certificate" or "proof" in hex or base64.');
-  return { bytes: fromField(field), fields };
-}
-
-/** Of two fields with one name, the check would see the last, and a reader perhaps the first. `json` is valid. Throws `CERTIFICATE_FILE`. */
-function requireUniqueNames(json: string): void {
-  const open: Set<string>[] = [];
-  for (const [token, text, colon] of json.matchAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}]/g)) {
-    if (token === '{') open.push(new Set());
-    else if (token === '}') open.pop();
-    if (colon === undefined) continue;
-    const [names, name] = [open.at(-1)!, JSON.parse(text!) as string];
-    if (names.has(name))
-      throw new PqError(
-        'CERTIFICATE_FILE',
-        `The JSON has the field ${text!.slice(0, 80)} twice: do not use this file.`,
-      );
-    names.add(name);
+  requireOneReading(text);
+  const all = fieldsOf(value as object);
+  const { [all.proof === undefined ? 'certificate' : 'proof']: field, ...fields } = all;
+  if (typeof field !== 'string') {
+    const message =
+      'The JSON has no field "certificate" or "proof" in hex or base64: call Get with "proof": true once the state is FINAL.';
+    throw new PqError('CERTIFICATE_FILE', message);
   }
+  return { bytes: fromField(field), fields };
 }
 
 /** Hex, or base64 as in the answers of a node's API. */
