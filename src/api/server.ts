@@ -1,5 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { ServiceImpl } from '@connectrpc/connect';
+import { type DescMessage, fromBinary, type MessageShape, toBinary } from '@bufbuild/protobuf';
+import { type Empty, EmptySchema } from '@bufbuild/protobuf/wkt';
+import type { ConnectRouter, ServiceImpl } from '@connectrpc/connect';
 import { connectNodeAdapter } from '@connectrpc/connect-node';
 import { PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
@@ -34,6 +36,7 @@ export interface Api {
 }
 
 const HOST = '127.0.0.1';
+const BINARY_TYPE = /^application\/(?:grpc|grpc-web|(?:[a-z-]+\+)?proto)$/i;
 const MAX_TIMER_MS = 2 ** 31 - 1;
 /** The larger units of the header `grpc-timeout`. */
 const UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000 };
@@ -138,13 +141,36 @@ function connectHandler(service: DecisionsService, log: Log): Handler {
     }
   };
   const jsonOptions = { ignoreUnknownFields: false, textDecoder: { decode } };
-  return connectNodeAdapter({
-    routes: (router) => void router.service(Decisions, implementation),
-    fallback: (request, response) =>
-      refuse(request as IncomingMessage, response as ServerResponse, toConnectError(unknownPath, log)),
-    readMaxBytes: MAX_REQUEST_BYTES,
-    jsonOptions,
+  const handlerOf = (routes: (router: ConnectRouter) => void): Handler =>
+    connectNodeAdapter({
+      routes,
+      fallback: (request, response) =>
+        refuse(request as IncomingMessage, response as ServerResponse, toConnectError(unknownPath, log)),
+      readMaxBytes: MAX_REQUEST_BYTES,
+      jsonOptions,
+    });
+  const typed = handlerOf((router) => router.service(Decisions, implementation));
+  // Connect calls a binary message that it cannot read an internal error. As `Empty`, a message reaches our code with its fields unread.
+  const binary = handlerOf((router) => {
+    // The types are those of `Get`, but every method takes one message.
+    for (const method of Decisions.methods as (typeof Decisions.method.get)[]) {
+      const call = implementation[method.localName as 'get'];
+      router.rpc({ ...method, input: EmptySchema }, (unread, context) =>
+        call(readBinary(method.input, unread, log), context),
+      );
+    }
   });
+  return (request, response) =>
+    (BINARY_TYPE.test(request.headers['content-type'] ?? '') ? binary : typed)(request, response);
+}
+
+function readBinary<Input extends DescMessage>(input: Input, unread: Empty, log: Log): MessageShape<Input> {
+  try {
+    return fromBinary(input, toBinary(EmptySchema, unread));
+  } catch (cause) {
+    const message = `The message is no ${input.name} with UTF-8 texts: encode it by pq.proto, and its texts as UTF-8.`;
+    throw toConnectError(new PqError('API_JSON', message, {}, cause), log);
+  }
 }
 
 /** A timer cannot wait so long, and would end the call at once. */

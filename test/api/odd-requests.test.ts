@@ -1,5 +1,7 @@
 import { gzipSync } from 'node:zlib';
-import { createClient } from '@connectrpc/connect';
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { EmptySchema } from '@bufbuild/protobuf/wkt';
+import { Code, createClient } from '@connectrpc/connect';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { expect, it, onTestFinished } from 'vitest';
 import { Decisions } from '../../src/api/gen/pq/v1/pq_pb.ts';
@@ -27,6 +29,20 @@ it('JSON that is not UTF-8 is refused on every path', async () => {
     const answer = await ask(`${api.url}/pq.v1.Decisions/Propose`, { method: 'POST', headers, body });
     expect([answer.status, answer.headers['pq-code']]).toEqual([400, 'API_JSON']);
   }
+});
+
+it('a binary message whose text is not UTF-8 is refused with the same code', async () => {
+  const { api, grpc } = await servedNode();
+  const { input } = Decisions.method.propose;
+  const body = toBinary(input, create(input, { record: { kind: 'loan', key: 'M?ller-1', data: {} } }));
+  body[body.indexOf('?'.charCodeAt(0))] = 0xfc;
+  const headers = { 'content-type': 'application/proto' };
+  const answer = await ask(`${api.url}/pq.v1.Decisions/Propose`, { method: 'POST', headers, body });
+  expect([answer.status, answer.headers['pq-code']]).toEqual([400, 'API_JSON']);
+  // The client sends unknown fields as they are.
+  const { $unknown } = fromBinary(EmptySchema, body);
+  const error = await grpc.propose(Object.assign(create(input), { $unknown })).catch((thrown) => thrown);
+  expect([error.code, error.metadata.get('pq-code')]).toEqual([Code.InvalidArgument, 'API_JSON']);
 });
 
 it('a call may have a deadline of minutes or of years', async () => {
