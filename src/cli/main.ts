@@ -86,6 +86,7 @@ async function main(): Promise<void> {
 // The reader of the output may go away, as `head` does. A command that has no exit code by then has not finished its work.
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (error: NodeJS.ErrnoException) => {
+    if (stream === process.stdout && error.code !== 'EPIPE') reportError(error, process.env);
     process.exit(error.code === 'EPIPE' ? (process.exitCode ?? EXIT.NEGATIVE) : EXIT.NEGATIVE);
   });
 }
