@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { parse } from 'csv-parse/sync';
@@ -121,6 +121,46 @@ it('an interrupted run keeps the id of every row that was sent, and the next run
   expect(second.rows.map(({ id }) => id)).toEqual(expect.arrayContaining(sent));
 });
 
+it.each([
+  ['in an id', 30],
+  ['in its last cell', -3],
+  ['before its line break', -1],
+])('the next run takes over the rows of a killed run whose last row is torn %s', async (name, cut) => {
+  const { run, out, folder } = tableOf(loans(`ü;${name}`, 7));
+  const { written } = await run({ key: 'ref' });
+  const lines = written.split(/(?<=\n)/);
+  const partial = `${out}.${process.pid}.partial`;
+  const torn = lines.slice(0, 5).join('') + lines[5].slice(0, cut);
+  // The run before the killed one knew only the later rows.
+  writeFileSync(out, lines.map((line, i) => (i > 0 && i < 5 ? line.replace(/,[0-9a-f]{64}/, ',') : line)).join(''));
+  writeFileSync(partial, torn);
+  const asked = [];
+  const api = await proxy((method, _, pass) => asked.push(method) && pass());
+  expect((await run({ key: 'ref', api: [api] })).written).toBe(written);
+  expect(asked).not.toContain('ProposeMany');
+  expect(readdirSync(folder).sort()).toEqual(['decisions.csv', 'genesis.json', 'loans.csv']);
+});
+
+it('a table without keys that changes during a run is not approved a second time', async () => {
+  const { run, file } = tableOf(`ref,amount,note\n${`k,1,${'x'.repeat(200)}\n`.repeat(3000)}`);
+  const api = await proxy(async (method, { records }, pass) => {
+    if (method !== 'ProposeMany') return pass();
+    appendFileSync(file, 'k,2,late\n');
+    return { results: records.map(() => ({ code: 'KIND_UNJUDGED' })) };
+  });
+  const { code, said } = await run({ api: [api] });
+  expect(code).toBe(1);
+  expect(said).toMatch(/FILE_CHANGED.*Put the old table back/s);
+  expect((await run()).code).toBe('FILE_OUT');
+});
+
+it('a kind for which no model is made is named before anything is sent', async () => {
+  const { run } = tableOf(readFileSync(join(EXAMPLES, 'loans.csv')));
+  const { code, said } = await run({ kind: 'lone', model: join(EXAMPLES, 'loan.json') });
+  expect(code).toBe(1);
+  expect(said).toMatch(/^No model is made for the kind lone, only for loan/);
+});
+
 it('rate limits, lost answers, timeouts and a new epoch lose no row', async () => {
   const refusals = ['RATE_LIMITED', 'NODE_BUSY', 'PROPOSAL_EXPIRY_FAR'];
   const expiries = ['TIMEOUT', 'EPOCH'];
@@ -163,10 +203,11 @@ it('a row that was changed after its approval is refused, and names the approved
 });
 
 it('keys keep their spelling and cannot become formulas, and the label is not sent', async () => {
-  const { run } = tableOf('ref,amount,label\n=1+1,1,fraud\n007,2,ok\n1.10,3,ok\n"@a,\nb",4,ok\n');
+  const { run } = tableOf('ref,amount,label\n=1+1,1,fraud\n007,2,ok\n1.10,3,ok\n"@a,\nb",4,ok\na;=1,5,ok\n');
   judged.length = 0;
   const { rows, said, written } = await run({ key: 'ref' });
-  expect(rows.map(({ key }) => key)).toEqual(["'=1+1", '007', '1.10', "'@a,\nb"]);
+  expect(rows.map(({ key }) => key)).toEqual(["'=1+1", '007', '1.10', "'@a,\nb", 'a;=1']);
+  expect(written).toContain('\n"a;=1",');
   expect(judged).toContainEqual({ ref: '=1+1', amount: 1 });
   expect(said).toContain('The column label is not sent');
   expect((await run({ key: 'ref' })).written).toBe(written);
@@ -194,7 +235,8 @@ it('nothing is sent if a row is bad, and each kind of problem is named with its 
 it('--out replaces neither the input, nor a foreign file, nor the decisions on another table', async () => {
   const { run, file, out, folder } = tableOf(loans('h', 2));
   symlinkSync(file, join(folder, 'link.csv'));
-  for (const path of [file, join(folder, 'link.csv'), folder, join(folder, 'genesis.json')]) {
+  writeFileSync(join(folder, 'notes'), 'my notes');
+  for (const path of [file, join(folder, 'link.csv'), folder, join(folder, 'notes'), join(folder, 'new.xlsx')]) {
     expect((await run({ out: path })).code).toBe('FILE_OUT');
   }
   const { written } = await run();

@@ -1,9 +1,12 @@
 /** `pq propose`: a table goes in, and a certified decision on each row comes out. */
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import type { Field } from '../../agent/features/fields.ts';
 import { ANY_KIND } from '../../agent/proposals.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
+import { requireFolderOf } from '../files.ts';
 import { DEFAULT_LABEL, readingFor } from '../model/records.ts';
 import { collect, integer } from '../options.ts';
 import { OutputFile, printedOutput } from '../propose/output.ts';
@@ -17,6 +20,7 @@ import { plural } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+const RUN_AGAIN = 'Run the same command again to continue: no row is approved twice.';
 
 interface ProposeOptions extends TableFlags, TargetOptions {
   readonly kind?: string;
@@ -95,10 +99,15 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
   const target = await findTarget(options);
   const models = options.model === undefined ? await readingsOf(target.models, say) : [await readingOf(options.model)];
   const records = await readRecords(file, options, models, say);
+  await out?.recover();
   await out?.requireOf(records);
   const network = await reachTarget(target);
   if (network.verifier === null)
     say('No proof is checked, so the decisions are the word of the node: give --genesis FILE.');
+  if (options.proofs !== undefined) {
+    mkdirSync(options.proofs, { recursive: true });
+    requireFolderOf(join(options.proofs, 'ID.json'));
+  }
   around.onSending?.();
   const output = out?.open() ?? printedOutput(print);
   const run = {
@@ -109,13 +118,21 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
     proofs: options.proofs,
     patienceMs: 1000 * options.wait,
   };
-  const report = await proposeAll(records, network, run).catch((error: unknown) => {
-    const kept = output.close(false);
-    if (kept !== undefined) say(`The rows up to this error are in ${kept}.`);
-    throw error;
-  });
-  output.close(true);
-  return printReport(say, report, records.count, network, out === undefined ? undefined : options.out);
+  try {
+    const report = await proposeAll(records, network, run).catch((error: unknown) => {
+      output.close(false);
+      throw error;
+    });
+    output.close(true);
+    return printReport(say, report, records.count, network, out === undefined ? undefined : options.out);
+  } catch (error) {
+    // Exit code 2 would say that nothing was sent.
+    say(errorLine(error));
+    const isChanged = isPqError(error, 'FILE_CHANGED') && options.key === undefined;
+    const advice = isChanged ? 'Put the old table back first: a changed one gets new keys.' : RUN_AGAIN;
+    say(`Some rows may be approved already. ${advice}`);
+    return EXIT.NEGATIVE;
+  }
 }
 
 /** Throws `USAGE_KIND`, and the errors of the table and its rows. */
@@ -128,6 +145,9 @@ async function readRecords(
   const { key, sheet, label = DEFAULT_LABEL } = options;
   const kinds = new Set(models.map((model) => model.kind).filter((each) => each !== ANY_KIND));
   const kind = options.kind ?? (kinds.size === 1 ? [...kinds][0] : undefined);
+  if (kind !== undefined && kinds.size > 0 && !kinds.has(kind)) {
+    say(`No model is made for the kind ${kind}, only for ${[...kinds].join(', ')}: check --kind.`);
+  }
   const judges = models.filter((model) => model.kind === (kinds.has(kind ?? '') ? kind : ANY_KIND));
   const { expects } = readingFor((options.model === undefined ? judges : models).flatMap(({ fields }) => fields));
   // A key keeps its spelling, such as 1.10, unless a model computes with it.
@@ -178,10 +198,12 @@ function printReport(
     `${plural(rows, 'row')}: ${counts.join(', ')}.${proofs}${out === undefined ? '' : ` The decisions are in ${out}.`}`,
   );
   if (splits > 0)
-    say(`${splits} of the EXPIRED rows have the reason SPLIT: the models disagree or are unsure, so review them.`);
+    say(
+      `EXPIRED with the reason SPLIT: ${plural(splits, 'row')}. The models disagree or are unsure, so a person should decide.`,
+    );
   for (const problem of problems) say(problem);
   if (stopped === undefined) return problems.length === 0 ? EXIT.OK : EXIT.NEGATIVE;
-  say('A row that is PENDING may still be approved. Run the same command again to continue: no row is approved twice.');
+  say(decisions.has('PENDING') ? `A row that is PENDING may still be approved. ${RUN_AGAIN}` : RUN_AGAIN);
   if (!isPqError(stopped.reason, 'INTERRUPTED')) say(errorLine(stopped.reason));
   return EXIT.NEGATIVE;
 }

@@ -358,11 +358,10 @@ export function genesisFileAt(endpoint: string): string | undefined {
   }
 }
 
-/** The APIs of the nodes that run, the genesis file and the user's models; null if no node runs. Throws `TESTNET_LAYOUT`. */
+/** The APIs of the nodes that run, the genesis file and the user's models; null without a network. Throws `TESTNET_LAYOUT`. */
 export function runningNetwork(): { apis: string[]; genesis: string; models: readonly string[] } | null {
   if (!existsSync(layoutFile())) return null;
   const running = members().filter(({ process: node }) => node.state === 'running');
-  if (running.length === 0) return null;
   const apis = running.map(({ launch }) => `127.0.0.1:${launch.api}`);
   return { apis, genesis: join(FOLDER, 'genesis.json'), models: readLayout().models ?? [] };
 }

@@ -3,16 +3,21 @@ import {
   closeSync,
   createReadStream,
   fsyncSync,
+  lstatSync,
   openSync,
+  readdirSync,
   realpathSync,
   renameSync,
   rmSync,
   statSync,
+  truncateSync,
   writeFileSync,
 } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { CsvError, parse } from 'csv-parse';
 import { stringify } from 'csv-stringify/sync';
+import { isRunning } from '../../library/temporary-home.ts';
 import { UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
 import type { TableRecords } from './records.ts';
@@ -34,30 +39,34 @@ const COLUMNS = [
 const HEADER = `${COLUMNS.join(',')}\n`;
 /** No row of an output is longer. */
 const MAX_ROW_BYTES = 4096;
+/** The name of the file that a run writes until it has all rows: that of `--out`, and the id of the process. */
+const PARTIAL_NAME = /^(.*)\.(\d+)\.partial$/s;
+/** Names of files that programs would not read as CSV. */
+const OTHER_FORMAT = /\.(?:xlsx?|parquet|json|jsonl|ndjson|gz)$/i;
 
 /** One row. A cell that is absent is empty. */
 export type Cells = { readonly [Name in (typeof COLUMNS)[number]]?: string };
 
 export interface Output {
   write(rows: readonly Cells[]): void;
-  /** `isWhole`: every row was written. Returns the file that has the rows; undefined for standard output. */
-  close(isWhole: boolean): string | undefined;
+  /** `isWhole`: every row was written. If not, the next run takes over the rows. */
+  close(isWhole: boolean): void;
 }
 
 function textOf(rows: readonly Cells[]): string {
-  return stringify([...rows], { columns: [...COLUMNS], escape_formulas: true });
+  // Spreadsheets may split at semicolons and tabs too, and the rest of a key must not begin a cell then.
+  return stringify([...rows], { columns: [...COLUMNS], escape_formulas: true, quoted_match: /[;\t\r]|^ / });
 }
 
 /** `print` gets the text. */
 export function printedOutput(print: (text: string) => void): Output {
   print(HEADER);
-  return { write: (rows) => print(textOf(rows)), close: () => undefined };
+  return { write: (rows) => print(textOf(rows)), close: () => {} };
 }
 
 /** The file of `--out`. The rows of an earlier run stay in it until the new ones are complete. */
 export class OutputFile {
   readonly #path: string;
-  readonly #hasRows: boolean;
 
   /** Throws `FILE_OUT` for a path that must not be replaced, and the system's errors. */
   constructor(path: string, input: string) {
@@ -67,9 +76,53 @@ export class OutputFile {
       const what = stat.isFile() ? 'is the input' : 'is no ordinary file';
       throw new UsageError('FILE_OUT', `${path} ${what}: name another file with --out.`, { path });
     }
+    if (OTHER_FORMAT.test(path)) {
+      throw new UsageError('FILE_OUT', `The decisions are written as CSV: name a .csv file in place of ${path}.`, {
+        path,
+      });
+    }
     this.#path = stat === undefined ? path : realpathSync(path);
-    this.#hasRows = stat !== undefined && stat.size > 0;
     requireFolderOf(this.#path);
+  }
+
+  get #hasRows(): boolean {
+    return (statSync(this.#path, { throwIfNoEntry: false })?.size ?? 0) > 0;
+  }
+
+  /** Puts the rows of a run that was killed, or that had a full disk, into the file. So the next run knows their ids. */
+  async recover(): Promise<void> {
+    const folder = dirname(this.#path);
+    for (const name of readdirSync(folder)) {
+      const [, output, pid] = PARTIAL_NAME.exec(name) ?? [];
+      // In a container, each run may have the same process id.
+      if (output !== basename(this.#path) || (Number(pid) !== process.pid && isRunning(Number(pid)))) continue;
+      const partial = join(folder, name);
+      const stat = lstatSync(partial);
+      const isNewer = stat.mtimeMs >= (statSync(this.#path, { throwIfNoEntry: false })?.mtimeMs ?? 0);
+      if (stat.isFile() && isNewer) await this.#complete(partial);
+    }
+  }
+
+  /** Cuts off a torn row, adds the later rows of the run before, and makes this the file. It can be repeated after a failure. */
+  async #complete(partial: string): Promise<void> {
+    const whole = { rows: 0, bytes: 0 };
+    const parser = parse({ raw: true, skip_records_with_error: true, max_record_size: MAX_ROW_BYTES });
+    for await (const { raw } of pipeline(createReadStream(partial), parser, () => {})) {
+      if (!raw.endsWith('\n')) break;
+      whole.rows += 1;
+      whole.bytes += Buffer.byteLength(raw);
+    }
+    if (whole.rows <= 1) return rmSync(partial);
+    truncateSync(partial, whole.bytes);
+    const output = this.#outputTo(partial, openSync(partial, 'a'));
+    try {
+      let rows = 1;
+      for await (const cells of this.earlier()) if (++rows > whole.rows) output.write([cells]);
+    } catch (error) {
+      output.close(false);
+      throw error;
+    }
+    output.close(true);
   }
 
   /** Throws `FILE_OUT` unless the rows of the file are the first rows of this table. So no id of another run is lost. */
@@ -115,14 +168,23 @@ export class OutputFile {
     rmSync(partial, { force: true });
     const file = openSync(partial, 'wx', statSync(this.#path, { throwIfNoEntry: false })?.mode);
     writeFileSync(file, HEADER);
+    return this.#outputTo(partial, file);
+  }
+
+  #outputTo(partial: string, file: number): Output {
+    let hasFailed = false;
     return {
-      write: (rows) => writeFileSync(file, textOf(rows)),
+      write: (rows) => {
+        // Rows behind a gap would not fit the rows of the table.
+        if (hasFailed) return;
+        hasFailed = true;
+        writeFileSync(file, textOf(rows));
+        hasFailed = false;
+      },
       close: (isWhole) => {
         fsyncSync(file);
         closeSync(file);
-        if (!isWhole) return partial;
-        renameSync(partial, this.#path);
-        return this.#path;
+        if (isWhole) renameSync(partial, this.#path);
       },
     };
   }

@@ -1,5 +1,5 @@
 /** One run of `pq propose`: reads the records a little ahead, and writes their rows in the order of the file. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type JsonProposal, toBase64 } from '../../library/json-outcome.ts';
 import { ProblemSummary } from '../table/problem.ts';
@@ -21,7 +21,7 @@ export interface RunOptions {
   readonly output: Output;
   /** The rows of an earlier run, which belong to the first records. */
   readonly earlier: AsyncIterator<Cells> | undefined;
-  /** The folder for the proofs. */
+  /** The folder for the proofs, which exists. */
   readonly proofs: string | undefined;
   readonly patienceMs: number;
   /** Stops the run. The output still gets a row for each record. */
@@ -43,7 +43,6 @@ export interface RunReport {
 /** Throws the errors of reading and writing files. Every row that was sent is in the output then too, if that can be written. */
 export async function proposeAll(records: TableRecords, network: Network, options: RunOptions): Promise<RunReport> {
   const { terminal, output, earlier, proofs, patienceMs, signal } = options;
-  if (proofs !== undefined) mkdirSync(proofs, { recursive: true });
   const progress = new Progress(terminal, records.count);
   const told = new Set<string>();
   const proposer = new Proposer(network, {

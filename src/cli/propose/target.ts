@@ -51,7 +51,10 @@ export async function findTarget(options: TargetOptions): Promise<Target> {
   const found = await foundBy(options);
   const apis = options.api.length > 0 ? options.api : found.apis;
   if (apis.length === 0) {
-    const message = `The settings of ${options.home} name no API: add "api: 8080" to its config.yaml, or give --api URL.`;
+    const message =
+      options.home === undefined
+        ? 'The test network in this folder does not run: run pq testnet start, or name a node with --api URL.'
+        : `The settings of ${options.home} name no API: add "api: 8080" to its config.yaml, or give --api URL.`;
     throw new UsageError('USAGE_API', message);
   }
   const tokenFile = options.apiTokenFile ?? found.tokenFile;
@@ -71,7 +74,8 @@ async function foundBy({ api, home }: TargetOptions): Promise<Found> {
   if (!existsSync(genesis)) {
     throw new UsageError('NODE_NOT_RUNNING', `No validator runs in ${home}: start it with pq start --home ${home}.`);
   }
-  const { api: address, apiTokenFile: tokenFile, models } = parseSettings(givenSettings(home, {}, process.env));
+  const settings = parseSettings(givenSettings(home, {}, process.env));
+  const { api: address, apiTokenFile: tokenFile, models } = settings;
   const host = address?.host === undefined || isWildcard(address.host) ? '127.0.0.1' : address.host;
   return {
     apis: address === undefined ? [] : [formatEndpoint({ host, port: address.port })],
