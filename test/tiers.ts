@@ -1,6 +1,7 @@
 /**
- * The files of `npm run test:system`: tests with networks of validators, sockets, processes, browsers or packaging. All other test files
- * belong to `npm test`, which must stay quick. Name a new system test `*.system.test.ts`; the other patterns are for older files.
+ * The files of `npm run test:system`: tests with networks of validators, sockets, processes, browsers or packaging, and long runs.
+ * All other test files belong to `npm test`, which must stay quick. Name a new system test `*.system.test.ts`;
+ * the other patterns are for older files.
  */
 export const SYSTEM_TESTS = [
   'test/**/*.system.test.ts',
@@ -19,4 +20,8 @@ export const SYSTEM_TESTS = [
   'test/qzmq/{client,committee,hostile,sniffer,strangers,transport}.test.ts',
   'test/store/crash.test.ts',
   'test/verify/browser.test.ts',
+  // Long runs: every scenario of the simulator, every row of the benchmark, and a store that fills a real disk.
+  'test/sim/simulation.test.ts',
+  'test/bench/wasm.test.ts',
+  'test/store/store.test.ts',
 ];
