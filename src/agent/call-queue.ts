@@ -1,10 +1,11 @@
 /**
  * Runs the asynchronous calls to one model or module, and tells a slow record from load. A call is late only if it takes longer than the
- * limit while no other call runs. When a call is overdue, no new one starts, so that it soon runs alone.
+ * limit while no other call runs, or while a control call shows that the others do not hold it up. When a call is overdue, no new one
+ * starts, so that it soon runs alone.
  */
 import { type Budget, batchLimitMs, type Failure } from './budget.ts';
 import { FairQueue } from './fair-queue.ts';
-import { BUSY_IS_DOWN_MS, SILENCE_IS_DOWN_MS } from './limits.ts';
+import { SILENCE_IS_DOWN_MS, UNAVAILABLE_IS_DOWN_MS } from './limits.ts';
 
 /** Makes one call. Null means that the call gave up because it was late. `attempt` counts its {@link Retry} errors so far. */
 export type Task<Answer> = (context: {
@@ -19,15 +20,18 @@ export interface Outcome<Answer> {
   readonly busy?: unknown;
 }
 
-/** Thrown by a task that should be run again after `afterMs`. `isBusy`: the server is overloaded, so all calls wait. */
+/** Why a call is repeated. `fault`: only this call waits. `load` and `unavailable`: all calls wait. Only `load` may last for ever. */
+export type RetryReason = 'fault' | 'load' | 'unavailable';
+
+/** Thrown by a task that should be run again after `afterMs`. */
 export class Retry extends Error {
   readonly afterMs: number;
-  readonly isBusy: boolean;
+  readonly reason: RetryReason;
 
-  constructor(cause: unknown, afterMs: number, isBusy: boolean) {
+  constructor(cause: unknown, afterMs: number, reason: RetryReason) {
     super('The call should be repeated.', { cause });
     this.afterMs = afterMs;
-    this.isBusy = isBusy;
+    this.reason = reason;
   }
 }
 
@@ -41,13 +45,20 @@ export interface CallQueueOptions {
   readonly drained?: (signal: AbortSignal) => Promise<unknown>;
   /** True while the server may still be loading its model. */
   readonly isLoading?: () => boolean;
+  /**
+   * Makes a control call: a harmless one that is at least as much work as each of `tasks`. If it is answered quickly while they hang, load
+   * is not the cause. Then they are late together, and need not take a whole limit each.
+   */
+  readonly control?: (tasks: readonly Task<unknown>[]) => Task<unknown>;
 }
 
 /** Milliseconds between two looks at the calls. */
 const TICK_MS = 20;
 /** If a look comes this much too late, this process stood still. The calls are not to blame for that time. Milliseconds. */
 const STANDSTILL_MS = 100;
-/** Extra time for a lone call that may be waiting for a slow record: so many limits, and so many milliseconds at most. */
+/** A control call must be answered within this share of the limit. */
+const CONTROL_SHARE = 0.5;
+/** Extra time for a lone call to a model that has never been in time: so many limits, and so many milliseconds at most. */
 const GRACE_LIMITS = 2;
 const MAX_GRACE_MS = 5000;
 /** Times that a busy server is asked about one record. */
@@ -66,6 +77,8 @@ interface List {
   open: number;
   /** True once one of its calls was late alone. That explains why its other calls were abandoned. */
   hasSlowRecord: boolean;
+  /** True once several of its calls were late together. */
+  hasSlowGroup: boolean;
 }
 
 interface Call {
@@ -106,6 +119,12 @@ class Run {
   }
 }
 
+/** A call whose answer only shows that the model has room. */
+interface Control {
+  readonly run: Run;
+  state: 'running' | 'answered' | 'failed';
+}
+
 const LATE: Outcome<never> = { failure: { cause: 'late' } };
 const UNFINISHED: Outcome<never> = {};
 
@@ -124,8 +143,12 @@ export class CallQueue {
   #changedMs = 0;
   /** The start of the time in which calls were made and none came back; null if the last one came back. */
   #silentSinceMs: number | null = null;
-  /** Set while the server has said nothing but "busy". */
+  /** Set while the server has said nothing but "busy". `sinceMs`: the start of the time in which it was only unavailable. */
   #busy: { readonly sinceMs: number; readonly error: unknown } | null = null;
+  /** The time of the quickest answer so far, and the last task that was answered within its limit. */
+  #quickestMs = Number.POSITIVE_INFINITY;
+  #quickTask: Task<unknown> | undefined;
+  #control: Control | undefined;
   #pausedUntilMs = 0;
   #isTicking = false;
   #tickedMs = 0;
@@ -144,12 +167,27 @@ export class CallQueue {
     return (await this.#add([task], budget, batchLimitMs(budget)))[0]!;
   }
 
+  /** Notes that a call outside of this queue was answered after `tookMs`. The running calls may have waited for it until now. */
+  noteAnswer(tookMs: number): void {
+    this.#quickestMs = Math.min(this.#quickestMs, tookMs);
+    this.#changedMs = performance.now();
+  }
+
   async #add<Answer>(tasks: readonly Task<Answer>[], budget: Budget, batchMs: number | undefined) {
     if (tasks.length === 0) return [];
     const { promise, resolve: end } = Promise.withResolvers<void>();
     const outcomes = new Array<Outcome<Answer>>(tasks.length).fill(UNFINISHED);
     const startedMs = performance.now();
-    const list = { budget, startedMs, batchMs, outcomes, end, open: tasks.length, hasSlowRecord: false };
+    const list = {
+      budget,
+      startedMs,
+      batchMs,
+      outcomes,
+      end,
+      open: tasks.length,
+      hasSlowRecord: false,
+      hasSlowGroup: false,
+    };
     // After a long pause, nothing is known about the model.
     if (!this.#isTicking && startedMs - this.#tickedMs > SILENCE_IS_DOWN_MS) this.#cameBack();
     this.#lists.add(list);
@@ -167,7 +205,9 @@ export class CallQueue {
 
   #pump(): void {
     if (this.#waiting.size === 0) return;
-    const { maxCalls = Number.POSITIVE_INFINITY } = this.#options;
+    // While a server works on aborted calls, more than one new call at a time could make its backlog grow.
+    const isDraining = this.#options.drained !== undefined && this.#abandoned.size > 0;
+    const maxCalls = isDraining ? 1 : (this.#options.maxCalls ?? Number.POSITIVE_INFINITY);
     const nowMs = performance.now();
     const isNext = (call: Call): boolean => {
       if (!this.#isWanted(call)) return true;
@@ -203,8 +243,12 @@ export class CallQueue {
     const wasRunning = this.#leave(run);
     if (answer !== null) {
       this.#cameBack();
-      // Earlier runs did not hold this one up, so they will not hold up others.
-      for (const earlier of this.#abandoned) if (earlier.order < run.order) this.#abandoned.delete(earlier);
+      this.#forgetBefore(run);
+      const tookMs = this.#changedMs - run.startedMs;
+      if (wasRunning && tookMs < call.list.budget.limitMs) {
+        this.#quickestMs = Math.min(this.#quickestMs, tookMs);
+        this.#quickTask = call.task;
+      }
       return this.#settle(call, { answer });
     }
     if (!wasRunning) return;
@@ -218,16 +262,21 @@ export class CallQueue {
     const { call } = run;
     if (!this.#leave(run)) return;
     const nowMs = performance.now();
-    const busySinceMs = this.#busy?.sinceMs ?? nowMs;
+    const busySinceMs = Math.min(this.#busy?.sinceMs ?? nowMs, nowMs);
     this.#cameBack();
     if (!(error instanceof Retry)) return this.#settle(call, { failure: { cause: 'error', error } });
     call.attempt += 1;
-    if (error.isBusy) {
-      this.#busy = { sinceMs: busySinceMs, error: error.cause };
+    if (error.reason !== 'fault') {
+      this.#busy = { sinceMs: error.reason === 'load' ? Number.POSITIVE_INFINITY : busySinceMs, error: error.cause };
       this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs + error.afterMs);
       if (call.attempt >= MAX_BUSY_ATTEMPTS) return this.#settle(call, { busy: error.cause });
     }
     this.#delayed.set(call, nowMs + error.afterMs);
+  }
+
+  /** Earlier runs did not hold this one up, so they will not hold up others. */
+  #forgetBefore({ order }: Run): void {
+    for (const earlier of this.#abandoned) if (earlier.order < order) this.#abandoned.delete(earlier);
   }
 
   #cameBack(): void {
@@ -254,6 +303,10 @@ export class CallQueue {
 
   #abandon(run: Run): void {
     this.#leave(run);
+    this.#giveUp(run);
+  }
+
+  #giveUp(run: Run): void {
     run.abort();
     const { signal } = run.call.list.budget;
     if (signal.aborted || this.#abandoned.size >= MAX_ABANDONED) return;
@@ -284,22 +337,67 @@ export class CallQueue {
   }
 
   /**
-   * Decides whether the record of a run that was alone is to blame for its lateness. It may have waited for an abandoned run. If that run
-   * was abandoned under load, the record is not to blame. If it had a slow record, or if the model is being loaded, this one
-   * gets some extra time, if its list can spare it.
+   * Decides whether the record of a run that was alone is to blame for its lateness. It is not while it may be waiting for an abandoned
+   * run, or for the model to load. But a model that has never been in time may simply be too slow. Unless it is under load, its record
+   * gets only some extra time.
    */
   #isToBlame({ call, order }: Run): boolean {
     const { budget } = call.list;
     const earlier = [...this.#abandoned].filter((run) => run.order < order).map((run) => run.call.list);
     if (earlier.length === 0 && this.#options.isLoading?.() !== true) return true;
+    if (this.#quickestMs < budget.limitMs) {
+      // An abandoned call may never end. If a record that was quick before is answered again, that call holds up nothing.
+      if (this.#options.drained === undefined && this.#control?.state !== 'running')
+        void this.#runControl(call, this.#quickTask!);
+      return false;
+    }
     if (earlier.some((list) => list.budget !== budget && !list.hasSlowRecord)) return false;
     const nowMs = performance.now();
     call.graceUntilMs ??= nowMs + Math.min(GRACE_LIMITS * budget.limitMs, MAX_GRACE_MS);
     return nowMs >= Math.min(call.graceUntilMs, budget.untilMs - budget.limitMs);
   }
 
+  /** A control call is load like an abandoned one, until it ends. */
+  async #runControl(beside: Call, task: Task<unknown>): Promise<void> {
+    const control: Control = { run: new Run({ ...beside, task, attempt: 0 }, this.#changes), state: 'running' };
+    this.#control = control;
+    this.#abandoned.add(control.run);
+    const answer = await Promise.resolve(attempt(control.run)).catch(() => null);
+    if (control.state !== 'running') return;
+    control.state = answer === null ? 'failed' : 'answered';
+    this.#abandoned.delete(control.run);
+    // A run that started since may have waited for this one.
+    if (control.run.order !== this.#changes) this.#changedMs = performance.now();
+    if (answer !== null) this.#forgetBefore(control.run);
+  }
+
+  /**
+   * Makes a control call beside these runs, and returns its state. It comes after them, so a quick answer shows that none of them waits in a
+   * queue. The answer counts only until a run starts or ends.
+   */
+  #controlBeside(runs: readonly Run[]): Control['state'] {
+    const [{ call }, control] = [runs[0]!, this.#control];
+    if (this.#options.control === undefined) return 'failed';
+    if (control?.run.order === this.#changes) return control.state;
+    if (control?.state === 'running') return 'running';
+    void this.#runControl(call, this.#options.control(runs.map((run) => run.call.task)));
+    return 'running';
+  }
+
+  /** Gives up a slow control call. One that cannot be aborted stays known as load, and no other is made for as long as a model may be silent. */
+  #endSlowControl(nowMs: number): void {
+    if (this.#control?.state !== 'running') return;
+    const { run } = this.#control;
+    const { limitMs, signal } = run.call.list.budget;
+    const allowedMs = this.#options.drained === undefined ? SILENCE_IS_DOWN_MS : CONTROL_SHARE * limitMs;
+    if (nowMs - run.startedMs < allowedMs && !signal.aborted) return;
+    this.#control.state = 'failed';
+    this.#abandoned.delete(run);
+    this.#giveUp(run);
+  }
+
   #scheduleTick(): void {
-    this.#isTicking = this.#lists.size > 0 || this.#running.size > 0;
+    this.#isTicking = this.#lists.size > 0 || this.#running.size > 0 || this.#control?.state === 'running';
     this.#tickedMs = performance.now();
     // Answers that have arrived are read before the immediate runs.
     if (this.#isTicking) setTimeout(() => setImmediate(() => this.#tick()), TICK_MS);
@@ -308,13 +406,17 @@ export class CallQueue {
   #tick(): void {
     const nowMs = performance.now();
     const stoodMs = nowMs - this.#tickedMs - TICK_MS;
-    if (stoodMs > STANDSTILL_MS) this.#changedMs = Math.min(nowMs, this.#changedMs + stoodMs);
+    if (stoodMs > STANDSTILL_MS) {
+      this.#changedMs = Math.min(nowMs, this.#changedMs + stoodMs);
+      if (this.#silentSinceMs !== null) this.#silentSinceMs += stoodMs;
+    }
     for (const run of this.#running) {
       const { budget, batchMs = Number.POSITIVE_INFINITY } = run.call.list;
       const isLate = nowMs - run.startedMs >= batchMs;
       if (isLate || budget.signal.aborted) this.#abandon(run);
       if (isLate) this.#settleLate(run.call);
     }
+    this.#endSlowControl(nowMs);
     this.#endStall(nowMs);
     for (const list of this.#lists) this.#endIfOver(list, nowMs);
     for (const [call, atMs] of this.#delayed) {
@@ -326,16 +428,31 @@ export class CallQueue {
     this.#scheduleTick();
   }
 
-  /** Acts when no run has started or ended for a whole limit. A lone run is late. Of several, one goes on and the others run later, alone. */
+  /**
+   * Acts when no run has started or ended for a whole limit. A lone run is late, and so are several if a control call is answered. Otherwise
+   * one goes on, and the others run later, alone.
+   */
   #endStall(nowMs: number): void {
     const runs = [...this.#running];
     const stalled = runs.filter(({ call }) => nowMs - this.#changedMs >= call.list.budget.limitMs);
+    // More slow records are likely then, so their control call need not wait for the limit.
+    if (runs.length > 1 && runs.some(({ call }) => call.list.hasSlowGroup)) this.#controlBeside(runs);
     if (stalled.length === 0) return;
     const kept = stalled.find(({ call }) => this.#isWanted(call));
     if (kept !== undefined && runs.length === 1) {
       if (!this.#isToBlame(kept)) return;
       this.#abandon(kept);
       return this.#settleLate(kept.call);
+    }
+    const control = kept === undefined ? 'failed' : this.#controlBeside(runs);
+    if (control === 'running') return;
+    if (control === 'answered') {
+      for (const run of stalled) {
+        this.#abandon(run);
+        this.#settleLate(run.call);
+        run.call.list.hasSlowGroup = true;
+      }
+      return;
     }
     for (const run of kept === undefined ? stalled : runs) {
       if (run === kept) continue;
@@ -345,14 +462,14 @@ export class CallQueue {
     }
   }
 
-  /** Ends a list whose time is over, or whose model is down. A model that answers nobody for long has failed, whatever the load. */
+  /** Ends a list whose time is over, or whose model is down. A model that answers nobody for long has failed. A rate limit is no failure. */
   #endIfOver(list: List, nowMs: number): void {
     const { limitMs, untilMs, signal } = list.budget;
     const busy = this.#busy;
     const hasLasted = (sinceMs: number, leastMs: number): boolean =>
       nowMs - sinceMs >= Math.max(leastMs, 2 * limitMs) && nowMs - list.startedMs >= limitMs;
     if (nowMs >= untilMs || signal.aborted) this.#end(list, busy === null ? UNFINISHED : { busy: busy.error });
-    else if (busy !== null && hasLasted(busy.sinceMs, BUSY_IS_DOWN_MS))
+    else if (busy !== null && hasLasted(busy.sinceMs, UNAVAILABLE_IS_DOWN_MS))
       this.#end(list, { failure: { cause: 'error', error: busy.error } });
     else if (this.#silentSinceMs !== null && hasLasted(this.#silentSinceMs, SILENCE_IS_DOWN_MS)) this.#end(list, LATE);
   }

@@ -49,6 +49,8 @@ export const MODEL_LOAD_MS = 20_000;
 export const MODEL_LOAD_BYTES_PER_MS = 4096;
 /** Milliseconds that a pool keeps its spare child after the last slow run. */
 export const SPARE_CHILD_MS = 60_000;
+/** A child that starts in less processor time is small, and cheap to replace. Milliseconds. */
+export const QUICK_START_MS = 1000;
 /** Pause before a child that failed to start is started again, milliseconds. It doubles from the first value to the second. */
 export const CHILD_BACKOFF_MS_MIN = 100;
 export const CHILD_BACKOFF_MS_MAX = 10_000;
@@ -77,8 +79,8 @@ export const MAX_MODELS_PER_KIND = 16;
 export const LATE_ANSWER_MS = 100;
 /** A model that has answered no call for this long is down. Its records then abstain without a run of their own. Milliseconds. */
 export const SILENCE_IS_DOWN_MS = 30_000;
-/** The same for a server that only says that it is busy. Rate limits are often for a minute, so this is longer. */
-export const BUSY_IS_DOWN_MS = 90_000;
+/** The same for a server that only says that it is unavailable. It may be loading its model, so this is longer. */
+export const UNAVAILABLE_IS_DOWN_MS = 90_000;
 /** Number of labelled proposals that models judge at once, and the time for them in milliseconds. No vote waits for this. */
 export const LESSON_ITEMS = 64;
 export const LEARNING_MS = 30_000;

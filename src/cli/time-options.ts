@@ -23,6 +23,6 @@ export const TIMEOUT_PHASE_OPTION = [
 
 export const OPEN_MS_OPTION = [
   '--open-ms <ms>',
-  `voting window of a new network, best four times timeoutPhase; default: ${DEFAULT_PARAMETERS.openMs}`,
+  `voting window of a new network, best four times timeoutPhase, up to 20s; default: ${DEFAULT_PARAMETERS.openMs}`,
   duration('open-ms', PARAMETER_BOUNDS.openMs[1]),
 ] as const;

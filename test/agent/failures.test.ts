@@ -194,6 +194,21 @@ describe('load', () => {
     expect(await inWindow(Promise.all([slow, verdictsOf(agent, [GOOD], 2)]))).toEqual(['-', 'A']);
   });
 
+  test.each(Object.keys(AGENTS))('from a record that blocks the %s for long causes no vote', async (name) => {
+    const agent = AGENTS[name]!(({ data }) => (data.trap ? 9000 : 10));
+    const votes = [];
+    for (const block of [[GOOD], [TRAP], [GOOD], [GOOD, GOOD], [GOOD], [GOOD], [GOOD]])
+      votes.push(await vote(agent, block));
+    expect(votes).toEqual(['A', '-', null, null, null, 'A', 'A']);
+  });
+
+  test('is not assumed if calls hang for ever, but others are answered', async () => {
+    const agent = agentOf(faulty('hangs'));
+    const votes = [];
+    for (const item of [GOOD, TRAP, TRAP, TRAP]) votes.push(await vote(agent, [item]));
+    expect(votes).toEqual(['A', '-', '-', '-']);
+  });
+
   test('of records that are slow only together is judged one by one', async () => {
     const crowded = model('crowded', (items) => (items.length > 1 ? never() : sound().score(items, 0)));
     expect(await vote(agentOf(crowded), [GOOD, FRAUD, GOOD])).toBe('ARA');

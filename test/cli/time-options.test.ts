@@ -25,7 +25,7 @@ test('timeoutPhase comes from an option, a variable or config.yaml, in milliseco
 test('a timeoutPhase above half of the voting window is refused with the window that would fit', () => {
   checkTimeoutPhase(5000, 10_000);
   expect(() => checkTimeoutPhase(5000, 2000)).toThrow(/at most 1000\..*--open-ms 20000.*--parameter openMs=20000/);
-  expect([100, 500, 10_000].map(openMsFor)).toEqual([2000, 2000, 40_000]);
+  expect([100, 500, 2000, 5000, 10_000, 15_000].map(openMsFor)).toEqual([2000, 2000, 8000, 20_000, 20_000, 30_000]);
 });
 
 test('a voting window that shrinks lowers the time of the models, and the log says so once', () => {

@@ -33,6 +33,8 @@ const ASKED = {
 const QUOTED_CHARACTERS = 300;
 /** Too many requests, unavailable, overloaded. These mean load, so they are retried while there is time. */
 const BUSY_STATUSES = [429, 503, 529];
+/** A proxy also answers this when its server is down. */
+const UNAVAILABLE = 503;
 /** Retries after a lost connection or an error of the server. */
 const MAX_RETRIES = 2;
 /** Milliseconds before the first retry, if the server names no time. The pause doubles with each retry. */
@@ -55,7 +57,7 @@ export async function askYesOrNo(
     if (error instanceof PqError) throw error;
     const reason = withoutSecrets(endpoint, errorText((error as Error).cause ?? error) || errorText(error));
     const lost = refusal(endpoint, `cannot be reached (${reason}): start it, or correct "url"`);
-    throw attempt < MAX_RETRIES ? new Retry(lost, backoffMs, false) : lost;
+    throw attempt < MAX_RETRIES ? new Retry(lost, backoffMs, 'fault') : lost;
   });
   if (response.ok) return read(endpoint, text);
   const { status, headers } = response;
@@ -63,7 +65,8 @@ export async function askYesOrNo(
   // OpenAI also answers 429 when an account has no credit left. Waiting does not help then.
   const isBusy = BUSY_STATUSES.includes(status) && !text.includes('insufficient_quota');
   const mayPass = (status >= 500 || status === 408 || status === 409) && attempt < MAX_RETRIES;
-  throw isBusy || mayPass ? new Retry(error, retryAfterMs(headers) ?? backoffMs, isBusy) : error;
+  const reason = status === UNAVAILABLE ? 'unavailable' : 'load';
+  throw isBusy || mayPass ? new Retry(error, retryAfterMs(headers) ?? backoffMs, isBusy ? reason : 'fault') : error;
 }
 
 async function post(

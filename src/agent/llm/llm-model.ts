@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { isPqError, PqError } from '../../errors.ts';
 import { decodeText } from '../../text.ts';
@@ -44,8 +44,12 @@ export class LLMModel implements Model {
   readonly kind: string;
   readonly #reader = new FieldReader([RECORD_FIELD], tooLong);
   readonly #calls: CallQueue;
+  /** The record that each task asks about. */
+  readonly #records = new WeakMap<Task<unknown>, string>();
   #config: LLMModelConfig;
   #warmingUp: Promise<void> | null = null;
+  /** True if a record was sent after the last call of {@link wakeServer} began. */
+  #hasAskedSince = false;
   /** Why a record of the last list got no answer; null if all got one. */
   #failure: string | null = null;
 
@@ -58,8 +62,13 @@ export class LLMModel implements Model {
     this.#config = config;
     this.#calls = new CallQueue({
       maxCalls: config.calls ?? DEFAULT_CALLS,
-      drained: (signal) => this.wakeServer(signal),
+      drained: async (signal) => {
+        // An answer says nothing about calls that were sent after its own.
+        if (this.#hasAskedSince) await this.#warmingUp;
+        return this.wakeServer(signal);
+      },
       isLoading: () => this.#warmingUp !== null,
+      control: (tasks) => this.#taskOf(fillerLike(tasks.map((task) => this.#records.get(task)!))),
     });
   }
 
@@ -135,9 +144,13 @@ export class LLMModel implements Model {
 
   async #askPatiently(signal: AbortSignal): Promise<void> {
     const context = { signal: AbortSignal.any([signal, AbortSignal.timeout(WARM_UP_MS)]), attempt: 0 };
+    const startedMs = performance.now();
+    this.#hasAskedSince = false;
     try {
       await askYesOrNo(this.#config, promptOf(this.#config.question, '{}'), context);
+      this.#calls.noteAnswer(performance.now() - startedMs);
     } catch (thrown) {
+      this.#calls.noteAnswer(Number.POSITIVE_INFINITY);
       const error = thrown instanceof Retry ? thrown.cause : thrown;
       if (isPqError(error, 'MODEL_ENDPOINT')) this.#failure = failureText({ cause: 'error', error }, WARM_UP_MS);
     }
@@ -207,14 +220,27 @@ export class LLMModel implements Model {
   }
 
   async #ask(rows: readonly Row[], budget: Budget): Promise<readonly Outcome<number>[]> {
-    const tasks = rows.map(([record]): Task<number> => {
-      return (context) => askYesOrNo(this.#config, promptOf(this.#config.question, record as string), context);
-    });
+    const tasks = rows.map(([record]) => this.#taskOf(record as string));
     const outcomes = await this.#calls.each(tasks, budget);
     const missed = outcomes.find(({ answer }) => answer === undefined);
     this.#failure = missed === undefined ? null : missedText(missed, budget);
     return outcomes;
   }
+
+  #taskOf(record: string): Task<number> {
+    const task: Task<number> = (context) => {
+      this.#hasAskedSince = true;
+      return askYesOrNo(this.#config, promptOf(this.#config.question, record), context);
+    };
+    this.#records.set(task, record);
+    return task;
+  }
+}
+
+/** A record as long as the longest of these. Its text is random, so it makes many tokens, and no server has it in a cache. */
+function fillerLike(records: readonly string[]): string {
+  const bytes = Math.max(...records.map((record) => Buffer.byteLength(record)));
+  return JSON.stringify({ id: randomBytes(Math.ceil(bytes / 2)).toString('hex') });
 }
 
 function missedText({ failure, busy }: Outcome<number>, { limitMs }: Budget): string {

@@ -4,9 +4,13 @@ import { PqError } from '../../errors.ts';
 import { DEFAULT_PARAMETERS } from '../../protocol/committee/genesis.ts';
 import type { Log } from '../log.ts';
 
+/** Some decisions wait for the end of the window, so it must end before a record with the default expiry does. Milliseconds. */
+const LONGEST_USEFUL_OPEN_MS = 20_000;
+
 /** The voting window for a new network whose models get `timeoutPhase`. Both are in milliseconds. */
 export function openMsFor(timeoutPhase: number): number {
-  return Math.max(DEFAULT_PARAMETERS.openMs, Math.ceil(LIMITS_PER_WINDOW * timeoutPhase));
+  const roomy = Math.min(LIMITS_PER_WINDOW * timeoutPhase, LONGEST_USEFUL_OPEN_MS);
+  return Math.ceil(Math.max(DEFAULT_PARAMETERS.openMs, roomy, 2 * timeoutPhase));
 }
 
 /** The largest `timeoutPhase` for a voting window. With a larger one, votes on other validators' proposals would come too late. */

@@ -21,6 +21,7 @@ import type { SigningContext } from '../../crypto/mldsa.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';
+import type { Parameters } from '../../protocol/committee/genesis.ts';
 import { PROTOCOL_KINDS } from '../../protocol/committee/upgrade.ts';
 import type { ModelState } from '../../protocol/proofs/model-state.ts';
 import type { IdentifiedProposal, Proposal } from '../../protocol/types.ts';
@@ -39,6 +40,8 @@ const [APPROVE, UNDECIDED, REJECT] = [0, 0.5, 1];
 const MAX_JUDGES = 1024;
 /** Milliseconds until a learning proposal expires. Gradients of an old state are soon worthless. */
 const EXPIRY_MS = 10_000;
+/** With a wide voting window, a proposal lasts this much longer than the window, whose end an adoption may have to wait for. Milliseconds. */
+const AFTER_WINDOW_MS = 5_000;
 /** Milliseconds from a learned state to the proposal of its adoption. After this time, every member has executed the commit of that state. */
 const KNOWN_AFTER_MS = 1_000;
 /** Least time after which a gradient is proposed again if the round has not ended. It doubles each time. Milliseconds. */
@@ -70,6 +73,7 @@ export interface LearnerParts {
   readonly models: () => readonly SharedModel[];
   /** This node's place in the committee; null while it has none. */
   readonly author: () => number | null;
+  readonly parameters: () => Pick<Parameters, 'openMs' | 'maxExpiryMs'>;
   readonly sign: (message: Uint8Array, context: SigningContext) => Promise<Uint8Array>;
   readonly submit: (proposals: readonly Uint8Array[]) => Promise<readonly SubmitResult[]>;
   readonly clock: Clock;
@@ -316,7 +320,10 @@ export class Learner {
 
   async #signed(body: LearningBody, author: number): Promise<Uint8Array> {
     const { kernels, chainId, sign, clock } = this.#parts;
-    const proposal = learningProposal(body, author, clock.now() + EXPIRY_MS);
+    const { openMs, maxExpiryMs } = this.#parts.parameters();
+    // A node takes no proposal that lasts for more than half of `maxExpiryMs`.
+    const lastsMs = Math.min(Math.max(EXPIRY_MS, openMs + AFTER_WINDOW_MS), Math.floor(maxExpiryMs / 2));
+    const proposal = learningProposal(body, author, clock.now() + lastsMs);
     const signature = await sign(learningDigest(kernels, chainId, proposal), LEARNING_CONTEXT);
     return encodeProposal({ ...proposal, signature });
   }

@@ -23,12 +23,12 @@ import { RoundRecord } from './round-record.ts';
 import { fieldsOf } from './source-reader.ts';
 import { VoteBook } from './vote-book.ts';
 
-export interface NodeLearningParts extends Omit<LearnerParts, 'models'> {
+export interface NodeLearningParts extends Omit<LearnerParts, 'models' | 'parameters'> {
   readonly application: Pick<NodeApplication, 'sharedModels' | 'modelRoots' | 'paymentSources' | 'describe'>;
   readonly agent: Pick<Agent, 'noteLabel'>;
   readonly store: Pick<Store, 'getMeta' | 'setMeta' | 'sync'>;
   readonly certificates: Pick<Certificates, 'of' | 'newestIndex'>;
-  readonly committee: () => Pick<Committee, 'validators'>;
+  readonly committee: () => Pick<Committee, 'validators' | 'parameters'>;
   /** The committee at this commit time; undefined if this node does not know it any more. */
   readonly committeeAt: (timeMs: number) => Pick<Committee, 'validators'> | undefined;
   readonly votesOf: (id: Uint8Array) => Promise<DecidedVotes | undefined>;
@@ -45,7 +45,7 @@ export class NodeLearning {
 
   constructor(parts: NodeLearningParts) {
     this.#parts = parts;
-    this.learner = new Learner({ ...parts, models: () => this.models });
+    this.learner = new Learner({ ...parts, models: () => this.models, parameters: () => parts.committee().parameters });
     this.#proofs = new ModelProofs(parts.certificates);
     this.#rounds = new RoundRecord({
       store: parts.store,

@@ -25,7 +25,7 @@ const SPEC: SharedModelSpec = {
 };
 const REJECT = 1;
 
-function started(options: LearningOptions = {}) {
+function started(options: LearningOptions = {}, openMs = 2000) {
   const clock = new ManualClock();
   const model = new SharedModel(kernels, SPEC);
   const sent: Uint8Array[] = [];
@@ -34,6 +34,7 @@ function started(options: LearningOptions = {}) {
     chainId: new Uint8Array(32),
     models: () => [model],
     author: () => 0,
+    parameters: () => ({ openMs, maxExpiryMs: 60_000 }),
     sign: async () => new Uint8Array(SIGNATURE_BYTES),
     submit: async (proposals) => {
       sent.push(...proposals);
@@ -66,7 +67,7 @@ function started(options: LearningOptions = {}) {
     model.takeGradient(1, model.head.hash, code);
     model.endRound(clock.now(), 0);
   };
-  return { clock, model, learner, said, endRound, report };
+  return { clock, model, learner, said, sent, endRound, report };
 }
 
 test('a member with labels begins to learn in an idle network, and repeats its gradient while the round does not end', async () => {
@@ -193,6 +194,19 @@ test('a member without new labels joins the round of another one, and does not r
   expect((await said()).filter(({ kind }) => kind === GRADIENT_KIND).length).toBeLessThan(10);
   for (let second = 0; second < 3_600; second++) clock.advance(1_000);
   expect((await said()).filter(({ kind }) => kind === GRADIENT_KIND)).toEqual([]);
+});
+
+test.each([
+  [2000, 10_000],
+  [20_000, 25_000],
+  [40_000, 30_000],
+])('with a voting window of %i ms, a learning proposal lasts %i ms', async (openMs, lastsMs) => {
+  const { clock, learner, sent } = started({}, openMs);
+  const nowMs = clock.now();
+  clock.advance(200);
+  learner.wake();
+  await new Promise(setImmediate);
+  expect(decodeProposal(sent[0]!).expiryMs).toBe(nowMs + lastsMs);
 });
 
 test('the adoption of a rejected state is proposed again, each time after a longer pause', async () => {
