@@ -347,8 +347,8 @@ export class CallQueue {
     if (earlier.length === 0 && this.#options.isLoading?.() !== true) return true;
     if (this.#quickestMs < budget.limitMs) {
       // An abandoned call may never end. If a record that was quick before is answered again, that call holds up nothing.
-      if (this.#options.drained === undefined && this.#control?.state !== 'running')
-        void this.#runControl(call, this.#quickTask!);
+      const isAsked = this.#control?.state === 'running' || this.#control?.run.order === this.#changes;
+      if (this.#options.drained === undefined && !isAsked) void this.#runControl(call, this.#quickTask!);
       return false;
     }
     if (earlier.some((list) => list.budget !== budget && !list.hasSlowRecord)) return false;
@@ -397,7 +397,8 @@ export class CallQueue {
   }
 
   #scheduleTick(): void {
-    this.#isTicking = this.#lists.size > 0 || this.#running.size > 0 || this.#control?.state === 'running';
+    const mustAbortControl = this.#control?.state === 'running' && this.#options.drained !== undefined;
+    this.#isTicking = this.#lists.size > 0 || this.#running.size > 0 || mustAbortControl;
     this.#tickedMs = performance.now();
     // Answers that have arrived are read before the immediate runs.
     if (this.#isTicking) setTimeout(() => setImmediate(() => this.#tick()), TICK_MS);
