@@ -11,7 +11,7 @@ import { searchedCommits } from './votes.ts';
 const BYTES_PER_SECOND = 16 * 1024 * 1024;
 /** A search for a decision takes as much time as it takes to read about this many bytes of blocks. It counts for the same limits. */
 const SEARCH_BYTES = 16 * 1024;
-/** Bytes that one member may cause to be read after a pause. */
+/** Bytes that one member may cause to be read after a pause, with the default voting window. It grows with the commits to search. */
 const BURST_BYTES = 4 * 1024 * 1024;
 
 interface Sources extends BlockSources {
@@ -26,7 +26,7 @@ interface Sources extends BlockSources {
 export class DecidedProposals {
   readonly #sources: Sources;
   readonly #blocks: PacedBlocks;
-  readonly #budgets = new Map<number, TokenBucket>();
+  readonly #budgets = new Map<number, { readonly burst: number; readonly bucket: TokenBucket }>();
 
   constructor(sources: Sources) {
     this.#sources = sources;
@@ -60,9 +60,12 @@ export class DecidedProposals {
   }
 
   #budgetOf(member: number): TokenBucket {
-    const { clock, members } = this.#sources;
-    const budget = this.#budgets.get(member) ?? new TokenBucket(clock, BYTES_PER_SECOND / members(), BURST_BYTES);
-    this.#budgets.set(member, budget);
-    return budget;
+    const { clock, members, openMs } = this.#sources;
+    const burst = (BURST_BYTES * searchedCommits(openMs?.())) / searchedCommits();
+    const known = this.#budgets.get(member);
+    if (known?.burst === burst) return known.bucket;
+    const bucket = new TokenBucket(clock, BYTES_PER_SECOND / members(), burst);
+    this.#budgets.set(member, { burst, bucket });
+    return bucket;
   }
 }

@@ -66,3 +66,15 @@ test('a commit with very many blocks does not take a member beyond its limit', a
   await new DecidedProposals(sourcesOf(store as never)).find(new Uint8Array(32), 0);
   expect(store.reads() * block.bytes.length).toBeLessThan(5 * 1024 * 1024);
 });
+
+test('with a wide voting window, a label finds a proposal that was open during many commits', async () => {
+  const first = makeBlock(kernels, committee, 1, 0, { payload: records });
+  const later = makeBlock(kernels, committee, 2, 0, { payload: makeRecords(kernels, 3000).slice(100) });
+  const count = Math.ceil((8 * 1024 * 1024) / later.bytes.length);
+  const store = storeOf([first, ...new Array(count).fill(later)]);
+  let openMs = 2000;
+  const proposals = new DecidedProposals({ ...sourcesOf(store), openMs: () => openMs });
+  expect(await proposals.find(records[0]!.id, 0)).toBeUndefined();
+  openMs = 20_000;
+  expect(await proposals.find(records[0]!.id, 0)).toBeDefined();
+});
