@@ -5,7 +5,7 @@ export const BODY_MUTANTS: readonly Mutant[] = [
   {
     name: 'any peer may leave the bodies out of a new block',
     file: 'consensus/peers/intake.ts',
-    from: 'if (!hasBodies && !this.#mayLackBodies(key, nowMs)) return',
+    from: 'if (!hasBodies && !this.#mayLackBodies(key)) return',
     to: 'if (!hasBodies && nowMs < 0) return',
     tests: ['consensus/stripped-blocks'],
   },
@@ -19,8 +19,8 @@ export const BODY_MUTANTS: readonly Mutant[] = [
   {
     name: 'a node whose clock is a moment behind cannot take over history',
     file: 'consensus/peers/intake.ts',
-    from: 'nowMs - this.#keepBodiesMs + BODIES_GONE_EARLY_MS',
-    to: 'nowMs - this.#keepBodiesMs',
+    from: 'this.#systemMs() - this.#keepBodiesMs + BODIES_GONE_EARLY_MS',
+    to: 'this.#systemMs() - this.#keepBodiesMs',
     tests: ['consensus/stripped-blocks'],
   },
   {

@@ -21,13 +21,15 @@ export const PAGES: ReadonlyMap<string, (context: PageContext) => void | Promise
   ['/metrics', serveMetrics],
 ]);
 
-const PROBLEMS: Readonly<Record<NodeProblem | 'NODE_STARTING', (status?: NodeStatus) => string>> = {
-  NODE_STARTING: () => 'the node is starting',
+const PROBLEMS: Readonly<Record<NodeProblem, (status?: NodeStatus) => string>> = {
+  NODE_STARTING: () => 'the node is starting, and compares its disk with the blocks of the others',
   NODE_STOPPED: () => 'the node is stopping, or failed: see its log',
   NODE_NO_QUORUM: (status) =>
     `only ${(status?.peers.length ?? 0) + 1} of ${status?.validators} validators are connected`,
   NODE_NOT_SIGNING: () => 'this node only follows: propose at another one',
   NODE_BEHIND: () => 'the node is catching up with the network',
+  HISTORY_PRUNED: () => 'the node cannot catch up: connect it to an archive',
+  CLOCK_SKEW: () => 'the clock of this machine differs from those of the other validators',
 };
 
 /** Health checks for process managers. They need no token, so they reveal little. Undefined for other paths. */

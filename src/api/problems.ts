@@ -16,6 +16,7 @@ const CODES: Readonly<Record<string, Code>> = {
   API_PATH: Code.NotFound,
   KEY_TAKEN: Code.AlreadyExists,
   NODE_NOT_SIGNING: Code.Unavailable,
+  CLOCK_SKEW: Code.Unavailable,
   NODE_STARTING: Code.Unavailable,
   NODE_STOPPED: Code.Unavailable,
   NODE_FAILED: Code.Internal,

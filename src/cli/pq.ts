@@ -6,6 +6,18 @@
 const OLDEST_MAJOR = 22;
 const OLDEST_MINOR = 12;
 
+// The kernel drops signals to process 1, as in a container, unless it listens to them. Commands that stop in order add their own listener.
+if (process.pid === 1) {
+  for (const [signal, exitCode] of [
+    ['SIGINT', 130],
+    ['SIGTERM', 143],
+  ] as const) {
+    process.on(signal, () => {
+      if (process.listenerCount(signal) === 1) process.exit(exitCode);
+    });
+  }
+}
+
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 if (major > OLDEST_MAJOR || (major === OLDEST_MAJOR && minor >= OLDEST_MINOR)) {
   import('./main.ts');

@@ -188,7 +188,14 @@ export type DecisionAnswer =
   | { readonly state: 'decided' | 'certified'; readonly index: number; readonly decided: DecidedProposal };
 
 /** Why a node cannot have proposals decided now. docs/errors.md explains the codes. */
-export type NodeProblem = 'NODE_STOPPED' | 'NODE_NO_QUORUM' | 'NODE_NOT_SIGNING' | 'NODE_BEHIND';
+export type NodeProblem =
+  | 'NODE_STOPPED'
+  | 'NODE_NO_QUORUM'
+  | 'NODE_NOT_SIGNING'
+  | 'NODE_BEHIND'
+  | 'NODE_STARTING'
+  | 'HISTORY_PRUNED'
+  | 'CLOCK_SKEW';
 
 /** The state of the node that answers. Validators are numbered by their places in {@link members}. */
 export interface NodeStatus {
@@ -216,7 +223,7 @@ export interface NodeStatus {
   readonly problem: NodeProblem | null;
   /** The other validators that this node has a session with. */
   readonly peers: readonly number[];
-  /** True while this node runs and the connected validators, itself included, have a quorum: decisions are made. */
+  /** True while there is no {@link problem}. */
   readonly ready: boolean;
   /** True while this node signs blocks, and so takes proposals. False for one that only follows. */
   readonly signing: boolean;

@@ -27,16 +27,18 @@ import type { Input, Output, Submission } from './io.ts';
 import { type ConsensusOptions, type ConsensusStatus, DEFAULT_LOCAL_PARAMETERS } from './options.ts';
 import { Outbox } from './outbox.ts';
 import { authorsByNumber, Roster, type RosterEntry } from './peers/roster.ts';
+import { StartReports } from './peers/start-check.ts';
 import { Mempool } from './photon/mempool.ts';
 import { emptyRecord } from './photon/photon.ts';
 import type { Closing } from './pipeline.ts';
 
 export interface Consensus {
   /**
-   * Handles one input and returns what the driver must do, in order. `nowMs`: milliseconds since 1970; it must never go back. `isLast`: false
-   * if another input follows at once. The next own block, requests and the timer wait for the last input.
+   * Handles one input and returns what the driver must do, in order. `nowMs`: the time for timeouts; it must never go back. `isLast`: false
+   * if another input follows at once. The next own block, requests and the timer wait for the last input. `systemMs`: milliseconds since
+   * 1970, for timestamps and expiries; it may step. Default: `nowMs`.
    */
-  step(nowMs: number, input: Input, isLast?: boolean): Output[];
+  step(nowMs: number, input: Input, isLast?: boolean, systemMs?: number): Output[];
   status(): ConsensusStatus;
   /** True while a decision on this id is remembered: from the commit that holds it until the proposal's expiry. */
   isDecided(id: ProposalId, expiryMs: number): boolean;
@@ -61,6 +63,7 @@ class EpochConsensus implements Consensus {
   readonly #roster: Roster;
   readonly #guard: ReplayGuard;
   readonly #mempool: Mempool;
+  readonly #reports: StartReports;
   readonly #up = new Set<PeerNumber>();
   #engine: Engine;
   #out: Outbox;
@@ -72,6 +75,7 @@ class EpochConsensus implements Consensus {
   /** The last-signed record. After the loss of a store, it may belong to a later epoch than the current one. Null: this node must not sign. */
   #record: SignedRecord | null = null;
   #started = false;
+  #systemMs = 0;
   /** A block that the previous engine handed out to be signed. Until its signature arrives, no other block is handed out. */
   #unanswered: BlockDigest | null = null;
   #heldBack: Seal | null = null;
@@ -83,13 +87,14 @@ class EpochConsensus implements Consensus {
     const seed = tableSeed ?? committee.hash.subarray(0, 16);
     this.#guard = new ReplayGuard(kernels, seed);
     this.#mempool = new Mempool(seed);
+    this.#reports = new StartReports(options.skipsStartCheck === true);
     const numbers = this.#roster.learn(committee);
     this.#authors = authorsByNumber(numbers);
     this.#out = new Outbox(numbers);
-    this.#engine = this.#newEngine(committee, 0);
+    this.#engine = this.#newEngine(committee, numbers, 0);
   }
 
-  #newEngine(committee: Committee, firstToken: number): Engine {
+  #newEngine(committee: Committee, numbers: readonly PeerNumber[], firstToken: number): Engine {
     const { kernels, keysOf, pooledKinds, modelId, key, local, keepBodiesMs, readBlock } = this.#options;
     const own = committee.validators.find(({ publicKey }) => key !== null && equalBytes(publicKey, key));
     return new Engine({
@@ -105,6 +110,9 @@ class EpochConsensus implements Consensus {
       out: this.#out,
       guard: this.#guard,
       mempool: this.#mempool,
+      numbers,
+      systemMs: () => this.#systemMs,
+      reports: this.#reports,
       mayJump: !this.#started,
       firstToken,
     });
@@ -143,7 +151,8 @@ class EpochConsensus implements Consensus {
     return { ...this.#engine.status(), epoch: this.committee.epoch, self: this.self };
   }
 
-  step(nowMs: number, input: Input, isLast = true): Output[] {
+  step(nowMs: number, input: Input, isLast = true, systemMs = nowMs): Output[] {
+    this.#systemMs = systemMs;
     const outputs: Output[] = [];
     this.#take(nowMs, input);
     if (isLast) this.#engine.settle();
@@ -172,6 +181,7 @@ class EpochConsensus implements Consensus {
         return this.#peer(nowMs, input);
       case 'peerDown':
         this.#up.delete(input.peer);
+        this.#reports.remove(input.peer);
         return this.#peer(nowMs, input);
       case 'message':
         return this.#peer(nowMs, input);
@@ -236,6 +246,7 @@ class EpochConsensus implements Consensus {
     const { epoch } = this.committee;
     switch (message?.kind) {
       case 'status':
+        this.#reports.add(peer, message);
         if (message.epoch >= epoch) return;
         this.#send(peer, this.#engine.introduction);
         return this.#serve(peer, { kind: 'fetchClosing', epoch: message.epoch });
@@ -335,7 +346,7 @@ class EpochConsensus implements Consensus {
     this.#next = null;
     this.#authors = authorsByNumber(numbers);
     this.#out = new Outbox(numbers);
-    this.#engine = this.#newEngine(committee, firstToken);
+    this.#engine = this.#newEngine(committee, numbers, firstToken);
     this.#out.event({ type: 'epoch', committee, certificate });
   }
 }

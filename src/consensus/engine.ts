@@ -15,8 +15,9 @@ import type {
   VerifiedBlock,
 } from '../protocol/types.ts';
 import type { EngineOptions } from './engine-options.ts';
+import type { Unopened } from './focus/focus.ts';
 import type { EngineInput, Submission } from './io.ts';
-import { ROUND_WINDOW } from './limits.ts';
+import { ROUND_WINDOW, ROUNDS_ON_REQUEST } from './limits.ts';
 import type { EngineStatus, LocalParameters } from './options.ts';
 import type { Outbox } from './outbox.ts';
 import { PeerTable } from './peer-table.ts';
@@ -25,6 +26,7 @@ import { EpochDoor } from './peers/epoch-door.ts';
 import { Fetcher } from './peers/fetch.ts';
 import { Intake } from './peers/intake.ts';
 import { PeerService } from './peers/peer-service.ts';
+import { StartCheck } from './peers/start-check.ts';
 import { StatusBeacon } from './peers/status-beacon.ts';
 import { ExpiryWatch } from './photon/expiry-watch.ts';
 import type { Mempool } from './photon/mempool.ts';
@@ -50,10 +52,14 @@ export class Engine {
   readonly #fetcher: Fetcher;
   readonly #service: PeerService;
   readonly #intake: Intake;
+  readonly #startCheck: StartCheck;
   readonly #statusBeacon: StatusBeacon;
   readonly #expiryWatch: ExpiryWatch;
   readonly #local: LocalParameters;
+  readonly #systemMs: () => number;
   #nowMs = 0;
+  /** Own blocks are needed up to this round, even if nothing waits. */
+  #requestedRound = 0;
   #started = false;
   #settledIndex = 0;
   /** False while another input must bring the result of a signature check or of an execution. {@link settle} does nothing until then. */
@@ -66,6 +72,7 @@ export class Engine {
     this.self = self;
     this.#out = out;
     this.#local = options.local;
+    this.#systemMs = options.systemMs;
     this.#mempool = options.mempool;
     this.#wave = new Wave(options.pooledKinds);
     const schedule = leaderSchedule(kernels, committee);
@@ -81,6 +88,7 @@ export class Engine {
         admitted: (admission) => this.#admitted(admission),
         dropped: (vertices) => this.#dropped(vertices),
         decided: (decisions, timeMs) => this.#mempool.decided(decisions, timeMs),
+        unopened: (proposals) => this.#unopened(proposals),
       },
       guard: options.guard,
       snapshotEvery: this.#local.snapshotEvery,
@@ -90,6 +98,7 @@ export class Engine {
     this.#fetcher = new Fetcher(this.#pipeline.dag, committee.size);
     const sync = new CommitSync(kernels, committee);
     this.#intake = new Intake(options, this.#pipeline.dag, sync);
+    this.#startCheck = new StartCheck({ ...options, dag: this.#pipeline.dag, peers: this.#peers });
     this.#service = new PeerService({
       kernels,
       committee,
@@ -98,6 +107,7 @@ export class Engine {
       sync,
       intake: this.#intake,
       door: new EpochDoor(kernels, committee, out),
+      startCheck: this.#startCheck,
       out,
       timeoutMs: () => Math.max(1000, 4 * this.#pacemaker.timeoutMs),
       ownLast: () => this.#proposer?.last ?? (committee.genesisRefs[0] as Ref),
@@ -126,6 +136,7 @@ export class Engine {
       out: this.#out,
       local: this.#local,
       mayJump,
+      systemMs: this.#systemMs,
     });
   }
 
@@ -182,6 +193,9 @@ export class Engine {
       mempool: this.#mempool.size,
       openProposals: focus.openCount,
       syncing: this.#service.syncing,
+      starting: !this.#startCheck.isPassed,
+      behind: this.#service.isBehind,
+      stranded: this.#service.isStranded,
       halted: this.#pipeline.halted,
     };
   }
@@ -219,6 +233,9 @@ export class Engine {
         return this.#pipeline.adoptCertificate(input.certificate);
       case 'submit':
         return this.#submit(input.submissions);
+      case 'makeRounds':
+        this.#requestedRound = this.#pipeline.dag.highestRound + ROUNDS_ON_REQUEST;
+        return;
       case 'timer':
         this.#armedMs = Number.POSITIVE_INFINITY;
     }
@@ -344,6 +361,15 @@ export class Engine {
     for (const { block } of vertices) if (block.ref.author === this.self) this.#mempool.giveBack(block.payload);
   }
 
+  /** During recovery, such proposals are forgotten: their clients may know that they expired. The start brings those that are still owed. */
+  #unopened({ author, ids }: Unopened): void {
+    if (author !== this.self) return;
+    for (const id of ids) {
+      if (this.#started) this.#mempool.retry(id);
+      else this.#mempool.settle(id);
+    }
+  }
+
   // Own blocks ---------------------------------------------------------------------------------------------------
 
   #sealed(digest: Uint8Array, signature: Uint8Array): void {
@@ -375,18 +401,33 @@ export class Engine {
     }
     this.#service.follow(this.#nowMs);
     // A proposal in a block that waits for its signature is neither in the mempool nor in the DAG.
-    const need = (this.#proposer?.isSealing ?? false) || isNeeded(this.#pipeline, this.#mempool);
-    const emit = this.#service.isAway ? undefined : this.#proposer?.emit(this.#nowMs, need);
+    const need = (this.#proposer?.isSealing ?? false) || this.#isRequested || isNeeded(this.#pipeline, this.#mempool);
     const atMs = Math.min(
-      emit ?? Number.POSITIVE_INFINITY,
+      this.#checkStart(),
+      this.#emit(need),
       this.#pipeline.halted ? Number.POSITIVE_INFINITY : this.#statusBeacon.look(this.#nowMs, need),
-      this.#expiryWatch.look(this.#nowMs, need, this.#proposer?.maySign ?? false),
+      this.#expiryWatch.look(this.#nowMs, this.#systemMs(), need, this.#proposer?.maySign ?? false),
       this.#fetch(),
       this.#service.deadlineMs,
     );
     if (atMs === this.#armedMs) return;
     this.#armedMs = atMs;
     this.#out.push({ type: 'arm', atMs });
+  }
+
+  get #isRequested(): boolean {
+    return this.#proposer?.maySign === true && this.#proposer.round < this.#requestedRound;
+  }
+
+  /** The check counts only in an epoch in which this validator may sign. Returns the time of the next call. */
+  #checkStart(): number {
+    if (this.#startCheck.isPassed || this.self === null || !this.#proposer?.maySign) return Number.POSITIVE_INFINITY;
+    return this.#startCheck.look(this.#nowMs, this.self, this.#proposer.round, this.#service.introduction);
+  }
+
+  #emit(need: boolean): number {
+    if (!this.#proposer || !this.#startCheck.isPassed || this.#service.isAway) return Number.POSITIVE_INFINITY;
+    return this.#proposer.emit(this.#nowMs, need);
   }
 
   #fetch(): number {

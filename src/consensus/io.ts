@@ -108,6 +108,8 @@ type InputOf<Peer> =
    * information.
    */
   | { readonly type: 'judged'; readonly payload: Payload; readonly confidences: ArrayLike<number> }
+  /** Makes the blocks of a few rounds although nothing waits. The peers' blocks then show their clocks. */
+  | { readonly type: 'makeRounds' }
   /** The time that `arm` has set is here. */
   | { readonly type: 'timer' };
 

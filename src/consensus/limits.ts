@@ -32,8 +32,13 @@ export const MIN_EMISSION_WINDOW = 32;
 export const MAX_EMISSION_WINDOW = 8192;
 export const EMISSION_SAMPLE = 256;
 
+/** How often a proposal that a commit did not open is put into another block. With a wrong expiry, no commit ever opens it. */
+export const MAX_EMISSION_RETRIES = 3;
+
 // Pace
 
+/** The rounds that the input `makeRounds` starts. The peers link the first own block in the second round at the earliest. */
+export const ROUNDS_ON_REQUEST = 3;
 /** This node does not wait for a leader that had no block in this many rounds. */
 export const LEADER_ACTIVE_ROUNDS = 8;
 /** The leader timeout grows at most by this factor while nothing commits. */
@@ -43,6 +48,15 @@ export const MAX_TIMEOUT_FACTOR = 10;
  * fetch hidden blocks of exposed authors about as fast. Milliseconds.
  */
 export const HIDDEN_BLOCK_MS = 2;
+
+// The check after a start
+
+/** When a quorum has reported and the DAG has caught up, the other members and their blocks are awaited for this long. Milliseconds. */
+export const START_WAIT_MS = 1000;
+/** An answer with blocks has no mark at its end. It counts as complete after a pause of this length. Milliseconds. */
+export const START_QUIET_MS = 100;
+/** The time between two requests for a status that has not come. Milliseconds. */
+export const START_ASK_AGAIN_MS = 250;
 
 // The DAG and suspended blocks
 

@@ -42,6 +42,8 @@ export interface ConsensusOptions {
   readonly keepBodiesMs?: number | undefined;
   /** Replaces {@link decodeBlock}, with the same result for the same bytes: a simulator decodes each block once for all its nodes. */
   readonly readBlock?: ReadBlock | undefined;
+  /** Signs at once after a start, without the peers' statuses. Only for tests that play the peers by hand. */
+  readonly skipsStartCheck?: boolean;
 }
 
 /** Throws the codes of {@link decodeBlock}. */
@@ -68,6 +70,12 @@ export interface EngineStatus {
   readonly mempool: number;
   readonly openProposals: number;
   readonly syncing: boolean;
+  /** True while this validator signs nothing new, because it has not yet compared its disk with the peers' blocks. */
+  readonly starting: boolean;
+  /** True while more than f of the stake is far ahead, or in a later epoch. */
+  readonly behind: boolean;
+  /** True while this node is behind, and no connected peer keeps the next commit. */
+  readonly stranded: boolean;
   /** True after a fatal error: nothing is executed or signed any more. */
   readonly halted: boolean;
 }

@@ -24,7 +24,7 @@ import type {
   SignedRecord,
   VerifiedBlock,
 } from '../protocol/types.ts';
-import { Focus } from './focus/focus.ts';
+import { Focus, type Unopened } from './focus/focus.ts';
 import type { ReplayGuard } from './focus/replay-guard.ts';
 import { type ExecutionResult, Horizon } from './horizon.ts';
 import type { Outbox } from './outbox.ts';
@@ -40,6 +40,7 @@ export interface PipelineListener {
   /** These blocks are too old to be committed. */
   dropped(vertices: readonly Vertex[]): void;
   decided(decisions: DecisionList, timeMs: number): void;
+  unopened(proposals: Unopened): void;
 }
 
 export interface PipelineParts {
@@ -338,6 +339,7 @@ export class Pipeline {
     const replayed = index <= this.#replayedIndex;
     this.#out.event({ type: 'committed', index, timestampMs, blocks, decisions: decided.decisions, replayed });
     if (decided.decisions.length > 0) this.#listener.decided(decided.decisions, timestampMs);
+    for (const each of decided.unopened) this.#listener.unopened(each);
     for (const key of decided.settled) this.#freePayload(key);
     // A leader's history may be split into several commits. All of them use the gcRound from before the first.
     const isLast = isWhole(ordered);

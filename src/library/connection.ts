@@ -34,7 +34,7 @@ const PAUSE_MIN_MS = 100;
 const PAUSE_MAX_MS = 2_000;
 /** Codes after which another node, or the same one later, may take the call. */
 export const PASSING =
-  /^(?:API_UNREACHABLE|NODE_STARTING|NODE_STOPPED|NODE_NOT_SIGNING|NODE_BUSY|RATE_LIMITED|MEMPOOL_FULL|PROPOSAL_UNKNOWN)$/;
+  /^(?:API_UNREACHABLE|NODE_STARTING|NODE_STOPPED|NODE_NOT_SIGNING|CLOCK_SKEW|NODE_BUSY|RATE_LIMITED|MEMPOOL_FULL|PROPOSAL_UNKNOWN)$/;
 /** Codes of an invalid proof. Another node may have a valid one. */
 export const UNPROVEN = /^(?:PROOF_|CERTIFICATE_|CLOSING_|SSZ_|LEAF_|MODEL_STATE$)/;
 

@@ -125,7 +125,7 @@ export interface OwnNode extends Decisions {
   readonly exited: Promise<0 | 1>;
   /**
    * Resolves when records can be decided: enough validators are connected, and this one has caught up. `timeout`: milliseconds,
-   * default 30 000. After that it throws the reason: `NODE_NO_QUORUM`, `NODE_BEHIND`, `NODE_NOT_SIGNING` or `NODE_STOPPED`.
+   * default 30 000. After that it throws the reason, a {@link NodeProblem} such as `NODE_NO_QUORUM`.
    */
   ready(options?: { readonly timeout?: number }): Promise<void>;
   /** Answers waiting calls with the outcome as it is now, then stops the node and its models, and closes all ports. */

@@ -96,7 +96,7 @@ export class LocalNode implements OwnNode {
       const { problem, connected, validators } = await this.status();
       if (problem === null) return;
       if (problem === 'NODE_STOPPED' || performance.now() > untilMs) {
-        const message = `This node cannot decide yet: ${connected} of ${validators} validators are connected.`;
+        const message = `This node cannot decide yet (${problem}): ${connected} of ${validators} validators are connected.`;
         throw new PqError(problem, message, { connected, validators });
       }
       await delay(POLL_MS);

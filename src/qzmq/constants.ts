@@ -100,6 +100,8 @@ export const CONNECT_SILENCE_MS = 3_000;
 /** … and repeated after this time, which doubles with each failure. */
 export const RECONNECT_MIN_MS = 50;
 export const RECONNECT_MAX_MS = 2_000;
+/** An address is reported when it has been unreachable for this long. Shorter gaps are usual during a restart. */
+export const UNREACHABLE_AFTER_MS = 5_000;
 /** Of two validators that learn of each other by gossip, the one with the larger nodeId dials this much later. */
 export const POLITE_DIAL_MS = 1_000;
 

@@ -1,7 +1,7 @@
 /** One outbound connection and its handshakes. The first handshake begins when the connection is up. Failed ones are repeated with back-off. */
 import { PqError } from '../errors.ts';
 import type { Clock } from './clock.ts';
-import { HANDSHAKE_TIMEOUT_MS, RETRY_MAX_MS, RETRY_MIN_MS } from './constants.ts';
+import { HANDSHAKE_TIMEOUT_MS, RETRY_MAX_MS, RETRY_MIN_MS, UNREACHABLE_AFTER_MS } from './constants.ts';
 import type { Counters } from './counters.ts';
 import { type Established, type LocalParty, membersOnly, otherVersion, signerFailed } from './handshake/handshake.ts';
 import { Initiator, type InitiatorTarget } from './handshake/initiator.ts';
@@ -31,6 +31,8 @@ export class Dial {
   #connected = false;
   #initiator: Initiator | undefined;
   #startedMs = 0;
+  /** When the current connection was dialed. */
+  #dialedMs = 0;
   /** The session made last on this connection. */
   #session: Session | undefined;
   #failures = 0;
@@ -55,6 +57,18 @@ export class Dial {
   onConnected(): void {
     this.#connected = true;
     this.begin();
+  }
+
+  onUnreachable(reason: string): void {
+    if (this.#environment.clock.monotonicMs() < this.#dialedMs + UNREACHABLE_AFTER_MS) return;
+    const message = `cannot reach ${this.endpoint}: ${reason}; check the address, the firewalls, and that the validator runs`;
+    this.#environment.onFailed(this, new PqError('QZMQ_UNREACHABLE', message, this.#whom));
+  }
+
+  /** The address, and the member's number if it is known whose address this is. */
+  get #whom(): Record<string, unknown> {
+    const [only, other] = this.target.mode === 'validator' ? this.target.candidates : [];
+    return { endpoint: this.endpoint, ...(only && !other && { member: only.member.index }) };
   }
 
   /** Starts over on a new connection, with a new handshake. */
@@ -114,6 +128,7 @@ export class Dial {
   /** Never throws. The address may come from another validator, and a bad one must not end this process. */
   #connect(): void {
     const { wire, clock } = this.#environment;
+    this.#dialedMs = clock.monotonicMs();
     try {
       this.#connection = wire.dial(this.endpoint);
     } catch (cause) {
@@ -138,7 +153,7 @@ export class Dial {
     const message =
       `nobody at ${this.endpoint} answered as a validator of this chain; check the address, ` +
       'that it runs the same genesis and protocol version, and that the clocks agree within two minutes';
-    this.#backOff(nowMs, new PqError('QZMQ_NO_ANSWER', message, { endpoint: this.endpoint }));
+    this.#backOff(nowMs, new PqError('QZMQ_NO_ANSWER', message, this.#whom));
   }
 
   #backOff(nowMs: number, error: PqError): void {

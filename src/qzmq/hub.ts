@@ -164,6 +164,10 @@ export class Hub implements Transport {
     return [...this.#seats.values()].filter(({ link }) => link.up).map(({ member }) => member.index);
   }
 
+  endpointOf(peer: number): string | undefined {
+    return this.#seats.get(peer)?.endpoint;
+  }
+
   stats(): TransportStats {
     return this.#counters.snapshot();
   }

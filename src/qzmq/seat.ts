@@ -54,6 +54,10 @@ export class Seat {
     );
   }
 
+  get endpoint(): string | undefined {
+    return this.#endpoint;
+  }
+
   get member(): Member {
     return this.candidate.member;
   }

@@ -71,6 +71,10 @@ export class Switchboard implements WireHandlers {
     this.#dials.get(connection)?.onConnected();
   }
 
+  onUnreachable(connection: ConnectionId, reason: string): void {
+    this.#dials.get(connection)?.onUnreachable(reason);
+  }
+
   onDisconnected(connection: ConnectionId): void {
     this.#budgets.delete(connection);
     this.#closeSessions(connection);

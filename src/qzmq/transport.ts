@@ -28,7 +28,7 @@ export interface TransportHandlers {
   onClientMessage?(client: number, bytes: Uint8Array): void;
   onClientDown?(client: number): void;
   /**
-   * Something an operator should know; the transport goes on. Codes: `QZMQ_NO_ANSWER`, `QZMQ_NOT_ADVERTISED`,
+   * Something an operator should know; the transport goes on. Codes: `QZMQ_UNREACHABLE`, `QZMQ_NO_ANSWER`, `QZMQ_NOT_ADVERTISED`,
    * `QZMQ_SIGNER_FAILED`.
    */
   onNotice?(notice: PqError): void;
@@ -98,6 +98,8 @@ export interface Transport {
   setCommittee(change: CommitteeChange): Promise<void>;
   /** Numbers of the members that have a session. */
   readonly peers: readonly number[];
+  /** The address at which a member is dialed; undefined if none is known. */
+  endpointOf(peer: number): string | undefined;
   stats(): TransportStats;
   close(): Promise<void>;
 }

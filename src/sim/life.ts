@@ -39,13 +39,15 @@ export class Life {
 /** Shortest delay of `setTimeout`. */
 const LEAST_TIMER_MS = 1;
 
-/** The clock that one process sees: virtual time, off by a constant, in whole milliseconds. */
+/** The clock that one process sees: virtual time, off by a constant, in whole milliseconds. Its system time may step. */
 export class ProcessClock implements Clock {
   readonly #clock: VirtualClock;
   readonly #life: Life;
   readonly #skewMs: number;
+  readonly #stepMs: () => number;
 
-  constructor(clock: VirtualClock, life: Life, skewMs: number) {
+  constructor(clock: VirtualClock, life: Life, skewMs: number, stepMs = () => 0) {
+    this.#stepMs = stepMs;
     this.#clock = clock;
     this.#life = life;
     this.#skewMs = skewMs;
@@ -53,6 +55,10 @@ export class ProcessClock implements Clock {
 
   now(): number {
     return Math.floor(this.#clock.nowMs + this.#skewMs);
+  }
+
+  systemMs(): number {
+    return this.now() + this.#stepMs();
   }
 
   after(delayMs: number, run: () => void): () => void {

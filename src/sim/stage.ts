@@ -1,5 +1,6 @@
 /** Causes the faults of a run: those that the settings ask for, at random times, and those of the script, at exact times. */
 import { equalBytes } from '../bytes.ts';
+import type { NodeProblem } from '../client/messages.ts';
 import {
   consentDigest,
   emptyUpgrade,
@@ -168,6 +169,26 @@ export class Stage {
     this.#parts.clients.release(validator);
     validator.disk.loseStore();
     if (what === 'all') validator.disk.loseRecord();
+  }
+
+  /** Crashes a validator, which comes back with an old copy of its disk. `restore` comes from {@link SimValidator.copyDisk}. */
+  restoreDisk(validator: SimValidator, restore: () => void, downMs: number): void {
+    this.crash(validator, 'kill', downMs);
+    this.#parts.world.note(`v${validator.index} gets an old copy of its disk`);
+    this.#parts.clients.release(validator);
+    restore();
+  }
+
+  /** Sets the system clock of a validator `ms` ahead of the right time. */
+  setClock(validator: SimValidator, ms: number): void {
+    this.#parts.world.note(`the clock of v${validator.index} is off by ${ms} ms`);
+    validator.clockStepMs = ms;
+  }
+
+  /** Fails the run unless the validator reports this problem now; null: it must be ready. */
+  expectProblem({ index, node }: SimValidator, expected: NodeProblem | null): void {
+    const problem = node?.status().problem;
+    if (problem !== expected) this.#parts.invariants.fail('SIM_READINESS', { validator: index, problem, expected });
   }
 
   /** Cuts these validators off from the others for a while. */

@@ -51,6 +51,8 @@ export interface Counters {
   refused: number;
   /** Ranges of commits that nodes far behind took over. */
   synced: number;
+  /** Old copies of a disk that their validator noticed. */
+  restoresFound: number;
   /** Starts from a snapshot; removals of old history; answers that something was removed. */
   snapshotStarts: number;
   prunings: number;
@@ -92,6 +94,7 @@ function zeroCounters(): Counters {
     equivocations: 0,
     refused: 0,
     synced: 0,
+    restoresFound: 0,
     snapshotStarts: 0,
     prunings: 0,
     pruned: 0,

@@ -1,5 +1,6 @@
 /** The keystore file: one 32-byte master seed under a password, shaped like EIP-2335 (scrypt, AES-256-GCM). */
 import { createCipheriv, createDecipheriv, createHash, randomBytes, randomUUID, scrypt } from 'node:crypto';
+import type { Stats } from 'node:fs';
 import { link, open, rename, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { equalBytes } from '../crypto/bytes.ts';
@@ -152,11 +153,20 @@ function ignoreMissing(error: NodeJS.ErrnoException): void {
 }
 
 /**
- * The master seed in the file. Throws `KEYSTORE_MISSING`, `KEYSTORE_PERMISSIONS` (readable or writable by group or
- * others), `KEYSTORE_FORMAT`, `KEYSTORE_PASSWORD`, or `KEYSTORE_DAMAGED`.
+ * The master seed in the file. Throws `KEYSTORE_MISSING`, `KEYSTORE_PERMISSIONS` (see {@link isPrivate}), `KEYSTORE_FORMAT`, `KEYSTORE_PASSWORD`, or `KEYSTORE_DAMAGED`.
  */
 export async function readKeystore(path: string, password: string): Promise<Uint8Array> {
   return decrypt(parseKeystore(await readPrivateFile(path), path), password, path);
+}
+
+/**
+ * True if only the file's owner and a group of this process have access. Kubernetes adds such a group to volumes and secrets. Windows has
+ * no such modes.
+ */
+export function isPrivate({ mode, gid }: Pick<Stats, 'mode' | 'gid'>): boolean {
+  if (process.platform === 'win32') return true;
+  const isOwnGroup = process.getgroups?.().includes(gid) === true;
+  return (mode & (isOwnGroup ? 0o007 : 0o077)) === 0;
 }
 
 /** Permissions are read from the opened file, so that nobody can swap it in between. */
@@ -165,8 +175,8 @@ async function readPrivateFile(path: string): Promise<string> {
     throw new PqError('KEYSTORE_MISSING', `cannot open ${path}: make a home with \`pq init\``, { path }, cause);
   });
   try {
-    const { mode, size } = await file.stat();
-    if ((mode & 0o077) !== 0) {
+    const { mode, gid, size } = await file.stat();
+    if (!isPrivate({ mode, gid })) {
       const found = (mode & 0o777).toString(8);
       throw new PqError('KEYSTORE_PERMISSIONS', `${path} has mode ${found}; run \`chmod 600\` on it`, {
         path,

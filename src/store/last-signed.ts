@@ -18,7 +18,7 @@ const UNKNOWN_BLOCK = new Uint8Array(32) as SignedRecord['digest'];
 
 export class LastSigned {
   readonly #store: Pick<Store, 'addOwnBlock' | 'lastSigned' | 'sync'>;
-  readonly #file: Pick<SignedRecordFile, 'read' | 'write' | 'close'>;
+  readonly #file: Pick<SignedRecordFile, 'read' | 'write' | 'revoke' | 'close'>;
   /** True if the log lacks a record that the file has. */
   readonly isLogLost: boolean;
   #record: SignedRecord | null;
@@ -27,7 +27,7 @@ export class LastSigned {
 
   constructor(
     store: Pick<Store, 'addOwnBlock' | 'lastSigned' | 'sync'>,
-    file: Pick<SignedRecordFile, 'read' | 'write' | 'close'>,
+    file: Pick<SignedRecordFile, 'read' | 'write' | 'revoke' | 'close'>,
   ) {
     this.#store = store;
     this.#file = file;
@@ -71,6 +71,12 @@ export class LastSigned {
     if (before === null || !isCovered(before, record)) return copied;
     this.#copied = copied;
     copied.catch(() => undefined); // The next write rejects with it.
+  }
+
+  /** This key has signed a block that the record does not know. Nothing is signed any more, also after later starts. */
+  revoke(): Promise<void> {
+    this.#record = null;
+    return this.#file.revoke();
   }
 
   /** Resolves when the file is written and closed. */

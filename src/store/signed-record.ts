@@ -19,6 +19,7 @@ const RECORD_BYTES = 80;
 const SLOT_DISTANCE = 4096;
 const FILE_BYTES = 2 * SLOT_DISTANCE;
 const DIGEST_BYTES = 32;
+const REVOKED_ENDING = '.revoked';
 
 /** The content of the file: the record of the consensus, and the chain that it belongs to. */
 export interface StoredSignedRecord extends SignedRecord {
@@ -31,12 +32,30 @@ interface Slot {
 }
 
 /**
- * Opens a record. A missing file is no error here: {@link SignedRecordFile.read} is null and nothing can be written. Throws
+ * Opens a record. A missing or revoked file is no error here: {@link SignedRecordFile.read} is null and nothing can be written. Throws
  * `SIGNED_RECORD_CORRUPT` when neither slot can be read.
  */
 export async function openSignedRecord(path: string): Promise<SignedRecordFile> {
-  if (!fs.existsSync(path)) return new SignedRecordFile(path, undefined, undefined, false);
-  return signedRecordIn(readBytes(path), path, () => PromptFile.open(path));
+  if (!fs.existsSync(path) || isRevoked(path)) return new SignedRecordFile(path, undefined, undefined, false);
+  return signedRecordIn(readBytes(path), path, async () => {
+    const file = await PromptFile.open(path);
+    return { writeAt: file.writeAt.bind(file), close: () => file.close(), revoke: () => revokeFile(path) };
+  });
+}
+
+/** True if the record at `path` was revoked: see {@link SignedRecordFile.revoke}. */
+export function isRevoked(path: string): boolean {
+  return fs.existsSync(`${path}${REVOKED_ENDING}`);
+}
+
+/** A rename needs no space, and every release refuses to sign without the file. */
+async function revokeFile(path: string): Promise<void> {
+  try {
+    fs.renameSync(path, `${path}${REVOKED_ENDING}`);
+  } catch (cause) {
+    throw storageError(cause, path, 'rename');
+  }
+  await syncDirectory(dirname(path));
 }
 
 /** Reads the file of a record, without opening it for writing. Null if there is no file. Throws `SIGNED_RECORD_CORRUPT`. */
@@ -46,7 +65,7 @@ export async function readSignedRecord(path: string): Promise<Pick<SignedRecordF
 }
 
 /** Where a record is written: bytes at a position, durable when the promise resolves. */
-type RecordFile = Pick<PromptFile, 'writeAt' | 'close'>;
+type RecordFile = Pick<PromptFile, 'writeAt' | 'close'> & { revoke(): Promise<void> };
 
 /** The record in the content of its file, wherever that is kept. Throws `SIGNED_RECORD_CORRUPT`. */
 export async function signedRecordIn(
@@ -135,6 +154,16 @@ export class SignedRecordFile {
     const next = this.#work.then(() => this.#write(record));
     this.#work = next.catch(() => undefined); // The caller has the rejection; the next write is judged by itself.
     return next;
+  }
+
+  /** Gives the record up for good, because it is known to be out of date. Later starts find none. Durable when resolved. */
+  async revoke(): Promise<void> {
+    if (!this.#newest) return;
+    this.#failure ??= new PqError(
+      'SIGNED_RECORD_MISSING',
+      'The last-signed record is revoked: give this validator new keys',
+    );
+    await this.#file?.revoke();
   }
 
   async close(): Promise<void> {

@@ -18,7 +18,7 @@ const kernels = loadKernels();
 const DEPTH = 150;
 
 function netOf(validators: number): Net {
-  const net = new Net(kernels, makeCommittee(kernels, { validators }));
+  const net = new Net(kernels, makeCommittee(kernels, { validators }), { skipsStartCheck: true });
   net.latencyMs = () => 3;
   net.workMs = 2;
   return net;

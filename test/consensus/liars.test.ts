@@ -24,7 +24,7 @@ class Bench {
   #given = 0;
 
   constructor(parameters: Partial<Parameters> = {}) {
-    this.net = new Net(kernels, makeCommittee(kernels, { validators: 4, parameters }));
+    this.net = new Net(kernels, makeCommittee(kernels, { validators: 4, parameters }), { skipsStartCheck: true });
     const isOfC = (...nodes: NetNode[]) => nodes.some(({ number }) => number === C);
     this.net.latencyMs = (from, to) => HOP_MS + (isOfC(from, to) ? (this.lag() ?? 0) : 0);
     this.net.workMs = 2;

@@ -2,7 +2,7 @@ import { chmod, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { readKeystore, writeKeystore } from '../../src/store/keystore.ts';
+import { isPrivate, readKeystore, writeKeystore } from '../../src/store/keystore.ts';
 
 const SEED = new Uint8Array(32).map((_, i) => i);
 const CHEAP = { scryptN: 2 ** 14 };
@@ -51,10 +51,20 @@ describe('keystore', () => {
 
   it('refuses a file that others may read', async () => {
     const path = await stored('c.json');
-    for (const mode of [0o640, 0o604, 0o660, 0o644]) {
+    for (const mode of [0o604, 0o602, 0o664, 0o644]) {
       await chmod(path, mode);
       await expect(readKeystore(path, 'correct horse')).rejects.toMatchObject({ code: 'KEYSTORE_PERMISSIONS' });
     }
+  });
+
+  it('accepts access by a group of this process, and by no other group', async () => {
+    const path = await stored('group.json');
+    for (const mode of [0o660, 0o440]) {
+      await chmod(path, mode);
+      expect(await readKeystore(path, 'correct horse')).toEqual(SEED);
+    }
+    const gid = Math.max(...process.getgroups!()) + 1;
+    expect([0o640, 0o620, 0o600].map((mode) => isPrivate({ mode, gid }))).toEqual([false, false, true]);
   });
 
   it('does not overwrite a key unless told to', async () => {

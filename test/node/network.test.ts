@@ -34,7 +34,9 @@ test('four nodes decide proposals of their clients by what their models say', as
   const committee = committeeOf(kernels, network.genesis);
   const proven = await verifyCertificate(kernels, committee, certificate, verify);
   expect(proven.signers.length).toBeGreaterThanOrEqual(3);
-  expect(nodes[1]!.status()).toMatchObject({ validator: 1, validators: 4, ready: true });
+  await expect
+    .poll(() => nodes[1]!.status(), { timeout: 20_000 })
+    .toMatchObject({ validator: 1, validators: 4, ready: true });
   expectAgreement(nodes, network);
   await nodes[1]!.stop();
   const { store, close } = await openStoreToRead(homePaths(network.homes[1]!).data);

@@ -62,7 +62,9 @@ test('a node says on its log and in events that the quorum is lost, and that the
   const network = await makeNetwork(3);
   const nodes = await network.startAll(0, 1, 2);
   const [first, , third] = nodes;
-  await expect.poll(() => first!.status()).toMatchObject({ ready: true, signing: true, quorum: 3 });
+  await expect
+    .poll(() => first!.status(), { timeout: 20_000 })
+    .toMatchObject({ ready: true, signing: true, quorum: 3 });
   const events: boolean[] = [];
   first!.subscribe(['quorum'], (event) => void (event.type === 'quorum' && events.push(event.isReached)));
   await third!.stop();
@@ -70,6 +72,6 @@ test('a node says on its log and in events that the quorum is lost, and that the
   expect(first!.status().ready).toBe(false);
   await network.start(2);
   await expect.poll(() => codesOf(network.logs[0]!, 'warn'), { timeout: 20_000 }).toEqual(['QUORUM_LOST', 'QUORUM']);
-  expect(first!.status().ready).toBe(true);
+  await expect.poll(() => first!.status().ready).toBe(true);
   expect(events).toEqual([false, true]);
 });

@@ -81,7 +81,7 @@ describe('the invariants see', () => {
   });
 
   test('a validator that stays behind', async () => {
-    const code = await codeOfRun(simulate(9, { ...SHORT, settleMs: 2_000 }), ({ validators }) => {
+    const code = await codeOfRun(simulate(9, { ...SHORT, settleMs: 5_000 }), ({ validators }) => {
       const last = validators[3] as SimValidator;
       last.start = async () => undefined;
     });

@@ -53,6 +53,7 @@ describe('what a scenario is for happens in it', () => {
     ['power', ['powerCuts', 'framesLost', 'tornWrites']],
     ['disks', ['diskFailures', 'crashes']],
     ['sleeper', ['synced']],
+    ['restored', ['restoresFound']],
     ['liar-and-sleeper', ['synced', 'whispers']],
     ['liars', ['whispers', 'lost']],
     ['outage', ['outages', 'lost']],

@@ -39,6 +39,8 @@ export interface DriverOptions {
   readonly verifies?: boolean;
   /** Answers `execute` itself. Default true. */
   readonly executes?: boolean;
+  /** Waits for the statuses of peers after its start, as real nodes do. Default false. */
+  readonly checksStart?: boolean;
 }
 
 export class ConsensusDriver {
@@ -63,6 +65,7 @@ export class ConsensusDriver {
       keysOf: options.keysOf ?? (() => ({ wellFormed: true, keys: [] })),
       modelId: new Uint8Array(32),
       keepBodiesMs: options.keepBodiesMs,
+      skipsStartCheck: options.checksStart !== true,
       ...(options.local ? { local: options.local } : {}),
     });
   }

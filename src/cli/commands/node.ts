@@ -249,8 +249,9 @@ function hostOf(address: string): string {
 /** Prints phases until a signal, a fatal error, or the end of the parent process. */
 async function serve(terminal: Terminal, node: Node, number: number, quiet: boolean): Promise<ExitCode> {
   terminal.line(`node ${number} listens at ${node.address}; Ctrl-C stops it`);
-  const { ready, members } = node.status();
-  if (!ready) terminal.line(`waiting for others of the ${members.length}: nothing is decided before there is a quorum`);
+  const { problem, members } = node.status();
+  if (problem === 'NODE_NO_QUORUM')
+    terminal.line(`waiting for others of the ${members.length}: nothing is decided before there is a quorum`);
   const names = members.map(({ name }) => name);
   const printer = new PhasePrinter(terminal, node.index ?? -1, names, { kind: 'all' });
   const topics = quiet ? [] : PHASE_TOPICS.filter((topic) => !LOGGED_TOPICS.includes(topic));

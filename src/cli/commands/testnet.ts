@@ -277,11 +277,17 @@ function requireSame(options: InitOptions): void {
   throw new UsageError('TESTNET_EXISTS', what, { validators: size, ...history });
 }
 
+/** True if the node is ready, or has a problem that waiting does not solve. */
+function hasStarted(status: MemberStatus['status']): boolean {
+  if (status === null) return false;
+  return status.ready || status.problem === 'NODE_NOT_SIGNING' || status.problem === 'HISTORY_PRUNED';
+}
+
 /** Throws `NODE_EXITED`, `TESTNET_TIMEOUT`, and an `AbortError` once `signal` is aborted. */
 async function waitUntilReady(all: readonly Member[], signal: AbortSignal): Promise<void> {
   const deadlineMs = performance.now() + READY_TIMEOUT_MS;
   for (const member of all) {
-    while ((await askStatus(member, all.length))?.ready !== true) {
+    while (!hasStarted(await askStatus(member, all.length))) {
       const { launch, process: running } = member;
       if (running.state === 'paused') break;
       if (running.state === 'stopped')

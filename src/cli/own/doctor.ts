@@ -1,23 +1,30 @@
 /** `pq doctor`: checks the home of a validator, and names the command that solves each problem. It changes nothing. */
 import { existsSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
-import { createServer, type ListenOptions, Socket } from 'node:net';
+import { createServer, type ListenOptions } from 'node:net';
 import type { Command } from 'commander';
+import { fromHex } from '../../bytes.ts';
+import { type Identity, identityFromSeed, nodeIdOf } from '../../crypto/identity.ts';
+import { loadKernels } from '../../kernels/load.ts';
 import { homePaths, readGenesis, readSeed } from '../../node/home.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
+import type { NodeMember } from '../../node/node.ts';
 import { type SignerName, signerFallback } from '../../node/signer.ts';
-import type { Genesis } from '../../protocol/committee/genesis.ts';
+import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
 import { requireEndpoint } from '../../qzmq/endpoint.ts';
+import { type Greeted, greet } from '../../qzmq/greet.ts';
+import { isPrivate } from '../../store/keystore.ts';
 import { EXIT } from '../exit.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { entryOfHome } from './entry.ts';
+import { listenAddress } from './listen-address.ts';
+import { notedMembers } from './members-file.ts';
 import { unlock } from './password.ts';
 import { addressFile } from './running.ts';
 import { addSettings, givenSettings, parseSettings, type Settings } from './settings.ts';
 
 /** Minimum of free disk space. The log grows by whole segments, and a new snapshot exists beside the old one for a while. */
 const MIN_FREE_BYTES = 1024 ** 3;
-const DIAL_MS = 2000;
 
 /** The result of one check. `mend`: the problem and what to do; null if all is well. */
 interface Finding {
@@ -74,9 +81,10 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   });
   const { passwordFile, models = [], signer = 'openssl' } = settings;
   findings.push(examineSigner(signer));
+  let identity: Identity | undefined;
   if (passwordFile !== undefined || process.env.PQ_PASSWORD !== undefined) {
     await add('password', async () => {
-      await unlock(passwordFile, (password) => readSeed(home, password));
+      identity = identityFromSeed(await unlock(passwordFile, (password) => readSeed(home, password)));
       return null;
     });
   }
@@ -113,7 +121,7 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   if (entry === undefined) return findings;
   const { publicKey, endpoint } = entry;
   if (!existsSync(addressFile(home))) {
-    const listen = requireEndpoint(settings.listen ?? `0.0.0.0:${requireEndpoint(endpoint).port}`);
+    const listen = await listenAddress(settings.listen, endpoint);
     const { clientListen } = settings;
     const users = clientListen === undefined ? 'validators and clients' : 'validators alone';
     await add(`port ${listen.port} for ${users}`, () => busy(listen));
@@ -123,13 +131,15 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     }
     if (settings.api !== undefined) await add(`port ${settings.api.port} for programs`, () => busy(settings.api!));
   }
-  if (genesis !== undefined) findings.push(...(await examineNetwork(home, genesis, publicKey)));
+  if (genesis !== undefined) findings.push(...(await examineNetwork(home, genesis, publicKey, identity)));
   return findings;
 }
 
 function keystoreMode(keystore: string): Finding {
-  const isPrivate = process.platform === 'win32' || (statSync(keystore).mode & 0o077) === 0;
-  return { about: 'keystore', mend: isPrivate ? null : `others can read it. Run: chmod 600 ${keystore}` };
+  return {
+    about: 'keystore',
+    mend: isPrivate(statSync(keystore)) ? null : `others can read it. Run: chmod 600 ${keystore}`,
+  };
 }
 
 function examineSigner(signer: SignerName): Finding {
@@ -140,12 +150,18 @@ function examineSigner(signer: SignerName): Finding {
   return { about: 'signer', mend, ...(mend !== null && { isWarning: true }) };
 }
 
-async function examineNetwork(home: string, { validators }: Genesis, publicKey: string): Promise<Finding[]> {
+async function examineNetwork(
+  home: string,
+  genesis: Genesis,
+  publicKey: string,
+  identity: Identity | undefined,
+): Promise<Finding[]> {
+  const { validators } = genesis;
   const own = validators.find((validator) => validator.publicKey === publicKey);
   const findings: Finding[] = [];
   const { record, neverSigned } = homePaths(home);
   if (!existsSync(record) && !existsSync(neverSigned)) {
-    const mend = `it is lost, so this validator must not sign. Give it new keys: pq keys rotate --home ${home} --to FOLDER --endpoint HOST:PORT of another validator`;
+    const mend = `it is lost or out of date, so this validator must not sign. Give it new keys: pq keys rotate --home ${home} --to FOLDER --endpoint HOST:PORT of another validator`;
     findings.push({ about: 'record of what it signed last', mend });
   }
   if (own === undefined) {
@@ -154,12 +170,35 @@ async function examineNetwork(home: string, { validators }: Genesis, publicKey: 
       mend: 'the genesis document does not name this validator. Unless it has joined since, the members must let it in: see "Join and leave" in docs/operate.md',
     });
   }
-  const others = validators.filter((validator) => validator !== own && validator.endpoint !== undefined);
-  const answers = others.map(async ({ name, endpoint }): Promise<Finding> => {
-    const mend = `${endpoint} does not answer. Ask its operator whether it runs, and look at the firewalls between you`;
-    return { about: `validator ${name}`, mend: (await answersAt(endpoint!)) ? null : mend };
-  });
-  return [...findings, ...(await Promise.all(answers))];
+  const members: readonly NodeMember[] = notedMembers(home) ?? validators;
+  const others = members.filter((member) => member.publicKey !== publicKey && member.endpoint !== undefined);
+  if (identity === undefined && others.length > 0) {
+    const mend = 'not checked, because a handshake needs the keys. Give --password-file, or the variable PQ_PASSWORD';
+    findings.push({ about: 'clock', mend, isWarning: true });
+  }
+  const chainId = chainIdOf(loadKernels(), genesis);
+  return [...findings, ...(await Promise.all(others.map((other) => examinePeer(other, chainId, identity))))];
+}
+
+async function examinePeer(peer: NodeMember, chainId: Uint8Array, identity: Identity | undefined): Promise<Finding> {
+  const { name, endpoint } = peer;
+  const [publicKey, ed25519Key, gateKey] = [fromHex(peer.publicKey), fromHex(peer.ed25519Key), fromHex(peer.gateKey)];
+  const member = { index: 0, publicKey, ed25519Key, gateKey, nodeId: nodeIdOf(publicKey, ed25519Key, gateKey) };
+  const problem = problemOf(await greet(endpoint!, chainId, identity && { identity, member }));
+  return { about: `validator ${name}`, mend: problem && `${endpoint} ${problem}` };
+}
+
+function problemOf(greeted: Greeted): string | null {
+  switch (greeted.result) {
+    case 'answered':
+      return null;
+    case 'unreachable':
+      return `does not answer (${greeted.reason}). Ask its operator whether it runs, and look at the firewalls between you`;
+    case 'other-network':
+      return 'belongs to another chain, or speaks another version. Compare the genesis documents and the releases';
+    case 'ignored':
+      return `refuses the handshake. The clocks must agree within two minutes, and this one says ${new Date().toISOString()}. If they agree, one of you has keys that the other does not know`;
+  }
 }
 
 /** Returns a problem if another program listens there. */
@@ -172,13 +211,4 @@ function busy({ host, port }: ListenOptions): Promise<string | null> {
     });
     server.listen({ port, ...(host !== undefined && { host }) }, () => server.close(() => resolve(null)));
   });
-}
-
-function answersAt(endpoint: string): Promise<boolean> {
-  const socket = new Socket();
-  return new Promise<boolean>((resolve) => {
-    socket.setTimeout(DIAL_MS, () => resolve(false));
-    socket.once('error', () => resolve(false));
-    socket.connect(requireEndpoint(endpoint), () => resolve(true));
-  }).finally(() => socket.destroy());
 }

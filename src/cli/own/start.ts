@@ -22,6 +22,8 @@ import { historyOf } from '../retention.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { approvals } from './approvals.ts';
 import { entryOfHome } from './entry.ts';
+import { listenAddress } from './listen-address.ts';
+import { noteMembers } from './members-file.ts';
 import { operatorLog } from './operator-log.ts';
 import { unlock } from './password.ts';
 import { announce } from './running.ts';
@@ -60,7 +62,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
     await enterNetwork(home, genesis);
     const agent = await loadAgent(home, settings, log);
     const { name, endpoint } = await entryOfHome(home);
-    const listen = requireEndpoint(settings.listen ?? `0.0.0.0:${requireEndpoint(endpoint).port}`);
+    const listen = await listenAddress(settings.listen, endpoint);
     const advertise = settings.advertise ?? endpoint;
     const node = await startNode({
       home,
@@ -75,7 +77,11 @@ async function start(options: StartOptions): Promise<ExitCode> {
       agent,
       log,
     });
-    api?.attach(new Desk(node, { kernels: loadKernels(), saltKey: identity.saltKey, genesis }));
+    const desk = new Desk(node, { kernels: loadKernels(), saltKey: identity.saltKey, genesis });
+    api?.attach(desk);
+    const stop = (): void => void node.drain(() => desk.stats().waitingCalls > 0).then(() => node.stop());
+    process.once('SIGINT', stop).once('SIGTERM', stop);
+    noteMembers(home, node, log);
     announce(home, node);
     const programs = api === undefined ? '' : `, its page and API are at ${api.url}`;
     log({
@@ -96,9 +102,10 @@ async function start(options: StartOptions): Promise<ExitCode> {
       for (const message of lines) log({ level: 'info', code: 'LEARNING', message });
       for (const message of warnings) log({ level: 'warn', code: 'LEARNING', message });
     }
-    const stop = (): void => void node.stop();
-    process.once('SIGINT', stop).once('SIGTERM', stop);
-    return (await node.exited) === 0 ? EXIT.OK : EXIT.NEGATIVE;
+    // After an error, the error must stay the last line of the log.
+    if ((await node.exited) !== 0) return EXIT.NEGATIVE;
+    log({ level: 'info', code: 'STOPPED', message: `${name} has stopped.` });
+    return EXIT.OK;
   } finally {
     await api?.close();
   }

@@ -48,6 +48,9 @@ const PROBLEMS: Readonly<Record<NodeProblem, string>> = {
   NODE_NO_QUORUM: 'too few validators are connected: nothing is decided',
   NODE_NOT_SIGNING: 'it follows and does not sign',
   NODE_BEHIND: 'it is catching up',
+  NODE_STARTING: 'it is starting, and compares its disk with the blocks of the others',
+  HISTORY_PRUNED: 'it cannot catch up, because its peers have deleted the history: connect it to an archive',
+  CLOCK_SKEW: 'the clock of this machine differs from those of the others: set it right',
 };
 
 function describe(status: NodeStatus): string[] {

@@ -67,8 +67,9 @@ function printVotes(terminal: Terminal, members: readonly MemberStatus[]): void 
 function stateText({ state, status }: MemberStatus): string {
   if (state !== 'running') return state;
   if (status === null) return 'no answer';
-  if (!status.ready) return 'no quorum';
-  return status.signing ? state : 'follows';
+  if (status.problem === 'NODE_NO_QUORUM') return 'no quorum';
+  if (!status.signing) return 'follows';
+  return status.ready ? state : 'not ready';
 }
 
 /**

@@ -34,6 +34,12 @@ export interface DecidedCommit {
   readonly upgrade: IdentifiedProposal | null;
 }
 
+/** The proposals of a committed block that were refused for now: their expiry is too far from the commit's time, or there is no room. */
+export interface Unopened {
+  readonly author: number;
+  readonly ids: readonly Uint8Array[];
+}
+
 interface Target extends VotableState {
   /** The position of a proposal that was open when one was last looked for. */
   openAt: number;
@@ -120,14 +126,16 @@ export class Focus {
   }
 
   /** Opens the proposals of a commit, counts its votes, and decides what it can. `settled`: the keys of blocks that need no more votes. */
-  apply(commit: OrderedCommit): DecidedCommit & { readonly settled: readonly string[] } {
+  apply(
+    commit: OrderedCommit,
+  ): DecidedCommit & { readonly settled: readonly string[]; readonly unopened: readonly Unopened[] } {
     this.#timestampMs = commit.timestampMs;
     this.#guard.forget(commit.timestampMs);
-    this.#openAll(commit);
+    const unopened = this.#openAll(commit);
     this.#count(commit.blocks);
     const decided = this.#decideAll(commit);
     this.#polled.clear();
-    return { ...decided, settled: this.#dropDecidedTargets() };
+    return { ...decided, unopened, settled: this.#dropDecidedTargets() };
   }
 
   /** A copy of everything that later decisions depend on. */
@@ -186,7 +194,8 @@ export class Focus {
     if (claimed[0] !== 1) refuse('a key that two proposals claim');
   }
 
-  #openAll(commit: OrderedCommit): void {
+  #openAll(commit: OrderedCommit): Unopened[] {
+    const unopened: Unopened[] = [];
     const blocks = [...this.#deferred, ...commit.blocks];
     this.#deferred = [];
     for (const block of blocks) {
@@ -202,7 +211,19 @@ export class Focus {
       const slots = this.#open.opened === firstPlace + count ? opened : null;
       const voters = new Uint8Array(MAX_VALIDATORS / 8);
       this.#votable.set(refKey(block.ref), { ref: block.ref, ids, voters, openAt: 0, slots, firstPlace });
+      if (slots === null) unopened.push(this.#unopenedOf(block));
     }
+    return unopened;
+  }
+
+  #unopenedOf({ ref, payload }: AcceptedBlock): Unopened {
+    const ids: Uint8Array[] = [];
+    for (let i = 0; i < payload.count; i++) {
+      const at = i * DIGEST_BYTES;
+      if (this.#open.has(payload.ids, at) || !this.#isVotable(payload.ids, at, payload.expiryOf(i))) continue;
+      ids.push(payload.idOf(i));
+    }
+    return { author: ref.author, ids };
   }
 
   /** Opens proposal `i` of a block. Returns its slot; −1 if it is not opened. */

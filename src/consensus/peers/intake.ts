@@ -43,12 +43,16 @@ export type Proven =
   | { readonly kind: 'block'; readonly block: VerifiedBlock; readonly peer: AuthorIndex; readonly isReply: boolean }
   | { readonly kind: 'entry'; readonly certificate: Certificate; readonly peer: AuthorIndex; readonly valid: boolean };
 
-type IntakeOptions = Pick<EngineOptions, 'kernels' | 'committee' | 'out' | 'firstToken' | 'keepBodiesMs' | 'readBlock'>;
+type IntakeOptions = Pick<
+  EngineOptions,
+  'kernels' | 'committee' | 'out' | 'firstToken' | 'keepBodiesMs' | 'readBlock' | 'systemMs'
+>;
 
 export class Intake {
   readonly #kernels: Kernels;
   readonly #readBlock: ReadBlock;
   readonly #keepBodiesMs: number;
+  readonly #systemMs: () => number;
   readonly #committee: Committee;
   readonly #dag: Dag;
   readonly #sync: CommitSync;
@@ -70,6 +74,7 @@ export class Intake {
   constructor(options: IntakeOptions, dag: Dag, sync: CommitSync) {
     const { kernels, committee, out, firstToken, keepBodiesMs, readBlock } = options;
     this.#keepBodiesMs = keepBodiesMs ?? Number.POSITIVE_INFINITY;
+    this.#systemMs = options.systemMs;
     this.#token = firstToken;
     this.#kernels = kernels;
     this.#readBlock = readBlock ?? ((bytes) => decodeBlock(kernels, bytes));
@@ -99,7 +104,7 @@ export class Intake {
       const hasBodies = !isStripped(bytes);
       const block = this.#read(nowMs, peer, bytes, hasBodies);
       const key = refKey(block.ref);
-      if (!hasBodies && !this.#mayLackBodies(key, nowMs)) return this.#refuseStripped(peer, this.#sync.wants(key));
+      if (!hasBodies && !this.#mayLackBodies(key)) return this.#refuseStripped(peer, this.#sync.wants(key));
       if (this.#isUnwelcome(peer, block, key)) return;
       checkBlock(block, this.#committee);
       this.#perPeer[peer]! += 1;
@@ -184,8 +189,8 @@ export class Intake {
    * True for a block that commit sync wants, if its commit is so old that honest peers may have deleted the bodies of its records. All
    * other blocks must have them: the models need them, and so do peers that request the block from this node.
    */
-  #mayLackBodies(key: string, nowMs: number): boolean {
-    return this.#sync.wantsFromBefore(key, nowMs - this.#keepBodiesMs + BODIES_GONE_EARLY_MS);
+  #mayLackBodies(key: string): boolean {
+    return this.#sync.wantsFromBefore(key, this.#systemMs() - this.#keepBodiesMs + BODIES_GONE_EARLY_MS);
   }
 
   /**

@@ -20,6 +20,7 @@ import { Doubts } from './doubts.ts';
 import type { EpochDoor } from './epoch-door.ts';
 import type { Intake } from './intake.ts';
 import { Relay } from './relay.ts';
+import { isStatusRequest, type StartCheck } from './start-check.ts';
 import { SyncPeers } from './sync-peers.ts';
 import { Witness } from './witness.ts';
 
@@ -31,6 +32,7 @@ export interface ServiceParts {
   readonly sync: CommitSync;
   readonly intake: Intake;
   readonly door: EpochDoor;
+  readonly startCheck: Pick<StartCheck, 'heard'>;
   readonly out: Outbox;
   /** How long a peer may take for one answer of commit sync, in milliseconds. */
   readonly timeoutMs: () => number;
@@ -86,6 +88,25 @@ export class PeerService {
     const isFar = peers.supportedRound() > pipeline.dag.highestRound + AWAY_ROUNDS;
     return this.takesRange && (isFar || door.proven !== null);
   }
+  /** True while peers are so far ahead that this node's new proposals must wait, even if no peer answers its requests. */
+  get isBehind(): boolean {
+    const { pipeline, peers, committee } = this.#parts;
+    const lagMax = SYNC_LAG_ROUNDS * committee.parameters.leadersPerRound;
+    return (
+      peers.supportedEpoch() > committee.epoch ||
+      peers.supportedIndex() >= pipeline.horizon.executedIndex + lagMax ||
+      peers.supportedRound() > pipeline.dag.highestRound + SYNC_LAG_ROUNDS
+    );
+  }
+  /** True while this node is behind, and the peers that are ahead have deleted the next commit. */
+  get isStranded(): boolean {
+    const { executedIndex } = this.#parts.pipeline.horizon;
+    return (
+      this.isBehind &&
+      this.#syncPeers.isPruned(executedIndex + 1) &&
+      this.#syncPeers.ahead(executedIndex, 0).length === 0
+    );
+  }
   /** True while the commits of a certified range enter the DAG. Most of their proposals are decided a moment later. */
   get adopting(): boolean {
     return this.#adopting;
@@ -124,6 +145,7 @@ export class PeerService {
   }
 
   #dispatch(nowMs: number, peer: AuthorIndex, message: Message): void {
+    this.#parts.startCheck.heard(nowMs, peer, message);
     const epoch = epochOf(message) ?? this.#parts.committee.epoch;
     if (epoch !== this.#parts.committee.epoch) return this.#otherEpoch(nowMs, peer, epoch, message);
     switch (message.kind) {
@@ -184,9 +206,8 @@ export class PeerService {
     // A peer that is behind may have missed earlier messages. Only one of two peers can be behind, so this does not go on for ever.
     const { executedIndex } = pipeline.horizon;
     const isLevel = status.index === executedIndex;
-    if (status.index < executedIndex || (isLevel && status.highestRound < pipeline.dag.highestRound)) {
-      out.send(peer, this.introduction);
-    }
+    const isBehind = status.index < executedIndex || (isLevel && status.highestRound < pipeline.dag.highestRound);
+    if (isBehind || isStatusRequest(status)) out.send(peer, this.introduction);
   }
 
   /**

@@ -23,16 +23,15 @@ export class ExpiryWatch {
    * validator with the same proposal may still get it decided. This node's clock counts only where commit time may stand still. That is so
    * while no block is needed, and for waiting proposals of a node that must not sign (`maySign` is false).
    */
-  look(nowMs: number, need: boolean, maySign: boolean): number {
+  look(nowMs: number, systemMs: number, need: boolean, maySign: boolean): number {
     const { focus, prism } = this.#pipeline;
-    const lookAtMs = need ? this.#lookedMs + LOOK_EVERY_MS : this.#mempool.nextExpiryMs + 1;
-    if (nowMs >= lookAtMs) {
+    if (need ? nowMs >= this.#lookedMs + LOOK_EVERY_MS : systemMs > this.#mempool.nextExpiryMs) {
       this.#lookedMs = nowMs;
-      const commitMs = need ? prism.timestampMs : nowMs;
-      for (const id of this.#mempool.lapse(maySign ? commitMs : nowMs, commitMs, (id) => focus.isOpen(id))) {
+      const commitMs = need ? prism.timestampMs : systemMs;
+      for (const id of this.#mempool.lapse(maySign ? commitMs : systemMs, commitMs, (id) => focus.isOpen(id))) {
         this.#out.event({ type: 'lapsed', id });
       }
     }
-    return need ? Number.POSITIVE_INFINITY : this.#mempool.nextExpiryMs + 1;
+    return need ? Number.POSITIVE_INFINITY : nowMs + this.#mempool.nextExpiryMs + 1 - systemMs;
   }
 }

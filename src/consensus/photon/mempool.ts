@@ -3,7 +3,7 @@ import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
 import { IdPlaces } from '../../protocol/id-places.ts';
 import type { ProposalId } from '../../protocol/types.ts';
-import { MAX_MEMPOOL_BYTES, MAX_MEMPOOL_PROPOSALS, OWN_PROPOSALS } from '../limits.ts';
+import { MAX_EMISSION_RETRIES, MAX_MEMPOOL_BYTES, MAX_MEMPOOL_PROPOSALS, OWN_PROPOSALS } from '../limits.ts';
 import { ClientTurns } from './client-turns.ts';
 import { EmissionWindow } from './emission-window.ts';
 
@@ -29,6 +29,8 @@ export class Mempool {
   readonly #positions: number[] = [];
   readonly #clients: number[] = [];
   readonly #confidences: number[] = [];
+  /** By place: how often the proposal was committed and not opened. */
+  readonly #retries: number[] = [];
   readonly #waiting = new ClientTurns();
   readonly #emitted = new Set<number>();
   readonly #window = new EmissionWindow();
@@ -90,6 +92,14 @@ export class Mempool {
   /** An own block will never be committed, so its proposals wait to be emitted again. This may exceed the limits of the mempool. */
   giveBack(payload: Payload): void {
     for (let i = 0; i < payload.count; i++) this.#wait(this.#places.find(payload.ids, i * DIGEST_BYTES));
+  }
+
+  /** A commit has this proposal and did not open it. The commit's time may have been too old, so the proposal waits for another block. */
+  retry(id: Uint8Array): void {
+    const place = this.#places.find(id, 0);
+    if (!this.#emitted.has(place) || this.#retries[place]! >= MAX_EMISSION_RETRIES) return;
+    this.#retries[place]! += 1;
+    this.#wait(place);
   }
 
   /** The epoch is over, so all emitted and undecided proposals wait to be emitted again. */
@@ -170,6 +180,7 @@ export class Mempool {
     this.#positions[place] = i;
     this.#clients[place] = client;
     this.#confidences[place] = -1;
+    this.#retries[place] = 0;
     this.#firstExpiryMs = Math.min(this.#firstExpiryMs, payload.expiryOf(i));
     return place;
   }

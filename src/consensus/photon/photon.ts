@@ -76,7 +76,7 @@ export class Photon {
   }
 
   /** Builds the unsigned block of `round`. The record names this block from now on. */
-  build(round: number, nowMs: number, withPayload: boolean): Block {
+  build(round: number, systemMs: number, withPayload: boolean): Block {
     const { kernels, committee, self, modelId, dag, wave, horizon, mempool } = this.#parts;
     const parents = this.#parents(round);
     this.#linked = dag.link(parents.vertices);
@@ -90,7 +90,7 @@ export class Photon {
         epoch: committee.epoch,
         round: round as Round,
         author: self,
-        timestampMs: Math.floor(nowMs),
+        timestampMs: Math.floor(systemMs),
         confidence: meanConfidence(taken.confidences),
         modelId,
         parents: parents.refs,

@@ -27,6 +27,7 @@ export interface ProposerParts {
   readonly out: Outbox;
   readonly local: LocalParameters;
   readonly mayJump: boolean;
+  readonly systemMs: () => number;
 }
 
 export class Proposer {
@@ -108,7 +109,7 @@ export class Proposer {
     this.#maySign = false;
     this.#parts.pipeline.halt(
       'OWN_BLOCK_UNKNOWN',
-      'a block signed by this validator is not in its record: stop, the key is in use elsewhere or the disk is an old copy',
+      'a block signed by this validator is not in its record: the key is in use elsewhere, or the disk is an old copy. Later starts only follow: give it new keys (pq keys rotate)',
       { round: own.round },
     );
     return false;
@@ -160,7 +161,7 @@ export class Proposer {
     if (!advice.create) return advice.wakeAtMs;
     if (jumping) this.#mayJump = false;
     pacemaker.created(nowMs);
-    this.#seal(photon.build(round, nowMs, !this.#isAhead && pipeline.closing === null));
+    this.#seal(photon.build(round, this.#parts.systemMs(), !this.#isAhead && pipeline.closing === null));
     return Number.POSITIVE_INFINITY;
   }
 

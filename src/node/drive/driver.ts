@@ -99,6 +99,7 @@ export class Driver {
   }
 
   #drain(): void {
+    const { consensus, clock } = this.#parts;
     this.#stepping = true;
     try {
       // The queue grows only by the immediate answers to outputs, and the consensus limits their number. All answers to a message come before
@@ -109,7 +110,7 @@ export class Driver {
         if (input === undefined) break;
         mark(() => ({ point: 'input', input }));
         const isLast = next + 1 === this.#inputs.length && taken === this.#messages.length;
-        const outputs = this.#parts.consensus.step(this.#parts.clock.now(), input, isLast);
+        const outputs = consensus.step(clock.now(), input, isLast, clock.systemMs());
         mark(() => ({ point: 'outputs', outputs }));
         for (const output of outputs) this.#carryOut(output);
       }

@@ -190,13 +190,13 @@ export class Admission {
    */
   #unknown(payload: Payload, places: readonly number[], client: ClientName, refusals: Refusals): number[] {
     const { clock, maxExpiryMs, isDecided, wasDecided } = this.#parts;
-    const nowMs = clock.now();
+    const nowMs = clock.systemMs();
     const furthestMs = Math.floor(maxExpiryMs() / 2);
     return places.filter((i) => {
       if (this.#owed.has(payload.ids, i * DIGEST_BYTES)) return false;
       const expiryMs = payload.expiryOf(i);
       if (expiryMs > nowMs && expiryMs <= nowMs + furthestMs) return !isDecided(payload.idOf(i), expiryMs);
-      if (this.#searches.takeRow(client, 1, nowMs) === 0) {
+      if (this.#searches.takeRow(client, 1, clock.now()) === 0) {
         const message = `This node looks up ${SEARCHES_PER_SECOND} expired proposals a second, divided among its clients: wait ${this.#searches.waitMs} ms.`;
         refusals.set(i, { code: 'RATE_LIMITED', message });
       } else if (!wasDecided(payload.idOf(i))) refusals.set(i, expiryMs <= nowMs ? EXPIRED : tooFar(furthestMs));
@@ -244,7 +244,7 @@ export class Admission {
   /** Takes a place for each of these proposals. Returns those that got one, and refuses the others. */
   #reserve(payload: Payload, places: readonly number[], submit: Submit, refusals: Refusals): number[] {
     const { client } = submit;
-    const nowMs = this.#parts.clock.now();
+    const nowMs = this.#parts.clock.systemMs();
     const held = this.#places.heldBy(client);
     const clients = this.#places.sessions + (held === 0 ? 1 : 0);
     const intervalMs = this.#pace.intervalMs(this.#owed.size);

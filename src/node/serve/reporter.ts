@@ -104,15 +104,15 @@ export class Reporter {
   }
 
   alarm(fatal: boolean, code: string, message: string): void {
-    this.#hub.emit({ type: 'alarm', atMs: this.#clock.now(), fatal, code, message });
+    this.#hub.emit({ type: 'alarm', atMs: this.#clock.systemMs(), fatal, code, message });
   }
 
   peer(validator: number, up: boolean): void {
-    this.#hub.emit({ type: 'peer', atMs: this.#clock.now(), validator, up });
+    this.#hub.emit({ type: 'peer', atMs: this.#clock.systemMs(), validator, up });
   }
 
   quorum(isReached: boolean, connectedStake: number, quorum: number): void {
-    this.#hub.emit({ type: 'quorum', atMs: this.#clock.now(), isReached, connectedStake, quorum });
+    this.#hub.emit({ type: 'quorum', atMs: this.#clock.systemMs(), isReached, connectedStake, quorum });
   }
 
   /** `bytes`: size of the encoded certificate; asked only when somebody listens. */
@@ -120,7 +120,14 @@ export class Reporter {
     if (!this.#hub.wants('horizon')) return;
     const signers = event.certificate.entries.map((entry) => entry.fields.author);
     const { index, digest } = event;
-    this.#hub.emit({ type: 'horizon', atMs: this.#clock.now(), index, digest: toHex(digest), signers, bytes: bytes() });
+    this.#hub.emit({
+      type: 'horizon',
+      atMs: this.#clock.systemMs(),
+      index,
+      digest: toHex(digest),
+      signers,
+      bytes: bytes(),
+    });
   }
 
   opinion(block: AcceptedBlock, judgement: Judgement): void {
@@ -134,7 +141,7 @@ export class Reporter {
       }),
     );
     const { confidence } = judgement;
-    this.#hub.emit({ type: 'opinion', atMs: this.#clock.now(), block: nameOf(block.ref), confidence, proposals });
+    this.#hub.emit({ type: 'opinion', atMs: this.#clock.systemMs(), block: nameOf(block.ref), confidence, proposals });
   }
 
   #photon(block: AcceptedBlock): void {
@@ -143,7 +150,7 @@ export class Reporter {
     const proposals = block.payload.all();
     this.#hub.emit({
       type: 'photon',
-      atMs: this.#clock.now(),
+      atMs: this.#clock.systemMs(),
       block: nameOf(block.ref),
       parents: header.parents.length,
       votes: header.votes.length,
@@ -163,7 +170,7 @@ export class Reporter {
   #dag(block: AcceptedBlock): void {
     this.#hub.emit({
       type: 'dag',
-      atMs: this.#clock.now(),
+      atMs: this.#clock.systemMs(),
       block: nameOf(block.ref),
       parents: block.header.parents.length,
       links: block.header.parents.map(({ round, author }) => [round, author] as const),
@@ -177,7 +184,7 @@ export class Reporter {
   }
 
   *#waves(block: AcceptedBlock): Generator<NodeEvent> {
-    const atMs = this.#clock.now();
+    const atMs = this.#clock.systemMs();
     for (const vote of block.header.votes) {
       const { target, confidence, rejects, abstains } = vote;
       const rejected = countBits(rejects.bytes);
@@ -210,7 +217,7 @@ export class Reporter {
     const blocks = this.#commitBlocks.get(index) ?? 0;
     this.#hub.emit({
       type: 'prism',
-      atMs: this.#clock.now(),
+      atMs: this.#clock.systemMs(),
       index,
       leader: nameOf(leader),
       blocks,
@@ -221,13 +228,19 @@ export class Reporter {
   #epoch({ epoch, origin, validators }: Committee): void {
     if (!this.#hub.wants('epoch')) return;
     const names = validators.map(({ name, stake }) => ({ name, stake }));
-    const atMs = this.#clock.now();
+    const atMs = this.#clock.systemMs();
     this.#hub.emit({ type: 'epoch', atMs, epoch, index: origin.index, validators: names, self: this.#status().self });
   }
 
   #evidence(first: Ref, second: Ref): void {
     const digests = [toHex(first.digest), toHex(second.digest)] as const;
-    this.#hub.emit({ type: 'evidence', atMs: this.#clock.now(), author: first.author, round: first.round, digests });
+    this.#hub.emit({
+      type: 'evidence',
+      atMs: this.#clock.systemMs(),
+      author: first.author,
+      round: first.round,
+      digests,
+    });
   }
 }
 

@@ -70,6 +70,10 @@ export class Sessions implements TransportHandlers {
     return this.#transport?.stats() ?? { bytesIn: 0, bytesOut: 0 };
   }
 
+  endpointOf(peer: number): string | undefined {
+    return this.#transport?.endpointOf(peer);
+  }
+
   /** The transport that was created with these handlers. */
   attach(transport: Transport): void {
     this.#transport = transport;

@@ -26,6 +26,7 @@ export interface StatsSources {
   readonly peers: readonly AuthorIndex[];
   /** False for a node that follows and never signs. */
   readonly signing: boolean;
+  readonly isClockWrong: boolean;
   /** CPU time of the process before the node started, which is not the node's. */
   readonly cpuAtStart: NodeJS.CpuUsage;
 }
@@ -62,6 +63,7 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
   const { committee, peers, consensus } = sources;
   const isWorking = isRunning && !consensus.halted;
   const hasQuorum = connectedStake(committee, consensus.self, peers) >= committee.quorum;
+  const problem = isWorking ? problemOf(sources, hasQuorum) : 'NODE_STOPPED';
   return {
     chainId: toHex(committee.chainId),
     version: packageVersion(),
@@ -77,14 +79,17 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
     commitIndex: consensus.commitIndex,
     certifiedIndex: consensus.certifiedIndex,
     peers,
-    ready: isWorking && hasQuorum,
+    ready: problem === null,
     signing: isWorking && sources.signing,
-    problem: isWorking ? problemOf(sources, hasQuorum) : 'NODE_STOPPED',
+    problem,
   };
 }
 
-function problemOf({ consensus, signing }: StatsSources, hasQuorum: boolean): NodeProblem | null {
+function problemOf({ consensus, signing, isClockWrong }: StatsSources, hasQuorum: boolean): NodeProblem | null {
+  if (consensus.stranded) return 'HISTORY_PRUNED';
   if (!signing) return 'NODE_NOT_SIGNING';
   if (!hasQuorum) return 'NODE_NO_QUORUM';
-  return consensus.syncing ? 'NODE_BEHIND' : null;
+  if (consensus.syncing || consensus.behind) return 'NODE_BEHIND';
+  if (consensus.starting) return 'NODE_STARTING';
+  return isClockWrong ? 'CLOCK_SKEW' : null;
 }

@@ -1,5 +1,5 @@
 /** Submits any list of proposals as payloads that a node takes at once. For programs in the process of the node. */
-import { ID_BYTES, type SubmitResult, type Submitted, submitEnd } from '../../client/messages.ts';
+import { ID_BYTES, type Refusal, type SubmitResult, type Submitted, submitEnd } from '../../client/messages.ts';
 import { countProposals, encodePayload } from '../../protocol/blocks/payload.ts';
 
 /** Returns one result for each proposal, in order. */
@@ -23,10 +23,19 @@ function resultsOf({ ids, refusals }: Submitted): SubmitResult[] {
   });
 }
 
-/** The answer of a node that does not sign. A proposal taken there would enter no block, and would only expire. */
-export function refuseNotSigning(payload: Uint8Array): Submitted {
-  const message = 'This validator does not sign, so it cannot propose: submit to another one.';
+export const NOT_SIGNING: Refusal = {
+  code: 'NODE_NOT_SIGNING',
+  message: 'This validator does not sign, so it cannot propose: submit to another one.',
+};
+export const CLOCK_SKEW: Refusal = {
+  code: 'CLOCK_SKEW',
+  message:
+    'The clock of this validator differs from those of the others: submit to another one, and tell its operator.',
+};
+
+/** The answer of a node at which every proposal would only expire. */
+export function refuseAll(payload: Uint8Array, refusal: Refusal): Submitted {
   const count = countProposals(payload);
-  const refusals = new Map(Array.from({ length: count }, (_, i) => [i, { code: 'NODE_NOT_SIGNING', message }]));
+  const refusals = new Map(Array.from({ length: count }, (_, i) => [i, refusal]));
   return { ids: new Uint8Array(count * ID_BYTES), refusals };
 }

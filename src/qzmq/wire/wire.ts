@@ -13,6 +13,8 @@ export interface WireHandlers {
   onConnected(connection: ConnectionId): void;
   /** A connection that was up is lost, and does not come back. */
   onDisconnected(connection: ConnectionId): void;
+  /** One attempt to make a dialed connection has failed. The wire tries again. */
+  onUnreachable?(connection: ConnectionId, reason: string): void;
 }
 
 export interface Wire {

@@ -80,6 +80,7 @@ class ZmqWire implements Wire {
     const socket = new Socket(endpoint, {
       onUp: () => handlers.onConnected(connection),
       onFrame: (frame) => handlers.onFrame(connection, frame),
+      onUnreachable: (reason) => handlers.onUnreachable?.(connection, reason),
       onDown: () => {
         this.#dialed.delete(connection);
         handlers.onDisconnected(connection);

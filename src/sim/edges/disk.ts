@@ -60,6 +60,7 @@ export class SimDisk {
     if (!content) return new SignedRecordFile(RECORD_PATH, undefined, undefined, false);
     return signedRecordIn(Buffer.from(content), RECORD_PATH, async () => ({
       writeAt: (bytes, position) => this.#writeRecord(life, bytes, position),
+      revoke: async () => this.loseRecord(),
       close: async () => undefined,
     }));
   }
@@ -78,7 +79,7 @@ export class SimDisk {
 
   /** The last-signed record in its file. If the log is lost, nothing else is left. */
   async durableRecordFile(): Promise<SignedRecord | null> {
-    const closed = async () => ({ writeAt: async () => undefined, close: async () => undefined });
+    const closed = async () => undefined;
     return this.#record && (await signedRecordIn(this.#record, RECORD_PATH, closed)).read();
   }
 
@@ -113,6 +114,19 @@ export class SimDisk {
       if (whole < bytes.length) this.#world.counters.tornWrites += 1;
     }
     this.#tearing = null;
+  }
+
+  /** Copies the synced data, as a snapshot of a volume does. Returns the function that puts the copy back while no process runs. */
+  copy(): () => void {
+    const tables = new Map([...this.#tables.values()].map((table) => [table, table.copy()]));
+    for (const { table, key, before } of this.#unsynced.flat().reverse()) tables.get(table)?.set(key, before);
+    const copies = [...this.#tables].map(([name, table]) => [name, tables.get(table)!] as const);
+    const record = this.#record && Buffer.from(this.#record);
+    return () => {
+      this.#tables.clear();
+      for (const [name, table] of copies) this.#tables.set(name, table.copy());
+      this.#record = record && Buffer.from(record);
+    };
   }
 
   /** Loses the store, but not the last-signed record. */

@@ -198,6 +198,7 @@ export class SimNetwork {
       get peers() {
         return met().map((other) => seat.numbers.get(other)!);
       },
+      endpointOf: () => undefined,
       stats: () => seat.counters.snapshot(),
       close: async () => this.detach(index, true),
     };

@@ -5,6 +5,12 @@ export class OrderedMap {
   #keys: string[] = [];
   #isOrdered = true;
 
+  copy(): OrderedMap {
+    const copy = new OrderedMap();
+    for (const [key, value] of this.#values) copy.set(key, value);
+    return copy;
+  }
+
   get(key: string): Uint8Array | undefined {
     return this.#values.get(key);
   }

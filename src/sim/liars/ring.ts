@@ -5,7 +5,7 @@
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import { leaderSchedule } from '../../protocol/committee/committee.ts';
 import { encodeMessage } from '../../protocol/messages.ts';
-import type { Block, SignedBlock } from '../../protocol/types.ts';
+import type { Block, Round, SignedBlock } from '../../protocol/types.ts';
 import type { CommitteeChange } from '../../qzmq/transport.ts';
 import type { SimNetwork } from '../edges/network.ts';
 import { Life } from '../life.ts';
@@ -18,6 +18,8 @@ import { type Delay, JUST_IN_TIME_MS, type Move, receiversOf, type Telling } fro
 import { Noise } from './noise.ts';
 import { View } from './view.ts';
 
+/** All sessions of the first start are open by this time. */
+const FIRST_START_MS = 50;
 /** How often the harm of a move is judged. */
 const TURN_MS = 500;
 /** A move that needs an opportunity may wait for it so many turns. */
@@ -78,7 +80,7 @@ export class Ring {
     const { world, network } = this.#parts;
     for (const liar of this.#liars) {
       const onMessage = (from: number, bytes: Uint8Array): void => this.#hears(liar, from, bytes);
-      const handlers = { onMessage, onPeerUp: () => undefined, onPeerDown: () => undefined };
+      const handlers = { onMessage, onPeerUp: (peer: number) => this.#greet(liar, peer), onPeerDown: () => undefined };
       network.attach(liar.author, this.#life, handlers, committee);
       network.connect(liar.author);
     }
@@ -86,6 +88,15 @@ export class Ring {
     this.#every(TURN_MS, () => this.#choose());
     this.#every(NOISE_EVERY_MS, () => this.#makeNoise());
     world.clock.after(0, () => this.#speak(1));
+  }
+
+  /** Claims that nothing has happened yet, or says nothing. At the first start it never stays silent, because the run would only begin later. */
+  #greet({ author }: Liar, peer: number): void {
+    const { world, network } = this.#parts;
+    if (world.elapsedMs > FIRST_START_MS && world.streams.byzantine.chance(0.5)) return;
+    const { epoch, origin, genesisRefs } = world.committee;
+    const claim = { index: origin.index, digest: origin.digest, highestRound: 0 as Round, last: genesisRefs[author]! };
+    network.whisper(author, peer, encodeMessage({ kind: 'status', epoch, ...claim }));
   }
 
   /** Removes all liars from the network. */

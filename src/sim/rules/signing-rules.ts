@@ -1,4 +1,4 @@
-import { equalBytes, toHex } from '../../bytes.ts';
+import { equalBytes, fromHex, toHex } from '../../bytes.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import { decodeBlock } from '../../protocol/blocks/block.ts';
 import type { SimValidator } from '../validator.ts';
@@ -48,6 +48,12 @@ export class SigningRules {
     const signer = this.#signer(index);
     signer.mayJump = true;
     signer.foundRound = disk.loggedRecord()?.round ?? 0;
+  }
+
+  /** After a disk was restored, nobody can know a lost block that no honest validator holds. Its round may be signed again. */
+  forgetUnseen(index: number, isHeld: (digest: Uint8Array) => boolean): void {
+    const { signed } = this.#signer(index);
+    for (const [place, digest] of signed) if (!isHeld(fromHex(digest))) signed.delete(place);
   }
 
   /** Call it before a validator signs this digest. */

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { equalBytes } from '../../../src/bytes.ts';
 import {
   EMISSION_START,
+  MAX_EMISSION_RETRIES,
   MAX_MEMPOOL_BYTES,
   MAX_MEMPOOL_PROPOSALS,
   OWN_PAYLOAD_BYTES,
@@ -194,4 +195,12 @@ describe('running out', () => {
     mempool.take(OWN_PAYLOAD_BYTES);
     expect(mempool.nextExpiryMs).toBe(700);
   });
+});
+
+test('a proposal that no commit opens enters a limited number of blocks', () => {
+  const [mempool, payload] = [new Mempool(new Uint8Array(16)), made(1)];
+  mempool.add(payload, 0);
+  let blocks = 0;
+  for (; blocks < 100 && mempool.take(OWN_PAYLOAD_BYTES).positions.length > 0; blocks++) mempool.retry(payload.idOf(0));
+  expect(blocks).toBe(1 + MAX_EMISSION_RETRIES);
 });

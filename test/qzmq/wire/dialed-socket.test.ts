@@ -3,11 +3,12 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { afterEach, expect, it } from 'vitest';
 import 'zeromq';
 import { Server as ZmqServer } from 'zeromq/lib/draft.js';
-import { FRAME_BYTES_MAX } from '../../../src/qzmq/constants.ts';
+import { CONNECT_SILENCE_MS, FRAME_BYTES_MAX } from '../../../src/qzmq/constants.ts';
 import { WELCOME } from '../../../src/qzmq/listener.ts';
 import { DialedSocket } from '../../../src/qzmq/wire/dialed-socket.ts';
+import { oneAtATime } from '../../../src/qzmq/wire/shared-lookup.ts';
 import { GREETING, readyOf } from '../../../src/qzmq/zmtp.ts';
-import { until } from '../network.ts';
+import { pause, until } from '../network.ts';
 
 /** A socket option of zmq.h that zeromq.js has no property for. */
 const ZMQ_HELLO_MSG = 110;
@@ -53,6 +54,38 @@ async function listen(port: number, onSocket: (socket: Socket) => void): Promise
 
 const portOf = (server: Server): number => (server.address() as AddressInfo).port;
 const message = (bytes: Buffer): Buffer => Buffer.concat([Buffer.from([0, bytes.length]), bytes]);
+
+it('sockets connect although the name server is slower than their time limit, and share one lookup', async () => {
+  const { port } = await listenPaused();
+  const seen = { lookups: 0, up: 0 };
+  const lookup = oneAtATime(async () => {
+    seen.lookups += 1;
+    await pause(CONNECT_SILENCE_MS + 100);
+    return [{ address: '127.0.0.1', family: 4 }];
+  });
+  for (let i = 0; i < 2; i++) {
+    const handlers = { onUp: () => seen.up++, onDown: () => undefined, onFrame: () => undefined };
+    const socket = new DialedSocket({ host: 'slow.invalid', port }, handlers, lookup);
+    closers.push(() => socket.close());
+  }
+  await until(() => seen.up === 2);
+  expect(seen.lookups).toBe(1);
+});
+
+it('a socket says that a name is not known, and connects once it is', async () => {
+  const { port } = await listenPaused();
+  const seen: string[] = [];
+  const lookup = async () => {
+    if (seen.length === 0) throw Object.assign(new Error('unknown'), { code: 'ENOTFOUND' });
+    return [{ address: '127.0.0.1', family: 4 }];
+  };
+  const onUnreachable = (reason: string) => seen.push(reason);
+  const handlers = { onUp: () => seen.push('up'), onDown: () => undefined, onFrame: () => undefined, onUnreachable };
+  const socket = new DialedSocket({ host: 'late.invalid', port }, handlers, lookup);
+  closers.push(() => socket.close());
+  await until(() => seen.length === 2);
+  expect(seen).toEqual(['the name is not known', 'up']);
+});
 
 it('a dialed socket exchanges short and long frames with a SERVER socket of libzmq', async () => {
   const server = new WelcomingServer();

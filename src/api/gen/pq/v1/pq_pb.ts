@@ -582,7 +582,7 @@ export type StatusResponse = Message<"pq.v1.StatusResponse"> & {
   ready?: boolean | undefined;
 
   /**
-   * Why not: NODE_NO_QUORUM, NODE_NOT_SIGNING, NODE_BEHIND, NODE_STOPPED.
+   * Why not: NODE_STARTING, NODE_NO_QUORUM, NODE_NOT_SIGNING, NODE_BEHIND, HISTORY_PRUNED, CLOCK_SKEW, NODE_STOPPED.
    *
    * @generated from field: string problem = 4;
    */
