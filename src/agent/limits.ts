@@ -49,8 +49,6 @@ export const MODEL_LOAD_MS = 20_000;
 export const MODEL_LOAD_BYTES_PER_MS = 4096;
 /** Milliseconds that a pool keeps its spare child after the last slow run. */
 export const SPARE_CHILD_MS = 60_000;
-/** A child that starts in less processor time is small, and cheap to replace. Milliseconds. */
-export const QUICK_START_MS = 1000;
 /** Pause before a child that failed to start is started again, milliseconds. It doubles from the first value to the second. */
 export const CHILD_BACKOFF_MS_MIN = 100;
 export const CHILD_BACKOFF_MS_MAX = 10_000;

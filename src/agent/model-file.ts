@@ -5,7 +5,7 @@ import { MAX_CARD_BYTES } from './limits.ts';
 import { LLMModel } from './llm/llm-model.ts';
 import { NeuralModel } from './neural-model.ts';
 import { parseJson } from './onnx/card.ts';
-import { readBounded } from './onnx/parse.ts';
+import { readBounded } from './onnx/read-bounded.ts';
 import { OnnxModel, type OnnxModelOptions } from './onnx-model.ts';
 import type { ModelPool } from './processes/pool.ts';
 import { SimpleModel } from './simple-model.ts';

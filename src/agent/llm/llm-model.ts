@@ -10,7 +10,7 @@ import { FieldReader, type Row, type Unread, WHOLE_RECORD } from '../features/fi
 import { MAX_CARD_BYTES, MAX_RECORD_CHARACTERS } from '../limits.ts';
 import type { Model } from '../model.ts';
 import { brierOfCard, parseCard, parseJson } from '../onnx/card.ts';
-import { readBounded } from '../onnx/parse.ts';
+import { readBounded } from '../onnx/read-bounded.ts';
 import { ANY_KIND, type ProposalData } from '../proposals.ts';
 import { type LabelledRecord, labelledItem } from '../training/labelled-records.ts';
 import { checkConfig, DEFAULT_CALLS, type LLMModelConfig, unknownFieldsText } from './config.ts';

@@ -6,7 +6,7 @@ import { decodeText } from '../../text.ts';
 import { type Calibration, type OutputScale, parseCalibration } from '../calibration.ts';
 import { MAX_CARD_BYTES } from '../limits.ts';
 import { ANY_KIND, KIND_NAME, PROTOCOL_DATA } from '../proposals.ts';
-import { readBounded } from './parse.ts';
+import { readBounded } from './read-bounded.ts';
 
 /** - `classifier`: probabilities or a logit; `anomaly`: a score of its own scale; `autoencoder`: the input, rebuilt. */
 export type Task = 'classifier' | 'anomaly' | 'autoencoder';

@@ -1,10 +1,11 @@
 /** Writes a complete card for a model, which a person then corrects. */
 import { ANY_KIND } from '../proposals.ts';
 import { findMistakes, unlessRefused } from './card-mistakes.ts';
-import { type GraphFacts, widthOf } from './graph.ts';
+import type { GraphFacts } from './graph.ts';
 import { draftOutput, resolveHead } from './head.ts';
 import { hasColumnInputs } from './inputs.ts';
 import type { OnnxFile } from './load.ts';
+import { widthOf } from './tensor-facts.ts';
 import { TOKENS, takesTokens } from './tokens.ts';
 
 /** A card cannot list more features. */

@@ -4,7 +4,8 @@ import { dirname, join } from 'node:path';
 import { type TensorProto, TensorProto_DataLocation } from 'onnx-buf';
 import { PqError } from '../../errors.ts';
 import { MAX_DATA_FILES, MAX_MODEL_BYTES } from '../limits.ts';
-import { readBounded, sha256 } from './parse.ts';
+import { sha256 } from './parse.ts';
+import { readBounded } from './read-bounded.ts';
 
 /** Reads files from the folder of a model. Their names come from the model or its card, so they are not trusted. */
 export class ModelFolder {

@@ -5,6 +5,7 @@ import { MAX_ROW_ELEMENTS } from '../limits.ts';
 import { type Categories, categoriesOf } from './categories.ts';
 import type { Classes } from './classes.ts';
 import { type ScoreKind, scoreKindOf } from './margins.ts';
+import { type TensorFacts, widthOf } from './tensor-facts.ts';
 import { type TextStep, textStepsOf } from './vectorizers.ts';
 import { attributeOf, operatorOf, Wiring } from './wiring.ts';
 
@@ -20,18 +21,6 @@ const ELEMENT_TYPES: Readonly<Record<number, string>> = {
   [TensorProto_DataType.STRING]: 'string',
   [TensorProto_DataType.FLOAT16]: 'float16',
 };
-
-/** An input or output. `dims[0]` is the batch; null where the file leaves a size open. */
-export interface TensorFacts {
-  readonly name: string;
-  /** `float32`, `int64`, …; `sequence` or `unknown` for a value that is not a tensor. */
-  readonly type: string;
-  readonly dims: readonly (number | null)[];
-}
-
-/** `probabilities float32 [?, 2]`. */
-export const tensorText = ({ name, type, dims }: TensorFacts): string =>
-  `${name} ${type} [${dims.map((size) => size ?? '?').join(', ')}]`;
 
 export interface GraphFacts {
   readonly inputs: readonly TensorFacts[];
@@ -63,12 +52,6 @@ function factsOf(value: ValueInfoProto): TensorFacts {
   });
   return { name: value.name, type: ELEMENT_TYPES[type.value.elemType] ?? 'unknown', dims };
 }
-
-/** The values in one row of a tensor; null if the file leaves that open. Without a second dimension, a row has one value. */
-export const widthOf = ({ dims }: TensorFacts): number | null =>
-  dims
-    .slice(1)
-    .reduce<number | null>((product, size) => (size === null || product === null ? null : product * size), 1);
 
 /** The inputs, without the initializers, which old files list too. */
 function inputsOf(wiring: Wiring): TensorFacts[] {

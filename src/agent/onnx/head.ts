@@ -5,8 +5,9 @@
 import { PqError } from '../../errors.ts';
 import type { Calibration, OutputScale } from '../calibration.ts';
 import type { Card, Task } from './card.ts';
-import { type GraphFacts, type TensorFacts, tensorText } from './graph.ts';
+import type { GraphFacts } from './graph.ts';
 import { rejectColumns } from './labels.ts';
+import { type TensorFacts, tensorText } from './tensor-facts.ts';
 
 /** How each row of an output becomes one number. */
 export interface Head {

@@ -4,8 +4,8 @@ import { WHOLE_RECORD } from '../features/fields.ts';
 import { isTextDefault, numberFeature, TRANSFORMATION_CALL, textFeature } from '../features/transformations.ts';
 import { findMistakes } from './card-mistakes.ts';
 import { exportedName } from './exported-names.ts';
-import { type TensorFacts, widthOf } from './graph.ts';
 import type { OnnxFile } from './load.ts';
+import { type TensorFacts, widthOf } from './tensor-facts.ts';
 import { TOKENS, takesTokens } from './tokens.ts';
 
 export interface MatchedInputs {

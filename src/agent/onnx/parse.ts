@@ -1,6 +1,5 @@
 /** Converts a file to a checked ONNX graph: hash, parse, limits, list of allowed operators. Nothing here runs the model. */
 import { createHash } from 'node:crypto';
-import { readFile, stat } from 'node:fs/promises';
 import { fromBinary } from '@bufbuild/protobuf';
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { type GraphProto, type ModelProto, ModelProtoSchema, type TensorProto } from 'onnx-buf';
@@ -15,27 +14,6 @@ import {
   MAX_SUBGRAPHS,
 } from '../limits.ts';
 import { isAllowed, operatorName } from './operators.ts';
-
-/** Reads a file of at most `limit` bytes. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`. */
-export async function readBounded(file: string, limit: number): Promise<Uint8Array<ArrayBuffer>> {
-  const size = await stat(file).then(
-    (found) => (found.isFile() ? found.size : null),
-    (error: NodeJS.ErrnoException) => {
-      if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return null;
-      throw error;
-    },
-  );
-  if (size === null) throw new PqError('MODEL_FILE_MISSING', `There is no file ${file}: check the path.`, { file });
-  if (size > limit) {
-    throw new PqError('MODEL_TOO_BIG', `${file} has ${size} bytes, more than ${limit}: quantise or prune the model.`, {
-      file,
-      size,
-      limit,
-    });
-  }
-  const { buffer, byteOffset, length } = await readFile(file);
-  return new Uint8Array(buffer, byteOffset, length);
-}
 
 export const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 

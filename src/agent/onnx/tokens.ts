@@ -7,7 +7,7 @@ import { WHOLE_RECORD } from '../features/fields.ts';
 import { MAX_CARD_BYTES, MAX_TOKENIZER_BYTES, MAX_TOKENS } from '../limits.ts';
 import { type Card, isRecord, parseJson } from './card.ts';
 import type { ModelFolder } from './folder.ts';
-import { type TensorFacts, widthOf } from './graph.ts';
+import { type TensorFacts, widthOf } from './tensor-facts.ts';
 
 export const TOKENS = 'tokens/1';
 /** Fills a row behind its last token, if the graph takes rows of any width. The graph never gets it. */

@@ -87,8 +87,3 @@ export function textStepsOf(wiring: Wiring, input: string): TextStep[] {
   const steps: TextStep[] = readers.every(lowers) ? ['lower'] : [];
   return tokenizers.every((each) => textOf(each, 'tokenexp') === ANY_CHARACTER) ? [...steps, 'spaces'] : steps;
 }
-
-export function applyTextSteps(text: string, steps: readonly TextStep[]): string {
-  const lowered = steps.includes('lower') ? text.toLowerCase() : text;
-  return steps.includes('spaces') ? lowered.replace(/\s\s+/g, ' ') : lowered;
-}

@@ -16,7 +16,6 @@ import {
   MAX_QUEUED_RUNS,
   MODEL_LOAD_BYTES_PER_MS,
   MODEL_LOAD_MS,
-  QUICK_START_MS,
   SHARED_RUN_ROWS,
   SPARE_CHILD_MS,
 } from '../limits.ts';
@@ -317,19 +316,17 @@ export class ModelPool {
     });
   }
 
-  /** Starts `count` children more than the pool should have. They take runs like the others, and end when no run has looked stuck for long. */
-  #startSpares(count: number): void {
-    for (let spare = 1; spare <= count; spare++) this.#fillUpTo(this.#size + spare);
+  /** Starts one child more than the pool should have. It takes runs like the others, and one child ends when no run has looked stuck for long. */
+  #startSpare(): void {
+    this.#fillUpTo(this.#size + 1);
     clearTimeout(this.#spareTimer);
     this.#spareTimer = setTimeout(() => {
-      const idle = [...this.#children].filter(({ busy }) => !busy);
-      const spares = Math.max(0, this.#children.size - this.#size);
-      if (idle.length < spares || this.#loading + this.#starting > 0) return void this.#spareTimer?.refresh();
+      const idle = [...this.#children].find(({ busy }) => !busy);
+      if (idle === undefined || this.#loading + this.#starting > 0) return void this.#spareTimer?.refresh();
       this.#spareTimer = undefined;
-      for (const child of idle.slice(0, spares)) {
-        this.#children.delete(child);
-        void child.kill();
-      }
+      if (this.#children.size <= this.#size) return;
+      this.#children.delete(idle);
+      void idle.kill();
     }, SPARE_CHILD_MS).unref();
   }
 
@@ -409,15 +406,13 @@ export class ModelPool {
     const { budget, ranAlone } = first.watch;
     const limitMs = ranAlone ? budget.limitMs : batchLimitMs(budget);
     const [startedMs, cpuBeforeMs] = [performance.now(), child.cpuMs];
-    const startsQuickly = this.#startCpuMs < QUICK_START_MS;
     let isLate = false;
     const look = (): void => {
       if (first.ended) return;
       const wallMs = performance.now() - startedMs;
       const cpuMs = (child.cpuMsNow() ?? cpuBeforeMs + wallMs) - cpuBeforeMs;
       if (cpuMs < SPARE_CPU_SHARE * limitMs) return;
-      // A stuck row among others takes two children: this one, and the one in which it runs alone. The other rows need a third.
-      if (!isLate) this.#startSpares(startsQuickly && !ranAlone ? 2 : 1);
+      this.#startSpare();
       if (!isLate && wallMs >= limitMs && (!ranAlone || cpuMs >= LATE_CPU_SHARE * limitMs)) {
         isLate = true;
         this.#late += 1;
@@ -425,8 +420,7 @@ export class ModelPool {
         this.#endIfStuck(first, child);
       }
       // If a spare child is at hand or starts quickly, this one would only take processor time from it.
-      const isReplaceable = this.#children.size > this.#size || startsQuickly || this.#startCpuMs < budget.limitMs;
-      if (isLate && isReplaceable) void child.kill();
+      if (isLate && (this.#children.size > this.#size || this.#startCpuMs < budget.limitMs)) void child.kill();
     };
     // This process may have been blocked itself. Then the answer has arrived, and is read before the immediate runs.
     return setInterval(() => setImmediate(look), RUN_SHARE * limitMs);

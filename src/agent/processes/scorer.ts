@@ -13,11 +13,12 @@ import {
   type InputSlot,
 } from '../features/extractor.ts';
 import type { Row } from '../features/fields.ts';
-import { encodedFeatures, refusingUnknown } from '../onnx/categories.ts';
-import { type GraphFacts, type TensorFacts, tensorText, widthOf } from '../onnx/graph.ts';
+import { encodedFeatures, refusingUnknown } from '../onnx/encoded-features.ts';
+import type { GraphFacts } from '../onnx/graph.ts';
 import type { Head } from '../onnx/head.ts';
+import { type TensorFacts, tensorText, widthOf } from '../onnx/tensor-facts.ts';
 import { END_OF_TOKENS, type TokenizerFiles, tokensExtractor } from '../onnx/tokens.ts';
-import { applyTextSteps } from '../onnx/vectorizers.ts';
+import type { TextStep } from '../onnx/vectorizers.ts';
 import type { Feeds, TensorData, TensorMessage } from './protocol.ts';
 
 /** Everything that scoring needs besides the graph. It is plain data, because it is sent to the child process. */
@@ -113,6 +114,11 @@ function withoutPadding(values: Int32Array, width: number): Int32Array {
     rows.set(values.subarray(row * width, row * width + used), row * used);
   }
   return rows;
+}
+
+function applyTextSteps(text: string, steps: readonly TextStep[]): string {
+  const lowered = steps.includes('lower') ? text.toLowerCase() : text;
+  return steps.includes('spaces') ? lowered.replace(/\s\s+/g, ' ') : lowered;
 }
 
 /** The tensor for an input. The rewritten graph takes float32 in place of float16. */

@@ -1,0 +1,48 @@
+/** The features that go into the encoders of a graph, and the categories that these refuse. */
+import { allocateRows, type Extractor, type FeatureArray } from '../features/extractor.ts';
+import type { Categories } from './categories.ts';
+
+interface EncodedFeature extends Categories {
+  readonly feature: string;
+  /** The index of its tensor. */
+  readonly tensor: number;
+}
+
+/** The features that go into an encoder. `features`: the list of the extractor. `categories`: those of each of its tensors. */
+export function encodedFeatures(
+  { tensors }: Extractor,
+  features: readonly string[],
+  categories: readonly (readonly Categories[])[],
+): EncodedFeature[] {
+  let next = 0;
+  return tensors.flatMap(({ width }, tensor) => {
+    const first = next;
+    next += width;
+    return categories[tensor]!.map((each) => ({ ...each, tensor, feature: features[first + each.column]! }));
+  });
+}
+
+/** An extractor that gives no features for a category which the model refuses in Python, and says so. */
+export function refusingUnknown(extractor: Extractor, encoded: readonly EncodedFeature[]): Extractor {
+  const closed = encoded.filter(({ isClosed }) => isClosed).map((each) => ({ ...each, known: new Set(each.values) }));
+  if (closed.length === 0) return extractor;
+  const unknownIn = (arrays: readonly FeatureArray[], row: number): string | undefined =>
+    closed.find(({ tensor, column, known }) => {
+      const value = arrays[tensor]![row * extractor.tensors[tensor]!.width + column]!;
+      // The file stores fractions as float32.
+      return (
+        !known.has(value) && (typeof value === 'string' || Number.isInteger(value) || !known.has(Math.fround(value)))
+      );
+    })?.feature;
+  return {
+    ...extractor,
+    extract: (values, row, out) => extractor.extract(values, row, out) && unknownIn(out, row) === undefined,
+    refusal: (values) => {
+      const arrays = allocateRows(extractor, 1);
+      if (!extractor.extract(values, 0, arrays)) return extractor.refusal?.(values) ?? null;
+      const path = unknownIn(arrays, 0);
+      const problem = 'is a category that the model was not trained on';
+      return path === undefined ? null : { path, wants: 'value', isOptional: false, problem };
+    },
+  };
+}
