@@ -3,6 +3,7 @@ import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { findTarget } from '../../src/cli/propose/target.ts';
 import { connect } from '../../src/connect.ts';
 import { readKeystore } from '../../src/store/keystore.ts';
 import { PATIENCE, Running } from '../cli/running.ts';
@@ -32,6 +33,7 @@ test('a home of release 5bab973 starts, answers as then, decides, and stays whol
   await node.says(/"code":"STARTED"/);
   expect(node.output).toContain('"snapshot":80');
   const url = `http://127.0.0.1:${api}`;
+  expect((await findTarget({ api: [], home: join(folder, 'home') })).nodes).toMatchObject([{ url }]);
   const network = await connect(url, { genesis: releasedJson('genesis.json') });
 
   for (const name of ['approved.json', 'rejected.json', 'next-epoch.json']) {

@@ -1,10 +1,13 @@
-/** The file with which the running validator of a home tells other commands how to connect. */
+/** The files with which the running validator of a home tells other commands how to connect. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { homePaths } from '../../node/home.ts';
 import type { Node } from '../../node/node.ts';
 import { formatEndpoint, isWildcard, requireEndpoint } from '../../qzmq/endpoint.ts';
 import { UsageError } from '../exit.ts';
+import type { Settings } from './settings.ts';
+
+type ApiSettings = Pick<Settings, 'api' | 'apiTokenFile' | 'models'>;
 
 /** File with the address at which the validator answers programs of this machine. It exists while the validator runs. */
 export function addressFile(home: string): string {
@@ -19,9 +22,24 @@ export function runningAddress(home: string, otherwise = ''): string {
   throw new UsageError('NODE_NOT_RUNNING', message, { home });
 }
 
-/** Writes the file, and deletes it when the validator has stopped. */
-export function announce(home: string, node: Node): void {
+/** The settings of the API that the validator runs with, also those from flags. Undefined if it does not run, or is of an older version. */
+export function runningSettings(home: string): ApiSettings | undefined {
+  const file = apiFile(home);
+  return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as ApiSettings) : undefined;
+}
+
+function apiFile(home: string): string {
+  return join(homePaths(home).data, 'api.json');
+}
+
+/** Writes the files, and deletes them when the validator has stopped. */
+export function announce(home: string, node: Node, { api, apiTokenFile, models = [] }: ApiSettings): void {
+  // Other commands may run in another folder.
+  const paths = { apiTokenFile: apiTokenFile && resolve(apiTokenFile), models: models.map((file) => resolve(file)) };
+  writeFileSync(apiFile(home), JSON.stringify({ api, ...paths }));
   const { host, port } = requireEndpoint(node.clientAddress);
   writeFileSync(addressFile(home), formatEndpoint({ host: isWildcard(host) ? 'localhost' : host, port }));
-  void node.exited.then(() => rmSync(addressFile(home), { force: true }));
+  void node.exited.then(() => {
+    for (const file of [addressFile(home), apiFile(home)]) rmSync(file, { force: true });
+  });
 }

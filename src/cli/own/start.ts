@@ -82,7 +82,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
     const stop = (): void => void node.drain(() => desk.stats().waitingCalls > 0).then(() => node.stop());
     process.once('SIGINT', stop).once('SIGTERM', stop);
     noteMembers(home, node, log);
-    announce(home, node);
+    announce(home, node, { ...settings, ...(api && { api: { ...settings.api, port: api.port } }) });
     const programs = api === undefined ? '' : `, its page and API are at ${api.url}`;
     log({
       level: 'info',

@@ -10,6 +10,7 @@ import { formatEndpoint, isWildcard } from '../../qzmq/endpoint.ts';
 import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
 import { readGenesis } from '../network.ts';
+import { runningSettings } from '../own/running.ts';
 import { givenSettings, parseSettings } from '../own/settings.ts';
 
 const DEFAULT_API = 'http://127.0.0.1:8101';
@@ -54,7 +55,7 @@ export async function findTarget(options: TargetOptions): Promise<Target> {
     const message =
       options.home === undefined
         ? 'The test network in this folder does not run: run pq testnet start, or name a node with --api URL.'
-        : `The settings of ${options.home} name no API: add "api: 8080" to its config.yaml, or give --api URL.`;
+        : `The validator of ${options.home} has no API: start it with --api 8080, or give --api URL.`;
     throw new UsageError('USAGE_API', message);
   }
   const tokenFile = options.apiTokenFile ?? found.tokenFile;
@@ -74,7 +75,7 @@ async function foundBy({ api, home }: TargetOptions): Promise<Found> {
   if (!existsSync(genesis)) {
     throw new UsageError('NODE_NOT_RUNNING', `No validator runs in ${home}: start it with pq start --home ${home}.`);
   }
-  const settings = parseSettings(givenSettings(home, {}, process.env));
+  const settings = runningSettings(home) ?? parseSettings(givenSettings(home, {}, process.env));
   const { api: address, apiTokenFile: tokenFile, models } = settings;
   const host = address?.host === undefined || isWildcard(address.host) ? '127.0.0.1' : address.host;
   return {
