@@ -8,6 +8,12 @@ const KERNEL_LOCK_FILE = 'kernel-lock';
 /** The errors of a system that has no binary of the library, and of a file system without locks. */
 const NO_LOCKS: readonly unknown[] = ['ADDON_NOT_FOUND', 'CANNOT_LOAD', 'ENOLCK', 'ENOSYS', 'ENOTSUP'];
 
+/** The functions of `fs-native-extensions`, which has no types. */
+interface FileLocks {
+  tryLock(fd: number): boolean;
+  unlock(fd: number): void;
+}
+
 /** The process that holds a lock. The pid alone is not enough, because another process may have the same pid by now. */
 interface Holder {
   readonly pid: number;
@@ -65,9 +71,7 @@ function lockInKernel(path: string): (() => void) | undefined {
   const fd = fs.openSync(path, 'a', 0o600);
   try {
     // The library is loaded here, so that a system without its binary can still run everything else.
-    const { tryLock, unlock }: typeof import('fs-native-extensions') = createRequire(import.meta.url)(
-      'fs-native-extensions',
-    );
+    const { tryLock, unlock }: FileLocks = createRequire(import.meta.url)('fs-native-extensions');
     if (tryLock(fd)) {
       return () => {
         // Closing is not enough while a child process that is just starting shares the descriptor.
