@@ -71,7 +71,8 @@ function lockInKernel(path: string): (() => void) | undefined {
   const fd = fs.openSync(path, 'a', 0o600);
   try {
     // The library is loaded here, so that a system without its binary can still run everything else.
-    const { tryLock, unlock }: FileLocks = createRequire(import.meta.url)('fs-native-extensions');
+    const require = createRequire(import.meta.url);
+    const { tryLock, unlock }: FileLocks = require('fs-native-extensions');
     if (tryLock(fd)) {
       return () => {
         // Closing is not enough while a child process that is just starting shares the descriptor.
