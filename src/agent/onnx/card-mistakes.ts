@@ -29,7 +29,7 @@ function isTypoOf(written: string, name: string): boolean {
 /** The field that a name most likely stands for; undefined if there is none. */
 function pathOf(written: string): string | undefined {
   const letters = written.toLowerCase().replace(/[^a-z]/g, '');
-  // Many ordinary words differ from "kind" in one letter.
+  // The field "kind" is one letter away from many ordinary words.
   const isTypo = (path: string): boolean => path !== 'kind' && isTypoOf(letters, path.split('.').at(-1)!.toLowerCase());
   return Object.keys(SPELLINGS).find((path) => SPELLINGS[path]!.test(letters) || isTypo(path));
 }

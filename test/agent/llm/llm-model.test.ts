@@ -149,6 +149,8 @@ test('pq model calibrate writes the calibration of a language model into its fil
   await modelAt(url).save(file);
   const rows = MESSAGES.map(({ input, label }) => `"${input.data.text}",${label === 'reject' ? 1 : 0}`);
   writeFileSync(table, ['text,label', ...rows].join('\n'));
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => stderr.mockRestore());
   await calibrateModel(file, table, { allowOperator: [], label: 'label', threshold: 0.7 });
   expect((await LLMModel.open(file)).brier).toBeLessThan(0.05);
 });

@@ -60,10 +60,10 @@ describe('a file of labelled records', () => {
   });
 
   test('keeps a column of numbers that has gaps and a bad cell, which costs only its row', async () => {
-    const { task, columns, notes } = await read(`${CSV}\nrent,NA,bank-1,ok\ngas,12 EUR,bank-1,ok\nwater,5`);
+    const { task, columns, leftOut } = await read(`${CSV}\nrent,NA,bank-1,ok\ngas,12 EUR,bank-1,ok\nwater,5`);
     expect(columns.find(({ path }) => path === 'amount').isText).toBe(false);
     expect([...task.members.flat(), ...task.heldOut]).toHaveLength(301);
-    expect(notes.join()).toMatch(/2 of 303 rows.*line 303, column 2.*line 304/);
+    expect(leftOut.join()).toMatch(/2 of 303 rows.*line 303, column 2.*line 304/);
   });
 
   test('keeps the rows with a bad cell in a column that is left out', async () => {
@@ -73,9 +73,9 @@ describe('a file of labelled records', () => {
 
   test('leaves out a record of JSON with a text in a column of numbers', async () => {
     const lines = ROWS.map(([, amount, , label], i) => JSON.stringify({ amount: i === 7 ? 'ten' : +amount, label }));
-    const { task, notes } = await read(lines.join('\n'));
+    const { task, leftOut } = await read(lines.join('\n'));
     expect(task.spec.features.parts).toMatchObject([{ type: 'bins' }]);
-    expect(notes.join()).toContain('line 8');
+    expect(leftOut.join()).toContain('line 8');
   });
 
   test('may have labels of its own, also such that usually mean the opposite', async () => {
