@@ -35,9 +35,13 @@ test('a client whose node is killed while it waits gets its answer from another 
     return { ...started, kill };
   }
 
-  // Two of four cannot decide: the client waits as long as we want.
   const victim = await start(0, []);
   const survivor = await start(1, [victim]);
+  // A validator signs only after it has heard from a quorum.
+  const third = await start(2, [victim, survivor]);
+  await expect.poll(async () => (await fetch(`${victim.api}/readyz`)).ok, { timeout: 30_000 }).toBe(true);
+  // Two of four cannot decide: the client waits as long as we want.
+  await third.kill();
   const network = await connect([victim.api, survivor.api], { genesis });
   const decided: string[] = [];
   const listening = (async () => {
