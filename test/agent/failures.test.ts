@@ -1,4 +1,4 @@
-/** What a slow or failing model or module costs. The clock is virtual, with a time limit of 500 ms and a voting window of 2000 ms. */
+/** The votes that a slow or failing model or module costs. The clock is virtual, with a time limit of 500 ms and a voting window of 2000 ms. */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { SILENCE_IS_DOWN_MS } from '../../src/agent/limits.ts';
@@ -41,7 +41,7 @@ async function inWindow<Result>(pending: Promise<Result>): Promise<Result> {
 }
 const vote = (agent: Agent, items: readonly ProposalData[]) => inWindow(verdictsOf(agent, items));
 
-/** What a model does with a list that has a trap in it. */
+/** The ways in which a model fails on a list that contains a trap. */
 const FAULTS: Record<string, (items: readonly ProposalData[], deadlineMs: number) => unknown> = {
   hangs: never,
   'answers after a minute': (items) => sleep(60_000).then(() => Float64Array.from(items, pOf)),

@@ -1,4 +1,4 @@
-/** What a slow or failing model costs in a real network. */
+/** The votes that a slow or failing model costs in a real network. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { Agent, LLMModel, type Model, SimpleModel, startNode } from '../../src/index.ts';

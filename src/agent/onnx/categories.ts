@@ -20,7 +20,7 @@ interface Column {
 const MAX_COLUMNS = 4096;
 const KEEPS_COLUMNS = new Set(['Identity', 'Reshape', 'Flatten', 'Squeeze', 'Unsqueeze', 'Imputer']);
 
-/** By the name of the input. `widths`: the values in one row of each input. */
+/** The categories that the graph's encoders know, for each input's name. `widths`: the number of values in one row of each input. */
 export function categoriesOf(wiring: Wiring, widths: ReadonlyMap<string, number | null>): Record<string, Categories[]> {
   const columns = new Map<string | undefined, readonly Column[]>();
   const found = new Map<Column, Categories>();

@@ -33,10 +33,10 @@ export interface GraphFacts {
   readonly madeBy: Readonly<Record<string, string>>;
   /** By output: the meaning of its numbers, as far as that operator shows it. */
   readonly scores: Readonly<Record<string, ScoreKind>>;
-  /** By input: the columns that an encoder reads. */
+  /** The columns that an encoder reads, for each input. */
   readonly categories: Readonly<Record<string, readonly Categories[]>>;
   readonly unusedInputs: readonly string[];
-  /** By input: the steps that its texts need before the graph gets them. */
+  /** The steps that texts need before the graph gets them, for each input. */
   readonly textSteps: Readonly<Record<string, readonly TextStep[]>>;
   /** True if the result of a row depends on the other rows of its batch. */
   readonly mixesRows: boolean;

@@ -170,7 +170,7 @@ function chosenReading(text: string, readings: Readings, { mark, isCertain }: No
     return Number.isNaN(value) ? new Unreadable(`${quoted(text)}, which is no number with a decimal ${mark}`) : value;
   }
   if (Number.isNaN(point) || Number.isNaN(comma)) return Number.isNaN(point) ? comma : point;
-  // Of the two readings, the smaller one takes the separator for a decimal mark.
+  // The smaller reading is the one that treats the separator as a decimal mark.
   if (mark !== null && Math.abs(readings[mark]) === Math.min(Math.abs(point), Math.abs(comma))) return readings[mark];
   return new Unreadable(`${quoted(text)}, which can be ${point} or ${comma}: add --decimal point or --decimal comma`);
 }

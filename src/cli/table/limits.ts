@@ -18,7 +18,7 @@ export const KEPT: Limits = { bytes: 64 * MIB, rows: 100_000 };
 export const MAX_HELD_BYTES = 256 * MIB;
 /** Longest row of CSV, and longest object of JSON. */
 export const MAX_ROW_BYTES = MIB;
-/** As many as a sheet of Excel has. */
+/** An Excel sheet has this many columns. */
 export const MAX_COLUMNS = 16_384;
 
 export function refuseBytes(name: string, limit: number): never {

@@ -1,4 +1,4 @@
-/** What every format of a table is turned into. */
+/** The rows that the readers of all table formats produce. */
 import { type Json, type JsonObject, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
 import { namedValue } from '../../protocol/named-value.ts';
 import type { ColumnProfile, ColumnType } from './column-type.ts';

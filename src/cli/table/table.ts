@@ -23,7 +23,7 @@ export interface Table {
   readonly envelopeNames: readonly string[];
   /** Number of rows, at least 1. */
   readonly count: number;
-  /** What the reader decided on its own, for the user to see. */
+  /** Lines that tell the user about the reader's own choices, such as a skipped title. */
   readonly notes: readonly string[];
   /** SHA-256 of the content after gzip is unpacked, in hex. */
   readonly hash: string;

@@ -71,7 +71,7 @@ export interface StartCheckParts {
 /** The check in one epoch. */
 export class StartCheck {
   readonly #parts: StartCheckParts;
-  /** By peer that was asked for blocks: when its answer counts as complete. Infinity until the answer begins. */
+  /** The time at which each asked peer's answer with blocks counts as complete. It is Infinity until the answer begins. */
   readonly #answeredAtMs = new Map<AuthorIndex, number>();
   #askedMs = Number.NEGATIVE_INFINITY;
   /** When missing statuses are requested next; null before the first look. */

@@ -29,7 +29,7 @@ export class Mempool {
   readonly #positions: number[] = [];
   readonly #clients: number[] = [];
   readonly #confidences: number[] = [];
-  /** By place: how often the proposal was committed and not opened. */
+  /** The number of commits that held a proposal without opening it, for each place. */
   readonly #retries: number[] = [];
   readonly #waiting = new ClientTurns();
   readonly #emitted = new Set<number>();

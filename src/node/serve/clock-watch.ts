@@ -39,7 +39,7 @@ export interface ClockWatchParts {
 export class ClockWatch {
   readonly #parts: ClockWatchParts;
   readonly #bounds = new Map<AuthorIndex, Bounds>();
-  /** By round: when the own block was made, by the monotonic clock. */
+  /** The monotonic time at which this node made its block, for each round. */
   #madeMs = new BoundedMap<number, number>(MAX_OWN_BLOCKS);
   /** The system clock's offset at the last comparison, and the time of that comparison. */
   #offsetMs: number;
