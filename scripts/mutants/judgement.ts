@@ -41,9 +41,9 @@ export const JUDGEMENT_MUTANTS: readonly Mutant[] = [
   // Models that are late or fail
   {
     name: 'modules approve in place of a model that failed',
-    file: 'agent/agent.ts',
-    from: '=== VERDICT.REJECT ? all : Number.NaN',
-    to: '=== VERDICT.ABSTAIN ? Number.NaN : all',
+    file: 'agent/vote.ts',
+    from: 'verdict !== VERDICT.REJECT',
+    to: 'verdict === VERDICT.ABSTAIN',
     tests: ['agent/failures'],
   },
   {

@@ -106,8 +106,8 @@ export const WIRE_MUTANTS: readonly Mutant[] = [
   {
     name: 'logits have the wrong sign',
     file: 'agent/opinion.ts',
-    from: 'Math.round(16 * logit(p))',
-    to: 'Math.round(-16 * logit(p))',
+    from: 'Math.round(STEPS_PER_LOGIT * logit(p))',
+    to: 'Math.round(-STEPS_PER_LOGIT * logit(p))',
     tests: ['agent/calibration', 'node/drive/judge'],
   },
   // Limits

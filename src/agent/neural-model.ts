@@ -15,6 +15,7 @@ import { brierOfCard, parseCard, parseJson } from './onnx/card.ts';
 import { sha256 } from './onnx/parse.ts';
 import { readBounded } from './onnx/read-bounded.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
+import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import { fitNetwork, type TrainingOptions } from './training/fit.ts';
 import type { LabelledRecord } from './training/labelled-records.ts';
 
@@ -43,6 +44,7 @@ export class NeuralModel implements Model {
   readonly kind: string;
   readonly sha256: string;
   readonly brier: number | undefined;
+  readonly thresholds: Thresholds | undefined;
   readonly input: string | readonly string[];
   readonly layers: readonly number[];
   readonly #bytes: Uint8Array;
@@ -57,6 +59,7 @@ export class NeuralModel implements Model {
     this.kind = card.kind ?? ANY_KIND;
     this.sha256 = sha256(bytes);
     this.brier = brierOfCard(card);
+    this.thresholds = thresholdsOfFile(card.facts);
     this.#bytes = bytes;
     this.#numeric = new NumericInput(card, LARGEST_INPUT);
     this.input = card.input!;

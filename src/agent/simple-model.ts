@@ -13,6 +13,7 @@ import { brierOfCard, parseCard, parseJson } from './onnx/card.ts';
 import { sha256 } from './onnx/parse.ts';
 import { readBounded } from './onnx/read-bounded.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
+import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import { fitNetwork, type TrainingMetrics, type TrainingOptions } from './training/fit.ts';
 import type { LabelledRecord } from './training/labelled-records.ts';
 
@@ -32,6 +33,7 @@ export interface SimpleModelFile {
   readonly scale?: readonly number[];
   /** Applied to the linear score. Default: the sigmoid. */
   readonly calibration?: Calibration;
+  readonly thresholds?: Thresholds;
   readonly metrics?: TrainingMetrics;
 }
 
@@ -41,6 +43,7 @@ export class SimpleModel implements Model {
   readonly kind: string;
   readonly sha256: string;
   readonly brier: number | undefined;
+  readonly thresholds: Thresholds | undefined;
   /** The features, in the order of the weights. */
   readonly input: string | readonly string[];
   readonly #bytes: Uint8Array;
@@ -56,6 +59,7 @@ export class SimpleModel implements Model {
     this.kind = card.kind ?? ANY_KIND;
     this.sha256 = sha256(bytes);
     this.brier = brierOfCard(card);
+    this.thresholds = thresholdsOfFile(card.facts);
     this.#bytes = bytes;
     this.#numeric = new NumericInput(card);
     this.input = card.input!;

@@ -2,6 +2,7 @@
 import { PqError } from '../../errors.ts';
 import type { Calibration } from '../calibration.ts';
 import { MAX_LLM_CALLS } from '../limits.ts';
+import type { Thresholds } from '../thresholds.ts';
 import type { Endpoint } from './endpoint.ts';
 
 /** The endpoint of a language model, and the question that it answers. */
@@ -14,13 +15,14 @@ export interface LLMModelConfig extends Endpoint {
   readonly calls?: number;
   /** The calibration that {@link LLMModel.calibrate} fits. */
   readonly calibration?: Calibration;
+  readonly thresholds?: Thresholds;
   readonly metrics?: { readonly brier: number; readonly heldOut: number };
 }
 
 export const DEFAULT_CALLS = 4;
 const FIELDS: readonly string[] = [
   ...['type', 'url', 'model', 'question', 'kind', 'calls', 'keyVariable', 'keyHeader', 'body', 'answer'],
-  ...['calibration', 'metrics'],
+  ...['calibration', 'thresholds', 'metrics'],
 ];
 /** Whoever wrote a model's file chose the endpoint, too: it must not get the operator's other secrets, such as `PQ_PASSWORD`. */
 const KEY_VARIABLE = /^PQ_LLM_KEY\w*$/;

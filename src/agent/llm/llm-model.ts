@@ -12,6 +12,7 @@ import type { Model } from '../model.ts';
 import { brierOfCard, parseCard, parseJson } from '../onnx/card.ts';
 import { readBounded } from '../onnx/read-bounded.ts';
 import { ANY_KIND, type ProposalData } from '../proposals.ts';
+import { type Thresholds, thresholdsOfFile } from '../thresholds.ts';
 import { type LabelledRecord, labelledItem } from '../training/labelled-records.ts';
 import { checkConfig, DEFAULT_CALLS, type LLMModelConfig, unknownFieldsText } from './config.ts';
 import { askYesOrNo } from './endpoint.ts';
@@ -42,6 +43,7 @@ export interface CalibrationCounts {
 export class LLMModel implements Model {
   readonly name: string;
   readonly kind: string;
+  readonly thresholds: Thresholds | undefined;
   readonly #reader = new FieldReader([RECORD_FIELD], tooLong);
   readonly #calls: CallQueue;
   /** The record that each task asks about. */
@@ -56,9 +58,10 @@ export class LLMModel implements Model {
   /** Throws `MODEL_CARD` with the field that is wrong. */
   constructor(config: LLMModelConfig, name = `llm ${config.model}`) {
     checkConfig(config);
-    const { kind = ANY_KIND } = parseCard(config);
+    const { kind = ANY_KIND, facts } = parseCard(config);
     this.name = name;
     this.kind = kind;
+    this.thresholds = thresholdsOfFile(facts);
     this.#config = config;
     this.#calls = new CallQueue({
       maxCalls: config.calls ?? DEFAULT_CALLS,

@@ -6,6 +6,7 @@ import { type Budget, failureText, withinDeadline } from '../budget.ts';
 import { LATE_ANSWER_MS, LEARNING_MS, MAX_MODELS_PER_KIND } from '../limits.ts';
 import type { LabelledItem, Model } from '../model.ts';
 import { ANY_KIND, type ProposalData } from '../proposals.ts';
+import { meanThresholds, type Thresholds } from '../thresholds.ts';
 import { pooledOpinion, weightsOf } from './pooled-opinion.ts';
 import { TrackRecord } from './track-record.ts';
 
@@ -63,6 +64,12 @@ export class EnsembleModel implements Model {
   get sha256(): string {
     const hashes = this.#members.map(({ model }) => model.sha256).sort();
     return createHash('sha256').update(hashes.join()).digest('hex');
+  }
+
+  /** The mean of the thresholds of the models that vote. Undefined if none of them has any. */
+  get thresholds(): Thresholds | undefined {
+    const voting = this.#members.filter(({ record }) => !record.hasDrifted);
+    return meanThresholds(voting.map(({ model }) => model.thresholds));
   }
 
   /** Mean difference between the highest and the lowest p for one proposal, 0 … 1; null until two models have judged the same one. */

@@ -1,6 +1,6 @@
 import type { Agent } from '../../agent/agent.ts';
 import { FairQueue } from '../../agent/fair-queue.ts';
-import { type Opinion as AgentOpinion, logitByte, verdictOf } from '../../agent/opinion.ts';
+import { type Opinion as AgentOpinion, logitByte, meanConfidence, verdictOf } from '../../agent/opinion.ts';
 import { PROTOCOL_DATA, type ProposalData } from '../../agent/proposals.ts';
 import type { Opinion } from '../../consensus/io.ts';
 import type { PqError } from '../../errors.ts';
@@ -8,7 +8,6 @@ import { OPINION } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
 import { PROTOCOL_KINDS } from '../../protocol/committee/upgrade.ts';
-import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import type { IdentifiedProposal, PooledKinds, Proposal } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';
 import { settled } from '../settled.ts';
@@ -41,7 +40,7 @@ export interface Judgement extends Opinion {
   readonly logits: Uint8Array;
 }
 
-type Said = Pick<AgentOpinion, 'verdicts' | 'p' | 'failed'>;
+type Said = Pick<AgentOpinion, 'verdicts' | 'p' | 'scaled' | 'failed'>;
 
 export interface JudgeParts {
   /** This node's models and rules. */
@@ -222,10 +221,11 @@ export class Judge {
     let next = 0;
     for (const [place, i] of positions.entries()) {
       const rule = ruled[place];
-      let p = rule ?? said.p[next]!;
+      const isPooled = pooledKinds.has(proposals[place]!.proposal.kind);
+      let p = rule ?? ((isPooled && said.scaled) || said.p)[next]!;
       const hasFailed = rule === undefined && said.failed?.[next] === 1;
       let verdict = rule === undefined ? said.verdicts[next++]! : verdictOf(rule, RULE_THRESHOLD);
-      if (hasFailed && pooledKinds.has(proposals[place]!.proposal.kind)) verdict |= WITHOUT_LOGITS;
+      if (hasFailed && isPooled) verdict |= WITHOUT_LOGITS;
       if (known[place] !== null) [p, verdict] = [1, OPINION.REJECT];
       setOpinion(opinions, i, verdict, p);
       this.#known.set(payload.ids, i * DIGEST_BYTES, verdict, p);
@@ -240,15 +240,13 @@ function setOpinion({ verdicts, p }: Opinions, i: number, verdict: number, value
 
 function judgementOf({ verdicts, p }: Opinions): Judgement {
   const logits = new Uint8Array(p.length);
-  let sum = 0;
   let flags = 0;
   for (let i = 0; i < p.length; i++) {
     // Most neighbours are alike, and a logarithm costs more than all else here.
     logits[i] = i > 0 && p[i] === p[i - 1] ? logits[i - 1]! : logitByte(p[i]!);
-    sum += Math.max(p[i]!, 1 - p[i]!);
     flags |= verdicts[i]!;
   }
-  const confidence = p.length === 0 ? 0 : Math.round((sum / p.length) * CONFIDENCE_MAX);
-  if ((flags & WITHOUT_LOGITS) === 0) return { confidence, verdicts, p, logits };
-  return { confidence, verdicts: verdicts.map((verdict) => verdict & ~WITHOUT_LOGITS), p, logits: NO_LOGITS };
+  if ((flags & WITHOUT_LOGITS) === 0) return { confidence: meanConfidence(verdicts, p), verdicts, p, logits };
+  const plain = verdicts.map((verdict) => verdict & ~WITHOUT_LOGITS);
+  return { confidence: meanConfidence(plain, p), verdicts: plain, p, logits: NO_LOGITS };
 }

@@ -1,0 +1,48 @@
+/** Joins the scores of an agent's models and the verdicts of its modules to one opinion. */
+import { type Assessment, GAP } from './assessment.ts';
+import { type ModuleSum, poolVerdicts } from './modules.ts';
+import { meanConfidence, type Opinion, VERDICT, verdictOf } from './opinion.ts';
+import { SCALED_THRESHOLD, scaledToVote, type Thresholds } from './thresholds.ts';
+
+/** The answers of models and modules on a list of proposals. */
+export interface Answers {
+  readonly assessment: Assessment;
+  readonly sums: readonly ModuleSum[];
+}
+
+/** `thresholdsAt`: the thresholds for the models' score of one proposal. Without them, `confidenceThreshold` counts. */
+export function voteOn(
+  { assessment: { p: scores, gaps }, sums }: Answers,
+  confidenceThreshold: number,
+  thresholdsAt: (place: number) => Thresholds | undefined,
+): Opinion {
+  const verdicts = new Uint8Array(scores.length).fill(VERDICT.ABSTAIN);
+  const [p, scaled] = [new Float64Array(scores.length).fill(0.5), new Float64Array(scores.length).fill(0.5)];
+  let failed: Uint8Array | undefined;
+  let isScaled = false;
+  for (let i = 0; i < scores.length; i++) {
+    const [score, sum] = [scores[i]!, sums[i]!];
+    const gap = sum.hasFailed ? GAP.FAILED : (gaps?.[i] ?? GAP.NONE);
+    if (gap === GAP.FAILED) {
+      failed ??= new Uint8Array(scores.length);
+      failed[i] = 1;
+    }
+    const thresholds = Number.isNaN(score) ? undefined : thresholdsAt(i);
+    const all = poolVerdicts(thresholds === undefined ? score : scaledToVote(score, thresholds), sum);
+    const verdict = verdictOf(all, thresholds === undefined ? confidenceThreshold : SCALED_THRESHOLD);
+    const isComplete = gap === GAP.NONE || (gap === GAP.SILENT && !Number.isNaN(score));
+    // A missing opinion might have been a rejection, so the others may only reject.
+    if (Number.isNaN(all) || (!isComplete && verdict !== VERDICT.REJECT)) continue;
+    verdicts[i] = verdict;
+    p[i] = sum.weight === 0 ? score : all;
+    scaled[i] = all;
+    isScaled ||= thresholds !== undefined;
+  }
+  return {
+    confidence: meanConfidence(verdicts, p),
+    verdicts,
+    p,
+    ...(isScaled && { scaled }),
+    ...(failed && { failed }),
+  };
+}
