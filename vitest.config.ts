@@ -2,6 +2,9 @@ import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
 import { SYSTEM_TESTS } from './test/tiers.ts';
 
+/** The files of `npm run test:deploy`: checks that need other programs. */
+const DEPLOY_TESTS = ['test/deploy/*.deploy.test.ts'];
+
 const EVERY_TEST = {
   // Native addons (zeromq, lmdb, onnxruntime) do not survive worker threads being torn down.
   pool: 'forks',
@@ -18,7 +21,7 @@ export default defineConfig({
           ...EVERY_TEST,
           name: 'quick',
           include: ['test/**/*.test.ts'],
-          exclude: SYSTEM_TESTS,
+          exclude: [...SYSTEM_TESTS, ...DEPLOY_TESTS],
           // Vitest's default leaves one core free, which is half of a small machine.
           maxWorkers: availableParallelism(),
         },
@@ -33,6 +36,7 @@ export default defineConfig({
           sequence: { groupOrder: 1 },
         },
       },
+      { test: { ...EVERY_TEST, name: 'deploy', include: DEPLOY_TESTS, maxWorkers: 1, sequence: { groupOrder: 2 } } },
     ],
   },
 });

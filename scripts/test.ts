@@ -1,7 +1,7 @@
 /**
- * Runs one tier of the tests: `npm test` or `npm run test:system`. Arguments after `--` go to Vitest, and a test file that is named there
- * runs whatever its tier. `--name-skipped` lists the skipped tests. The last line printed is `N passed, N failed`, with `, N skipped`
- * where tests were skipped. The exit code is 1 when a test failed, a file did not load, or nothing ran.
+ * Runs one tier of the tests: `npm test`, `npm run test:system` or `npm run test:deploy`. Arguments after `--` go to Vitest, and a test
+ * file that is named there runs whatever its tier. `--name-skipped` lists the skipped tests. The last line printed is `N passed, N failed`,
+ * with `, N skipped` where tests were skipped. The exit code is 1 when a test failed, a file did not load, or nothing ran.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -16,16 +16,17 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   agent: ['protocol', 'kernels', 'crypto'],
   qzmq: ['kernels', 'crypto'],
   store: ['kernels', 'crypto'],
+  signer: ['store', 'protocol', 'kernels', 'crypto'],
   app: ['protocol', 'kernels', 'crypto'],
   client: ['qzmq', 'protocol', 'kernels', 'crypto'],
   api: ['app', 'client', 'protocol', 'kernels', 'crypto'],
-  node: ['consensus', 'agent', 'client', 'qzmq', 'store', 'app', 'api', 'protocol', 'kernels', 'crypto'],
+  node: ['consensus', 'agent', 'client', 'qzmq', 'signer', 'store', 'app', 'api', 'protocol', 'kernels', 'crypto'],
   sim: ['node', 'consensus', 'agent', 'client', 'qzmq', 'store', 'app', 'api', 'protocol', 'kernels', 'crypto'],
   library: ['node', 'agent', 'client', 'qzmq', 'app', 'api', 'protocol', 'kernels', 'crypto'],
   bench: ['protocol', 'kernels', 'crypto'],
   cli: [
     ...['bench', 'sim', 'library', 'node', 'consensus', 'agent', 'client', 'qzmq', 'store', 'app', 'api'],
-    ...['protocol', 'kernels', 'crypto'],
+    ...['signer', 'protocol', 'kernels', 'crypto'],
   ],
 };
 
