@@ -9,7 +9,7 @@
 import { PqError } from '../errors.ts';
 import type { SignedRecord } from '../protocol/types.ts';
 import { Database, type DatabaseOptions, type DatabaseStats, type OrderedBytes } from './database.ts';
-import { FORMAT, FORMAT_KEY, requireFormat } from './format.ts';
+import { FORMAT, FORMAT_KEY, migrate, requireFormat } from './format.ts';
 import * as keys from './keys.ts';
 import { LEAF_BYTES, LEAVES_PER_CHUNK, leafAt } from './leaves.ts';
 import type { Operation } from './operation.ts';
@@ -60,12 +60,13 @@ export interface StoreStats extends DatabaseStats {
 }
 
 /**
- * Opens the store in a directory (created if missing) and brings the database up to the log. Throws `STORE_LOCKED`
+ * Opens the store in a directory (created if missing), brings the database up to the log, and migrates it. Throws `STORE_LOCKED`
  * (another process has it), `STORE_CORRUPT`, `STORE_FORMAT`, `STORE_DISK_FULL`, `STORE_IO_FAILED`.
  */
 export async function openStore(directory: string, options: DatabaseOptions = {}): Promise<Store> {
   const database = await Database.open(directory, options);
   try {
+    await migrate(database, directory);
     return new Store(database);
   } catch (error) {
     await database.close();
