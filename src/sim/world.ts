@@ -118,7 +118,7 @@ export class SimWorld {
   readonly counters: Counters = zeroCounters();
   /** One random generator for each purpose. Draws from one of them do not change the others. */
   readonly streams: Readonly<
-    Record<'network' | 'disk' | 'faults' | 'clients' | 'models' | 'byzantine' | 'learning', SeededRandom>
+    Record<'network' | 'channel' | 'disk' | 'faults' | 'clients' | 'models' | 'byzantine' | 'learning', SeededRandom>
   >;
   /** Writes a line to the trace of the run. */
   readonly note: (what: string) => void;
@@ -135,6 +135,7 @@ export class SimWorld {
     this.readBlock = sharedBlocks(this.kernels);
     this.streams = {
       network: chance.fork('network'),
+      channel: chance.fork('channel'),
       disk: chance.fork('disk'),
       faults: chance.fork('faults'),
       clients: chance.fork('clients'),

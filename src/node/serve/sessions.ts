@@ -2,6 +2,7 @@ import { requestIdOf } from '../../client/messages.ts';
 import type { Input } from '../../consensus/io.ts';
 import { PqError } from '../../errors.ts';
 import { REF_BYTES } from '../../protocol/blocks/header.ts';
+import { CHANNEL_KIND } from '../../protocol/channel-messages.ts';
 import { MESSAGE_KIND } from '../../protocol/messages.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
 import type { TransportStats } from '../../qzmq/counters.ts';
@@ -10,6 +11,7 @@ import type { ClientName } from '../../qzmq/shares.ts';
 import type { CommitteeChange, Transport, TransportHandlers } from '../../qzmq/transport.ts';
 import { ClientInbox } from '../client-inbox.ts';
 import type { Clock } from '../clock.ts';
+import { PeerChannel } from '../peer-channel.ts';
 import { TokenBucket } from '../token-bucket.ts';
 import type { ClientService, ClientSession } from './client-service.ts';
 
@@ -36,8 +38,10 @@ export interface SessionsParts {
   readonly serve: (session: ClientSession) => ClientService;
 }
 
-/** Connects the node with the transport. Messages of peers go to the consensus, and each client has a service of its own. */
+/** Connects the node with the transport. Messages of peers go to the consensus or the channel, and each client has a service of its own. */
 export class Sessions implements TransportHandlers {
+  /** Requests between validators outside the consensus. */
+  readonly channel: PeerChannel;
   readonly #parts: SessionsParts;
   readonly #clients = new Map<number, ClientService>();
   readonly #subscribers = new Crowd<ClientName>();
@@ -50,6 +54,8 @@ export class Sessions implements TransportHandlers {
 
   constructor(parts: SessionsParts) {
     this.#parts = parts;
+    const send = (peer: PeerNumber, bytes: Uint8Array): void => this.send(peer, bytes);
+    this.channel = new PeerChannel({ clock: parts.clock, send, onFailed: parts.onNotice });
   }
 
   /** HOST:PORT that the node listens at. */
@@ -95,6 +101,7 @@ export class Sessions implements TransportHandlers {
   }
 
   async close(): Promise<void> {
+    this.channel.close();
     await this.#transport?.close();
   }
 
@@ -106,16 +113,19 @@ export class Sessions implements TransportHandlers {
     if (budget.isEmpty) return;
     // A request for blocks counts once for each block that it names, because to look for one costs 4 µs.
     budget.take(bytes[0] === MESSAGE_KIND.fetchBlocks ? Math.ceil(bytes.length / REF_BYTES) : 1);
+    if (bytes[0] === CHANNEL_KIND) return this.channel.receive(peer as PeerNumber, bytes);
     this.#parts.post({ type: 'message', peer: peer as PeerNumber, bytes });
   }
 
   onPeerUp(peer: number): void {
     if (this.#transport === undefined) return void this.#early.add(peer);
     this.#parts.post({ type: 'peerUp', peer: peer as PeerNumber });
+    this.channel.peerUp(peer as PeerNumber);
     this.#parts.onPeer(peer, true);
   }
 
   onPeerDown(peer: number): void {
+    this.channel.peerDown(peer as PeerNumber);
     if (this.#early.delete(peer)) return;
     this.#parts.post({ type: 'peerDown', peer: peer as PeerNumber });
     this.#parts.onPeer(peer, false);

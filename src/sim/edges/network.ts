@@ -1,6 +1,7 @@
 /** The network between simulated validators. Sessions open and break. Messages are delayed, lost, duplicated or reordered. */
 
 import { toHex } from '../../bytes.ts';
+import { CHANNEL_KIND } from '../../protocol/channel-messages.ts';
 import { PEER_MESSAGE_BYTES_MAX } from '../../qzmq/constants.ts';
 import { Counters as TransportCounters } from '../../qzmq/counters.ts';
 import { checkSize } from '../../qzmq/session/batch.ts';
@@ -133,7 +134,8 @@ export class SimNetwork {
 
   #transmit(from: number, to: number, bytes: Uint8Array): void {
     const { counters, isHostile, settings, clock } = this.#world;
-    const random = this.#world.streams.network;
+    const isChannel = bytes[0] === CHANNEL_KIND;
+    const random = this.#world.streams[isChannel ? 'channel' : 'network'];
     const { loss, duplication, reordering, delayMs, calmDelayMs } = settings.network;
     counters.messages += 1;
     counters.bytes += bytes.length;
