@@ -18,6 +18,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<AddCommand>>> = {
   status: async () => (await import('./own/status.ts')).addStatusCommand,
   config: async () => (await import('./own/config.ts')).addConfigCommand,
   keys: async () => (await import('./own/keys.ts')).addKeysCommand,
+  signer: async () => (await import('./own/signer.ts')).addSignerCommand,
   backup: async () => (await import('./own/backup.ts')).addBackupCommand,
   doctor: async () => (await import('./own/doctor.ts')).addDoctorCommand,
   node: async () => (await import('./commands/node.ts')).addNodeCommand,

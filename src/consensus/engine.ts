@@ -196,6 +196,7 @@ export class Engine {
       starting: !this.#startCheck.isPassed,
       behind: this.#service.isBehind,
       stranded: this.#service.isStranded,
+      exposed: this.self !== null && dag.isExposed(this.self),
       halted: this.#pipeline.halted,
     };
   }

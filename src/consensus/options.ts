@@ -76,6 +76,8 @@ export interface EngineStatus {
   readonly behind: boolean;
   /** True while this node is behind, and no connected peer keeps the next commit. */
   readonly stranded: boolean;
+  /** True if this node has evidence that its own key signed two blocks of one round in this epoch. */
+  readonly exposed: boolean;
   /** True after a fatal error: nothing is executed or signed any more. */
   readonly halted: boolean;
 }

@@ -14,6 +14,10 @@ export interface Signer {
   readonly publicKey: Uint8Array;
   /** Returns an ML-DSA-65 signature with this context, 3309 bytes. With OpenSSL it never blocks the event loop. */
   sign(message: Uint8Array, context: SigningContext): Promise<Uint8Array>;
+  /** Signs the digest of these bytes as a header. A signer that has this method reads the round, and may reject with `SIGNER_REFUSED`. */
+  signHeader?(preimage: Uint8Array): Promise<Uint8Array>;
+  /** Rejects if the signer cannot sign now. Only a signer outside this process has this method. */
+  check?(): Promise<void>;
   /** Wipes the secret key, if the signer can. Nothing can be signed afterwards. */
   close?(): void;
 }
@@ -50,6 +54,21 @@ export function nodeIdOf(publicKey: Uint8Array, ed25519Key: Uint8Array, gateKey:
     });
   }
   return sha3_256(publicKey, ed25519Key, gateKey);
+}
+
+/** The content of a keystore. */
+export interface StoredKeys {
+  /** The master seed. */
+  readonly seed: Uint8Array;
+  /** The ML-DSA-65 public key of `pq signer`. If it is set, the seed gives only the other keys. */
+  readonly signerKey?: Uint8Array | undefined;
+}
+
+/** The public keys of a keystore's content. Throws `CRYPTO_SEED_SIZE`. */
+export function publicKeysOf({ seed, signerKey }: StoredKeys): PublicIdentity {
+  const derived = publicIdentity(identityFromSeed(seed));
+  if (signerKey === undefined) return derived;
+  return { ...derived, publicKey: signerKey, nodeId: nodeIdOf(signerKey, derived.ed25519Key, derived.gateKey) };
 }
 
 const SALT = utf8('photon-quasar/identity/1');

@@ -2,9 +2,10 @@
  * ML-DSA-65 signing by a kernel, on the calling thread. It takes a sixth of OpenSSL's time, but protects the key less: see
  * docs/security.md.
  */
-import { createHash, randomFillSync } from 'node:crypto';
+import { randomFillSync } from 'node:crypto';
 import { ml_dsa65 } from '@noble/post-quantum/ml-dsa.js';
-import { checkSeed, type MlDsaKeyPair, signingContext } from './mldsa.ts';
+import { messageHasher } from './message-hash.ts';
+import { checkSeed, type MlDsaKeyPair } from './mldsa.ts';
 
 /** The part of the signing kernel (`src/kernels/signer.ts`) that is needed here. This folder must not import it. */
 interface SigningKernel {
@@ -25,7 +26,7 @@ export interface KernelKeyPair extends MlDsaKeyPair {
 export function kernelKeyPair(seed: Uint8Array, load: (secretKey: Uint8Array) => SigningKernel): KernelKeyPair {
   checkSeed(seed);
   const { secretKey, publicKey } = ml_dsa65.keygen(seed);
-  const publicKeyHash = shake256(publicKey);
+  const hash = messageHasher(publicKey);
   let kernel: SigningKernel;
   try {
     kernel = load(secretKey);
@@ -34,22 +35,13 @@ export function kernelKeyPair(seed: Uint8Array, load: (secretKey: Uint8Array) =>
   }
   return {
     publicKey,
-    // FIPS 204, algorithm 2. The message hash (µ of algorithm 7) is not secret.
     sign: async (message, context) => {
-      const bytes = signingContext(context);
+      const messageHash = hash(message, context);
       const random = randomFillSync(new Uint8Array(32));
-      const messageHash = shake256(publicKeyHash, Uint8Array.of(0, bytes.length), bytes, message);
       const signature = kernel.sign(messageHash, random);
       random.fill(0);
       return signature;
     },
     close: () => kernel.close(),
   };
-}
-
-/** 64 bytes of SHAKE256 over the parts. */
-function shake256(...parts: readonly Uint8Array[]): Uint8Array {
-  const hash = createHash('shake256', { outputLength: 64 });
-  for (const part of parts) hash.update(part);
-  return hash.digest();
 }

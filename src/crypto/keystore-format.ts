@@ -1,5 +1,6 @@
 /** The JSON of a keystore file and its checks. Values outside the stated ranges are refused before any work is done. */
 import { PqError } from '../errors.ts';
+import { ML_DSA_PUBLIC_KEY_BYTES } from './mldsa.ts';
 
 export interface Keystore {
   readonly crypto: {
@@ -27,7 +28,10 @@ export interface Keystore {
   readonly pubkey: string;
   readonly path: string;
   readonly uuid: string;
-  readonly version: 4;
+  /** Only in version 5: the ML-DSA-65 public key of `pq signer`, in hex. It is part of the nodeId. */
+  readonly signerKey?: string;
+  /** A keystore without a signer stays at version 4, so that older releases open it. */
+  readonly version: 4 | 5;
 }
 
 const HEX = /^(?:[0-9a-f]{2})*$/;
@@ -44,10 +48,14 @@ class Shape {
   }
 
   fail(field: string): never {
-    throw new PqError('KEYSTORE_FORMAT', `${this.#path}: field ${field} is not what a version 4 keystore holds`, {
-      path: this.#path,
-      field,
-    });
+    throw new PqError(
+      'KEYSTORE_FORMAT',
+      `${this.#path}: field ${field} is not what a keystore of version 4 or 5 holds`,
+      {
+        path: this.#path,
+        field,
+      },
+    );
   }
 
   object(value: unknown, field: string): Record<string, unknown> {
@@ -86,7 +94,9 @@ export function parseKeystore(text: string, path: string): Keystore {
     pubkey: shape.hex(root.pubkey, 'pubkey', 32),
     path: shape.text(root.path, 'path'),
     uuid: shape.text(root.uuid, 'uuid'),
-    version: shape.exactly(root.version, 4, 'version'),
+    ...(root.version === 5
+      ? { signerKey: shape.hex(root.signerKey, 'signerKey', ML_DSA_PUBLIC_KEY_BYTES), version: 5 }
+      : { version: shape.exactly(root.version, 4, 'version') }),
   };
 }
 

@@ -76,10 +76,15 @@ export async function initHome(home: string, options: InitHomeOptions): Promise<
 }
 
 /** Makes the home of new keys, without a network yet: directories, keystore, and the mark that the keys have never signed. */
-export async function initKeys(home: string, seed: Uint8Array, password: string): Promise<void> {
+export async function initKeys(
+  home: string,
+  seed: Uint8Array,
+  password: string,
+  signerKey?: Uint8Array,
+): Promise<void> {
   const paths = homePaths(home);
   await mkdir(home, { recursive: true, mode: 0o700 });
-  await writeKeystore(paths.keystore, seed, password);
+  await writeKeystore(paths.keystore, seed, password, { signerKey });
   await mkdir(paths.data, { mode: 0o700 });
   await writeFile(paths.neverSigned, 'The keys of this home have never signed. The first start deletes this file.\n');
 }

@@ -1,9 +1,11 @@
 /** Which implementation makes a validator's signatures: the operator decides. docs/security.md compares them. */
-import { type Identity, identityFromSeed, type Signer } from '../crypto/identity.ts';
+import { type Identity, identityFromSeed, type Signer, type StoredKeys } from '../crypto/identity.ts';
 import { kernelKeyPair } from '../crypto/kernel-signer.ts';
 import { mlDsa } from '../crypto/mldsa.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { loadSigner } from '../kernels/load.ts';
+import { type SignerAddress, signerAddress } from '../signer/address.ts';
+import { remoteSigner } from '../signer/remote-signer.ts';
 import { type Log, type LogLine, stderrLog } from './log.ts';
 
 /** `openssl`: for real validators. `wasm`: faster; for keys that are no secret, as those of development networks. */
@@ -17,6 +19,21 @@ export function signerNamed(name: string): SignerName {
   throw new PqError('CONFIG_SIGNER', `The signer is ${SIGNERS.join(' or ')}, not ${JSON.stringify(name)}.`, { name });
 }
 
+/** A signer in the validator's process, or the address of `pq signer`. */
+export type SignerSetting = SignerName | SignerAddress;
+
+export function isSignerAddress(signer: string | undefined): signer is SignerAddress {
+  return /^(?:unix|tls):/.test(signer ?? '');
+}
+
+/** Throws `CONFIG_SIGNER`, `SIGNER_ADDRESS`. */
+export function signerSetting(text: string): SignerSetting {
+  if (isSignerAddress(text)) return signerAddress(text);
+  if (SIGNERS.some((known) => known === text)) return signerNamed(text);
+  const message = `The signer is ${SIGNERS.join(', ')}, unix:PATH or tls:HOST:PORT, not ${JSON.stringify(text)}.`;
+  throw new PqError('CONFIG_SIGNER', message, { name: text });
+}
+
 /** A warning if the signer `openssl` falls back to JavaScript on this Node.js. Null if OpenSSL really signs. */
 export function signerFallback(): LogLine | null {
   if (mlDsa.name === 'native') return null;
@@ -25,12 +42,33 @@ export function signerFallback(): LogLine | null {
 }
 
 /**
- * All keys of a validator, with the signer of this name. If that signer is not available, another one signs, and the log says so.
- * Throws `CRYPTO_SEED_SIZE`, `CONFIG_SIGNER`.
+ * All keys of a validator, from a master seed or the content of a keystore. If `wasm` is not available, OpenSSL signs, and the log says so.
+ * A signer at an address is not called before the first signature; `tls` is the folder with the files for it. Throws `CRYPTO_SEED_SIZE`,
+ * `CONFIG_SIGNER`, `SIGNER_ADDRESS`, `SIGNER_TLS`.
  */
-export function openIdentity(masterSeed: Uint8Array, signer: SignerName, log: Log = stderrLog): Identity {
-  const open = signerNamed(signer) === 'wasm' ? wasmSigner : opensslSigner;
-  return identityFromSeed(masterSeed, (seed) => open(seed, log));
+export function openIdentity(
+  keys: Uint8Array | StoredKeys,
+  setting: SignerSetting = 'openssl',
+  log: Log = stderrLog,
+  tls?: string,
+): Identity {
+  const { seed, signerKey } = 'seed' in keys ? keys : { seed: keys, signerKey: undefined };
+  const signer = signerSetting(setting);
+  if (isSignerAddress(signer)) {
+    if (signerKey !== undefined) return identityFromSeed(seed, () => remoteSigner(signer, tls, signerKey));
+    const message =
+      'The signing key of this validator is in its keystore. Move it to a signer with pq keys rotate --signer.';
+    throw new PqError('CONFIG_SIGNER', message, { signer });
+  }
+  if (signerKey !== undefined) {
+    throw new PqError(
+      'CONFIG_SIGNER',
+      'The signing key of this validator is in pq signer: set signer to its address.',
+      { signer },
+    );
+  }
+  const open = signer === 'wasm' ? wasmSigner : opensslSigner;
+  return identityFromSeed(seed, (derived) => open(derived, log));
 }
 
 function opensslSigner(seed: Uint8Array, log: Log): Signer {

@@ -3,8 +3,9 @@ import { createCipheriv, createDecipheriv, createHash, randomBytes, randomUUID, 
 import type { Stats } from 'node:fs';
 import { link, open, rename, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { fromHex, toHex } from '../bytes.ts';
 import { equalBytes } from '../crypto/bytes.ts';
-import { identityFromSeed, MASTER_SEED_BYTES } from '../crypto/identity.ts';
+import { MASTER_SEED_BYTES, publicKeysOf, type StoredKeys } from '../crypto/identity.ts';
 import { type Keystore, parseKeystore } from '../crypto/keystore-format.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { syncDirectory } from './durable-file.ts';
@@ -25,6 +26,8 @@ export interface WriteKeystoreOptions {
   /** Replace an existing file. Without it an existing file is `KEYSTORE_EXISTS`. */
   readonly overwrite?: boolean;
   readonly description?: string;
+  /** See {@link StoredKeys}. */
+  readonly signerKey?: Uint8Array | undefined;
 }
 
 /** EIP-2335 "Password requirements": NFKD, control codes stripped. */
@@ -49,6 +52,7 @@ function checksumOf(derived: Buffer, message: Uint8Array): Buffer {
 }
 
 async function encrypt(seed: Uint8Array, password: string, options: WriteKeystoreOptions): Promise<Keystore> {
+  const { signerKey } = options;
   const salt = randomBytes(32);
   const iv = randomBytes(IV_BYTES);
   const n = options.scryptN ?? SCRYPT_N;
@@ -66,14 +70,14 @@ async function encrypt(seed: Uint8Array, password: string, options: WriteKeystor
       cipher: { function: 'aes-256-gcm', params: { iv: iv.toString('hex') }, message: message.toString('hex') },
     },
     description: options.description ?? 'photon-quasar validator seed',
-    pubkey: Buffer.from(identityFromSeed(seed).nodeId).toString('hex'),
+    pubkey: nodeIdHex({ seed, signerKey }),
     path: '',
     uuid: randomUUID(),
-    version: 4,
+    ...(signerKey === undefined ? { version: 4 } : { signerKey: toHex(signerKey), version: 5 }),
   };
 }
 
-async function decrypt(keystore: Keystore, password: string, path: string): Promise<Uint8Array> {
+async function decrypt(keystore: Keystore, password: string, path: string): Promise<StoredKeys> {
   const { kdf, checksum, cipher } = keystore.crypto;
   const { n, r, p, salt } = kdf.params;
   const derived = await deriveKey(password, Buffer.from(salt, 'hex'), n, r, p);
@@ -90,12 +94,13 @@ async function decrypt(keystore: Keystore, password: string, path: string): Prom
   } catch (cause) {
     throw damaged(path, cause);
   }
-  if (seed.length !== MASTER_SEED_BYTES || nodeIdHex(seed) !== keystore.pubkey) throw damaged(path);
-  return seed;
+  const keys = { seed, signerKey: keystore.signerKey === undefined ? undefined : fromHex(keystore.signerKey) };
+  if (seed.length !== MASTER_SEED_BYTES || nodeIdHex(keys) !== keystore.pubkey) throw damaged(path);
+  return keys;
 }
 
-function nodeIdHex(seed: Uint8Array): string {
-  return Buffer.from(identityFromSeed(seed).nodeId).toString('hex');
+function nodeIdHex(keys: StoredKeys): string {
+  return toHex(publicKeysOf(keys).nodeId);
 }
 
 function damaged(path: string, cause?: unknown): PqError {
@@ -153,10 +158,17 @@ function ignoreMissing(error: NodeJS.ErrnoException): void {
 }
 
 /**
- * The master seed in the file. Throws `KEYSTORE_MISSING`, `KEYSTORE_PERMISSIONS` (see {@link isPrivate}), `KEYSTORE_FORMAT`, `KEYSTORE_PASSWORD`, or `KEYSTORE_DAMAGED`.
+ * The keys in the file. Throws `KEYSTORE_MISSING`, `KEYSTORE_PERMISSIONS` (see {@link isPrivate}), `KEYSTORE_FORMAT`, `KEYSTORE_PASSWORD`, or `KEYSTORE_DAMAGED`.
  */
-export async function readKeystore(path: string, password: string): Promise<Uint8Array> {
+export async function readKeys(path: string, password: string): Promise<StoredKeys> {
   return decrypt(parseKeystore(await readPrivateFile(path), path), password, path);
+}
+
+/** The master seed of a keystore that has all keys itself. Throws as {@link readKeys} does. */
+export async function readKeystore(path: string, password: string): Promise<Uint8Array> {
+  const { seed, signerKey } = await readKeys(path, password);
+  if (signerKey === undefined) return seed;
+  throw new PqError('KEYSTORE_FORMAT', `${path} lacks the signing key, which is in pq signer`, { path });
 }
 
 /**

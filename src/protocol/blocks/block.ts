@@ -19,6 +19,7 @@ import type {
   Vote,
 } from '../types.ts';
 import {
+  DIGEST_BYTES,
   EPOCH_AT,
   emptyBitlist,
   encodeCommitVotes,
@@ -44,7 +45,9 @@ export { emptyBitlist } from './header.ts';
 /** Context string of the ML-DSA-65 signature over a header's digest. */
 export const HEADER_CONTEXT = utf8('photon-quasar/header/1');
 
-const DIGEST_PREFIX = utf8('pq/header/1');
+export const HEADER_DIGEST_PREFIX = utf8('pq/header/1');
+/** Size of the bytes that a header's digest covers after its prefix: the fixed fields and three hashes. */
+export const HEADER_PREIMAGE_BYTES = FIELDS_BYTES + 3 * DIGEST_BYTES;
 /** Offset of the header, signature, offset of the payload. */
 export const BLOCK_FIXED_BYTES = OFFSET_BYTES + SIGNATURE_BYTES + OFFSET_BYTES;
 const UNSIGNED = new Uint8Array(SIGNATURE_BYTES);
@@ -97,7 +100,16 @@ export function headerDigest(
   commitVotesHash: Uint8Array,
 ): BlockDigest {
   const fixed = encodeFields(fields);
-  return kernels.sha3_256(DIGEST_PREFIX, fixed, parentsHash, votesHash, commitVotesHash) as BlockDigest;
+  return kernels.sha3_256(HEADER_DIGEST_PREFIX, fixed, parentsHash, votesHash, commitVotesHash) as BlockDigest;
+}
+
+/** The bytes that {@link headerDigest} hashes after its prefix. A signer in another process reads the round from them. */
+export function headerPreimage(kernels: Kernels, { header, parentsHash, votesHash }: Block): Uint8Array {
+  const writer = new SszWriter(HEADER_PREIMAGE_BYTES);
+  writeFields(writer, header);
+  const commitVotesHash = kernels.sha3_256(encodeCommitVotes(header.commitVotes));
+  for (const hash of [parentsHash, votesHash, commitVotesHash]) writer.vector(hash, DIGEST_BYTES);
+  return writer.finish();
 }
 
 /**
@@ -295,7 +307,7 @@ function hashHeader(kernels: Kernels, reader: SszReader, places: HeaderPlaces) {
   const parentsHash = kernels.sha3_256(reader.raw(parentsAt, votesAt));
   const votesHash = kernels.sha3_256(reader.raw(votesAt, commitVotesAt));
   const digest = kernels.sha3_256(
-    DIGEST_PREFIX,
+    HEADER_DIGEST_PREFIX,
     reader.raw(headerAt, headerAt + FIELDS_BYTES),
     parentsHash,
     votesHash,

@@ -1,0 +1,110 @@
+/** The validator's side of `pq signer`. */
+import * as http from 'node:http';
+import * as https from 'node:https';
+import type { Signer } from '../crypto/identity.ts';
+import { ML_DSA_PUBLIC_KEY_BYTES, ML_DSA_SIGNATURE_BYTES, signingContext } from '../crypto/mldsa.ts';
+import { PqError } from '../errors.ts';
+import { parseAddress, type SignerAddress, tlsOptions } from './address.ts';
+import { bodyOf, busy, type CallName, KEY_HEADER, keyId, WAITING_MAX } from './calls.ts';
+
+const ANSWER_MS = 5_000;
+const NOTHING = new Uint8Array(0);
+/** Failures that keep the signer's code. All others are `SIGNER_UNREACHABLE`. */
+const PASSED_ON: readonly unknown[] = ['SIGNER_REFUSED', 'SIGNER_OTHER_KEY', 'SIGNER_REQUEST', 'SIGNER_BUSY'];
+
+const REASONS: Readonly<Record<string, string>> = {
+  ENOENT: 'there is no such socket',
+  ECONNREFUSED: 'nothing listens there',
+  EACCES: 'this user may not use the socket',
+  ABORT_ERR: `no answer in ${ANSWER_MS / 1000} seconds`,
+};
+
+/**
+ * A signer whose key is in the process at `address`. It connects at the first call, and again after each failure. Its calls reject with
+ * `SIGNER_UNREACHABLE`, `SIGNER_REFUSED`, `SIGNER_OTHER_KEY`, `SIGNER_REQUEST` or `SIGNER_BUSY`. Throws `SIGNER_ADDRESS`, `SIGNER_TLS`.
+ */
+export function remoteSigner(address: SignerAddress, tls: string | undefined, publicKey: Uint8Array): Required<Signer> {
+  const { call, close } = connect(address, tls, { [KEY_HEADER]: keyId(publicKey) });
+  let waiting = 0;
+  return {
+    publicKey,
+    signHeader: (preimage) => call('header', preimage, ML_DSA_SIGNATURE_BYTES),
+    async sign(message, context) {
+      const bytes = signingContext(context);
+      if (waiting >= WAITING_MAX) throw busy();
+      waiting += 1;
+      try {
+        return await call('sign', Buffer.concat([Uint8Array.of(bytes.length), bytes, message]), ML_DSA_SIGNATURE_BYTES);
+      } finally {
+        waiting -= 1;
+      }
+    },
+    check: async () => void (await call('check', NOTHING, 0)),
+    close,
+  };
+}
+
+/** Asks a signer for its public key. Throws `SIGNER_KEY_USED` if the key has signed a header, and the codes of {@link remoteSigner}. */
+export async function unusedKeyOf(address: SignerAddress, tls: string | undefined): Promise<Uint8Array> {
+  const { call, close } = connect(address, tls, {});
+  const answer = await call('key', NOTHING, 1 + ML_DSA_PUBLIC_KEY_BYTES).finally(close);
+  if (answer[0] === 0) return answer.slice(1);
+  const message = `The key at ${address} belongs to a validator already. Make another signer with pq signer init.`;
+  throw new PqError('SIGNER_KEY_USED', message, { address });
+}
+
+function connect(address: SignerAddress, tls: string | undefined, headers: http.OutgoingHttpHeaders) {
+  const place = parseAddress(address);
+  const [request, agent, target] =
+    'path' in place
+      ? [http.request, new http.Agent({ keepAlive: true }), { socketPath: place.path }]
+      : [https.request, new https.Agent({ keepAlive: true, ...tlsOptions(tls), rejectUnauthorized: true }), place];
+
+  const post = (name: CallName, body: Uint8Array): Promise<http.IncomingMessage> =>
+    new Promise((resolve, reject) => {
+      const signal = AbortSignal.timeout(ANSWER_MS);
+      const sent = request({ ...target, agent, headers, signal, method: 'POST', path: `/v1/${name}` }, resolve);
+      // The signer may have closed a connection that was idle. Each call is safe to repeat, and the agent has dropped that connection.
+      sent.on('error', (error: NodeJS.ErrnoException) =>
+        sent.reusedSocket && (error.code === 'ECONNRESET' || error.code === 'EPIPE') && !isClosed
+          ? resolve(post(name, body))
+          : reject(error),
+      );
+      sent.end(body);
+    });
+
+  const unreachable = (reason: string, cause?: unknown): PqError =>
+    new PqError(
+      'SIGNER_UNREACHABLE',
+      `The signer at ${address} does not sign (${reason}). Check that pq signer runs, and read its log.`,
+      { address },
+      cause,
+    );
+
+  let isClosed = false;
+  return {
+    async call(name: CallName, body: Uint8Array, answerBytes: number): Promise<Uint8Array> {
+      const [status, answer] = await post(name, body)
+        .then(async (response) => [response.statusCode, await bodyOf(response)] as const)
+        .catch((cause: NodeJS.ErrnoException) => {
+          throw unreachable(REASONS[cause.code ?? ''] ?? cause.message.trim(), cause);
+        });
+      if (status === 200 && answer.length === answerBytes) return new Uint8Array(answer);
+      const { code, message = 'another program answers there' } = failureIn(answer);
+      throw PASSED_ON.includes(code) ? new PqError(code!, message, { address }) : unreachable(message);
+    },
+    close(): void {
+      isClosed = true;
+      agent.destroy();
+    },
+  };
+}
+
+function failureIn(answer: Buffer): { readonly code?: string; readonly message?: string } {
+  try {
+    const { code, message } = JSON.parse(answer.toString());
+    return typeof code === 'string' && typeof message === 'string' ? { code, message } : {};
+  } catch {
+    return {};
+  }
+}
