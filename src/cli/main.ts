@@ -31,6 +31,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<AddCommand>>> = {
   testnet: async () => (await import('./commands/testnet.ts')).addTestnetCommand,
   learn: async () => (await import('./commands/learn.ts')).addLearnCommand,
   model: async () => (await import('./commands/model.ts')).addModelCommand,
+  rehearse: async () => (await import('./commands/rehearse.ts')).addRehearseCommand,
   sim: async () => (await import('./commands/sim.ts')).addSimCommand,
   store: async () => (await import('./commands/store.ts')).addStoreCommand,
   verify: async () => (await import('./commands/verify.ts')).addVerifyCommand,

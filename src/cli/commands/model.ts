@@ -36,7 +36,11 @@ export function addModelCommand(program: Command): void {
     .description('the verdict of a model on each record, as CSV; with labels, how often it is right')
     .argument(...FILE)
     .argument(...RECORDS)
-    .option('--threshold <p>', 'how sure a verdict must be', threshold, DEFAULT_AGENT_CONFIG.confidenceThreshold)
+    .option(
+      '--threshold <p>',
+      `how sure a verdict must be; default: the model's thresholds, or ${DEFAULT_AGENT_CONFIG.confidenceThreshold}`,
+      threshold,
+    )
     .option(
       '--expect <column>',
       `compare each score with this column; exit with 1 if one is missing or off by more than ${TOLERANCE}`,

@@ -1,3 +1,4 @@
+import { escaped } from '../ui/svg.ts';
 import type { LearningResult } from './learning-run.ts';
 
 const [WIDTH, HEIGHT] = [720, 400];
@@ -44,8 +45,4 @@ ${[...grid, ...lines, ...names].join('\n')}
 <text x="${LEFT}" y="${HEIGHT - 15}">learning rounds: 1 to ${rounds}</text>
 </svg>
 `;
-}
-
-function escaped(text: string): string {
-  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
 }

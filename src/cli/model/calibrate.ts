@@ -16,6 +16,7 @@ import type { ScoreOptions } from './score.ts';
 const MIN_LABELLED = 20;
 /** A language model is of little use if its Brier score is above this share of the score that guessing gets. */
 const GUESSING_SHARE = 0.8;
+const OLD_THRESHOLDS = 'The model\'s "thresholds" fit its old scores: choose new ones with pq rehearse.';
 
 /** Prints the `calibration` that a card needs, fitted by Platt's method. Throws `MODEL_LABELS` without enough labels. */
 export async function calibrateModel(file: string, path: string, options: ScoreOptions): Promise<void> {
@@ -52,6 +53,7 @@ export async function calibrateModel(file: string, path: string, options: ScoreO
   }
   process.stdout.write(`"calibration": ${JSON.stringify({ method: 'platt', ...fitScaledPlatt(scores, labels) })}\n`);
   process.stderr.write(`Fitted on ${labels.length} records. Put it into ${file}.json.\n`);
+  if (model.thresholds !== undefined) printRemarks([OLD_THRESHOLDS]);
 }
 
 /** Asks the model about each labelled record, and writes the calibration into its file. */
@@ -69,6 +71,7 @@ async function calibrateLanguageModel(
   if (unanswered > 0)
     printRemarks([`${unanswered} of ${fitted + unanswered} records got no answer, and are left out. ${reason}`]);
   process.stderr.write(`Fitted on ${fitted} records and written into ${file}. Brier score: ${model.brier}.\n`);
+  if (model.thresholds !== undefined) printRemarks([OLD_THRESHOLDS]);
   const rejected = labelled.filter(({ label }) => label === 'reject').length / labelled.length;
   const guessing = rejected * (1 - rejected);
   if (model.brier! > GUESSING_SHARE * guessing)

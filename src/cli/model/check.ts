@@ -2,6 +2,7 @@ import { stat } from 'node:fs/promises';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/agent.ts';
 import { exampleOr } from '../../agent/example-file.ts';
 import { type Field, fieldText, unreadText, WHOLE_RECORD } from '../../agent/features/fields.ts';
+import type { Model } from '../../agent/model.ts';
 import { draftCard } from '../../agent/onnx/draft-card.ts';
 import { loadOnnx } from '../../agent/onnx/load.ts';
 import { OnnxModel } from '../../agent/onnx-model.ts';
@@ -63,18 +64,20 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
   say('reads', model.reader.fields.map(fieldText).join(', '));
   if (model instanceof OnnxModel) {
     const { card, cardSource } = model.file;
-    const others = Object.keys(card?.facts ?? {}).join(', ');
+    const others = Object.keys(card?.facts ?? {})
+      .filter((name) => name !== 'thresholds' || model.thresholds === undefined)
+      .join(', ');
     say('card', cardSource ?? `none; you may write one into ${file}.json`);
     if (others !== '') say('', `for people only: ${others}`);
     say('says', saysText(model));
     for (const [i, text] of model.inferred.entries()) say(i === 0 ? 'assumed' : '', text);
   }
-  const { confidenceThreshold } = DEFAULT_AGENT_CONFIG;
+  const { thresholds }: Model = model;
+  if (thresholds !== undefined)
+    say('votes', `approve below ${thresholds.approveBelow}, reject above ${thresholds.rejectAbove}`);
+  const threshold = thresholds ?? DEFAULT_AGENT_CONFIG.confidenceThreshold;
   say('example', record.text);
-  say(
-    '',
-    Number.isNaN(p) ? 'no number: ABSTAIN' : `P(reject) = ${p.toFixed(3)}: ${verdictText(p, confidenceThreshold)}`,
-  );
+  say('', Number.isNaN(p) ? 'no number: ABSTAIN' : `P(reject) = ${p.toFixed(3)}: ${verdictText(p, threshold)}`);
   const problem = model.problem();
   if (problem !== null) say('warning', `The model ${problem}.`);
   if (model.kind === ANY_KIND || model.kind === PAYMENT.kind) {

@@ -1,12 +1,13 @@
 /** Scores records with a model for `pq model`, without a network. */
 import { VERDICT, verdictOf } from '../../agent/opinion.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
+import { type Thresholds, verdictBy } from '../../agent/thresholds.ts';
 import { PqError } from '../../errors.ts';
 
 /** Number of records that a model gets at once. */
 const BATCH = 1000;
 /** Time for one batch, milliseconds. No vote waits for it, and a text model can need half a second for a long text. */
-const BATCH_MS = 1_000_000;
+export const BATCH_MS = 1_000_000;
 
 /** Groups the records of a stream into the batches that a model gets. */
 export async function* batchesOf<Item>(records: AsyncIterable<Item>): AsyncIterable<Item[]> {
@@ -36,9 +37,9 @@ export async function inBatches(
   return all;
 }
 
-/** The vote for this p. */
-export function verdictText(p: number, threshold: number): 'APPROVE' | 'REJECT' | 'ABSTAIN' {
-  const verdict = verdictOf(p, threshold);
+/** The vote for this p. A number is a `confidenceThreshold`. */
+export function verdictText(p: number, threshold: number | Thresholds): 'APPROVE' | 'REJECT' | 'ABSTAIN' {
+  const verdict = typeof threshold === 'number' ? verdictOf(p, threshold) : verdictBy(p, threshold);
   if (verdict === VERDICT.REJECT) return 'REJECT';
   return verdict === VERDICT.APPROVE ? 'APPROVE' : 'ABSTAIN';
 }

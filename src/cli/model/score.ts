@@ -1,6 +1,8 @@
 /** `pq model score`: the verdict of a model on each row of a table. */
+import { DEFAULT_AGENT_CONFIG } from '../../agent/agent.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
+import type { Model } from '../../agent/model.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
 import { EXIT, type ExitCode } from '../exit.ts';
 import type { LabelFlags } from '../table/labels.ts';
@@ -16,7 +18,8 @@ import { DEFAULT_LABEL, readingFor, recordsOf } from './records.ts';
 export interface ScoreOptions extends TableFlags, LabelFlags {
   readonly allowOperator: readonly string[];
   readonly label: string;
-  readonly threshold: number;
+  /** Default: the thresholds in the model's file, or else those of an agent. */
+  readonly threshold?: number;
   /** The column with the scores that the model should give. */
   readonly expect?: string;
 }
@@ -29,7 +32,8 @@ type Verdict = ReturnType<typeof verdictText>;
  */
 export async function scoreRecords(file: string, path: string, options: ScoreOptions): Promise<ExitCode> {
   const model = await openModelFile(file, { allowOperators: options.allowOperator });
-  const { reader, kind } = model;
+  const { reader, kind, thresholds }: Model & Pick<typeof model, 'reader'> = model;
+  const threshold = options.threshold ?? thresholds ?? DEFAULT_AGENT_CONFIG.confidenceThreshold;
   const { expects, needs } = readingFor(reader.fields);
   const number = [...(options.number ?? []), ...(options.expect === undefined ? [] : [options.expect])];
   const table = await openTable(path, { ...options, number, expects });
@@ -48,7 +52,7 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
       const { item, line, label, labelProblem } = record;
       const isRead = record.problems.length === 0;
       const p = isRead ? scores.next().value! : Number.NaN;
-      const verdict = verdictText(p, options.threshold);
+      const verdict = verdictText(p, threshold);
       lines.push(`${line},${Number.isNaN(p) ? '' : p.toFixed(6)},${verdict}`);
       verdicts.add(verdict, label);
       expected?.add(record, p);

@@ -11,6 +11,7 @@ import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../protocol/constants.ts';
 import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
+import { POOLED_OPTION, withPooled } from '../kind-options.ts';
 import { readGenesis } from '../network.ts';
 import { collect, integer } from '../options.ts';
 import { OPEN_MS_OPTION } from '../time-options.ts';
@@ -27,6 +28,7 @@ interface CreateOptions {
   readonly leaders?: number;
   readonly openMs?: number;
   readonly sharedModel: readonly string[];
+  readonly pooled: readonly string[];
 }
 
 export function addGenesisCommand(program: Command): void {
@@ -45,6 +47,7 @@ export function addGenesisCommand(program: Command): void {
       integer('leaders', 1, MAX_LEADERS_PER_ROUND),
     )
     .option(...OPEN_MS_OPTION)
+    .option(...POOLED_OPTION)
     .option(
       '--shared-model <file>',
       'a model that the members train together, from pq learn --out; may be given several times (docs/learning.md)',
@@ -73,7 +76,7 @@ async function create(files: readonly string[], options: CreateOptions): Promise
   // One by one they are valid, but two may have the same name.
   if (models.length > 0) parseSpecs(learning.learning);
   const application = { name: 'modules', state: { records: DEFAULT_RECORDS, ...learning } } as const;
-  const genesis = createGenesis({ chainName: chain, validators, parameters, application });
+  const genesis = withPooled(createGenesis({ chainName: chain, validators, parameters, application }), options.pooled);
   if (existsSync(out))
     throw new UsageError('FILE_EXISTS', `${out} exists: choose another name with --out.`, { file: out });
   writeFileSync(out, `${JSON.stringify(genesis, null, 2)}\n`);
@@ -109,6 +112,8 @@ interface Summary {
   readonly openMs: number;
   /** Names of the models that the members train together. */
   readonly sharedModels: readonly string[];
+  /** Kinds that are decided by pooled score. */
+  readonly pooledKinds: readonly string[];
 }
 
 function summaryOf(genesis: Genesis): Summary {
@@ -123,12 +128,25 @@ function summaryOf(genesis: Genesis): Summary {
     faulty,
     openMs: genesis.parameters.openMs,
     sharedModels: learning === undefined ? [] : parseSpecs(learning).map(({ name }) => name),
+    pooledKinds: Object.entries(genesis.application.decide ?? {}).flatMap(([kind, rule]) =>
+      rule === 'pooled' ? [kind] : [],
+    ),
   };
 }
 
 function show(genesis: Genesis): void {
   const terminal = new Terminal(process.stdout, process.env);
-  const { chainId, chainName, validators, stake: total, quorum, faulty, openMs, sharedModels } = summaryOf(genesis);
+  const {
+    chainId,
+    chainName,
+    validators,
+    stake: total,
+    quorum,
+    faulty,
+    openMs,
+    sharedModels,
+    pooledKinds,
+  } = summaryOf(genesis);
   terminal.line(`Chain ${chainId}  (${harmless(chainName)})`);
   const rows = validators.map(({ name, stake, endpoint }) => [
     harmless(name),
@@ -139,6 +157,7 @@ function show(genesis: Genesis): void {
   const tolerated =
     faulty === 0 ? 'no faulty one: all must be up' : `faulty ones with up to ${faulty} of ${total} stake`;
   if (sharedModels.length > 0) terminal.line(`The members train together: ${sharedModels.join(', ')}`);
+  if (pooledKinds.length > 0) terminal.line(`Decided by pooled score: ${pooledKinds.join(', ')}`);
   terminal.line(`The voting window is ${openMs} ms, so timeoutPhase may be ${longestTimeoutPhase(openMs)} ms at most.`);
   const all = validators.length === 1 ? 'One validator tolerates' : `${validators.length} validators tolerate`;
   terminal.line(`${all} ${tolerated}. Decisions need ${quorum} of ${total} stake.`);

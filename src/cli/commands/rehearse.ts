@@ -1,0 +1,135 @@
+/** `pq rehearse`: shows what a network would decide on a labelled table, before it goes live. */
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { basename } from 'node:path';
+import { type Command, Option } from 'commander';
+import { Agent } from '../../agent/agent.ts';
+import { VERDICT, type Verdict } from '../../agent/opinion.ts';
+import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
+import { loadKernels } from '../../kernels/load.ts';
+import { devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
+import { openModelFile } from '../../node/learning/learned-model.ts';
+import { committeeOf } from '../../protocol/committee/committee.ts';
+import type { Genesis } from '../../protocol/committee/genesis.ts';
+import { UsageError } from '../exit.ts';
+import { requireFolderOf } from '../files.ts';
+import { kindNamed } from '../kind-options.ts';
+import { addBudgetOptions } from '../model/budget-options.ts';
+import { printRemarks } from '../model/output.ts';
+import { DEFAULT_LABEL } from '../model/records.ts';
+import { readGenesis } from '../network.ts';
+import { collect } from '../options.ts';
+import { type Judged, judgeTable } from '../rehearsal/answers.ts';
+import { type Member, rehearse } from '../rehearsal/rehearsal.ts';
+import { rehearsalSvg, showRehearsal } from '../rehearsal/report.ts';
+import type { LabelFlags } from '../table/labels.ts';
+import { addLabelOptions, addTableOptions, TABLE_HELP, type TableFlags } from '../table/options.ts';
+import { Terminal } from '../ui/terminal.ts';
+
+interface RehearseOptions extends TableFlags, LabelFlags, AlarmBudget {
+  readonly member: readonly string[];
+  readonly label: string;
+  readonly kind?: string;
+  readonly genesis?: string;
+  readonly pooled?: boolean;
+  readonly keepThresholds?: boolean;
+  readonly allowOperator: readonly string[];
+  readonly svg?: string;
+  readonly json?: string;
+  readonly out?: string;
+}
+
+const DECISIONS = {
+  [VERDICT.APPROVE]: 'APPROVED',
+  [VERDICT.REJECT]: 'REJECTED',
+  [VERDICT.ABSTAIN]: 'EXPIRED',
+} as const;
+
+export function addRehearseCommand(program: Command): void {
+  const command = program
+    .command('rehearse')
+    .description(
+      'find thresholds for a budget of false alarms, and show what a network would decide on labelled records',
+    )
+    .argument('<records>', `records that the models were not trained on: ${TABLE_HELP}`)
+    .option(
+      '--member <models>',
+      "one member's model files, with commas between; once for each member",
+      collect(String),
+      [],
+    )
+    .option('--label <name>', 'column that says what should be rejected: 1 or 0, fraud or ok, …', DEFAULT_LABEL)
+    .option('--kind <name>', 'kind of the records; default: that of the models', kindNamed);
+  const keep = new Option('--keep-thresholds', "choose no thresholds: the members vote as their models' files say");
+  addTableOptions(addLabelOptions(addBudgetOptions(command)))
+    .addOption(keep.conflicts(['falseAlarms', 'reviews']))
+    .option('--pooled', 'show budgets and decisions by pooled score')
+    .option('--genesis <file>', 'take stakes and the decision rule from this network; name members in its order')
+    .option('--allow-operator <name>', 'let the models use this operator, such as Loop', collect(String), [])
+    .option('--svg <file>', 'write the figures as a picture')
+    .option('--json <file>', 'write the figures as JSON')
+    .option('--out <file>', 'write the decision on each record as CSV')
+    .action(run);
+}
+
+async function run(path: string, options: RehearseOptions): Promise<void> {
+  const { svg, json, out, falseAlarms, reviews } = options;
+  for (const file of [svg, json, out]) if (file !== undefined) requireFolderOf(file);
+  const genesis = await genesisFor(options);
+  // Members with the same files share an agent, so that each model judges the table once.
+  const agents = new Map(options.member.map((files) => [files, new Agent()]));
+  try {
+    for (const [files, agent] of agents) {
+      for (const file of filesIn(files))
+        agent.addModel(await openModelFile(file, { allowOperators: options.allowOperator }));
+    }
+    const members = options.member.map((files, i): Member => {
+      const name = options.genesis === undefined ? `member ${i + 1}` : genesis.validators[i]!.name;
+      return { name: `${name}: ${filesIn(files).map((file) => basename(file))}`, agent: agents.get(files)! };
+    });
+    const judged = await judgeTable(path, [...agents.values()], options);
+    printRemarks(judged.notes);
+    requireScores(judged, members);
+    const rule =
+      options.pooled === true || genesis.application.decide?.[judged.kind] === 'pooled' ? 'pooled' : 'quorum';
+    const budget = options.keepThresholds === true ? null : { falseAlarms, reviews };
+    const committee = committeeOf(loadKernels(), genesis);
+    const { figures, decisions } = rehearse(judged, { members, committee, rule, budget });
+    showRehearsal(new Terminal(process.stdout, process.env), figures);
+    if (svg !== undefined) await writeFile(svg, rehearsalSvg(figures));
+    if (json !== undefined) await writeFile(json, `${JSON.stringify(figures, null, 2)}\n`);
+    if (out !== undefined) await writeFile(out, decisionsCsv(judged, decisions));
+  } finally {
+    await Promise.all(agents.values().map((agent) => agent.close()));
+  }
+}
+
+/** A comma may also be part of a file's name. */
+const filesIn = (member: string): string[] => (existsSync(member) ? [member] : member.split(','));
+
+/** Throws `USAGE_MEMBERS` unless there is one `--member` for each validator. */
+async function genesisFor({ genesis: file, member: { length } }: RehearseOptions): Promise<Genesis> {
+  const genesis = file === undefined ? undefined : await readGenesis(file);
+  if (genesis?.validators.length === length) return genesis;
+  if (genesis === undefined && length >= 1 && length <= MAX_DEVNET_VALIDATORS) return devnetGenesis(length);
+  const wanted = genesis?.validators.length ?? `1 to ${MAX_DEVNET_VALIDATORS}`;
+  const message = `Give --member FILE once for each member: ${wanted} times, not ${length}. Members may have the same file.`;
+  throw new UsageError('USAGE_MEMBERS', message, { members: length });
+}
+
+/** Throws `MODEL_SILENT` if the models of a member judged no good or no bad record. Thresholds from such scores would mean nothing. */
+function requireScores({ kind, isBad, answers }: Judged, members: readonly Member[]): void {
+  for (const { name, agent } of members) {
+    const { p } = answers.get(agent)!.assessment;
+    if (new Set(isBad.filter((_, i) => !Number.isNaN(p[i]))).size === 2) continue;
+    const message = `The models of ${name} do not judge both good and bad records of kind ${kind}: pq model score shows why.`;
+    throw new UsageError('MODEL_SILENT', message, { member: name });
+  }
+}
+
+function decisionsCsv({ lines, isBad }: Judged, decisions: Uint8Array): string {
+  const rows = lines.map(
+    (line, i) => `${line},${isBad[i] ? 'reject' : 'approve'},${DECISIONS[decisions[i] as Verdict]}\n`,
+  );
+  return `line,label,decision\n${rows.join('')}`;
+}

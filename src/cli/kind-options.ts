@@ -1,0 +1,27 @@
+/** Options that name kinds of records. */
+
+import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
+import { RECORD_KIND_NAME } from '../protocol/constants.ts';
+import { UsageError } from './exit.ts';
+import { collect } from './options.ts';
+
+/** Throws `USAGE_RECORD_KIND`. */
+export function kindNamed(text: string): string {
+  if (RECORD_KIND_NAME.test(text)) return text;
+  const message = `A kind is a name such as loan or fraud.alert, not ${JSON.stringify(text)}.`;
+  throw new UsageError('USAGE_RECORD_KIND', message);
+}
+
+export const POOLED_OPTION = [
+  '--pooled <kind>',
+  'decide on records of this kind by pooled score (docs/voting.md); may be given several times',
+  collect(kindNamed),
+  [] as readonly string[],
+] as const;
+
+/** The same network, in which these kinds are decided by pooled score. */
+export function withPooled(genesis: Genesis, kinds: readonly string[]): Genesis {
+  if (kinds.length === 0) return genesis;
+  const decide = Object.fromEntries(kinds.toSorted().map((kind) => [kind, 'pooled' as const]));
+  return parseGenesis({ ...genesis, application: { ...genesis.application, decide } });
+}

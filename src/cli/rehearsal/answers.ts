@@ -1,0 +1,93 @@
+/**
+ * Lets the members' models judge a labelled table. This folder is `pq rehearse`: it shows what a network would decide, with the agents and
+ * the tally of a validator, and without a network.
+ */
+
+import type { Agent } from '../../agent/agent.ts';
+import { GAP } from '../../agent/assessment.ts';
+import { OPERATOR } from '../../agent/budget.ts';
+import { MAX_TIMEOUT_PHASE_MS } from '../../agent/limits.ts';
+import { ANY_KIND } from '../../agent/proposals.ts';
+import type { Answers } from '../../agent/vote.ts';
+import { PqError } from '../../errors.ts';
+import { UsageError } from '../exit.ts';
+import { BATCH_MS, batchesOf } from '../model/file.ts';
+import { type RecordOptions, readingFor, soundRecords } from '../model/records.ts';
+import type { TableFlags } from '../table/options.ts';
+import { openTable } from '../table/table.ts';
+import { plural } from '../ui/format.ts';
+
+/** With fewer bad records, shares of them are too uncertain to print without a warning. */
+const FEW_BAD_RECORDS = 30;
+const NO_MODULES = { weight: 0, rejectWeight: 0, hasFailed: false } as const;
+
+/** The labelled records of one kind, and the answers of each agent on them. */
+export interface Judged {
+  readonly kind: string;
+  /** True if neither the models nor the user named the kind. The thresholds are then for every kind. */
+  readonly isAnyKind: boolean;
+  /** The line of each record in the table. */
+  readonly lines: readonly number[];
+  readonly isBad: readonly boolean[];
+  readonly answers: ReadonlyMap<Agent, Answers>;
+  /** Remarks on the table and the models, for people. */
+  readonly notes: readonly string[];
+}
+
+/** Throws `MODEL_KINDS`, `MODEL_LABELS`, `MODEL_LATE`, and the errors of reading a table. */
+export async function judgeTable(
+  path: string,
+  agents: readonly Agent[],
+  options: TableFlags & RecordOptions,
+): Promise<Judged> {
+  const models = agents.flatMap((agent) => agent.models());
+  const { expects, needs } = readingFor(models.flatMap(({ reader }) => reader?.fields ?? []));
+  const table = await openTable(path, { ...options, expects });
+  table.require(options.label);
+  const notes = [...table.notes];
+  const named = options.kind ?? kindOf(models);
+  const [lines, isBad]: [number[], boolean[]] = [[], []];
+  const columns = new Map(agents.map((agent) => [agent, { p: [] as number[], gaps: [] as number[] }]));
+  let kind = named === ANY_KIND ? undefined : named;
+  let leftOut = 0;
+  for await (const batch of batchesOf(soundRecords(table, { ...options, kind: named, needs }, notes))) {
+    kind ??= batch[0]!.item.kind;
+    const records = batch.filter(({ item, label }) => label !== null && item.kind === kind);
+    leftOut += batch.length - records.length;
+    lines.push(...records.map(({ line }) => line));
+    isBad.push(...records.map(({ label }) => label === true));
+    const items = records.map(({ item }) => item);
+    for (const [agent, { p, gaps }] of columns) {
+      const answers = await agent.ask(items, MAX_TIMEOUT_PHASE_MS, OPERATOR, BATCH_MS);
+      if (answers === null) throw new PqError('MODEL_LATE', 'The models are too slow for this table: use fewer rows.');
+      p.push(...answers.assessment.p);
+      gaps.push(...(answers.assessment.gaps ?? items.map(() => GAP.NONE)));
+    }
+  }
+  if (leftOut > 0) notes.push(`Left out: ${plural(leftOut, 'row')} without a label, or of another kind than ${kind}.`);
+  notes.push(...labelNotes(isBad, options.label), ...new Set(agents.flatMap((agent) => agent.stats().problems)));
+  const sums = lines.map(() => NO_MODULES);
+  const answers = Array.from(columns, ([agent, { p, gaps }]): [Agent, Answers] => [
+    agent,
+    { assessment: { p: Float64Array.from(p), gaps: Uint8Array.from(gaps) }, sums },
+  ]);
+  return { kind: kind!, isAnyKind: named === ANY_KIND, lines, isBad, answers: new Map(answers), notes };
+}
+
+/** The one kind that the models name; `*` if none does. Throws `MODEL_KINDS`. */
+function kindOf(models: readonly { readonly kind: string }[]): string {
+  const kinds = [...new Set(models.map(({ kind }) => kind))].filter((kind) => kind !== ANY_KIND);
+  if (kinds.length <= 1) return kinds[0] ?? ANY_KIND;
+  throw new UsageError('MODEL_KINDS', `The models judge ${kinds.join(' and ')}: choose one with --kind.`, { kinds });
+}
+
+/** Throws `MODEL_LABELS` unless there are both good and bad records. */
+function labelNotes(isBad: readonly boolean[], label: string): string[] {
+  const rejected = isBad.filter(Boolean).length;
+  const approved = isBad.length - rejected;
+  if (rejected === 0 || approved === 0) {
+    const message = `There are ${rejected} records to reject and ${approved} to approve. A rehearsal needs both, labelled in the column "${label}".`;
+    throw new UsageError('MODEL_LABELS', message, { rejected, approved });
+  }
+  return rejected < FEW_BAD_RECORDS ? [`With only ${plural(rejected, 'bad record')}, these shares are uncertain.`] : [];
+}

@@ -1,0 +1,107 @@
+/** The figures of a rehearsal: for each member, for both decision rules, with one member down, and for larger budgets. */
+import type { Agent } from '../../agent/agent.ts';
+import { type Opinion, VERDICT } from '../../agent/opinion.ts';
+import { ANY_KIND } from '../../agent/proposals.ts';
+import type { Thresholds } from '../../agent/thresholds.ts';
+import {
+  type AlarmBudget,
+  chooseThresholds,
+  largerBudgets,
+  type Outcomes,
+  outcomesOf,
+} from '../../agent/training/alarm-budget.ts';
+import { voteOn } from '../../agent/vote.ts';
+import type { Committee } from '../../protocol/committee/committee.ts';
+import type { BudgetOutcomes } from '../ui/budgets.ts';
+import type { Judged } from './answers.ts';
+import { decide, type Rule } from './count.ts';
+
+export interface Member {
+  readonly name: string;
+  readonly agent: Agent;
+}
+
+export interface Plan {
+  readonly members: readonly Member[];
+  readonly committee: Committee;
+  /** The rule for the rows of budgets, and for the decisions. */
+  readonly rule: Rule;
+  /** Null: the members vote as their models' files say. */
+  readonly budget: AlarmBudget | null;
+}
+
+interface RuleOutcomes extends Outcomes {
+  /** Bad records that the network approves although exactly one member rejects them. */
+  readonly overruled: number;
+  /** The outcomes without the member whose absence leaves most records undecided. Null if the network needs every member. */
+  readonly oneDown: Outcomes | null;
+}
+
+/** `pq rehearse --json` writes this. Shares are 0 … 1. */
+export interface Rehearsal {
+  /** `*` if the models judge every kind. */
+  readonly kind: string;
+  readonly records: number;
+  readonly bad: number;
+  readonly rule: Rule;
+  readonly members: readonly (Outcomes & { readonly name: string; readonly thresholds: Thresholds | null })[];
+  readonly quorum: RuleOutcomes;
+  readonly pooled: RuleOutcomes;
+  /** The network's outcomes if the members vote as their models' files say. */
+  readonly unchanged: Outcomes;
+  /** The chosen budget, then larger ones. */
+  readonly budgets: readonly BudgetOutcomes[];
+}
+
+/** Returns the figures, and the decision on each record as a verdict. */
+export function rehearse(judged: Judged, plan: Plan): { readonly figures: Rehearsal; readonly decisions: Uint8Array } {
+  const { kind, isBad } = judged;
+  const { members, committee, rule, budget } = plan;
+  const thresholdsOf = ({ agent }: Member, chosen: AlarmBudget | null): Thresholds | undefined =>
+    chosen === null
+      ? agent.thresholdsFor(kind)
+      : chooseThresholds(judged.answers.get(agent)!.assessment.p, isBad, chosen);
+  const opinionsAt = (chosen: AlarmBudget | null): Opinion[] =>
+    members.map((member) => {
+      const thresholds = thresholdsOf(member, chosen);
+      return voteOn(judged.answers.get(member.agent)!, member.agent.config.confidenceThreshold, () => thresholds);
+    });
+  const outcomesAt = (chosen: AlarmBudget | null): Outcomes =>
+    outcomesOf(decide(rule, committee, opinionsAt(chosen)), isBad);
+  const opinions = opinionsAt(budget);
+  const budgets = budget === null ? [] : [budget, ...largerBudgets(budget)];
+  const figures = {
+    kind: judged.isAnyKind ? ANY_KIND : kind,
+    records: isBad.length,
+    bad: isBad.filter(Boolean).length,
+    rule,
+    members: members.map((member, i) => ({
+      name: member.name,
+      thresholds: thresholdsOf(member, budget) ?? null,
+      ...outcomesOf(opinions[i]!.verdicts, isBad),
+    })),
+    quorum: ruleOutcomes('quorum', committee, opinions, isBad),
+    pooled: ruleOutcomes('pooled', committee, opinions, isBad),
+    unchanged: outcomesAt(null),
+    budgets: budgets.map((each) => ({ ...each, ...outcomesAt(each) })),
+  };
+  return { figures, decisions: decide(rule, committee, opinions) };
+}
+
+function ruleOutcomes(
+  rule: Rule,
+  committee: Committee,
+  opinions: readonly Opinion[],
+  isBad: readonly boolean[],
+): RuleOutcomes {
+  const decisions = decide(rule, committee, opinions);
+  const rejections = (i: number): number => opinions.filter(({ verdicts }) => verdicts[i] === VERDICT.REJECT).length;
+  const overruled = isBad.filter((bad, i) => bad && decisions[i] === VERDICT.APPROVE && rejections(i) === 1).length;
+  const absences = committee.stakes.flatMap((stake, down) => {
+    if (stake > committee.faulty) return [];
+    const present = opinions.map((opinion, member) => (member === down ? null : opinion));
+    return [outcomesOf(decide(rule, committee, present), isBad)];
+  });
+  const oneDown = absences.toSorted((a, b) => b.undecided - a.undecided)[0] ?? null;
+  return { ...outcomesOf(decisions, isBad), overruled, oneDown };
+}

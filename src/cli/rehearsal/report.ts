@@ -1,0 +1,93 @@
+/** A rehearsal as tables for the terminal, and as a picture. */
+import { ANY_KIND } from '../../agent/proposals.ts';
+import type { Outcomes } from '../../agent/training/alarm-budget.ts';
+import { type NamedOutcomes, showBudgets, showOutcomes } from '../ui/budgets.ts';
+import { percent, plural } from '../ui/format.ts';
+import { escaped } from '../ui/svg.ts';
+import { harmless, shorten, type Terminal } from '../ui/terminal.ts';
+import type { Rehearsal } from './rehearsal.ts';
+
+const RULE_NAMES = { quorum: 'quorum', pooled: 'pooled score' } as const;
+
+function rowsOf(figures: Rehearsal): NamedOutcomes[] {
+  const { members, rule, unchanged, budgets } = figures;
+  const network = (['quorum', 'pooled'] as const).flatMap((each) => {
+    const { oneDown } = figures[each];
+    const name = `network, ${RULE_NAMES[each]}`;
+    return [
+      { ...figures[each], name },
+      ...(oneDown === null ? [] : [{ ...oneDown, name: `${name}, one member down` }]),
+    ];
+  });
+  const before = { ...unchanged, name: `network, ${RULE_NAMES[rule]}, without these thresholds` };
+  const alone = members.map((member) => ({ ...member, name: harmless(member.name) }));
+  return [...alone, ...network, ...(budgets.length === 0 ? [] : [before])];
+}
+
+function titleOf({ kind, records, bad }: Rehearsal): string {
+  return `${plural(records, 'record')}${kind === ANY_KIND ? '' : ` of kind ${kind}`}, ${bad} of them bad (${percent(bad / records)})`;
+}
+
+export function showRehearsal(terminal: Terminal, figures: Rehearsal): void {
+  const { kind, members, rule, budgets, quorum, pooled } = figures;
+  terminal.line(`${titleOf(figures)}.\n`);
+  showOutcomes(terminal, 'judge', rowsOf(figures));
+  terminal.line();
+  if (quorum.oneDown === null) terminal.line('With one member down, this network decides nothing.');
+  if (members.length > 1)
+    terminal.line(
+      `Bad records that one member alone rejects, and that the network approves: ${quorum.overruled} by quorum, ${pooled.overruled} by pooled score.`,
+    );
+  if (budgets.length === 0) return;
+  terminal.line(`\nThe network by ${RULE_NAMES[rule]}, for each member's budget:`);
+  showBudgets(terminal, budgets);
+  terminal.line(
+    "\nThe thresholds fit this table, so expect slightly worse figures on new records. For each member's config.yaml:",
+  );
+  for (const { name, thresholds } of members) {
+    const { approveBelow, rejectAbove } = thresholds!;
+    terminal.line(`  # ${harmless(name)}`);
+    process.stdout.write(`  thresholds: {"${kind}": {approveBelow: ${approveBelow}, rejectAbove: ${rejectAbove}}}\n`);
+  }
+}
+
+const [NAME_WIDTH, BAR_WIDTH, GAP, ROW_HEIGHT, TOP] = [330, 120, 80, 22, 70];
+const MAX_NAME_LENGTH = 48;
+const COLUMNS: readonly (readonly [keyof Outcomes, title: string, colour: string])[] = [
+  ['badRejected', 'bad rejected', '#1f6feb'],
+  ['badApproved', 'bad approved', '#cf222e'],
+  ['goodRejected', 'good rejected', '#cf222e'],
+  ['undecided', 'undecided', '#bf8700'],
+];
+
+/** One row of bars for each row of the tables. */
+export function rehearsalSvg(figures: Rehearsal): string {
+  const budgets = figures.budgets.map((row) => ({
+    ...row,
+    name: `network, ${row.falseAlarms} % false alarms, ${row.reviews} % reviews`,
+  }));
+  const rows = [...rowsOf(figures), ...(budgets.length === 0 ? [] : [null, ...budgets])];
+  const xOf = (column: number): number => NAME_WIDTH + column * (BAR_WIDTH + GAP);
+  const titles = COLUMNS.map(
+    ([, title], i) => `<text x="${xOf(i)}" y="${TOP - 12}" font-weight="bold">${title}</text>`,
+  );
+  const lines = rows.flatMap((row, place) => {
+    if (row === null) return [];
+    const y = TOP + place * ROW_HEIGHT;
+    const bars = COLUMNS.map(([field, , colour], i) => {
+      const bar = (width: number, fill: string): string =>
+        `<rect x="${xOf(i)}" y="${y}" width="${width.toFixed(1)}" height="14" fill="${fill}"/>`;
+      const label = `<text x="${xOf(i) + BAR_WIDTH + 5}" y="${y + 11}">${percent(row[field])}</text>`;
+      return `${bar(BAR_WIDTH, '#eaeef2')}${bar(BAR_WIDTH * row[field], colour)}${label}`;
+    });
+    return [`<text x="12" y="${y + 11}">${escaped(shorten(row.name, MAX_NAME_LENGTH))}</text>`, ...bars];
+  });
+  const title = escaped(titleOf(figures));
+  return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${xOf(COLUMNS.length)} ${TOP + rows.length * ROW_HEIGHT + 8}" font-family="sans-serif" font-size="12" fill="#24292f">
+<title>${title}</title>
+<rect width="100%" height="100%" fill="white"/>
+<text x="12" y="26" font-size="15">${title}</text>
+${[...titles, ...lines].join('\n')}
+</svg>
+`;
+}

@@ -1,0 +1,81 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFinished, test } from 'vitest';
+import { parse } from 'yaml';
+import { Agent, SimpleModel } from '../../src/index.ts';
+import { startTestNetwork } from '../../src/testing.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+
+const MAIN = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
+const MEMBERS = [0, 1, 2, 3];
+
+/** Each member sees the risk through noise of its own. No score reaches one half. One row in ten is bad, and one lacks a value. */
+function workspace(noise = 1) {
+  const folder = temporaryDirectory();
+  const rows = Array.from({ length: 300 }, (_, i) => {
+    const isBad = i % 10 === 0;
+    const seen = (member) => Number((1.5 * Number(isBad) + noise * Math.sin(i * (member + 1.7) ** 2)).toFixed(3));
+    const data = Object.fromEntries(MEMBERS.map((member) => [`x${member}`, seen(member)]));
+    if (i === 7) delete data.x0;
+    return { data, isBad };
+  });
+  const lines = rows.map(({ data, isBad }) => `${MEMBERS.map((m) => data[`x${m}`] ?? '')},${isBad ? 'fraud' : 'ok'}`);
+  writeFileSync(join(folder, 'rows.csv'), ['x0,x1,x2,x3,label', ...lines].join('\n'));
+  const models = MEMBERS.map((member) => ({ kind: 'loan', input: [`x${member}`], weights: [1 / noise], bias: -4 }));
+  for (const [i, model] of models.entries()) writeFileSync(join(folder, `${i}<&.json`), JSON.stringify(model));
+  const pq = (...args) => spawnSync(process.execPath, [MAIN, ...args], { cwd: folder, encoding: 'utf8' });
+  const rehearse = (...args) =>
+    pq('rehearse', 'rows.csv', ...MEMBERS.flatMap((member) => ['--member', `${member}<&.json`]), ...args);
+  return { rows, models, pq, rehearse, folder, read: (name) => readFileSync(join(folder, name), 'utf8') };
+}
+
+test.each(['quorum', 'pooled'])('a network with the printed thresholds decides as rehearsed, by %s', async (rule) => {
+  const { rows, models, rehearse, read } = workspace();
+  const options = ['--false-alarms', '3', '--reviews', '15', '--out', 'out.csv', '--json', 'out.json'];
+  const { status, stdout } = rehearse(...options, ...(rule === 'pooled' ? ['--pooled'] : []));
+  expect(status).toBe(0);
+  const settings = stdout.match(/thresholds: .*/g).map((line) => parse(line));
+  const agent = (member) => {
+    const made = new Agent();
+    made.addModel(SimpleModel.of(models[member]));
+    made.configure(settings[member]);
+    return made;
+  };
+  const network = await startTestNetwork({ agent, decide: { loan: rule }, openMs: 10_000, log: () => {} });
+  onTestFinished(() => network.stop());
+  const outcomes = await Promise.all(rows.map(({ data }) => network.node(1).propose({ kind: 'loan', data })));
+  const rehearsed = read('out.csv').trim().split('\n').slice(1);
+  const decisions = outcomes.map(({ decision }) => decision);
+  expect(decisions).toEqual(rehearsed.map((line) => line.split(',')[2]));
+  expect(new Set(decisions)).toEqual(new Set(['APPROVED', 'REJECTED', 'EXPIRED']));
+  const figures = JSON.parse(read('out.json'));
+  const rejected = rows.filter(({ isBad }, i) => isBad && decisions[i] === 'REJECTED');
+  expect(figures[rule].badRejected).toBe(rejected.length / 30);
+  expect(figures.unchanged.badRejected).toBe(0);
+});
+
+test('a budget that lets most bad records through gets a warning, and names stay text in the picture', () => {
+  const { rehearse, read } = workspace(6);
+  const { stdout } = rehearse('--svg', 'out.svg');
+  expect(stdout).toMatch(/lets most bad records through.* With --false-alarms \d+ --reviews \d+, it is/);
+  expect(read('out.svg')).toContain('member 1: 0&lt;&amp;.json');
+});
+
+test('pq model score and --keep-thresholds follow the thresholds in the files', () => {
+  const { pq, models, folder, read } = workspace();
+  const thresholds = { approveBelow: 0.05, rejectAbove: 0.05 };
+  writeFileSync(join(folder, 'own.json'), JSON.stringify({ ...models[1], thresholds }));
+  const [, rejected] = pq('model', 'score', 'own.json', 'rows.csv').stderr.match(/rejected: (\d+) right/);
+  pq('rehearse', 'rows.csv', '--member', 'own.json', '--keep-thresholds', '--json', 'out.json');
+  expect(Number(rejected)).toBeGreaterThan(15);
+  expect(JSON.parse(read('out.json')).members).toMatchObject([{ thresholds, badRejected: Number(rejected) / 30 }]);
+});
+
+test('a member whose model judges nothing is an error', () => {
+  const { pq, folder } = workspace();
+  writeFileSync(join(folder, 'other.json'), JSON.stringify({ kind: 'loan', input: ['y'], weights: [1], bias: 0 }));
+  const { status, stderr } = pq('rehearse', 'rows.csv', '--member', 'other.json');
+  expect([status, stderr]).toEqual([2, expect.stringContaining('error MODEL_SILENT')]);
+});
