@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/launch.ts';
 import { devnetGenesis } from '../../src/node/devnet.ts';
+import { holdTestnetPorts } from '../support/testnet-ports.ts';
 import { PATIENCE, Running } from './running.ts';
 
 describe('pq', PATIENCE, () => {
@@ -213,6 +214,7 @@ describe('pq', PATIENCE, () => {
   });
 
   it('testnet starts, says who stands where, crashes, pauses and stops', async () => {
+    await holdTestnetPorts();
     const run = async (...args: string[]): Promise<string> => {
       const ended = pq('testnet', ...args);
       expect([await ended.code(), ended.output]).toEqual([0, expect.any(String)]);

@@ -2,9 +2,11 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { holdTestnetPorts } from '../support/testnet-ports.ts';
 import { PATIENCE, Running } from './running.ts';
 
 test('a test network fits its voting window to --timeout-phase, and its client finds it', PATIENCE, async () => {
+  await holdTestnetPorts();
   const folder = temporaryDirectory();
   const pq = async (...args: string[]) => {
     const running = new Running(args, folder);

@@ -11,6 +11,7 @@ import { toHex } from '../../src/bytes.ts';
 import { encodeProof } from '../../src/protocol/proofs/proof.ts';
 import { seeded } from '../support/random.ts';
 import { signedGenesis, signedProof } from '../support/signed.ts';
+import { holdTestnetPorts } from '../support/testnet-ports.ts';
 import { type Packed, packPackage } from './packed.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -165,7 +166,8 @@ describe('the README, in an empty project', () => {
         .join('.*'),
     );
 
-  it('has commands that run and print what it shows', { timeout: 180_000 }, () => {
+  it('has commands that run and print what it shows', { timeout: 180_000 }, async () => {
+    await holdTestnetPorts();
     onTestFinished(() => void spawnSync('npx', ['pq', 'testnet', 'stop'], { cwd: packed.project }));
     // A command ends with its line, unless a quote is open. The lines up to the next command are its output.
     const steps = blocksOf('console').flatMap((block) => [

@@ -46,6 +46,11 @@ export function packPackage(): Packed {
   const copy = join(folder, 'copy');
   cpSync(ROOT, copy, { recursive: true, filter: (path) => !NOT_COPIED.has(relative(ROOT, path)) });
   symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
+  // The core takes long to compile, and scripts/test-package.ts builds it from nothing. Copies are newer than the sources, so they stay.
+  cpSync(join(ROOT, 'build'), join(copy, 'build'), {
+    recursive: true,
+    filter: (path) => /(?:build|core[\w.]*\.wasm)$/.test(path),
+  });
   npm(copy, ['run', '--silent', 'build']);
   const [report] = JSON.parse(npm(copy, ['pack', '--json', '--ignore-scripts'])) as [PackReport];
   const project = join(folder, 'project');

@@ -3,6 +3,14 @@ import { SCENARIOS } from '../../src/sim/scenarios.ts';
 import { CALM, type Settings } from '../../src/sim/settings.ts';
 import { SHORT, scenario, simulate } from './run.ts';
 
+const firstRuns = new Map<string, ReturnType<typeof scenario>>();
+
+/** The run with seed 1. Two tests look at it. */
+function firstRun(name: string) {
+  if (!firstRuns.has(name)) firstRuns.set(name, scenario(name, 1));
+  return firstRuns.get(name)!;
+}
+
 describe('a calm network', () => {
   test.each([1, 4, 10])('of %i validators decides everything, certifies it and falls silent', async (validators) => {
     const clients = { ...CALM.clients, proposals: 20, doubleSpends: 0.3 };
@@ -42,7 +50,7 @@ test('a disk failure that is still to come ends with the process', async () => {
 test.each(Object.keys(SCENARIOS).filter((name) => name !== 'harm'))(
   'nothing breaks in the scenario %s',
   async (name) => {
-    const { decisions } = await scenario(name, 1);
+    const { decisions } = await firstRun(name);
     expect(decisions.APPROVED).toBeGreaterThan(0);
   },
 );
@@ -65,7 +73,7 @@ describe('what a scenario is for happens in it', () => {
   ] as const)('%s: %j', async (name, counters) => {
     const seen = new Map<string, number>();
     for (let seed = 1; seed <= 6 && counters.some((each) => !seen.get(each)); seed++) {
-      const report = await scenario(name, seed);
+      const report = await (seed === 1 ? firstRun(name) : scenario(name, seed));
       for (const counter of counters) seen.set(counter, (seen.get(counter) ?? 0) + report.counters[counter]);
     }
     for (const counter of counters) expect([counter, seen.get(counter)]).not.toEqual([counter, 0]);
