@@ -6,6 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Node, type ParseResult, parseSync, type Span, type Statement } from 'oxc-parser';
+import { SETTING_NAMES, SETTINGS } from '../src/library/settings.ts';
 
 const SOURCES = fileURLToPath(new URL('../src', import.meta.url));
 export const REFERENCE = fileURLToPath(new URL('../docs/reference', import.meta.url));
@@ -221,7 +222,7 @@ export function importOf(entry: string): string {
 
 /** The pages of the reference, by file name. */
 export function referencePages(): ReadonlyMap<string, string> {
-  return new Map(
+  return new Map<string, string>(
     entries.map(({ entry, page, names }) => {
       const source = read(join(SOURCES, `${entry}.ts`));
       const parts = [
@@ -240,7 +241,25 @@ export function referencePages(): ReadonlyMap<string, string> {
       }
       return [page, `${parts.join('\n\n')}\n`];
     }),
-  );
+  ).set('settings.md', settingsPage());
+}
+
+function settingsPage(): string {
+  const rows = SETTING_NAMES.map((name) => {
+    const { what, example } = SETTINGS[name];
+    return `| \`${name}\` | \`${example}\` | ${what.replace(/docs\/([\w-]+\.md)/g, '[$1](../$1)')} |\n`;
+  });
+  return `# Settings of a validator
+
+*Written by \`npm run reference:doc\` from the source; do not edit.*
+
+\`pq start\` and \`pq node\` read the setting \`apiTokenFile\` from the flag \`--api-token-file\`, else from the variable \`PQ_API_TOKEN_FILE\`, else from
+\`config.yaml\` in \`--home\`. For a list, repeat the flag, or put commas into the variable. A flag or variable takes a nested value as YAML on one line.
+\`startNode\` takes each setting as an option, except the table of \`learn\`: a program calls \`addTrainingData\` instead.
+
+| setting | example | purpose |
+|---|---|---|
+${rows.join('')}`;
 }
 
 /** Names of the entry points that have no docstring. */

@@ -3,9 +3,10 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { openModel } from '../src/agent/model-file.ts';
-import { approvals } from '../src/cli/own/approvals.ts';
 import { passwordFrom, seedOf } from '../src/cli/own/password.ts';
-import { givenSettings, parseSettings } from '../src/cli/own/settings.ts';
+import { givenSettings } from '../src/cli/own/settings.ts';
+import { approvals } from '../src/library/approvals.ts';
+import { parseSettings } from '../src/library/settings.ts';
 import { initKeys } from '../src/node/home.ts';
 import { decodeText } from '../src/text.ts';
 import { temporaryDirectory } from './node/temporary.ts';
@@ -44,7 +45,7 @@ describe.each(Object.entries(ENCODINGS))('a file in %s', (_, encode) => {
 
   test('approves a change of the committee', () => {
     const home = folderWith('approvals.txt', encode('7, dave leaves\r\n'));
-    expect(approvals(home)({ data: { value: 7, description: 'dave leaves' } }).verdict).toBe('approve');
+    expect(approvals(home).isApproved({ data: { value: 7, description: 'dave leaves' } })).toBe(true);
   });
 
   test('gives a model', async () => {

@@ -4,7 +4,7 @@ import { reportFailures } from './assessment.ts';
 import type { Budget } from './budget.ts';
 import { CallQueue } from './call-queue.ts';
 import { MAX_MODULE_WEIGHT, MAX_MODULES } from './limits.ts';
-import type { ProposalData } from './proposals.ts';
+import { PROTOCOL_DATA, type ProposalData } from './proposals.ts';
 
 /** The time that a {@link Module} has. */
 export interface ModuleContext {
@@ -28,6 +28,14 @@ export interface ModuleSum {
   readonly rejectWeight: number;
   /** True if a module was late, threw, or gave a malformed verdict. */
   readonly hasFailed: boolean;
+}
+
+/** The operator's say on changes of the committee. A module without kinds was written for records: it may reject a change, but not approve it. */
+export interface UpgradeGuard {
+  /** True if the operator has approved this change. Never throws. */
+  isApproved(change: ProposalData): boolean;
+  /** Called if a change is rejected although this module without kinds approved it. */
+  onIgnored(module: string, change: ProposalData): void;
 }
 
 const VERDICTS: readonly unknown[] = ['approve', 'reject', 'abstain'];
@@ -54,6 +62,9 @@ const isAsked = ({ kinds }: Entry, kind: string): boolean => kinds === null || k
 export class ModuleSet {
   readonly #modules = new Map<string, Entry>();
   #leftOut = 0;
+  guard: UpgradeGuard | null = null;
+  readonly isGuarded = ({ kind }: Pick<ProposalData, 'kind'>): boolean =>
+    this.guard !== null && kind === PROTOCOL_DATA.UPGRADE;
 
   /** Number of verdicts that are missing because the module threw, was late, or gave a malformed verdict. */
   get leftOut(): number {
@@ -92,6 +103,7 @@ export class ModuleSet {
 
   /** The sum of the modules' verdicts on every proposal of this kind; null if it depends on the proposal, because a function is asked. */
   sumFor(kind: string): ModuleSum | null {
+    if (this.isGuarded({ kind })) return null;
     const verdicts: ModuleVerdict[] = [];
     for (const entry of this.#modules.values()) {
       if (!isAsked(entry, kind)) continue;
@@ -106,16 +118,32 @@ export class ModuleSet {
     const sums = new Map(Array.from(new Set(items.map(({ kind }) => kind)), (kind) => [kind, this.sumFor(kind)]));
     if (!sums.values().some((sum) => sum === null)) return items.map(({ kind }) => sums.get(kind)!);
     const given = items.map((): (ModuleVerdict | null)[] => []);
+    const ignored = new Map<number, string>();
     const answered = await Promise.all(
       Array.from(this.#modules, async ([name, entry]) => {
         const places = [...items.keys()].filter((i) => isAsked(entry, items[i]!.kind));
         const asked = places.map((i) => items[i]!);
         const verdicts = await this.#askOne(name, entry, asked, budget);
-        for (const [i, verdict] of verdicts?.entries() ?? []) given[places[i]!]!.push(verdict);
+        for (const [i, verdict] of verdicts?.entries() ?? []) {
+          if (verdict?.verdict === 'approve' && entry.kinds === null && this.isGuarded(asked[i]!))
+            ignored.set(places[i]!, name);
+          else given[places[i]!]!.push(verdict);
+        }
         return verdicts !== null;
       }),
     );
+    for (const [i, item] of items.entries()) {
+      if (this.isGuarded(item)) given[i]!.push(this.#operatorVerdict(item, ignored.get(i)));
+    }
     return answered.includes(false) ? null : given.map(sumOf);
+  }
+
+  /** A change that the operator has not approved is rejected, unless a module was written to judge such changes. */
+  #operatorVerdict(change: ProposalData, ignoredModule: string | undefined): ModuleVerdict {
+    if (this.guard?.isApproved(change)) return { verdict: 'approve', weight: 1 };
+    if (this.kinds.includes(change.kind)) return { verdict: 'abstain', weight: 0 };
+    if (ignoredModule !== undefined) this.guard?.onIgnored(ignoredModule, change);
+    return { verdict: 'reject', weight: 1 };
   }
 
   /** One verdict for each item, or null where the module failed. */

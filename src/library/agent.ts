@@ -1,11 +1,14 @@
-import type { OwnVerdict } from '../agent/agent.ts';
+import { Agent as BaseAgent, type OwnVerdict } from '../agent/agent.ts';
+import { exampleOr } from '../agent/example-file.ts';
+import type { Model } from '../agent/model.ts';
+import type { OnnxModelOptions } from '../agent/onnx-model.ts';
 import type { ProposalData } from '../agent/proposals.ts';
 import { isReject } from '../agent/training/labelled-records.ts';
 import type { Outcome } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import { PqError } from '../errors.ts';
 import { recordData } from '../node/drive/described.ts';
-import { NodeAgent } from '../node/learning/learned-model.ts';
+import { openLearned } from '../node/learning/learned-model.ts';
 import { MAX_ROWS } from '../node/learning/private-labels.ts';
 import type { Hallucination } from '../protocol/proofs/model-state.ts';
 import type { Decisions, OwnNode, ProposeOptions, TrainingData } from './decisions.ts';
@@ -25,7 +28,7 @@ type AgentNode = Pick<OwnNode, 'propose' | 'addTrainingData' | 'syncSharedMemory
  * const { accepted } = await agent.proposeDecision({ kind: 'order', data: { amount: 50 } });
  * await node.stop();
  */
-export class Agent extends NodeAgent {
+export class Agent extends BaseAgent {
   #node: AgentNode | null = null;
   /** Training data for the node that will be started. */
   #waiting: TrainingData[] = [];
@@ -46,6 +49,15 @@ export class Agent extends NodeAgent {
     const unused = this.#waiting.filter((data) => !node.addTrainingData(data));
     this.#waiting = [];
     return unused.length;
+  }
+
+  /** Opens a model's file, ONNX or JSON, and adds the model. The file may hold a model that members have learned together. */
+  override async loadModel(path: string, options: OnnxModelOptions = {}): Promise<Model> {
+    const file = exampleOr(path);
+    const learned = await openLearned(file);
+    if (learned === null) return super.loadModel(file, options);
+    this.addModel(learned);
+    return learned;
   }
 
   /**

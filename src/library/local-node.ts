@@ -26,6 +26,7 @@ import {
 } from './decisions.ts';
 import { FollowingVerifier } from './following-verifier.ts';
 import { memoryOf, type ProvenMemory, type SharedMemory, type SyncOptions, syncMemory } from './hallucinations.ts';
+import type { Validator } from './validator.ts';
 
 const POLL_MS = 50;
 
@@ -33,14 +34,17 @@ const POLL_MS = 50;
 export class LocalNode implements OwnNode {
   readonly genesis: Genesis;
   readonly api: string | null;
+  readonly #validator: Validator;
   readonly #node: Node;
   readonly #desk: Desk;
   readonly #stopping = new AbortController();
   #verifier: FollowingVerifier | undefined;
 
-  constructor(node: Node, desk: Desk, genesis: Genesis, api: string | null) {
+  constructor(validator: Validator, genesis: Genesis) {
+    const { node, desk, api } = validator;
     this.genesis = genesis;
-    this.api = api;
+    this.api = api?.url ?? null;
+    this.#validator = validator;
     this.#node = node;
     this.#desk = desk;
     void desk.stopping.then(() => this.#stopping.abort());
@@ -51,7 +55,7 @@ export class LocalNode implements OwnNode {
   }
 
   get exited(): Promise<0 | 1> {
-    return this.#node.exited;
+    return this.#validator.exited;
   }
 
   submit(record: JsonRecord, options: SubmitOptions = {}): Promise<string> {
@@ -131,7 +135,7 @@ export class LocalNode implements OwnNode {
     return new Map(this.#node.sharedModels().map((model) => [model.spec.name, memoryOf(model)]));
   }
 
-  stop(): Promise<void> {
-    return this.#node.stop();
+  stop(options?: { readonly drain?: boolean }): Promise<void> {
+    return this.#validator.stop(options);
   }
 }

@@ -1,24 +1,25 @@
 import { existsSync, rmSync } from 'node:fs';
-import { Desk } from '../api/desk.ts';
-import { type Api, openApi } from '../api/server.ts';
 import { toHex } from '../bytes.ts';
-import type { Identity } from '../crypto/identity.ts';
 import { PqError } from '../errors.ts';
-import { loadKernels } from '../kernels/load.ts';
-import { devnetGenesis, devnetIdentity, devnetSeed, requireLoopback, withOpenMs } from '../node/devnet.ts';
+import { devnetGenesis, devnetIdentity, devnetSeed, withOpenMs } from '../node/devnet.ts';
 import { openMsFor } from '../node/drive/time-limit.ts';
-import { homePaths, initHome, readGenesis, readSeed } from '../node/home.ts';
+import { homePaths, readGenesis, readSeed } from '../node/home.ts';
 import { type Log, stderrLog } from '../node/log.ts';
-import { startNode as startValidator } from '../node/node.ts';
-import { openIdentity, type SignerName } from '../node/signer.ts';
+import type { SignerName } from '../node/signer.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
-import { requireEndpoint } from '../qzmq/endpoint.ts';
 import type { Agent } from './agent.ts';
 import type { OwnNode } from './decisions.ts';
 import { LocalNode } from './local-node.ts';
+import { unlockWith } from './password-file.ts';
+import { hintFor, parseSettings, SETTINGS, type SettingName, type SettingOptions, type Settings } from './settings.ts';
 import { temporaryHome } from './temporary-home.ts';
+import { startValidator } from './validator.ts';
 
-const LOOPBACK = { host: '127.0.0.1', port: 0 } as const;
+/** The codes of wrong options that programs know. Any other wrong option is a `CONFIG_VALUE`. */
+const OPTION_CODES: Readonly<Record<string, string>> = {
+  USAGE_ENDPOINT: 'QZMQ_BAD_ADDRESS',
+  CONFIG_SIGNER: 'CONFIG_SIGNER',
+};
 
 /** Where the API of a node listens, and who may call. */
 export interface OwnApiOptions {
@@ -32,8 +33,11 @@ export interface OwnApiOptions {
   readonly origins?: readonly string[];
 }
 
-/** Options of {@link startNode}. */
-export interface StartNodeOptions {
+/**
+ * Options of {@link startNode}. Every setting of `pq start` is an option too: docs/reference/settings.md lists them. Variables and
+ * `config.yaml` are not read.
+ */
+export interface StartNodeOptions extends Omit<SettingOptions, 'api'> {
   /** Judges the proposals. The node closes it when it stops, or does not start. */
   readonly agent: Agent;
   /**
@@ -69,14 +73,19 @@ export interface StartNodeOptions {
  * starts, and a failure leaves nothing running.
  *
  * Throws `NODE_VERSION`, `AGENT_MISSING`, `AGENT_IN_USE`, `QZMQ_BAD_ADDRESS`, `DEVNET_LOOPBACK`, `GENESIS_…`, `HOME_MISSING`, `KEYSTORE_…`, `NODE_NO_KEY`,
- * `NODE_NOT_A_VALIDATOR`, `NODE_OTHER_CHAIN`, `CONFIG_TIMEOUT_PHASE`, `API_…`, and the codes of the store and the transport.
+ * `NODE_NOT_A_VALIDATOR`, `NODE_OTHER_CHAIN`, `CONFIG_…`, `API_…`, and the codes of the store and the transport.
  *
  * @example
  * const node = await startNode({ agent });
  * const { accepted, decision } = await node.propose({ kind: 'order', data: { amount: 50 } });
  * await node.stop();
  */
-export async function startNode(options: StartNodeOptions): Promise<OwnNode> {
+export function startNode(options: StartNodeOptions): Promise<OwnNode> {
+  return startLocalNode(options);
+}
+
+/** As {@link startNode}, for the test network, which stops its nodes without draining them. */
+export async function startLocalNode(options: StartNodeOptions): Promise<LocalNode> {
   // An older version fails later, with an error that does not name the cause.
   if (!('withResolvers' in Promise)) {
     const message = `photon-quasar needs Node.js 22.12 or newer, and this is ${process.versions.node}: install a newer one.`;
@@ -92,26 +101,19 @@ export async function startNode(options: StartNodeOptions): Promise<OwnNode> {
   const cleanUp = (): void => {
     if (temporary !== null) rmSync(temporary, { recursive: true, force: true });
   };
-  let api: Api | undefined;
-  let signing: Identity['signing'] | undefined;
   try {
-    const listen = options.listen === undefined ? LOOPBACK : requireEndpoint(options.listen);
-    const { peers = [] } = options;
-    for (const peer of peers) requireEndpoint(peer);
+    const settings = settingsOf(options);
     const home = temporary ?? options.home ?? missingHome('A member of a network needs');
-    const { genesis, identity } = await memberOf(home, options, listen.host);
-    ({ signing } = identity);
-    if (options.api !== undefined) {
-      api = await openApi({ log, ...(typeof options.api === 'object' ? options.api : { port: options.api }) });
-    }
-    const validator = await startValidator({ home, genesis, identity, listen, peers, agent, log });
-    void validator.exited.then(() => {
-      identity.signing.close?.();
-      cleanUp();
+    const genesis = await genesisOf(home, options, settings);
+    const isAlone = isTrial(genesis);
+    const validator = await startValidator({
+      ...{ home, genesis, agent, log },
+      seed: isAlone ? devnetSeed(0) : await seedOf(home, options),
+      settings: { ...(isAlone && { signer: 'wasm' }), ...settings },
+      apiToken: typeof options.api === 'object' ? options.api.token : undefined,
     });
-    const desk = new Desk(validator, { kernels: loadKernels(), saltKey: identity.saltKey, genesis });
-    api?.attach(desk);
-    const node = new LocalNode(validator, desk, genesis, api?.url ?? null);
+    void validator.exited.then(cleanUp);
+    const node = new LocalNode(validator, genesis);
     const unused = agent.attach(node);
     if (unused > 0) {
       const message = `${unused} of the agent's training data are left out: no shared model of this network reads them.`;
@@ -119,32 +121,41 @@ export async function startNode(options: StartNodeOptions): Promise<OwnNode> {
     }
     return node;
   } catch (error) {
-    await api?.close();
     await agent.close();
-    signing?.close?.();
     cleanUp();
     throw error;
   }
 }
 
-interface Member {
-  readonly genesis: Genesis;
-  readonly identity: Identity;
+function settingsOf(options: StartNodeOptions): Settings {
+  const { agent, home, genesis, password, seed, log = stderrLog, api, ...others } = options;
+  const given = Object.entries(others).flatMap(([name, value]) => {
+    if (value === undefined || value === null) return [];
+    if (Object.hasOwn(SETTINGS, name)) return [{ name: name as SettingName, values: [value], source: 'startNode' }];
+    log({ level: 'warn', code: 'CONFIG_UNKNOWN', message: `startNode has no option "${name}": ${hintFor(name)}.` });
+    return [];
+  });
+  const settings = parseSettings(given, (code) => OPTION_CODES[code] ?? 'CONFIG_VALUE');
+  if (settings.learn !== undefined) {
+    throw new PqError(
+      'CONFIG_VALUE',
+      'Only commands read the table of `learn`: call agent.addTrainingData for each record.',
+    );
+  }
+  if (api === undefined) return settings;
+  const { port, host, origins }: OwnApiOptions = typeof api === 'object' ? api : { port: api };
+  return { ...settings, api: { port, ...(host !== undefined && { host }) }, ...(origins && { apiOrigins: origins }) };
 }
 
-async function memberOf(home: string, options: StartNodeOptions, host: string): Promise<Member> {
-  const { log = stderrLog } = options;
-  if (!existsSync(homePaths(home).genesis)) {
-    if (options.genesis !== undefined) missingHome(`${home} is not`);
-    const genesis = withOpenMs(devnetGenesis(1), openMsFor(options.agent.config.timeoutPhase));
-    await initHome(home, { genesis, seed: devnetSeed(0) });
+/** The given genesis document, or that of the home, or else that of a new network of one node. */
+async function genesisOf(home: string, { genesis, agent }: StartNodeOptions, settings: Settings): Promise<Genesis> {
+  const paths = homePaths(home);
+  if (existsSync(paths.genesis)) return genesis === undefined ? readGenesis(home) : parseGenesis(genesis);
+  if (genesis !== undefined) return existsSync(paths.keystore) ? parseGenesis(genesis) : missingHome(`${home} is not`);
+  if (existsSync(paths.keystore)) {
+    throw new PqError('GENESIS_MISSING', `${home} has no genesis document yet: give the option genesis.`, { home });
   }
-  const genesis = options.genesis === undefined ? await readGenesis(home) : parseGenesis(options.genesis);
-  if (!isTrial(genesis)) {
-    return { genesis, identity: openIdentity(await seedOf(home, options), options.signer ?? 'openssl', log) };
-  }
-  requireLoopback(host);
-  return { genesis, identity: openIdentity(devnetSeed(0), options.signer ?? 'wasm', log) };
+  return withOpenMs(devnetGenesis(1), openMsFor(settings.timeoutPhase ?? agent.config.timeoutPhase));
 }
 
 /** True for the network of one that is made here: everybody knows its key. */
@@ -152,9 +163,10 @@ function isTrial({ validators }: Genesis): boolean {
   return validators.length === 1 && validators[0]!.publicKey === toHex(devnetIdentity(0).signing.publicKey);
 }
 
-function seedOf(home: string, { seed, password }: StartNodeOptions): Uint8Array | Promise<Uint8Array> {
+function seedOf(home: string, { seed, password, passwordFile }: StartNodeOptions): Uint8Array | Promise<Uint8Array> {
   if (seed !== undefined) return seed;
   if (password !== undefined) return readSeed(home, password);
+  if (passwordFile !== undefined) return unlockWith(passwordFile, (text) => readSeed(home, text));
   throw new PqError('NODE_NO_KEY', `Give the password of the keystore in ${home}, or the validator's seed.`, { home });
 }
 

@@ -14,7 +14,8 @@ import type { DecisionRules } from '../protocol/types.ts';
 import { Agent } from './agent.ts';
 import type { Decisions, GetOptions, NetworkStatus, OwnNode, ProposeOptions, SubmitOptions } from './decisions.ts';
 import type { ProvenMemory, SyncOptions } from './hallucinations.ts';
-import { startNode } from './start-node.ts';
+import type { LocalNode } from './local-node.ts';
+import { startLocalNode } from './start-node.ts';
 import { temporaryHome } from './temporary-home.ts';
 
 /** The verdict of a {@link TestJudge}. */
@@ -48,7 +49,7 @@ export class TestNetwork implements Decisions {
   readonly genesis: Genesis;
   readonly #options: TestNetworkOptions;
   readonly #folder: string;
-  readonly #nodes: (OwnNode | null)[];
+  readonly #nodes: (LocalNode | null)[];
   /** Ports of the APIs. A restarted validator has the same port again. */
   readonly #ports: number[] = [];
 
@@ -97,7 +98,7 @@ export class TestNetwork implements Decisions {
     const stopped = [...indexes].map((each) => {
       const node = this.#nodes[each];
       this.#nodes[each] = null;
-      return node?.stop();
+      return node?.stop({ drain: false });
     });
     await Promise.all(stopped);
     if (index === undefined) rmSync(this.#folder, { recursive: true, force: true });
@@ -149,7 +150,7 @@ export class TestNetwork implements Decisions {
 
   async #startNode(index: number): Promise<OwnNode> {
     const { log = stderrLog } = this.#options;
-    const node = await startNode({
+    const node = await startLocalNode({
       agent: this.#agentOf(index, log),
       home: this.#homeOf(index),
       seed: devnetSeed(index),

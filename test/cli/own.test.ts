@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { mainFile } from '../../src/cli/devnet/launch.ts';
-import { approvalLine, approvals } from '../../src/cli/own/approvals.ts';
-import { configTemplate, givenSettings, parseSettings, SETTINGS } from '../../src/cli/own/settings.ts';
+import { configTemplate, givenSettings } from '../../src/cli/own/settings.ts';
+import { approvalLine, approvals } from '../../src/library/approvals.ts';
+import { parseSettings, SETTINGS } from '../../src/library/settings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { PATIENCE, Running } from './running.ts';
 
@@ -61,12 +62,12 @@ test('the template of config.yaml explains every setting, and each of its exampl
 test('a validator approves the changes of the committee that its operator has written down, and no other', () => {
   const home = temporaryDirectory();
   const data = { description: 'ends epoch 0', parameter: 'committee', value: 'dave leaves' };
-  const judge = () => approvals(home)({ kind: 'protocol/upgrade', data, text: '' }, { deadlineMs: 0 });
-  expect(judge()).toMatchObject({ verdict: 'reject' });
+  const judge = () => approvals(home, () => {}).isApproved({ kind: 'protocol/upgrade', data, text: '' });
+  expect(judge()).toBe(false);
   writeFileSync(join(home, 'approvals.txt'), `${approvalLine({ ...data, description: 'ends epoch 1' })}\n`);
-  expect(judge()).toMatchObject({ verdict: 'reject' });
+  expect(judge()).toBe(false);
   writeFileSync(join(home, 'approvals.txt'), `${approvalLine(data)}\n`);
-  expect(judge()).toMatchObject({ verdict: 'approve' });
+  expect(judge()).toBe(true);
 });
 
 test('init, genesis, start and status make a network that decides on a record, and learns', PATIENCE, async () => {

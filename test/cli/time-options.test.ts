@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { addApi } from '../../src/cli/api-options.ts';
-import { addSettings, givenSettings, parseSettings } from '../../src/cli/own/settings.ts';
+import { addSettings, givenSettings } from '../../src/cli/own/settings.ts';
+import { parseSettings } from '../../src/library/settings.ts';
 import { checkTimeoutPhase, openMsFor, timeLimitOf } from '../../src/node/drive/time-limit.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
@@ -41,10 +41,9 @@ test('a voting window that shrinks lowers the time of the models, and the log sa
   expect([limit(), limit(), codes]).toEqual([1000, 1000, ['CONFIG_TIMEOUT_PHASE']]);
 });
 
-test('--api-origin and --api-origins both work in every command that has one of them', () => {
+test('--api-origin and --api-origins both work', () => {
   const args = ['--api-origin', 'https://a.example', '--api-origins=https://b.example'];
   const both = ['https://a.example', 'https://b.example'];
-  expect(optionsOf(addApi(new Command()), ...args).apiOrigin).toEqual(both);
   const options = optionsOf(addSettings(new Command()), ...args);
   expect(parseSettings(givenSettings(temporaryDirectory(), options, {})).apiOrigins).toEqual(both);
 });

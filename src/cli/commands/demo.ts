@@ -27,7 +27,8 @@ import { originsTask } from '../learning/origins.ts';
 import { type LearningTask, memberOptions } from '../learning/task.ts';
 import { measureSigner, replaySlowly } from '../light-load.ts';
 import { type Network, networkOf } from '../network.ts';
-import { addSigner, integer, rate } from '../options.ts';
+import { integer, rate } from '../options.ts';
+import { addNodeFlags } from '../own/settings.ts';
 import { type LightLoad, type Summary, summarize } from '../summary.ts';
 import { DemoStory } from '../ui/demo-story.ts';
 import { plural } from '../ui/format.ts';
@@ -94,7 +95,7 @@ interface Demo {
 }
 
 export function addDemoCommand(program: Command): void {
-  addSigner(program.command('demo'))
+  addNodeFlags(program.command('demo'), 'signer')
     .description('what `npm start` runs: validators on this machine learn, decide on payments, and prove a decision')
     .option(
       '--validators <n>',

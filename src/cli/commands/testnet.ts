@@ -10,6 +10,7 @@ import type { NodeStatus } from '../../client/messages.ts';
 import { linkTo } from '../../client/qzmq-link.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
+import { historyOf, type RetentionSettings } from '../../library/settings.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS, withOpenMs } from '../../node/devnet.ts';
 import { checkTimeoutPhase, longestTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
@@ -21,9 +22,9 @@ import { freePorts, isFree, launchNode, type NodeLaunch, shippedModel } from '..
 import { lastWordOf } from '../devnet/testbed.ts';
 import { NodeProcess } from '../devnet/testnet-processes.ts';
 import { EXIT, UsageError } from '../exit.ts';
-import { addSigner, collect, integer } from '../options.ts';
-import { addRetention, historyOf, type RetentionOptions } from '../retention.ts';
-import { OPEN_MS_OPTION, TIMEOUT_PHASE_OPTION } from '../time-options.ts';
+import { collect, integer } from '../options.ts';
+import { addNodeFlags } from '../own/settings.ts';
+import { OPEN_MS_OPTION } from '../time-options.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { type MemberStatus, printMembers } from '../ui/testnet-status.ts';
 
@@ -40,7 +41,7 @@ interface Layout {
   /** Ports of the APIs at the last start. */
   readonly apiPorts?: readonly number[];
   /** How much of the past every node keeps. */
-  readonly history?: RetentionOptions;
+  readonly history?: RetentionSettings;
   /** Default: wasm, because everybody knows the keys anyway. */
   readonly signer?: SignerName;
   /** Model files of every node, in addition to its shipped model. */
@@ -51,7 +52,7 @@ interface Layout {
   readonly openMs?: number;
 }
 
-interface InitOptions extends RetentionOptions {
+interface InitOptions extends RetentionSettings {
   readonly validators?: number;
   readonly signer?: SignerName;
   readonly timeoutPhase?: number;
@@ -80,18 +81,18 @@ export function addTestnetCommand(program: Command): void {
   ] as const;
   const terminal = new Terminal(process.stdout, process.env);
 
-  addSigner(addRetention(testnet.command('init')), 'wasm')
+  const passedOn = ['retain', 'retainBytes', 'snapshotEvery', 'timeoutPhase'] as const;
+  addNodeFlags(testnet.command('init'), ...passedOn, 'signer')
+    .setOptionValueWithSource('signer', 'wasm', 'default')
     .description('make a network: its size, ports, signer and retention; refuses while there is one')
     .option(...validators)
-    .option(...TIMEOUT_PHASE_OPTION)
     .option(...OPEN_MS_OPTION)
     .option('--force', 'delete the network that is there, with all its data')
     .action((options: InitOptions) => init(terminal, options));
-  addRetention(testnet.command('start', { isDefault: true }))
+  addNodeFlags(testnet.command('start', { isDefault: true }), ...passedOn)
     .description('start every node that does not run; makes the network if there is none')
     .option(...validators)
     .option('--model <file>', 'a model of your own, for every node; may be repeated', collect(String), [])
-    .option(...TIMEOUT_PHASE_OPTION)
     .option(...OPEN_MS_OPTION)
     // It is the default command, so it also gets the names of commands that do not exist.
     .allowExcessArguments()

@@ -5,11 +5,12 @@ import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { requireModelRuntime } from '../../agent/runtime.ts';
+import { type RetentionSettings, SETTING_NAMES } from '../../library/settings.ts';
 import type { SignerName } from '../../node/signer.ts';
 import { UsageError } from '../exit.ts';
 import { HEAP_GROWTH_FLAG } from '../heap.ts';
 import type { MemberOptions } from '../learning/member.ts';
-import type { RetentionOptions } from '../retention.ts';
+import { variableOf } from '../own/settings.ts';
 
 /**
  * Flags of the runtime for several validators on one machine. The objects of a block live for some rounds. A young generation of 1 MB moves
@@ -46,7 +47,7 @@ export interface NodeLaunch {
   /** Error of its clock, milliseconds. */
   readonly clockOffsetMs?: number;
   /** How much history it keeps. */
-  readonly history?: RetentionOptions;
+  readonly history?: RetentionSettings;
   /** Default: that of `pq node`. */
   readonly signer?: SignerName;
   /** Port of its API; none without one. */
@@ -101,7 +102,7 @@ function memberArguments({ learn, learnRounds, lie }: MemberOptions): string[] {
   ];
 }
 
-function retentionArguments({ retain, retainBytes, snapshotEvery }: RetentionOptions): string[] {
+function retentionArguments({ retain, retainBytes, snapshotEvery }: RetentionSettings): string[] {
   return [
     ...(retain === undefined ? [] : ['--retain', String(retain)]),
     ...(retainBytes === undefined ? [] : ['--retain-bytes', String(retainBytes)]),
@@ -121,11 +122,16 @@ export function launchNode(launch: NodeLaunch, options: LaunchOptions): ChildPro
     return spawn(process.execPath, [...NODE_FLAGS, ...nodeArguments(launch)], {
       detached: options.detached,
       stdio: [...stdio],
-      env: { ...NODE_ENVIRONMENT, ...process.env, NO_COLOR: '1', ...launch.environment },
+      env: { ...NODE_ENVIRONMENT, ...withoutSettings(process.env), NO_COLOR: '1', ...launch.environment },
     });
   } finally {
     closeSync(log);
   }
+}
+
+/** The variables of a real validator, such as its ports, are not meant for the nodes of a development network. */
+function withoutSettings(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return { ...environment, ...Object.fromEntries(SETTING_NAMES.map((name) => [variableOf(name), undefined])) };
 }
 
 /** The shipped model for a validator (from 1). Throws `MODEL_MISSING`. */

@@ -1,29 +1,22 @@
 /** A node of a development network that learns as a member: its options, its labels, and its reports to the process that started it. */
 import type { Command } from 'commander';
 import { fieldText } from '../../agent/features/fields.ts';
+import type { Settings } from '../../library/settings.ts';
 import type { LearningOptions } from '../../node/learning/learner.ts';
 import { fieldsOf } from '../../node/learning/source-reader.ts';
 import type { Node } from '../../node/node.ts';
 import { encodeState } from '../../protocol/proofs/model-state.ts';
 import { UsageError } from '../exit.ts';
 import { DEFAULT_LABEL, readingFor, soundRecords } from '../model/records.ts';
-import { collect, integer } from '../options.ts';
+import { integer } from '../options.ts';
 import { labelColumnOf } from '../table/labels.ts';
 import { KEPT } from '../table/limits.ts';
-import type { DecimalMark } from '../table/numbers.ts';
-import { decimalMarkNamed } from '../table/options.ts';
 import { openTable } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
 import { harmless } from '../ui/terminal.ts';
 
 /** How the table of `--learn` is read: as with `--label`, `--reject`, `--approve`, `--decimal` and `--sheet` of `pq learn`. */
-interface ReadingOptions {
-  readonly learnLabel?: string;
-  readonly learnReject?: readonly string[];
-  readonly learnApprove?: readonly string[];
-  readonly learnDecimal?: DecimalMark;
-  readonly learnSheet?: string;
-}
+type ReadingOptions = Pick<Settings, 'learnLabel' | 'learnReject' | 'learnApprove' | 'learnDecimal' | 'learnSheet'>;
 
 export interface MemberOptions extends ReadingOptions {
   /** File with labelled records. */
@@ -43,15 +36,6 @@ const MAX_ROUNDS = 1_000_000;
 
 export function addMember(command: Command): Command {
   return command
-    .option(
-      '--learn <file>',
-      'table of labelled records to learn from; the gradients that it sends can reveal them (docs/learning.md)',
-    )
-    .option('--learn-label <name>', 'column with its labels; default: by its name')
-    .option('--learn-reject <value>', 'label of records to reject; may be given several times', collect(String), [])
-    .option('--learn-approve <value>', 'label of records to approve; may be given several times', collect(String), [])
-    .option('--learn-decimal <mark>', 'its decimal mark: point or comma', decimalMarkNamed)
-    .option('--learn-sheet <name>', 'its sheet, if a workbook has several tables')
     .option('--learn-rounds <n>', 'stop learning after this round', integer('learn-rounds', 1, MAX_ROUNDS))
     .option('--lie', 'send -10 times its gradients, to see that the others learn all the same');
 }

@@ -2,10 +2,10 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Command } from 'commander';
 import { parseKeystore } from '../../crypto/keystore-format.ts';
+import { approvalsFile } from '../../library/approvals.ts';
 import { homePaths } from '../../node/home.ts';
 import { requireNewFolder } from '../files.ts';
 import { Terminal } from '../ui/terminal.ts';
-import { approvalsFile } from './approvals.ts';
 import { entryFile, entryOfHome } from './entry.ts';
 
 interface BackupOptions {

@@ -1,8 +1,11 @@
 import type { Command } from 'commander';
+import { parseSettings } from '../../library/settings.ts';
 import { homePaths } from '../../node/home.ts';
 import { table } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
-import { addSettings, givenSettings, parseSettings } from './settings.ts';
+import { addSettings, givenSettings } from './settings.ts';
+
+const shown = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value));
 
 export function addConfigCommand(program: Command): void {
   addSettings(program.command('config'))
@@ -16,7 +19,7 @@ export function addConfigCommand(program: Command): void {
       if (options.json === true) return terminal.line(JSON.stringify(given, null, 2));
       if (given.length === 0)
         return terminal.line(`Nothing is set in ${homePaths(options.home).config}: all settings have their defaults.`);
-      const rows = given.map(({ name, values, source }) => [name, harmless(values.join(', ')), source]);
+      const rows = given.map(({ name, values, source }) => [name, harmless(values.map(shown).join(', ')), source]);
       for (const line of table(['setting', 'value', 'from'], rows)) terminal.line(line);
     });
 }

@@ -6,6 +6,7 @@ import type { Command } from 'commander';
 import { fromHex } from '../../bytes.ts';
 import { type Identity, identityFromSeed, nodeIdOf } from '../../crypto/identity.ts';
 import { loadKernels } from '../../kernels/load.ts';
+import { parseSettings, type Settings } from '../../library/settings.ts';
 import { homePaths, readGenesis, readSeed } from '../../node/home.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
 import type { NodeMember } from '../../node/node.ts';
@@ -21,7 +22,7 @@ import { listenAddress } from './listen-address.ts';
 import { notedMembers } from './members-file.ts';
 import { unlock } from './password.ts';
 import { addressFile } from './running.ts';
-import { addSettings, givenSettings, parseSettings, type Settings } from './settings.ts';
+import { addSettings, givenSettings } from './settings.ts';
 
 /** Minimum of free disk space. The log grows by whole segments, and a new snapshot exists beside the old one for a while. */
 const MIN_FREE_BYTES = 1024 ** 3;
@@ -97,7 +98,7 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   });
   for (const file of models) {
     await add(`model ${file}`, async () => {
-      await openModelFile(file, {});
+      await openModelFile(file, { allowOperators: settings.allowOperator ?? [] });
       return null;
     });
   }

@@ -1,11 +1,10 @@
-import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
-import { isPqError } from '../../errors.ts';
+import { passwordsIn, unlockWith } from '../../library/password-file.ts';
+import { parseSettings } from '../../library/settings.ts';
 import { readSeed } from '../../node/home.ts';
-import { decodeText } from '../../text.ts';
 import { UsageError } from '../exit.ts';
-import { givenSettings, parseSettings } from './settings.ts';
+import { givenSettings } from './settings.ts';
 
 /** Shorter passwords can be guessed fast, in spite of scrypt. */
 const MIN_LENGTH = 8;
@@ -29,28 +28,7 @@ export async function unlock<Opened>(
   open: (password: string) => Promise<Opened>,
   wanted: Wanted = {},
 ): Promise<Opened> {
-  if (file === undefined) return open(await passwordFrom(file, wanted));
-  const { decoded, raw } = passwordsIn(file);
-  return open(decoded).catch((error: unknown) => {
-    if (raw === decoded || !isPqError(error, 'KEYSTORE_PASSWORD')) throw error;
-    return open(raw);
-  });
-}
-
-/**
- * The first line of a file. `raw` takes its bytes as UTF-8, with a byte order mark too: version 0.1.0 encrypted keystores with it. A file
- * of random bytes has no other reading.
- */
-function passwordsIn(file: string): { readonly decoded: string; readonly raw: string } {
-  const bytes = readFileSync(file);
-  const firstLine = (text: string): string => text.split(/\r?\n/, 1)[0]!;
-  const raw = firstLine(bytes.toString('utf8'));
-  try {
-    return { decoded: firstLine(decodeText(bytes, file)), raw };
-  } catch (error) {
-    if (!isPqError(error, 'FILE_TEXT')) throw error;
-    return { decoded: raw, raw };
-  }
+  return file === undefined ? open(await passwordFrom(file, wanted)) : unlockWith(file, open);
 }
 
 /** The file with the password that the settings of a home name. */

@@ -1,11 +1,11 @@
 /** The files with which the running validator of a home tells other commands how to connect. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import type { Settings } from '../../library/settings.ts';
 import { homePaths } from '../../node/home.ts';
 import type { Node } from '../../node/node.ts';
 import { formatEndpoint, isWildcard, requireEndpoint } from '../../qzmq/endpoint.ts';
 import { UsageError } from '../exit.ts';
-import type { Settings } from './settings.ts';
 
 type ApiSettings = Pick<Settings, 'api' | 'apiTokenFile' | 'models'>;
 

@@ -4,6 +4,7 @@ import { HttpNode } from '../../client/http-node.ts';
 import { PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { AnswerVerifier, idOf, type Submission } from '../../library/answer-verifier.ts';
+import { parseSettings } from '../../library/settings.ts';
 import { homePaths } from '../../node/home.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
 import { formatEndpoint, isWildcard } from '../../qzmq/endpoint.ts';
@@ -11,7 +12,7 @@ import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
 import { readGenesis } from '../network.ts';
 import { runningSettings } from '../own/running.ts';
-import { givenSettings, parseSettings } from '../own/settings.ts';
+import { givenSettings } from '../own/settings.ts';
 
 const DEFAULT_API = 'http://127.0.0.1:8101';
 const MAX_TOKEN_BYTES = 4096;

@@ -1,6 +1,5 @@
 /** The options of the commands that read a table. */
 import { type Command, Option } from 'commander';
-import { UsageError } from '../exit.ts';
 import { collect } from '../options.ts';
 import type { DecimalMark } from './numbers.ts';
 
@@ -25,12 +24,6 @@ export function addFormatOptions(command: Command): Command {
   return command
     .addOption(new Option('--decimal <mark>', 'decimal mark, if the file does not show it').choices(['point', 'comma']))
     .option('--sheet <name>', 'sheet to read, if a workbook has several tables');
-}
-
-/** Throws `USAGE_DECIMAL`. */
-export function decimalMarkNamed(text: string): DecimalMark {
-  if (text === 'point' || text === 'comma') return text;
-  throw new UsageError('USAGE_DECIMAL', `A decimal mark is point or comma, not ${JSON.stringify(text)}.`);
 }
 
 /** `--reject` and `--approve`. */

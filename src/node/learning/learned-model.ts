@@ -1,5 +1,3 @@
-import { Agent } from '../../agent/agent.ts';
-import { exampleOr } from '../../agent/example-file.ts';
 import type { FieldReader } from '../../agent/features/fields.ts';
 import { MAX_CARD_BYTES } from '../../agent/limits.ts';
 import type { Model } from '../../agent/model.ts';
@@ -7,7 +5,6 @@ import { type FileModel, type OpenModelOptions, openModel } from '../../agent/mo
 import { parseJson } from '../../agent/onnx/card.ts';
 import { sha256 } from '../../agent/onnx/parse.ts';
 import { readBounded } from '../../agent/onnx/read-bounded.ts';
-import type { OnnxModelOptions } from '../../agent/onnx-model.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
 import { firstWeights, parseSpecs, type SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { toHex } from '../../bytes.ts';
@@ -66,17 +63,7 @@ export async function openModelFile(file: string, options: OpenModelOptions): Pr
   return (await openLearned(file)) ?? openModel(file, options);
 }
 
-/** The agent of a validator. It also loads the models that members have learned together. */
-export class NodeAgent extends Agent {
-  override async loadModel(path: string, options: OnnxModelOptions = {}): Promise<Model> {
-    const file = exampleOr(path);
-    const learned = await openLearned(file);
-    if (learned === null) return super.loadModel(file, options);
-    this.addModel(learned);
-    return learned;
-  }
-}
-
-async function openLearned(file: string): Promise<LearnedModel | null> {
+/** The learned model in a file; null if the file holds a model of another type. */
+export async function openLearned(file: string): Promise<LearnedModel | null> {
   return file.endsWith('.json') ? LearnedModel.open(file) : null;
 }

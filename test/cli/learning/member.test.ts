@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { SharedModel } from '../../../src/app/learning/shared-model.ts';
 import { teach } from '../../../src/cli/learning/member.ts';
-import { parseSettings } from '../../../src/cli/own/settings.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
+import { parseSettings } from '../../../src/library/settings.ts';
 import { ORIGINS } from '../../../src/node/devnet.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 

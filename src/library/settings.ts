@@ -1,0 +1,219 @@
+/**
+ * The settings of a validator. An entry `apiTokenFile` of the table gives the flag `--api-token-file`, the variable `PQ_API_TOKEN_FILE`, a
+ * line of `config.yaml` and an option of `startNode`. `startValidator` puts the settings to use.
+ */
+import { CONFIG_LIMITS, DEFAULT_AGENT_CONFIG } from '../agent/agent.ts';
+import { MAX_TIMEOUT_PHASE_MS } from '../agent/limits.ts';
+import { parseThresholdsByKind } from '../agent/thresholds.ts';
+import { isPqError, PqError } from '../errors.ts';
+import { requireLoopback } from '../node/devnet.ts';
+import { DEFAULT_HISTORY, type HistoryOptions } from '../node/history/history.ts';
+import { SIGNERS } from '../node/signer.ts';
+import { requireEndpoint } from '../qzmq/endpoint.ts';
+import * as read from './setting-values.ts';
+
+export interface Setting {
+  /** Purpose, as text for `--help`, the template of config.yaml and the reference. */
+  readonly what: string;
+  /** A valid value, as YAML on one line. */
+  readonly example: string;
+  readonly read: read.Reader<unknown>;
+  /** Another spelling of the flag. */
+  readonly alias?: string;
+  /** True for QZMQ addresses. With development keys, they must be on the loopback. */
+  readonly isQzmq?: true;
+}
+
+/** Less than the time for which the other validators wait for a leader's block. Milliseconds. */
+const MAX_ROUND_DELAY_MS = 200;
+
+export const SETTINGS = {
+  listen: {
+    what: 'address for other validators, and for clients if they have none of their own',
+    example: '0.0.0.0:5001',
+    read: read.address,
+    isQzmq: true,
+  },
+  clientListen: {
+    what: 'address for clients alone; a firewall can then close the other one to all but members',
+    example: '0.0.0.0:6001',
+    read: read.address,
+    isQzmq: true,
+  },
+  advertise: {
+    what: 'address that other validators should dial, if it is not in genesis',
+    example: 'alice.example:5001',
+    read: read.address,
+    isQzmq: true,
+  },
+  peers: {
+    what: 'validators that are not at their addresses in genesis; one is enough to find the rest',
+    example: '[bob.example:5001]',
+    read: read.listOf(read.address),
+    alias: 'peer',
+    isQzmq: true,
+  },
+  joining: {
+    what: 'allow keys that are not in genesis: the node follows, and signs once it is a member; default: only pq start allows them',
+    example: 'true',
+    read: read.onOrOff,
+  },
+  roundDelay: {
+    what: `least milliseconds between two blocks, up to ${MAX_ROUND_DELAY_MS}; more saves processor time and delays decisions; default: 0`,
+    example: '20',
+    read: read.duration(0, MAX_ROUND_DELAY_MS),
+  },
+
+  api: { what: '[HOST:]PORT for programs (docs/api.md)', example: '127.0.0.1:8080', read: read.httpAddress },
+  apiTokenFile: {
+    what: 'file with the token that programs must send; required beyond this machine',
+    example: 'api-token',
+    read: read.text,
+  },
+  apiOrigins: {
+    what: 'web pages that may call the API',
+    example: '[https://desk.example]',
+    read: read.listOf(read.text),
+    alias: 'api-origin',
+  },
+  maxProposalsPerSec: {
+    what: `proposals a second that this validator takes from its clients; default: ${DEFAULT_AGENT_CONFIG.maxProposalsPerSec}`,
+    example: '500',
+    read: read.decimal(CONFIG_LIMITS.maxProposalsPerSec),
+  },
+
+  models: {
+    what: 'model files, ONNX or JSON (docs/models.md)',
+    example: '[fraud.onnx]',
+    read: read.listOf(read.text),
+    alias: 'model',
+  },
+  allowOperator: {
+    what: 'ONNX operators that these models may use besides the safe ones',
+    example: '[Loop]',
+    read: read.listOf(read.text),
+  },
+  confidenceThreshold: {
+    what: `how sure the models must be to approve or reject (docs/voting.md); default: ${DEFAULT_AGENT_CONFIG.confidenceThreshold}`,
+    example: '0.9',
+    read: read.decimal(CONFIG_LIMITS.confidenceThreshold),
+  },
+  thresholds: {
+    what: 'for each kind of records, the scores at which this validator approves and rejects (docs/voting.md)',
+    example: '{loan: {approveBelow: 0.1, rejectAbove: 0.4}}',
+    read: read.nested(parseThresholdsByKind),
+  },
+  timeoutPhase: {
+    what: `time for a model to judge a record, such as 500 or 5s; at most half of the voting window; default: ${DEFAULT_AGENT_CONFIG.timeoutPhase} (docs/voting.md)`,
+    example: '5s',
+    read: read.duration(1, MAX_TIMEOUT_PHASE_MS),
+  },
+
+  learn: {
+    what: 'table of labelled records to learn from; the gradients that it sends can reveal them (docs/learning.md)',
+    example: 'labels.csv',
+    read: read.text,
+  },
+  learnLabel: { what: 'column with the labels to learn from; default: by its name', example: 'state', read: read.text },
+  learnReject: { what: 'labels of records to reject (docs/files.md)', example: '[late]', read: read.listOf(read.text) },
+  learnApprove: { what: 'labels of records to approve', example: '[paid]', read: read.listOf(read.text) },
+  learnDecimal: {
+    what: 'decimal mark of the table to learn from: point or comma',
+    example: 'comma',
+    read: read.oneOf(['point', 'comma'], 'USAGE_DECIMAL'),
+  },
+  learnSheet: { what: 'sheet to learn from, if a workbook has several tables', example: 'Loans', read: read.text },
+
+  passwordFile: { what: 'file with the password of the keystore', example: '/run/secrets/keystore', read: read.text },
+  signer: {
+    what: 'how signatures are made: openssl for real keys, wasm is faster (docs/security.md)',
+    example: 'openssl',
+    read: read.oneOf(SIGNERS, 'CONFIG_SIGNER'),
+  },
+
+  retain: {
+    what: `commits to keep, with their blocks and decisions; all: an archive; default: ${DEFAULT_HISTORY.retain}`,
+    example: 'all',
+    read: read.orAll(read.whole(1)),
+  },
+  retainBytes: {
+    what: `disk space for these commits, or all; default: ${Number(DEFAULT_HISTORY.retainBytes) / 1024 ** 3}G, and all if all commits are kept`,
+    example: '500G',
+    read: read.orAll(read.size),
+  },
+  snapshotEvery: {
+    what: `commits from one snapshot of the state to the next; 0: none; default: ${DEFAULT_HISTORY.snapshotEvery}`,
+    example: '1000',
+    read: read.whole(0),
+  },
+} as const satisfies Readonly<Record<string, Setting>>;
+
+export type SettingName = keyof typeof SETTINGS;
+export const SETTING_NAMES = Object.keys(SETTINGS) as SettingName[];
+
+/** The settings that were given, parsed. */
+export type Settings = { readonly [Name in SettingName]?: ReturnType<(typeof SETTINGS)[Name]['read']> };
+
+/** A number may be given as text too, such as `5s` or `32G`. */
+type Unparsed<Value> = Value extends number ? number | string : { readonly [Key in keyof Value]: Unparsed<Value[Key]> };
+/** The settings as a program gives them. */
+export type SettingOptions = Unparsed<Settings>;
+
+/** A setting before it is parsed, and where it was given. A flag that is repeated has several values. */
+export interface Given {
+  readonly name: SettingName;
+  readonly values: readonly unknown[];
+  readonly source: string;
+}
+
+/** Parses the settings. The error for a wrong value names its source. `codeOf` turns the reader's code into that of the error. */
+export function parseSettings(given: readonly Given[], codeOf = (_code: string): string => 'CONFIG_VALUE'): Settings {
+  return Object.fromEntries(
+    given.map(({ name, values, source }) => {
+      const reader: Setting['read'] = SETTINGS[name].read;
+      try {
+        const parsed = values.map((value) => reader(value, name));
+        if (reader.shape === 'nested') return [name, Object.assign(Object.create(null), ...parsed)];
+        return [name, reader.shape === 'list' ? parsed.flat() : parsed.at(-1)];
+      } catch (error) {
+        if (!isPqError(error)) throw error;
+        throw new PqError(codeOf(error.code), `${source}: ${error.message}`, { name, source }, error);
+      }
+    }),
+  );
+}
+
+/** Advice for a name that is no setting. */
+export function hintFor(name: string): string {
+  const plain = (word: string): string => word.toLowerCase().replace(/[^a-z]|s$/g, '');
+  const meant = SETTING_NAMES.find((known) => plain(known) === plain(name));
+  return meant === undefined ? `the settings are ${SETTING_NAMES.join(', ')}` : `write ${meant}`;
+}
+
+/** Throws `DEVNET_LOOPBACK` if a setting names a QZMQ address beyond this machine. */
+export function requireLoopbackSettings(settings: Settings): void {
+  for (const name of SETTING_NAMES.filter((each) => 'isQzmq' in SETTINGS[each])) {
+    for (const address of [settings[name] ?? []].flat()) requireLoopback(requireEndpoint(String(address)).host);
+  }
+}
+
+export type RetentionSettings = Pick<Settings, 'retain' | 'retainBytes' | 'snapshotEvery'>;
+
+/** Throws `CONFIG_RETENTION` if old commits are to be removed without snapshots, because a node then needs a snapshot to start. */
+export function historyOf(settings: RetentionSettings): Partial<HistoryOptions> {
+  const { retain, retainBytes, snapshotEvery } = settings;
+  if ((typeof retain === 'number' || typeof retainBytes === 'number') && snapshotEvery === 0) {
+    const message = 'Old commits cannot be removed without snapshots: set snapshotEvery above 0, or retain to all.';
+    throw new PqError('CONFIG_RETENTION', message, { retain, retainBytes, snapshotEvery });
+  }
+  return picked(settings, 'retain', 'retainBytes', 'snapshotEvery');
+}
+
+/** The named settings, without those that were not given. */
+export function picked<Name extends SettingName>(
+  settings: Pick<Settings, NoInfer<Name>>,
+  ...names: readonly Name[]
+): Pick<Settings, Name> {
+  const given = names.filter((name) => settings[name] !== undefined);
+  return Object.fromEntries(given.map((name) => [name, settings[name]])) as Pick<Settings, Name>;
+}

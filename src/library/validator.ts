@@ -1,0 +1,122 @@
+/** The one way to start a validator. `pq start`, `pq node` and `startNode` only gather its configuration. */
+import { existsSync, readFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { Desk } from '../api/desk.ts';
+import { type Api, openApi } from '../api/server.ts';
+import { toHex } from '../bytes.ts';
+import { loadKernels } from '../kernels/load.ts';
+import { closeInOrder } from '../node/close-in-order.ts';
+import { isDevnetSeed } from '../node/devnet.ts';
+import { enterNetwork, homePaths, initHome } from '../node/home.ts';
+import type { Log } from '../node/log.ts';
+import { type Node, type NodeOptions, startNode } from '../node/node.ts';
+import { openIdentity } from '../node/signer.ts';
+import type { Genesis } from '../protocol/committee/genesis.ts';
+import { requireEndpoint } from '../qzmq/endpoint.ts';
+import { decodeText } from '../text.ts';
+import type { Agent } from './agent.ts';
+import { approvals } from './approvals.ts';
+import { historyOf, picked, requireLoopbackSettings, type Settings } from './settings.ts';
+
+const FREE_LOOPBACK_PORT = { host: '127.0.0.1', port: 0 } as const;
+
+export interface ValidatorConfig {
+  readonly home: string;
+  readonly genesis: Genesis;
+  /** The master seed, 32 bytes. */
+  readonly seed: Uint8Array;
+  readonly settings: Settings;
+  /** Gets the models of the settings. The validator closes it when it stops, or does not start. */
+  readonly agent: Agent;
+  readonly log: Log;
+  /** The token of the API, in place of the setting `apiTokenFile`. */
+  readonly apiToken?: string | undefined;
+  /** Faults and limits that a development network tries out. */
+  readonly trial?: Pick<NodeOptions, 'clockOffsetMs' | 'learning'>;
+}
+
+export interface Validator {
+  readonly node: Node;
+  readonly desk: Desk;
+  readonly api: Api | undefined;
+  /** Resolves with the node's exit code when everything is closed. */
+  readonly exited: Promise<0 | 1>;
+  /** Lets waiting calls end, for five seconds at most, unless `drain` is false. Then it stops the node and closes everything. */
+  stop(options?: { readonly drain?: boolean }): Promise<void>;
+}
+
+/** Opens API, models, keys, home and node. A failure leaves nothing running. */
+export async function startValidator(config: ValidatorConfig): Promise<Validator> {
+  const { home, genesis, seed, settings, agent, log } = config;
+  /** Everything that was opened, newest first. */
+  const closers: (() => Promise<void> | void)[] = [() => agent.close()];
+  const close = () =>
+    closeInOrder(closers, (error) =>
+      log({ level: 'warn', code: 'STOP_FAILED', message: `A part did not close: ${error}` }),
+    );
+  try {
+    if (isDevnetSeed(seed)) requireLoopbackSettings(settings);
+    const history = historyOf(settings);
+    // The API comes first, so that a port in use is noticed before other work.
+    const api = await openApiOf(config);
+    closers.unshift(() => api?.close());
+    await prepareAgent(config);
+    const identity = openIdentity(seed, settings.signer ?? 'openssl', log);
+    closers.unshift(() => identity.signing.close?.());
+    const publicKey = toHex(identity.signing.publicKey);
+    const joining = settings.joining === true && !genesis.validators.some((member) => member.publicKey === publicKey);
+    if (isDevelopment(config) && !existsSync(homePaths(home).genesis)) await initHome(home, { genesis, seed, joining });
+    else await enterNetwork(home, genesis);
+
+    const node = await startNode({
+      ...{ home, genesis, identity, joining, history, agent, log },
+      listen: settings.listen === undefined ? FREE_LOOPBACK_PORT : requireEndpoint(settings.listen),
+      ...(settings.clientListen !== undefined && { clientListen: requireEndpoint(settings.clientListen) }),
+      ...picked(settings, 'advertise', 'peers'),
+      local: { ...(settings.roundDelay !== undefined && { minRoundDelayMs: settings.roundDelay }) },
+      ...config.trial,
+    });
+    closers.unshift(() => node.stop());
+    const desk = new Desk(node, { kernels: loadKernels(), saltKey: identity.saltKey, genesis });
+    api?.attach(desk);
+
+    const exited = node.exited.then(async (code) => ((await close()) ? code : 1));
+    const stop: Validator['stop'] = async ({ drain = true } = {}) => {
+      if (drain) await node.drain(() => desk.stats().waitingCalls > 0);
+      await node.stop();
+      await exited;
+    };
+    return { node, desk, api, exited, stop };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+/** True for a validator of a development network: everybody knows its keys, and it has no keystore and no operator. */
+function isDevelopment({ home, seed }: ValidatorConfig): boolean {
+  return isDevnetSeed(seed) && !existsSync(homePaths(home).keystore);
+}
+
+async function openApiOf({ settings, apiToken, log }: ValidatorConfig): Promise<Api | undefined> {
+  const { api, apiTokenFile: file, apiOrigins: origins } = settings;
+  if (api === undefined) return undefined;
+  const token = apiToken ?? (file === undefined ? undefined : decodeText(readFileSync(file), file).trim());
+  return openApi({ ...api, token, origins, log });
+}
+
+async function prepareAgent(config: ValidatorConfig): Promise<void> {
+  const { home, settings, agent, log } = config;
+  agent.configure(picked(settings, 'confidenceThreshold', 'thresholds', 'timeoutPhase', 'maxProposalsPerSec'));
+  if (!isDevelopment(config)) agent.guardUpgrades(approvals(home, log));
+  for (const path of settings.models ?? []) {
+    const { kind, sha256 } = await agent.loadModel(path, { allowOperators: settings.allowOperator ?? [] });
+    const file = basename(path);
+    log({
+      level: 'info',
+      code: 'MODEL',
+      message: `${file} judges records of kind ${kind}.`,
+      data: { file, kind, sha256 },
+    });
+  }
+}
