@@ -20,7 +20,7 @@ export const JUDGEMENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'the author of a record chooses how it is decided',
     file: 'app/records.ts',
-    from: 'if (proposal.kind === recordKindOf(this.#rules, record.kind)) return { ok: true };',
+    from: 'if (proposal.kind === recordKindOf(this.#rules, kind)) return { ok: true };',
     to: 'if (proposal.kind > 0) return { ok: true };',
     tests: ['app/records'],
   },

@@ -133,7 +133,8 @@ export interface DescribedTransfer {
 export type ProposalDescription =
   /** A transfer is described when `read` is called, because most models read nothing of it. */
   | { readonly kind: 'transaction'; readonly read: () => DescribedTransfer }
-  | { readonly kind: 'record'; readonly record: JsonRecord }
+  /** `isValid`: {@link Application.checkTx} accepts it. */
+  | { readonly kind: 'record'; readonly record: JsonRecord; readonly isValid: boolean }
   | { readonly kind: 'learning'; readonly model: string; readonly body: LearningBody }
   | { readonly kind: 'other'; readonly body: Uint8Array };
 

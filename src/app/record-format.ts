@@ -2,9 +2,11 @@
 import { concatBytes, equalBytes, utf8 } from '../bytes.ts';
 import { PqError } from '../errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
+import { statedKind } from '../protocol/blocks/stated-kind.ts';
 import { isRecordKind, MAX_BODY_BYTES, RECORD_KIND_NAME } from '../protocol/constants.ts';
 import type { DecisionRules, Proposal } from '../protocol/types.ts';
 import { PROPOSAL_VERSION } from './application.ts';
+import { textEnd, UNKNOWN, valueEnd, wordEnd } from './canonical-json.ts';
 import { recordKindOf } from './decision-rules.ts';
 
 /** The salt at the beginning of a body. Because of it, the hash of a deleted body does not reveal the record. */
@@ -15,6 +17,13 @@ export const MAX_RECORD_DEPTH = 16;
 export const MAX_RECORD_KEY_BYTES = 128;
 const KEY_PREFIX = utf8('pq/record/key/1');
 const RECORD_FIELDS = ['kind', 'key', 'data'];
+const DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+/** Text that JSON writes as it is. Surrogates are left out, because they may be unpaired. */
+const PLAIN_TEXT = /^[ !#-[\]-\ud7ff\ue000-\uffff]*$/;
+/** UTF-8 needs at most so many bytes for one unit of UTF-16. */
+const MAX_UNIT_BYTES = 3;
+/** Room for the bytes that are hashed for one key. */
+const KEY_INPUT = concatBytes(KEY_PREFIX, new Uint8Array(2 * MAX_RECORD_KEY_BYTES));
 
 /** Any JSON value. Numbers are finite, and whole numbers are at most 2^53 − 1. */
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
@@ -48,7 +57,8 @@ export function recordText(record: JsonRecord): string {
     throw new PqError('RECORD_VALUE', 'The data of a record must be a JSON object.', { path: 'data' });
   }
   const named = key === undefined ? '' : `"key":${JSON.stringify(key)},`;
-  const text = `{"data":${canonical(data, 'data', 0)},${named}"kind":${JSON.stringify(kind)}}`;
+  const text = `{"data":${canonical(data, [])},${named}"kind":"${kind}"}`;
+  if (MAX_UNIT_BYTES * text.length <= MAX_RECORD_BYTES) return text;
   const bytes = utf8(text).length;
   if (bytes > MAX_RECORD_BYTES) {
     const message = `The record has ${bytes} bytes, and at most ${MAX_RECORD_BYTES} are taken: keep the rest elsewhere and put its hash here.`;
@@ -58,37 +68,45 @@ export function recordText(record: JsonRecord): string {
 }
 
 function checkKey(key: unknown): void {
-  if (typeof key === 'string' && key !== '' && key.isWellFormed() && utf8(key).length <= MAX_RECORD_KEY_BYTES) return;
+  const isText = typeof key === 'string' && key !== '' && key.isWellFormed();
+  if (isText && (MAX_UNIT_BYTES * key.length <= MAX_RECORD_KEY_BYTES || utf8(key).length <= MAX_RECORD_KEY_BYTES))
+    return;
   throw new PqError('RECORD_KEY', `The key of a record is text of 1 to ${MAX_RECORD_KEY_BYTES} bytes.`, { key });
 }
 
-/** Recursion is bounded by {@link MAX_RECORD_DEPTH}. */
-function canonical(value: unknown, path: string, depth: number): string {
-  if (value === null || typeof value === 'boolean') return String(value);
+/** `steps`: the names and indexes that lead from `data` to the value. Recursion is bounded by {@link MAX_RECORD_DEPTH}. */
+function canonical(value: unknown, steps: (string | number)[]): string {
+  if (typeof value === 'string' && PLAIN_TEXT.test(value)) return `"${value}"`;
   if (typeof value === 'string' && value.isWellFormed()) return JSON.stringify(value);
+  if (value === null || typeof value === 'boolean') return String(value);
   if (typeof value === 'number' && Number.isFinite(value)) {
-    if (!Number.isInteger(value) || Number.isSafeInteger(value)) return JSON.stringify(value);
-    throw new PqError('RECORD_VALUE', `${path} is a whole number beyond 2^53: write it as text.`, { path });
+    if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) return String(value);
+    refuseValue('RECORD_VALUE', steps, 'is a whole number beyond 2^53: write it as text.');
   }
-  if (typeof value !== 'object') throw new PqError('RECORD_VALUE', `${path} is not a JSON value.`, { path });
-  if (depth === MAX_RECORD_DEPTH) {
-    const message = `${path} is nested deeper than ${MAX_RECORD_DEPTH} levels: make the record flatter.`;
-    throw new PqError('RECORD_DEPTH', message, { path, limit: MAX_RECORD_DEPTH });
+  if (typeof value !== 'object') refuseValue('RECORD_VALUE', steps, 'is not a JSON value.');
+  if (steps.length === MAX_RECORD_DEPTH) {
+    const problem = `is nested deeper than ${MAX_RECORD_DEPTH} levels: make the record flatter.`;
+    refuseValue('RECORD_DEPTH', steps, problem, { limit: MAX_RECORD_DEPTH });
   }
-  if (Array.isArray(value)) {
-    return `[${value.map((item, i) => canonical(item, `${path}[${i}]`, depth + 1)).join(',')}]`;
-  }
+  const isList = Array.isArray(value);
   // A date or a map would become an empty object.
-  if (Object.prototype.toString.call(value) !== '[object Object]') {
-    throw new PqError('RECORD_VALUE', `${path} is not a JSON value: write it as text, a list or a plain object.`, {
-      path,
-    });
+  if (!isList && Object.prototype.toString.call(value) !== '[object Object]') {
+    refuseValue('RECORD_VALUE', steps, 'is not a JSON value: write it as text, a list or a plain object.');
   }
-  const fields = value as Readonly<Record<string, unknown>>;
-  const members = Object.keys(fields)
-    .sort()
-    .map((name) => `${canonical(name, path, depth)}:${canonical(fields[name], `${path}.${name}`, depth + 1)}`);
-  return `{${members.join(',')}}`;
+  let text = '';
+  for (const step of isList ? value.keys() : Object.keys(value).sort()) {
+    if (text !== '') text += ',';
+    if (!isList) text += `${canonical(step, steps)}:`;
+    steps.push(step);
+    text += canonical((value as Readonly<Record<string, unknown>>)[step], steps);
+    steps.pop();
+  }
+  return isList ? `[${text}]` : `{${text}}`;
+}
+
+function refuseValue(code: string, steps: readonly (string | number)[], problem: string, data = {}): never {
+  const path = `data${steps.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('')}`;
+  throw new PqError(code, `${path} ${problem}`, { path, ...data });
 }
 
 /**
@@ -129,11 +147,47 @@ export function recordKey(kernels: Kernels, kind: string, key: string): Uint8Arr
 }
 
 /** Decodes the record of a proposal. Returns null unless the body is its canonical encoding and the `sender` field fits it. */
-export function readRecord(kernels: Kernels, { version, kind, sender, body, signature }: Proposal): JsonRecord | null {
-  if (version !== PROPOSAL_VERSION || !isRecordKind(kind) || signature.length > 0 || body.length <= SALT_BYTES)
-    return null;
+export function readRecord(kernels: Kernels, proposal: Proposal): JsonRecord | null {
+  if (!hasRecordHead(proposal)) return null;
+  if (quickKindOf(kernels, proposal) === undefined) return parsedAndCompared(kernels, proposal);
+  return JSON.parse(DECODER.decode(proposal.body.subarray(SALT_BYTES))) as JsonRecord;
+}
+
+/** The kind of the record that {@link readRecord} would return; undefined if it would return null. Most records are not parsed for this. */
+export function checkedKindOf(kernels: Kernels, proposal: Proposal): string | undefined {
+  if (!hasRecordHead(proposal)) return undefined;
+  return quickKindOf(kernels, proposal) ?? parsedAndCompared(kernels, proposal)?.kind;
+}
+
+function hasRecordHead({ version, kind, body, signature }: Proposal): boolean {
+  return version === PROPOSAL_VERSION && isRecordKind(kind) && signature.length === 0 && body.length > SALT_BYTES;
+}
+
+/** The kind of a record whose bytes show that it is valid. Undefined for all invalid records, and for a few valid ones. */
+function quickKindOf(kernels: Kernels, { sender, body }: Proposal): string | undefined {
+  const kind = statedKind(body);
+  const dataStart = wordEnd(body, SALT_BYTES, '{"data":{');
+  if (kind === undefined || dataStart === UNKNOWN || body.length > MAX_BODY_BYTES) return undefined;
+  const dataEnd = valueEnd(body, dataStart - 1, MAX_RECORD_DEPTH);
+  if (dataEnd === UNKNOWN) return undefined;
+  const keyStart = wordEnd(body, dataEnd, ',"key":');
+  const keyEnd = keyStart === UNKNOWN ? dataEnd : textEnd(body, keyStart, false);
+  const kindStart = keyEnd === UNKNOWN ? UNKNOWN : wordEnd(body, keyEnd, ',"kind":"');
+  if (kindStart === UNKNOWN || kindStart + kind.length + 2 !== body.length) return undefined;
+  if (wordEnd(body, body.length - 2, '"}') === UNKNOWN) return undefined;
+  if (keyStart === UNKNOWN) return sender.length === 0 ? kind : undefined;
+  const keyBytes = keyEnd - keyStart - 2;
+  if (keyBytes === 0 || keyBytes > MAX_RECORD_KEY_BYTES) return undefined;
+  let at = KEY_PREFIX.length;
+  for (let i = 0; i < kind.length; i++) KEY_INPUT[at++] = kind.charCodeAt(i);
+  KEY_INPUT[at++] = 0;
+  for (let i = 1; i <= keyBytes; i++) KEY_INPUT[at++] = body[keyStart + i]!;
+  return equalBytes(sender, kernels.sha3_256(KEY_INPUT.subarray(0, at))) ? kind : undefined;
+}
+
+function parsedAndCompared(kernels: Kernels, { sender, body }: Proposal): JsonRecord | null {
   try {
-    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(body.subarray(SALT_BYTES));
+    const text = DECODER.decode(body.subarray(SALT_BYTES));
     const record = JSON.parse(text) as JsonRecord;
     if (recordText(record) !== text) return null;
     const expected = record.key === undefined ? new Uint8Array(0) : recordKey(kernels, record.kind, record.key);

@@ -1,7 +1,5 @@
-import { concatBytes } from '../bytes.ts';
 import { PqError } from '../errors.ts';
 import type { Kernels, TreeKernel } from '../kernels/kernels.ts';
-import { digestKey } from '../protocol/blocks/block.ts';
 import { isRecordKind } from '../protocol/constants.ts';
 import type { DecisionRules, IdentifiedProposal, Proposal, ProposalKeys } from '../protocol/types.ts';
 import {
@@ -16,10 +14,12 @@ import {
   type QueryAnswer,
   RECEIPT,
   type ReceiptCode,
+  TEST_SEED,
 } from './application.ts';
 import { recordKindOf } from './decision-rules.ts';
+import { ENTRY_BYTES, KEY_BYTES, KeyTable, PAGE_ENTRIES } from './key-table.ts';
 import { Progress } from './progress.ts';
-import { readRecord } from './record-format.ts';
+import { checkedKindOf, readRecord } from './record-format.ts';
 import { refuseSnapshot } from './snapshot-error.ts';
 import { type StateSnapshot, StateView, StateViews } from './state-view.ts';
 
@@ -34,15 +34,7 @@ const DAY_MS = 24 * 60 * 60_000;
  * Until it is decided, validators that restart need its body to vote.
  */
 const KEEP_BODIES_MS = [DAY_MS, 36_500 * DAY_MS] as const;
-const KEY_BYTES = 32;
-const ENTRY_BYTES = 2 * KEY_BYTES;
 const NOTHING = new Uint8Array(0);
-
-/** The record that was approved under a key. */
-interface Entry {
-  readonly key: Uint8Array;
-  readonly id: Uint8Array;
-}
 
 /**
  * Records that the network judges. The state says which record was approved under each key.
@@ -57,17 +49,18 @@ export class Records implements Application {
   readonly #chainId: Uint8Array;
   readonly #rules: DecisionRules;
   readonly #limit: number;
-  /** By place in the Merkle tree. */
-  #entries: Entry[] = [];
-  /** Places by key. */
-  #places = new Map<string, number>();
+  readonly #seed: Uint8Array;
+  #keys: KeyTable;
   /** Number of keys approved so far, including those that were replaced. */
   #approved = 0;
-  readonly #views = new StateViews<Entry>();
+  /** Their elements are the numbers of pages. */
+  readonly #views = new StateViews<number>();
   #tree: TreeKernel;
   #progress: Progress;
 
-  constructor({ kernels, chainId, rules = {} }: ApplicationParts, limit = MAX_RECORD_KEYS) {
+  constructor({ kernels, chainId, rules = {}, seed = TEST_SEED }: ApplicationParts, limit = MAX_RECORD_KEYS) {
+    this.#seed = seed;
+    this.#keys = new KeyTable(seed);
     this.#kernels = kernels;
     this.#chainId = chainId;
     this.#rules = rules;
@@ -94,12 +87,12 @@ export class Records implements Application {
   };
 
   checkTx({ proposal }: IdentifiedProposal): CheckResult {
-    const record = readRecord(this.#kernels, proposal);
-    if (record === null) {
+    const kind = checkedKindOf(this.#kernels, proposal);
+    if (kind === undefined) {
       return { ok: false, code: 'MALFORMED', message: 'This is not a record in its canonical form: build it again' };
     }
-    if (proposal.kind === recordKindOf(this.#rules, record.kind)) return { ok: true };
-    const message = `Genesis has another rule of decision for ${record.kind}: build the record with the genesis document`;
+    if (proposal.kind === recordKindOf(this.#rules, kind)) return { ok: true };
+    const message = `Genesis has another rule of decision for ${kind}: build the record with the genesis document`;
     return { ok: false, code: 'MALFORMED', message };
   }
 
@@ -118,42 +111,45 @@ export class Records implements Application {
   /** `/key`: the id of the record that was approved under a key. `data` is the result of `recordKey`. */
   query(path: string, data: Uint8Array): QueryAnswer {
     if (path !== '/key') throw new PqError('APP_QUERY_UNKNOWN', 'The only path is /key', { path });
-    const place = data.length === KEY_BYTES ? this.#places.get(digestKey(data)) : undefined;
-    return place === undefined ? { found: false, value: NOTHING } : { found: true, value: this.#entries[place]!.id };
+    const place = data.length === KEY_BYTES ? this.#keys.find(data) : -1;
+    return { found: place >= 0, value: place < 0 ? NOTHING : this.#keys.entryAt(place).slice(KEY_BYTES) };
   }
 
   describe(proposal: Proposal): ProposalDescription {
     const record = readRecord(this.#kernels, proposal);
-    return record === null ? { kind: 'other', body: proposal.body } : { kind: 'record', record };
+    if (record === null) return { kind: 'other', body: proposal.body };
+    return { kind: 'record', record, isValid: proposal.kind === recordKindOf(this.#rules, record.kind) };
   }
 
   snapshot(): StateSnapshot {
     const approved = new Uint8Array(8);
     new DataView(approved.buffer).setBigUint64(0, BigInt(this.#approved), true);
-    const { length } = this.#entries;
-    const view = new StateView(this.#entries.values(), length, encodeEntry);
-    return this.#views.open(this.#progress.head(this.name, this.#chainId, length, approved), view);
+    const keys = this.#keys;
+    const { size } = keys;
+    const pages = Array.from({ length: Math.ceil(size / PAGE_ENTRIES) }, (_, page) => page);
+    const view = new StateView(pages.values(), pages.length, (page) => keys.copyOfPage(page, size));
+    return this.#views.open(this.#progress.head(this.name, this.#chainId, size, approved), view);
   }
 
   restore(snapshot: Iterable<Uint8Array>, expected?: Pick<ApplicationInfo, 'lastIndex' | 'stateRoot'>): void {
     const pieces = snapshot[Symbol.iterator]();
     const { index, elements, state } = Progress.open(this.name, this.#chainId, pieces);
     if (state.length !== 8) refuseSnapshot('length');
-    const restored = new Records({ kernels: this.#kernels, chainId: this.#chainId }, this.#limit);
+    const restored = new Records({ kernels: this.#kernels, chainId: this.#chainId, seed: this.#seed }, this.#limit);
     for (let piece = pieces.next(); !piece.done; piece = pieces.next()) {
       if (piece.value.length % ENTRY_BYTES !== 0) refuseSnapshot('length');
       for (let at = 0; at < piece.value.length; at += ENTRY_BYTES) {
-        if (restored.#approved === this.#limit) refuseSnapshot('keys');
-        restored.#put(piece.value.slice(at, at + KEY_BYTES), piece.value.slice(at + KEY_BYTES, at + ENTRY_BYTES));
+        const key = piece.value.subarray(at, at + KEY_BYTES);
+        if (restored.#approved === this.#limit || restored.#keys.find(key) >= 0) refuseSnapshot('keys');
+        restored.#put(key, piece.value.subarray(at + KEY_BYTES, at + ENTRY_BYTES));
       }
     }
     const approved = Number(new DataView(state.buffer, state.byteOffset).getBigUint64(0, true));
     const isCount = Number.isSafeInteger(approved) && Math.min(approved, this.#limit) === elements;
-    if (!isCount || restored.#places.size !== elements) refuseSnapshot('keys');
+    if (!isCount || restored.#keys.size !== elements) refuseSnapshot('keys');
     const progress = new Progress(restored.#tree.root(), index);
     progress.require(expected);
-    this.#entries = restored.#entries;
-    this.#places = restored.#places;
+    this.#keys = restored.#keys;
     this.#approved = approved;
     this.#tree = restored.#tree;
     this.#progress = progress;
@@ -161,23 +157,17 @@ export class Records implements Application {
 
   #execute({ id, proposal: { sender } }: IdentifiedProposal): ReceiptCode {
     if (sender.length === 0) return RECEIPT.OK;
-    if (this.#places.has(digestKey(sender))) return RECEIPT.KEY_EXISTS;
-    // Copies key and id, because the proposal's bytes are a view of a whole block.
-    this.#put(Uint8Array.from(sender), Uint8Array.from(id));
+    if (this.#keys.find(sender) >= 0) return RECEIPT.KEY_EXISTS;
+    this.#put(sender, id);
     return RECEIPT.OK;
   }
 
   #put(key: Uint8Array, id: Uint8Array): void {
     const place = this.#approved++ % this.#limit;
-    const oldest = this.#entries[place];
-    if (oldest !== undefined) {
-      this.#views.keep(place, oldest);
-      this.#places.delete(digestKey(oldest.key));
-    }
-    const entry = { key, id };
-    this.#entries[place] = entry;
-    this.#places.set(digestKey(key), place);
-    this.#tree.set(place, encodeEntry(entry));
+    const page = Math.floor(place / PAGE_ENTRIES);
+    if (place < this.#keys.size) this.#views.keep(page, page);
+    this.#keys.put(place, key, id);
+    this.#tree.set(place, this.#keys.entryAt(place));
   }
 }
 
@@ -197,8 +187,4 @@ export function keepBodiesMsOf(appState: unknown): number | undefined {
   }
   const expected = `{}, or {"keepBodiesMs": N} with N from ${min} (a day) to ${max} (100 years)`;
   throw new PqError('APP_STATE_INVALID', `application.state.records must be ${expected}`, { path: '', expected });
-}
-
-function encodeEntry({ key, id }: Entry): Uint8Array {
-  return concatBytes(key, id);
 }

@@ -8,7 +8,9 @@ import { LEARNING_SUMMARY } from '../../client/events.ts';
 import type { Execution } from '../../consensus/io.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
+import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
+import { isRecordKind } from '../../protocol/constants.ts';
 import type { DecisionName, IdentifiedProposal, ReasonName } from '../../protocol/types.ts';
 import type { NodeApplication } from './application.ts';
 import { proposalData } from './described.ts';
@@ -57,11 +59,13 @@ function problemOf(result: CheckResult): PqError | null {
 }
 
 function summaryOf(application: Application, { id, proposal }: IdentifiedProposal): string {
-  const description = application.describe(proposal);
-  const shortId = toHex(id).slice(0, SHORT_HEX);
-  if (description.kind === 'other') return `proposal ${shortId}`;
+  const shortId = toHex(id.subarray(0, SHORT_HEX / 2));
   // The key of a record is left out: it may name a person, and logs are kept longer than records.
-  if (description.kind === 'record') return `${description.record.kind} ${shortId}`;
+  if (isRecordKind(proposal.kind)) {
+    return `${(proposal.deletedBytes === undefined && statedKind(proposal.body)) || 'proposal'} ${shortId}`;
+  }
+  const description = application.describe(proposal);
+  if (description.kind === 'other' || description.kind === 'record') return `proposal ${shortId}`;
   if (description.kind === 'learning') return `${LEARNING_SUMMARY}${description.model}`;
   const { amount, to, origin } = description.read();
   const from = origin === '' ? '' : ` from ${origin}`;

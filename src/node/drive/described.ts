@@ -11,6 +11,13 @@ export function recordData(record: JsonRecord): ProposalData {
   return new LazyData(record.kind, record.data, () => recordText(record));
 }
 
+/** A record that has passed the application's check while it was read, so that nobody needs to read it again. */
+export class CheckedRecord extends LazyData {
+  constructor(record: JsonRecord) {
+    super(record.kind, record.data, () => recordText(record));
+  }
+}
+
 /**
  * The proposal's own data, without the behaviour of its accounts. That behaviour differs between nodes until they have executed the same
  * commits, so other members could not check it.
@@ -35,7 +42,9 @@ export function proposalData(
   description: ProposalDescription,
   behaviourOf: BehaviourOf = () => undefined,
 ): ProposalData {
-  if (description.kind === 'record') return recordData(description.record);
+  if (description.kind === 'record') {
+    return description.isValid ? new CheckedRecord(description.record) : recordData(description.record);
+  }
   if (description.kind === 'other') return new OpaqueData(description.body);
   if (description.kind === 'learning') {
     const { model, body } = description;

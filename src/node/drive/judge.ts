@@ -12,6 +12,7 @@ import type { IdentifiedProposal, PooledKinds, Proposal } from '../../protocol/t
 import type { Clock } from '../clock.ts';
 import { settled } from '../settled.ts';
 import type { NodeApplication } from './application.ts';
+import { CheckedRecord } from './described.ts';
 import { type Expected, FormingOpinions, type Opinions, PIECE_PROPOSALS, type Piece } from './forming-opinions.ts';
 import { OpinionCache } from './opinion-cache.ts';
 
@@ -208,13 +209,15 @@ export class Judge {
     if (leftMs <= 0) return;
     const proposals = positions.map((i) => payload.at(i));
     const ruled = proposals.map((proposal) => ruleOn?.(proposal));
-    const judged = proposals.filter((_, place) => ruled[place] === undefined);
+    const items = proposals.map((proposal, place) =>
+      ruled[place] === undefined ? application.describe(proposal) : null,
+    );
+    const judged = items.filter((item) => item !== null);
     // The models are asked first: signatures are checked while a child process runs them.
-    const opining =
-      judged.length === 0
-        ? NOTHING_JUDGED
-        : agent.opine(judged.map(application.describe), deadlineMs(), author, leftMs);
-    const problems = settled(proposals.map((proposal) => problemOf(proposal, author)));
+    const opining = judged.length === 0 ? NOTHING_JUDGED : agent.opine(judged, deadlineMs(), author, leftMs);
+    const problems = settled(
+      proposals.map((proposal, place) => (items[place] instanceof CheckedRecord ? null : problemOf(proposal, author))),
+    );
     const [said, known] = await Promise.all([opining, problems]);
     if (said === null) return;
     this.#scored += proposals.length;
