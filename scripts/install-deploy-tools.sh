@@ -4,7 +4,7 @@
 # It needs Debian 12, cargo and micromamba. It needs root only if a Debian package is missing.
 set -euo pipefail
 
-PROGRAMS=(kryoptic softhsm)
+PROGRAMS=(kryoptic softhsm openssl)
 KRYOPTIC_VERSION=1.5.4
 
 [ $# -ge 1 ] || { echo "usage: $0 FOLDER [PROGRAM...]; the programs are: ${PROGRAMS[*]}" >&2; exit 2; }
@@ -52,6 +52,10 @@ install_softhsm() {
   debian softhsm2
   mkdir -p "$folder/lib"
   ln -sf /usr/lib/softhsm/libsofthsm2.so "$folder/lib/"
+}
+
+install_openssl() {
+  debian openssl
 }
 
 [ $# -gt 0 ] || set -- "${PROGRAMS[@]}"

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { openModel } from '../src/agent/model-file.ts';
-import { passwordFrom, seedOf } from '../src/cli/own/password.ts';
+import { keysOfHome, passwordFrom } from '../src/cli/own/password.ts';
 import { givenSettings } from '../src/cli/own/settings.ts';
 import { approvals } from '../src/library/approvals.ts';
 import { parseSettings } from '../src/library/settings.ts';
@@ -71,5 +71,5 @@ test('a keystore whose password begins with a byte order mark opens with the fil
   mkdirSync(home, { mode: 0o700 });
   const seed = new Uint8Array(32).fill(7);
   await initKeys(home, seed, '\uFEFFexample password');
-  expect(await seedOf(home, join(folder, 'password'))).toEqual(seed);
+  expect(await keysOfHome(home, join(folder, 'password'))).toEqual({ seed });
 });

@@ -10,7 +10,7 @@ export class UsageError<Code extends string = string> extends PqError<Code> {}
 
 /** Codes of errors from other folders that the command line, or a file named there, has caused. */
 const USAGE_CODES =
-  /^(?:USAGE|API|CONFIG|GENESIS|RECORD|FILE|NODE_(?:PORT|PEER|INDEX|OTHER_CHAIN)|DEVNET|MODEL|ONNX|HOME|KEYSTORE|ENDPOINT|QZMQ_(?:PORT|BAD_ADDRESS|OTHER_NETWORK|MEMBERS_ONLY)|STORE_(?:LOCKED|MISSING|FORMAT|RANGE))(?:_|$)/;
+  /^(?:USAGE|API|CONFIG|GENESIS|RECORD|FILE|NODE_(?:PORT|PEER|INDEX|OTHER_CHAIN)|DEVNET|MODEL|ONNX|HOME|KEYSTORE|ENDPOINT|PKCS11_(?:PIN|URI|MODULE|NO_ML_DSA|KEY)|SIGNER_(?:ADDRESS|TLS|PLUGIN|RECORD|OTHER_KEY|KEY_(?:USED|EXISTS))|QZMQ_(?:PORT|BAD_ADDRESS|OTHER_NETWORK|MEMBERS_ONLY)|STORE_(?:LOCKED|MISSING|FORMAT|RANGE))(?:_|$)/;
 
 const SYSTEM_HINTS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'the port is in use: choose another one, or stop what listens there',

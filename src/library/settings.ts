@@ -8,7 +8,7 @@ import { parseThresholdsByKind } from '../agent/thresholds.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { requireLoopback } from '../node/devnet.ts';
 import { DEFAULT_HISTORY, type HistoryOptions } from '../node/history/history.ts';
-import { SIGNERS } from '../node/signer.ts';
+import { signerSetting } from '../node/signer.ts';
 import { requireEndpoint } from '../qzmq/endpoint.ts';
 import * as read from './setting-values.ts';
 
@@ -126,9 +126,14 @@ export const SETTINGS = {
 
   passwordFile: { what: 'file with the password of the keystore', example: '/run/secrets/keystore', read: read.text },
   signer: {
-    what: 'how signatures are made: openssl for real keys, wasm is faster (docs/security.md)',
+    what: 'maker of signatures: openssl, the faster wasm (docs/security.md), or pq signer at unix:PATH or tls:HOST:PORT (docs/deploy.md)',
     example: 'openssl',
-    read: read.oneOf(SIGNERS, 'CONFIG_SIGNER'),
+    read: read.scalar('one text', signerSetting, 'CONFIG_SIGNER'),
+  },
+  signerTls: {
+    what: 'folder with tls.crt, tls.key and ca.crt, for a signer at tls:HOST:PORT',
+    example: 'signer-tls',
+    read: read.text,
   },
 
   retain: {

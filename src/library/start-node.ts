@@ -1,11 +1,12 @@
 import { existsSync, rmSync } from 'node:fs';
 import { toHex } from '../bytes.ts';
+import type { StoredKeys } from '../crypto/identity.ts';
 import { PqError } from '../errors.ts';
 import { devnetGenesis, devnetIdentity, devnetSeed, withOpenMs } from '../node/devnet.ts';
 import { openMsFor } from '../node/drive/time-limit.ts';
-import { homePaths, readGenesis, readSeed } from '../node/home.ts';
+import { homePaths, readGenesis, readHomeKeys } from '../node/home.ts';
 import { type Log, stderrLog } from '../node/log.ts';
-import type { SignerName } from '../node/signer.ts';
+import type { SignerSetting } from '../node/signer.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import type { Agent } from './agent.ts';
 import type { OwnNode } from './decisions.ts';
@@ -54,8 +55,11 @@ export interface StartNodeOptions extends Omit<SettingOptions, 'api'> {
   readonly password?: string;
   /** The validator's master seed, 32 bytes, in place of a keystore. */
   readonly seed?: Uint8Array;
-  /** The implementation that makes signatures. `openssl` is for real validators; `wasm` is faster, for keys that are no secret. */
-  readonly signer?: SignerName;
+  /**
+   * The maker of signatures. `openssl` is for real validators; `wasm` is faster, for keys that are no secret. A home that was made with
+   * `pq init --signer` needs the address of its signer, which must be running.
+   */
+  readonly signer?: SignerSetting;
   /** HOST:PORT of other validators; one is enough to find the rest. */
   readonly peers?: readonly string[];
   /** HOST:PORT at which other validators reach this one. Default: a free port of 127.0.0.1. */
@@ -73,7 +77,7 @@ export interface StartNodeOptions extends Omit<SettingOptions, 'api'> {
  * starts, and a failure leaves nothing running.
  *
  * Throws `NODE_VERSION`, `AGENT_MISSING`, `AGENT_IN_USE`, `QZMQ_BAD_ADDRESS`, `DEVNET_LOOPBACK`, `GENESIS_…`, `HOME_MISSING`, `KEYSTORE_…`, `NODE_NO_KEY`,
- * `NODE_NOT_A_VALIDATOR`, `NODE_OTHER_CHAIN`, `CONFIG_…`, `API_…`, and the codes of the store and the transport.
+ * `NODE_NOT_A_VALIDATOR`, `NODE_OTHER_CHAIN`, `CONFIG_…`, `SIGNER_…`, `API_…`, and the codes of the store and the transport.
  *
  * @example
  * const node = await startNode({ agent });
@@ -108,7 +112,7 @@ export async function startLocalNode(options: StartNodeOptions): Promise<LocalNo
     const isAlone = isTrial(genesis);
     const validator = await startValidator({
       ...{ home, genesis, agent, log },
-      seed: isAlone ? devnetSeed(0) : await seedOf(home, options),
+      ...(isAlone ? { seed: devnetSeed(0) } : await keysOf(home, options)),
       settings: { ...(isAlone && { signer: 'wasm' }), ...settings },
       apiToken: typeof options.api === 'object' ? options.api.token : undefined,
     });
@@ -163,10 +167,10 @@ function isTrial({ validators }: Genesis): boolean {
   return validators.length === 1 && validators[0]!.publicKey === toHex(devnetIdentity(0).signing.publicKey);
 }
 
-function seedOf(home: string, { seed, password, passwordFile }: StartNodeOptions): Uint8Array | Promise<Uint8Array> {
-  if (seed !== undefined) return seed;
-  if (password !== undefined) return readSeed(home, password);
-  if (passwordFile !== undefined) return unlockWith(passwordFile, (text) => readSeed(home, text));
+function keysOf(home: string, { seed, password, passwordFile }: StartNodeOptions): StoredKeys | Promise<StoredKeys> {
+  if (seed !== undefined) return { seed };
+  if (password !== undefined) return readHomeKeys(home, password);
+  if (passwordFile !== undefined) return unlockWith(passwordFile, (text) => readHomeKeys(home, text));
   throw new PqError('NODE_NO_KEY', `Give the password of the keystore in ${home}, or the validator's seed.`, { home });
 }
 

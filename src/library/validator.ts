@@ -4,13 +4,14 @@ import { basename } from 'node:path';
 import { Desk } from '../api/desk.ts';
 import { type Api, openApi } from '../api/server.ts';
 import { toHex } from '../bytes.ts';
+import type { StoredKeys } from '../crypto/identity.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { closeInOrder } from '../node/close-in-order.ts';
 import { isDevnetSeed } from '../node/devnet.ts';
 import { enterNetwork, homePaths, initHome } from '../node/home.ts';
 import type { Log } from '../node/log.ts';
 import { type Node, type NodeOptions, startNode } from '../node/node.ts';
-import { openIdentity } from '../node/signer.ts';
+import { openIdentity, waitForSigner } from '../node/signer.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { requireEndpoint } from '../qzmq/endpoint.ts';
 import { decodeText } from '../text.ts';
@@ -20,11 +21,11 @@ import { historyOf, picked, requireLoopbackSettings, type Settings } from './set
 
 const FREE_LOOPBACK_PORT = { host: '127.0.0.1', port: 0 } as const;
 
-export interface ValidatorConfig {
+export interface ValidatorConfig extends StoredKeys {
   readonly home: string;
   readonly genesis: Genesis;
-  /** The master seed, 32 bytes. */
-  readonly seed: Uint8Array;
+  /** If `pq signer` does not answer, the start waits for it instead of failing. */
+  readonly waitsForSigner?: boolean;
   readonly settings: Settings;
   /** Gets the models of the settings. The validator closes it when it stops, or does not start. */
   readonly agent: Agent;
@@ -47,7 +48,7 @@ export interface Validator {
 
 /** Opens API, models, keys, home and node. A failure leaves nothing running. */
 export async function startValidator(config: ValidatorConfig): Promise<Validator> {
-  const { home, genesis, seed, settings, agent, log } = config;
+  const { home, genesis, seed, signerKey, settings, agent, log } = config;
   /** Everything that was opened, newest first. */
   const closers: (() => Promise<void> | void)[] = [() => agent.close()];
   const close = () =>
@@ -61,8 +62,9 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     const api = await openApiOf(config);
     closers.unshift(() => api?.close());
     await prepareAgent(config);
-    const identity = openIdentity(seed, settings.signer ?? 'openssl', log);
+    const identity = openIdentity({ seed, signerKey }, settings.signer, log, settings.signerTls);
     closers.unshift(() => identity.signing.close?.());
+    await (config.waitsForSigner === true ? waitForSigner(identity.signing, log) : identity.signing.check?.());
     const publicKey = toHex(identity.signing.publicKey);
     const joining = settings.joining === true && !genesis.validators.some((member) => member.publicKey === publicKey);
     if (isDevelopment(config) && !existsSync(homePaths(home).genesis)) await initHome(home, { genesis, seed, joining });

@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toHex } from '../bytes.ts';
-import { identityFromSeed } from '../crypto/identity.ts';
+import { identityFromSeed, type StoredKeys } from '../crypto/identity.ts';
 import { PqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { chainIdOf, type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
-import { readKeystore, writeKeystore } from '../store/keystore.ts';
+import { readKeys, writeKeystore } from '../store/keystore.ts';
 import { createSignedRecord } from '../store/signed-record.ts';
 import { decodeText } from '../text.ts';
 
@@ -118,8 +118,13 @@ export async function readGenesis(home: string): Promise<Genesis> {
 }
 
 /** The master seed in the keystore of a home. Throws the codes of the keystore. */
-export function readSeed(home: string, password: string): Promise<Uint8Array> {
-  return readKeystore(homePaths(home).keystore, password);
+export async function readSeed(home: string, password: string): Promise<Uint8Array> {
+  return (await readHomeKeys(home, password)).seed;
+}
+
+/** The keys in the keystore of a home. Throws the codes of the keystore. */
+export function readHomeKeys(home: string, password: string): Promise<StoredKeys> {
+  return readKeys(homePaths(home).keystore, password);
 }
 
 function parseJson(bytes: Uint8Array, path: string): unknown {

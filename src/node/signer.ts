@@ -1,4 +1,5 @@
 /** Which implementation makes a validator's signatures: the operator decides. docs/security.md compares them. */
+import { setTimeout as delay } from 'node:timers/promises';
 import { type Identity, identityFromSeed, type Signer, type StoredKeys } from '../crypto/identity.ts';
 import { kernelKeyPair } from '../crypto/kernel-signer.ts';
 import { mlDsa } from '../crypto/mldsa.ts';
@@ -7,6 +8,9 @@ import { loadSigner } from '../kernels/load.ts';
 import { type SignerAddress, signerAddress } from '../signer/address.ts';
 import { remoteSigner } from '../signer/remote-signer.ts';
 import { type Log, type LogLine, stderrLog } from './log.ts';
+
+const TRY_AGAIN_MS = 500;
+const TRIES_PER_LOG_LINE = 60;
 
 /** `openssl`: for real validators. `wasm`: faster; for keys that are no secret, as those of development networks. */
 export const SIGNERS = ['openssl', 'wasm'] as const;
@@ -69,6 +73,19 @@ export function openIdentity(
   }
   const open = signer === 'wasm' ? wasmSigner : opensslSigner;
   return identityFromSeed(seed, (derived) => open(derived, log));
+}
+
+/** Resolves when a signer in another process can sign. Rejects if it has another key. */
+export async function waitForSigner(signer: Signer, log: Log): Promise<void> {
+  for (let tries = 0; ; tries++) {
+    try {
+      return await signer.check?.();
+    } catch (error) {
+      if (!isPqError(error, 'SIGNER_UNREACHABLE') && !isPqError(error, 'SIGNER_BUSY')) throw error;
+      if (tries % TRIES_PER_LOG_LINE === 0) log({ level: 'warn', code: error.code, message: error.message });
+    }
+    await delay(TRY_AGAIN_MS);
+  }
 }
 
 function opensslSigner(seed: Uint8Array, log: Log): Signer {

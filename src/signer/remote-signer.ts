@@ -1,6 +1,7 @@
 /** The validator's side of `pq signer`. */
 import * as http from 'node:http';
 import * as https from 'node:https';
+import { equalBytes } from '../bytes.ts';
 import type { Signer } from '../crypto/identity.ts';
 import { ML_DSA_PUBLIC_KEY_BYTES, ML_DSA_SIGNATURE_BYTES, signingContext } from '../crypto/mldsa.ts';
 import { PqError } from '../errors.ts';
@@ -44,11 +45,19 @@ export function remoteSigner(address: SignerAddress, tls: string | undefined, pu
   };
 }
 
-/** Asks a signer for its public key. Throws `SIGNER_KEY_USED` if the key has signed a header, and the codes of {@link remoteSigner}. */
-export async function unusedKeyOf(address: SignerAddress, tls: string | undefined): Promise<Uint8Array> {
+/**
+ * Asks a signer for its public key. Throws `SIGNER_KEY_USED` if the key has signed a header or is among `usedKeys`, and the codes of
+ * {@link remoteSigner}.
+ */
+export async function unusedKeyOf(
+  address: SignerAddress,
+  tls: string | undefined,
+  usedKeys: readonly Uint8Array[] = [],
+): Promise<Uint8Array> {
   const { call, close } = connect(address, tls, {});
   const answer = await call('key', NOTHING, 1 + ML_DSA_PUBLIC_KEY_BYTES).finally(close);
-  if (answer[0] === 0) return answer.slice(1);
+  const key = answer.slice(1);
+  if (answer[0] === 0 && !usedKeys.some((used) => equalBytes(used, key))) return key;
   const message = `The key at ${address} belongs to a validator already. Make another signer with pq signer init.`;
   throw new PqError('SIGNER_KEY_USED', message, { address });
 }

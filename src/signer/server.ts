@@ -53,7 +53,10 @@ export async function serve(
     },
   );
   if ('path' in place) await removeStaleSocket(place.path);
-  await once(server.listen(place), 'listening');
+  await once(server.listen(place), 'listening').catch((cause: NodeJS.ErrnoException) => {
+    const message = `Cannot listen at ${listen} (${cause.code}). The address must be free, and the folder of a socket must exist and be writable.`;
+    throw new PqError('SIGNER_ADDRESS', message, { address: listen }, cause);
+  });
   if ('path' in place) chmodSync(place.path, 0o660);
   return async () => {
     server.close();

@@ -110,7 +110,7 @@ test('a signer does not start twice, with another key, or without its record', a
   const open = (source: object = PLUGIN) => codeOf(openSigner(home, async () => source as never));
   await signer.signHeader(headerOf(1).preimage);
   expect(await open()).toBe('STORE_LOCKED');
-  expect(await codeOf(serve(guard, { listen: address, onFailure: () => undefined }))).toBe('EADDRINUSE');
+  expect(await codeOf(serve(guard, { listen: address, onFailure: () => undefined }))).toBe('SIGNER_ADDRESS');
   expect(statSync(join(home, 'socket')).mode & 0o777).toBe(0o660);
   await stop();
   expect(await open({ seed: MESSAGE })).toBe('SIGNER_OTHER_KEY');

@@ -5,13 +5,14 @@ import type { Command } from 'commander';
 import { toHex } from '../../bytes.ts';
 import type { Client } from '../../client/client.ts';
 import { RefusedError } from '../../client/followed-proposal.ts';
-import { type Identity, identityFromSeed } from '../../crypto/identity.ts';
+import type { Identity } from '../../crypto/identity.ts';
 import { verify } from '../../crypto/verify.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { approvalLine } from '../../library/approvals.ts';
 import { devnetIdentity, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { checkUpgrade, consentTo, describeUpgrade } from '../../node/drive/upgrades.ts';
+import { openIdentity } from '../../node/signer.ts';
 import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { PARAMETER_NAMES } from '../../protocol/committee/genesis.ts';
@@ -31,7 +32,7 @@ import { committeesAlong, followEpochs } from '../epochs.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { collect, integer } from '../options.ts';
 import { entryOfHome } from '../own/entry.ts';
-import { seedOf } from '../own/password.ts';
+import { keysOfHome, settingsOfHome } from '../own/password.ts';
 import { addNodeChoice, type NodeChoice, reach, sameNode } from '../reach.ts';
 import { bytes, confidence } from '../ui/format.ts';
 import { fittingTable } from '../ui/table.ts';
@@ -336,7 +337,8 @@ async function newcomer({
 }: ConsentOptions): Promise<{ readonly identity: Identity; readonly name: string }> {
   if (home !== undefined) {
     const { name } = await entryOfHome(home);
-    return { identity: identityFromSeed(await seedOf(home)), name };
+    const { signer, signerTls } = settingsOfHome(home);
+    return { identity: openIdentity(await keysOfHome(home), signer, () => undefined, signerTls), name };
   }
   if (node !== undefined) return { identity: devnetIdentity(node - 1), name: `node-${node}` };
   throw new UsageError('USAGE_NEWCOMER', 'Say whose keys: --home FOLDER, or --node N on a development network.');

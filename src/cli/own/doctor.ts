@@ -1,16 +1,17 @@
 /** `pq doctor`: checks the home of a validator, and names the command that solves each problem. It changes nothing. */
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { createServer, type ListenOptions } from 'node:net';
 import type { Command } from 'commander';
 import { fromHex } from '../../bytes.ts';
-import { type Identity, identityFromSeed, nodeIdOf } from '../../crypto/identity.ts';
+import { type Identity, MASTER_SEED_BYTES, nodeIdOf, type StoredKeys } from '../../crypto/identity.ts';
+import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { parseSettings, type Settings } from '../../library/settings.ts';
-import { homePaths, readGenesis, readSeed } from '../../node/home.ts';
+import { homePaths, readGenesis, readHomeKeys } from '../../node/home.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
 import type { NodeMember } from '../../node/node.ts';
-import { type SignerName, signerFallback } from '../../node/signer.ts';
+import { isSignerAddress, openIdentity, type SignerName, signerFallback } from '../../node/signer.ts';
 import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
 import { requireEndpoint } from '../../qzmq/endpoint.ts';
 import { type Greeted, greet } from '../../qzmq/greet.ts';
@@ -80,12 +81,22 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     settings = settingsOf();
     return null;
   });
-  const { passwordFile, models = [], signer = 'openssl' } = settings;
-  findings.push(examineSigner(signer));
+  const { passwordFile, models = [], signer = 'openssl', signerTls } = settings;
+  const open = (keys: StoredKeys): Identity => openIdentity(keys, signer, () => undefined, signerTls);
+  await add('signer', async () => {
+    // The signer's public key is not encrypted, so this check needs no password.
+    const { signerKey } = parseKeystore(readFileSync(paths.keystore, 'utf8'), paths.keystore);
+    const seed = new Uint8Array(MASTER_SEED_BYTES);
+    await open({ seed, signerKey: signerKey === undefined ? undefined : fromHex(signerKey) }).signing.check?.();
+    return null;
+  });
+  const canSign = findings.at(-1)!.mend === null;
+  if (canSign && !isSignerAddress(signer)) findings.splice(-1, 1, examineSigner(signer));
   let identity: Identity | undefined;
   if (passwordFile !== undefined || process.env.PQ_PASSWORD !== undefined) {
     await add('password', async () => {
-      identity = identityFromSeed(await unlock(passwordFile, (password) => readSeed(home, password)));
+      const keys = await unlock(passwordFile, (password) => readHomeKeys(home, password));
+      if (canSign) identity = open(keys);
       return null;
     });
   }
@@ -174,7 +185,8 @@ async function examineNetwork(
   const members: readonly NodeMember[] = notedMembers(home) ?? validators;
   const others = members.filter((member) => member.publicKey !== publicKey && member.endpoint !== undefined);
   if (identity === undefined && others.length > 0) {
-    const mend = 'not checked, because a handshake needs the keys. Give --password-file, or the variable PQ_PASSWORD';
+    const mend =
+      'not checked, because a handshake needs the keys. Give --password-file or the variable PQ_PASSWORD, and a signer that works';
     findings.push({ about: 'clock', mend, isWarning: true });
   }
   const chainId = chainIdOf(loadKernels(), genesis);

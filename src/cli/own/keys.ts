@@ -3,11 +3,13 @@ import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { fromHex, toHex } from '../../bytes.ts';
-import { identityFromSeed } from '../../crypto/identity.ts';
+import { publicKeysOf } from '../../crypto/identity.ts';
 import { loadKernels } from '../../kernels/load.ts';
+import { picked } from '../../library/settings.ts';
 import { consentTo, shortKey } from '../../node/drive/upgrades.ts';
 import { homePaths } from '../../node/home.ts';
-import { readKeystore, writeKeystore } from '../../store/keystore.ts';
+import { isSignerAddress } from '../../node/signer.ts';
+import { readKeys, writeKeystore } from '../../store/keystore.ts';
 import { withNode } from '../commands/committee.ts';
 import { authorNamed } from '../commands/committee-changes.ts';
 import { EXIT, UsageError } from '../exit.ts';
@@ -16,8 +18,8 @@ import { addNodeChoice, type NodeChoice, sameNode } from '../reach.ts';
 import { shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { entryOfHome } from './entry.ts';
-import { makeHome } from './init.ts';
-import { passwordFileOf, passwordFrom, seedOf, unlock } from './password.ts';
+import { addSignerOptions, makeHome, type SignerOptions } from './init.ts';
+import { keysOfHome, passwordFrom, settingsOfHome, unlock } from './password.ts';
 import { configTemplate } from './settings.ts';
 
 const PASSWORD = ['--password-file <file>', 'file with the password; default: PQ_PASSWORD, or you type it'] as const;
@@ -27,7 +29,7 @@ interface HomeOptions {
   readonly passwordFile?: string;
 }
 
-interface RotateOptions extends NodeChoice {
+interface RotateOptions extends NodeChoice, SignerOptions {
   readonly home: string;
   readonly to: string;
   readonly passwordFile?: string;
@@ -55,7 +57,7 @@ export function addKeysCommand(program: Command): void {
     .argument('<file>', 'file from pq keys export, or a copy of keystore.json')
     .option(...PASSWORD)
     .action(importKeys);
-  addNodeChoice(keys.command('rotate'))
+  addSignerOptions(addNodeChoice(keys.command('rotate')))
     .description('make a home with new keys for the place of a validator. The members must agree to them')
     .requiredOption('--to <folder>', 'home to make')
     .option(...PASSWORD)
@@ -72,10 +74,11 @@ async function show({ home, json }: HomeOptions & { readonly json?: boolean }): 
 
 async function exportKeys({ home, out, passwordFile, newPasswordFile }: HomeOptions & ExportOptions): Promise<void> {
   if (existsSync(out)) throw new UsageError('FILE_EXISTS', `${out} exists: choose another name.`, { file: out });
-  const seed = await seedOf(home, passwordFile);
+  const { seed, signerKey } = await keysOfHome(home, passwordFile);
   const wanted = { isNew: true, variable: 'PQ_NEW_PASSWORD', question: 'Password for the new file' };
-  await writeKeystore(out, seed, await passwordFrom(newPasswordFile, wanted));
-  new Terminal(process.stdout, process.env).line(`${out} has the keys, encrypted with its own password.`);
+  await writeKeystore(out, seed, await passwordFrom(newPasswordFile, wanted), { signerKey });
+  const except = signerKey === undefined ? '' : ' The signing key stays in its signer.';
+  new Terminal(process.stdout, process.env).line(`${out} has the keys, encrypted with its own password.${except}`);
 }
 
 interface ExportOptions {
@@ -86,14 +89,14 @@ interface ExportOptions {
 /** Accepts only the keys that the home had. Others would sign without a record of what they signed last. */
 async function importKeys(file: string, { home, passwordFile }: HomeOptions): Promise<void> {
   const { name, publicKey } = await entryOfHome(home);
-  const open = async (password: string) => ({ password, seed: await readKeystore(file, password) });
-  const { password, seed } = await unlock(passwordFile, open, { question: `Password of ${file}` });
-  if (toHex(identityFromSeed(seed).signing.publicKey) !== publicKey) {
+  const open = async (password: string) => ({ password, keys: await readKeys(file, password) });
+  const { password, keys } = await unlock(passwordFile, open, { question: `Password of ${file}` });
+  if (toHex(publicKeysOf(keys).publicKey) !== publicKey) {
     const message = `${file} has other keys than ${name} in ${home}: name its own home, or give the validator new keys with pq keys rotate.`;
     throw new UsageError('KEYSTORE_OTHER', message, { file, home });
   }
   const { keystore } = homePaths(home);
-  await writeKeystore(keystore, seed, password, { overwrite: true });
+  await writeKeystore(keystore, keys.seed, password, { overwrite: true, signerKey: keys.signerKey });
   new Terminal(process.stdout, process.env).line(`${keystore} has the keys of ${file}, and its password.`);
 }
 
@@ -106,16 +109,23 @@ async function rotate(options: RotateOptions): Promise<void> {
     throw new UsageError('USAGE_HOME', message);
   }
   const { name, endpoint, stake } = await entryOfHome(home);
+  const settings = settingsOfHome(home);
+  if (isSignerAddress(settings.signer) && options.signer === undefined) {
+    const message = `The key of ${name} is in a signer. Name a new signer with --signer, or give --signer openssl for a key in the keystore.`;
+    throw new UsageError('USAGE_SIGNER', message);
+  }
   process.exitCode = await withNode(options, async ({ committee }) => {
     const author = authorNamed(committee, name);
     const old = homePaths(home).config;
     // The new home has the same settings, so it finds its password in the same file.
-    const passwordFile = options.passwordFile ?? passwordFileOf(home);
+    const passwordFile = options.passwordFile ?? settings.passwordFile;
     const config = existsSync(old) ? readTextSync(old) : configTemplate();
-    const seed = await makeHome(to, { name, stake, endpoint }, { passwordFile, config });
+    const usedKeys = committee.validators.map(({ publicKey }) => publicKey);
+    const signer = { ...picked(settings, 'signerTls'), ...picked(options, 'signer', 'signerTls') };
+    const identity = await makeHome(to, { name, stake, endpoint }, { ...signer, passwordFile, config, usedKeys });
     copyFileSync(genesis, homePaths(to).genesis);
     const consent = join(to, 'consent.json');
-    const signed = await consentTo(loadKernels(), committee, identityFromSeed(seed), { author });
+    const signed = await consentTo(loadKernels(), committee, identity, { author });
     writeFileSync(consent, `${JSON.stringify(signed, null, 2)}\n`);
     const terminal = new Terminal(process.stdout, process.env);
     terminal.line(

@@ -1,8 +1,9 @@
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
+import type { StoredKeys } from '../../crypto/identity.ts';
 import { passwordsIn, unlockWith } from '../../library/password-file.ts';
-import { parseSettings } from '../../library/settings.ts';
-import { readSeed } from '../../node/home.ts';
+import { parseSettings, type Settings } from '../../library/settings.ts';
+import { readHomeKeys } from '../../node/home.ts';
 import { UsageError } from '../exit.ts';
 import { givenSettings } from './settings.ts';
 
@@ -17,9 +18,9 @@ interface Wanted {
   readonly question?: string;
 }
 
-/** The master seed of a home, whose password comes from `passwordFile`, the settings of the home, PQ_PASSWORD, or a person. */
-export async function seedOf(home: string, passwordFile?: string): Promise<Uint8Array> {
-  return unlock(passwordFile ?? passwordFileOf(home), (password) => readSeed(home, password));
+/** The keys of a home, whose password comes from `passwordFile`, the settings of the home, PQ_PASSWORD, or a person. */
+export async function keysOfHome(home: string, passwordFile?: string): Promise<StoredKeys> {
+  return unlock(passwordFile ?? settingsOfHome(home).passwordFile, (password) => readHomeKeys(home, password));
 }
 
 /** Calls `open` with the password of an existing keystore, which comes from where {@link passwordFrom} takes it. */
@@ -31,9 +32,9 @@ export async function unlock<Opened>(
   return file === undefined ? open(await passwordFrom(file, wanted)) : unlockWith(file, open);
 }
 
-/** The file with the password that the settings of a home name. */
-export function passwordFileOf(home: string): string | undefined {
-  return parseSettings(givenSettings(home, {}, process.env)).passwordFile;
+/** The settings in the variables and in `config.yaml` of a home. */
+export function settingsOfHome(home: string): Settings {
+  return parseSettings(givenSettings(home, {}, process.env));
 }
 
 /**

@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { parse, YAMLParseError } from 'yaml';
+import { oneOf } from '../../library/setting-values.ts';
 import {
   type Given,
   hintFor,
@@ -14,6 +15,7 @@ import {
   type SettingName,
 } from '../../library/settings.ts';
 import { homePaths } from '../../node/home.ts';
+import { SIGNERS } from '../../node/signer.ts';
 import { UsageError } from '../exit.ts';
 import { readTextSync } from '../files.ts';
 import { addSpelling, collect } from '../options.ts';
@@ -35,10 +37,16 @@ export function addSettings(command: Command): Command {
   return command;
 }
 
+/** The keys of a development network are never in `pq signer`. */
+const DEVNET_SIGNER = {
+  what: 'how signatures are made: openssl for real keys, wasm is faster (docs/security.md)',
+  read: oneOf(SIGNERS, 'CONFIG_SIGNER'),
+};
+
 /** Adds the flags of single settings, parsed at once, to a command that passes them on to its nodes. */
 export function addNodeFlags(command: Command, ...names: readonly SettingName[]): Command {
   for (const name of names) {
-    const { what, read }: Setting = SETTINGS[name];
+    const { what, read }: Pick<Setting, 'what' | 'read'> = name === 'signer' ? DEVNET_SIGNER : SETTINGS[name];
     command.option(`${flagOf(name)} <value>`, what, (text) => read(text, flagOf(name)));
   }
   return command;

@@ -5,7 +5,7 @@ import { loadKernels } from '../../kernels/load.ts';
 import { Agent } from '../../library/agent.ts';
 import { parseSettings } from '../../library/settings.ts';
 import { startValidator } from '../../library/validator.ts';
-import { readGenesis as genesisOfHome, homePaths, readSeed } from '../../node/home.ts';
+import { readGenesis as genesisOfHome, homePaths, readHomeKeys } from '../../node/home.ts';
 import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
 import { formatEndpoint } from '../../qzmq/endpoint.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
@@ -45,7 +45,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
   }
   const genesis = await genesisFor(options);
   const log = operatorLog(new Terminal(process.stdout, process.env), process.stdout.isTTY === true);
-  const seed = await unlock(settings.passwordFile, (password) => readSeed(home, password));
+  const keys = await unlock(settings.passwordFile, (password) => readHomeKeys(home, password));
   const { name, endpoint } = await entryOfHome(home);
   const listen = formatEndpoint(await listenAddress(settings.listen, endpoint));
   const agent = new Agent();
@@ -59,7 +59,8 @@ async function start(options: StartOptions): Promise<ExitCode> {
   const validator = await startValidator({
     home,
     genesis,
-    seed,
+    ...keys,
+    waitsForSigner: true,
     agent,
     log,
     settings: { ...defaults, ...settings, listen },
