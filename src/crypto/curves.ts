@@ -9,6 +9,7 @@ import {
   verify,
 } from 'node:crypto';
 import { PqError } from '../errors.ts';
+import { viewOf } from './bytes.ts';
 import { importRaw, KeyCache } from './key-cache.ts';
 
 export const CURVE_KEY_BYTES = 32;
@@ -41,7 +42,10 @@ function privateKey(seed: Uint8Array, curve: 'ed25519' | 'x25519'): KeyObject {
   if (seed.length !== CURVE_KEY_BYTES) {
     throw new PqError('CRYPTO_SEED_SIZE', 'pass a seed of 32 bytes', { length: seed.length });
   }
-  return createPrivateKey({ key: Buffer.concat([PKCS8_PREFIX[curve], seed]), format: 'der', type: 'pkcs8' });
+  const der = Buffer.concat([PKCS8_PREFIX[curve], seed]);
+  const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
+  der.fill(0);
+  return key;
 }
 
 function rawPublic(key: KeyObject): Uint8Array {
@@ -82,7 +86,7 @@ function agree(key: KeyObject, peer: Uint8Array): Uint8Array | undefined {
   if (publicKey === undefined) return undefined;
   try {
     const secret = diffieHellman({ privateKey: key, publicKey });
-    return secret.every((byte) => byte === 0) ? undefined : new Uint8Array(secret);
+    return secret.every((byte) => byte === 0) ? undefined : viewOf(secret);
   } catch {
     // OpenSSL refuses an all-zero result itself; the check above does not rely on that.
     return undefined;

@@ -2,6 +2,7 @@
 import * as crypto from 'node:crypto';
 import { ml_kem768 } from '@noble/post-quantum/ml-kem.js';
 import { PqError } from '../errors.ts';
+import { viewOf } from './bytes.ts';
 
 /** FIPS 203, table 3. */
 export const ML_KEM_PUBLIC_KEY_BYTES = 1184;
@@ -43,7 +44,11 @@ export const nativeMlKem: MlKem = {
   name: 'native',
   keyPair(seed) {
     checkSeed(seed);
-    const key = crypto.createPrivateKey({ key: Buffer.from(seed), format: 'raw-seed', asymmetricKeyType: ALGORITHM });
+    const key = crypto.createPrivateKey({
+      key: Buffer.from(seed.buffer, seed.byteOffset, seed.length),
+      format: 'raw-seed',
+      asymmetricKeyType: ALGORITHM,
+    });
     const publicKey = new Uint8Array(crypto.createPublicKey(key).export({ format: 'raw-public' }));
     return {
       publicKey,
@@ -51,7 +56,7 @@ export const nativeMlKem: MlKem = {
         new Promise((resolve) => {
           if (ciphertext.length !== ML_KEM_CIPHERTEXT_BYTES) return resolve(undefined);
           crypto.decapsulate(key, ciphertext, (error, secret) => {
-            resolve(error === null ? new Uint8Array(secret) : undefined);
+            resolve(error === null ? viewOf(secret) : undefined);
           });
         }),
     };
@@ -62,7 +67,7 @@ export const nativeMlKem: MlKem = {
       if (key === undefined) return resolve(undefined);
       crypto.encapsulate(key, (error, result) => {
         if (error !== null) resolve(undefined);
-        else resolve({ ciphertext: new Uint8Array(result.ciphertext), secret: new Uint8Array(result.sharedKey) });
+        else resolve({ ciphertext: new Uint8Array(result.ciphertext), secret: viewOf(result.sharedKey) });
       });
     }),
 };

@@ -50,7 +50,7 @@ export const CONNECTIONS_SHARE = 0.5;
 export const LISTEN_BACKLOG = 512;
 /** A connection without a session is ended after this time. A handshake has {@link HANDSHAKE_TIMEOUT_MS}. */
 export const STRANGER_MS = 6_000;
-/** Bytes that wait for the operating system on one connection. Above this limit, `send` returns `full`. */
+/** Bytes that wait for the operating system on one connection. Above this limit, the connection is full. */
 export const WRITE_BYTES_MAX = 256 * 1024;
 
 /** One message from or to a client. */
@@ -78,9 +78,18 @@ export const KEY_RECORDS_MAX = 2 ** 20;
 export const KEY_BYTES_MAX = 2 ** 34;
 /** Fraction of a key limit at which a new handshake begins. The rest is for the data that is sent during that handshake. */
 export const RENEW_FRACTION = 0.75;
+/** A session is replaced at this age, so that a stolen key opens little of a recording. */
+export const KEY_AGE_MS = 120_000;
+/**
+ * Fraction of that age by which renewals are spread at random. The initiator begins up to this much earlier. The responder asks up to this
+ * much later, and so only if the initiator has not begun.
+ */
+export const KEY_AGE_JITTER = 0.125;
+/** A session that is overdue by this time is closed. The time allows many attempts, because handshakes are refused when there are too many. */
+export const KEY_OVERDUE_MS = 180_000;
 export const REPLAY_WINDOW_BITS = 2_048;
 
-/** The initiator sends a PING this long after the last record that it received … */
+/** The initiator sends a PING this long after the last record that it received, or sent … */
 export const KEEPALIVE_MS = 15_000;
 /** … and ends the session if no answer comes within this time. */
 export const KEEPALIVE_ANSWER_MS = 5_000;
@@ -88,6 +97,8 @@ export const KEEPALIVE_ANSWER_MS = 5_000;
 export const SILENT_SESSION_MS = 45_000;
 /** A replaced session still accepts records for this time, because some may be on their way. */
 export const LINGER_SESSION_MS = 5_000;
+/** The same for the responder of a renewal. It waits for the initiator's CLOSE, because it cannot know when its READY arrives. */
+export const LINGER_RESPONDER_MS = 30_000;
 
 /** Shortest time between two handshakes that a peer requests (RENEW). Each costs this side two signatures. */
 export const RENEW_INTERVAL_MS = 1_000;

@@ -35,6 +35,8 @@ export class Dial {
   #dialedMs = 0;
   /** The session made last on this connection. */
   #session: Session | undefined;
+  /** True if the last handshake has timed out. Its session is kept until the next one, because READY may wait behind other records. */
+  #isLate = false;
   #failures = 0;
   #retryAtMs = Number.NEGATIVE_INFINITY;
 
@@ -51,7 +53,7 @@ export class Dial {
 
   /** True from the first HELLO until READY or time-out. */
   get busy(): boolean {
-    return this.#initiator !== undefined || (this.#session !== undefined && !this.#session.confirmed);
+    return this.#initiator !== undefined || (this.#session !== undefined && !this.#session.confirmed && !this.#isLate);
   }
 
   onConnected(): void {
@@ -87,7 +89,7 @@ export class Dial {
     for (const hello of this.#initiator.hellos) this.#send(hello);
   }
 
-  /** As {@link begin}, to replace a session whose key is nearly used up. Does nothing during the back-off after a failure. */
+  /** As {@link begin}, to replace a session whose key is old or nearly used up. Does nothing during the back-off after a failure. */
   renew(): void {
     if (this.#environment.clock.monotonicMs() >= this.#retryAtMs) this.begin();
   }
@@ -107,14 +109,15 @@ export class Dial {
     if (step.kind === 'membersOnly') return this.#environment.onFailed(this, membersOnly(this.endpoint));
     this.#send(step.frame);
     if (step.kind !== 'authenticated') return;
-    this.#initiator = undefined;
+    this.#abandon();
+    this.#isLate = false;
     this.#session = this.#environment.open(step.established, this);
   }
 
   /** Ends a handshake that takes too long, and tries again. `wanted`: a session is needed here. */
   tick(nowMs: number, wanted: boolean): void {
     if (this.#session?.confirmed === true) this.#failures = 0;
-    if (this.busy && nowMs - this.#startedMs > HANDSHAKE_TIMEOUT_MS) return this.#fail(nowMs);
+    if (this.busy && nowMs - this.#startedMs > HANDSHAKE_TIMEOUT_MS) return this.#fail(nowMs, wanted);
     if (!wanted || this.busy || nowMs < this.#retryAtMs) return;
     if (this.#connection === undefined) this.#connect();
     else this.begin();
@@ -144,12 +147,10 @@ export class Dial {
    * Ends a failed handshake together with its connection, so that the next attempt begins afresh. The connection stays if the handshake was
    * to replace a session that still works.
    */
-  #fail(nowMs: number): void {
-    if (this.#session?.confirmed === true) this.#initiator = undefined;
-    else {
-      this.#abandon();
-      this.#hangUp();
-    }
+  #fail(nowMs: number, wanted: boolean): void {
+    this.#initiator = undefined;
+    this.#isLate = true;
+    if (wanted) this.close();
     const message =
       `nobody at ${this.endpoint} answered as a validator of this chain; check the address, ` +
       'that it runs the same genesis and protocol version, and that the clocks agree within two minutes';
@@ -178,7 +179,10 @@ export class Dial {
 
   #abandon(): void {
     this.#initiator = undefined;
-    if (this.#session !== undefined && !this.#session.confirmed) this.#environment.discard(this.#session);
+    if (this.#session?.confirmed === false) {
+      this.#session.erase();
+      this.#environment.discard(this.#session);
+    }
     this.#session = undefined;
   }
 

@@ -135,8 +135,8 @@ export class Hub implements Transport {
     return this.#changing;
   }
 
-  send(peer: number, bytes: Uint8Array, kind: MessageKind = 'consensus'): SendResult {
-    return this.#send(this.#seats.get(peer), bytes, kind, false);
+  send(peer: number, bytes: Uint8Array, kind: MessageKind = 'consensus', onSealed?: () => void): SendResult {
+    return this.#send(this.#seats.get(peer), bytes, kind, false, onSealed);
   }
 
   broadcast(bytes: Uint8Array, kind: MessageKind = 'consensus'): number {
@@ -145,10 +145,16 @@ export class Hub implements Transport {
     return queued;
   }
 
-  #send(seat: Seat | undefined, bytes: Uint8Array, kind: MessageKind, isUrgent: boolean): SendResult {
+  #send(
+    seat: Seat | undefined,
+    bytes: Uint8Array,
+    kind: MessageKind,
+    isUrgent: boolean,
+    onSealed?: () => void,
+  ): SendResult {
     checkSize(bytes, PEER_MESSAGE_BYTES_MAX);
     if (seat === undefined || !seat.link.up || (kind === 'consensus' && !seat.sameCommitteeId)) return 'gone';
-    return seat.link.outbox.push({ channel: KIND_CHANNEL[kind], bytes }, isUrgent);
+    return seat.link.outbox.push({ channel: KIND_CHANNEL[kind], bytes, onSealed }, isUrgent);
   }
 
   sendClient(client: number, bytes: Uint8Array): SendResult {

@@ -8,8 +8,9 @@ import { PqError } from '../errors.ts';
 import { FRAME_BYTES_MAX, LISTEN_BACKLOG, STRANGER_MS, type Standing } from './constants.ts';
 import { Crowd } from './crowd.ts';
 import { type Endpoint, formatEndpoint, hostOf, parseEndpoint, requireEndpoint } from './endpoint.ts';
+import { free } from './free.ts';
 import type { ConnectionId, SendResult, WireHandlers } from './wire/wire.ts';
-import { GREETING, readyOf, sendMessage, ZmtpReader } from './zmtp.ts';
+import { GREETING, isFull, pongOf, readyOf, sendMessage, ZmtpReader } from './zmtp.ts';
 
 /** The first message on a connection, one byte: the peer may begin its handshake. */
 export const WELCOME = Buffer.from([3]);
@@ -93,6 +94,11 @@ export class Listener {
     caller.timer = undefined;
   }
 
+  isFull(connection: ConnectionId): boolean {
+    const socket = this.#callers.get(connection)?.socket;
+    return socket !== undefined && isFull(socket);
+  }
+
   send(connection: ConnectionId, ...frame: Uint8Array[]): SendResult {
     const socket = this.#callers.get(connection)?.socket;
     return socket === undefined ? 'gone' : sendMessage(socket, frame);
@@ -128,9 +134,14 @@ export class Listener {
     const { first } = this.#strangers;
     if (this.#callers.size > this.#connectionsMax && first !== undefined) this.#end(first);
     if (socket.destroyed) return;
-    const reader = new ZmtpReader('CLIENT', {
-      onGreeting: () => socket.write(readyOf('SERVER')),
-      onReady: () => this.send(connection, WELCOME),
+    const reader = new ZmtpReader(['CLIENT', 'DEALER'], {
+      onReady: (type) => {
+        socket.write(readyOf(type === 'DEALER' ? 'ROUTER' : 'SERVER'));
+        this.send(connection, WELCOME);
+      },
+      onPing: (context) => {
+        if (!isFull(socket)) socket.write(pongOf(context));
+      },
       onMessage: (message) => {
         handlers.onFrame(connection, message);
         return !socket.destroyed;
@@ -138,6 +149,7 @@ export class Listener {
     });
     socket.on('data', (chunk: Buffer) => {
       if (!reader.read(chunk, caller.frameBytesMax)) this.#end(caller);
+      free(chunk);
     });
     socket.write(GREETING);
   }

@@ -66,7 +66,7 @@ export interface TransportOptions extends CommitteeChange {
   /** AEADs offered and accepted, most wanted first. */
   readonly suites?: readonly Suite[];
   readonly ephemerals?: Ephemerals;
-  readonly keyLimits?: KeyLimits;
+  readonly keyLimits?: Partial<KeyLimits>;
 }
 
 export interface Transport {
@@ -80,9 +80,10 @@ export interface Transport {
   connectAddress(endpoint: string): void;
   /**
    * Queues a message for a member. `full`: its queue has reached its limit, try again later. `gone`: there is no session, or only one that
-   * admits `sync`. Throws `QZMQ_MESSAGE_SIZE` above 2 MiB. Do not change the bytes afterwards.
+   * admits `sync`. Throws `QZMQ_MESSAGE_SIZE` above 2 MiB. Do not change the bytes afterwards. For a message of 4 KiB or more, `onSealed`
+   * is called when they are no longer needed, unless the session is lost before.
    */
-  send(peer: number, bytes: Uint8Array, kind?: MessageKind): SendResult;
+  send(peer: number, bytes: Uint8Array, kind?: MessageKind, onSealed?: () => void): SendResult;
   /**
    * Sends to every member that is up, as {@link send} does, without waiting for the end of this turn. Returns how many members queued the
    * message.
@@ -130,7 +131,7 @@ export async function createTransport(options: TransportOptions): Promise<Transp
     advertise: advertised(options, wire.address),
     handlers: options.handlers,
     clock: options.clock ?? systemClock,
-    keyLimits: options.keyLimits ?? KEY_LIMITS,
+    keyLimits: { ...KEY_LIMITS, ...options.keyLimits },
   });
   await hub.start();
   return hub;

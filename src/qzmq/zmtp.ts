@@ -1,13 +1,15 @@
 /**
- * The part of ZeroMQ's wire protocol (ZMTP 3.0, RFC 23) that SERVER and CLIENT sockets with the NULL mechanism need.
+ * The part of ZeroMQ's wire protocol (ZMTP 3.0, RFC 23) that SERVER and CLIENT sockets with the NULL mechanism need. A
+ * listener also answers DEALER sockets and the PING of ZMTP 3.1 (RFC 37), because most builds of libzmq have no CLIENT socket.
  *
  * docs/architecture.md, "Transport", says why validators do not use libzmq.
  */
 import type { Socket } from 'node:net';
 import { WRITE_BYTES_MAX } from './constants.ts';
+import { free } from './free.ts';
 import type { SendResult } from './wire/wire.ts';
 
-/** Bits of the first byte of a frame. MORE, bit 0, is for multipart messages, which CLIENT and SERVER do not have. */
+/** Bits of the first byte of a frame. MORE, bit 0, is for multipart messages, which QZMQ does not use. */
 const LONG = 2;
 const COMMAND = 4;
 
@@ -15,9 +17,14 @@ const GREETING_BYTES = 64;
 const MECHANISM_OFFSET = 12;
 const MECHANISM_BYTES = 20;
 const READY = Buffer.from('\x05READY', 'latin1');
+const PING = Buffer.from('\x04PING', 'latin1');
+const PONG = Buffer.from('\x04PONG', 'latin1');
+/** A PING has a time to live of two bytes, and then a context that the PONG repeats. */
+const PING_CONTEXT_AT = PING.length + 2;
+const PING_CONTEXT_BYTES_MAX = 16;
 
-/** The listening side of a connection is a SERVER socket, the dialing side a CLIENT socket. */
-type SocketType = 'SERVER' | 'CLIENT';
+/** A CLIENT socket dials a SERVER socket, and a DEALER socket dials a ROUTER socket. */
+type SocketType = 'SERVER' | 'CLIENT' | 'ROUTER' | 'DEALER';
 
 /** Signature, version 3.0, mechanism. */
 export const GREETING = Buffer.alloc(GREETING_BYTES);
@@ -29,6 +36,11 @@ GREETING.write('NULL', MECHANISM_OFFSET, 'latin1');
 /** The answer of a socket of this type to the peer's greeting. */
 export function readyOf(type: SocketType): Buffer {
   return commandOf(Buffer.concat([READY, socketType(type)]));
+}
+
+/** The answer to a PING. */
+export function pongOf(context: Uint8Array): Buffer {
+  return commandOf(Buffer.concat([PONG, context]));
 }
 
 function socketType(type: SocketType): Buffer {
@@ -46,9 +58,13 @@ function commandOf(body: Buffer): Buffer {
 const SHARED_FRAME_BYTES = 16 * 1024;
 let sharedFrame = Buffer.allocUnsafeSlow(SHARED_FRAME_BYTES);
 
-/** Sends a message, given in parts, unless too much waits for the operating system already. Do not change the parts afterwards. */
+/** True if too much waits for the operating system. */
+export function isFull(socket: Socket): boolean {
+  return socket.writableLength > WRITE_BYTES_MAX;
+}
+
+/** Sends a message, given in parts. Do not use the parts afterwards: long ones are freed. */
 export function sendMessage(socket: Socket, parts: readonly Uint8Array[]): SendResult {
-  if (socket.writableLength > WRITE_BYTES_MAX) return 'full';
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   const headBytes = length < 256 ? 2 : 9;
   const frameBytes = headBytes + length;
@@ -58,7 +74,7 @@ export function sendMessage(socket: Socket, parts: readonly Uint8Array[]): SendR
     writeHead(head, length);
     socket.cork();
     socket.write(head);
-    for (const part of parts) socket.write(part);
+    for (const part of parts) socket.write(part, () => free(part));
     socket.uncork();
     return 'ok';
   }
@@ -87,26 +103,29 @@ function writeHead(frame: Buffer, length: number): void {
 }
 
 export interface ZmtpHandlers {
-  /** The peer speaks ZMTP 3. Send it the result of {@link readyOf}. */
-  onGreeting(): void;
-  /** The peer is a socket of the expected type. Messages follow. */
-  onReady(): void;
-  /** Returns false to end the reading. */
+  /** The peer speaks ZMTP 3. The dialing side now sends the result of {@link readyOf}. */
+  onGreeting?(): void;
+  /** The peer is a socket of an expected type. Messages follow. */
+  onReady(type: SocketType): void;
+  /** Called for the first PING of each chunk, so that a flood of them costs little. */
+  onPing?(context: Buffer): void;
+  /** Returns false to end the reading. The message is valid only during this call. */
   onMessage(message: Buffer): boolean;
 }
 
 /** Reads what one peer sends. Holds one unfinished frame at most. */
 export class ZmtpReader {
-  readonly #peerType: Buffer;
+  readonly #peerTypes: readonly SocketType[];
   readonly #handlers: ZmtpHandlers;
   #stage: 'greeting' | 'ready' | 'messages' = 'greeting';
   readonly #head = Buffer.alloc(GREETING_BYTES);
   #headBytes = 0;
   #body: Buffer | undefined;
   #bodyBytes = 0;
+  #isPinged = false;
 
-  constructor(peer: SocketType, handlers: ZmtpHandlers) {
-    this.#peerType = socketType(peer);
+  constructor(peerTypes: readonly SocketType[], handlers: ZmtpHandlers) {
+    this.#peerTypes = peerTypes;
     this.#handlers = handlers;
   }
 
@@ -115,6 +134,7 @@ export class ZmtpReader {
    * the protocol or a handler wants no more.
    */
   read(chunk: Buffer, frameBytesMax: number): boolean {
+    this.#isPinged = false;
     let at = 0;
     while (at < chunk.length) {
       if (this.#body === undefined) {
@@ -142,6 +162,7 @@ export class ZmtpReader {
         const body = this.#body;
         this.#body = undefined;
         if (!this.#takeBody(body)) return false;
+        free(body);
       }
     }
     return true;
@@ -169,22 +190,36 @@ export class ZmtpReader {
       mechanism.equals(this.#head.subarray(MECHANISM_OFFSET, MECHANISM_OFFSET + MECHANISM_BYTES));
     if (!isSpoken) return false;
     this.#stage = 'ready';
-    this.#handlers.onGreeting();
+    this.#handlers.onGreeting?.();
     return true;
   }
 
   /** Length of the frame's body. Undefined if a frame with this head may not come now. */
   #bodyLength(): number | undefined {
     const flags = this.#head[0]!;
-    if ((flags & ~LONG) !== (this.#stage === 'ready' ? COMMAND : 0)) return undefined;
+    if ((flags & ~(LONG | COMMAND)) !== 0 || (this.#stage === 'ready' && (flags & COMMAND) === 0)) return undefined;
     return (flags & LONG) === 0 ? this.#head[1]! : Number(this.#head.readBigUInt64BE(1));
   }
 
   #takeBody(body: Buffer): boolean {
-    if (this.#stage === 'messages') return this.#handlers.onMessage(body);
-    if (!body.subarray(0, READY.length).equals(READY) || !body.includes(this.#peerType)) return false;
+    if (this.#stage === 'ready') return this.#takeReady(body);
+    return (this.#head[0]! & COMMAND) === 0 ? this.#handlers.onMessage(body) : this.#takePing(body);
+  }
+
+  #takeReady(body: Buffer): boolean {
+    const type = this.#peerTypes.find((each) => body.includes(socketType(each)));
+    if (!body.subarray(0, READY.length).equals(READY) || type === undefined) return false;
     this.#stage = 'messages';
-    this.#handlers.onReady();
+    this.#handlers.onReady(type);
+    return true;
+  }
+
+  #takePing(body: Buffer): boolean {
+    const contextBytes = body.length - PING_CONTEXT_AT;
+    if (contextBytes < 0 || contextBytes > PING_CONTEXT_BYTES_MAX || PING.compare(body, 0, PING.length) !== 0)
+      return false;
+    if (!this.#isPinged) this.#handlers.onPing?.(body.subarray(PING_CONTEXT_AT));
+    this.#isPinged = true;
     return true;
   }
 }

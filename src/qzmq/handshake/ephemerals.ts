@@ -13,7 +13,14 @@ export interface Ephemerals {
 /** From the operating system's generator. */
 export const systemEphemerals: Ephemerals = {
   bytes: (length) => new Uint8Array(randomBytes(length)),
-  kemKeyPair: () => mlKem.keyPair(randomBytes(ML_KEM_SEED_BYTES)),
+  kemKeyPair: () => fromSeed(ML_KEM_SEED_BYTES, mlKem.keyPair),
   encapsulate: (publicKey) => mlKem.encapsulate(publicKey),
-  dhKeyPair: () => x25519KeyPair(randomBytes(32)),
+  dhKeyPair: () => fromSeed(32, x25519KeyPair),
 };
+
+function fromSeed<KeyPair>(length: number, keyPairOf: (seed: Uint8Array) => KeyPair): KeyPair {
+  const seed = randomBytes(length);
+  const keyPair = keyPairOf(seed);
+  seed.fill(0);
+  return keyPair;
+}

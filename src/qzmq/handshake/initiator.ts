@@ -25,6 +25,8 @@ import { CLIENT_GATE, CLIENT_HINT, hintFor, minuteOf } from './gate.ts';
 import { type Established, isSuite, type LocalParty, type Member, type Refusal, ZERO_ID } from './handshake.ts';
 import { signProof, verifyProof } from './proof.ts';
 import {
+  erase,
+  eraseHandshakeKeys,
   finishedMac,
   type HandshakeKeys,
   handshakeKeys,
@@ -181,13 +183,16 @@ export class Initiator {
     const mode = init.hello.candidate === undefined ? MODE.CLIENT : MODE.VALIDATOR;
     const th2 = sha384(prologue(this.#local.chainId, mode, idR), init.frame, resp.clear);
     const keys = handshakeKeys(kemSecret, dhSecret, th2);
+    erase(kemSecret, dhSecret);
     const opened = openOnce(keys.responder, suite, resp.box, th2);
     const proof = opened === undefined ? undefined : decodeProof(opened, 'validator');
     if (proof === undefined) return refused('bad-box');
     const checked = await this.#checkProof(proof, init, keys, th2);
     if (typeof checked === 'string') return refused(checked);
     this.#finished = true;
-    return this.#authenticate(checked, proof, init, { ...resp, suite }, keys, th2);
+    return this.#authenticate(checked, proof, init, { ...resp, suite }, keys, th2).finally(() =>
+      eraseHandshakeKeys(keys),
+    );
   }
 
   /** Returns the responder if the proof shows that it is an accepted one, otherwise the reason for the refusal. */

@@ -1,5 +1,5 @@
 /** The key schedule of TLS 1.3 (RFC 8446 §7.1), with HKDF-SHA-384 and the prefix "qzmq1 ". */
-import { createCipheriv, createDecipheriv, createHash, createHmac, createSecretKey, type KeyObject } from 'node:crypto';
+import { createCipheriv, createDecipheriv, createHash, createHmac, type KeyObject } from 'node:crypto';
 import { HASH_BYTES, MAC_BYTES, type Mode, SUITE, type Suite, TAG_BYTES } from '../constants.ts';
 
 const PROTOCOL = Buffer.from('QZMQ/1 X25519MLKEM768 ML-DSA-65+Ed25519 SHA384');
@@ -69,11 +69,22 @@ export interface TrafficKeys {
 
 export function trafficKeys(handshakeSecret: Uint8Array, th4: Uint8Array): TrafficKeys {
   const master = hmac(expandLabel(handshakeSecret, 'derived', sha384(), HASH_BYTES), ZEROS);
-  return {
+  const keys = {
     initiator: expandLabel(master, 'i ap', th4, HASH_BYTES),
     responder: expandLabel(master, 'r ap', th4, HASH_BYTES),
     exporter: expandLabel(master, 'exp', th4, HASH_BYTES),
   };
+  erase(master);
+  return keys;
+}
+
+/** Overwrites secrets that are no longer needed. */
+export function erase(...secrets: readonly Uint8Array[]): void {
+  for (const secret of secrets) secret.fill(0);
+}
+
+export function eraseHandshakeKeys({ handshakeSecret, initiator, responder }: HandshakeKeys): void {
+  erase(handshakeSecret, initiator, responder);
 }
 
 /** The "finished" MAC, which proves that its sender has the handshake keys. */
@@ -84,7 +95,8 @@ export function finishedMac(secret: Uint8Array, transcript: Uint8Array): Buffer 
 /** An AEAD key with its base nonce. */
 export interface AeadKey {
   readonly suite: Suite;
-  readonly key: KeyObject;
+  /** 32 bytes. Not a `KeyObject`, which cannot be erased. */
+  readonly key: Buffer;
   /** 12 bytes. */
   readonly iv: Buffer;
 }
@@ -92,7 +104,7 @@ export interface AeadKey {
 export function aeadKey(secret: Uint8Array, suite: Suite): AeadKey {
   return {
     suite,
-    key: createSecretKey(expandLabel(secret, 'key', EMPTY, 32)),
+    key: expandLabel(secret, 'key', EMPTY, 32),
     iv: expandLabel(secret, 'iv', EMPTY, 12),
   };
 }
@@ -115,6 +127,7 @@ export function decipherFor({ suite, key }: AeadKey, nonce: Uint8Array) {
 export function sealOnce(secret: Uint8Array, suite: Suite, plaintext: Uint8Array, aad: Uint8Array): Buffer {
   const key = aeadKey(secret, suite);
   const cipher = cipherFor(key, key.iv);
+  erase(key.key);
   cipher.setAAD(aad, { plaintextLength: plaintext.length });
   const ciphertext = cipher.update(plaintext);
   cipher.final();
@@ -126,6 +139,7 @@ export function openOnce(secret: Uint8Array, suite: Suite, box: Uint8Array, aad:
   if (box.length < TAG_BYTES) return undefined;
   const key = aeadKey(secret, suite);
   const decipher = decipherFor(key, key.iv);
+  erase(key.key);
   decipher.setAAD(aad, { plaintextLength: box.length - TAG_BYTES });
   decipher.setAuthTag(box.subarray(box.length - TAG_BYTES));
   const plaintext = decipher.update(box.subarray(0, box.length - TAG_BYTES));

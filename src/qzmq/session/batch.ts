@@ -11,6 +11,8 @@ export const ITEM_HEADER_BYTES = 3;
 export interface Item {
   readonly channel: Channel;
   readonly bytes: Uint8Array;
+  /** Called when a long message is encrypted, so that its sender can free it. */
+  readonly onSealed?: (() => void) | undefined;
 }
 
 export function itemBytes(item: Item): number {

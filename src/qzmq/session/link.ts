@@ -7,6 +7,7 @@ import type { Clock } from '../clock.ts';
 import {
   KEEPALIVE_ANSWER_MS,
   KEEPALIVE_MS,
+  LINGER_RESPONDER_MS,
   LINGER_SESSION_MS,
   RENEW_INTERVAL_MS,
   SILENT_SESSION_MS,
@@ -24,7 +25,7 @@ export interface LinkHandlers {
   onItems(items: readonly Item[], session: Session): void;
   /** A session was confirmed, and can be used from now on. */
   onConfirmed?(session: Session): void;
-  /** The session's key is nearly used up, and this side is the initiator. */
+  /** The session's key is old or nearly used up, and this side is the initiator. */
   onRenewDue(session: Session): void;
   /** The session has ended: remove it from the table. */
   onDiscarded(session: Session): void;
@@ -72,7 +73,7 @@ export class Link implements SessionOwner, OutboxOwner {
     this.#handlers.onConfirmed?.(session);
     if (previous === undefined) this.#handlers.onUp(session);
     else if (this.#contested(previous, session)) previous.ping();
-    else this.#retire(previous);
+    else this.#retire(previous, session);
     this.outbox.flush();
   }
 
@@ -90,7 +91,7 @@ export class Link implements SessionOwner, OutboxOwner {
     if (current === undefined || session === current || session.retireAtMs !== undefined) return;
     if (!this.#contested(session, current)) return;
     this.#current = session;
-    this.#retire(current);
+    this.#retire(current, session);
   }
 
   onItems(session: Session, items: readonly Item[]): void {
@@ -131,11 +132,13 @@ export class Link implements SessionOwner, OutboxOwner {
 
   #tend(session: Session, nowMs: number): void {
     const silentMs = nowMs - session.lastReceivedMs;
-    if (session.retireAtMs !== undefined && nowMs >= session.retireAtMs) return this.onUnusable(session);
+    // An initiator that only receives must send PINGs too, or the responder takes it for dead.
+    const idleMs = Math.max(silentMs, nowMs - session.lastSentMs);
+    if (nowMs >= Math.min(session.expiresMs, session.retireAtMs ?? Infinity)) return this.onUnusable(session);
     if (session.pingedMs !== undefined) {
       if (nowMs - session.pingedMs > KEEPALIVE_ANSWER_MS) this.onUnusable(session);
     } else if (silentMs > SILENT_SESSION_MS) this.onUnusable(session);
-    else if (session.established.role === 'initiator' && silentMs > KEEPALIVE_MS) session.ping();
+    else if (session.established.role === 'initiator' && idleMs > KEEPALIVE_MS) session.ping();
     if (session === this.#current && session.renewDue) this.#renew(session, nowMs);
     session.announceAgain();
   }
@@ -147,11 +150,13 @@ export class Link implements SessionOwner, OutboxOwner {
     session.sendControl(INNER.RENEW);
   }
 
-  #retire(session: Session): void {
-    session.retireAtMs = this.#clock.monotonicMs() + LINGER_SESSION_MS;
+  #retire(session: Session, next: Session): void {
+    const awaitsClose = next.connection === session.connection && next.established.role === 'responder';
+    session.retireAtMs = this.#clock.monotonicMs() + (awaitsClose ? LINGER_RESPONDER_MS : LINGER_SESSION_MS);
   }
 
   #drop(session: Session): void {
+    session.erase();
     this.#handlers.onDiscarded(session);
     if (!this.#sessions.delete(session) || session !== this.#current) return;
     // Uses the newest remaining session, even one that was to be ended: the other side may have made the same choice.

@@ -17,11 +17,6 @@ export interface OutboxOwner {
   onUnusable(session: Session): void;
 }
 
-interface Blocked {
-  readonly session: Session;
-  readonly record: readonly Buffer[];
-}
-
 export class Outbox {
   readonly #owner: OutboxOwner;
   readonly #limitBytes: number;
@@ -29,8 +24,8 @@ export class Outbox {
   /** Index of the first unsent item. Sent items are removed from the array only when there are many. */
   #first = 0;
   #bytes = 0;
-  /** A sealed record that the socket did not take. It is sent first, and unchanged. */
-  #blocked: Blocked | undefined;
+  /** Set while the connection is full. */
+  #retry: NodeJS.Timeout | undefined;
   #scheduled = false;
 
   constructor(owner: OutboxOwner, limitBytes: number) {
@@ -69,35 +64,30 @@ export class Outbox {
     this.#items = [];
     this.#first = 0;
     this.#bytes = 0;
-    this.#blocked = undefined;
   }
 
+  /** A record is sealed only when the connection has room for it. So none waits here with the key of a session that is replaced meanwhile. */
   #pump(): void {
-    this.#sendSome();
-    const waits = this.#first < this.#items.length && this.#blocked === undefined;
-    if (waits && this.#owner.current !== undefined) this.flush();
-  }
-
-  #sendSome(): void {
     for (let sent = 0; sent < RECORDS_PER_TURN; sent++) {
-      const next = this.#blocked ?? this.#seal();
-      if (next === undefined) return;
-      const result = next.session.transmit(next.record);
-      if (result === 'full') {
-        this.#blocked = next;
-        setTimeout(() => this.flush(), RETRY_MS).unref();
-        return;
-      }
-      this.#blocked = undefined;
-      if (result === 'gone') this.#owner.onUnusable(next.session);
+      const session = this.#owner.current;
+      const first = this.#items[this.#first];
+      if (session === undefined || first === undefined) return;
+      if (session.isFull) return this.#retryLater();
+      const record = this.#seal(session, first);
+      if (record === undefined || session.transmit(record) !== 'ok') this.#owner.onUnusable(session);
     }
+    if (this.#first < this.#items.length) this.flush();
   }
 
-  /** Seals the next record. Undefined if there is nothing to send, or no session. */
-  #seal(): Blocked | undefined {
-    const session = this.#owner.current;
-    const first = this.#items[this.#first];
-    if (session === undefined || first === undefined) return undefined;
+  #retryLater(): void {
+    this.#retry ??= setTimeout(() => {
+      this.#retry = undefined;
+      this.#pump();
+    }, RETRY_MS).unref();
+  }
+
+  /** Seals the next record, which begins with `first`. Undefined if the key is used up. */
+  #seal(session: Session, first: Item): Buffer[] | undefined {
     let end = this.#first + 1;
     let total = itemBytes(first);
     const isLone = first.bytes.length >= LONE_MESSAGE_BYTES;
@@ -110,16 +100,14 @@ export class Outbox {
     const record = isLone
       ? session.seal(INNER.LONE + first.channel, first.bytes)
       : session.seal(INNER.BATCH, encodeBatch(this.#items.slice(this.#first, end), total));
-    if (record === undefined) {
-      this.#owner.onUnusable(session);
-      return undefined;
-    }
+    if (record === undefined) return undefined;
+    if (isLone) first.onSealed?.();
     this.#bytes -= total;
     this.#first = end;
     if (end === this.#items.length || end > 1024) {
       this.#items = this.#items.slice(end);
       this.#first = 0;
     }
-    return { session, record };
+    return record;
   }
 }

@@ -5,8 +5,16 @@
  */
 import type { Cipheriv } from 'node:crypto';
 import { PqError } from '../../errors.ts';
-import { KEY_BYTES_MAX, KEY_RECORDS_MAX, RENEW_FRACTION, SID_BYTES, type Suite, TAG_BYTES } from '../constants.ts';
-import { type AeadKey, aeadKey, cipherFor, decipherFor } from '../handshake/schedule.ts';
+import {
+  KEY_AGE_MS,
+  KEY_BYTES_MAX,
+  KEY_RECORDS_MAX,
+  RENEW_FRACTION,
+  SID_BYTES,
+  type Suite,
+  TAG_BYTES,
+} from '../constants.ts';
+import { type AeadKey, aeadKey, cipherFor, decipherFor, erase } from '../handshake/schedule.ts';
 import { ReplayWindow } from './replay-window.ts';
 
 const MARK = 0x51;
@@ -19,13 +27,16 @@ const SEQ_AT = 12;
 /** Types of a record's body. `LONE` + channel: the body is one message of this channel. */
 export const INNER = { READY: 1, BATCH: 2, PING: 3, PONG: 4, RENEW: 5, CLOSE: 6, COMMITTEE: 7, LONE: 16 } as const;
 
-/** How much one key may seal. */
+/** How much one key may seal, and the age at which it is replaced. */
 export interface KeyLimits {
   readonly records: number;
   readonly bytes: number;
+  readonly ageMs: number;
 }
 
-export const KEY_LIMITS: KeyLimits = { records: KEY_RECORDS_MAX, bytes: KEY_BYTES_MAX };
+type SealLimits = Omit<KeyLimits, 'ageMs'>;
+
+export const KEY_LIMITS: KeyLimits = { records: KEY_RECORDS_MAX, bytes: KEY_BYTES_MAX, ageMs: KEY_AGE_MS };
 
 /** True when the bytes look like a record. */
 export function isRecord(frame: Uint8Array): boolean {
@@ -58,11 +69,12 @@ function encrypted(cipher: Cipheriv, body: Uint8Array, inner: number): Buffer[] 
 export class RecordSealer {
   readonly #key: AeadKey;
   readonly #peerSid: Uint8Array;
-  readonly #limits: KeyLimits;
+  readonly #limits: SealLimits;
   #seq = 0;
   #bytes = 0;
+  #isErased = false;
 
-  constructor(secret: Uint8Array, suite: Suite, peerSid: Uint8Array, limits: KeyLimits = KEY_LIMITS) {
+  constructor(secret: Uint8Array, suite: Suite, peerSid: Uint8Array, limits: SealLimits = KEY_LIMITS) {
     this.#key = aeadKey(secret, suite);
     this.#peerSid = peerSid;
     this.#limits = limits;
@@ -75,7 +87,13 @@ export class RecordSealer {
 
   /** False when sealing `length` bytes would use the key beyond its limit. */
   admits(length: number): boolean {
-    return this.#seq < this.#limits.records && this.#bytes + length < this.#limits.bytes;
+    return !this.#isErased && this.#seq < this.#limits.records && this.#bytes + length < this.#limits.bytes;
+  }
+
+  /** Overwrites the key. Nothing is sealed afterwards. */
+  erase(): void {
+    this.#isErased = true;
+    erase(this.#key.key, this.#key.iv);
   }
 
   /** Returns the record in parts, so that a long body is not copied. Throws `QZMQ_KEY_LIMIT` beyond the key's limit. */
@@ -101,6 +119,7 @@ export class RecordSealer {
 }
 
 export interface OpenedRecord {
+  readonly seq: number;
   readonly inner: number;
   readonly body: Buffer;
 }
@@ -108,17 +127,18 @@ export interface OpenedRecord {
 /** Opens records under one key, each at most once. Nothing changes before a record is authenticated. */
 export class RecordOpener {
   readonly #key: AeadKey;
-  readonly #limits: KeyLimits;
+  readonly #limits: SealLimits;
   readonly #window = new ReplayWindow();
+  #isErased = false;
 
-  constructor(secret: Uint8Array, suite: Suite, limits: KeyLimits = KEY_LIMITS) {
+  constructor(secret: Uint8Array, suite: Suite, limits: SealLimits = KEY_LIMITS) {
     this.#key = aeadKey(secret, suite);
     this.#limits = limits;
   }
 
   /** Undefined for anything that is not a new, authentic record of this session. */
   open(record: Uint8Array): OpenedRecord | undefined {
-    if (!isRecord(record) || record[1] !== VERSION) return undefined;
+    if (this.#isErased || !isRecord(record) || record[1] !== VERSION) return undefined;
     const view = new DataView(record.buffer, record.byteOffset, RECORD_HEADER_BYTES);
     const seq = view.getUint32(SEQ_AT) * 2 ** 32 + view.getUint32(SEQ_AT + 4);
     if (view.getUint16(2) !== 0 || seq >= this.#limits.records || !this.#window.admits(seq)) return undefined;
@@ -126,9 +146,16 @@ export class RecordOpener {
     if (plaintext === undefined) return undefined;
     this.#window.mark(seq);
     return {
+      seq,
       inner: plaintext[plaintext.length - 1] ?? 0,
       body: plaintext.subarray(0, plaintext.length - 1),
     };
+  }
+
+  /** Overwrites the key. Nothing is opened afterwards. */
+  erase(): void {
+    this.#isErased = true;
+    erase(this.#key.key, this.#key.iv);
   }
 
   #decrypt(record: Uint8Array): Buffer | undefined {

@@ -1,9 +1,11 @@
 /** One session: the keys of one handshake on one connection. The link chooses which session of a peer is used. */
 import { equalBytes } from '../../crypto/bytes.ts';
 import type { Clock } from '../clock.ts';
+import { KEY_AGE_JITTER, KEY_OVERDUE_MS } from '../constants.ts';
 import type { Counters } from '../counters.ts';
 import { type CommitteeId, decodeCommitteeId, encodeCommitteeId } from '../handshake/frames.ts';
 import type { Established } from '../handshake/handshake.ts';
+import { erase } from '../handshake/schedule.ts';
 import type { ConnectionId, SendResult, Wire } from '../wire/wire.ts';
 import { decodeBatch, type Item, isChannel } from './batch.ts';
 import { INNER, type KeyLimits, type OpenedRecord, RecordOpener, RecordSealer } from './records.ts';
@@ -15,7 +17,7 @@ export interface SessionOwner {
   /** Called for every authentic record. */
   onAlive(session: Session): void;
   onItems(session: Session, items: readonly Item[]): void;
-  /** The peer's key is nearly used up: the initiator should begin a new handshake. */
+  /** The peer's key is old or nearly used up: the initiator should begin a new handshake. */
   onRenew(session: Session): void;
   onClosed(session: Session): void;
 }
@@ -32,12 +34,16 @@ export class Session {
   readonly #counters: Counters;
   readonly #sealer: RecordSealer;
   readonly #opener: RecordOpener;
+  readonly #renewAtMs: number;
+  /** The session is closed at this time, even if no other one has replaced it. */
+  readonly expiresMs: number;
   #confirmed = false;
   /** The peer's committee: first the one in the handshake, then the one that it announced last. */
   #peerCommittee: CommitteeId;
   /** This node's committee, if the connection was too full to tell the peer. */
   #unannounced: CommitteeId | undefined;
   lastReceivedMs: number;
+  lastSentMs: number;
   /** When an unanswered PING was sent. */
   pingedMs: number | undefined;
   renewAskedMs: number | undefined;
@@ -69,9 +75,13 @@ export class Session {
     this.#sealer = new RecordSealer(sendSecret, suite, peerSid, keyLimits);
     this.#opener = new RecordOpener(receiveSecret, suite, keyLimits);
     // The ciphers hold keys derived from them; nothing needs the secrets again.
-    sendSecret.fill(0);
-    receiveSecret.fill(0);
-    this.lastReceivedMs = this.#clock.monotonicMs();
+    erase(...Object.values(keys));
+    const nowMs = this.#clock.monotonicMs();
+    this.lastReceivedMs = nowMs;
+    this.lastSentMs = nowMs;
+    const jitterMs = keyLimits.ageMs * KEY_AGE_JITTER * Math.random();
+    this.#renewAtMs = nowMs + keyLimits.ageMs + (role === 'initiator' ? -jitterMs : jitterMs);
+    this.expiresMs = nowMs + keyLimits.ageMs + KEY_OVERDUE_MS;
   }
 
   /** Key of the session table. */
@@ -88,7 +98,18 @@ export class Session {
   }
 
   get renewDue(): boolean {
-    return this.#sealer.renewDue;
+    return this.#sealer.renewDue || this.#clock.monotonicMs() >= this.#renewAtMs;
+  }
+
+  /** True while the connection should get no more messages. */
+  get isFull(): boolean {
+    return this.#wire.isFull(this.connection);
+  }
+
+  /** Overwrites the keys. The session neither sends nor receives afterwards. */
+  erase(): void {
+    this.#sealer.erase();
+    this.#opener.erase();
   }
 
   /** Sends READY, the first record of the responder, which tells the initiator that the handshake succeeded. Data may follow at once. */
@@ -103,18 +124,17 @@ export class Session {
   }
 
   transmit(record: readonly Buffer[]): SendResult {
+    const bytes = record.reduce((sum, part) => sum + part.length, 0);
     const result = this.#wire.send(this.connection, ...record);
     if (result === 'ok') {
+      this.lastSentMs = this.#clock.monotonicMs();
       this.#counters.recordsOut++;
-      for (const part of record) this.#counters.bytesOut += part.length;
+      this.#counters.bytesOut += bytes;
     }
     return result;
   }
 
-  /**
-   * Sends a small record if the connection takes it now, and returns whether it did. If it is lost, timers on one of the two sides repeat it
-   * where needed.
-   */
+  /** Sends a small record, even on a full connection: the caller must limit how often. Returns whether it was sent. */
   sendControl(inner: number, body: Uint8Array = new Uint8Array(0)): boolean {
     if (!this.#sealer.admits(body.length + 1)) return false;
     return this.transmit(this.#sealer.seal(inner, body)) === 'ok';
@@ -122,7 +142,7 @@ export class Session {
 
   /** Tells the peer which committee this node has from now on. */
   announce(committee: CommitteeId): void {
-    const isSent = this.sendControl(INNER.COMMITTEE, encodeCommitteeId(committee));
+    const isSent = !this.isFull && this.sendControl(INNER.COMMITTEE, encodeCommitteeId(committee));
     this.#unannounced = isSent ? undefined : committee;
   }
 
@@ -142,7 +162,11 @@ export class Session {
     this.#counters.recordsIn++;
     this.lastReceivedMs = this.#clock.monotonicMs();
     this.pingedMs = undefined;
-    if (!this.#confirmed) return this.#awaitReady(record);
+    if (!this.#confirmed) {
+      if (record.seq === 0) return this.#awaitReady(record);
+      // Release 5bab973 drops READY on a full connection. A later record proves the same, because the keys depend on the transcript.
+      this.#onConfirmed();
+    }
     this.#owner.onAlive(this);
     this.#dispatch(record);
   }
@@ -174,8 +198,10 @@ export class Session {
       const items = decodeBatch(body);
       if (items === undefined) this.#counters.reject('bad-batch');
       else this.#owner.onItems(this, items);
-    } else if (inner === INNER.PING) this.sendControl(INNER.PONG);
-    else if (inner === INNER.RENEW) this.#owner.onRenew(this);
+    } else if (inner === INNER.PING) {
+      // The records that fill the connection are answer enough.
+      if (!this.isFull) this.sendControl(INNER.PONG);
+    } else if (inner === INNER.RENEW) this.#owner.onRenew(this);
     else if (inner === INNER.CLOSE) this.#owner.onClosed(this);
     else if (inner === INNER.COMMITTEE) this.#onCommittee(body);
     else if (inner !== INNER.PONG) this.#counters.reject('unexpected');

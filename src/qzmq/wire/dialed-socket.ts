@@ -8,7 +8,7 @@ import {
 } from '../constants.ts';
 import type { Endpoint } from '../endpoint.ts';
 import { WELCOME } from '../listener.ts';
-import { GREETING, readyOf, sendMessage, ZmtpReader } from '../zmtp.ts';
+import { GREETING, isFull, readyOf, sendMessage, ZmtpReader } from '../zmtp.ts';
 import { type Lookup, systemLookup } from './shared-lookup.ts';
 import type { SendResult } from './wire.ts';
 
@@ -57,6 +57,10 @@ export class DialedSocket {
     this.#frameBytesMax = FRAME_BYTES_MAX[standing];
   }
 
+  get isFull(): boolean {
+    return isFull(this.#socket);
+  }
+
   send(...frame: Uint8Array[]): SendResult {
     return this.#isUp && !this.#isClosed ? sendMessage(this.#socket, frame) : 'gone';
   }
@@ -91,7 +95,7 @@ export class DialedSocket {
       );
     };
     const socket = connect({ host, port, noDelay: true, keepAlive: true, onread, lookup, autoSelectFamily: true });
-    const reader = new ZmtpReader('SERVER', {
+    const reader = new ZmtpReader(['SERVER'], {
       onGreeting: () => socket.write(readyOf('CLIENT')),
       onReady: () => undefined,
       onMessage: (message) => this.#take(message) && !socket.destroyed,

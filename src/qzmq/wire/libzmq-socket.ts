@@ -72,6 +72,10 @@ export class LibzmqSocket {
   /** Does nothing: only clients dial with this socket, and the longest frame that they read is always the same. */
   setStanding(): void {}
 
+  get isFull(): boolean {
+    return this.#isUp && !this.#socket.closed && !this.#socket.writable;
+  }
+
   send(...frame: Uint8Array[]): SendResult {
     if (!this.#isUp || this.#socket.closed) return 'gone';
     if (!this.#socket.writable) return 'full';

@@ -38,8 +38,10 @@ export interface Wire {
   servesClients(connection: ConnectionId): boolean;
   /** The network address at the other end of an accepted connection; empty when it is gone. */
   hostOf(connection: ConnectionId): string;
+  /** True if too much waits on the connection. Only frames whose number is limited may be sent then. */
+  isFull(connection: ConnectionId): boolean;
   /**
-   * Sends one frame, given in parts that need not be joined. Do not change them afterwards. `full`: the frame was not sent, try again later.
+   * Sends one frame, given in parts that need not be joined. Do not use them afterwards. `full`: libzmq has refused it, see {@link isFull}.
    * `gone`: it was not sent, and the connection is lost.
    */
   send(connection: ConnectionId, ...frame: Uint8Array[]): SendResult;

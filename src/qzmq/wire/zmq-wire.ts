@@ -109,6 +109,11 @@ class ZmqWire implements Wire {
     this.#dialed.delete(connection);
   }
 
+  isFull(connection: ConnectionId): boolean {
+    if (connection < DIALED_FROM) return this.#listenerOf(connection)?.isFull(connection) ?? false;
+    return this.#dialed.get(connection)?.isFull ?? false;
+  }
+
   send(connection: ConnectionId, ...frame: Uint8Array[]): SendResult {
     if (connection < DIALED_FROM) return this.#listenerOf(connection)?.send(connection, ...frame) ?? 'gone';
     return this.#dialed.get(connection)?.send(...frame) ?? 'gone';

@@ -27,7 +27,6 @@ it('a peer hears of a new committee although the connection was full', () => {
   const heard: number[] = [];
   let isFull = true;
   const send = (_: number, ...record: Buffer[]) => {
-    if (isFull) return 'full';
     heard.push(opener.open(Buffer.concat(record))!.inner);
     return 'ok';
   };
@@ -39,7 +38,12 @@ it('a peer hears of a new committee although the connection was full', () => {
   );
   const keys = { initiator: Uint8Array.from(secret), responder: new Uint8Array(48) };
   const established = { role: 'initiator', suite: SUITE.AES_256_GCM, keys, peerSid: new Uint8Array(8) };
-  const environment = { wire: { send } as unknown as Wire, clock, counters: new Counters(), keyLimits: KEY_LIMITS };
+  const environment = {
+    wire: { send, isFull: () => isFull } as unknown as Wire,
+    clock,
+    counters: new Counters(),
+    keyLimits: KEY_LIMITS,
+  };
   link.onConfirmed(new Session(established as unknown as Established, 1, link, environment));
   link.announce(committee);
   isFull = false;

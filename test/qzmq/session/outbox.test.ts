@@ -13,6 +13,7 @@ function outboxOver(answer: () => SendResult, onSent: () => void = () => undefin
   const sent: number[][] = [];
   const state: { current: Session | undefined; unusable: number } = { current: undefined, unusable: 0 };
   const session = {
+    isFull: false,
     seal: (inner: number, body: Uint8Array) => [Buffer.of(inner), Buffer.from(body)],
     transmit: ([inner, body]: readonly [Buffer, Buffer]) => {
       const result = answer();
@@ -77,15 +78,16 @@ describe('outbox', () => {
     expect(sent).toEqual([[1]]);
   });
 
-  it('keeps a record that the connection does not take unchanged, and sends it first', async () => {
-    let full = 3;
-    const { outbox, sent } = outboxOver(() => (full-- > 0 ? 'full' : 'ok'));
+  it('waits while the connection is full, and then uses the session that is current by then', async () => {
+    const { outbox, sent, state, session } = outboxOver(() => 'ok');
+    Object.assign(session, { isFull: true });
     outbox.push(item(1));
     await turn();
-    outboxOver(() => 'ok').outbox.push(item(3), true);
-    outbox.push(item(2));
-    while (sent.length < 2) await turn();
-    expect(sent).toEqual([[1], [2]]);
+    outbox.push(item(2), true);
+    const next = outboxOver(() => 'ok');
+    state.current = next.session;
+    while (next.sent.length === 0) await turn();
+    expect([sent, next.sent]).toEqual([[], [[1, 2]]]);
   });
 
   it('says full at its bound, and waits for a session', async () => {

@@ -97,7 +97,7 @@ it('a dialed socket exchanges short and long frames with a SERVER socket of libz
   socket.setStanding('member');
   for (const length of [0, 255, 256, 100_000]) {
     const frame = Buffer.alloc(length, length % 251);
-    expect(socket.send(frame)).toBe('ok');
+    expect(socket.send(Buffer.from(frame))).toBe('ok');
     const [received, { routingId }] = await server.receive();
     expect(received.equals(frame)).toBe(true);
     await server.send(frame, { routingId });
@@ -159,7 +159,8 @@ it('frames that wait for a slow peer are not changed by frames to other peers', 
   const [toSlow, toOther] = [dial(slow.port), dial(other.port)];
   await until(() => toSlow.seen.up === 1 && toOther.seen.up === 1);
   let sent = 0;
-  while (toSlow.socket.send(Buffer.alloc(5_000, 1)) === 'ok') {
+  while (!toSlow.socket.isFull) {
+    toSlow.socket.send(Buffer.alloc(5_000, 1));
     sent++;
     if (sent % 10 === 0) toOther.socket.send(Buffer.alloc(5_000, 2));
   }
