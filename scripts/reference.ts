@@ -15,6 +15,7 @@ export const REFERENCE = fileURLToPath(new URL('../docs/reference', import.meta.
 const PAGES = [
   ['connect', 'connect.md'],
   ['client', 'client.md'],
+  ['qzmq', 'qzmq.md'],
   ['verify', 'verify.md'],
   ['testing', 'testing.md'],
   ['wasm', 'wasm.md'],

@@ -7,6 +7,7 @@ import { temporaryDirectory } from '../node/temporary.ts';
 const FILES = [
   'client.ts',
   'connect.ts',
+  'qzmq.ts',
   'testing.ts',
   'verify.ts',
   'library/agent.ts',
@@ -18,6 +19,7 @@ const FILES = [
 const PRELUDE = `
 import { connectQzmq, encodeRecord } from 'photon-quasar/client';
 import { Agent, connect, createGenesis, initHome, openVerifier, SimpleModel, startNode, validatorEntry } from 'photon-quasar';
+import { createIdentity, openQzmq } from 'photon-quasar/qzmq';
 import { startTestNetwork } from 'photon-quasar/testing';
 const started = await startTestNetwork({ validators: 1, api: true });
 const { genesis } = started;

@@ -73,6 +73,7 @@ test.skipIf(!works('go', 'version'))(
 test.each([
   ['typescript/propose.ts', 'APPROVED true'],
   ['typescript/own-node.ts', /^APPROVED true\nfinal in commit \d+$/],
+  ['typescript/publish.ts', 'fx.eur 1.08 from the exchange'],
   ['payment/screen.ts', /^SALARY.* APPROVED 100 %\nINV.* REJECTED 8\d %\nDONATION.* REJECTED 9\d %$/],
   [
     'ai-consensus.ts',

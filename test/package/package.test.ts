@@ -254,6 +254,11 @@ describe('in an empty project', () => {
     expect(JSON.parse(runModule('verify.js', source, input))).toEqual(expected);
   });
 
+  it('photon-quasar/qzmq runs its example', () => {
+    const source = readFileSync(join(packed.home, 'examples/typescript/publish.ts'), 'utf8');
+    expect(runModule('publish.js', source)).toBe('fx.eur 1.08 from the exchange\n');
+  });
+
   it('what is not exported cannot be imported', () => {
     const source = `
       const internals = ['build/consensus/consensus.js', 'build/kernels/load.js', 'build/errors.js', 'consensus'];
@@ -285,6 +290,7 @@ describe('in an empty project', () => {
       import { Agent, type OwnNode, startNode } from 'photon-quasar';
       import { connectQzmq, encodeRecord } from 'photon-quasar/client';
       import { connect, type Decisions } from 'photon-quasar/connect';
+      import { createIdentity, openQzmq } from 'photon-quasar/qzmq';
       import { startTestNetwork } from 'photon-quasar/testing';
       import { openVerifier, PqError, type VerifiedDecision } from 'photon-quasar/verify';
       import { type DagKernel, type Kernels, OPINION, openKernels } from 'photon-quasar/wasm';
@@ -298,6 +304,8 @@ describe('in an empty project', () => {
       const own: OwnNode = await startNode({ agent: new Agent() });
       export const ways: Decisions[] = [own, await connect('http://a.example'), await startTestNetwork()];
       (await connectQzmq('a.example:1', {})).submit([encodeRecord({ kind: 'order', data: { items: [1, null] } })]);
+      const member = await openQzmq({ identity: createIdentity(), members: [], network: 'a', listen: 'a.example:1' });
+      for await (const { topic, bytes } of member.subscribe('a')) await member.publish(topic, bytes);
       // @ts-expect-error: a round is a number
       dag.insert('1', 0, new Uint8Array(32), []);
     `;

@@ -1,0 +1,85 @@
+/**
+ * `photon-quasar/qzmq`: publish and subscribe between programs that know each other's keys, over the post-quantum transport of the
+ * validators. It needs Node.js, and no validator. docs/library.md has its limits.
+ */
+import { randomBytes } from 'node:crypto';
+import { sha3_256, utf8 } from './crypto/bytes.ts';
+import { MASTER_SEED_BYTES } from './crypto/identity.ts';
+import { PqError } from './errors.ts';
+import { type Endpoint, requireEndpoint } from './qzmq/endpoint.ts';
+import { Group } from './qzmq/topics/group.ts';
+import { identityOf, keysOf, membersOf } from './qzmq/topics/identities.ts';
+import type { Qzmq, QzmqIdentity } from './qzmq/topics/qzmq.ts';
+
+export { isPqError, PqError } from './errors.ts';
+export type { Qzmq, QzmqIdentity, QzmqMessage } from './qzmq/topics/qzmq.ts';
+
+/**
+ * Makes the keys of a member. The same `seed` of 32 secret random bytes gives the same keys, so store one to keep an identity after a
+ * restart. Without a seed, the keys are new. Throws `CRYPTO_SEED_SIZE`.
+ */
+export function createIdentity(seed: Uint8Array = randomBytes(MASTER_SEED_BYTES)): QzmqIdentity {
+  if (!(seed instanceof Uint8Array)) throw new PqError('CRYPTO_SEED_SIZE', 'pass a seed of 32 bytes');
+  return identityOf(seed);
+}
+
+/** The options of {@link openQzmq}. */
+export interface QzmqOptions {
+  /** This program's keys, from {@link createIdentity}. */
+  readonly identity: QzmqIdentity;
+  /** The `publicKey` of each member, at most 128, in any order. This program's key may be among them. Nobody else gets a session. */
+  readonly members: readonly string[];
+  /** A name that all members share. Programs with different names get no session. */
+  readonly network: string;
+  /** HOST:PORT to listen at. With port 0, the system chooses one. Other members learn this address, unless its host is `0.0.0.0` or `[::]`. */
+  readonly listen: string;
+  /** HOST:PORT of other members. One is enough if the members can learn the other addresses. Default: wait to be dialed. */
+  readonly peers?: readonly string[];
+}
+
+/**
+ * Listens, and keeps a session with every other member until `close`. A peer that cannot be reached is dialed again, and reported as a
+ * warning of the process.
+ *
+ * Throws `QZMQ_BAD_OPTION`, `QZMQ_BAD_MEMBER`, `QZMQ_BAD_ADDRESS`, `QZMQ_PORT_IN_USE`, `QZMQ_PORT_FORBIDDEN`.
+ *
+ * @example
+ * const [alice, bob] = [createIdentity(), createIdentity()];
+ * const group = { members: [alice.publicKey, bob.publicKey], network: 'prices', listen: '127.0.0.1:0' };
+ * const one = await openQzmq({ ...group, identity: alice });
+ * const two = await openQzmq({ ...group, identity: bob, peers: [one.address] });
+ * const prices = two.subscribe('fx.');
+ * await one.ready;
+ * await one.publish('fx.eur', new TextEncoder().encode('1.08'));
+ * console.log((await prices.next()).value.topic); // fx.eur
+ * await Promise.all([one.close(), two.close()]);
+ */
+export async function openQzmq(options: QzmqOptions): Promise<Qzmq> {
+  const { identity, members, network, listen, peers = [] }: Partial<QzmqOptions> = options ?? {};
+  if (typeof network !== 'string' || network === '') throw badOption('network', 'a name that all members share');
+  if (typeof listen !== 'string') throw badOption('listen', 'HOST:PORT, for example 127.0.0.1:5001');
+  if (!isTexts(members)) throw badOption('members', 'a list with the publicKey of each member');
+  if (!isTexts(peers)) throw badOption('peers', 'a list of HOST:PORT');
+  const keys = keysOf(identity);
+  if (keys === undefined) throw badOption('identity', 'a result of createIdentity');
+  for (const peer of peers) requireEndpoint(peer);
+  return Group.open({
+    identity: keys,
+    members: membersOf(members, identity),
+    chainId: sha3_256(utf8(`photon-quasar/qzmq/1 ${network}`)),
+    listen: listenEndpoint(listen),
+    peers,
+  });
+}
+
+function listenEndpoint(text: string): Endpoint {
+  return text.endsWith(':0') ? { ...requireEndpoint(`${text.slice(0, -1)}1`), port: 0 } : requireEndpoint(text);
+}
+
+function isTexts(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.every((each) => typeof each === 'string');
+}
+
+function badOption(option: string, expected: string): PqError {
+  return new PqError('QZMQ_BAD_OPTION', `the option ${option} of openQzmq must be ${expected}`, { option });
+}
