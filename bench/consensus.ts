@@ -6,7 +6,6 @@
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { thisMachine } from '../src/cli/summary.ts';
-import { BoundNetwork } from './bound/network.ts';
 import { chart } from './consensus/chart.ts';
 import type { Load } from './consensus/client.ts';
 import { cells, headings, type Row, rowOf, sustained } from './consensus/figures.ts';
@@ -39,8 +38,6 @@ const RISING: Readonly<Record<Workload, readonly number[]>> = {
   payments: [10, 250, 1000, 2000, 2500, 3000, 3500, 4000, 5000],
   models: [10, 250, 1000, 1500, 2000, 2500, 3000, 4000],
 };
-/** For the validators of `bench/bound`, which do only the bare work. */
-const RISING_BOUND = [2000, 10_000, 20_000, 40_000, 60_000, 80_000];
 const STEP_SECONDS = 8;
 /** Not counted: the compilers and caches of all processes get warm. */
 const WARM: Step = { perSecond: 100, seconds: 15 };
@@ -60,7 +57,6 @@ async function measureAll(validators: number): Promise<void> {
   for (const workload of WORKLOADS) {
     if (`${workload} n=${validators}`.includes(options.filter)) await measure(workload, validators, stepsOf(workload));
   }
-  if (`bound n=${validators}`.includes(options.filter)) await measureBound(validators);
 }
 
 /** After each row, so that a run that is stopped leaves what it has measured. */
@@ -69,20 +65,6 @@ function writeFiles(): void {
   if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify(report, null, 2)}\n`);
   if (options.markdown !== undefined) writeFileSync(options.markdown, markdown());
   if (options.svg !== undefined) writeFileSync(options.svg, chart(rows));
-}
-
-async function measureBound(validators: number): Promise<void> {
-  process.stderr.write(`bound, n = ${validators}\n`);
-  const network = await BoundNetwork.start(validators);
-  try {
-    await network.load(WARM);
-    for (const perSecond of options.quick ? RISING_BOUND.slice(0, 1) : RISING_BOUND) {
-      const load = await network.load({ perSecond, seconds: options.quick ? 2 : STEP_SECONDS });
-      if (!isNextHigher(rowOf('bound', validators, load, 0), load)) return;
-    }
-  } finally {
-    network.stop();
-  }
 }
 
 /** Adds a row. False if its load was not kept up with. */
@@ -147,7 +129,6 @@ function markdown(): string {
     '',
     '`opaque`: proposals of 512 bytes without a signature, approved by rule. `payments`: transfers with an ML-DSA-65 signature, approved by rule.',
     '`models`: the same transfers, and each validator judges them with an ONNX model.',
-    '`bound`: the opaque proposals again, but the validators only encrypt, hash, log, sign and keep a state, a whole payload at a time, without votes or faults. The distance to `opaque` is the cost of everything else that a validator does.',
     '',
     'The client measures the time from submission to the certified decision. CPU time and bytes are for one proposal: the sum of all validators, without the models and the client,',
     'which have their own columns. The last column is the share of the machine that other programs took. "Finalized/s" counts the decisions between the first and the last tenth. Under overload, decisions come in bursts, so this figure can be higher than the number offered.',

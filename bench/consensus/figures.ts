@@ -3,8 +3,7 @@ import type { Load } from './client.ts';
 import type { Workload } from './workload.ts';
 
 export interface Row {
-  /** `bound`: opaque proposals, and the validators of `bench/bound`, which do only the bare work. */
-  readonly name: Workload | 'bound';
+  readonly name: Workload;
   readonly params: { readonly validators: number; readonly offeredPerSecond: number };
   /** Of each value: in its name. */
   readonly unit: string;

@@ -5,6 +5,7 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { ChildProcesses } from '../../src/cli/devnet/child-processes.ts';
 import { NODE_ENVIRONMENT, NODE_FLAGS } from '../../src/cli/devnet/launch.ts';
 import type { SignerName } from '../../src/node/signer.ts';
 import type { Load, LoadOrder } from './client.ts';
@@ -24,6 +25,7 @@ const script = (name: string): string => fileURLToPath(new URL(name, import.meta
 export class BenchNetwork {
   readonly #folder: string;
   readonly #children: ChildProcess[] = [];
+  readonly #processes = new ChildProcesses();
   #client: ChildProcess | undefined;
 
   private constructor() {
@@ -98,14 +100,7 @@ export class BenchNetwork {
   }
 
   async stop(): Promise<void> {
-    for (const child of this.#children.toReversed()) {
-      if (child.exitCode !== null || child.signalCode !== null) continue;
-      const ended = once(child, 'exit');
-      child.kill('SIGTERM');
-      const timer = setTimeout(() => child.kill('SIGKILL'), 10_000);
-      await ended;
-      clearTimeout(timer);
-    }
+    for (const child of this.#children.toReversed()) await this.#processes.stop('SIGTERM', [child]);
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
@@ -120,7 +115,7 @@ export class BenchNetwork {
       env: { ...NODE_ENVIRONMENT, ...process.env, NODE_COMPILE_CACHE: CODE_CACHE },
     });
     closeSync(log);
-    this.#children.push(child);
+    this.#children.push(this.#processes.add(child));
     const exited = once(child, 'exit').then(() => {
       throw new Error(`${name} ${args.join(' ')} ended before it was up`);
     });

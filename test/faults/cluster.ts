@@ -1,8 +1,8 @@
 /** Validators of one devnet as real `pq node` processes, each reached by its peers through a proxy of this process only. */
 import type { ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { ChildProcesses, isAlive } from '../../src/cli/devnet/child-processes.ts';
 import { freePorts, launchNode, type NodeLaunch, shippedModel } from '../../src/cli/devnet/launch.ts';
 import { type Network, networkOf } from '../../src/cli/network.ts';
 import { Client } from '../../src/client/client.ts';
@@ -19,8 +19,6 @@ import { Links } from './links.ts';
 import { LinkProxy } from './proxy.ts';
 import { until } from './until.ts';
 
-/** From SIGTERM to SIGKILL. */
-const STOP_GRACE_MS = 20_000;
 /** What is shown of each log when something goes wrong. */
 const TAIL_LINES = 8;
 
@@ -51,9 +49,7 @@ export class Cluster {
   readonly links: Links;
   readonly #validators: readonly Validator[];
   readonly #proxies: LinkProxy[] = [];
-  readonly #killAll = (): void => {
-    for (const { child } of this.#validators) child?.kill('SIGKILL');
-  };
+  readonly #processes = new ChildProcesses();
 
   private constructor(options: ClusterOptions, network: Network, ports: readonly number[]) {
     const { size, folder, clockOffsetsMs = [] } = options;
@@ -80,8 +76,6 @@ export class Cluster {
       clockOffsetMs: clockOffsetsMs[index] ?? 0,
       paused: false,
     }));
-    // Whatever ends this process, even an error in its own clean-up.
-    process.once('exit', this.#killAll);
   }
 
   /** Starts all, and waits until every one has a session with every other. */
@@ -151,14 +145,13 @@ export class Cluster {
     validator.clockOffsetMs = clockOffsetMs ?? validator.clockOffsetMs;
     validator.paused = false;
     const { launch, clockOffsetMs: offset } = validator;
-    validator.child = launchNode(offset === 0 ? launch : { ...launch, clockOffsetMs: offset }, { detached: false });
+    validator.child = this.#processes.add(launchNode({ ...launch, clockOffsetMs: offset }, { detached: false }));
   }
 
   /** SIGKILL; resolves when they are gone. */
   async kill(...indexes: readonly number[]): Promise<void> {
     const children = indexes.map((index) => this.#at(index).child!);
-    for (const child of children) child.kill('SIGKILL');
-    await Promise.all([...children.map(gone), ...indexes.map((index) => this.#forgetProbe(index))]);
+    await Promise.all([this.#processes.stop('SIGKILL', children), ...indexes.map((index) => this.#forgetProbe(index))]);
   }
 
   /** SIGSTOP: it holds still where it is, its connections open. */
@@ -180,14 +173,8 @@ export class Cluster {
   async stop(index: number): Promise<number | null> {
     const { child } = this.#at(index);
     await this.#forgetProbe(index);
-    if (child === null || !isAlive(child)) return child?.exitCode ?? null;
-    child.kill('SIGTERM');
-    // A paused one gets to its SIGTERM only when it goes on.
-    child.kill('SIGCONT');
-    const timer = setTimeout(() => child.kill('SIGKILL'), STOP_GRACE_MS);
-    await gone(child);
-    clearTimeout(timer);
-    return child.exitCode;
+    if (child !== null) await this.#processes.stop('SIGTERM', [child]);
+    return child?.exitCode ?? null;
   }
 
   /** A new session with one, once it answers; the caller closes it. Comes back by itself when the validator went away. */
@@ -274,10 +261,9 @@ export class Cluster {
 
   /** Ends everything at once. */
   async close(): Promise<void> {
-    await Promise.all(this.running.map((index) => this.kill(index)));
+    await this.#processes.stop('SIGKILL');
     await Promise.all(this.all.map((index) => this.#forgetProbe(index)));
     await Promise.all(this.#proxies.map((proxy) => proxy.close()));
-    process.removeListener('exit', this.#killAll);
   }
 
   #at(index: number): Validator {
@@ -313,14 +299,6 @@ function textOf({ round, commitIndex, certifiedIndex, peers, mempool, opinions }
 function nullIfCoded(error: unknown): null {
   if (!isPqError(error)) throw error;
   return null;
-}
-
-function isAlive(child: ChildProcess | null): boolean {
-  return child !== null && child.pid !== undefined && child.exitCode === null && child.signalCode === null;
-}
-
-async function gone(child: ChildProcess): Promise<void> {
-  if (isAlive(child)) await once(child, 'exit');
 }
 
 /** The development network with other leaders: a chain of its own. */

@@ -394,7 +394,19 @@ function members(): Member[] {
     const peers = endpoints.filter((_, other) => other !== i);
     const models = [shippedModel(node), ...ownModels];
     const api = apiPorts[i] ?? API_PORT_BASE + node;
-    const launch = { node, validators: ports.length, port, peers, models, home, log, history, signer, api, ...times };
+    const launch = {
+      node,
+      validators: ports.length,
+      port,
+      peers,
+      models,
+      home,
+      log,
+      ...history,
+      signer,
+      api,
+      ...times,
+    };
     return { launch, process: new NodeProcess(join(FOLDER, `node-${node}.pid`), home), endpoint: endpoints[i]! };
   });
 }

@@ -5,12 +5,11 @@ import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { requireModelRuntime } from '../../agent/runtime.ts';
-import { type RetentionSettings, SETTING_NAMES } from '../../library/settings.ts';
-import type { SignerName } from '../../node/signer.ts';
+import { SETTING_NAMES, type SettingName, type SettingOptions } from '../../library/settings.ts';
 import { UsageError } from '../exit.ts';
 import { HEAP_GROWTH_FLAG } from '../heap.ts';
 import type { MemberOptions } from '../learning/member.ts';
-import { variableOf } from '../own/settings.ts';
+import { flagOf, variableOf } from '../own/settings.ts';
 
 /**
  * Flags of the runtime for several validators on one machine. The objects of a block live for some rounds. A young generation of 1 MB moves
@@ -30,34 +29,23 @@ export const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: '1' } as const;
 /** The number of origin models in models/. Further validators use the same ones again. */
 const SHIPPED_MODELS = 4;
 
-export interface NodeLaunch {
+/** The flags of `pq node`, and the surroundings of its process. */
+export interface NodeLaunch extends Omit<SettingOptions, 'api'>, Pick<MemberOptions, 'learnRounds' | 'lie'> {
   /** Number of the node, from 1. */
   readonly node: number;
   readonly validators: number;
   readonly port: number;
-  /** HOST:PORT of other validators. */
-  readonly peers: readonly string[];
-  readonly models: readonly string[];
-  /** Time for a model to judge a record, milliseconds. */
-  readonly timeoutPhase?: number;
   readonly home: string;
-  readonly log: string;
-  /** HOST:PORT that peers are told to dial, if it differs from the address that the node listens at. */
-  readonly advertise?: string;
   /** Error of its clock, milliseconds. */
   readonly clockOffsetMs?: number;
-  /** How much history it keeps. */
-  readonly history?: RetentionSettings;
-  /** Default: that of `pq node`. */
-  readonly signer?: SignerName;
   /** Port of its API; none without one. */
   readonly api?: number;
   /** True if its log has no phases, because another process prints them. */
   readonly quiet?: boolean;
   /** Genesis document; default: that of the development network. */
   readonly genesis?: string;
-  /** The file with its labels, and how it learns from them. */
-  readonly member?: MemberOptions;
+  /** The file for its output. */
+  readonly log: string;
   /** Variables that are added to the environment of this process. */
   readonly environment?: Readonly<Record<string, string>>;
 }
@@ -74,46 +62,21 @@ export function mainFile(): string {
 }
 
 /** Arguments of `node` that run `pq node` for this launch. */
-export function nodeArguments(launch: NodeLaunch): string[] {
-  return [
-    mainFile(),
-    'node',
-    ...['--node', String(launch.node), '--validators', String(launch.validators), '--port', String(launch.port)],
-    ...['--home', launch.home],
-    ...launch.peers.flatMap((peer) => ['--peer', peer]),
-    ...launch.models.flatMap((model) => ['--model', model]),
-    ...(launch.timeoutPhase === undefined ? [] : ['--timeout-phase', String(launch.timeoutPhase)]),
-    ...(launch.advertise === undefined ? [] : ['--advertise', launch.advertise]),
-    ...(launch.clockOffsetMs === undefined ? [] : [`--clock-offset-ms=${launch.clockOffsetMs}`]),
-    ...retentionArguments(launch.history ?? {}),
-    ...(launch.signer === undefined ? [] : ['--signer', launch.signer]),
-    ...(launch.api === undefined ? [] : ['--api', String(launch.api)]),
-    ...(launch.quiet === true ? ['--quiet'] : []),
-    ...(launch.genesis === undefined ? [] : ['--genesis', launch.genesis]),
-    ...memberArguments(launch.member ?? {}),
-  ];
-}
-
-function memberArguments({ learn, learnRounds, lie }: MemberOptions): string[] {
-  return [
-    ...(learn === undefined ? [] : ['--learn', learn]),
-    ...(learnRounds === undefined ? [] : ['--learn-rounds', String(learnRounds)]),
-    ...(lie === true ? ['--lie'] : []),
-  ];
-}
-
-function retentionArguments({ retain, retainBytes, snapshotEvery }: RetentionSettings): string[] {
-  return [
-    ...(retain === undefined ? [] : ['--retain', String(retain)]),
-    ...(retainBytes === undefined ? [] : ['--retain-bytes', String(retainBytes)]),
-    ...(snapshotEvery === undefined ? [] : ['--snapshot-every', String(snapshotEvery)]),
-  ];
+function nodeArguments({ log, environment, ...flags }: NodeLaunch): string[] {
+  const given = Object.entries(flags).flatMap(([name, values]) =>
+    [values].flat().flatMap((value) => {
+      const flag = flagOf(name as SettingName);
+      if (value === undefined || typeof value === 'boolean') return value ? [flag] : [];
+      return [flag, typeof value === 'object' ? JSON.stringify(value) : String(value)];
+    }),
+  );
+  return [mainFile(), 'node', ...given];
 }
 
 /** Starts one validator; its output is added to the log file. Throws `MODEL_RUNTIME`. */
 export function launchNode(launch: NodeLaunch, options: LaunchOptions): ChildProcess {
   // Checked here, where the user sees the error. An error of the child would go to a log file.
-  if (launch.models.some((model) => model.endsWith('.onnx'))) requireModelRuntime();
+  if (launch.models?.some((model) => model.endsWith('.onnx'))) requireModelRuntime();
   mkdirSync(dirname(launch.log), { recursive: true });
   const log = openSync(launch.log, 'a');
   try {

@@ -1,6 +1,5 @@
 /** A development network for demonstrations and benchmarks: each validator is a process of this machine, with a client on it. */
 import type { ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -9,13 +8,12 @@ import { linkTo } from '../../client/qzmq-link.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { MemberOptions } from '../learning/member.ts';
+import { ChildProcesses } from './child-processes.ts';
 import { freePorts, launchNode, type NodeLaunch, shippedModel } from './launch.ts';
 
 /** Time in which all validators must be up and connected, even on a busy machine. A validator that ends is noticed at once. */
 const READY_TIMEOUT_MS = 120_000;
 const POLL_MS = 100;
-/** Time between SIGTERM and SIGKILL. */
-const STOP_GRACE_MS = 5000;
 
 interface RunningNode {
   /** From 1. */
@@ -34,15 +32,12 @@ export class Testbed {
   readonly #committee: Committee;
   readonly #nodes: readonly RunningNode[];
   readonly #clients: Client[] = [];
-  readonly #killAll = (): void => {
-    for (const { child } of this.#nodes) child.kill('SIGKILL');
-  };
+  readonly #processes = new ChildProcesses();
 
   private constructor(committee: Committee, nodes: readonly RunningNode[]) {
     this.#committee = committee;
     this.#nodes = nodes;
-    // The validators end with this process, even if its own clean-up fails.
-    process.once('exit', this.#killAll);
+    for (const { child } of nodes) this.#processes.add(child);
   }
 
   /** Starts one process for each validator of the committee; homes and logs are made under `folder`. */
@@ -66,7 +61,7 @@ export class Testbed {
         log,
         quiet: true,
         ...options,
-        ...(members[i] && { member: members[i] }),
+        ...members[i],
       };
       return { node, endpoint: `localhost:${port}`, log, child: launchNode(launch, { detached: false }) };
     });
@@ -119,8 +114,7 @@ export class Testbed {
   /** Closes the sessions and ends the processes: by SIGTERM, and by SIGKILL if that takes too long. */
   async stop(): Promise<void> {
     await Promise.allSettled(this.#clients.map((client) => client.close()));
-    await Promise.all(this.#nodes.map(({ child }) => endProcess(child)));
-    process.removeListener('exit', this.#killAll);
+    await this.#processes.stop();
   }
 
   async #connect(node: RunningNode, deadlineMs: number, signal: AbortSignal): Promise<Client> {
@@ -149,15 +143,6 @@ export class Testbed {
     }
     await delay(POLL_MS, undefined, { signal });
   }
-}
-
-async function endProcess(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null || child.pid === undefined) return;
-  const ended = once(child, 'exit');
-  child.kill('SIGTERM');
-  const timer = setTimeout(() => child.kill('SIGKILL'), STOP_GRACE_MS);
-  await ended;
-  clearTimeout(timer);
 }
 
 /** The last line of a node's log: its error, if it ended with one. */
