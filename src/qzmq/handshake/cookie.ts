@@ -40,7 +40,8 @@ export class CookieJar {
   /** Marks an accepted cookie as used. Returns false if too many were used lately; then the INIT must be refused. */
   use(cookieFrame: Uint8Array, nowMs: number): boolean {
     for (const [name, untilMs] of this.#used) {
-      if (untilMs > nowMs) break;
+      // An entry from before a step back of the clock would keep all later ones. Its cookie is too far in the future to be accepted.
+      if (untilMs > nowMs && untilMs <= nowMs + 4 * COOKIE_VALID_MS) break;
       this.#used.delete(name);
     }
     const cookie = decodeCookie(cookieFrame);
@@ -51,7 +52,7 @@ export class CookieJar {
   }
 
   #currentKey(nowMs: number): KeyObject {
-    if (nowMs - this.#rotatedMs >= COOKIE_KEY_LIFE_MS) {
+    if (Math.abs(nowMs - this.#rotatedMs) >= COOKIE_KEY_LIFE_MS) {
       this.#keys = [createSecretKey(this.#randomBytes(48)), ...this.#keys.slice(0, 1)];
       this.#rotatedMs = nowMs;
     }
