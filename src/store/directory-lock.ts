@@ -1,6 +1,6 @@
 import * as fs from 'node:fs';
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { PqError } from '../errors.ts';
 
 /** The file that the kernel locks. It is never deleted: otherwise two processes could lock two files of this name. */
@@ -70,6 +70,7 @@ export class DirectoryLock {
 function lockInKernel(path: string): (() => void) | undefined {
   const fd = fs.openSync(path, 'a', 0o600);
   try {
+    giveToOwner(fd, dirname(path));
     // The library is loaded here, so that a system without its binary can still run everything else.
     const require = createRequire(import.meta.url);
     const { tryLock, unlock }: FileLocks = require('fs-native-extensions');
@@ -90,6 +91,17 @@ function lockInKernel(path: string): (() => void) | undefined {
   }
   fs.closeSync(fd);
   return undefined;
+}
+
+/** If root made the file, as with `sudo pq store check`, the validator's user could never open it again. */
+function giveToOwner(fd: number, directory: string): void {
+  const { uid, gid } = fs.statSync(directory);
+  if (process.getuid?.() !== 0 || fs.fstatSync(fd).uid === uid) return;
+  try {
+    fs.fchownSync(fd, uid, gid);
+  } catch {
+    // A container or a network volume may forbid it. The lock works all the same.
+  }
 }
 
 /** Names this process in `LOCK`. Throws `STORE_LOCKED` if the file names a process that is alive. */

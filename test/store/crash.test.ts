@@ -1,5 +1,5 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chownSync, cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
@@ -157,6 +157,16 @@ test('a running older release, which knows only the file LOCK, keeps its lock', 
   await (await openStore(directory)).close();
   await store.close();
 });
+
+test.runIf(process.getuid?.() === 0)(
+  'a command of root leaves the lock file to the owner of the directory',
+  async () => {
+    const directory = temporaryDirectory();
+    chownSync(directory, 1234, 2345);
+    await (await openStore(directory)).close();
+    expect(statSync(join(directory, 'kernel-lock'))).toMatchObject({ uid: 1234, gid: 2345 });
+  },
+);
 
 test('of many processes that find a dead lock, one gets it', async () => {
   const directory = temporaryDirectory();
