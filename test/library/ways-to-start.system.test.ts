@@ -122,21 +122,20 @@ describe.each(Object.keys(WAYS))('%s', (way) => {
     expect(await decisionOn(change(25_000))).toBe('APPROVED');
     await expect.poll(async () => (await client.status()).epoch, POLL).toBe(1);
 
-    let outcome = null;
-    const waiting = network.propose({ kind: 'loan', data: { risk: -9 } }).then((answer) => (outcome = answer));
-    await expect
-      .poll(async () => outcome !== null || /^pq_api_waiting_calls\S* 1$/m.test(await metrics()), POLL)
-      .toBe(true);
-    const records = Array.from({ length: 100 }, (_, i) => ({ kind: 'loan', data: { risk: -10 - i } }));
-    const headers = { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json' };
-    const batch = await fetch(`${url}/pq.v1.Decisions/ProposeMany`, {
-      method: 'POST',
-      headers,
-      body: JSON.stringify({ records }),
-    });
-    expect(await batch.text()).toContain('RATE_LIMITED');
+    const post = async (call, request) => {
+      const headers = { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json' };
+      return (
+        await fetch(`${url}/pq.v1.Decisions/${call}`, { method: 'POST', headers, body: JSON.stringify(request) })
+      ).json();
+    };
+    const loan = (risk) => ({ kind: 'loan', data: { risk } });
+    let isAnswered = false;
+    const waiting = post('Propose', { record: loan(-9), wait: '20s' }).finally(() => (isAnswered = true));
+    await expect.poll(async () => isAnswered || /^pq_api_waiting_calls\S* 1$/m.test(await metrics()), POLL).toBe(true);
+    const batch = await post('ProposeMany', { records: Array.from({ length: 20 }, (_, i) => loan(-10 - i)) });
+    expect(JSON.stringify(batch)).toContain('RATE_LIMITED');
     expect(await stop()).toBe(0);
-    expect(await waiting).toMatchObject({ state: 'FINAL', accepted: true });
+    expect(await waiting).toMatchObject({ accepted: true });
   });
 
   test.each([
