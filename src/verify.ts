@@ -6,7 +6,7 @@ import { type OpenOptions, openKernels } from './kernels/open.ts';
 import { AnswerVerifier } from './library/answer-verifier.ts';
 
 export { isPqError, PqError } from './errors.ts';
-export type { OpenOptions, WasmSource } from './kernels/open.ts';
+export type { CoreSource, OpenOptions, WasmSource } from './kernels/open.ts';
 export type { AnswerVerifier, ExpectedAnswer, VerifiedAnswer } from './library/answer-verifier.ts';
 export type {
   Signer,

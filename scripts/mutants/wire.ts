@@ -49,7 +49,7 @@ export const WIRE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a certificate is of another chain before it is of another version',
     file: 'protocol/proofs/certificate.ts',
-    from: "requireVersion(fields.version, 'CERTIFICATE_VERSION', 'The certificate', 'verify it with a release of its version');",
+    from: "requireChainVersion(fields.version, committee, 'CERTIFICATE_VERSION', 'The certificate');",
     to: '',
     tests: ['protocol/proofs/certificate', 'cli/commands/verify'],
   },

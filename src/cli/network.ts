@@ -4,6 +4,7 @@ import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis } from '../node/devnet.ts';
 import { type Committee, committeeOf } from '../protocol/committee/committee.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import { decodeEpochChain } from '../protocol/proofs/epoch-chain.ts';
+import { parseGenesisToRead } from '../protocol/version-1.ts';
 import { committeesAlong, MAX_CHAIN_BYTES } from './epochs.ts';
 import { UsageError } from './exit.ts';
 import { readBounded, readText } from './files.ts';
@@ -40,6 +41,11 @@ export async function networkOf(options: NetworkChoice): Promise<Network> {
 /** Throws `FILE_JSON`, `GENESIS_…`, and the system's errors. */
 export async function readGenesis(path: string): Promise<Genesis> {
   return parseGenesis(parseJson(await readText(path, MAX_GENESIS_BYTES), path));
+}
+
+/** As {@link readGenesis}, for commands that only verify or export: protocol version 1 is accepted too. */
+export async function readGenesisToRead(path: string): Promise<Genesis> {
+  return parseGenesisToRead(parseJson(await readText(path, MAX_GENESIS_BYTES), path));
 }
 
 function parseJson(text: string, path: string): unknown {

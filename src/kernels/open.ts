@@ -9,6 +9,9 @@ import { wasm } from './wasm/webassembly.ts';
 export type WasmSource = Uint8Array | URL | string;
 
 /** Places of the WebAssembly files. Pages need them only if a bundler has moved the files. */
+/** @deprecated Use {@link WasmSource}. */
+export type CoreSource = WasmSource;
+
 export interface OpenOptions {
   /** `core.wasm`. Default: the file of this package, found from `import.meta.url`. */
   readonly core?: WasmSource;

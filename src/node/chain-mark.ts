@@ -13,11 +13,16 @@ const VERSION = 'protocolVersion';
  * no chain yet. Throws `HOME_VERSION`, `NODE_OTHER_CHAIN`.
  */
 export function requireMark(store: Pick<Store, 'getMeta'>, chainId: Uint8Array): void {
-  const found = store.getMeta(CHAIN);
-  if (found === undefined) return;
+  if (store.getMeta(CHAIN) === undefined) return;
   const remedy = 'open it with a release of its version, or give the new chain another home directory';
   requireVersion(store.getMeta(VERSION)?.[0] ?? 1, 'HOME_VERSION', 'The data in this home', remedy);
-  if (!equalBytes(found, chainId)) throw otherChain(found, chainId);
+  requireChain(store, chainId);
+}
+
+/** As {@link requireMark}, for a store of any protocol version. */
+export function requireChain(store: Pick<Store, 'getMeta'>, chainId: Uint8Array): void {
+  const found = store.getMeta(CHAIN);
+  if (found !== undefined && !equalBytes(found, chainId)) throw otherChain(found, chainId);
 }
 
 /** Writes the mark to an empty store. Any other store has one already. */

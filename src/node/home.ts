@@ -7,6 +7,7 @@ import { identityFromSeed, type StoredKeys } from '../crypto/identity.ts';
 import { PqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { chainIdOf, type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
+import { PROTOCOL_VERSION } from '../protocol/version.ts';
 import { readKeys, writeKeystore } from '../store/keystore.ts';
 import { createSignedRecord } from '../store/signed-record.ts';
 import { decodeText } from '../text.ts';
@@ -40,6 +41,19 @@ export function homePaths(home: string): HomePaths {
   };
 }
 
+/** The path of the genesis document in a home of protocol version 1 (release 03e62a6). Undefined for any other folder. */
+export function version1Genesis(home: string): string | undefined {
+  const path = join(home, 'config', 'genesis.json');
+  return existsSync(path) && !existsSync(homePaths(home).genesis) ? path : undefined;
+}
+
+/** Throws `HOME_VERSION` for a home of protocol version 1. Call it before anything is written to a home. */
+export function refuseVersion1(home: string): void {
+  if (version1Genesis(home) === undefined) return;
+  const message = `${home} is a home of protocol version 1, whose network cannot continue. Read its history with pq store export --home ${home}, and give a new network another home.`;
+  throw new PqError('HOME_VERSION', message, { home, version: 1, expected: PROTOCOL_VERSION });
+}
+
 /** Options of {@link initHome}. */
 export interface InitHomeOptions {
   readonly genesis: Genesis;
@@ -63,6 +77,7 @@ export interface InitHomeOptions {
  */
 export async function initHome(home: string, options: InitHomeOptions): Promise<void> {
   const { genesis, seed, password, joining = false } = options;
+  refuseVersion1(home);
   const publicKey = toHex(identityFromSeed(seed).signing.publicKey);
   if (!joining && !genesis.validators.some((validator) => validator.publicKey === publicKey)) {
     throw new PqError('NODE_NOT_A_VALIDATOR', 'The seed belongs to no validator of the genesis document.');
@@ -82,6 +97,7 @@ export async function initKeys(
   password: string,
   signerKey?: Uint8Array,
 ): Promise<void> {
+  refuseVersion1(home);
   const paths = homePaths(home);
   await mkdir(home, { recursive: true, mode: 0o700 });
   await writeKeystore(paths.keystore, seed, password, { signerKey });
@@ -94,6 +110,7 @@ export async function initKeys(
  * deletes the mark. Does nothing at later starts.
  */
 export async function enterNetwork(home: string, genesis: Genesis): Promise<void> {
+  refuseVersion1(home);
   const paths = homePaths(home);
   await mkdir(paths.data, { recursive: true, mode: 0o700 });
   if (!existsSync(paths.genesis)) await writeNew(paths.genesis, `${JSON.stringify(genesis, null, 2)}\n`);
@@ -105,6 +122,7 @@ export async function enterNetwork(home: string, genesis: Genesis): Promise<void
 
 /** The genesis document of a home. Throws `HOME_MISSING`, `GENESIS_JSON`, and the codes of `parseGenesis`. */
 export async function readGenesis(home: string): Promise<Genesis> {
+  refuseVersion1(home);
   const path = homePaths(home).genesis;
   const bytes = await readFile(path).catch((cause: unknown) => {
     throw new PqError(

@@ -10,6 +10,7 @@ import { type DecisionPlace, indexedPlaces, PendingDecisions } from './decision-
 import { DirectoryLock } from './directory-lock.ts';
 import { storageError } from './durable-file.ts';
 import { FORMAT_KEY, requireFormat } from './format.ts';
+import { format1Index, format1Writes } from './format-1.ts';
 import { type LmdbRoot, openLmdb } from './lmdb-open.ts';
 import type { LogPlace } from './log.ts';
 import { type LogContent, readLog } from './log-reader.ts';
@@ -62,6 +63,22 @@ type Latest = Map<string, { readonly operation: Operation }>;
  * `STORE_IO_FAILED`.
  */
 export async function openStoreToRead(directory: string, options: ReadOptions = {}): Promise<StoreOnDisk> {
+  return openWith(directory, (index, segments) => readStore(index, segments, options));
+}
+
+/** As {@link openStoreToRead}, for a store of format 1. Only its commits, blocks, certificates and named values can be read. */
+export function openFormat1Store(directory: string): Promise<Pick<StoreOnDisk, 'store' | 'close'>> {
+  return openWith(directory, (index, segments) => {
+    const bytes = new InMemory(format1Index(index), new Map());
+    for (const operation of format1Writes(index, segments.directory)) bytes.write([operation]);
+    return { store: new Store(bytes) };
+  });
+}
+
+async function openWith<Content>(
+  directory: string,
+  read: (index: Index, segments: SegmentReads) => Content,
+): Promise<Content & Pick<StoreOnDisk, 'close'>> {
   if (!fs.existsSync(join(directory, 'lmdb')) && !fs.existsSync(join(directory, 'log'))) {
     const message = `There is no store in ${directory}: name the home of a validator that has run`;
     throw new PqError('STORE_MISSING', message, { directory });
@@ -77,7 +94,7 @@ export async function openStoreToRead(directory: string, options: ReadOptions = 
   try {
     lock = DirectoryLock.acquire(directory);
     index = new Index(join(directory, 'lmdb'));
-    return { ...readStore(index, segments, options), close };
+    return { ...read(index, segments), close };
   } catch (error) {
     await close();
     throw isPqError(error) ? error : unreadable(error, directory);

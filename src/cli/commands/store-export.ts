@@ -6,14 +6,15 @@ import { equalBytes, toHex } from '../../bytes.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { requireMark } from '../../node/chain-mark.ts';
+import { requireChain, requireMark } from '../../node/chain-mark.ts';
 import { refsOf } from '../../node/history/history-server.ts';
-import { homePaths } from '../../node/home.ts';
+import { homePaths, version1Genesis } from '../../node/home.ts';
 import { bitAt, decodeOldBlock } from '../../protocol/blocks/block.ts';
 import { commitDigest, decodeCommit, decodeDecisionLeaf, splitLeaves } from '../../protocol/blocks/commit.ts';
 import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
-import type { Bitlist, Commit, Ref, SignedBlock } from '../../protocol/types.ts';
-import { openStoreToRead } from '../../store/read-only.ts';
+import type { Bitlist, Commit, Ref } from '../../protocol/types.ts';
+import { decodeVersion1Block, type Version1Block } from '../../protocol/version-1.ts';
+import { openFormat1Store, openStoreToRead } from '../../store/read-only.ts';
 import type { CommitEntry, Store } from '../../store/store.ts';
 import { UsageError } from '../exit.ts';
 
@@ -31,6 +32,20 @@ export interface ExportOptions {
   readonly out?: string;
 }
 
+/** A block of either protocol version. */
+interface ExportedBlock extends Pick<Version1Block, 'ref' | 'signature'> {
+  readonly header: Omit<Version1Block['header'], 'votes'> & {
+    readonly votes: readonly (Version1Block['header']['votes'][number] & { readonly logits?: Uint8Array })[];
+  };
+  readonly proposals: readonly (Version1Block['proposals'][number] & { readonly bodyHash?: Uint8Array })[];
+}
+
+interface Source {
+  readonly kernels: Kernels;
+  readonly store: Store;
+  readonly decodeBlock: (kernels: Kernels, bytes: Uint8Array) => ExportedBlock;
+}
+
 type Line = { readonly type: ExportKind } & Readonly<Record<string, unknown>>;
 
 /**
@@ -39,10 +54,12 @@ type Line = { readonly type: ExportKind } & Readonly<Record<string, unknown>>;
  */
 export async function exportStore(options: ExportOptions): Promise<void> {
   const kernels = loadKernels();
-  const disk = await openStoreToRead(homePaths(options.home).data);
+  const isOld = version1Genesis(options.home) !== undefined;
+  const disk = await (isOld ? openFormat1Store : openStoreToRead)(homePaths(options.home).data);
   try {
-    requireMark(disk.store, chainIdOf(kernels, options.genesis));
-    const lines = linesOf(kernels, disk.store, rangeOf(disk.store, options), new Set(options.only));
+    (isOld ? requireChain : requireMark)(disk.store, chainIdOf(kernels, options.genesis));
+    const source = { kernels, store: disk.store, decodeBlock: isOld ? decodeVersion1Block : decodeStoredBlock };
+    const lines = linesOf(source, rangeOf(disk.store, options), new Set(options.only));
     if (options.out === undefined) await write(process.stdout, lines);
     else {
       const file = createWriteStream(options.out);
@@ -78,10 +95,10 @@ async function write(stream: NodeJS.WritableStream, lines: Iterable<Line>): Prom
   }
 }
 
-function* linesOf(kernels: Kernels, store: Store, { from, to }: Range, only: ReadonlySet<ExportKind>): Generator<Line> {
-  for (const entry of commitsOf(store, from)) {
+function* linesOf(source: Source, { from, to }: Range, only: ReadonlySet<ExportKind>): Generator<Line> {
+  for (const entry of commitsOf(source.store, from)) {
     if (entry.index > to) return;
-    const lines = whole(`commit ${entry.index}`, () => [...linesOfCommit(kernels, store, entry, only)]);
+    const lines = whole(`commit ${entry.index}`, () => [...linesOfCommit(source, entry, only)]);
     yield* lines;
   }
 }
@@ -106,17 +123,13 @@ function whole<Value>(what: string, read: () => Value): Value {
   }
 }
 
-function* linesOfCommit(
-  kernels: Kernels,
-  store: Store,
-  entry: CommitEntry,
-  only: ReadonlySet<ExportKind>,
-): Generator<Line> {
+function* linesOfCommit(source: Source, entry: CommitEntry, only: ReadonlySet<ExportKind>): Generator<Line> {
+  const { kernels, store } = source;
   const commit = decodeCommit(entry.commit);
   const refs = refsOf(entry);
   const leaves = splitLeaves(entry.leaves);
   if (only.has('commit')) yield commitLine(kernels, commit, refs, leaves.length);
-  if (only.has('block')) for (const ref of refs) yield blockLine(commit, blockOf(kernels, store, ref));
+  if (only.has('block')) for (const ref of refs) yield blockLine(commit, blockOf(source, ref));
   if (only.has('decision')) {
     for (const [position, leaf] of leaves.entries()) {
       const { id, ...decided } = decodeDecisionLeaf(leaf);
@@ -149,15 +162,20 @@ function commitLine(kernels: Kernels, commit: Commit, refs: readonly Ref[], deci
   };
 }
 
-function blockOf(kernels: Kernels, store: Store, ref: Ref): SignedBlock {
+function decodeStoredBlock(kernels: Kernels, bytes: Uint8Array): ExportedBlock {
+  const { header, ref, signature, payload } = decodeOldBlock(kernels, bytes);
+  return { header, ref, signature, proposals: payload.all() };
+}
+
+function blockOf({ kernels, store, decodeBlock }: Source, ref: Ref): ExportedBlock {
   const bytes = store.block(ref.digest);
   if (bytes === undefined) throw new PqError('STORE_DAMAGED', `block ${toHex(ref.digest)} is missing`);
-  const block = decodeOldBlock(kernels, bytes);
+  const block = decodeBlock(kernels, bytes);
   if (equalBytes(block.ref.digest, ref.digest)) return block;
   throw new PqError('STORE_DAMAGED', `block ${toHex(ref.digest)} is another one`);
 }
 
-function blockLine(commit: Commit, { header, ref, signature, payload }: SignedBlock): Line {
+function blockLine(commit: Commit, { header, ref, signature, proposals }: ExportedBlock): Line {
   return {
     type: 'block',
     commit: commit.index,
@@ -172,10 +190,10 @@ function blockLine(commit: Commit, { header, ref, signature, payload }: SignedBl
       confidence,
       rejects: placesOf(rejects),
       abstains: placesOf(abstains),
-      logits: toHex(logits),
+      logits: logits && toHex(logits),
     })),
     commitVotes: header.commitVotes.map(({ index, digest }) => ({ index, digest: toHex(digest) })),
-    proposals: payload.all().map(({ id, bodyHash, proposal }) => ({
+    proposals: proposals.map(({ id, bodyHash, proposal }) => ({
       id: toHex(id),
       version: proposal.version,
       kind: proposal.kind,
@@ -183,7 +201,7 @@ function blockLine(commit: Commit, { header, ref, signature, payload }: SignedBl
       sender: toHex(proposal.sender),
       ...(proposal.deletedBytes === undefined
         ? { body: toHex(proposal.body) }
-        : { body: null, bodyHash: toHex(bodyHash), bodyBytes: proposal.deletedBytes }),
+        : { body: null, bodyHash: bodyHash && toHex(bodyHash), bodyBytes: proposal.deletedBytes }),
       signature: toHex(proposal.signature),
     })),
     signature: toHex(signature),

@@ -2,10 +2,10 @@
 import type { Command } from 'commander';
 import { checkStore } from '../../node/check/check-store.ts';
 import type { StoreReport } from '../../node/check/store-report.ts';
-import { readGenesis as genesisOfHome } from '../../node/home.ts';
+import { readGenesis as genesisOfHome, version1Genesis } from '../../node/home.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
-import { readGenesis } from '../network.ts';
+import { readGenesis, readGenesisToRead } from '../network.ts';
 import { integer } from '../options.ts';
 import { reportLines } from '../ui/store-report.ts';
 import { Terminal } from '../ui/terminal.ts';
@@ -54,7 +54,9 @@ export function addStoreCommand(program: Command): void {
     .option('--only <kinds>', `some of ${EXPORT_KINDS.join(',')}, separated by commas`, kinds, [...EXPORT_KINDS])
     .option('--out <file>', 'file to write; default: standard output')
     .action(async (options: ExportOptions) => {
-      await exportStore({ ...options, genesis: await genesisOf(options) });
+      const file = options.genesis ?? version1Genesis(options.home);
+      const genesis = await (file === undefined ? genesisOfHome(options.home) : readGenesisToRead(file));
+      await exportStore({ ...options, genesis });
     });
 }
 

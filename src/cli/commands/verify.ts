@@ -20,7 +20,7 @@ import { MAX_CHAIN_BYTES } from '../epochs.ts';
 import { EXIT, type ExitCode } from '../exit.ts';
 import { readBounded } from '../files.ts';
 import { requireOneReading } from '../json-reading.ts';
-import { readGenesis } from '../network.ts';
+import { readGenesisToRead } from '../network.ts';
 import { confidence as sure } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
@@ -87,7 +87,7 @@ export function addVerifyCommand(program: Command): void {
 
 /** Exit code 0: the file is valid; 1: it is not, and the report says why; 2: the genesis document or a file cannot be used. */
 async function runVerify(file: string, { genesis, epochs, id, evidence, json }: VerifyOptions): Promise<ExitCode> {
-  const document = await readGenesis(genesis);
+  const document = await readGenesisToRead(genesis);
   const chain = epochs === undefined ? undefined : await readBounded(epochs, MAX_CHAIN_BYTES);
   const bytes = await readBounded(file, MAX_CERTIFICATE_BYTES);
   const report =

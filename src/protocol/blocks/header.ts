@@ -128,7 +128,7 @@ function encodeBitlist(list: Bitlist): Uint8Array {
   return encoded;
 }
 
-function readBitlist(reader: SszReader, start: number, end: number): Bitlist {
+export function readBitlist(reader: SszReader, start: number, end: number): Bitlist {
   const length = reader.bitlistLength(start, end, MAX_PROPOSALS);
   if (length === 0) return emptyBitlist;
   const bytes = reader.raw(start, start + ((length + 7) >> 3)).slice();

@@ -5,6 +5,7 @@ import type { Kernels } from '../../kernels/kernels.ts';
 import { MAX_VALIDATORS } from '../constants.ts';
 import { SszWriter } from '../ssz.ts';
 import type { AuthorIndex, BlockDigest, CommitDigest, CommitIndex, Ref, Round, Stake } from '../types.ts';
+import { PROTOCOL_VERSION } from '../version.ts';
 import { chainIdOf, type Genesis, type Parameters } from './genesis.ts';
 import { encodeCommittee, type Members, type Validator } from './members.ts';
 
@@ -15,6 +16,8 @@ const LEADER_PREFIX = utf8('pq/leader/1');
 export const MAX_MEMOISED_LEADER_ROUNDS = 1024;
 /** The validators of one epoch and everything that follows from them. All thresholds are stakes. */
 export interface Committee {
+  /** The protocol version of the chain. Only a verifier has committees of an earlier one. */
+  readonly version: number;
   readonly epoch: number;
   readonly chainId: Uint8Array;
   readonly size: number;
@@ -64,22 +67,27 @@ export function committeeOf(kernels: Kernels, genesis: Genesis): Committee {
   );
   const chainId = chainIdOf(kernels, genesis);
   const origin = { index: 0 as CommitIndex, digest: chainId as CommitDigest, timestampMs: genesis.timeMs };
-  return assemble(kernels, { epoch: 0, chainId }, { validators, parameters: genesis.parameters }, origin);
+  return assemble(
+    kernels,
+    { epoch: 0, chainId, version: genesis.version },
+    { validators, parameters: genesis.parameters },
+    origin,
+  );
 }
 
 /** The committee of the epoch after `before`. `origin` is the commit that closed that epoch, and `members` are those that this commit names. */
 export function committeeAfter(
   kernels: Kernels,
-  before: Pick<Committee, 'epoch' | 'chainId'>,
+  { epoch, chainId, version = PROTOCOL_VERSION }: Pick<Committee, 'epoch' | 'chainId'> & { readonly version?: number },
   members: Members,
   origin: Origin,
 ): Committee {
-  return assemble(kernels, { epoch: before.epoch + 1, chainId: before.chainId }, members, origin);
+  return assemble(kernels, { epoch: epoch + 1, chainId, version }, members, origin);
 }
 
 function assemble(
   kernels: Kernels,
-  { epoch, chainId }: Pick<Committee, 'epoch' | 'chainId'>,
+  { epoch, chainId, version }: Pick<Committee, 'epoch' | 'chainId' | 'version'>,
   { validators, parameters }: Members,
   origin: Origin,
 ): Committee {
@@ -88,6 +96,7 @@ function assemble(
   const faulty = divide(total - 1, 3);
   const quorum = total - faulty;
   return {
+    version,
     epoch,
     chainId,
     size: validators.length,

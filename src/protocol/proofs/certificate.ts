@@ -28,7 +28,7 @@ import type {
   CommitDigest,
   CommitIndex,
 } from '../types.ts';
-import { requireVersion } from '../version.ts';
+import { requireChainVersion } from '../version.ts';
 
 /** Fields, two hashes, offset of the commit votes, signature. */
 const ENTRY_FIXED_BYTES = FIELDS_BYTES + 2 * DIGEST_BYTES + OFFSET_BYTES + SIGNATURE_BYTES;
@@ -101,7 +101,7 @@ export function checkCertificate(kernels: Kernels, committee: Committee, certifi
   refuseAbove(entries.length, MAX_VALIDATORS);
   // The version comes first, because everything else may be different in another version.
   for (const { fields } of entries) {
-    requireVersion(fields.version, 'CERTIFICATE_VERSION', 'The certificate', 'verify it with a release of its version');
+    requireChainVersion(fields.version, committee, 'CERTIFICATE_VERSION', 'The certificate');
   }
   const digests = checkCommits(kernels, committee, commits);
   const voted = { index: commits[commits.length - 1]!.index, digest: digests[digests.length - 1]! };

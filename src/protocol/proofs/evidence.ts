@@ -9,7 +9,7 @@ import { HEADER_CONTEXT } from '../blocks/block.ts';
 import type { Committee } from '../committee/committee.ts';
 import { OFFSET_BYTES, SszReader, SszWriter } from '../ssz.ts';
 import type { AuthorIndex, Block, CertificateEntry, Round } from '../types.ts';
-import { requireVersion } from '../version.ts';
+import { requireChainVersion } from '../version.ts';
 import { encodeEntry, entryDigest, entryOf, readEntry, type VerifySignature } from './certificate.ts';
 
 /** The header with the smaller digest comes first, so that two headers make only one piece of evidence. */
@@ -57,7 +57,7 @@ export async function verifyEvidence(
 export function checkEvidence(kernels: Kernels, committee: Committee, { first, second }: Evidence): Equivocation {
   const { epoch, round, author } = first.fields;
   for (const { fields } of [first, second]) {
-    requireVersion(fields.version, 'EVIDENCE_VERSION', 'The evidence', 'verify it with a release of its version');
+    requireChainVersion(fields.version, committee, 'EVIDENCE_VERSION', 'The evidence');
     if (!equalBytes(fields.chainId, committee.chainId)) refuse('EVIDENCE_CHAIN', 'of another chain', first);
     if (fields.epoch !== committee.epoch) refuse('EVIDENCE_EPOCH', 'of another epoch than the committee', first);
     if (author >= committee.size || fields.author !== author) refuse('EVIDENCE_AUTHOR', 'not of one validator', first);

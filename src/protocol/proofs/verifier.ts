@@ -6,9 +6,9 @@ import { toHex } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { type Committee, committeeOf } from '../committee/committee.ts';
-import { parseGenesis } from '../committee/genesis.ts';
 import { MAX_VALIDATORS } from '../constants.ts';
 import type { Certificate, DecisionName, ReasonName } from '../types.ts';
+import { parseGenesisToRead } from '../version-1.ts';
 import { type Certified, decodeCertificate, type VerifySignature, verifyCertificate } from './certificate.ts';
 import { decodeEpochChain, verifyEpochLink } from './epoch-chain.ts';
 import { decodeEvidence, verifyEvidence } from './evidence.ts';
@@ -89,7 +89,7 @@ export class Verifier {
 
   /** `genesis`: the parsed document. Take it from a source that you trust, because every check relies on it. Throws `GENESIS_…`, `JSON_…`. */
   constructor(kernels: Kernels, genesis: unknown) {
-    const document = parseGenesis(genesis);
+    const document = parseGenesisToRead(genesis);
     this.#kernels = kernels;
     this.#committees = [committeeOf(kernels, document)];
     this.#chainName = document.chainName;

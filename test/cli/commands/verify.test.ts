@@ -104,10 +104,11 @@ describe('pq verify', () => {
     const [first, ...others] = certificate.entries;
     const old = { ...first!, fields: { ...first!.fields, version: 1 } };
     const report = await verifyWithGenesis(encodeCertificate({ ...certificate, entries: [old, ...others] }), genesis);
-    const reason = expect.stringContaining('is of protocol version 1; this program speaks version 2: ');
+    const reason = expect.stringContaining('is of protocol version 1, and this chain has version 2: ');
     expect(report).toMatchObject({ verified: false, code: 'CERTIFICATE_VERSION', reason });
-    const oldGenesis = verifyWithGenesis(bytes, { ...genesis, version: 1 });
-    await expect(oldGenesis).rejects.toMatchObject({ code: 'GENESIS_VERSION', message: reason });
+    const message = expect.stringContaining('is of protocol version 3; this program speaks version 2: ');
+    const laterGenesis = verifyWithGenesis(bytes, { ...genesis, version: 3 });
+    await expect(laterGenesis).rejects.toMatchObject({ code: 'GENESIS_VERSION', message });
   });
 
   it('does not guess at a genesis document', async () => {
