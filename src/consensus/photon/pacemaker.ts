@@ -117,13 +117,16 @@ export class Pacemaker {
     }
     if (this.#ready?.round !== round) this.#ready = { round, sinceMs: nowMs, timeoutMs: this.timeoutMs };
     const othersWentOn = this.#dag.hasQuorumAt(round);
-    const paceAtMs = this.#lastCreatedMs + (othersWentOn ? this.#local.minRoundDelayMs : this.#paceMs(situation));
+    // A member with a longer delay than the others would otherwise fall further behind in every round.
+    const paceAtMs = this.#lastCreatedMs + (othersWentOn ? 0 : this.#paceMs(situation));
     if (nowMs < paceAtMs) return { create: false, wakeAtMs: paceAtMs };
     const awaited = this.#awaitedFor(round, nowMs);
     const linkableAtMs = this.#linkableAtMs(round - 1, awaited);
     const isReady = nowMs >= linkableAtMs && (othersWentOn || this.#leadersAreSettled(round, awaited));
+    // The leader timeout begins after the round delay, because the leader has such a delay too.
     // A back-off lengthens the next wait only; the commit that ends the back-off shortens this one too.
-    const timeoutAtMs = this.#ready.sinceMs + Math.min(this.#ready.timeoutMs, this.timeoutMs);
+    const fromMs = Math.max(this.#ready.sinceMs, this.#lastCreatedMs + this.#local.minRoundDelayMs);
+    const timeoutAtMs = fromMs + Math.min(this.#ready.timeoutMs, this.timeoutMs);
     if (!isReady && nowMs < timeoutAtMs) {
       const wakeAtMs = nowMs < linkableAtMs ? Math.min(linkableAtMs, timeoutAtMs) : timeoutAtMs;
       return this.#wait(round, awaited, nowMs, wakeAtMs);
@@ -163,7 +166,7 @@ export class Pacemaker {
   #paceMs({ onlyOpinionsMissing }: Situation): number {
     const { leaderTimeoutMs, waitPaceMs, minRoundDelayMs } = this.#local;
     if (this.#dag.isAheadOfProof) return leaderTimeoutMs;
-    return onlyOpinionsMissing ? waitPaceMs : minRoundDelayMs;
+    return Math.max(onlyOpinionsMissing ? waitPaceMs : 0, minRoundDelayMs);
   }
 
   /** Wakes up at the leader timeout, or earlier if the budget of an awaited author ends before. */

@@ -309,6 +309,14 @@ describe('pace', () => {
     expect(bench.ask(2, 1007)).toBe(true);
   });
 
+  test('keeps a long delay while only opinions are missing too, and skips it once a quorum has gone ahead', () => {
+    const bench = ready({ minRoundDelayMs: 100, waitPaceMs: 20 });
+    bench.pacemaker.created(1000);
+    expect(bench.ask(2, 1003, { onlyOpinionsMissing: true })).toBe(1100);
+    bench.add(2, [1, 2, 3]);
+    expect(bench.ask(2, 1003)).toBe(true);
+  });
+
   test('is slow while only opinions are missing, unless a quorum has gone ahead', () => {
     const bench = ready({ waitPaceMs: 20 });
     bench.pacemaker.created(1000);
