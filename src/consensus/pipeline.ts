@@ -31,7 +31,7 @@ import type { Outbox } from './outbox.ts';
 import { Dag, type Insertion, type Vertex } from './prism/dag.ts';
 import { GcWindow } from './prism/gc-window.ts';
 import { isWhole, type OrderedCommit, Prism } from './prism/prism.ts';
-import type { ConsensusSnapshot } from './snapshot.ts';
+import { COMMON_SNAPSHOT_EVERY, type ConsensusSnapshot } from './snapshot.ts';
 
 /** Reports from the pipeline to the engine. */
 export interface PipelineListener {
@@ -348,10 +348,17 @@ export class Pipeline {
     if (dropped.length > 0) this.#listener.dropped(dropped);
     this.#unproven.push({ index, gcRound: this.dag.gcRound, leaderRound: round });
     this.#raiseFloor();
-    const isDue = isLast && this.#snapshotEvery > 0 && index % this.#snapshotEvery === 0;
+    const isDue = isLast && this.#isSnapshotDue(index);
     // The next epoch starts from the certificate of this commit, so the last commit of an epoch needs no snapshot.
     if (isDue && !replayed && !this.#closing) this.#capture(index);
     this.#execute();
+  }
+
+  /** The first commit of a later epoch has a snapshot, because a node can catch up only from members of the epoch that it starts in. */
+  #isSnapshotDue(index: number): boolean {
+    if (this.#snapshotEvery === 0) return false;
+    const beginsEpoch = this.#committee.epoch > 0 && index === this.#committee.origin.index + 1;
+    return beginsEpoch || index % this.#snapshotEvery === 0 || index % COMMON_SNAPSHOT_EVERY === 0;
   }
 
   /** Frees the payload of a block in the DAG that nobody votes on any more. Peers that request the block get it from the store. */

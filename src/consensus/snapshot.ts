@@ -15,6 +15,9 @@ import type { Commit, IdentifiedProposal, Ref } from '../protocol/types.ts';
 import { MAX_DAG_BLOCKS } from './limits.ts';
 import type { LeaderTime } from './prism/gc-window.ts';
 
+/** Every validator that writes snapshots writes one after each multiple of this many commits, so that the offers of peers match. */
+export const COMMON_SNAPSHOT_EVERY = 5_000;
+
 /** An open proposal without its votes. */
 export interface OpenState {
   /** A snapshot leaves out the body of a record: it is in the block, and nodes delete it there. */

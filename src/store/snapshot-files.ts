@@ -19,8 +19,6 @@ const HEADER_BYTES = 20;
 const PIECE_HEADER_BYTES = 8;
 /** The longest piece that is written. A longer one in a file means that the file is damaged. */
 const MAX_PIECE_BYTES = 16 * 1024 * 1024;
-/** The number of snapshots that are kept. If the newest one is damaged, the one before it is used. */
-const KEPT_SNAPSHOTS = 2;
 const SNAPSHOT_NAME = /^(\d{16})\.snapshot$/;
 const UNFINISHED_NAME = /^\d{16}\.unfinished$/;
 
@@ -64,7 +62,7 @@ export class SnapshotFiles {
 
   /**
    * Writes the snapshot of a commit. Each piece is durable before the next one is taken from `pieces`. Then this removes snapshots that are
-   * too old or cannot be used. Rejects with `STORE_DISK_FULL`, `STORE_IO_FAILED`, or the error of `pieces`; then nothing has changed.
+   * newer or cannot be used. Rejects with `STORE_DISK_FULL`, `STORE_IO_FAILED`, or the error of `pieces`; then nothing has changed.
    */
   async write(index: number, pieces: Iterable<Uint8Array>): Promise<void> {
     const name = String(index).padStart(16, '0');
@@ -81,8 +79,16 @@ export class SnapshotFiles {
     const gone = [...this.#indexes.filter((each) => each > index), ...this.#distrusted];
     this.#indexes = [index, ...older];
     this.#distrusted = [];
-    for (const each of [...this.#indexes.splice(KEPT_SNAPSHOTS), ...gone]) {
-      if (each !== index) fs.rmSync(this.#pathOf(each), { force: true });
+    for (const each of gone) if (each !== index) fs.rmSync(this.#pathOf(each), { force: true });
+  }
+
+  /** Deletes a snapshot. Throws `STORE_IO_FAILED`. */
+  remove(index: number): void {
+    this.#indexes = this.#indexes.filter((each) => each !== index);
+    try {
+      fs.rmSync(this.#pathOf(index), { force: true });
+    } catch (cause) {
+      throw storageError(cause, this.#pathOf(index), 'remove');
     }
   }
 
@@ -104,6 +110,22 @@ export class SnapshotFiles {
       yield* readPieces(fd, index, path);
     } catch (cause) {
       throw isPqError(cause) ? cause : storageError(cause, path, 'read');
+    } finally {
+      if (fd !== -1) fs.closeSync(fd);
+    }
+  }
+
+  /** Reads a part of piece number `piece`, without any check. `offset` counts the bytes of all pieces before it too. Throws `STORE_IO_FAILED`. */
+  readPart(index: number, piece: number, offset: number, length: number): Uint8Array {
+    const path = this.#pathOf(index);
+    const bytes = Buffer.alloc(length);
+    let fd = -1;
+    try {
+      fd = fs.openSync(path, 'r');
+      fs.readSync(fd, bytes, 0, length, HEADER_BYTES + (piece + 1) * PIECE_HEADER_BYTES + offset);
+      return bytes;
+    } catch (cause) {
+      throw storageError(cause, path, 'read');
     } finally {
       if (fd !== -1) fs.closeSync(fd);
     }

@@ -24,6 +24,8 @@ const BLOCK_FINAL = 0;
 const BLOCK_UNSIGNED = 1;
 const MAX_KEY_NAME_BYTES = 200;
 const CHUNK_BYTES = LEAVES_PER_CHUNK * LEAF_BYTES;
+/** The start of the history since the last installed snapshot: commit, epoch and round, each a u64. */
+const INSTALLED_KEY = keys.metaKey('installed');
 export const LAST_SIGNED_KEY = keys.metaKey('lastSigned');
 
 export interface BlockEntry {
@@ -102,6 +104,7 @@ export class Store {
       this.#firstCommitIndex = keys.readU64(key, 1);
       break;
     }
+    this.#firstCommitIndex = Math.max(this.#firstCommitIndex, this.installedStart?.commit ?? 0);
     const lastBlock = database.lastKey(keys.tableStart(keys.BLOCK), keys.tableEnd(keys.BLOCK));
     const highest = lastBlock && keys.decodeSlot(lastBlock.subarray(1));
     if (highest) this.#raiseRound(highest);
@@ -221,16 +224,33 @@ export class Store {
       );
     }
     // The leaves come first, in records of limited size. They count only once the commit itself is stored.
-    const { leaves } = entry;
-    for (let from = 0; from < leaves.length; from += CHUNK_BYTES) {
-      const value = leaves.subarray(from, from + CHUNK_BYTES);
-      this.#database.write([{ key: keys.leavesKey(entry.index, from / CHUNK_BYTES), value }]);
-    }
-    const counts = keys.u64(entry.leaderRound, leaves.length / LEAF_BYTES, entry.commit.length);
-    this.#database.write([
-      { key: keys.commitKey(entry.index), value: Buffer.concat([counts, entry.commit, entry.refs]) },
-    ]);
+    for (const operation of commitOperations(entry)) this.#database.write([operation]);
     this.#lastCommitIndex = entry.index;
+  }
+
+  /**
+   * Makes a later commit the first and the last one, in one write. Add its blocks before. The history before it is hidden at once; remove
+   * it with {@link prune} and {@link installedStart}. `before`: the last round whose blocks are not needed. Throws `STORE_COMMIT_CONFLICT`
+   * if the commit is not later than the last one.
+   */
+  installCommit(entry: CommitEntry, certificate: Uint8Array, before: Omit<HistoryStart, 'commit'>): void {
+    const { index } = entry;
+    if (index <= this.#lastCommitIndex) {
+      throw new PqError('STORE_COMMIT_CONFLICT', `Commit ${index} is already stored: it needs no snapshot`, { index });
+    }
+    this.#database.write([
+      ...commitOperations(entry),
+      { key: keys.certificateKey(index), value: certificate },
+      { key: INSTALLED_KEY, value: keys.u64(index, before.epoch, before.round) },
+    ]);
+    this.#firstCommitIndex = index;
+    this.#lastCommitIndex = index;
+  }
+
+  /** The start of the history after the last {@link installCommit}; undefined if there was none. */
+  get installedStart(): HistoryStart | undefined {
+    const value = this.#database.get(INSTALLED_KEY);
+    return value && { commit: keys.readU64(value), epoch: keys.readU64(value, 8), round: keys.readU64(value, 16) };
   }
 
   commit(index: number): CommitEntry | undefined {
@@ -368,6 +388,19 @@ export class Store {
     if (epoch >= this.#highestEpoch) this.#highestRound = Math.max(this.#highestRound, round);
     this.#highestEpoch = Math.max(this.#highestEpoch, epoch);
   }
+}
+
+/** The writes of a commit: its leaves in chunks, then the commit itself. */
+function commitOperations({ index, leaderRound, commit, refs, leaves }: CommitEntry): Operation[] {
+  const operations: Operation[] = [];
+  for (let from = 0; from < leaves.length; from += CHUNK_BYTES) {
+    operations.push({
+      key: keys.leavesKey(index, from / CHUNK_BYTES),
+      value: leaves.subarray(from, from + CHUNK_BYTES),
+    });
+  }
+  const counts = keys.u64(leaderRound, leaves.length / LEAF_BYTES, commit.length);
+  return [...operations, { key: keys.commitKey(index), value: Buffer.concat([counts, commit, refs]) }];
 }
 
 function slotOf({ epoch = 0, round, author }: BlockEntry): keys.Slot {

@@ -17,17 +17,24 @@ const same = (files: SnapshotFiles, index: number, expected: readonly Uint8Array
   expect(Buffer.concat([...files.read(index)]).equals(Buffer.concat(expected))).toBe(true);
 const pathOf = (directory: string, index: number) => join(directory, `${String(index).padStart(16, '0')}.snapshot`);
 
-test('the newest two are kept, over restarts too', async () => {
+test('snapshots are kept until they are removed, over restarts too', async () => {
   const directory = temporaryDirectory();
   const files = SnapshotFiles.open(directory);
   expect(files.indexes).toEqual([]);
   for (const index of [10, 200, 3000]) await files.write(index, pieces(index % 256));
+  files.remove(10);
   for (const each of [files, SnapshotFiles.open(directory)]) {
     expect(each.indexes).toEqual([3000, 200]);
     same(each, 3000, pieces(3000 % 256));
     expect(Array.from(each.read(200), (piece) => piece.length)).toEqual([1, 300_000, 7]);
   }
   expect(readdirSync(directory)).toHaveLength(2);
+});
+
+test('a part of a piece is read by its offset in all pieces', async () => {
+  const files = SnapshotFiles.open(temporaryDirectory());
+  await files.write(1, [Uint8Array.of(1, 2), Uint8Array.of(3, 4, 5), Uint8Array.of(6)]);
+  expect([[...files.readPart(1, 1, 3, 2)], [...files.readPart(1, 2, 5, 1)]]).toEqual([[4, 5], [6]]);
 });
 
 test('one that cannot be finished leaves nothing behind', async () => {

@@ -33,6 +33,8 @@ export async function checkCommits(checked: CheckedStore): Promise<CommitCounts>
   for (const [key, value] of entriesOf(disk, keys.COMMIT)) {
     await findings.pause();
     const index = keys.readU64(key, 1);
+    // The commits before an installed snapshot wait for their removal.
+    if (index < disk.store.firstCommitIndex) continue;
     findings.attempt(
       'COMMIT_DAMAGED',
       () => `Commit ${index}`,
@@ -156,7 +158,7 @@ class CommitWalk {
     for (const [key] of entriesOf(disk, keys.LEAVES)) {
       await findings.pause();
       const [index, chunk] = [keys.readU64(key, 1), keys.readU64(key, 9)];
-      if (index > this.last) continue;
+      if (index > this.last || index < (disk.store.installedStart?.commit ?? 0)) continue;
       const value = disk.bytes.get(keys.commitKey(index));
       const isOwned = value !== undefined && chunk * LEAVES_PER_CHUNK < keys.readU64(value, 8);
       findings.require(isOwned, 'DECISION_STRAY', () => `There are decisions of commit ${index} that it does not have`);

@@ -1,11 +1,17 @@
 /**
  * The history that a node keeps: all of it, or only what is newer than a snapshot from which the node can start.
  */
-import type { ConsensusSnapshot } from '../../consensus/snapshot.ts';
+import { COMMON_SNAPSHOT_EVERY, type ConsensusSnapshot } from '../../consensus/snapshot.ts';
 import { PqError } from '../../errors.ts';
+import type { Store } from '../../store/store.ts';
 import { Bodies, type BodiesParts } from './bodies.ts';
 import { Pruner, type PrunerParts } from './pruner.ts';
-import { Snapshots, type SnapshotsParts } from './snapshots.ts';
+import { regularSnapshots, Snapshots, type SnapshotsParts } from './snapshots.ts';
+import { Steps } from './steps.ts';
+import { Pins } from './transfer/pins.ts';
+
+/** Keys of the history before an installed snapshot that are removed at once: a millisecond or two of the event loop. */
+const KEYS_PER_STEP = 256;
 
 export interface HistoryOptions {
   /** Number of commits that are kept, with their blocks, decisions and certificates. `all`: the node is an archive, and deletes nothing. */
@@ -19,39 +25,53 @@ export interface HistoryOptions {
   readonly snapshotEvery: number;
 }
 
-/**
- * Enough history for peers that come back after a long outage, on a disk that does not fill up. Only archives have older commits and their
- * proofs. A network needs at least one archive, so that new members can join.
- */
+/** Enough history for peers that come back after an outage, on a disk that does not fill up. After a longer one, they fetch a snapshot. */
 export const DEFAULT_HISTORY: HistoryOptions = {
   retain: 1_000_000,
   retainBytes: 32 * 1024 ** 3,
-  snapshotEvery: 5_000,
+  snapshotEvery: COMMON_SNAPSHOT_EVERY,
 };
 
 export interface HistoryParts
   extends Omit<SnapshotsParts, 'onWritten' | 'store'>,
     Omit<PrunerParts, 'snapshots' | 'store'>,
     Omit<BodiesParts, 'store'> {
-  readonly store: SnapshotsParts['store'] & PrunerParts['store'] & BodiesParts['store'];
+  readonly store: Store;
 }
 
 export class History {
+  /** The snapshots that peers use. They and the history after them are not deleted. */
+  readonly pins: Pins;
+  readonly #parts: HistoryParts;
   readonly #snapshots: Snapshots;
   readonly #pruner: Pruner;
   readonly #bodies: Bodies;
+  /** Removes the history before an installed snapshot. */
+  readonly #leftovers: Steps;
 
   constructor(parts: HistoryParts) {
-    const { files } = parts;
+    const { files, store, clock, onFailed } = parts;
+    this.#parts = parts;
     this.#pruner = new Pruner({ ...parts, snapshots: () => files.indexes });
     this.#bodies = new Bodies(parts);
-    this.#snapshots = new Snapshots({ ...parts, onWritten: () => this.#pruner.wake() });
+    this.#snapshots = new Snapshots({ ...parts, onWritten: () => this.#trim() });
+    this.pins = new Pins(clock, () => this.#trim());
+    this.#leftovers = new Steps({ clock, onFailed, step: () => store.prune(store.installedStart!, KEYS_PER_STEP) });
   }
 
-  /** Call it after recovery. Continues to delete history that was due before the restart. */
+  /** Call it after recovery, also from an installed snapshot. Continues to delete history that was due before. */
   start(): void {
-    this.#pruner.wake();
+    const { files, store } = this.#parts;
+    // A crash interrupted the install of such a snapshot.
+    for (const index of files.indexes) if (index > store.lastCommitIndex) files.remove(index);
+    this.#trim();
     this.#bodies.wake();
+    if (store.installedStart !== undefined) this.#leftovers.wake();
+  }
+
+  /** Resolves when no snapshot is being written. */
+  idle(): Promise<void> {
+    return this.#snapshots.idle();
   }
 
   /** Call it when a commit was certified: commit time may have advanced. */
@@ -68,7 +88,22 @@ export class History {
   stop(): Promise<void> {
     this.#pruner.stop();
     this.#bodies.stop();
+    this.#leftovers.stop();
+    this.pins.stop();
     return this.#snapshots.stop();
+  }
+
+  /** Deletes the snapshots that nobody needs, and then the history before the oldest one that is left. */
+  #trim(): void {
+    const { files, store, onFailed } = this.#parts;
+    const held = files.indexes.filter((index) => index <= store.lastCommitIndex);
+    const regular = regularSnapshots(held.filter((index) => index >= store.firstCommitIndex));
+    try {
+      for (const index of held) if (!regular.includes(index) && !this.pins.has(index)) files.remove(index);
+    } catch (error) {
+      return onFailed(error);
+    }
+    this.#pruner.wake();
   }
 }
 

@@ -1,7 +1,12 @@
 /** Snapshots of a node: the state of consensus and application after one commit, in one file. With a snapshot, the next start is short. */
 import type { StateSnapshot } from '../../app/state-view.ts';
 import { concatBytes } from '../../bytes.ts';
-import { type ConsensusSnapshot, decodeSnapshot, encodeSnapshot } from '../../consensus/snapshot.ts';
+import {
+  COMMON_SNAPSHOT_EVERY,
+  type ConsensusSnapshot,
+  decodeSnapshot,
+  encodeSnapshot,
+} from '../../consensus/snapshot.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { SnapshotFiles } from '../../store/snapshot-files.ts';
@@ -14,7 +19,16 @@ const CORE_PIECE = 1;
 const APPLICATION_PIECE = 2;
 
 /** Where snapshots are kept. */
-export type SnapshotStore = Pick<SnapshotFiles, 'indexes' | 'write' | 'read' | 'distrust'>;
+export type SnapshotStore = Pick<SnapshotFiles, 'indexes' | 'write' | 'read' | 'readPart' | 'remove' | 'distrust'>;
+
+/**
+ * The snapshots that a node keeps and offers, of `indexes`, which has the newest first. Two are kept in case one is damaged. The newest one
+ * that all validators write is kept too, because peers need equal offers.
+ */
+export function regularSnapshots(indexes: readonly number[]): number[] {
+  const common = indexes.find((index) => index % COMMON_SNAPSHOT_EVERY === 0);
+  return indexes.filter((index, i) => i < 2 || index === common);
+}
 
 export interface SnapshotsParts {
   readonly files: SnapshotStore;
@@ -46,6 +60,11 @@ export class Snapshots {
       state.close();
       this.#writing = undefined;
     });
+  }
+
+  /** Resolves when no snapshot is being written. */
+  async idle(): Promise<void> {
+    await this.#writing;
   }
 
   /** Aborts the snapshot that is being written. Resolves when the write has ended. */

@@ -1,3 +1,4 @@
+import { concatBytes } from '../../bytes.ts';
 import type { SnapshotStore } from '../../node/history/snapshots.ts';
 
 /** Snapshots of one simulated validator. Each is written whole and at once, and survives every crash, like a file that was renamed. */
@@ -10,11 +11,19 @@ export class SimSnapshots implements SnapshotStore {
 
   async write(index: number, pieces: Iterable<Uint8Array>): Promise<void> {
     this.#held.set(index, [...pieces]);
-    for (const old of this.indexes.slice(2)) this.#held.delete(old);
+    for (const other of this.indexes) if (other > index) this.#held.delete(other);
   }
 
   *read(index: number): Generator<Uint8Array> {
     yield* this.#held.get(index) ?? [];
+  }
+
+  readPart(index: number, _piece: number, offset: number, length: number): Uint8Array {
+    return concatBytes(...this.read(index)).slice(offset, offset + length);
+  }
+
+  remove(index: number): void {
+    this.#held.delete(index);
   }
 
   distrust(index: number): void {
