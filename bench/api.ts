@@ -12,7 +12,6 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { Desk, type DeskNode } from '../src/api/desk.ts';
 import { openApi } from '../src/api/server.ts';
 import { headline, report } from '../src/bench/report.ts';
 import { freePorts, launchNode, shippedModel } from '../src/cli/devnet/launch.ts';
@@ -22,7 +21,8 @@ import { table } from '../src/cli/ui/table.ts';
 import { loadKernels } from '../src/kernels/load.ts';
 import { devnetGenesis } from '../src/node/devnet.ts';
 import { stderrLog } from '../src/node/log.ts';
-import { identifyProposals } from '../src/protocol/blocks/proposal.ts';
+import { NodeService, type ServiceParts } from '../src/node/service/service.ts';
+import { Payload } from '../src/protocol/blocks/payload.ts';
 import type { ClientResult, ClientTask, Way } from './api/client.ts';
 
 const { values: options } = parseArgs({
@@ -109,38 +109,32 @@ async function bareServer(): Promise<Server> {
 
 async function stubApi(): Promise<Server> {
   const api = await openApi({ port: 0, log: stderrLog });
-  api.attach(new Desk(stubNode(), { kernels: loadKernels(), saltKey: new Uint8Array(32), genesis: devnetGenesis(1) }));
+  api.attach(stubService());
   return api;
 }
 
-/** Takes everything at once, and decides nothing. */
-function stubNode(): DeskNode {
+/** A service whose node takes everything at once, and decides nothing. */
+function stubService(): NodeService {
   const kernels = loadKernels();
-  const nothing = new Uint8Array(0);
-  const unexpected = (): never => {
-    throw new Error('The benchmark does not ask for this.');
-  };
-  return {
-    rules: {},
+  const parts = {
+    kernels,
+    genesis: devnetGenesis(1),
+    identity: { saltKey: new Uint8Array(32) },
+    agent: { unjudged: () => null },
+    application: { query: () => ({ found: false }) },
+    admission: {
+      submit: async (bytes: Uint8Array) => ({ ids: Payload.read(kernels, bytes).ids, refusals: new Map() }),
+      owes: () => true,
+    },
+    hub: { subscribe: () => () => {} },
+    clockWatch: { look: () => false },
     stopping: new Promise(() => {}),
-    submit: async (proposals) => identifyProposals(kernels, proposals).map(({ id }) => ({ taken: true, id })),
-    answer: () => ({ state: 'pending' }),
-    query: () => ({ found: false, value: nothing }),
-    follow: unexpected,
-    followCertificate: unexpected,
-    drop: unexpected,
-    votes: unexpected,
-    unjudged: () => null,
-    epochsFrom: () => new Uint8Array(0),
-    sharedModels: unexpected,
-    hallucinations: unexpected,
-    proof: unexpected,
-    report: unexpected,
-    modelProof: unexpected,
-    subscribe: unexpected,
-    status: unexpected,
-    stats: unexpected,
+    isServing: () => true,
+    isSigning: () => true,
+    status: () => ({ problem: null, members: [] }),
+    stats: () => ({ proposalsDecided: {} }),
   };
+  return new NodeService(parts as unknown as ServiceParts);
 }
 
 async function measureBatches(): Promise<Row> {

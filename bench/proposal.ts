@@ -61,7 +61,9 @@ async function startNode(index: number): Promise<RunningNode> {
   const node = new RunningNode({
     kernels: world.kernels,
     committee: world.committee,
+    genesis,
     identity: {
+      saltKey: new Uint8Array(32),
       signing: {
         publicKey,
         sign: async (message) => cheapSignature(world.kernels, publicKey, message, HEADER_CONTEXT),
@@ -109,7 +111,7 @@ for (let i = 0; i < TICKS * VALIDATORS; i++) {
 let before = { decided, cpu: process.cpuUsage() };
 for (let tick = 0; tick < TICKS; tick++) {
   if (tick === Math.floor(TICKS / 4)) before = { decided, cpu: process.cpuUsage() };
-  for (const [i, node] of nodes.entries()) void node.submit(lists[tick * VALIDATORS + i]!);
+  for (const [i, node] of nodes.entries()) void node.service.submitProposals(lists[tick * VALIDATORS + i]!);
   await runUntil(PAUSE_MS + (tick + 1) * TICK_MS);
 }
 await runUntil(2 * PAUSE_MS + TICKS * TICK_MS);

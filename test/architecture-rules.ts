@@ -19,7 +19,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   signer: ['store', 'protocol', 'kernels', 'crypto'],
   app: ['protocol', 'kernels', 'crypto'],
   client: ['qzmq', 'protocol', 'kernels', 'crypto'],
-  api: ['app', 'client', 'protocol', 'kernels', 'crypto'],
+  api: ['app', 'client', 'qzmq', 'protocol', 'kernels', 'crypto'],
   node: ['consensus', 'agent', 'client', 'qzmq', 'signer', 'store', 'app', 'api', 'protocol', 'kernels', 'crypto'],
   sim: ['node', 'consensus', 'agent', 'client', 'qzmq', 'store', 'app', 'api', 'protocol', 'kernels', 'crypto'],
   library: ['node', 'agent', 'client', 'qzmq', 'app', 'api', 'protocol', 'kernels', 'crypto'],
@@ -40,7 +40,7 @@ const TYPE_ARROWS: Readonly<Record<string, readonly string[]>> = {
 const CONSTANTS: readonly string[] = ['protocol/constants.ts'];
 
 /** What everyone may import. Other files at the top of src/ are the package's entry points, which may import anything. */
-const GROUND: readonly string[] = ['errors.ts', 'bytes.ts', 'text.ts', 'descriptors.ts'];
+const GROUND: readonly string[] = ['errors.ts', 'bytes.ts', 'text.ts', 'descriptors.ts', 'bounded-map.ts'];
 
 /** What is agreed is computed here: no time, no chance, no machine. */
 const PURE: readonly string[] = ['protocol', 'consensus'];

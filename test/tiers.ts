@@ -6,7 +6,7 @@
 export const SYSTEM_TESTS = [
   'test/**/*.system.test.ts',
   'test/agent/pool.test.ts',
-  'test/api/{connections,desk,page,page-browser,server}.test.ts',
+  'test/api/{connections,page,page-browser,server,service}.test.ts',
   'test/cli/{commands,compose,devnet,epochs,operators,own,processes,retention}.test.ts',
   'test/cli/commands/{bench,learn,model,store}.test.ts',
   'test/client/network.test.ts',

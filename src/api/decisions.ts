@@ -3,7 +3,8 @@ import { type Duration, type Timestamp, timestampFromMs, timestampMs } from '@bu
 import type { JsonRecord } from '../app/record-format.ts';
 import type { MemberVotes } from '../client/learning.ts';
 import { PqError } from '../errors.ts';
-import type { Desk, Submitted, WaitOptions } from './desk.ts';
+import type { NodeService, RecordResult, WaitOptions } from '../node/service/service.ts';
+import type { ClientName } from '../qzmq/shares.ts';
 import { escapeControls } from './escape.ts';
 import { eventFeed, topicsOf } from './event-feed.ts';
 import {
@@ -32,24 +33,28 @@ import {
 } from './gen/pq/v1/pq_pb.ts';
 import type { Outcome } from './outcome.ts';
 
-/** The part of a call's context that is used. */
+/** The context of a call, whichever protocol it uses. */
 export interface CallContext {
   /** Aborts when the client is gone. */
   readonly signal: AbortSignal;
+  readonly caller: ClientName;
 }
 
-/** The methods of the schema, in terms of the desk. They throw `PqError`. */
+/** The methods of the schema, in terms of the service. They throw `PqError`. */
 export class DecisionsService {
-  readonly #desk: () => Desk;
+  readonly #service: () => NodeService;
   readonly #stopping: AbortSignal;
 
-  /** `desk` throws while there is none. `stopping` ends event streams and waits. */
-  constructor(desk: () => Desk, stopping: AbortSignal) {
-    this.#desk = desk;
+  /** `service` throws while there is none. `stopping` ends event streams and waits. */
+  constructor(service: () => NodeService, stopping: AbortSignal) {
+    this.#service = service;
     this.#stopping = stopping;
   }
 
-  async propose(request: ProposeRequest, { signal }: CallContext): Promise<MessageInitShape<typeof ProposalSchema>> {
+  async propose(
+    request: ProposeRequest,
+    { signal, caller }: CallContext,
+  ): Promise<MessageInitShape<typeof ProposalSchema>> {
     const salt = request.salt.length === 0 ? undefined : request.salt;
     const options = { salt, expiryMs: expiryOf(request.expireTime), ...this.#waitOf(request.wait, signal) };
     if (request.record === undefined) {
@@ -58,18 +63,21 @@ export class DecisionsService {
         'There is no record: send {"record": {"kind": "loan", "data": {"amount": 5000}}}.',
       );
     }
-    return proposalOf(await this.#desk().propose(recordOf(request.record), options));
+    return proposalOf(await this.#service().propose(recordOf(request.record), options, caller));
   }
 
-  async proposeMany(request: ProposeManyRequest): Promise<MessageInitShape<typeof ProposeManyResponseSchema>> {
+  async proposeMany(
+    request: ProposeManyRequest,
+    { caller }: CallContext,
+  ): Promise<MessageInitShape<typeof ProposeManyResponseSchema>> {
     const options = { salts: request.salts, expiryMs: expiryOf(request.expireTime) };
-    const results = await this.#desk().submitMany(request.records.map(recordOf), options);
+    const results = await this.#service().submitMany(request.records.map(recordOf), options, caller);
     return { results: results.map(resultOf) };
   }
 
   async get(request: GetRequest, { signal }: CallContext): Promise<MessageInitShape<typeof ProposalSchema>> {
     const { id, votes, proof, wait } = request;
-    return proposalOf(await this.#desk().get(id, { votes, proof, ...this.#waitOf(wait, signal) }));
+    return proposalOf(await this.#service().get(id, { votes, proof, ...this.#waitOf(wait, signal) }));
   }
 
   async *watch(
@@ -77,26 +85,21 @@ export class DecisionsService {
     { signal }: CallContext,
   ): AsyncGenerator<MessageInitShape<typeof EventSchema>> {
     const until = AbortSignal.any([signal, this.#stopping]);
-    for await (const { type, ...data } of eventFeed(this.#desk(), topicsOf(topics), until)) {
+    for await (const { type, ...data } of eventFeed(this.#service(), topicsOf(topics), until)) {
       yield { type, data: data as unknown as JsonObject };
     }
   }
 
   async status({ votes }: StatusRequest): Promise<MessageInitShape<typeof StatusResponseSchema>> {
-    const desk = this.#desk();
-    const status = desk.status();
-    const { chainId, version, problem, peers, validators, commitIndex, certifiedIndex } = status;
+    const service = this.#service();
+    const { problem, commit, certified, ...status } = service.networkStatus();
     return {
-      chainId,
-      version,
-      ready: problem === null,
+      ...status,
       problem: problem ?? '',
-      connected: peers.length + 1,
-      validators,
-      commit: BigInt(commitIndex),
-      certified: BigInt(certifiedIndex),
-      votes: votes ? status.memberVotes.map(memberVotesOf) : [],
-      pooledKinds: [...desk.pooledKinds],
+      commit: BigInt(commit),
+      certified: BigInt(certified),
+      votes: votes ? service.status().memberVotes.map(memberVotesOf) : [],
+      pooledKinds: Object.keys(service.rules).filter((kind) => service.rules[kind] === 'pooled'),
     };
   }
 
@@ -104,7 +107,7 @@ export class DecisionsService {
     if (label === ReportRequest_Label.LABEL_UNSPECIFIED) {
       throw new PqError('REPORT_LABEL', 'Say what should have become of the proposal: "label": "APPROVE" or "REJECT".');
     }
-    const { models, published } = await this.#desk().report(id, label === ReportRequest_Label.REJECT, publish);
+    const { models, published } = await this.#service().report(id, label === ReportRequest_Label.REJECT, publish);
     return { models: [...models], published: [...published] };
   }
 
@@ -112,11 +115,11 @@ export class DecisionsService {
     model,
     commit,
   }: SharedModelRequest): Promise<MessageInitShape<typeof SharedModelResponseSchema>> {
-    return { proof: this.#desk().modelProof(model, Number(commit)) };
+    return { proof: this.#service().modelProof(model, Number(commit)) };
   }
 
   async epochs({ epoch }: EpochsRequest): Promise<MessageInitShape<typeof EpochsResponseSchema>> {
-    return { chain: this.#desk().epochsFrom(epoch) };
+    return { chain: this.#service().epochsFrom(epoch) };
   }
 
   #waitOf(wait: Duration | undefined, gone: AbortSignal): WaitOptions {
@@ -137,7 +140,7 @@ function memberVotesOf({ validator, brier, ...counts }: MemberVotes): MessageIni
   };
 }
 
-/** The desk refuses a record whose data is missing. */
+/** The service refuses a record whose data is missing. */
 function recordOf({ kind, key, data }: RecordMessage): JsonRecord {
   return { kind, ...(key !== '' && { key }), data: data as JsonRecord['data'] };
 }
@@ -146,7 +149,7 @@ function expiryOf(time: Timestamp | undefined): number | undefined {
   return time && Math.max(0, timestampMs(time));
 }
 
-function resultOf(result: Submitted): MessageInitShape<typeof ProposeManyResponse_ResultSchema> {
+function resultOf(result: RecordResult): MessageInitShape<typeof ProposeManyResponse_ResultSchema> {
   if (result.taken) {
     const { id, earlier } = result;
     return { id, ...(earlier && { salt: earlier.salt, expireTime: timestampFromMs(earlier.expiryMs) }) };

@@ -1,13 +1,19 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { cors } from '@connectrpc/connect';
+import { BoundedMap } from '../bounded-map.ts';
 import { toHex } from '../bytes.ts';
 import { equalBytes, sha3_256, utf8 } from '../crypto/bytes.ts';
 import { PqError } from '../errors.ts';
+import { hostOf } from '../qzmq/endpoint.ts';
+import type { ClientName } from '../qzmq/shares.ts';
+import { MAX_CONNECTIONS } from './limits.ts';
 
 const LOOPBACK = /^(?:localhost|127(?:\.\d{1,3}){3}|\[?::1\]?)$/;
 const LOOPBACK_HOST = /^(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?$/;
 const MIN_TOKEN_LENGTH = 16;
 const PREFLIGHT_SECONDS = 7200;
+/** Callers of the API count down from here, because QZMQ counts its sessions up from 1. */
+const FIRST_SESSION = -16;
 const SESSION_PREFIX = utf8('pq/page-session/1');
 
 export interface DoorOptions {
@@ -25,6 +31,8 @@ export class Door {
   /** Value of the cookie for the node's own page. */
   readonly #session: string | undefined;
   readonly #origins: readonly string[];
+  readonly #callers = new BoundedMap<string, ClientName>(MAX_CONNECTIONS);
+  #lastSession = FIRST_SESSION;
 
   /** Throws `API_TOKEN_MISSING`, `API_TOKEN_WEAK`, `API_ORIGIN_INVALID`. */
   constructor({ host, token, origins = [] }: DoorOptions) {
@@ -70,6 +78,14 @@ export class Door {
       throw new PqError('API_TYPE', `Send the header "Content-Type: application/json"; curl does with --json.`);
     }
     return false;
+  }
+
+  /** The holder of the share that a request uses. All connections from one address have the same. */
+  callerOf({ socket }: IncomingMessage): ClientName {
+    const host = hostOf(socket.remoteAddress ?? '');
+    const caller = this.#callers.get(host) ?? { session: this.#lastSession--, host };
+    this.#callers.set(host, caller);
+    return caller;
   }
 
   /**

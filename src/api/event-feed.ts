@@ -1,7 +1,7 @@
 import type { NodeEvent } from '../client/events.ts';
 import { TOPICS, type Topic } from '../client/messages.ts';
 import { PqError } from '../errors.ts';
-import type { Desk } from './desk.ts';
+import type { NodeService } from '../node/service/service.ts';
 import { HEARTBEAT_MS, MAX_UNREAD_EVENTS } from './limits.ts';
 
 /** Decisions, certificates, and warnings. */
@@ -23,11 +23,15 @@ export function topicsOf(names: readonly string[]): readonly Topic[] {
  * Events until `signal` aborts. A heartbeat comes at once, because some clients wait for a first message, and whenever nothing else came
  * for a while. Throws `READER_SLOW` when too many events are unread, because the node does not wait for slow readers.
  */
-export async function* eventFeed(desk: Desk, topics: readonly Topic[], signal: AbortSignal): AsyncGenerator<FeedEvent> {
+export async function* eventFeed(
+  service: NodeService,
+  topics: readonly Topic[],
+  signal: AbortSignal,
+): AsyncGenerator<FeedEvent> {
   let unread: NodeEvent[] = [];
   let isSlow = false;
   let wake = (): void => {};
-  const unsubscribe = desk.subscribe(topics, (event) => {
+  const unsubscribe = service.subscribe(topics, (event) => {
     if (unread.length >= MAX_UNREAD_EVENTS) {
       isSlow = true;
       unread = [];

@@ -1,5 +1,5 @@
 /** The counters of a node, in the text format of Prometheus. */
-import type { Desk } from './desk.ts';
+import type { NodeService } from '../node/service/service.ts';
 
 type Sample = readonly [labels: string, value: number];
 interface Metric {
@@ -9,8 +9,8 @@ interface Metric {
   readonly samples: readonly Sample[];
 }
 
-export function metricsText(desk: Desk): string {
-  return metricsOf(desk)
+export function metricsText(service: NodeService): string {
+  return metricsOf(service)
     .filter(({ samples }) => samples.length > 0)
     .map(({ name, type, help, samples }) => {
       const lines = samples.map(([labels, value]) => `pq_${name}${labels} ${value}\n`);
@@ -19,9 +19,9 @@ export function metricsText(desk: Desk): string {
     .join('');
 }
 
-function metricsOf(desk: Desk): Metric[] {
-  const stats = desk.stats();
-  const { version, problem, peers, memberVotes } = desk.status();
+function metricsOf(service: NodeService): Metric[] {
+  const stats = service.stats();
+  const { version, problem, peers, memberVotes } = service.status();
   const { opinions } = stats;
   const decided = Object.entries(stats.proposalsDecided);
   return [
@@ -92,7 +92,7 @@ function metricsOf(desk: Desk): Metric[] {
         [label('direction', 'out'), stats.bytesOut],
       ],
     },
-    gauge('api_waiting_calls', 'Calls of the API that wait for a decision.', stats.waitingCalls),
+    gauge('api_waiting_calls', 'Calls of the API that wait for a decision.', service.waitingCalls),
   ];
 }
 

@@ -60,3 +60,20 @@ export interface Outcome {
   /** For `Verifier.verifyProof` and `pq verify`. Absent until the decision is certified. */
   readonly proof?: Uint8Array;
 }
+
+/** The state of a network, as one node sees it. */
+export interface NetworkStatus {
+  /** Hash of the genesis document, hex. */
+  readonly chainId: string;
+  readonly version: string;
+  /** True if records can be decided now. */
+  readonly ready: boolean;
+  /** The reason if it is not ready; null when ready. */
+  readonly problem: NodeProblem | null;
+  /** Validators that the node is connected with, itself included. */
+  readonly connected: number;
+  readonly validators: number;
+  /** Newest commit, and newest certified one. */
+  readonly commit: number;
+  readonly certified: number;
+}

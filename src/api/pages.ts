@@ -1,13 +1,13 @@
 /** All paths besides the calls of the schema. `Door` protects them too. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { NodeProblem, NodeStatus } from '../client/messages.ts';
-import type { Desk } from './desk.ts';
+import type { NodeService } from '../node/service/service.ts';
 import { eventFeed, topicsOf } from './event-feed.ts';
 import { metricsText } from './metrics.ts';
 import { PAGE_ANSWERS } from './page/answers.ts';
 
 export interface PageContext {
-  readonly desk: Desk;
+  readonly service: NodeService;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   /** Aborts when the node stops. */
@@ -45,16 +45,16 @@ export function probe(
   return { code: 503, text: `${problem}: ${PROBLEMS[problem](status)}\n` };
 }
 
-function serveMetrics({ desk, response }: PageContext): void {
-  response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }).end(metricsText(desk));
+function serveMetrics({ service, response }: PageContext): void {
+  response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }).end(metricsText(service));
 }
 
 /** Server-sent events, for `curl -N` and `EventSource`: `/events?topics=prism,horizon`. */
-async function serveEvents({ desk, request, response, stopping }: PageContext): Promise<void> {
+async function serveEvents({ service, request, response, stopping }: PageContext): Promise<void> {
   const gone = new AbortController();
   response.once('close', () => gone.abort());
   const asked = new URL(request.url ?? '/', 'http://localhost').searchParams.get('topics') ?? '';
-  const feed = eventFeed(desk, topicsOf(asked.split(',').filter(Boolean)), AbortSignal.any([gone.signal, stopping]));
+  const feed = eventFeed(service, topicsOf(asked.split(',').filter(Boolean)), AbortSignal.any([gone.signal, stopping]));
   response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
   for await (const event of feed) {
     if (response.write(`event: ${event.type}\ndata: ${JSON.stringify(event)}\n\n`)) continue;

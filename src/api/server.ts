@@ -1,15 +1,29 @@
+/**
+ * The API for programs: this folder serves a node's service over HTTP and gRPC. It imports the formats of `src/app`, `src/client` and
+ * `src/protocol`, and only types of the node. This file routes requests and decodes their messages.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { type DescMessage, fromBinary, type MessageShape, toBinary } from '@bufbuild/protobuf';
+import {
+  create,
+  type DescMessage,
+  type DescMethod,
+  fromBinary,
+  fromJsonString,
+  type Message,
+  type MessageInitShape,
+  toBinary,
+  toJson,
+} from '@bufbuild/protobuf';
 import { type Empty, EmptySchema } from '@bufbuild/protobuf/wkt';
-import type { ConnectRouter, ServiceImpl } from '@connectrpc/connect';
+import { createContextKey, createContextValues, type HandlerContext } from '@connectrpc/connect';
 import { connectNodeAdapter } from '@connectrpc/connect-node';
 import { PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
-import { DecisionsService } from './decisions.ts';
-import type { Desk } from './desk.ts';
+import type { NodeService } from '../node/service/service.ts';
+import type { ClientName } from '../qzmq/shares.ts';
+import { type CallContext, DecisionsService } from './decisions.ts';
 import { Door, type DoorOptions } from './door.ts';
 import { Decisions } from './gen/pq/v1/pq_pb.ts';
-import { jsonMethodOf, jsonText, serveJson } from './json-calls.ts';
 import { MAX_REQUEST_BYTES } from './limits.ts';
 import { type Handler, listen } from './listener.ts';
 import { servePageFile } from './page/files.ts';
@@ -29,12 +43,19 @@ export interface Api {
   /** Such as http://127.0.0.1:8101. */
   readonly url: string;
   readonly port: number;
-  /** Answers from this desk from now on. The API closes when the desk's node stops. */
-  attach(desk: Desk): void;
+  /** Answers from this service from now on. The API closes when the service's node stops. */
+  attach(service: NodeService): void;
   /** Answers waiting calls with what is known, ends streams, and closes. */
   close(): Promise<void>;
 }
 
+type Call<Result> = (request: Message, context: CallContext) => Result;
+type Answer = MessageInitShape<DescMessage>;
+
+const PREFIX = `/${Decisions.typeName}/`;
+const METHODS = new Map(Decisions.methods.map((method) => [PREFIX + method.name, method]));
+const CALLER = createContextKey<ClientName | undefined>(undefined);
+const UTF8 = new TextDecoder('utf-8', { fatal: true });
 const HOST = '127.0.0.1';
 const BINARY_TYPE = /^application\/(?:grpc|grpc-web|(?:[a-z-]+\+)?proto)$/i;
 const MAX_TIMER_MS = 2 ** 31 - 1;
@@ -53,19 +74,19 @@ export async function openApi({ host = HOST, port, token, origins, log }: ApiOpt
   }
   const door = new Door({ host, token, origins });
   const stopping = new AbortController();
-  let desk: Desk | undefined;
-  const deskNow = (): Desk => {
+  let service: NodeService | undefined;
+  const serviceNow = (): NodeService => {
     if (stopping.signal.aborted) throw new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
-    if (desk === undefined) throw new PqError('NODE_STARTING', 'This node is starting: ask again soon.');
-    return desk;
+    if (service === undefined) throw new PqError('NODE_STARTING', 'This node is starting: ask again soon.');
+    return service;
   };
-  const service = new DecisionsService(deskNow, stopping.signal);
-  const connect = connectHandler(service, log);
+  const decisions = new DecisionsService(serviceNow, stopping.signal);
+  const connect = connectHandler(decisions, log);
   const received = new ReceivedBytes();
 
   const serve = async (request: IncomingMessage, response: ServerResponse, fail: (error: unknown) => void) => {
     const [path = '/'] = (request.url ?? '/').split('?');
-    const probed = probe(path, () => desk?.status());
+    const probed = probe(path, () => service?.status());
     if (probed !== undefined) {
       response.writeHead(probed.code, { 'content-type': 'text/plain; charset=utf-8' });
       return void response.end(probed.text);
@@ -73,14 +94,17 @@ export async function openApi({ host = HOST, port, token, origins, log }: ApiOpt
     if (servePageFile(path, request, response) || door.admit(request, response)) return;
     if (request.method === 'POST' && path === '/v1/session') return door.giveSession(request, response);
     const page = request.method === 'GET' ? PAGES.get(path) : undefined;
-    if (request.method === 'GET' && path.startsWith(`/${Decisions.typeName}/`) && !request.url?.includes('?')) {
+    if (request.method === 'GET' && path.startsWith(PREFIX) && !request.url?.includes('?')) {
       throw new PqError('API_METHOD', 'Send the message as JSON in a POST request, such as {"id": "…"}.');
     }
-    if (page !== undefined) return page({ desk: deskNow(), request, response, stopping: stopping.signal });
+    if (page !== undefined) return page({ service: serviceNow(), request, response, stopping: stopping.signal });
     dropFarDeadline(request);
     const method = jsonMethodOf(request);
     received.watch(request, response, method === null ? () => response.destroy() : fail);
-    return method === null ? connect(request, response) : serveJson(method, service, request, response);
+    const caller = door.callerOf(request);
+    return method === null
+      ? connect(request, response, caller)
+      : serveJson(method, decisions, caller, request, response);
   };
   const handle: Handler = (request, response) => {
     const fail = (error: unknown): void => refuse(request, response, toConnectError(error, log));
@@ -99,8 +123,8 @@ export async function openApi({ host = HOST, port, token, origins, log }: ApiOpt
     closed ??= listener.close();
     return closed;
   };
-  const attach = (opened: Desk): void => {
-    desk = opened;
+  const attach = (opened: NodeService): void => {
+    service = opened;
     viewOf(opened);
     void opened.stopping.then(close);
   };
@@ -108,27 +132,91 @@ export async function openApi({ host = HOST, port, token, origins, log }: ApiOpt
   return { url: `http://${name}:${listener.port}`, port: listener.port, attach, close };
 }
 
+/** The method of {@link DecisionsService} that has the name of a method of the schema. */
+function callOf<Result>(decisions: DecisionsService, localName: string): Call<Result> {
+  return decisions[localName as 'get'].bind(decisions) as unknown as Call<Result>;
+}
+
+/**
+ * The method of a call with one JSON message in and one out; null for all other requests. Connect would serve these calls too, at three times
+ * the cost: `npm run bench:api` compares the two. Paths, messages and errors are the same.
+ */
+function jsonMethodOf({ method, headers, url = '' }: IncomingMessage): DescMethod | null {
+  const isPlain = headers['content-encoding'] === undefined && headers['connect-timeout-ms'] === undefined;
+  if (method !== 'POST' || !isPlain || !/^application\/json *(?:;|$)/.test(headers['content-type'] ?? '')) return null;
+  const called = METHODS.get(url);
+  return called?.methodKind === 'unary' ? called : null;
+}
+
+/** Rejects with the error to answer with. */
+async function serveJson(
+  { input, output, localName }: DescMethod,
+  decisions: DecisionsService,
+  caller: ClientName,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const gone = new AbortController();
+  response.once('close', () => {
+    if (!response.writableEnded) gone.abort();
+  });
+  const body = await bodyOf(request, response);
+  // Refused while it was received.
+  if (response.headersSent) return;
+  const call = callOf<Promise<Answer>>(decisions, localName);
+  const result = await call(readJson(input, jsonText(body)), { signal: gone.signal, caller });
+  const answer = `${JSON.stringify(toJson(output, create(output, result)))}\n`;
+  response.writeHead(200, { 'content-type': 'application/json', 'content-length': Buffer.byteLength(answer) });
+  response.end(answer);
+}
+
+/** Never settles when the client goes away before the end: then nobody waits for an answer. */
+function bodyOf(request: IncomingMessage, response: ServerResponse): Promise<Buffer> {
+  const { promise, resolve } = Promise.withResolvers<Buffer>();
+  const parts: Buffer[] = [];
+  request.on('data', (part: Buffer) => {
+    if (!response.headersSent) parts.push(part);
+  });
+  request.once('end', () => resolve(Buffer.concat(parts))).resume();
+  return promise;
+}
+
+/** Throws `API_JSON` for other bytes than UTF-8. With replaced characters, two different keys could become one. */
+function jsonText(bytes: Uint8Array): string {
+  try {
+    return UTF8.decode(bytes);
+  } catch (cause) {
+    throw new PqError('API_JSON', 'The message is not UTF-8 text: encode it as UTF-8.', {}, cause);
+  }
+}
+
+/** The JSON form of these types is not obvious, and the library's messages do not say it. */
+const JSON_FORMS = {
+  'pq.v1.ProposeRequest': 'the whole is like {"record": {"kind": "loan", "data": {"amount": 5000}}, "wait": "10s"}',
+  'google.protobuf.Duration': 'a time such as "wait" is a text with the unit s, such as "10s"',
+  'google.protobuf.Struct': '"data" is a JSON object, such as {"amount": 5000}',
+  'google.protobuf.Timestamp': 'a moment such as "expireTime" is a text such as "2026-01-31T12:00:00Z"',
+} as const;
+
+function readJson(input: DescMessage, text: string): Message {
+  try {
+    return fromJsonString(input, text);
+  } catch (error) {
+    const message = error instanceof Error ? error.message : String(error);
+    const form = Object.entries(JSON_FORMS).find(([type]) => message.includes(type))?.[1];
+    throw new PqError('API_JSON', form === undefined ? message : `${message}: ${form}`);
+  }
+}
+
 /** gRPC, gRPC-Web, and the Connect calls that {@link serveJson} does not serve. */
-function connectHandler(service: DecisionsService, log: Log): Handler {
+function connectHandler(
+  decisions: DecisionsService,
+  log: Log,
+): (request: IncomingMessage, response: ServerResponse, caller: ClientName) => void {
   const failed = (error: unknown): never => {
     throw toConnectError(error, log);
   };
-  const implementation: ServiceImpl<typeof Decisions> = {
-    propose: (request, context) => service.propose(request, context).catch(failed),
-    proposeMany: (request) => service.proposeMany(request).catch(failed),
-    get: (request, context) => service.get(request, context).catch(failed),
-    status: (request) => service.status(request).catch(failed),
-    report: (request) => service.report(request).catch(failed),
-    sharedModel: (request) => service.sharedModel(request).catch(failed),
-    epochs: (request) => service.epochs(request).catch(failed),
-    async *watch(request, context) {
-      try {
-        yield* service.watch(request, context);
-      } catch (error) {
-        failed(error);
-      }
-    },
-  };
+  const callers = new WeakMap<object, ClientName>();
   const unknownPath = new PqError(
     'API_PATH',
     'There is nothing here: POST to /pq.v1.Decisions/Propose, or see docs/api.md.',
@@ -141,35 +229,46 @@ function connectHandler(service: DecisionsService, log: Log): Handler {
     }
   };
   const jsonOptions = { ignoreUnknownFields: false, textDecoder: { decode } };
-  const handlerOf = (routes: (router: ConnectRouter) => void): Handler =>
+  const handlerOf = (isBinary: boolean): Handler =>
     connectNodeAdapter({
-      routes,
+      routes: (router) => {
+        for (const method of Decisions.methods) {
+          const call = async <Result>(message: Message, { signal, values }: HandlerContext): Promise<Result> => {
+            const request = isBinary ? readBinary(method.input, message as Empty) : message;
+            return callOf<Result>(decisions, method.localName)(request, { signal, caller: values.get(CALLER)! });
+          };
+          const unary = (message: Message, context: HandlerContext) => call<Answer>(message, context).catch(failed);
+          const stream = async function* (message: Message, context: HandlerContext) {
+            try {
+              yield* await call<AsyncIterable<Answer>>(message, context);
+            } catch (error) {
+              failed(error);
+            }
+          };
+          // Connect calls a binary message that it cannot read an internal error. As `Empty`, a message reaches our code with its fields unread.
+          const served = { ...method, ...(isBinary && { input: EmptySchema }) } as typeof Decisions.method.get;
+          router.rpc(served, (method.methodKind === 'unary' ? unary : stream) as never);
+        }
+      },
+      contextValues: (request) => createContextValues().set(CALLER, callers.get(request)),
       fallback: (request, response) =>
         refuse(request as IncomingMessage, response as ServerResponse, toConnectError(unknownPath, log)),
       readMaxBytes: MAX_REQUEST_BYTES,
       jsonOptions,
     });
-  const typed = handlerOf((router) => router.service(Decisions, implementation));
-  // Connect calls a binary message that it cannot read an internal error. As `Empty`, a message reaches our code with its fields unread.
-  const binary = handlerOf((router) => {
-    // The types are those of `Get`, but every method takes one message.
-    for (const method of Decisions.methods as (typeof Decisions.method.get)[]) {
-      const call = implementation[method.localName as 'get'];
-      router.rpc({ ...method, input: EmptySchema }, (unread, context) =>
-        call(readBinary(method.input, unread, log), context),
-      );
-    }
-  });
-  return (request, response) =>
+  const [typed, binary] = [handlerOf(false), handlerOf(true)];
+  return (request, response, caller) => {
+    callers.set(request, caller);
     (BINARY_TYPE.test(request.headers['content-type'] ?? '') ? binary : typed)(request, response);
+  };
 }
 
-function readBinary<Input extends DescMessage>(input: Input, unread: Empty, log: Log): MessageShape<Input> {
+function readBinary(input: DescMessage, unread: Empty): Message {
   try {
     return fromBinary(input, toBinary(EmptySchema, unread));
   } catch (cause) {
     const message = `The message is no ${input.name} with UTF-8 texts: encode it by pq.proto, and its texts as UTF-8.`;
-    throw toConnectError(new PqError('API_JSON', message, {}, cause), log);
+    throw new PqError('API_JSON', message, {}, cause);
   }
 }
 

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../bounded-map.ts';
 import { fromHex, toHex, utf8 } from '../bytes.ts';
 import { kernelCheck, verify, verifySync } from '../crypto/verify.ts';
 import { PqError } from '../errors.ts';
@@ -62,7 +63,7 @@ export class Payments implements Application {
   readonly #verified: VerifiedCache;
   readonly #kernelCheck: ReturnType<typeof kernelCheck>;
   /** The keys of accounts whose registration was checked lately, by account. Its id is the hash of its key, so nobody can put another key here. */
-  readonly #newKeys = new Map<string, Uint8Array>();
+  readonly #newKeys = new BoundedMap<string, Uint8Array>(MAX_NEW_KEYS);
   #ledger: Ledger;
   #progress: Progress;
 
@@ -127,7 +128,6 @@ export class Payments implements Application {
   #expect(account: Uint8Array, publicKey: Uint8Array): void {
     // Copied, because the key is a view of a whole block.
     this.#newKeys.set(digestKey(account), publicKey.slice());
-    if (this.#newKeys.size > MAX_NEW_KEYS) this.#newKeys.delete(this.#newKeys.keys().next().value!);
   }
 
   #judged({ id }: IdentifiedProposal, valid: boolean): CheckResult {

@@ -1,4 +1,4 @@
-import type { Outcome } from '../api/outcome.ts';
+import type { NetworkStatus, Outcome } from '../api/outcome.ts';
 import { type JsonRecord, SALT_BYTES } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { HttpNode } from '../client/http-node.ts';
@@ -13,7 +13,6 @@ import {
   DEFAULT_TOPICS,
   type Decisions,
   type GetOptions,
-  type NetworkStatus,
   type ProposeOptions,
   requireTimeout,
   type SubmitOptions,

@@ -3,11 +3,11 @@
  * other one but `src/cli`, `src/sim` and `src/consensus`. The package's entry points and `src/cli` import it.
  */
 import type { Label } from '../agent/training/labelled-records.ts';
-import type { Outcome } from '../api/outcome.ts';
+import type { NetworkStatus, Outcome } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { LearnedState } from '../client/learning.ts';
-import type { NodeProblem, Topic } from '../client/messages.ts';
+import type { Topic } from '../client/messages.ts';
 import { PqError } from '../errors.ts';
 import type { Reported } from '../node/learning/private-labels.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
@@ -43,23 +43,6 @@ export interface GetOptions {
   /** Adds the proof, for `Verifier.verifyProof` and `pq verify`. */
   readonly proof?: boolean;
   readonly signal?: AbortSignal;
-}
-
-/** The state of a network, as one node sees it. */
-export interface NetworkStatus {
-  /** Hash of the genesis document, hex. */
-  readonly chainId: string;
-  readonly version: string;
-  /** True if records can be decided now. */
-  readonly ready: boolean;
-  /** The reason if it is not ready; null when ready. */
-  readonly problem: NodeProblem | null;
-  /** Validators that the node is connected with, itself included. */
-  readonly connected: number;
-  readonly validators: number;
-  /** Newest commit, and newest certified one. */
-  readonly commit: number;
-  readonly certified: number;
 }
 
 /**

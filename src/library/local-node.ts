@@ -1,8 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isReject, type Label } from '../agent/training/labelled-records.ts';
-import type { Desk } from '../api/desk.ts';
 import { eventFeed } from '../api/event-feed.ts';
-import type { Outcome } from '../api/outcome.ts';
+import type { NetworkStatus, Outcome } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { LearnedState } from '../client/learning.ts';
@@ -10,14 +9,13 @@ import type { Topic } from '../client/messages.ts';
 import { PqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import type { Reported } from '../node/learning/private-labels.ts';
-import type { Node } from '../node/node.ts';
+import type { NodeService } from '../node/service/service.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { Verifier } from '../protocol/proofs/verifier.ts';
 import {
   DEFAULT_TIMEOUT_MS,
   DEFAULT_TOPICS,
   type GetOptions,
-  type NetworkStatus,
   type OwnNode,
   type ProposeOptions,
   requireTimeout,
@@ -30,28 +28,26 @@ import type { Validator } from './validator.ts';
 
 const POLL_MS = 50;
 
-/** {@link OwnNode} by a node and its desk. */
+/** {@link OwnNode} by a validator of this process. */
 export class LocalNode implements OwnNode {
   readonly genesis: Genesis;
   readonly api: string | null;
   readonly #validator: Validator;
-  readonly #node: Node;
-  readonly #desk: Desk;
+  readonly #service: NodeService;
   readonly #stopping = new AbortController();
   #verifier: FollowingVerifier | undefined;
 
   constructor(validator: Validator, genesis: Genesis) {
-    const { node, desk, api } = validator;
+    const { node, api } = validator;
     this.genesis = genesis;
     this.api = api?.url ?? null;
     this.#validator = validator;
-    this.#node = node;
-    this.#desk = desk;
-    void desk.stopping.then(() => this.#stopping.abort());
+    this.#service = node.service;
+    void node.stopping.then(() => this.#stopping.abort());
   }
 
   get address(): string {
-    return this.#node.address;
+    return this.#validator.node.address;
   }
 
   get exited(): Promise<0 | 1> {
@@ -59,16 +55,16 @@ export class LocalNode implements OwnNode {
   }
 
   submit(record: JsonRecord, options: SubmitOptions = {}): Promise<string> {
-    return this.#desk.submit(record, options);
+    return this.#service.submit(record, options);
   }
 
   async propose(record: JsonRecord, options: ProposeOptions = {}): Promise<Outcome> {
     const { timeout = DEFAULT_TIMEOUT_MS } = options;
-    return this.#desk.propose(record, { ...options, timeout: requireTimeout(timeout) });
+    return this.#service.propose(record, { ...options, timeout: requireTimeout(timeout) });
   }
 
   async get(id: string, options: GetOptions = {}): Promise<Outcome> {
-    return this.#desk.get(id, { ...options, timeout: requireTimeout(options.timeout ?? 0) });
+    return this.#service.get(id, { ...options, timeout: requireTimeout(options.timeout ?? 0) });
   }
 
   async *watch(
@@ -76,22 +72,11 @@ export class LocalNode implements OwnNode {
     { signal }: { readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<NodeEvent, void> {
     const until = AbortSignal.any(signal === undefined ? [this.#stopping.signal] : [this.#stopping.signal, signal]);
-    for await (const event of eventFeed(this.#desk, topics, until)) if (event.type !== 'heartbeat') yield event;
+    for await (const event of eventFeed(this.#service, topics, until)) if (event.type !== 'heartbeat') yield event;
   }
 
   async status(): Promise<NetworkStatus> {
-    const { chainId, version, problem, peers, validator, validators, commitIndex, certifiedIndex } =
-      this.#desk.status();
-    return {
-      chainId,
-      version,
-      ready: problem === null,
-      problem,
-      connected: peers.length + (validator === null ? 0 : 1),
-      validators,
-      commit: commitIndex,
-      certified: certifiedIndex,
-    };
+    return this.#service.networkStatus();
   }
 
   async ready({ timeout = DEFAULT_TIMEOUT_MS }: { readonly timeout?: number } = {}): Promise<void> {
@@ -109,30 +94,30 @@ export class LocalNode implements OwnNode {
 
   addTrainingData({ input, label }: TrainingData): boolean {
     const { kind, data } = input;
-    return this.#node.teach({ kind, data, reject: isReject(label) }) > 0;
+    return this.#service.teach({ kind, data, reject: isReject(label) }) > 0;
   }
 
   async report(id: string, label: Label, { publish = false }: { readonly publish?: boolean } = {}): Promise<Reported> {
-    return this.#desk.report(id, isReject(label), publish);
+    return this.#service.report(id, isReject(label), publish);
   }
 
   syncSharedMemory(options: SyncOptions = {}): Promise<ProvenMemory> {
     this.#verifier ??= new FollowingVerifier(new Verifier(loadKernels(), this.genesis));
     const trusted = this.#verifier;
-    const epochsFrom = async (epoch: number) => this.#node.epochsFrom(epoch);
+    const epochsFrom = async (epoch: number) => this.#service.epochsFrom(epoch);
     return syncMemory(options, async (model, commit, check) =>
-      check(this.#node.modelProof(model, commit), (proof) =>
+      check(this.#service.modelProof(model, commit), (proof) =>
         trusted.check((verifier) => verifier.verifyModel(proof), epochsFrom),
       ),
     );
   }
 
   hallucinations(): readonly LearnedState[] {
-    return this.#node.hallucinations();
+    return this.#service.hallucinations();
   }
 
   sharedMemory(): ReadonlyMap<string, SharedMemory> {
-    return new Map(this.#node.sharedModels().map((model) => [model.spec.name, memoryOf(model)]));
+    return new Map(this.#service.sharedModels().map((model) => [model.spec.name, memoryOf(model)]));
   }
 
   stop(options?: { readonly drain?: boolean }): Promise<void> {

@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ProposalData } from '../agent/proposals.ts';
-import type { Outcome } from '../api/outcome.ts';
+import type { NetworkStatus, Outcome } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { Topic } from '../client/messages.ts';
@@ -12,7 +12,7 @@ import { type Log, stderrLog } from '../node/log.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import type { DecisionRules } from '../protocol/types.ts';
 import { Agent } from './agent.ts';
-import type { Decisions, GetOptions, NetworkStatus, OwnNode, ProposeOptions, SubmitOptions } from './decisions.ts';
+import type { Decisions, GetOptions, OwnNode, ProposeOptions, SubmitOptions } from './decisions.ts';
 import type { ProvenMemory, SyncOptions } from './hallucinations.ts';
 import type { LocalNode } from './local-node.ts';
 import { startLocalNode } from './start-node.ts';

@@ -1,11 +1,9 @@
 /** The one way to start a validator. `pq start`, `pq node` and `startNode` only gather its configuration. */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { Desk } from '../api/desk.ts';
 import { type Api, openApi } from '../api/server.ts';
 import { toHex } from '../bytes.ts';
 import type { StoredKeys } from '../crypto/identity.ts';
-import { loadKernels } from '../kernels/load.ts';
 import { closeInOrder } from '../node/close-in-order.ts';
 import { isDevnetSeed } from '../node/devnet.ts';
 import { enterNetwork, homePaths, initHome } from '../node/home.ts';
@@ -38,7 +36,6 @@ export interface ValidatorConfig extends StoredKeys {
 
 export interface Validator {
   readonly node: Node;
-  readonly desk: Desk;
   readonly api: Api | undefined;
   /** Resolves with the node's exit code when everything is closed. */
   readonly exited: Promise<0 | 1>;
@@ -79,16 +76,15 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
       ...config.trial,
     });
     closers.unshift(() => node.stop());
-    const desk = new Desk(node, { kernels: loadKernels(), saltKey: identity.saltKey, genesis });
-    api?.attach(desk);
+    api?.attach(node.service);
 
     const exited = node.exited.then(async (code) => ((await close()) ? code : 1));
     const stop: Validator['stop'] = async ({ drain = true } = {}) => {
-      if (drain) await node.drain(() => desk.stats().waitingCalls > 0);
+      if (drain) await node.drain();
       await node.stop();
       await exited;
     };
-    return { node, desk, api, exited, stop };
+    return { node, api, exited, stop };
   } catch (error) {
     await close();
     throw error;

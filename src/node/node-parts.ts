@@ -4,6 +4,7 @@ import type { LocalParameters, ReadBlock } from '../consensus/options.ts';
 import type { Identity } from '../crypto/identity.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import type { Committee } from '../protocol/committee/committee.ts';
+import type { Genesis } from '../protocol/committee/genesis.ts';
 import type { LastSigned } from '../store/last-signed.ts';
 import type { Store } from '../store/store.ts';
 import type { Clock } from './clock.ts';
@@ -19,9 +20,10 @@ import type { Log } from './log.ts';
  */
 export interface NodeParts {
   readonly kernels: Kernels;
+  readonly genesis: Genesis;
   /** The committee of the genesis document. */
   readonly committee: Committee;
-  readonly identity: Pick<Identity, 'signing'>;
+  readonly identity: Pick<Identity, 'signing' | 'saltKey'>;
   readonly clock: Clock;
   readonly store: Store;
   /** The last-signed record. If it reads null, it is lost, and the node must not sign. */

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { Desk } from '../../src/api/desk.ts';
 import { eventFeed } from '../../src/api/event-feed.ts';
 import { HEARTBEAT_MS, MAX_UNREAD_EVENTS } from '../../src/api/limits.ts';
 import type { NodeEvent } from '../../src/client/events.ts';
+import type { NodeService } from '../../src/node/service/service.ts';
 
 const EVENT: NodeEvent = { type: 'peer', atMs: 1, validator: 2, up: true };
 
@@ -13,7 +13,7 @@ function openFeed() {
     return () => void listeners.delete(listener);
   };
   const abort = new AbortController();
-  const feed = eventFeed({ subscribe } as unknown as Desk, ['peer'], abort.signal);
+  const feed = eventFeed({ subscribe } as unknown as NodeService, ['peer'], abort.signal);
   const emit = (): void => listeners.forEach((listener) => void listener(EVENT));
   return { feed, listeners, emit, abort };
 }

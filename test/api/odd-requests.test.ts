@@ -9,9 +9,9 @@ import { ask, call, testApi } from './calls.ts';
 import { recordsNetwork } from './records-network.ts';
 
 async function servedNode() {
-  const { desk } = await (await recordsNetwork(1, 'approve')).start(0);
+  const { service } = await (await recordsNetwork(1, 'approve')).start(0);
   const api = await testApi();
-  api.attach(desk);
+  api.attach(service);
   const sessionManager = new Http2SessionManager(api.url);
   onTestFinished(() => sessionManager.abort());
   return { api, grpc: createClient(Decisions, createGrpcTransport({ baseUrl: api.url, sessionManager })) };

@@ -1,10 +1,10 @@
 import { request } from 'node:http';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { Desk } from '../../src/api/desk.ts';
 import { viewOf } from '../../src/api/page/view.ts';
 import { ViewRows } from '../../src/api/page/view-rows.ts';
 import { LEARNING_SUMMARY, type NodeEvent } from '../../src/client/events.ts';
 import { devnetGenesis } from '../../src/node/devnet.ts';
+import type { NodeService } from '../../src/node/service/service.ts';
 import { ask, testApi } from './calls.ts';
 import { judged, recordsNetwork } from './records-network.ts';
 
@@ -47,10 +47,10 @@ function dagEvent(author: number, summaries: readonly string[]): NodeEvent {
   return { type: 'dag', atMs: 0, block, parents: 3, links, proposals: summaries.length, described, size: 1 };
 }
 
-/** The desk of a node where nothing happens, and who listens to it. */
-function quietDesk() {
+/** The service of a node where nothing happens, and who listens to it. */
+function quietService() {
   const listeners = new Set<(event: NodeEvent) => void>();
-  const desk = {
+  const service = {
     genesis: devnetGenesis(1),
     stopping: new Promise(() => {}),
     status: () => ({ epoch: 0, members: [], peers: [], validator: null, problem: null, modelProblems: [] }),
@@ -61,20 +61,20 @@ function quietDesk() {
       listeners.add(listener);
       return () => void listeners.delete(listener);
     },
-  } as unknown as Desk;
-  return { desk, listeners };
+  } as unknown as NodeService;
+  return { service, listeners };
 }
 
 describe('the view of a node', () => {
   it('tells of a proposal from its block to its certificate, with every vote', async () => {
     const { start } = await recordsNetwork(1, 'approve');
-    const { desk } = await start(0);
+    const { service } = await start(0);
     const api = await testApi();
-    api.attach(desk);
+    api.attach(service);
     const stream = events(`${api.url}/v1/view`);
     const { value: hello } = await stream.next();
     expect(hello).toMatchObject({ event: 'hello', data: { self: 0, quorum: 1, requiredVotes: 1, decidedBefore: 0 } });
-    const id = await desk.submit({ kind: 'order', data: judged('reject') });
+    const id = await service.submit({ kind: 'order', data: judged('reject') });
     const rows: Record<string, unknown[]> = {};
     for await (const { data } of stream) {
       for (const [name, list] of Object.entries(data))
@@ -90,10 +90,10 @@ describe('the view of a node', () => {
 
   it('goes on behind the last message that a reader knows, and begins anew for one that lost some', async () => {
     const { start } = await recordsNetwork(1);
-    const { desk } = await start(0);
+    const { service } = await start(0);
     const read = async (lastId: string, count: number): Promise<string[]> => {
       const messages: string[] = [];
-      for await (const message of viewOf(desk).read(lastId, new AbortController().signal)) {
+      for await (const message of viewOf(service).read(lastId, new AbortController().signal)) {
         messages.push(message);
         if (messages.length === count) break;
       }
@@ -109,8 +109,8 @@ describe('the view of a node', () => {
   it('shows what was decided before anybody looked, and sleeps between events', async () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    const { desk, listeners } = quietDesk();
-    const view = viewOf(desk);
+    const { service, listeners } = quietService();
+    const view = viewOf(service);
     expect(vi.getTimerCount()).toBe(0);
     for (const listener of listeners) listener(dagEvent(0, ['transfer 5 → ab']));
     await vi.advanceTimersByTimeAsync(60_000);
@@ -128,8 +128,8 @@ describe('the view of a node', () => {
   });
 
   it('says why a node stops itself before its streams end', async () => {
-    const { desk, listeners } = quietDesk();
-    const view = viewOf(desk);
+    const { service, listeners } = quietService();
+    const view = viewOf(service);
     const alarm = { type: 'alarm', atMs: 0, fatal: true, code: 'SEAL_FAILED', message: 'This validator cannot sign.' };
     for (const listener of listeners) listener(alarm as NodeEvent);
     const told = await Array.fromAsync(view.read('', AbortSignal.abort()));

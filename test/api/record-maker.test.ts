@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { RecordMaker } from '../../src/api/record-maker.ts';
 import type { JsonRecord } from '../../src/app/record-format.ts';
 import type { DecisionAnswer } from '../../src/client/messages.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
+import { RecordMaker } from '../../src/node/service/record-maker.ts';
 
 const loan = { kind: 'loan', key: 'loan-1', data: { amount: 5 } };
 

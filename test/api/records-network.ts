@@ -1,11 +1,9 @@
 import { onTestFinished } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
-import { Desk } from '../../src/api/desk.ts';
 import type { JsonObject } from '../../src/app/record-format.ts';
-import { identityFromSeed } from '../../src/crypto/identity.ts';
-import { loadKernels } from '../../src/kernels/load.ts';
 import { initHome } from '../../src/node/home.ts';
 import type { Node } from '../../src/node/node.ts';
+import type { NodeService } from '../../src/node/service/service.ts';
 import type { Genesis } from '../../src/protocol/committee/genesis.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { seedOf, startTestValidator, testGenesis } from '../node/test-validator.ts';
@@ -30,7 +28,7 @@ function obedientAgent(otherwise: 'approve' | 'abstain'): Agent {
 
 export interface RecordsNode {
   readonly node: Node;
-  readonly desk: Desk;
+  readonly service: NodeService;
 }
 
 export interface RecordsNetwork {
@@ -61,8 +59,7 @@ export async function recordsNetwork(
     });
     onTestFinished(() => node.stop());
     addresses.set(index, node.address);
-    const desk = new Desk(node, { kernels: loadKernels(), saltKey: identityFromSeed(seedOf(index)).saltKey, genesis });
-    return { node, desk };
+    return { node, service: node.service };
   };
   return { genesis, start };
 }

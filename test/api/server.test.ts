@@ -12,7 +12,7 @@ import { judged, recordsNetwork } from './records-network.ts';
 async function startApi() {
   const started = await (await recordsNetwork(1)).start(0);
   const api = await testApi();
-  api.attach(started.desk);
+  api.attach(started.service);
   return { ...started, api };
 }
 
@@ -149,12 +149,12 @@ describe('the API', () => {
 
   it('answers a waiting call when its node stops, and hangs nobody', async () => {
     const network = await recordsNetwork(2);
-    const { desk, node } = await network.start(0);
+    const { service, node } = await network.start(0);
     const api = await testApi();
-    api.attach(desk);
+    api.attach(service);
     const waiting = call(api, 'Propose', { record: { kind: 'loan', data: judged('approve') }, wait: '60s' });
     const events = ask(`${api.url}/events`);
-    await expect.poll(() => desk.stats().waitingCalls, SOON).toBe(1);
+    await expect.poll(() => service.waitingCalls, SOON).toBe(1);
     await node.stop();
     expect(await waiting).toMatchObject({
       status: 200,
@@ -176,8 +176,8 @@ describe('pages for operators and browsers', () => {
     });
     expect(await call(api, 'Status', {})).toMatchObject({ status: 503, headers: { 'pq-code': 'NODE_STARTING' } });
     const network = await recordsNetwork(2);
-    const { desk } = await network.start(0);
-    api.attach(desk);
+    const { service } = await network.start(0);
+    api.attach(service);
     expect(await ask(`${api.url}/readyz`)).toMatchObject({
       status: 503,
       text: 'NODE_NO_QUORUM: only 1 of 2 validators are connected\n',

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { MAX_WAITING } from '../../src/api/limits.ts';
-import { WaitingCalls } from '../../src/api/waiting-calls.ts';
 import type { DecisionAnswer } from '../../src/client/messages.ts';
 import type { Follower } from '../../src/node/serve/followers.ts';
+import { WaitingCalls } from '../../src/node/service/waiting-calls.ts';
 import { NO_DECISIONS } from '../../src/protocol/blocks/decisions.ts';
 import type { ProposalId } from '../../src/protocol/types.ts';
 
@@ -13,8 +13,10 @@ function waitAtNode() {
   const node = {
     answer: (): DecisionAnswer => ({ state: 'pending' }),
     follow: (_: ProposalId, follower: Follower) => void followers.add(follower),
-    followCertificate: (_: number, follower: Follower) => void followers.add(follower),
-    drop: (follower: Follower) => void followers.delete(follower),
+    followers: {
+      followCertificate: (_: number, follower: Follower) => void followers.add(follower),
+      drop: (follower: Follower) => void followers.delete(follower),
+    },
   };
   return { followers, calls: new WaitingCalls(node) };
 }

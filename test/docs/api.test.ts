@@ -38,9 +38,9 @@ function shapeOf(value: unknown, name = ''): unknown {
 describe('docs/api.md', () => {
   it('shows commands that do what it says', async () => {
     const network = await recordsNetwork(1, 'approve');
-    const { desk } = await network.start(0);
+    const { service } = await network.start(0);
     const api = await testApi();
-    api.attach(desk);
+    api.attach(service);
     const genesis = join(temporaryDirectory(), 'genesis.json');
     writeFileSync(genesis, JSON.stringify(network.genesis));
     /** Ids of the page, each with the one that this network gave instead. */

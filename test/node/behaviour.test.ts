@@ -102,13 +102,15 @@ test('a published label of a payment teaches how its account had behaved when it
   await pay(1, 2, 1, 'first.example');
   const { id } = await pay(1, 2, 1, 'shop.example');
   await pay(1, 2, 1, 'last.example');
-  const { published } = await node.report(id, true, true);
+  const { published } = await node.service.report(Buffer.from(id).toString('hex'), true, true);
   const [label] = await certified(
     node,
     published.map((each) => fromHex(each) as ProposalId),
   );
   expect(label).toMatchObject({ decision: 'APPROVED' });
-  expect(node.sharedModels()[0]!.examples).toMatchObject([{ author: 0, reject: true, source: ['shop.example', 1] }]);
+  expect(node.service.sharedModels()[0]!.examples).toMatchObject([
+    { author: 0, reject: true, source: ['shop.example', 1] },
+  ]);
 });
 
 test('an account that signs two payments with one nonce becomes an agreed example of bad behaviour', async () => {
@@ -118,7 +120,7 @@ test('an account that signs two payments with one nonce becomes an agreed exampl
   const decided = await certified(node, await submit(node, [one, other]));
   expect(decided.map(({ decision }) => decision).sort()).toEqual(['APPROVED', 'CONFLICT']);
   const account = accountId(kernels, devnetAccount(1).publicKey);
-  expect(node.sharedModels()[0]!.examples).toEqual([
+  expect(node.service.sharedModels()[0]!.examples).toEqual([
     { author: DOUBLE_SIGNERS, proposal: account, reject: true, source: [null, 1] },
   ]);
 });
@@ -134,7 +136,9 @@ test('nobody can use up the nonces of an account that is not registered yet', as
   );
   const forged = decodeProposal(await sign(newcomer, 1, 1, 0));
   const unsigned = encodeProposal({ ...forged, signature: new Uint8Array(forged.signature.length) });
-  expect(await node.submit([unsigned])).toMatchObject([{ taken: false, code: 'PROPOSAL_UNKNOWN_ACCOUNT' }]);
+  expect(await node.service.submitProposals([unsigned])).toMatchObject([
+    { taken: false, code: 'PROPOSAL_UNKNOWN_ACCOUNT' },
+  ]);
   const registration = await buildRegister(context(), devnetAccount(newcomer));
   await certified(node, await submit(node, [registration]));
   await pay(1, newcomer, 100);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { BoundedMap } from '../../src/node/bounded-map.ts';
+import { BoundedMap } from '../../src/bounded-map.ts';
 
 test('a full map drops its oldest entry, also after entries were deleted and added again', () => {
   const map = new BoundedMap<string, number>(3);

@@ -31,5 +31,5 @@ test('a validator with an old copy of its data stops before it signs, and only f
   expect(follower.status()).toMatchObject({ signing: false, problem: 'NODE_NOT_SIGNING' });
   const ids = await submit(first!, [proposalOf(4)]);
   await expect.poll(() => follower.answer(ids[0]!).state, POLL).toBe('certified');
-  expect(first!.evidence()).toEqual([]);
+  expect(first!.service.evidence()).toEqual([]);
 });

@@ -14,7 +14,7 @@ test('a validator that executed another state than the quorum reports it once an
   const nodes = await network.startAll(0, 1, 2, 3);
   const odd = nodes[3]!;
   const alarms: NodeEvent[] = [];
-  odd.subscribe(['alarm'], (event) => alarms.push(event));
+  odd.service.subscribe(['alarm'], (event) => alarms.push(event));
   Object.assign(network.applications[3]!, {
     execute: ({ decisions }: Execution) => ({
       stateRoot: new Uint8Array(32).fill(9),
@@ -53,7 +53,7 @@ test('a validator whose signer fails ends with exit code 1', async () => {
     log,
   });
   isGone = true;
-  await node.submit([proposalOf(1)]);
+  await node.service.submitProposals([proposalOf(1)]);
   expect(await node.exited).toBe(1);
   expect(codesOf(lines, 'error')).toEqual(['SEAL_FAILED']);
 });
@@ -66,7 +66,7 @@ test('a node says on its log and in events that the quorum is lost, and that the
     .poll(() => first!.status(), { timeout: 20_000 })
     .toMatchObject({ ready: true, signing: true, quorum: 3 });
   const events: boolean[] = [];
-  first!.subscribe(['quorum'], (event) => void (event.type === 'quorum' && events.push(event.isReached)));
+  first!.service.subscribe(['quorum'], (event) => void (event.type === 'quorum' && events.push(event.isReached)));
   await third!.stop();
   await expect.poll(() => codesOf(network.logs[0]!, 'warn')).toEqual(['QUORUM_LOST']);
   expect(first!.status().ready).toBe(false);

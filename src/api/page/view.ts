@@ -2,7 +2,7 @@
 import { toHex } from '../../bytes.ts';
 import type { LearnedState } from '../../client/learning.ts';
 import type { NodeStatus } from '../../client/messages.ts';
-import type { Desk } from '../desk.ts';
+import type { NodeService } from '../../node/service/service.ts';
 import { type Rows, setOf, type ValidatorSet, VIEW_TOPICS, ViewRows } from './view-rows.ts';
 
 /** The first message. Its values stay the same until the next `hello`. */
@@ -44,20 +44,20 @@ interface Kept {
   readonly isQuiet: boolean;
 }
 
-const views = new WeakMap<Desk, View>();
+const views = new WeakMap<NodeService, View>();
 
 /**
  * The view of this node. Call it when the node starts, so that a page shows what was decided before it was opened. Without readers, it does
  * nothing between events.
  */
-export function viewOf(desk: Desk): View {
-  const view = views.get(desk) ?? new View(desk);
-  views.set(desk, view);
+export function viewOf(service: NodeService): View {
+  const view = views.get(service) ?? new View(service);
+  views.set(service, view);
   return view;
 }
 
 class View {
-  readonly #desk: Desk;
+  readonly #service: NodeService;
   readonly #startMs = performance.now();
   /** Distinguishes the messages of this view from those of an earlier start of the node, whose ids a page may still have. */
   readonly #name = Date.now().toString(36);
@@ -75,16 +75,16 @@ class View {
   #news = Promise.withResolvers<void>();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(desk: Desk) {
-    this.#desk = desk;
-    this.#greet(desk.status());
-    const unsubscribe = desk.subscribe(VIEW_TOPICS, (event) => {
+  constructor(service: NodeService) {
+    this.#service = service;
+    this.#greet(service.status());
+    const unsubscribe = service.subscribe(VIEW_TOPICS, (event) => {
       this.#rows.add(event);
       // The node ends right after it.
       if (event.type === 'alarm' && event.fatal) this.#tell();
       else this.#tellSoon();
     });
-    void desk.stopping.then(() => {
+    void service.stopping.then(() => {
       unsubscribe();
       clearTimeout(this.#timer);
     });
@@ -137,9 +137,9 @@ class View {
   /** Starts again with a new `hello`, because the numbers of the validators change with each epoch. */
   #greet(status: NodeStatus): void {
     const { chainId, version, epoch, quorum, requiredVotes, validator, members } = status;
-    const { proposalsDecided } = this.#desk.stats();
+    const { proposalsDecided } = this.#service.stats();
     const hello: Hello = {
-      chainName: this.#desk.genesis.chainName,
+      chainName: this.#service.genesis.chainName,
       ...{ chainId, version, epoch, quorum, requiredVotes },
       self: validator,
       validators: members,
@@ -155,12 +155,12 @@ class View {
   }
 
   #tell(): void {
-    const status = this.#desk.status();
+    const status = this.#service.status();
     if (status.epoch !== this.#epoch) this.#greet(status);
     const { validator, peers, problem, modelProblems } = status;
     const number = this.#next++;
     const news = { ...this.#rows.take(), ...(number % LEARNED_EVERY === 0 && this.#learned()) };
-    const waiting = problem === null ? 0 : this.#desk.stats().mempool;
+    const waiting = problem === null ? 0 : this.#service.stats().mempool;
     const message: Message = {
       ms: this.#nowMs(),
       here: setOf(validator === null ? peers : [validator, ...peers]),
@@ -188,11 +188,11 @@ class View {
 
   #learned(): Pick<Message, 'learned' | 'labels'> {
     const labels: [number, boolean][] = [];
-    for (const { proposal, reject } of this.#desk.sharedModels().flatMap(({ examples }) => examples)) {
+    for (const { proposal, reject } of this.#service.sharedModels().flatMap(({ examples }) => examples)) {
       const number = this.#rows.release(toHex(proposal));
       if (number !== undefined) labels.push([number, reject]);
     }
-    const learned = this.#desk.hallucinations().filter(({ role }) => role !== null);
+    const learned = this.#service.hallucinations().filter(({ role }) => role !== null);
     const states = learned.map(({ hash, role }) => `${hash} ${role}`).join();
     const isNew = states !== this.#states;
     this.#states = states;

@@ -144,8 +144,8 @@ async function runNode(flags: NodeFlags, settings: Settings): Promise<ExitCode> 
       terminal.line(`its voting window is ${genesis.parameters.openMs} ms, so clients need --genesis ${file}`);
     }
     if (options.learn !== undefined) {
-      reportStates(node);
-      const { lines, warnings } = await teach(node, options.learn, options);
+      reportStates(node.service);
+      const { lines, warnings } = await teach(node.service, options.learn, options);
       for (const line of [...lines, ...warnings]) terminal.line(line);
     }
     return await serve(terminal, validator, options.node, options.quiet === true);
@@ -232,7 +232,7 @@ async function serve(terminal: Terminal, validator: Validator, number: number, q
   const names = members.map(({ name }) => name);
   const printer = new PhasePrinter(terminal, node.index ?? -1, names, { kind: 'all' });
   const topics = quiet ? [] : PHASE_TOPICS.filter((topic) => !LOGGED_TOPICS.includes(topic));
-  node.subscribe(topics, (event) => printer.handle(event));
+  node.service.subscribe(topics, (event) => printer.handle(event));
   const stop = (): void => void validator.stop();
   const abandon = (): void => void validator.stop({ drain: false });
   process.once('SIGINT', stop).once('SIGTERM', stop).once('disconnect', abandon);

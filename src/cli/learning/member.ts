@@ -4,7 +4,7 @@ import { fieldText } from '../../agent/features/fields.ts';
 import type { Settings } from '../../library/settings.ts';
 import type { LearningOptions } from '../../node/learning/learner.ts';
 import { fieldsOf } from '../../node/learning/source-reader.ts';
-import type { Node } from '../../node/node.ts';
+import type { NodeService } from '../../node/service/service.ts';
 import { encodeState } from '../../protocol/proofs/model-state.ts';
 import { UsageError } from '../exit.ts';
 import { DEFAULT_LABEL, readingFor, soundRecords } from '../model/records.ts';
@@ -49,7 +49,7 @@ export function learningOf({ learn, learnRounds, lie = false }: MemberOptions): 
 
 /** Gives the node the records of a file. Returns lines that tell of them, and warnings about rows that are left out. Throws `RECORD_…`. */
 export async function teach(
-  node: Pick<Node, 'sharedModels' | 'teach'>,
+  node: Pick<NodeService, 'sharedModels' | 'teach'>,
   file: string,
   options: ReadingOptions = {},
 ): Promise<{ lines: string[]; warnings: string[] }> {
@@ -84,7 +84,7 @@ export async function teach(
 }
 
 /** Reports every new state to the process that started this one. Does nothing without such a process. */
-export function reportStates(node: Node): void {
+export function reportStates(node: NodeService): void {
   const told = new Map<string, number>();
   node.subscribe(['horizon'], () => {
     if (process.connected !== true) return;

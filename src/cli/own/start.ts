@@ -83,7 +83,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
       log({ level: 'warn', code: 'NOT_A_MEMBER', message });
     }
     if (settings.learn !== undefined) {
-      const { lines, warnings } = await teach(node, settings.learn, settings);
+      const { lines, warnings } = await teach(node.service, settings.learn, settings);
       for (const message of lines) log({ level: 'info', code: 'LEARNING', message });
       for (const message of warnings) log({ level: 'warn', code: 'LEARNING', message });
     }

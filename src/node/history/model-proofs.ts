@@ -1,6 +1,6 @@
+import { BoundedMap } from '../../bounded-map.ts';
 import { MAX_CERTIFICATE_COMMITS } from '../../protocol/constants.ts';
 import type { ModelProof } from '../../protocol/proofs/model-proof.ts';
-import { BoundedMap } from '../bounded-map.ts';
 import type { NodeApplication } from '../drive/application.ts';
 import type { Certificates } from './certificates.ts';
 

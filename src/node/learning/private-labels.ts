@@ -2,7 +2,7 @@
 import { ANY_KIND, KIND_NAME } from '../../agent/proposals.ts';
 import type { Source } from '../../app/learning/agreed-features.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
-import { BoundedMap } from '../bounded-map.ts';
+import { BoundedMap } from '../../bounded-map.ts';
 import { SourceReader } from './source-reader.ts';
 
 /** How a person's label is used. */

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
+import { BoundedMap } from '../../bounded-map.ts';
 import type { MemberVotes } from '../../client/learning.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
 import type { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { IdMap } from '../../protocol/id-map.ts';
 import type { AcceptedBlock, ProposalId } from '../../protocol/types.ts';
-import { BoundedMap } from '../bounded-map.ts';
 import { type ValidatorVote, verdictOf } from '../serve/votes.ts';
 import { isRuled } from './learner.ts';
 

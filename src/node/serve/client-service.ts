@@ -1,21 +1,15 @@
 /** Serves clients over their sessions: answers their requests, and pushes decisions and events. Each client has limits. */
 import { encodeNodeMessage } from '../../client/answers.ts';
-import type { NodeStats } from '../../client/events.ts';
-import type { LearnedState } from '../../client/learning.ts';
-import type { KeptEvidence } from '../../client/messages.ts';
 import {
   type ClientMessage,
-  type DecisionAnswer,
   decodeClientMessage,
   ID_BYTES,
   MAX_ANSWER_EVIDENCE,
   MAX_PUSH_DECISIONS,
   MAX_SUBMIT_PROPOSALS,
   type NodeMessage,
-  type NodeStatus,
   requestIdOf,
   requireAtMost,
-  type Submitted,
   type Topic,
 } from '../../client/messages.ts';
 import { isPqError, PqError } from '../../errors.ts';
@@ -24,7 +18,7 @@ import type { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { countProposals } from '../../protocol/blocks/payload.ts';
 import type { ProposalId } from '../../protocol/types.ts';
 import type { ClientName } from '../../qzmq/shares.ts';
-import type { EventHub } from './event-hub.ts';
+import type { NodeService } from '../service/service.ts';
 import type { Follower } from './followers.ts';
 
 /** Submits of one client that are checked and logged at once; one more is refused with `CLIENT_BUSY`. */
@@ -43,42 +37,18 @@ export interface ClientSession {
   listen(): void;
 }
 
-/** The functions of the node that its clients use. */
-export interface ClientBackend {
-  /** Takes the proposals of an encoded payload, see `Admission`. */
-  submitPayload(payload: Uint8Array, client: ClientName): Promise<Submitted>;
-  answer(id: Uint8Array): DecisionAnswer;
-  follow(id: ProposalId, follower: Follower): void;
-  followCertificate(index: number, follower: Follower): void;
-  followed(follower: Follower): number;
-  drop(follower: Follower): void;
-  /** Encoded; empty when there is none. */
-  certificate(index: number): Uint8Array;
-  /** Encoded; empty when there is none. */
-  proof(id: Uint8Array): Uint8Array;
-  /** Encoded. */
-  epochsFrom(epoch: number): Uint8Array;
-  /** In the order in which it was seen. */
-  evidence(): readonly Pick<KeptEvidence, 'bytes'>[];
-  hallucinations(): readonly LearnedState[];
-  stats(): NodeStats;
-  status(): NodeStatus;
-}
-
 /** Serves one client: its requests, the proposals that it follows, and its subscription. A client that reads too slowly is disconnected. */
 export class ClientService implements Follower {
   readonly #session: ClientSession;
-  readonly #backend: ClientBackend;
-  readonly #hub: EventHub;
+  readonly #service: NodeService;
   #submits = 0;
   #events = 0;
   #unsubscribe: (() => void) | undefined;
   #closed = false;
 
-  constructor(session: ClientSession, backend: ClientBackend, hub: EventHub) {
+  constructor(session: ClientSession, service: NodeService) {
     this.#session = session;
-    this.#backend = backend;
-    this.#hub = hub;
+    this.#service = service;
   }
 
   get name(): ClientName {
@@ -106,7 +76,7 @@ export class ClientService implements Follower {
   close(): void {
     this.#closed = true;
     this.#unsubscribe?.();
-    this.#backend.drop(this);
+    this.#service.followers.drop(this);
   }
 
   decided(index: number, { leaves }: DecisionList): void {
@@ -128,21 +98,21 @@ export class ClientService implements Follower {
       case 'queryDecision':
         return this.#queryDecision(requestId, message.id as ProposalId);
       case 'queryCertificate':
-        return this.#send({ kind: 'certificate', requestId, certificate: this.#backend.certificate(message.index) });
+        return this.#send({ kind: 'certificate', requestId, certificate: this.#service.certificate(message.index) });
       case 'queryProof':
-        return this.#send({ kind: 'proof', requestId, proof: this.#backend.proof(message.id) });
+        return this.#send({ kind: 'proof', requestId, proof: this.#service.proof(message.id) });
       case 'queryEpochs':
-        return this.#send({ kind: 'epochs', requestId, epochs: this.#backend.epochsFrom(message.epoch) });
+        return this.#send({ kind: 'epochs', requestId, epochs: this.#service.epochsFrom(message.epoch) });
       case 'queryEvidence': {
-        const kept = this.#backend.evidence().slice(message.from, message.from + MAX_ANSWER_EVIDENCE);
+        const kept = this.#service.evidence().slice(message.from, message.from + MAX_ANSWER_EVIDENCE);
         return this.#send({ kind: 'evidence', requestId, evidence: kept.map(({ bytes }) => bytes) });
       }
       case 'queryStats':
-        return this.#send({ kind: 'stats', requestId, stats: this.#backend.stats() });
+        return this.#send({ kind: 'stats', requestId, stats: this.#service.stats() });
       case 'queryStatus':
-        return this.#send({ kind: 'status', requestId, status: this.#backend.status() });
+        return this.#send({ kind: 'status', requestId, status: this.#service.status() });
       case 'queryHallucinations':
-        return this.#send({ kind: 'hallucinations', requestId, states: this.#backend.hallucinations() });
+        return this.#send({ kind: 'hallucinations', requestId, states: this.#service.hallucinations() });
       case 'subscribe':
         return this.#subscribe(requestId, message.topics);
     }
@@ -156,7 +126,7 @@ export class ClientService implements Follower {
     requireAtMost(count, MAX_SUBMIT_PROPOSALS);
     this.#requireRoom(count);
     this.#submits++;
-    void this.#backend.submitPayload(payload, this.#session.name).then(
+    void this.#service.submitPayload(payload, this.#session.name).then(
       ({ ids, refusals }) => {
         this.#submits--;
         // The answer comes first. Without it, the client does not know the ids of its proposals, and would ignore their decisions.
@@ -164,7 +134,7 @@ export class ClientService implements Follower {
         if (this.#closed) return;
         for (let i = 0; i < count; i++) {
           if (refusals.has(i)) continue;
-          this.#backend.follow(ids.subarray(i * ID_BYTES, (i + 1) * ID_BYTES) as ProposalId, this);
+          this.#service.follow(ids.subarray(i * ID_BYTES, (i + 1) * ID_BYTES) as ProposalId, this);
         }
       },
       (error: unknown) => {
@@ -178,15 +148,15 @@ export class ClientService implements Follower {
   }
 
   #queryDecision(requestId: number, id: ProposalId): void {
-    const answer = this.#backend.answer(id);
+    const answer = this.#service.answer(id);
     if (answer.state === 'pending') this.#requireRoom(1);
     this.#send({ kind: 'decision', requestId, answer });
-    if (answer.state === 'pending') this.#backend.follow(id, this);
-    if (answer.state === 'decided') this.#backend.followCertificate(answer.index, this);
+    if (answer.state === 'pending') this.#service.follow(id, this);
+    if (answer.state === 'decided') this.#service.followers.followCertificate(answer.index, this);
   }
 
   #requireRoom(more: number): void {
-    if (this.#backend.followed(this) + more <= MAX_FOLLOWED_PER_CLIENT) return;
+    if (this.#service.followers.followed(this) + more <= MAX_FOLLOWED_PER_CLIENT) return;
     throw new PqError(
       'CLIENT_FOLLOWS_TOO_MANY',
       `Wait for decisions: at most ${MAX_FOLLOWED_PER_CLIENT} proposals are followed for one client.`,
@@ -197,7 +167,7 @@ export class ClientService implements Follower {
     this.#unsubscribe?.();
     this.#send({ kind: 'subscribed', requestId });
     if (topics.length > 0) this.#session.listen();
-    this.#unsubscribe = this.#hub.subscribe(topics, (event) => {
+    this.#unsubscribe = this.#service.subscribe(topics, (event) => {
       this.#events = (this.#events + 1) >>> 0;
       try {
         this.#send({ kind: 'event', requestId: this.#events, event });

@@ -5,10 +5,11 @@
  * Each block has its author's time. That time was read before the block arrived here, and after the blocks that it links were made. So
  * these two bounds hold however long a block was on its way.
  */
+
+import { BoundedMap } from '../../bounded-map.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { AcceptedBlock, AuthorIndex } from '../../protocol/types.ts';
-import { BoundedMap } from '../bounded-map.ts';
 import type { Clock } from '../clock.ts';
 import type { Log } from '../log.ts';
 

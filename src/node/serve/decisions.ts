@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../bounded-map.ts';
 import { type DecidedProposal, type DecisionAnswer, NO_COMMIT } from '../../client/messages.ts';
 import { MAX_MEMPOOL_PROPOSALS } from '../../consensus/limits.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
@@ -5,7 +6,6 @@ import { decodeDecisionLeaf } from '../../protocol/blocks/commit.ts';
 import { DecisionList } from '../../protocol/blocks/decisions.ts';
 import type { ProposalId } from '../../protocol/types.ts';
 import type { Store } from '../../store/store.ts';
-import { BoundedMap } from '../bounded-map.ts';
 import { type Follower, Followers } from './followers.ts';
 
 /** As many as a mempool holds. */

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../bounded-map.ts';
 import { toHex } from '../../bytes.ts';
 import {
   type BlockName,
@@ -12,7 +13,6 @@ import { OPINION } from '../../kernels/kernels.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { AcceptedBlock, Decision, IdentifiedProposal, Ref } from '../../protocol/types.ts';
-import { BoundedMap } from '../bounded-map.ts';
 import type { Clock } from '../clock.ts';
 import type { Judgement } from '../drive/judge.ts';
 import type { EventHub } from './event-hub.ts';

@@ -96,7 +96,7 @@ test('who was away for longer than most keep is brought back by an archive, and 
   // What was removed is answered by the archive alone.
   expect(network.logs[0]!.some(({ code }) => code === 'PRUNED')).toBe(false);
   expect(again.certificate(2).length).toBeGreaterThan(0);
-  expect(second.certificate(2)).toHaveLength(0);
+  expect(second.service.certificate(2)).toHaveLength(0);
 }, 180_000);
 
 test.each([

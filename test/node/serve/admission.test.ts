@@ -5,7 +5,7 @@ import { OPINION } from '../../../src/kernels/kernels.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import type { Judgement } from '../../../src/node/drive/judge.ts';
 import { Admission, type AdmissionParts } from '../../../src/node/serve/admission.ts';
-import { submitList } from '../../../src/node/serve/submit-list.ts';
+import { submitList } from '../../../src/node/service/submit-queue.ts';
 import { countProposals, encodePayload, Payload } from '../../../src/protocol/blocks/payload.ts';
 import { encodeProposal, identifyProposal, identifyProposals } from '../../../src/protocol/blocks/proposal.ts';
 import { MAX_PROPOSAL_BYTES } from '../../../src/protocol/constants.ts';

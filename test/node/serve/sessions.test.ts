@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { encodeClientMessage, MAX_SUBMIT_PROPOSALS } from '../../../src/client/messages.ts';
 import type { Input } from '../../../src/consensus/io.ts';
 import { wallClock } from '../../../src/node/clock.ts';
-import { type ClientBackend, ClientService } from '../../../src/node/serve/client-service.ts';
+import { ClientService } from '../../../src/node/serve/client-service.ts';
 import { EventHub } from '../../../src/node/serve/event-hub.ts';
 import { Sessions } from '../../../src/node/serve/sessions.ts';
 import { encodePayload } from '../../../src/protocol/blocks/payload.ts';
@@ -29,13 +29,17 @@ function setUp() {
   const closed: number[] = [];
   const posted: Input[] = [];
   const hub = new EventHub(() => undefined);
-  const backend = { drop: () => undefined, evidence: () => [] } as unknown as ClientBackend;
+  const backend = {
+    followers: { drop: () => undefined },
+    evidence: () => [],
+    subscribe: hub.subscribe.bind(hub),
+  } as never;
   const sessions = new Sessions({
     clock: wallClock(),
     post: (input) => void posted.push(input),
     onPeer: () => undefined,
     onNotice: () => undefined,
-    serve: (session) => new ClientService(session, backend, hub),
+    serve: (session) => new ClientService(session, backend),
   });
   const sent: unknown[] = [];
   sessions.attach({

@@ -1,15 +1,8 @@
-import type { DecisionAnswer } from '../client/messages.ts';
-import type { Follower } from '../node/serve/followers.ts';
-import type { ProposalId } from '../protocol/types.ts';
-import { MAX_WAIT_MS, MAX_WAITING } from './limits.ts';
-
-/** The part of a node that tells waiting calls about decisions. */
-export interface Decider {
-  answer(id: Uint8Array): DecisionAnswer;
-  follow(id: ProposalId, follower: Follower): void;
-  followCertificate(index: number, follower: Follower): void;
-  drop(follower: Follower): void;
-}
+import { MAX_WAIT_MS, MAX_WAITING } from '../../api/limits.ts';
+import type { DecisionAnswer } from '../../client/messages.ts';
+import type { ProposalId } from '../../protocol/types.ts';
+import type { Follower } from '../serve/followers.ts';
+import type { NodeService } from './service.ts';
 
 /** True when nothing can change any more. A proposal that expired in no commit has index 0 and gets no certificate. */
 export function isFinal(answer: DecisionAnswer): boolean {
@@ -18,11 +11,11 @@ export function isFinal(answer: DecisionAnswer): boolean {
 
 /** Calls that wait until a proposal is final. */
 export class WaitingCalls {
-  readonly #node: Decider;
+  readonly #node: NodeService;
   readonly #wakes = new Set<() => void>();
   #stopped = false;
 
-  constructor(node: Decider) {
+  constructor(node: NodeService) {
     this.#node = node;
   }
 
@@ -54,13 +47,13 @@ export class WaitingCalls {
     const timer = setTimeout(wake, Math.min(timeoutMs, MAX_WAIT_MS));
     signal?.addEventListener('abort', wake);
     this.#wakes.add(wake);
-    if ('index' in answer) this.#node.followCertificate(answer.index, follower);
+    if ('index' in answer) this.#node.followers.followCertificate(answer.index, follower);
     else this.#node.follow(id, follower);
     await promise;
     clearTimeout(timer);
     signal?.removeEventListener('abort', wake);
     this.#wakes.delete(wake);
-    this.#node.drop(follower);
+    this.#node.followers.drop(follower);
   }
 
   /** Ends every wait, now and later. */

@@ -1,8 +1,44 @@
-/** Submits any list of proposals as payloads that a node takes at once. For programs in the process of the node. */
+/** Turns lists of proposals into the payloads that admission takes. */
 import { ID_BYTES, type Refusal, type SubmitResult, type Submitted, submitEnd } from '../../client/messages.ts';
 import { countProposals, encodePayload } from '../../protocol/blocks/payload.ts';
+import type { ClientName } from '../../qzmq/shares.ts';
 
-/** Returns one result for each proposal, in order. */
+type Submit = (proposals: readonly Uint8Array[], caller: ClientName) => Promise<SubmitResult[]>;
+
+/**
+ * Joins the calls that one caller makes in one turn of the event loop into one submit. Each submit costs a question to the models and a step
+ * of the consensus, however many proposals it has. A call alone waits for nothing; a timer of 2 ms doubled its cost.
+ */
+export class SubmitQueue {
+  readonly #submit: Submit;
+  /** The batch of this turn, by the caller's session. */
+  readonly #batches = new Map<
+    number,
+    { readonly proposals: Uint8Array[]; readonly results: Promise<SubmitResult[]> }
+  >();
+
+  constructor(submit: Submit) {
+    this.#submit = submit;
+  }
+
+  /** Returns one result for each proposal, in order. */
+  async submit(proposals: readonly Uint8Array[], caller: ClientName): Promise<SubmitResult[]> {
+    let batch = this.#batches.get(caller.session);
+    if (batch === undefined) {
+      const all: Uint8Array[] = [];
+      const results = new Promise((resolve) => setImmediate(resolve)).then(() => {
+        this.#batches.delete(caller.session);
+        return this.#submit(all, caller);
+      });
+      batch = { proposals: all, results };
+      this.#batches.set(caller.session, batch);
+    }
+    const end = batch.proposals.push(...proposals);
+    return (await batch.results).slice(end - proposals.length, end);
+  }
+}
+
+/** Submits any number of proposals in payloads of the allowed size. Returns one result for each proposal, in order. */
 export async function submitList(
   proposals: readonly Uint8Array[],
   submit: (payload: Uint8Array) => Promise<Submitted>,

@@ -1,25 +1,14 @@
 import { randomBytes } from 'node:crypto';
-import { type JsonRecord, recordProposal, SALT_BYTES } from '../app/record-format.ts';
-import { concatBytes, equalBytes, toHex } from '../bytes.ts';
-import type { DecisionAnswer } from '../client/messages.ts';
-import { sha3_256 } from '../crypto/bytes.ts';
-import { isPqError, PqError } from '../errors.ts';
-import type { Kernels } from '../kernels/kernels.ts';
-import type { DecidedVotes } from '../node/serve/votes.ts';
-import { encodeProposal, identifyProposal } from '../protocol/blocks/proposal.ts';
-import type { DecisionRules, Proposal } from '../protocol/types.ts';
-import { DEFAULT_EXPIRY_MS, MAX_REMEMBERED_KEYS } from './limits.ts';
-
-/** The part of a node that knows records and their keys. */
-export interface RecordBook {
-  /** The decision rule of each kind of data, from genesis. */
-  readonly rules: DecisionRules;
-  answer(id: Uint8Array): DecisionAnswer;
-  votes(id: Uint8Array): Promise<DecidedVotes | undefined>;
-  query(path: string, data: Uint8Array): { readonly found: boolean; readonly value: Uint8Array };
-  /** Why neither a model nor a module of this node can judge a record, in words for its author; null if one can. */
-  unjudged(record: JsonRecord): string | null;
-}
+import { DEFAULT_EXPIRY_MS, MAX_REMEMBERED_KEYS } from '../../api/limits.ts';
+import { type JsonRecord, recordProposal, SALT_BYTES } from '../../app/record-format.ts';
+import { BoundedMap } from '../../bounded-map.ts';
+import { concatBytes, equalBytes, toHex } from '../../bytes.ts';
+import { sha3_256 } from '../../crypto/bytes.ts';
+import { isPqError, PqError } from '../../errors.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
+import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
+import type { Proposal } from '../../protocol/types.ts';
+import type { NodeService } from './service.ts';
 
 export interface RecordOptions {
   /** Milliseconds since 1970. Default: in 25 s. */
@@ -40,15 +29,15 @@ export interface Made {
  */
 export class RecordMaker {
   readonly #kernels: Kernels;
-  readonly #book: RecordBook;
+  readonly #service: NodeService;
   readonly #saltKey: Uint8Array;
   /** Keyed by the node's own salt, which depends on the whole record. */
-  readonly #made = new Map<string, Made>();
+  readonly #made = new BoundedMap<string, Made>(MAX_REMEMBERED_KEYS);
 
   /** `saltKey`: see `Identity`. */
-  constructor(kernels: Kernels, book: RecordBook, saltKey: Uint8Array) {
+  constructor(kernels: Kernels, service: NodeService, saltKey: Uint8Array) {
     this.#kernels = kernels;
-    this.#book = book;
+    this.#service = service;
     this.#saltKey = saltKey;
   }
 
@@ -58,8 +47,8 @@ export class RecordMaker {
     const isRepeatable = record?.key !== undefined || options.expiryMs !== undefined;
     const { expiryMs = Date.now() + DEFAULT_EXPIRY_MS, salt = isRepeatable ? this.#saltOf : randomBytes(SALT_BYTES) } =
       options;
-    const proposal = recordProposal(this.#kernels, record, salt, expiryMs, this.#book.rules);
-    const unjudged = this.#book.unjudged(record);
+    const proposal = recordProposal(this.#kernels, record, salt, expiryMs, this.#service.rules);
+    const unjudged = this.#service.unjudged(record);
     if (unjudged !== null) throw new PqError('KIND_UNJUDGED', unjudged, { kind: record.kind });
     if (record.key === undefined) return proposal;
     const name = this.#nameOf(proposal);
@@ -68,7 +57,6 @@ export class RecordMaker {
     const winner = this.winner(proposal.sender);
     if (winner !== undefined) return this.#approved(winner, proposal, record.key);
     // There was no wait up to here. So if two calls have the same record, the second one finds the proposal of the first.
-    if (this.#made.size >= MAX_REMEMBERED_KEYS) this.#made.delete(this.#made.keys().next().value!);
     this.#made.set(name, { salt: proposal.body.slice(0, SALT_BYTES), expiryMs });
     return proposal;
   }
@@ -82,7 +70,7 @@ export class RecordMaker {
   winner(key: Uint8Array): Uint8Array | undefined {
     if (key.length === 0) return undefined;
     try {
-      const { found, value } = this.#book.query('/records/key', key);
+      const { found, value } = this.#service.query('/records/key', key);
       return found ? value : undefined;
     } catch (error) {
       // A chain without records has no keys.
@@ -97,7 +85,7 @@ export class RecordMaker {
     if (made === undefined) return undefined;
     const body = concatBytes(made.salt, textOf(proposal));
     const again = { ...proposal, expiryMs: made.expiryMs, body };
-    const answer = this.#book.answer(identifyProposal(this.#kernels, encodeProposal(again)).id);
+    const answer = this.#service.answer(identifyProposal(this.#kernels, encodeProposal(again)).id);
     if ('index' in answer) return answer.decided.decision === 'EXPIRED' ? undefined : again;
     // Unknown while it is on its way to the node.
     return answer.state === 'pending' || made.expiryMs > Date.now() ? again : undefined;
@@ -105,7 +93,7 @@ export class RecordMaker {
 
   /** The same record, if it was approved under this key as proposal `id`, maybe by way of another node. Throws `KEY_TAKEN`. */
   async #approved(id: Uint8Array, proposal: Proposal, key: string): Promise<Proposal> {
-    const approved = (await this.#book.votes(id))?.proposal.proposal;
+    const approved = (await this.#service.votes(id))?.proposal.proposal;
     if (approved !== undefined && equalBytes(textOf(approved), textOf(proposal))) return approved;
     const winner = toHex(id);
     const quoted = JSON.stringify(key);

@@ -1,0 +1,393 @@
+/**
+ * The service of a node answers every call, whether it comes over HTTP, gRPC or QZMQ, or from the node's own process. This folder has the
+ * service and its helpers. It knows no transport: `src/api` and `serve/client-service.ts` decode the calls.
+ */
+import { MAX_BATCH } from '../../api/limits.ts';
+import type { NetworkStatus, Outcome } from '../../api/outcome.ts';
+import { type QueryAnswer, RECEIPT, receiptName } from '../../app/application.ts';
+import type { SharedModel } from '../../app/learning/shared-model.ts';
+import { type JsonRecord, readRecord, SALT_BYTES } from '../../app/record-format.ts';
+import { equalBytes, fromHex, toHex } from '../../bytes.ts';
+import type { NodeEvent, NodeStats } from '../../client/events.ts';
+import type { LearnedState } from '../../client/learning.ts';
+import {
+  type DecidedProposal,
+  type DecisionAnswer,
+  type KeptEvidence,
+  NEWEST_CERTIFICATE,
+  type NodeStatus,
+  type SubmitResult,
+  type Submitted,
+  type Topic,
+} from '../../client/messages.ts';
+import { PqError } from '../../errors.ts';
+import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
+import type { Genesis } from '../../protocol/committee/genesis.ts';
+import { CONFIDENCE_MAX, isRecordKind } from '../../protocol/constants.ts';
+import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
+import { encodeProof } from '../../protocol/proofs/proof.ts';
+import type { DecisionRules, Proposal, ProposalId } from '../../protocol/types.ts';
+import { type ClientName, LOCAL_CLIENT } from '../../qzmq/shares.ts';
+import type { NodeApplication } from '../drive/application.ts';
+import { recordData } from '../drive/described.ts';
+import type { Certificates } from '../history/certificates.ts';
+import type { Epochs } from '../history/epochs.ts';
+import type { EvidenceBook } from '../history/evidence-book.ts';
+import { proofOf } from '../history/proofs.ts';
+import type { NodeLearning } from '../learning/node-learning.ts';
+import type { Reported, TrainingItem } from '../learning/private-labels.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { Admission } from '../serve/admission.ts';
+import type { ClockWatch } from '../serve/clock-watch.ts';
+import type { Decisions } from '../serve/decisions.ts';
+import type { EventHub } from '../serve/event-hub.ts';
+import type { Follower } from '../serve/followers.ts';
+import type { DecidedVotes, VoteSearch } from '../serve/votes.ts';
+import { type Made, RecordMaker, type RecordOptions } from './record-maker.ts';
+import { CLOCK_SKEW, NOT_SIGNING, refuseAll, SubmitQueue, submitList } from './submit-queue.ts';
+import { isFinal, WaitingCalls } from './waiting-calls.ts';
+
+/** The parts of a node that the service answers from. */
+export interface ServiceParts extends Pick<NodeParts, 'kernels' | 'genesis' | 'identity' | 'store' | 'agent'> {
+  readonly application: NodeApplication;
+  readonly decisions: Decisions;
+  readonly admission: Admission;
+  readonly certificates: Certificates;
+  readonly epochs: Epochs;
+  readonly evidence: EvidenceBook;
+  readonly hub: EventHub;
+  readonly learning: NodeLearning;
+  readonly votes: VoteSearch;
+  readonly clockWatch: ClockWatch;
+  readonly stopping: Promise<void>;
+  readonly isServing: () => boolean;
+  readonly isSigning: () => boolean;
+  readonly status: () => NodeStatus;
+  readonly stats: () => NodeStats;
+}
+
+export interface WaitOptions {
+  /** How long to wait until the decision is final, in milliseconds, at most 60 000. Default 0. */
+  readonly timeout?: number | undefined;
+  /** Ends the wait early. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface BatchOptions {
+  readonly expiryMs?: number | undefined;
+  /** None, or one for each record. */
+  readonly salts?: readonly Uint8Array[] | undefined;
+}
+
+/**
+ * `winner`: the proposal that has the key, after `KEY_TAKEN`. `earlier`: the caller has chosen a salt, but the record became an earlier
+ * proposal under its key. With these values the caller can check the id.
+ */
+export type RecordResult =
+  | { readonly taken: true; readonly id: string; readonly earlier?: Made }
+  | { readonly taken: false; readonly code: string; readonly message: string; readonly winner?: string };
+
+/**
+ * All calls to a node. `caller` says whose share of the node a call uses; the default is the node's own process. Do not change the byte
+ * arrays that the methods return.
+ */
+export class NodeService {
+  /** The document that the node runs with. */
+  readonly genesis: Genesis;
+  /** Resolves when the node begins to stop. The service still answers queries in that turn of the event loop. */
+  readonly stopping: Promise<void>;
+  readonly #parts: ServiceParts;
+  readonly #maker: RecordMaker;
+  readonly #waiting = new WaitingCalls(this);
+  readonly #queue = new SubmitQueue((proposals, caller) => this.submitProposals(proposals, caller));
+
+  constructor(parts: ServiceParts) {
+    this.genesis = parts.genesis;
+    this.stopping = parts.stopping;
+    this.#parts = parts;
+    this.#maker = new RecordMaker(parts.kernels, this, parts.identity.saltKey);
+    void parts.stopping.then(() => this.#waiting.stop());
+  }
+
+  /**
+   * Submits a record. Resolves with the id of its proposal once it is on disk: it will be decided, or expire. Throws the codes of
+   * {@link RecordMaker.make} and of {@link submitPayload}.
+   */
+  async submit(record: JsonRecord, options: RecordOptions = {}, caller?: ClientName): Promise<string> {
+    return (await this.#submitOne(record, options, caller)).id;
+  }
+
+  async #submitOne(
+    record: JsonRecord,
+    { salt, expiryMs }: RecordOptions,
+    caller?: ClientName,
+  ): Promise<Extract<RecordResult, { taken: true }>> {
+    const [result] = await this.submitMany([record], { expiryMs, ...(salt && { salts: [salt] }) }, caller);
+    if (result!.taken) return result!;
+    const { code, message, winner } = result!;
+    throw new PqError(code, message, winner === undefined ? {} : { winner });
+  }
+
+  /** As {@link submit} for up to 1000 records: one result each, in order. Throws `BATCH_BIG`, `BATCH_SALTS`, and what concerns the node. */
+  async submitMany(
+    records: readonly JsonRecord[],
+    { expiryMs, salts = [] }: BatchOptions = {},
+    caller = LOCAL_CLIENT,
+  ): Promise<RecordResult[]> {
+    if (records.length > MAX_BATCH) {
+      throw new PqError('BATCH_BIG', `Send at most ${MAX_BATCH} records in one call.`, { records: records.length });
+    }
+    if (salts.length > 0 && salts.length !== records.length) {
+      throw new PqError('BATCH_SALTS', 'Send one salt for each record, or none.', { salts: salts.length });
+    }
+    const results: (RecordResult | undefined)[] = [];
+    const made: { readonly at: number; readonly proposal: Proposal }[] = [];
+    const taken = (at: number, id: Uint8Array, proposal: Proposal): RecordResult => {
+      const own = { salt: proposal.body.slice(0, SALT_BYTES), expiryMs: proposal.expiryMs };
+      const isAsked =
+        salts[at] === undefined || (equalBytes(salts[at], own.salt) && (expiryMs ?? own.expiryMs) === own.expiryMs);
+      return { taken: true, id: toHex(id), ...(!isAsked && { earlier: own }) };
+    };
+    for (const [at, record] of records.entries()) {
+      try {
+        const proposal = await this.#maker.make(record, { expiryMs, salt: salts[at] });
+        // The record became an earlier proposal that is past its expiry. The maker has found it, so the node need not look it up again.
+        const isFound = proposal.expiryMs !== expiryMs && proposal.expiryMs <= Date.now();
+        const id = isFound ? identifyProposal(this.#parts.kernels, encodeProposal(proposal)).id : undefined;
+        if (id !== undefined && isFinal(this.answer(id))) results[at] = taken(at, id, proposal);
+        else made.push({ at, proposal });
+      } catch (error) {
+        if (!(error instanceof PqError)) throw error;
+        results[at] = refused(error);
+      }
+    }
+    const answers =
+      made.length === 0
+        ? []
+        : await this.#queue.submit(
+            made.map(({ proposal }) => encodeProposal(proposal)),
+            caller,
+          );
+    for (const [i, { at, proposal }] of made.entries()) {
+      const answer = answers[i]!;
+      if (!answer.taken) this.#maker.forget(proposal);
+      results[at] = answer.taken ? taken(at, answer.id, proposal) : answer;
+    }
+    return results as RecordResult[];
+  }
+
+  /** {@link submit}, then waits for the decision. When the time is over the outcome says PENDING or DECIDED: ask again with {@link get}. */
+  async propose(record: JsonRecord, options: RecordOptions & WaitOptions = {}, caller?: ClientName): Promise<Outcome> {
+    const { id, earlier } = await this.#submitOne(record, options, caller);
+    const bytes = fromHex(id) as ProposalId;
+    await this.#waiting.wait(bytes, options.timeout ?? 0, options.signal);
+    return { ...(await this.#outcomeOf(id, this.answer(bytes))), ...earlier };
+  }
+
+  /**
+   * The outcome of a proposal, also if another node took it. `votes` adds the votes and the record, `proof` the proof. Throws `PROPOSAL_ID`,
+   * `NODE_BUSY` when too many calls wait, and `PROPOSAL_UNKNOWN` when nothing is known of it: that does not mean refused.
+   */
+  async get(
+    id: string,
+    options: WaitOptions & { readonly votes?: boolean; readonly proof?: boolean } = {},
+  ): Promise<Outcome> {
+    const bytes = idOf(id);
+    const { timeout = 0, signal, votes = false, proof = false } = options;
+    if (timeout > 0 && this.#waiting.isFull) {
+      throw new PqError('NODE_BUSY', 'Too many calls wait for decisions here: ask again without waiting.');
+    }
+    await this.#waiting.wait(bytes, timeout, signal);
+    const answer = this.answer(bytes);
+    if (answer.state === 'unknown') {
+      const message = `This node did not take it, and knows of no decision on it: ask the node that took it, or propose the record again.`;
+      throw new PqError('PROPOSAL_UNKNOWN', message, { id });
+    }
+    const proved = proof && answer.state === 'certified' ? this.proof(bytes) : undefined;
+    return {
+      ...(await this.#outcomeOf(id, answer)),
+      ...(votes && (await this.#details(bytes))),
+      ...(proved && proved.length > 0 && { proof: proved }),
+    };
+  }
+
+  /** As {@link submitPayload}, for any number of encoded proposals. Returns one result for each, in order. */
+  submitProposals(proposals: readonly Uint8Array[], caller?: ClientName): Promise<SubmitResult[]> {
+    return submitList(proposals, (payload) => this.submitPayload(payload, caller));
+  }
+
+  /**
+   * Takes the proposals of an encoded payload. A taken proposal is in the log: even after a restart, it will be decided or expire. Codes of
+   * refusals: see `Admission`, `NODE_NOT_SIGNING` and `CLOCK_SKEW`. Rejects with `NODE_STOPPED` or a code of the store.
+   */
+  async submitPayload(payload: Uint8Array, caller?: ClientName): Promise<Submitted> {
+    const { clockWatch, isServing, isSigning, admission } = this.#parts;
+    clockWatch.look();
+    if (clockWatch.comparison) await clockWatch.comparison;
+    if (!isServing()) throw new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
+    if (!isSigning()) return refuseAll(payload, NOT_SIGNING);
+    return clockWatch.look() ? refuseAll(payload, CLOCK_SKEW) : admission.submit(payload, caller);
+  }
+
+  /** The state of a proposal, whichever node it was submitted to. */
+  answer(id: Uint8Array): DecisionAnswer {
+    if (this.#parts.admission.owes(id)) return { state: 'pending' };
+    return this.#parts.decisions.find(id) ?? { state: 'unknown' };
+  }
+
+  /** Notifies `follower` of the decision on proposal `id`, and then of its certificate. Notifies at once if they exist already. */
+  follow(id: ProposalId, follower: Follower): void {
+    if (this.#parts.admission.owes(id)) this.#parts.decisions.await(id, follower);
+    else this.#parts.decisions.follow(id, follower);
+  }
+
+  /** The followers of decisions and certificates. */
+  get followers(): Pick<Decisions, 'followCertificate' | 'followed' | 'drop'> {
+    return this.#parts.decisions;
+  }
+
+  /** The encoded certificate that begins with commit `index` (0: the newest); empty when there is none. */
+  certificate(index: number): Uint8Array {
+    const { certificates } = this.#parts;
+    const certificate = certificates.of(index === NEWEST_CERTIFICATE ? certificates.newestIndex : index);
+    return certificate === undefined ? new Uint8Array(0) : encodeCertificate(certificate);
+  }
+
+  /** The encoded proof of the decision on a proposal; empty while no certified commit holds one. */
+  proof(id: Uint8Array): Uint8Array {
+    const { kernels, store, certificates } = this.#parts;
+    const proof = proofOf(kernels, store, certificates, id);
+    return proof === undefined ? new Uint8Array(0) : encodeProof(proof);
+  }
+
+  /**
+   * A decided proposal and the votes on it. Undefined before the decision, and after its blocks were deleted. Rejects with `NODE_BUSY` when
+   * too many votes on old proposals are looked for, and with `NODE_STOPPED`.
+   */
+  votes(id: Uint8Array): Promise<DecidedVotes | undefined> {
+    return this.#parts.votes.find(id);
+  }
+
+  /** Reads the executed state of the application: `/MODULE/PATH`. Throws `APP_QUERY_UNKNOWN`. */
+  query(path: string, data: Uint8Array): QueryAnswer {
+    return this.#parts.application.query(path, data);
+  }
+
+  /** The rule by which each kind of data is decided, from the genesis document. */
+  get rules(): DecisionRules {
+    return this.#parts.application.rules ?? {};
+  }
+
+  /** Null if a model or module of this node can judge the record. Otherwise the reason why not, as a message for the record's author. */
+  unjudged(record: JsonRecord): string | null {
+    return this.#parts.agent.unjudged(recordData(record));
+  }
+
+  /** The encoded chain of closing certificates, which proves the committees after that of `epoch`. It has no links if `epoch` is the newest. */
+  epochsFrom(epoch: number): Uint8Array {
+    return this.#parts.epochs.chainFrom(epoch);
+  }
+
+  /** Equivocations in the order in which this node saw them, each with evidence that anybody can check. */
+  evidence(): KeptEvidence[] {
+    return this.#parts.evidence.all();
+  }
+
+  /** Keeps a labelled item on this machine, to learn from. Returns how many shared models can use it. */
+  teach(item: TrainingItem): number {
+    return this.#parts.learning.teach(item);
+  }
+
+  /** Labels a decided proposal: see `NodeLearning.report`. Throws `PROPOSAL_ID` too. */
+  async report(id: string, reject: boolean, publish = false): Promise<Reported> {
+    return this.#parts.learning.report(idOf(id), reject, publish);
+  }
+
+  /** The models that the members train together, as the last executed commit left them. They change with every commit. */
+  sharedModels(): readonly SharedModel[] {
+    return this.#parts.learning.models;
+  }
+
+  /** The encoded proof of a shared model's state after commit `index`; 0: after the newest certified commit. Throws `MODEL_UNKNOWN`. */
+  modelProof(name: string, index: number): Uint8Array {
+    return this.#parts.learning.modelProof(name, index);
+  }
+
+  /** The states that the shared models have had, model by model, newest first. */
+  hallucinations(): LearnedState[] {
+    return this.#parts.learning.hallucinations();
+  }
+
+  /** Calls `listener` with the events of these topics until the returned function is called. */
+  subscribe(topics: readonly Topic[], listener: (event: NodeEvent) => void): () => void {
+    return this.#parts.hub.subscribe(topics, listener);
+  }
+
+  status(): NodeStatus {
+    return this.#parts.status();
+  }
+
+  /** The short status for programs. */
+  networkStatus(): NetworkStatus {
+    const { chainId, version, ready, problem, peers, validator, validators, commitIndex, certifiedIndex } =
+      this.status();
+    const connected = peers.length + (validator === null ? 0 : 1);
+    return { chainId, version, ready, problem, connected, validators, commit: commitIndex, certified: certifiedIndex };
+  }
+
+  stats(): NodeStats {
+    return this.#parts.stats();
+  }
+
+  /** The number of calls that wait for a decision. */
+  get waitingCalls(): number {
+    return this.#waiting.size;
+  }
+
+  async #outcomeOf(id: string, answer: DecisionAnswer): Promise<Outcome> {
+    if (!('index' in answer)) {
+      const { problem } = this.status();
+      return { id, state: 'PENDING', accepted: false, ...(problem && { problem }) };
+    }
+    const { index, decided } = answer;
+    const { decision, reason, confidence, receipt } = decided;
+    const certain = isFinal(answer);
+    const winner = await this.#winnerOver(decided);
+    return {
+      id,
+      state: certain ? 'FINAL' : 'DECIDED',
+      accepted: certain && decision === 'APPROVED' && receipt === RECEIPT.OK,
+      decision,
+      reason,
+      confidence: confidence / CONFIDENCE_MAX,
+      commit: index,
+      ...(decision === 'APPROVED' && { execution: receiptName(receipt) }),
+      ...(winner && { winner: toHex(winner) }),
+    };
+  }
+
+  async #winnerOver({ id, decision, receipt }: DecidedProposal): Promise<Uint8Array | undefined> {
+    if (decision !== 'CONFLICT' && receipt !== RECEIPT.KEY_EXISTS) return undefined;
+    const proposal = (await this.votes(id))?.proposal.proposal;
+    return proposal && isRecordKind(proposal.kind) ? this.#maker.winner(proposal.sender) : undefined;
+  }
+
+  async #details(id: ProposalId): Promise<Partial<Outcome>> {
+    const decided = await this.votes(id);
+    if (decided === undefined) return {};
+    const { votes, proposal } = decided;
+    const record = readRecord(this.#parts.kernels, proposal.proposal);
+    if (record === null) return { votes };
+    const { body, expiryMs } = proposal.proposal;
+    return { votes, record, salt: body.slice(0, SALT_BYTES), expiryMs };
+  }
+}
+
+function idOf(id: string): ProposalId {
+  if (/^[0-9a-f]{64}$/.test(id)) return fromHex(id) as ProposalId;
+  throw new PqError('PROPOSAL_ID', 'An id has 64 hex digits, in lower case.', { id });
+}
+
+function refused({ code, message, data }: PqError): RecordResult {
+  return { taken: false, code, message, ...(typeof data.winner === 'string' && { winner: data.winner }) };
+}
