@@ -27,7 +27,7 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
   {
     name: 'a member may send any number of messages',
     file: 'node/serve/sessions.ts',
-    from: 'if (budget.isEmpty) return;',
+    from: 'if (!budget.hasToken(this.#parts.clock.now())) return;',
     to: '',
     tests: ['node/serve/sessions'],
   },

@@ -11,8 +11,8 @@ import {
   MAX_CHANNEL_BODY_BYTES,
 } from '../protocol/channel-messages.ts';
 import type { PeerNumber } from '../protocol/types.ts';
+import { TokenBucket } from '../qzmq/token-bucket.ts';
 import type { Clock } from './clock.ts';
-import { TokenBucket } from './token-bucket.ts';
 
 /** Bytes of requests and answers that one peer may cause in a second. Each request counts at least {@link REQUEST_COST_BYTES}. */
 const PEER_BYTES_PER_SECOND = 16 * 1024 * 1024;
@@ -166,11 +166,12 @@ export class PeerChannel {
 
   async #serve(peer: PeerNumber, { id, feature, body }: Extract<ChannelMessage, { type: 'request' }>): Promise<void> {
     const load = this.#loads.get(peer) ?? {
-      budget: new TokenBucket(this.#parts.clock, PEER_BYTES_PER_SECOND),
+      budget: new TokenBucket(PEER_BYTES_PER_SECOND),
       serving: 0,
     };
     this.#loads.set(peer, load);
-    if (load.budget.isEmpty || load.serving >= MAX_SERVING_PER_PEER) return this.#send(peer, { type: 'busy', id });
+    if (!load.budget.hasToken(this.#parts.clock.now()) || load.serving >= MAX_SERVING_PER_PEER)
+      return this.#send(peer, { type: 'busy', id });
     load.budget.take(Math.max(REQUEST_COST_BYTES, body.length));
     load.serving += 1;
     const answer = await this.#answer(peer, feature, body);

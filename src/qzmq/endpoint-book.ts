@@ -101,7 +101,7 @@ export class EndpointBook {
     const member = claim && this.#members.find(({ nodeId }) => equalBytes(nodeId, claim.nodeId));
     if (claim === undefined || member === undefined) return 'refused';
     if (!this.#isNews(member.index, claim.sequence)) return 'old';
-    if (!this.#bucketOf(from).take(nowMs)) return 'refused';
+    if (!this.#bucketOf(from).tryTake(nowMs)) return 'refused';
     const signed = Buffer.concat([this.#chainId, claim.signed]);
     if (!(await verify(member.publicKey, signed, CONTEXT, claim.signature))) return 'refused';
     if (!this.#isNews(member.index, claim.sequence)) return 'old';
@@ -119,7 +119,7 @@ export class EndpointBook {
   #bucketOf(member: number): TokenBucket {
     let bucket = this.#buckets.get(member);
     if (bucket === undefined) {
-      bucket = new TokenBucket(ENDPOINT_BURST, ENDPOINT_RATE_HZ);
+      bucket = new TokenBucket(ENDPOINT_RATE_HZ, ENDPOINT_BURST);
       this.#buckets.set(member, bucket);
     }
     return bucket;

@@ -101,9 +101,9 @@ export class Switchboard implements WireHandlers {
   #affords(connection: ConnectionId): boolean {
     const { clock, counters, wire } = this.#options;
     const budget =
-      this.#budgets.get(connection) ?? new TokenBucket(FRAME_BURST_PER_CONNECTION, FRAME_RATE_PER_CONNECTION_HZ);
+      this.#budgets.get(connection) ?? new TokenBucket(FRAME_RATE_PER_CONNECTION_HZ, FRAME_BURST_PER_CONNECTION);
     this.#budgets.set(connection, budget);
-    if (budget.take(clock.monotonicMs())) return true;
+    if (budget.tryTake(clock.monotonicMs())) return true;
     counters.reject('flood');
     wire.hangUp(connection);
     return false;

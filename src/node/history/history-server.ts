@@ -9,9 +9,9 @@ import { GC_DEPTH_ROUNDS, MAX_FETCH_REFS, MAX_SYNC_COMMITS, SIGNATURE_BYTES } fr
 import { encodeMessage, type Message, type SyncedCommit } from '../../protocol/messages.ts';
 import { OFFSET_BYTES } from '../../protocol/ssz.ts';
 import type { CommitIndex, PeerNumber, Ref } from '../../protocol/types.ts';
+import { TokenBucket } from '../../qzmq/token-bucket.ts';
 import type { CommitEntry, Store } from '../../store/store.ts';
 import type { Clock } from '../clock.ts';
-import { TokenBucket } from '../token-bucket.ts';
 import type { Certificates } from './certificates.ts';
 import type { Epochs } from './epochs.ts';
 
@@ -59,7 +59,7 @@ export class HistoryServer {
   serve(peer: PeerNumber, request: Message): void {
     const budget = this.#budgetOf(peer);
     // Checked before the store is read. Otherwise a peer without budget could still keep this node busy, with requests alone.
-    if (budget.isEmpty) return;
+    if (!budget.hasToken(this.#clock.now())) return;
     if (request.kind === 'fetchBlocks') return this.#serveBlocks(peer, request.refs);
     try {
       this.#serveRange(peer, request);
@@ -97,14 +97,14 @@ export class HistoryServer {
   }
 
   #budgetOf(peer: PeerNumber): TokenBucket {
-    const budget = this.#budgets.get(peer) ?? new TokenBucket(this.#clock, SERVED_PER_SECOND);
+    const budget = this.#budgets.get(peer) ?? new TokenBucket(SERVED_PER_SECOND);
     this.#budgets.set(peer, budget);
     return budget;
   }
 
   #affords(peer: PeerNumber, cost = 1): boolean {
     const budget = this.#budgetOf(peer);
-    if (budget.isEmpty) return false;
+    if (!budget.hasToken(this.#clock.now())) return false;
     budget.take(cost);
     return true;
   }

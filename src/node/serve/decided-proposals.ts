@@ -1,6 +1,6 @@
 import type { IdentifiedProposal } from '../../protocol/types.ts';
+import { TokenBucket } from '../../qzmq/token-bucket.ts';
 import type { Clock } from '../clock.ts';
-import { TokenBucket } from '../token-bucket.ts';
 import { type BlockSources, PacedBlocks } from './paced-blocks.ts';
 import { searchedCommits } from './votes.ts';
 
@@ -39,13 +39,13 @@ export class DecidedProposals {
    */
   async find(id: Uint8Array, member: number): Promise<IdentifiedProposal | undefined> {
     const budget = this.#budgetOf(member);
-    const { store, isStopped } = this.#sources;
-    if (budget.isEmpty) return undefined;
+    const { store, clock, isStopped } = this.#sources;
+    if (!budget.hasToken(clock.now())) return undefined;
     budget.take(SEARCH_BYTES);
     const last = store.decision(id)?.commitIndex ?? 0;
     const end = Math.max(0, last - searchedCommits(this.#sources.openMs?.()));
     const search = { bytesLeft: 0 };
-    for (let index = last; index > end && !budget.isEmpty && !isStopped(); index--) {
+    for (let index = last; index > end && budget.hasToken(clock.now()) && !isStopped(); index--) {
       for await (const { bytes, payload } of this.#blocks.of(index, search)) {
         budget.take(bytes.length);
         const position = payload.positionOf(id);
@@ -53,18 +53,18 @@ export class DecidedProposals {
           const found = payload.at(position);
           return found.proposal.deletedBytes === undefined ? found : undefined;
         }
-        if (budget.isEmpty) return undefined;
+        if (!budget.hasToken(clock.now())) return undefined;
       }
     }
     return undefined;
   }
 
   #budgetOf(member: number): TokenBucket {
-    const { clock, members, openMs } = this.#sources;
+    const { members, openMs } = this.#sources;
     const burst = (BURST_BYTES * searchedCommits(openMs?.())) / searchedCommits();
     const known = this.#budgets.get(member);
     if (known?.burst === burst) return known.bucket;
-    const bucket = new TokenBucket(clock, BYTES_PER_SECOND / members(), burst);
+    const bucket = new TokenBucket(BYTES_PER_SECOND / members(), burst);
     this.#budgets.set(member, { burst, bucket });
     return bucket;
   }

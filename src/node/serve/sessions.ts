@@ -8,11 +8,11 @@ import type { PeerNumber } from '../../protocol/types.ts';
 import type { TransportStats } from '../../qzmq/counters.ts';
 import { Crowd } from '../../qzmq/crowd.ts';
 import type { ClientName } from '../../qzmq/shares.ts';
+import { TokenBucket } from '../../qzmq/token-bucket.ts';
 import type { CommitteeChange, Transport, TransportHandlers } from '../../qzmq/transport.ts';
 import { ClientInbox } from '../client-inbox.ts';
 import type { Clock } from '../clock.ts';
 import { PeerChannel } from '../peer-channel.ts';
-import { TokenBucket } from '../token-bucket.ts';
 import type { ClientService, ClientSession } from './client-service.ts';
 
 /**
@@ -107,10 +107,9 @@ export class Sessions implements TransportHandlers {
 
   /** Drops the messages of a peer that sends too many. The consensus asks again for missing data. */
   onMessage(peer: number, bytes: Uint8Array): void {
-    const budget =
-      this.#budgets.get(peer) ?? new TokenBucket(this.#parts.clock, PEER_MESSAGES_PER_SECOND, PEER_MESSAGES_BURST);
+    const budget = this.#budgets.get(peer) ?? new TokenBucket(PEER_MESSAGES_PER_SECOND, PEER_MESSAGES_BURST);
     this.#budgets.set(peer, budget);
-    if (budget.isEmpty) return;
+    if (!budget.hasToken(this.#parts.clock.now())) return;
     // A request for blocks counts once for each block that it names, because to look for one costs 4 µs.
     budget.take(bytes[0] === MESSAGE_KIND.fetchBlocks ? Math.ceil(bytes.length / REF_BYTES) : 1);
     if (bytes[0] === CHANNEL_KIND) return this.channel.receive(peer as PeerNumber, bytes);

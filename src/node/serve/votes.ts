@@ -6,8 +6,8 @@ import type { Committee } from '../../protocol/committee/committee.ts';
 import { DEFAULT_PARAMETERS } from '../../protocol/committee/genesis.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import type { Block, IdentifiedProposal, PooledKinds, ReasonName, Vote } from '../../protocol/types.ts';
+import { TokenBucket } from '../../qzmq/token-bucket.ts';
 import type { Clock } from '../clock.ts';
-import { TokenBucket } from '../token-bucket.ts';
 import { type BlockSources, PacedBlocks } from './paced-blocks.ts';
 
 /**
@@ -68,7 +68,7 @@ export class VoteSearch {
   constructor(sources: VotesSources) {
     this.#sources = sources;
     this.#blocks = new PacedBlocks(sources);
-    this.#farBytes = new TokenBucket(sources.clock, FAR_BYTES_PER_SECOND);
+    this.#farBytes = new TokenBucket(FAR_BYTES_PER_SECOND);
   }
 
   /**
@@ -83,7 +83,7 @@ export class VoteSearch {
     const near = Math.max(0, commitIndex - NEAR_COMMITS);
     const isFound = await this.#search(tally, commitIndex, near, () => undefined);
     if (isFound || near === 0) return this.#answer(tally);
-    if (this.#isFar || this.#farBytes.isEmpty) {
+    if (this.#isFar || !this.#farBytes.hasToken(this.#sources.clock.now())) {
       throw new PqError('NODE_BUSY', 'The votes on this proposal take long to find: ask again in some seconds.');
     }
     this.#isFar = true;

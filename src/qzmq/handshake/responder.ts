@@ -243,10 +243,10 @@ export class Responder {
     }
     let bucket = this.#memberBuckets.get(member);
     if (bucket === undefined) {
-      bucket = new TokenBucket(INIT_BURST_PER_VALIDATOR, INIT_RATE_PER_VALIDATOR_HZ);
+      bucket = new TokenBucket(INIT_RATE_PER_VALIDATOR_HZ, INIT_BURST_PER_VALIDATOR);
       this.#memberBuckets.set(member, bucket);
     }
-    return bucket.take(nowMs);
+    return bucket.tryTake(nowMs);
   }
 
   async #respond(
