@@ -39,6 +39,8 @@ import { CLIENT_GATE, HintTable } from './gate.ts';
 import { type Established, type LocalParty, type Member, type Peer, type Refusal, ZERO_ID } from './handshake.ts';
 import { signProof, verifyProof } from './proof.ts';
 import {
+  erase,
+  eraseHandshakeKeys,
   finishedMac,
   type HandshakeKeys,
   handshakeKeys,
@@ -188,7 +190,6 @@ export class Responder {
     const peer = await this.#checkProof(proof, pending);
     if (typeof peer === 'string') return refused(peer);
     if (this.#pending.get(name) !== pending) return refused('unexpected');
-    this.#forget(name, pending);
     const th4 = sha384(pending.th3, plaintext);
     const established: Established = {
       role: 'responder',
@@ -201,6 +202,7 @@ export class Responder {
       peerSid: pending.peerSid,
       transcript: th4,
     };
+    this.#forget(name, pending);
     return { kind: 'accepted', established };
   }
 
@@ -278,6 +280,7 @@ export class Responder {
     const [mode, idR] = member === undefined ? [MODE.CLIENT, ZERO_ID] : [MODE.VALIDATOR, identity.nodeId];
     const th2 = sha384(prologue(chainId, mode, idR), frame, clear);
     const keys = handshakeKeys(kem.secret, dhSecret, th2);
+    erase(kem.secret, dhSecret);
     const claim = encodeClaim(identity.nodeId, committee);
     const signatures = await signProof(identity, 'responder', [th2, claim]);
     const finished = finishedMac(keys.responder, sha384(th2, claim, signatures));
@@ -298,7 +301,7 @@ export class Responder {
     const name = nameOf(pending.ownSid);
     if (pending.member !== undefined) {
       const replaced = this.#slots.get(pending.member);
-      if (replaced !== undefined) this.#pending.delete(replaced);
+      if (replaced !== undefined) this.#forget(replaced, this.#pending.get(replaced)!);
       this.#slots.set(pending.member, name);
     } else this.#clients.add(pending);
     this.#pending.set(name, pending);
@@ -307,6 +310,7 @@ export class Responder {
   }
 
   #forget(name: string, pending: Pending): void {
+    eraseHandshakeKeys(pending.keys);
     this.#pending.delete(name);
     this.#clients.delete(pending);
     if (pending.member !== undefined && this.#slots.get(pending.member) === name) this.#slots.delete(pending.member);
