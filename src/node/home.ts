@@ -135,11 +135,6 @@ export async function readGenesis(home: string): Promise<Genesis> {
   return parseGenesis(parseJson(bytes, path));
 }
 
-/** The master seed in the keystore of a home. Throws the codes of the keystore. */
-export async function readSeed(home: string, password: string): Promise<Uint8Array> {
-  return (await readHomeKeys(home, password)).seed;
-}
-
 /** The keys in the keystore of a home. Throws the codes of the keystore. */
 export function readHomeKeys(home: string, password: string): Promise<StoredKeys> {
   return readKeys(homePaths(home).keystore, password);

@@ -139,6 +139,16 @@ describe('a restart', () => {
     }
   });
 
+  test('knows that it is exposed when a peer shows it a second own block of an earlier round', () => {
+    const consensus = driver();
+    consensus.feed({ type: 'reload', blocks: full.slice(0, 5).flat() });
+    consensus.start(recordOf(own(5)));
+    consensus.connect(1, 2, 3);
+    expect(consensus.consensus.status().exposed).toBe(false);
+    consensus.deliver(makeBlock(kernels, committee, 4, 0, { parents: own(4).header.parents, timestampMs: 1 }), 3);
+    expect(consensus.consensus.status()).toMatchObject({ exposed: true, halted: false });
+  });
+
   test('an alarm while a signature is made keeps the block in', () => {
     const consensus = driver();
     consensus.start();

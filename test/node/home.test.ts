@@ -14,7 +14,7 @@ import {
   MAX_DEVNET_VALIDATORS,
   requireLoopback,
 } from '../../src/node/devnet.ts';
-import { enterNetwork, homePaths, initHome, initKeys, readGenesis, readSeed } from '../../src/node/home.ts';
+import { enterNetwork, homePaths, initHome, initKeys, readGenesis, readHomeKeys } from '../../src/node/home.ts';
 import type { LogLine } from '../../src/node/log.ts';
 import { startNode } from '../../src/node/node.ts';
 import { parseGenesis } from '../../src/protocol/committee/genesis.ts';
@@ -41,7 +41,7 @@ test('a home holds genesis, keystore and the first record, for nobody else to re
   const genesis = testGenesis(2);
   await initHome(home, { genesis, seed: seedOf(1), password: PASSWORD });
   expect(await readGenesis(home)).toEqual(genesis);
-  expect(await readSeed(home, PASSWORD)).toEqual(seedOf(1));
+  expect(await readHomeKeys(home, PASSWORD)).toEqual({ seed: seedOf(1) });
   const paths = homePaths(home);
   const record = await openSignedRecord(paths.record);
   expect(record.read()).toMatchObject({ epoch: 0, round: 0, votedIndex: 0 });
