@@ -42,6 +42,8 @@ export interface Consensus {
   status(): ConsensusStatus;
   /** True while a decision on this id is remembered: from the commit that holds it until the proposal's expiry. */
   isDecided(id: ProposalId, expiryMs: number): boolean;
+  /** True from the output `score` until the vote is in an own block, or cannot count any more. */
+  wantsOpinion(digest: BlockDigest): boolean;
   /** The committee of the current epoch. */
   readonly committee: Committee;
   /** This node's place in the committee; null for a node that follows and never signs. */
@@ -128,6 +130,10 @@ class EpochConsensus implements Consensus {
 
   isDecided(id: ProposalId, expiryMs: number): boolean {
     return this.#engine.isDecided(id, expiryMs);
+  }
+
+  wantsOpinion(digest: BlockDigest): boolean {
+    return this.#engine.wantsOpinion(digest);
   }
 
   authorsOf(peers: readonly number[]): AuthorIndex[] {

@@ -143,6 +143,8 @@ export class Engine {
   /** Takes one input. {@link settle} does what follows from one or several. The results are in the outbox. */
   step(nowMs: number, input: EngineInput): void {
     this.#nowMs = nowMs;
+    const { parameters, size } = this.committee;
+    this.#mempool.lanes.conditions = { nowMs, openMs: parameters.openMs, validators: size };
     const { nextToken } = this.#intake;
     this.#take(input);
     const isDone = input.type !== 'executed' || this.#pipeline.horizon.lag === 0;
@@ -151,6 +153,9 @@ export class Engine {
 
   isDecided(id: ProposalId, expiryMs: number): boolean {
     return this.#pipeline.focus.isDecided(id, expiryMs);
+  }
+  wantsOpinion(digest: BlockDigest): boolean {
+    return this.#wave.wants(digest);
   }
   /** The commit that ends the epoch, once it is ordered. */
   get closing(): Closing | null {
@@ -341,11 +346,21 @@ export class Engine {
       }
       this.#out.push({ type: 'store', block });
       this.#out.event({ type: 'accepted', block });
+      this.#noteVotes(block);
       if (!isOwn) this.#service.witness.accepted(this.#nowMs, vertex);
       if (!this.#service.adopting && block.ref.round > this.#pipeline.dag.gcRound) this.#consider(vertex);
     }
     for (const [{ block: first }, { block: second }] of equivocations) {
       this.#out.event({ type: 'equivocation', name: this.committee.validators[first.ref.author]!.name, first, second });
+    }
+  }
+
+  /** The votes on own blocks set the pace of further proposals. */
+  #noteVotes({ ref: { author }, header }: Block): void {
+    const { stakes, quorum, requiredVotes } = this.committee;
+    for (const { target } of header.votes) {
+      if (target.author !== this.self) continue;
+      this.#mempool.lanes.voted(target.round, author, stakes[author]!, Math.max(quorum, requiredVotes));
     }
   }
 

@@ -23,14 +23,22 @@ export const MAX_EXECUTION_LAG = 64;
 /** Proposals waiting to be put into an own block. */
 export const MAX_MEMPOOL_PROPOSALS = 20_000;
 export const MAX_MEMPOOL_BYTES = 64 * 1024 * 1024;
-/**
- * The emission window: how many own proposals may be in blocks and undecided. Its first, least and greatest size, and the number of
- * decisions after which it is adjusted.
- */
+/** The first size of an emission window: for records, whose models may need a quarter of the voting window for each, and for other proposals. */
+export const RECORD_EMISSION_START = 1;
 export const EMISSION_START = 1024;
-export const MIN_EMISSION_WINDOW = 32;
+/** The most own proposals of one lane that may be in blocks and undecided. */
 export const MAX_EMISSION_WINDOW = 8192;
-export const EMISSION_SAMPLE = 256;
+/** The factor by which a window grows after votes without delay, at least; and the most by which it grows after any votes. */
+export const EMISSION_GROWTH_PROMPT = 3;
+export const EMISSION_GROWTH_MAX = 16;
+/** A window that was not measured for this long has its first size again, because members may have other models now. Milliseconds. */
+export const EMISSION_FORGOTTEN_MS = 600_000;
+/** The votes on an own block should be delayed by at most the voting window divided by this. */
+export const VOTE_DELAYS_PER_WINDOW = 4;
+/** Without a delay, the votes on an own block are here before the own block that is so many rounds later. */
+export const VOTE_ROUNDS = 3;
+/** Lanes with a pace of their own. Further kinds of records share one. */
+export const MAX_LANES = 64;
 
 /** How often a proposal that a commit did not open is put into another block. With a wrong expiry, no commit ever opens it. */
 export const MAX_EMISSION_RETRIES = 3;

@@ -64,6 +64,11 @@ export class Wave {
     } else this.#candidates.delete(key);
   }
 
+  /** True while an opinion on this block would be cast. */
+  wants(digest: BlockDigest): boolean {
+    return this.#candidates.has(digestKey(digest));
+  }
+
   /** True when models are still at work on some block of a round below `round`. */
   isForming(round: number): boolean {
     for (const { vertex, vote } of this.#candidates.values()) if (!vote && vertex.block.ref.round < round) return true;

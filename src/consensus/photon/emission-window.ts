@@ -1,46 +1,74 @@
-import type { ReasonName } from '../../protocol/types.ts';
-import { EMISSION_SAMPLE, EMISSION_START, MAX_EMISSION_WINDOW, MIN_EMISSION_WINDOW } from '../limits.ts';
+import {
+  EMISSION_FORGOTTEN_MS,
+  EMISSION_GROWTH_MAX,
+  EMISSION_GROWTH_PROMPT,
+  MAX_EMISSION_WINDOW,
+  VOTE_DELAYS_PER_WINDOW,
+} from '../limits.ts';
+
+/** The time, and the properties of the committee that a window depends on. */
+export interface Conditions {
+  readonly nowMs: number;
+  /** The voting window. */
+  readonly openMs: number;
+  readonly validators: number;
+}
+
+/** How long the votes on one own block took. */
+export interface VoteTime {
+  /** The proposals of this window that lacked votes when the block was made, its own included. */
+  readonly unvoted: number;
+  /** Milliseconds from the block to the quorum of votes. */
+  readonly totalMs: number;
+  /** The part of that time after the rounds that votes always need. Slow rounds alone say nothing about the models. */
+  readonly delayMs: number;
+}
+
+/** The longest delay of votes that an author should cause. Milliseconds. */
+export function allowedDelayMs({ openMs }: Conditions): number {
+  return Math.floor(openMs / VOTE_DELAYS_PER_WINDOW);
+}
 
 /**
- * Limits how many own proposals may be in blocks and undecided. Overloaded models judge nothing in time. So when more than a quarter of the
- * own proposals expire without enough votes, the limit is halved, and further proposals wait in the mempool. Up to f validators that never
- * vote do not cause this: without them, only proposals expire on which the others disagree.
+ * Limits how many own proposals of one lane may be in blocks without the votes of a quorum. The limit is as many as the models of a quorum
+ * judge within {@link allowedDelayMs}, as measured. So it shrinks long before a proposal expires. Validators beyond the fastest quorum
+ * have no effect on it.
  */
 export class EmissionWindow {
-  #limit = EMISSION_START;
-  /** The decisions in the current sample, and how many of them were timeouts. */
-  #decided = 0;
-  #unjudged = 0;
-  /** True if the limit has held back a proposal since the last sample. */
-  #reached = false;
-  /** The number of decisions to ignore after the limit was cut: these proposals were sent under the old limit. */
-  #outdated = 0;
+  readonly #start: number;
+  #limit: number;
+  #measuredMs: number | null = null;
 
-  /** The number of proposals that may still be sent. `out`: the number that is in blocks and undecided. */
-  room(out: number): number {
-    return Math.max(0, this.#limit - out);
+  /** `start`: the limit while nothing is known about the models. */
+  constructor(start: number) {
+    this.#start = start;
+    this.#limit = start;
   }
 
-  /** Records that the limit holds back a proposal. */
-  reached(): void {
-    this.#reached = true;
+  limit({ nowMs, openMs, validators }: Conditions): number {
+    if (this.#measuredMs === null || nowMs - this.#measuredMs > EMISSION_FORGOTTEN_MS) return this.#start;
+    // An old limit may have been measured while no other validator used the models.
+    return nowMs - this.#measuredMs > openMs ? Math.max(1, shareOf(this.#limit, validators)) : this.#limit;
   }
 
-  /** An own proposal was decided. `out`: the number that is still in blocks and undecided. */
-  decided(reason: ReasonName, out: number): void {
-    if (this.#outdated > 0) {
-      this.#outdated -= 1;
-      return;
+  measured({ unvoted, totalMs, delayMs }: VoteTime, conditions: Conditions): void {
+    const spareMs = allowedDelayMs(conditions) - delayMs;
+    const more = Math.floor((unvoted * spareMs) / Math.max(1, totalMs));
+    const before = this.limit(conditions);
+    if (spareMs < 0) this.#limit = Math.max(1, Math.min(before, unvoted + more));
+    else {
+      const least = delayMs === 0 ? EMISSION_GROWTH_PROMPT * unvoted : unvoted + 1;
+      const grown = Math.max(least, unvoted + shareOf(more, conditions.validators));
+      const next = Math.min(grown, EMISSION_GROWTH_MAX * unvoted, MAX_EMISSION_WINDOW);
+      // A few proposals that are in time do not show that more would be late.
+      if (next < before) return;
+      this.#limit = next;
     }
-    this.#decided += 1;
-    if (reason === 'TIMEOUT') this.#unjudged += 1;
-    if (this.#decided < Math.min(this.#limit, EMISSION_SAMPLE)) return;
-    if (4 * this.#unjudged > this.#decided) {
-      this.#limit = Math.max(MIN_EMISSION_WINDOW, Math.floor(Math.min(this.#limit, this.#decided + out) / 2));
-      this.#outdated = out;
-    } else if (this.#reached) this.#limit = Math.min(MAX_EMISSION_WINDOW, this.#limit + Math.ceil(this.#limit / 2));
-    this.#decided = 0;
-    this.#unjudged = 0;
-    this.#reached = false;
+    this.#measuredMs = conditions.nowMs;
   }
+}
+
+/** The part of the models' free time that one author takes. If all take theirs at once, the delay is twice the allowed one. */
+function shareOf(count: number, validators: number): number {
+  return Math.floor((2 * count) / Math.max(2, validators));
 }

@@ -5,7 +5,7 @@ import { IdPlaces } from '../../protocol/id-places.ts';
 import type { ProposalId } from '../../protocol/types.ts';
 import { MAX_EMISSION_RETRIES, MAX_MEMPOOL_BYTES, MAX_MEMPOOL_PROPOSALS, OWN_PROPOSALS } from '../limits.ts';
 import { ClientTurns } from './client-turns.ts';
-import { EmissionWindow } from './emission-window.ts';
+import { type Lane, Lanes, laneOf, type UnvotedBlock } from './lanes.ts';
 
 /** Offset of a proposal inside the encoded payload. */
 const OFFSET_BYTES = 4;
@@ -20,9 +20,10 @@ export interface Taken {
 
 /**
  * The proposals that this node has accepted from its clients. Waiting ones are limited by number and bytes, and enter own blocks in turns
- * of their clients. Emitted ones are kept until they are decided, because they may have to be emitted again.
+ * of their clients, as fast as their lanes allow. Emitted ones are kept until they are decided, because they may have to be emitted again.
  */
 export class Mempool {
+  readonly lanes = new Lanes();
   readonly #places: IdPlaces;
   /** The properties of each proposal, by place: where it stands, its client, and its confidence, which is −1 until the models have judged it. */
   readonly #payloads: (Payload | undefined)[] = [];
@@ -31,9 +32,11 @@ export class Mempool {
   readonly #confidences: number[] = [];
   /** The number of commits that held a proposal without opening it, for each place. */
   readonly #retries: number[] = [];
-  readonly #waiting = new ClientTurns();
+  /** The lane of each place, and the own block that carries it. */
+  readonly #lanes: Lane[] = [];
+  readonly #blocks: (UnvotedBlock | undefined)[] = [];
+  readonly #waiting = new ClientTurns<Lane>();
   readonly #emitted = new Set<number>();
-  readonly #window = new EmissionWindow();
   #bytes = 0;
   /** No proposal expires before this time. */
   #firstExpiryMs = Number.POSITIVE_INFINITY;
@@ -50,7 +53,7 @@ export class Mempool {
 
   /** True when a waiting proposal may go into the next own block. */
   get hasNext(): boolean {
-    return this.#waiting.size > 0 && this.#window.room(this.#emitted.size) > 0;
+    return this.#waiting.size > 0 && this.lanes.hasNext;
   }
 
   /** Adds proposal i of a payload, unless it is here already; false when the mempool is full. */
@@ -58,8 +61,7 @@ export class Mempool {
     if (this.#places.find(payload.ids, i * DIGEST_BYTES) >= 0) return true;
     const bytes = this.#bytes + payload.sizeOf(i);
     if (this.#waiting.size >= MAX_MEMPOOL_PROPOSALS || bytes > MAX_MEMPOOL_BYTES) return false;
-    this.#bytes = bytes;
-    this.#waiting.add(this.#hold(payload, i, client), client);
+    this.#enter(this.#hold(payload, i, client));
     return true;
   }
 
@@ -71,21 +73,27 @@ export class Mempool {
     }
   }
 
-  /** Takes the proposals for the next own block, of at most `maxBytes` when they are encoded. They are kept as emitted until {@link settle}. */
-  take(maxBytes: number): Taken {
+  /** Takes the proposals for the own block of `round`, of at most `maxBytes` when they are encoded. They are kept as emitted until {@link settle}. */
+  take(maxBytes: number, round: number): Taken {
     const taken: Taken = { payloads: [], positions: [], confidences: [] };
-    const room = this.#window.room(this.#emitted.size);
-    if (this.#waiting.size > room) this.#window.reached();
+    const rooms = this.lanes.choose(round);
+    if (rooms.size === 0) return taken;
+    const counts = new Map<Lane, number>();
+    const places: number[] = [];
     let bytes = OFFSET_BYTES;
-    for (const place of this.#waiting) {
-      const size = this.#sizeAt(place);
-      bytes += OFFSET_BYTES + size;
-      if (taken.positions.length === Math.min(OWN_PROPOSALS, room) || bytes > maxBytes) break;
+    for (const place of this.#waiting.inTurns((lane) => (counts.get(lane) ?? 0) < (rooms.get(lane) ?? 0))) {
+      bytes += OFFSET_BYTES + this.#sizeAt(place);
+      if (places.length === OWN_PROPOSALS || bytes > maxBytes) break;
+      const lane = this.#lanes[place]!;
+      counts.set(lane, (counts.get(lane) ?? 0) + 1);
+      places.push(place);
       taken.payloads.push(this.#payloads[place]!);
       taken.positions.push(this.#positions[place]!);
       if (this.#confidences[place]! >= 0) taken.confidences.push(this.#confidences[place]!);
       this.#emit(place);
     }
+    const block = places.length === 0 ? undefined : this.lanes.sent(round, counts);
+    for (const place of places) this.#blocks[place] = block;
     return taken;
   }
 
@@ -105,6 +113,7 @@ export class Mempool {
   /** The epoch is over, so all emitted and undecided proposals wait to be emitted again. */
   giveBackAll(): void {
     for (const place of this.#emitted) this.#wait(place);
+    this.lanes.newEpoch();
   }
 
   /** Records that a block carries proposal i already. One whose body was deleted is left out, because it cannot be emitted again. */
@@ -123,20 +132,20 @@ export class Mempool {
     for (let i = 0; i < decisions.length; i++) {
       const place = this.#places.remove(decisions.leaves, decisions.idAt(i));
       if (place < 0) continue;
-      const counts = this.#emitted.has(place) && timeMs <= this.#expiryAt(place);
-      this.#settle(place);
-      if (counts) this.#window.decided(decisions.reasonOf(i), this.#emitted.size);
+      this.#settle(place, this.#emitted.has(place) && timeMs <= this.#expiryAt(place));
     }
   }
 
   /** Removes a proposal that is decided or expired. */
   settle(id: Uint8Array): void {
     const place = this.#places.remove(id);
-    if (place >= 0) this.#settle(place);
+    if (place >= 0) this.#settle(place, false);
   }
 
-  #settle(place: number): void {
+  #settle(place: number, isMeasured: boolean): void {
     if (!this.#emitted.delete(place)) this.#leave(place);
+    this.#leaveBlock(place, isMeasured);
+    this.#lanes[place]!.held -= 1;
     this.#payloads[place] = undefined;
   }
 
@@ -160,7 +169,7 @@ export class Mempool {
     if (Math.max(waitingMs, emittedMs) <= this.#firstExpiryMs) return lapsed;
     this.#firstExpiryMs = Number.POSITIVE_INFINITY;
     for (const [places, timeMs] of [
-      [this.#waiting, waitingMs],
+      [this.#waiting.inTurns(), waitingMs],
       [this.#emitted, emittedMs],
     ] as const) {
       for (const place of places) {
@@ -181,6 +190,9 @@ export class Mempool {
     this.#clients[place] = client;
     this.#confidences[place] = -1;
     this.#retries[place] = 0;
+    const lane = this.lanes.named(laneOf(payload, i));
+    this.#lanes[place] = lane;
+    lane.held += 1;
     this.#firstExpiryMs = Math.min(this.#firstExpiryMs, payload.expiryOf(i));
     return place;
   }
@@ -193,13 +205,28 @@ export class Mempool {
   /** A proposal that was in a block waits again. */
   #wait(place: number): void {
     if (!this.#emitted.delete(place)) return;
-    this.#waiting.add(place, this.#clients[place]!);
+    this.#leaveBlock(place, false);
+    this.#enter(place);
+  }
+
+  #enter(place: number): void {
+    const lane = this.#lanes[place]!;
+    this.#waiting.add(place, this.#clients[place]!, lane);
+    lane.waiting += 1;
     this.#bytes += this.#sizeAt(place);
+  }
+
+  #leaveBlock(place: number, isMeasured: boolean): void {
+    const block = this.#blocks[place];
+    this.#blocks[place] = undefined;
+    if (block !== undefined) this.lanes.left(block, isMeasured);
   }
 
   /** A proposal no longer waits; false if it did not. */
   #leave(place: number): boolean {
-    if (!this.#waiting.delete(place, this.#clients[place]!)) return false;
+    const lane = this.#lanes[place]!;
+    if (!this.#waiting.delete(place, this.#clients[place]!, lane)) return false;
+    lane.waiting -= 1;
     this.#bytes -= this.#sizeAt(place);
     return true;
   }

@@ -80,7 +80,7 @@ export class Photon {
     const { kernels, committee, self, modelId, dag, wave, horizon, mempool } = this.#parts;
     const parents = this.#parents(round);
     this.#linked = dag.link(parents.vertices);
-    const taken = withPayload ? mempool.take(payloadBytesOf(committee.size)) : NOTHING;
+    const taken = withPayload ? mempool.take(payloadBytesOf(committee.size), round) : NOTHING;
     const commitVotes = horizon.takeVotes();
     const block = buildBlock(
       kernels,

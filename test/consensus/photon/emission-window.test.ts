@@ -1,58 +1,47 @@
-import { describe, expect, test } from 'vitest';
-import {
-  EMISSION_SAMPLE,
-  EMISSION_START,
-  MAX_EMISSION_WINDOW,
-  MIN_EMISSION_WINDOW,
-} from '../../../src/consensus/limits.ts';
+import { expect, test } from 'vitest';
+import { EMISSION_FORGOTTEN_MS, MAX_EMISSION_WINDOW } from '../../../src/consensus/limits.ts';
 import { EmissionWindow } from '../../../src/consensus/photon/emission-window.ts';
 
-/** A proposer that always has more to send; of its decisions `unjudged` in a hundred run out. */
-class Bench {
-  readonly window = new EmissionWindow();
-  out = 0;
-  #decided = 0;
+const AT_FIRST = { nowMs: 0, openMs: 2000, validators: 4 };
 
-  run(decisions: number, unjudged: number, wants = Number.POSITIVE_INFINITY): number {
-    for (let i = 0; i < decisions; i++) {
-      const room = this.window.room(this.out);
-      if (wants > room) this.window.reached();
-      this.out += Math.min(room, wants);
-      this.out -= 1;
-      this.#decided += 1;
-      this.window.decided(this.#decided % 100 < unjudged ? 'TIMEOUT' : 'QUORUM', this.out);
-    }
-    return this.window.room(0);
-  }
+/** The limits while full windows go to models that need `recordMs` for a record. Three rounds take `roundsMs`. */
+function limitsOf(window: EmissionWindow, recordMs: number, roundsMs = 30, steps = 20): number[] {
+  return Array.from({ length: steps }, () => {
+    const unvoted = window.limit(AT_FIRST);
+    const totalMs = Math.max(roundsMs, Math.ceil(unvoted * recordMs));
+    window.measured({ unvoted, totalMs, delayMs: totalMs - roundsMs }, AT_FIRST);
+    return window.limit(AT_FIRST);
+  });
 }
 
-describe('the emission window', () => {
-  test('grows while it holds something back and everything is judged, up to its bound', () => {
-    const bench = new Bench();
-    expect(bench.run(EMISSION_SAMPLE, 0)).toBe(EMISSION_START * 1.5);
-    expect(bench.run(50_000, 0)).toBe(MAX_EMISSION_WINDOW);
-  });
+test('with fast models, the window holds a full call after four blocks, and never more than its bound', () => {
+  const limits = limitsOf(new EmissionWindow(1), 0.01);
+  expect(limits[3]).toBeGreaterThan(1000);
+  expect(limits.at(-1)).toBe(MAX_EMISSION_WINDOW);
+});
 
-  test('stays as it is while less is offered than it lets through', () => {
-    expect(new Bench().run(50_000, 0, 1)).toBe(EMISSION_START);
-  });
+test.each([1, 10, 100])(
+  'with %i ms for a record, the window fills about a quarter of the voting window',
+  (recordMs) => {
+    const limits = limitsOf(new EmissionWindow(1), recordMs);
+    expect(Math.max(...limits) * recordMs).toBeLessThanOrEqual(600);
+    expect(limits.at(-1)! * recordMs).toBeGreaterThanOrEqual(500);
+  },
+);
 
-  test('is halved when more than a quarter run out unjudged, once for what was out then', () => {
-    const bench = new Bench();
-    const before = bench.window.room(0);
-    expect(bench.run(EMISSION_SAMPLE, 60)).toBe(before / 2);
-    expect(bench.run(bench.out, 60)).toBe(before / 2);
-    bench.run(100_000, 60);
-    expect(bench.window.room(0)).toBeLessThanOrEqual(2 * MIN_EMISSION_WINDOW);
-  });
+test('slow rounds alone do not close the window', () => {
+  expect(limitsOf(new EmissionWindow(1), 0.01, 3000).at(-1)).toBe(MAX_EMISSION_WINDOW);
+});
 
-  test('does not mind what runs out because validators are gone and the others disagree', () => {
-    expect(new Bench().run(50_000, 20)).toBe(MAX_EMISSION_WINDOW);
-  });
+test('one late block shrinks the window to the pace of the models, but never closes it', () => {
+  expect(limitsOf(new EmissionWindow(1000), 10, 30, 1)).toEqual([53]);
+  expect(limitsOf(new EmissionWindow(1000), 60_000, 30, 1)).toEqual([1]);
+});
 
-  test('opens again when what goes out is judged', () => {
-    const bench = new Bench();
-    bench.run(100_000, 100);
-    expect(bench.run(50_000, 0)).toBe(MAX_EMISSION_WINDOW);
-  });
+test('a few proposals in time keep the window; an old window shrinks to a share, and a very old one is forgotten', () => {
+  const window = new EmissionWindow(1);
+  limitsOf(window, 0.01);
+  window.measured({ unvoted: 1, totalMs: 30, delayMs: 0 }, AT_FIRST);
+  const limits = [0, 2001, EMISSION_FORGOTTEN_MS + 1].map((nowMs) => window.limit({ ...AT_FIRST, nowMs }));
+  expect(limits).toEqual([MAX_EMISSION_WINDOW, MAX_EMISSION_WINDOW / 2, 1]);
 });

@@ -16,6 +16,7 @@ import type { IdentifiedProposal, ProposalId, ReasonName } from '../../../src/pr
 import { makeProposals, makeRecords } from '../../support/chain.ts';
 import { hashing } from '../../support/hashing.ts';
 
+let round = 0;
 const nothingOpen = () => false;
 const payloadOf = (...proposals: readonly IdentifiedProposal[]) => Payload.of(hashing, proposals);
 const made = (count: number, seed = 1, expiryMs?: number) =>
@@ -30,7 +31,14 @@ function sized(count: number, bytes: number, expiryMs = 1000): Payload {
   const ids = new Uint8Array(32 * count);
   for (let i = 0; i < count; i++) new DataView(ids.buffer).setUint32(32 * i, i);
   const idOf = (i: number) => ids.subarray(32 * i, 32 * (i + 1)) as ProposalId;
-  return { count, ids, idOf, sizeOf: () => bytes, expiryOf: () => expiryMs } as unknown as Payload;
+  return {
+    count,
+    ids,
+    idOf,
+    kinds: new Uint16Array(count),
+    sizeOf: () => bytes,
+    expiryOf: () => expiryMs,
+  } as unknown as Payload;
 }
 
 /** Adds the proposals from `from` on, and returns how many were accepted. */
@@ -51,7 +59,7 @@ describe('taking', () => {
     const mempool = filled();
     const clients = [1, 1, 1, 1, 1, 1, 1, 1, 2, 2, 3, 3];
     for (const [i, client] of clients.entries()) mempool.add(payload, i, client);
-    const take = (count: number) => mempool.take(4 + 104 * count).positions.map((i) => clients[i]);
+    const take = (count: number) => mempool.take(4 + 104 * count, ++round).positions.map((i) => clients[i]);
     expect([take(2), take(2), take(2), take(10)]).toEqual([
       [1, 2],
       [3, 1],
@@ -65,38 +73,42 @@ describe('taking', () => {
     const payload = made(5);
     const mempool = filled(payload, payload);
     expect(mempool.size).toBe(5);
-    expect(idsOf(mempool.take(OWN_PAYLOAD_BYTES))).toEqual(allIds(payload));
-    expect([mempool.size, mempool.take(OWN_PAYLOAD_BYTES).positions.length]).toEqual([0, 0]);
+    expect(idsOf(mempool.take(OWN_PAYLOAD_BYTES, ++round))).toEqual(allIds(payload));
+    expect([mempool.size, mempool.take(OWN_PAYLOAD_BYTES, ++round).positions.length]).toEqual([0, 0]);
     expect(mempool.add(payload, 0)).toBe(true);
     expect(mempool.size).toBe(0);
   });
 
   test('as much as this node puts into one payload', () => {
-    expect(filled(sized(OWN_PROPOSALS + 5, 10)).take(OWN_PAYLOAD_BYTES).positions).toHaveLength(OWN_PROPOSALS);
+    expect(filled(sized(OWN_PROPOSALS + 5, 10)).take(OWN_PAYLOAD_BYTES, ++round).positions).toHaveLength(OWN_PROPOSALS);
     const mempool = filled(sized(400, 1000));
-    const { length } = mempool.take(OWN_PAYLOAD_BYTES).positions;
+    const { length } = mempool.take(OWN_PAYLOAD_BYTES, ++round).positions;
     const bytes = 4 + 1004 * length;
     expect(bytes).toBeLessThanOrEqual(OWN_PAYLOAD_BYTES);
     expect(bytes + 1004).toBeGreaterThan(OWN_PAYLOAD_BYTES);
     expect(mempool.size).toBe(400 - length);
   });
 
-  test('no more than the window has room for, until something of it is decided', () => {
+  test('no more than the window has room for, until its block is decided', () => {
     const mempool = filled(sized(EMISSION_START + 100, 10));
-    const out = [mempool.take(OWN_PAYLOAD_BYTES), mempool.take(OWN_PAYLOAD_BYTES)].flatMap(idsOf);
+    const out = [mempool.take(OWN_PAYLOAD_BYTES, ++round), mempool.take(OWN_PAYLOAD_BYTES, ++round)].flatMap(idsOf);
     expect([out.length, mempool.size, mempool.hasNext]).toEqual([EMISSION_START, 100, false]);
-    mempool.decided(decided(out.slice(0, 3), 'QUORUM'), 0);
+    mempool.decided(decided(out, 'QUORUM'), 0);
     expect(mempool.hasNext).toBe(true);
-    expect(mempool.take(OWN_PAYLOAD_BYTES).positions).toHaveLength(3);
+    expect(mempool.take(OWN_PAYLOAD_BYTES, ++round).positions).toHaveLength(100);
   });
 
   test.each([
-    ['less after proposals that nobody judged in time', 1000, EMISSION_START / 2],
+    ['less after proposals that nobody judged in time', 1000, EMISSION_START / 4],
     ['as much as before after proposals that expired by themselves', 1001, EMISSION_START],
   ])('%s', (_, timeMs, room) => {
     const mempool = filled(sized(3 * EMISSION_START, 10, 1000));
-    mempool.decided(decided(idsOf(mempool.take(OWN_PAYLOAD_BYTES)), 'TIMEOUT'), timeMs);
-    expect(mempool.take(OWN_PAYLOAD_BYTES).positions).toHaveLength(room);
+    const ids = idsOf(mempool.take(OWN_PAYLOAD_BYTES, ++round));
+    round += 3;
+    mempool.take(OWN_PAYLOAD_BYTES, round);
+    mempool.lanes.conditions = { nowMs: 2000, openMs: 2000, validators: 4 };
+    mempool.decided(decided(ids, 'TIMEOUT'), timeMs);
+    expect(mempool.take(OWN_PAYLOAD_BYTES, ++round).positions).toHaveLength(room);
   });
 
   test('within its bounds by count and by bytes, which settling and emitting free again', () => {
@@ -108,7 +120,7 @@ describe('taking', () => {
     const big = sized(2 * Math.ceil(MAX_MEMPOOL_BYTES / 16_384), 16_384);
     const heavy = filled();
     expect(fill(heavy, big)).toBe(Math.floor(MAX_MEMPOOL_BYTES / 16_384));
-    heavy.take(OWN_PAYLOAD_BYTES);
+    heavy.take(OWN_PAYLOAD_BYTES, ++round);
     expect(heavy.add(big, big.count - 1)).toBe(true);
   });
 });
@@ -118,7 +130,7 @@ test('a proposal that waits keeps its place when its confidence is known, and on
   const mempool = filled(payload);
   mempool.settle(payload.idOf(2));
   mempool.judged(payload, [9000, 8000, 7000]);
-  const taken = mempool.take(OWN_PAYLOAD_BYTES);
+  const taken = mempool.take(OWN_PAYLOAD_BYTES, ++round);
   expect([taken.positions, taken.confidences]).toEqual([
     [0, 1],
     [9000, 8000],
@@ -131,10 +143,10 @@ describe('what an own block carried', () => {
   test('goes out again when the block will never be committed, but not when it was decided', () => {
     const payload = made(3);
     const mempool = filled(payload);
-    mempool.take(OWN_PAYLOAD_BYTES);
+    mempool.take(OWN_PAYLOAD_BYTES, ++round);
     mempool.settle(payload.idOf(1));
     mempool.giveBack(payload);
-    expect(idsOf(mempool.take(OWN_PAYLOAD_BYTES))).toEqual([payload.idOf(0), payload.idOf(2)]);
+    expect(idsOf(mempool.take(OWN_PAYLOAD_BYTES, ++round))).toEqual([payload.idOf(0), payload.idOf(2)]);
   });
 
   test('goes out again in the same order in the next epoch, whatever came and went before', () => {
@@ -143,9 +155,9 @@ describe('what an own block carried', () => {
     for (const i of [5, 1, 3]) mempool.settle(payload.idOf(i));
     const later = made(4, 2);
     fill(mempool, later);
-    const taken = idsOf(mempool.take(OWN_PAYLOAD_BYTES));
+    const taken = idsOf(mempool.take(OWN_PAYLOAD_BYTES, ++round));
     mempool.giveBackAll();
-    expect(idsOf(mempool.take(OWN_PAYLOAD_BYTES))).toEqual(taken);
+    expect(idsOf(mempool.take(OWN_PAYLOAD_BYTES, ++round))).toEqual(taken);
     expect(taken).toEqual([...[0, 2, 4, 6, 7].map((i) => payload.idOf(i)), ...allIds(later)]);
   });
 
@@ -168,7 +180,7 @@ test('a proposal whose body was deleted never goes out again', () => {
   const mempool = filled();
   for (const i of [0, 1]) mempool.markEmitted(payload, i);
   mempool.giveBackAll();
-  expect(idsOf(mempool.take(OWN_PAYLOAD_BYTES))).toEqual([whole!.id]);
+  expect(idsOf(mempool.take(OWN_PAYLOAD_BYTES, ++round))).toEqual([whole!.id]);
 });
 
 describe('running out', () => {
@@ -177,7 +189,7 @@ describe('running out', () => {
     const [emitted, open, waiting] = allIds(first) as [ProposalId, ProposalId, ProposalId];
     const mempool = filled();
     for (const i of [0, 1]) mempool.add(first, i);
-    mempool.take(OWN_PAYLOAD_BYTES);
+    mempool.take(OWN_PAYLOAD_BYTES, ++round);
     mempool.add(first, 2);
     fill(mempool, made(1, 2, 2000));
     const isOpen = (id: Uint8Array) => equalBytes(id, open);
@@ -192,7 +204,7 @@ describe('running out', () => {
   test('knows when the next that was emitted does', () => {
     const mempool = filled(sized(1, 1, 700), made(1, 1, 900));
     expect(mempool.nextExpiryMs).toBe(Number.POSITIVE_INFINITY);
-    mempool.take(OWN_PAYLOAD_BYTES);
+    mempool.take(OWN_PAYLOAD_BYTES, ++round);
     expect(mempool.nextExpiryMs).toBe(700);
   });
 });
@@ -201,6 +213,7 @@ test('a proposal that no commit opens enters a limited number of blocks', () => 
   const [mempool, payload] = [new Mempool(new Uint8Array(16)), made(1)];
   mempool.add(payload, 0);
   let blocks = 0;
-  for (; blocks < 100 && mempool.take(OWN_PAYLOAD_BYTES).positions.length > 0; blocks++) mempool.retry(payload.idOf(0));
+  for (; blocks < 100 && mempool.take(OWN_PAYLOAD_BYTES, ++round).positions.length > 0; blocks++)
+    mempool.retry(payload.idOf(0));
   expect(blocks).toBe(1 + MAX_EMISSION_RETRIES);
 });

@@ -1,0 +1,164 @@
+/** A lane holds the proposals that the same models judge. Each lane has its own pace, so that a slow kind of record does not hold back a fast one. */
+import type { Payload } from '../../protocol/blocks/payload.ts';
+import { statedKind } from '../../protocol/blocks/stated-kind.ts';
+import { PROTOCOL_KINDS } from '../../protocol/committee/upgrade.ts';
+import { isRecordKind } from '../../protocol/constants.ts';
+import type { AuthorIndex } from '../../protocol/types.ts';
+import { EMISSION_START, MAX_EMISSION_WINDOW, MAX_LANES, RECORD_EMISSION_START, VOTE_ROUNDS } from '../limits.ts';
+import { allowedDelayMs, type Conditions, EmissionWindow } from './emission-window.ts';
+
+/** The lanes that are not named after a kind of record. `more`: records of the kinds beyond {@link MAX_LANES}. */
+export const LANE = { upgrades: '/upgrades', learning: '/learning', other: '/other', more: '*' } as const;
+/** The first kind of the module for learning. */
+const LEARNING_KINDS = 128;
+
+/** The name of the lane of proposal i. */
+export function laneOf(payload: Payload, i: number): string {
+  const kind = payload.kinds[i]!;
+  if (isRecordKind(kind)) return statedKind(payload.bytes, payload.bodyEnd(i)) ?? LANE.more;
+  return kind >= PROTOCOL_KINDS ? LANE.upgrades : kind >= LEARNING_KINDS ? LANE.learning : LANE.other;
+}
+
+export function isRecordLane(name: string): boolean {
+  return !name.startsWith('/');
+}
+
+export class Lane {
+  /** Null for upgrades and learning, which are never held back. */
+  readonly window: EmissionWindow | null;
+  /** Its proposals in the mempool, those of them that wait for a block, and those in blocks that lack votes. */
+  held = 0;
+  waiting = 0;
+  unvoted = 0;
+  /** True if its last votes came without delay. Only such lanes share a block, because a vote covers the whole block. */
+  isPrompt: boolean;
+  /** The own round of its last block, and that of its newest block that has its votes. */
+  sentRound = 0;
+  votedRound = -1;
+
+  constructor(name: string) {
+    const isRecords = isRecordLane(name);
+    const hasWindow = isRecords || name === LANE.other;
+    this.window = hasWindow ? new EmissionWindow(isRecords ? RECORD_EMISSION_START : EMISSION_START) : null;
+    this.isPrompt = !isRecords;
+  }
+}
+
+/** An own block that lacks the votes of a quorum. */
+export interface UnvotedBlock {
+  readonly round: number;
+  readonly sentMs: number;
+  /** The time from which its votes count as delayed; null before {@link VOTE_ROUNDS} have passed. */
+  dueMs: number | null;
+  /** For each lane: its proposals in this block, and all of its proposals that lacked votes then. */
+  readonly parts: ReadonlyMap<Lane, { readonly count: number; readonly unvoted: number }>;
+  readonly voters: Set<AuthorIndex>;
+  stake: number;
+  /** Its proposals that are still undecided. */
+  open: number;
+}
+
+export class Lanes {
+  readonly #lanes = new Map<string, Lane>();
+  /** By round. */
+  readonly #blocks = new Map<number, UnvotedBlock>();
+  #conditions: Conditions = { nowMs: 0, openMs: 2000, validators: 1 };
+  #wasLastPrompt = false;
+
+  set conditions(conditions: Conditions) {
+    this.#conditions = conditions;
+  }
+
+  /** True when a waiting proposal may go into the next own block. */
+  get hasNext(): boolean {
+    for (const lane of this.#lanes.values()) if (lane.waiting > 0 && this.#roomOf(lane) > 0) return true;
+    return false;
+  }
+
+  named(name: string): Lane {
+    const known = this.#lanes.get(name);
+    if (known !== undefined) return known;
+    if (this.#lanes.size >= MAX_LANES && isRecordLane(name) && name !== LANE.more) {
+      const idle = [...this.#lanes].find(([, { held }]) => held === 0);
+      if (idle === undefined) return this.named(LANE.more);
+      this.#lanes.delete(idle[0]);
+    }
+    const lane = new Lane(name);
+    this.#lanes.set(name, lane);
+    return lane;
+  }
+
+  /** Chooses the lanes for the own block of `round`, each with its room. The prompt lanes get at least every second block, together. */
+  choose(round: number): Map<Lane, number> {
+    for (const block of this.#blocks.values()) {
+      if (round >= block.round + VOTE_ROUNDS) block.dueMs ??= this.#conditions.nowMs;
+    }
+    const ready = [...this.#lanes.values()].filter((lane) => lane.waiting > 0 && this.#roomOf(lane) > 0);
+    const prompt = ready.filter(({ isPrompt }) => isPrompt);
+    const [slow] = ready.filter(({ isPrompt }) => !isPrompt).sort((a, b) => a.sentRound - b.sentRound);
+    this.#wasLastPrompt = prompt.length > 0 && (slow === undefined || !this.#wasLastPrompt);
+    const chosen = this.#wasLastPrompt || slow === undefined ? prompt : [slow];
+    return new Map(chosen.map((lane) => [lane, this.#roomOf(lane)]));
+  }
+
+  /** The own block of `round` has so many proposals of each lane. */
+  sent(round: number, counts: ReadonlyMap<Lane, number>): UnvotedBlock {
+    const parts = new Map<Lane, { count: number; unvoted: number }>();
+    let open = 0;
+    for (const [lane, count] of counts) {
+      lane.unvoted += count;
+      lane.sentRound = round;
+      parts.set(lane, { count, unvoted: lane.unvoted });
+      open += count;
+    }
+    const voters = new Set<AuthorIndex>();
+    const block = { round, sentMs: this.#conditions.nowMs, dueMs: null, parts, voters, stake: 0, open };
+    this.#blocks.set(round, block);
+    return block;
+  }
+
+  /** A validator has voted on the own block of `round`. `needed`: the stake whose votes decide a proposal. */
+  voted(round: number, voter: AuthorIndex, stake: number, needed: number): void {
+    const block = this.#blocks.get(round);
+    if (block === undefined || block.voters.has(voter)) return;
+    block.voters.add(voter);
+    block.stake += stake;
+    if (block.stake >= needed) this.#end(block, true);
+  }
+
+  /** A proposal of this block needs no more votes. `isMeasured`: votes decided it, or the lack of them. */
+  left(block: UnvotedBlock, isMeasured: boolean): void {
+    block.open -= 1;
+    if (block.open === 0 && this.#blocks.get(block.round) === block) this.#end(block, isMeasured);
+  }
+
+  /** Rounds begin again in a new epoch. */
+  newEpoch(): void {
+    for (const lane of this.#lanes.values()) [lane.sentRound, lane.votedRound] = [0, -1];
+  }
+
+  #end(block: UnvotedBlock, isMeasured: boolean): void {
+    this.#blocks.delete(block.round);
+    const { nowMs } = this.#conditions;
+    const delayMs = nowMs - (block.dueMs ?? nowMs);
+    for (const [lane, { count, unvoted }] of block.parts) {
+      lane.unvoted -= count;
+      // Newer votes say more about the models.
+      if (!isMeasured || block.round < lane.votedRound) continue;
+      lane.votedRound = block.round;
+      lane.isPrompt = delayMs === 0;
+      lane.window?.measured({ unvoted, totalMs: nowMs - block.sentMs, delayMs }, this.#conditions);
+    }
+  }
+
+  /** A lane pauses while the votes on one of its blocks are overdue, unless a later block has got its votes. */
+  #roomOf(lane: Lane): number {
+    const room = MAX_EMISSION_WINDOW - (lane.held - lane.waiting);
+    if (lane.window === null) return room;
+    const overdueMs = this.#conditions.nowMs - allowedDelayMs(this.#conditions);
+    for (const { round, dueMs, parts } of this.#blocks.values()) {
+      if (dueMs !== null && dueMs < overdueMs && round > lane.votedRound && parts.has(lane)) return 0;
+    }
+    return Math.min(room, lane.window.limit(this.#conditions) - lane.unvoted);
+  }
+}
