@@ -1,7 +1,7 @@
 /** Validators and a client as processes of this machine, for one workload. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -9,10 +9,8 @@ import { ChildProcesses } from '../../src/cli/devnet/child-processes.ts';
 import { NODE_ENVIRONMENT, NODE_FLAGS } from '../../src/cli/devnet/launch.ts';
 import type { SignerName } from '../../src/node/signer.ts';
 import type { Load, LoadOrder } from './client.ts';
+import { anonymousMbOf, FLAGS_GIVEN } from './processes.ts';
 import type { Workload } from './workload.ts';
-
-/** For a profile: `PQ_BENCH_NODE_FLAGS="--cpu-prof --cpu-prof-dir=…"`. */
-const FLAGS_GIVEN = process.env.PQ_BENCH_NODE_FLAGS?.split(' ') ?? [];
 
 /**
  * Where Node.js keeps the compiled code of the processes. A process that does not find its code there loads a compiler for TypeScript, which
@@ -86,17 +84,8 @@ export class BenchNetwork {
     return ((await answer) as [Load])[0];
   }
 
-  /**
-   * Megabytes of the largest validator that are its own: without the pages of the store's file that the system keeps in
-   * memory for it and takes back when others need them. 0 where that is not told (other systems than Linux).
-   */
   anonymousMb(): number {
-    if (process.platform !== 'linux') return 0;
-    const nodes = this.#children.filter((child) => child !== this.#client);
-    const kilobytes = nodes.map(({ pid }) => {
-      return Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0);
-    });
-    return (Math.max(...kilobytes) * 1024) / 1e6;
+    return anonymousMbOf(this.#children.filter((child) => child !== this.#client));
   }
 
   async stop(): Promise<void> {

@@ -1,0 +1,133 @@
+/**
+ * An open loop over HTTP: records are sent when they are due, whatever became of the earlier ones, and refused ones are not repeated. The
+ * event stream of the first validator tells when each is final.
+ */
+import { once } from 'node:events';
+import { Agent, get, type IncomingMessage, request } from 'node:http';
+import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
+import { DEFAULT_EXPIRY_MS, MAX_BATCH } from '../../../src/api/limits.ts';
+import { readCpu, shareOfOthers } from '../../../src/cli/machine-load.ts';
+import type { NodeEvent } from '../../../src/client/events.ts';
+import { type Outcome, Tally } from '../tally.ts';
+import type { RecordsNetwork } from './network.ts';
+import { recordJson } from './workload.ts';
+
+/** Time between two calls to one validator, and the rate below which each record has a call of its own. */
+const CALL_MS = 40;
+const SINGLE_CALLS_BELOW = 100;
+
+export interface RecordsLoad extends Outcome {
+  readonly perSecond: number;
+  /** Records that were accepted and then expired or got no decision, and those of calls without an answer. */
+  readonly lost: number;
+  readonly approved: number;
+  /** Processor time for one approved record, in microseconds: of all validators with their models, and of this client. */
+  readonly cpuUs: number;
+  readonly clientCpuUs: number;
+  readonly anonymousMb: number;
+  /** The share (0 … 1) of the machine that other programs took. */
+  readonly others: number | null;
+}
+
+export class RecordsClient {
+  readonly #network: RecordsNetwork;
+  readonly #agent = new Agent({ keepAlive: true, maxFreeSockets: 1024, timeout: 4000 });
+  /** By id. A decision can come before the answer with its id. */
+  readonly #awaited = new Map<string, (decision: string) => void>();
+  readonly #early = new Map<string, string>();
+  #made = 0;
+
+  private constructor(network: RecordsNetwork) {
+    this.#network = network;
+  }
+
+  static async connect(network: RecordsNetwork): Promise<RecordsClient> {
+    const client = new RecordsClient(network);
+    const url = `http://127.0.0.1:${network.ports[0]}/events?topics=prism,horizon`;
+    const [events] = (await once(get(url, { agent: false }), 'response')) as [IncomingMessage];
+    const uncertified: Extract<NodeEvent, { type: 'prism' }>[] = [];
+    const lines = createInterface({ input: events });
+    // The stream breaks when the network stops. If it broke earlier, the records would count as lost.
+    lines.on('error', () => undefined);
+    lines.on('line', (line) => {
+      const event = line.startsWith('data: ') ? (JSON.parse(line.slice('data: '.length)) as NodeEvent) : undefined;
+      if (event?.type === 'prism') uncertified.push(event);
+      while (event?.type === 'horizon' && uncertified.length > 0 && uncertified[0]!.index <= event.index) {
+        for (const { id, decision } of uncertified.shift()!.decisions) client.#final(id, decision);
+      }
+    });
+    return client;
+  }
+
+  async load(perSecond: number, seconds: number, hasKeys = true): Promise<RecordsLoad> {
+    const { ports, meters } = this.#network;
+    const total = Math.ceil(perSecond * seconds);
+    const tally = new Tally(total);
+    const [before, ownBefore] = [await readCpu(meters), process.cpuUsage()];
+    const beginMs = performance.now();
+    const dueMs = (k: number): number => beginMs + (1000 * k) / perSecond;
+    const size =
+      perSecond < SINGLE_CALLS_BELOW ? 1 : Math.min(MAX_BATCH, Math.ceil((perSecond * CALL_MS) / 1000 / ports.length));
+    for (let from = 0, call = 0; from < total; from += size, call++) {
+      const due = Array.from({ length: Math.min(size, total - from) }, (_, i) => dueMs(from + i));
+      const waitMs = due.at(-1)! - performance.now();
+      if (waitMs > 0) await delay(waitMs);
+      void this.#send(ports[call % ports.length]!, due, hasKeys, tally);
+    }
+    await Promise.race([tally.done, delay(DEFAULT_EXPIRY_MS + 2000, undefined, { ref: false })]);
+    this.#awaited.clear();
+    const { user, system } = process.cpuUsage(ownBefore);
+    const after = await readCpu(meters);
+    const outcome = tally.result(beginMs);
+    const { APPROVED: approved = 0, EXPIRED: expired = 0 } = outcome.decisions;
+    return {
+      ...outcome,
+      perSecond,
+      approved,
+      lost: expired + total - tally.settled + (outcome.failed.NO_ANSWER ?? 0),
+      cpuUs: (1000 * (after.ownMs - before.ownMs) - user - system) / approved,
+      clientCpuUs: (user + system) / approved,
+      anonymousMb: this.#network.anonymousMb(),
+      others: shareOfOthers(before, after),
+    };
+  }
+
+  async #send(port: number, dueMs: readonly number[], hasKeys: boolean, tally: Tally): Promise<void> {
+    const body = `{"records":[${dueMs.map(() => recordJson(this.#made++, hasKeys)).join(',')}]}`;
+    const results = await this.#call(port, body).catch(() => 'NO_ANSWER');
+    for (const [i, atMs] of dueMs.entries()) {
+      const { id, code } = typeof results === 'string' ? { id: undefined, code: results } : results[i]!;
+      if (id === undefined) tally.refused(code!);
+      else this.#await(id, (decision) => tally.certified(decision, atMs));
+    }
+  }
+
+  /** One result for each record, or the code with which the whole call was refused. */
+  async #call(port: number, body: string): Promise<string | { readonly id?: string; readonly code?: string }[]> {
+    const headers = { 'content-type': 'application/json' };
+    const call = request(`http://127.0.0.1:${port}/pq.v1.Decisions/ProposeMany`, {
+      method: 'POST',
+      agent: this.#agent,
+      headers,
+    });
+    const [response] = (await once(call.end(body), 'response')) as [IncomingMessage];
+    const answer = await text(response);
+    return response.statusCode === 200 ? JSON.parse(answer).results : String(response.headers['pq-code']);
+  }
+
+  #await(id: string, onFinal: (decision: string) => void): void {
+    const decision = this.#early.get(id);
+    if (decision === undefined) this.#awaited.set(id, onFinal);
+    else onFinal(decision);
+    this.#early.delete(id);
+  }
+
+  #final(id: string, decision: string): void {
+    const onFinal = this.#awaited.get(id);
+    if (onFinal === undefined) this.#early.set(id, decision);
+    else onFinal(decision);
+    this.#awaited.delete(id);
+  }
+}

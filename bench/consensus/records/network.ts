@@ -1,0 +1,108 @@
+/** A network as operators make it: `pq init`, `pq genesis create` and `pq start`, with default settings. */
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { ChildProcesses } from '../../../src/cli/devnet/child-processes.ts';
+import { freePorts } from '../../../src/cli/devnet/launch.ts';
+import { anonymousMbOf, FLAGS_GIVEN } from '../processes.ts';
+import { writeTrees } from './workload.ts';
+
+const ENVIRONMENT = { ...process.env, PQ_PASSWORD: 'only for the benchmark' };
+const START_MS = 180_000;
+
+export interface NetworkOptions {
+  /** The path of `pq.js`. */
+  readonly pq: string;
+  readonly validators: number;
+  readonly trees: number;
+}
+
+export class RecordsNetwork {
+  /** The ports of the validators' APIs on 127.0.0.1. */
+  readonly ports: readonly number[];
+  readonly #folder = mkdtempSync(join(tmpdir(), 'pq-bench-'));
+  readonly #processes = new ChildProcesses();
+  readonly #children: ChildProcess[] = [];
+
+  private constructor(ports: readonly number[]) {
+    this.ports = ports;
+  }
+
+  /** Runs `work` with a network whose validators are all ready, and stops the network afterwards. */
+  static async run<Result>(
+    options: NetworkOptions,
+    work: (network: RecordsNetwork) => Promise<Result>,
+  ): Promise<Result> {
+    const ports = await freePorts(2 * options.validators);
+    const network = new RecordsNetwork(ports.splice(options.validators));
+    try {
+      await network.#start(options, ports);
+      return await work(network);
+    } finally {
+      await network.#processes.stop();
+      rmSync(network.#folder, { recursive: true, force: true });
+    }
+  }
+
+  /** The processor time of each validator and of its models, as `readCpu` takes it. */
+  get meters() {
+    return this.ports.map((port) => ({
+      stats: async () => {
+        const text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+        const msOf = (part: string): number =>
+          1000 * Number(new RegExp(`^pq_cpu_seconds_total\\{part="${part}"\\} (\\S+)`, 'm').exec(text)?.[1]);
+        return { cpuMs: msOf('node'), aiCpuMs: msOf('models') };
+      },
+    }));
+  }
+
+  anonymousMb(): number {
+    return anonymousMbOf(this.#children);
+  }
+
+  async #start({ pq, trees }: NetworkOptions, peerPorts: readonly number[]): Promise<void> {
+    const cwd = this.#folder;
+    const run = (...args: string[]) => promisify(execFile)(process.execPath, [pq, ...args], { cwd, env: ENVIRONMENT });
+    const homes = peerPorts.map((_, i) => `v${i}`);
+    writeTrees(join(cwd, 'model.onnx'), trees);
+    await Promise.all(
+      homes.map((home, i) => run('init', '--home', home, '--name', home, '--address', `127.0.0.1:${peerPorts[i]}`)),
+    );
+    await run('genesis', 'create', ...homes.map((home) => join(home, 'validator.json')), '--chain', 'bench');
+    const log = openSync(join(cwd, 'log'), 'a');
+    for (const [i, home] of homes.entries()) {
+      const args = [
+        'start',
+        '--home',
+        home,
+        '--genesis',
+        'genesis.json',
+        '--models',
+        'model.onnx',
+        '--api',
+        `${this.ports[i]}`,
+      ];
+      const child = spawn(process.execPath, [...FLAGS_GIVEN, pq, ...args], {
+        cwd,
+        env: ENVIRONMENT,
+        stdio: ['ignore', log, log],
+      });
+      this.#children.push(this.#processes.add(child));
+      await once(child, 'spawn');
+    }
+    closeSync(log);
+    const untilMs = performance.now() + START_MS;
+    for (const port of this.ports) {
+      while (!(await fetch(`http://127.0.0.1:${port}/readyz`).catch(() => undefined))?.ok) {
+        if (performance.now() > untilMs || this.#children.some(({ exitCode }) => exitCode !== null)) {
+          throw new Error(`The validators did not start:\n${readFileSync(join(cwd, 'log'), 'utf8')}`);
+        }
+        await delay(200);
+      }
+    }
+  }
+}
