@@ -346,21 +346,12 @@ export class Engine {
       }
       this.#out.push({ type: 'store', block });
       this.#out.event({ type: 'accepted', block });
-      this.#noteVotes(block);
+      if (this.self !== null) this.#mempool.lanes.accepted(block, this.self, this.committee);
       if (!isOwn) this.#service.witness.accepted(this.#nowMs, vertex);
       if (!this.#service.adopting && block.ref.round > this.#pipeline.dag.gcRound) this.#consider(vertex);
     }
     for (const [{ block: first }, { block: second }] of equivocations) {
       this.#out.event({ type: 'equivocation', name: this.committee.validators[first.ref.author]!.name, first, second });
-    }
-  }
-
-  /** The votes on own blocks set the pace of further proposals. */
-  #noteVotes({ ref: { author }, header }: Block): void {
-    const { stakes, quorum, requiredVotes } = this.committee;
-    for (const { target } of header.votes) {
-      if (target.author !== this.self) continue;
-      this.#mempool.lanes.voted(target.round, author, stakes[author]!, Math.max(quorum, requiredVotes));
     }
   }
 

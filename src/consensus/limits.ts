@@ -35,8 +35,6 @@ export const EMISSION_GROWTH_MAX = 16;
 export const EMISSION_FORGOTTEN_MS = 600_000;
 /** The votes on an own block should be delayed by at most the voting window divided by this. */
 export const VOTE_DELAYS_PER_WINDOW = 4;
-/** Without a delay, the votes on an own block are here before the own block that is so many rounds later. */
-export const VOTE_ROUNDS = 3;
 /** Lanes with a pace of their own. Further kinds of records share one. */
 export const MAX_LANES = 64;
 

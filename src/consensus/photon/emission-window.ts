@@ -20,7 +20,7 @@ export interface VoteTime {
   readonly unvoted: number;
   /** Milliseconds from the block to the quorum of votes. */
   readonly totalMs: number;
-  /** The part of that time after the rounds that votes always need. Slow rounds alone say nothing about the models. */
+  /** The part of that time that the models of the last voter caused. Distance and slow rounds say nothing about them. */
   readonly delayMs: number;
 }
 

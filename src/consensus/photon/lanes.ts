@@ -1,10 +1,11 @@
 /** A lane holds the proposals that the same models judge. Each lane has its own pace, so that a slow kind of record does not hold back a fast one. */
 import type { Payload } from '../../protocol/blocks/payload.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
+import type { Committee } from '../../protocol/committee/committee.ts';
 import { PROTOCOL_KINDS } from '../../protocol/committee/upgrade.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
-import type { AuthorIndex } from '../../protocol/types.ts';
-import { EMISSION_START, MAX_EMISSION_WINDOW, MAX_LANES, RECORD_EMISSION_START, VOTE_ROUNDS } from '../limits.ts';
+import type { AuthorIndex, Block } from '../../protocol/types.ts';
+import { EMISSION_START, MAX_EMISSION_WINDOW, MAX_LANES, RECORD_EMISSION_START } from '../limits.ts';
 import { allowedDelayMs, type Conditions, EmissionWindow } from './emission-window.ts';
 
 /** The lanes that are not named after a kind of record. `more`: records of the kinds beyond {@link MAX_LANES}. */
@@ -48,7 +49,13 @@ export class Lane {
 export interface UnvotedBlock {
   readonly round: number;
   readonly sentMs: number;
-  /** The time from which its votes count as delayed; null before {@link VOTE_ROUNDS} have passed. */
+  /**
+   * The validators that have linked it and not voted yet: the round in which they linked it, and since when their vote is delayed. That is
+   * from their next block on, so distance and slow rounds do not count as a delay.
+   */
+  readonly awaited: Map<AuthorIndex, { readonly round: number; dueMs: number | null }>;
+  /** The stake with delayed votes, and since when no quorum is possible without it. */
+  delayedStake: number;
   dueMs: number | null;
   /** For each lane: its proposals in this block, and all of its proposals that lacked votes then. */
   readonly parts: ReadonlyMap<Lane, { readonly count: number; readonly unvoted: number }>;
@@ -88,11 +95,8 @@ export class Lanes {
     return lane;
   }
 
-  /** Chooses the lanes for the own block of `round`, each with its room. The prompt lanes get at least every second block, together. */
-  choose(round: number): Map<Lane, number> {
-    for (const block of this.#blocks.values()) {
-      if (round >= block.round + VOTE_ROUNDS) block.dueMs ??= this.#conditions.nowMs;
-    }
+  /** Chooses the lanes for the next own block, each with its room. The prompt lanes get at least every second block, together. */
+  choose(): Map<Lane, number> {
     const ready = [...this.#lanes.values()].filter((lane) => lane.waiting > 0 && this.#roomOf(lane) > 0);
     const prompt = ready.filter(({ isPrompt }) => isPrompt);
     const [slow] = ready.filter(({ isPrompt }) => !isPrompt).sort((a, b) => a.sentRound - b.sentRound);
@@ -112,24 +116,55 @@ export class Lanes {
       open += count;
     }
     const voters = new Set<AuthorIndex>();
-    const block = { round, sentMs: this.#conditions.nowMs, dueMs: null, parts, voters, stake: 0, open };
+    const block = {
+      round,
+      sentMs: this.#conditions.nowMs,
+      awaited: new Map(),
+      delayedStake: 0,
+      dueMs: null,
+      parts,
+      voters,
+      stake: 0,
+      open,
+    };
     this.#blocks.set(round, block);
     return block;
   }
 
-  /** A validator has voted on the own block of `round`. `needed`: the stake whose votes decide a proposal. */
-  voted(round: number, voter: AuthorIndex, stake: number, needed: number): void {
-    const block = this.#blocks.get(round);
-    if (block === undefined || block.voters.has(voter)) return;
-    block.voters.add(voter);
-    block.stake += stake;
-    if (block.stake >= needed) this.#end(block, true);
+  /** A block has entered the DAG. Its votes and links show how long its author's models need for the blocks of `self`. */
+  accepted({ ref, header }: Pick<Block, 'ref' | 'header'>, self: AuthorIndex, committee: Committee): void {
+    if (this.#blocks.size === 0) return;
+    const { author } = ref;
+    const stake = committee.stakes[author]!;
+    const needed = Math.max(committee.quorum, committee.requiredVotes);
+    const { nowMs } = this.#conditions;
+    for (const { target } of header.votes) {
+      const block = target.author === self ? this.#blocks.get(target.round) : undefined;
+      if (block === undefined || block.voters.has(author)) continue;
+      block.voters.add(author);
+      block.stake += stake;
+      if (block.stake >= needed) this.#end(block, nowMs - (block.awaited.get(author)?.dueMs ?? nowMs));
+    }
+    const linkedRound = header.parents.find((parent) => parent.author === self)?.round ?? 0;
+    for (const block of this.#blocks.values()) {
+      if (block.voters.has(author)) continue;
+      const awaited = block.awaited.get(author);
+      if (awaited === undefined && linkedRound >= block.round)
+        block.awaited.set(author, { round: ref.round, dueMs: null });
+      if (awaited?.dueMs !== null || ref.round <= awaited.round) continue;
+      awaited.dueMs = nowMs;
+      block.delayedStake += stake;
+      if (block.delayedStake > committee.total - needed) block.dueMs ??= nowMs;
+    }
   }
 
   /** A proposal of this block needs no more votes. `isMeasured`: votes decided it, or the lack of them. */
   left(block: UnvotedBlock, isMeasured: boolean): void {
     block.open -= 1;
-    if (block.open === 0 && this.#blocks.get(block.round) === block) this.#end(block, isMeasured);
+    if (block.open > 0 || this.#blocks.get(block.round) !== block) return;
+    const { nowMs } = this.#conditions;
+    // Fewer votes than a quorum can reject. The other validators may be slower, so the whole time counts as a delay.
+    this.#end(block, isMeasured ? nowMs - block.sentMs : null);
   }
 
   /** Rounds begin again in a new epoch. */
@@ -137,27 +172,29 @@ export class Lanes {
     for (const lane of this.#lanes.values()) [lane.sentRound, lane.votedRound] = [0, -1];
   }
 
-  #end(block: UnvotedBlock, isMeasured: boolean): void {
+  /** `delayMs`: null if nothing was measured. */
+  #end(block: UnvotedBlock, delayMs: number | null): void {
     this.#blocks.delete(block.round);
     const { nowMs } = this.#conditions;
-    const delayMs = nowMs - (block.dueMs ?? nowMs);
     for (const [lane, { count, unvoted }] of block.parts) {
       lane.unvoted -= count;
       // Newer votes say more about the models.
-      if (!isMeasured || block.round < lane.votedRound) continue;
+      if (delayMs === null || block.round < lane.votedRound) continue;
       lane.votedRound = block.round;
       lane.isPrompt = delayMs === 0;
       lane.window?.measured({ unvoted, totalMs: nowMs - block.sentMs, delayMs }, this.#conditions);
     }
   }
 
-  /** A lane pauses while the votes on one of its blocks are overdue, unless a later block has got its votes. */
+  /** A lane pauses while the votes on one of its blocks are overdue, unless a later block has got its votes, or the voting window is over. */
   #roomOf(lane: Lane): number {
     const room = MAX_EMISSION_WINDOW - (lane.held - lane.waiting);
     if (lane.window === null) return room;
-    const overdueMs = this.#conditions.nowMs - allowedDelayMs(this.#conditions);
+    const { nowMs, openMs } = this.#conditions;
     for (const { round, dueMs, parts } of this.#blocks.values()) {
-      if (dueMs !== null && dueMs < overdueMs && round > lane.votedRound && parts.has(lane)) return 0;
+      const delayMs = nowMs - (dueMs ?? nowMs);
+      const isOverdue = delayMs > allowedDelayMs(this.#conditions) && delayMs <= openMs;
+      if (isOverdue && round > lane.votedRound && parts.has(lane)) return 0;
     }
     return Math.min(room, lane.window.limit(this.#conditions) - lane.unvoted);
   }

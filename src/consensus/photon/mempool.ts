@@ -76,7 +76,7 @@ export class Mempool {
   /** Takes the proposals for the own block of `round`, of at most `maxBytes` when they are encoded. They are kept as emitted until {@link settle}. */
   take(maxBytes: number, round: number): Taken {
     const taken: Taken = { payloads: [], positions: [], confidences: [] };
-    const rooms = this.lanes.choose(round);
+    const rooms = this.lanes.choose();
     if (rooms.size === 0) return taken;
     const counts = new Map<Lane, number>();
     const places: number[] = [];

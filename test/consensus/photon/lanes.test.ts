@@ -11,6 +11,7 @@ import { UPGRADE_KIND } from '../../../src/protocol/committee/upgrade.ts';
 import type { AuthorIndex } from '../../../src/protocol/types.ts';
 
 const kernels = loadKernels();
+const COMMITTEE = { stakes: [1, 1, 1, 1], total: 4, quorum: 3, requiredVotes: 3 };
 
 function setUp() {
   const mempool = new Mempool(new Uint8Array(16));
@@ -31,10 +32,22 @@ function setUp() {
     const { payloads, positions } = mempool.take(OWN_PAYLOAD_BYTES, ++round);
     return positions.map((i, k) => laneOf(payloads[k]!, i));
   };
-  const vote = (voters = [0, 1, 2], target = round) => {
-    for (const voter of voters) mempool.lanes.voted(target, voter as AuthorIndex, 1, 3);
+  let theirRound = 0;
+  /** Blocks of these validators, which link the newest own block. */
+  const hear = (authors: number[], votes: object[] = []) => {
+    theirRound += 1;
+    for (const author of authors) {
+      const block = { ref: { author, round: theirRound }, header: { votes, parents: [{ author: 0, round }] } };
+      mempool.lanes.accepted(block as never, 0 as AuthorIndex, COMMITTEE as never);
+    }
   };
-  return { mempool, add, at, next, vote };
+  const vote = (voters = [0, 1, 2], target = round) => hear(voters, [{ target: { author: 0, round: target } }]);
+  /** These validators go on without a vote. */
+  const delay = (authors: number[]) => {
+    hear(authors);
+    hear(authors);
+  };
+  return { mempool, add, at, next, vote, delay };
 }
 
 test('the first record of a kind goes alone, and more follow only after the votes of a quorum of different validators', () => {
@@ -48,9 +61,10 @@ test('the first record of a kind goes alone, and more follow only after the vote
 });
 
 test('kinds with prompt votes share blocks, and a kind with delayed votes gets every second block for itself', () => {
-  const { add, at, next, vote } = setUp();
+  const { add, at, next, vote, delay } = setUp();
   add('slow', 1);
-  for (let i = 0; i < 4; i++) next();
+  next();
+  delay([1, 2]);
   at(100);
   vote([0, 1, 2], 1);
   for (const kind of ['a', 'b']) {
@@ -66,11 +80,12 @@ test('kinds with prompt votes share blocks, and a kind with delayed votes gets e
 });
 
 test('a kind pauses while its votes are overdue, but upgrades and learning go on', () => {
-  const { add, at, next, vote } = setUp();
+  const { add, at, next, vote, delay } = setUp();
   add('loan', 2);
   next();
   vote();
-  for (let i = 0; i < 4; i++) next();
+  next();
+  delay([1, 2]);
   at(501);
   add('loan', 5);
   add('loan', 1, { kind: UPGRADE_KIND });
@@ -78,6 +93,22 @@ test('a kind pauses while its votes are overdue, but upgrades and learning go on
   expect([next(), next()]).toEqual([[LANE.upgrades, LANE.learning], []]);
   vote([0, 1, 2], 2);
   expect(next()).toEqual(['loan']);
+});
+
+test('one validator that never votes neither pauses a kind nor shrinks its window, although another one is far away', () => {
+  const { add, at, next, vote, delay } = setUp();
+  add('loan', 2);
+  next();
+  vote();
+  next();
+  vote([0, 1]);
+  delay([3]);
+  at(900);
+  add('loan', 10);
+  expect(next()).toHaveLength(10);
+  vote([2], 2);
+  add('loan', 10);
+  expect(next()).toHaveLength(6);
 });
 
 test('records of very many kinds all reach a block', () => {

@@ -104,8 +104,6 @@ describe('taking', () => {
   ])('%s', (_, timeMs, room) => {
     const mempool = filled(sized(3 * EMISSION_START, 10, 1000));
     const ids = idsOf(mempool.take(OWN_PAYLOAD_BYTES, ++round));
-    round += 3;
-    mempool.take(OWN_PAYLOAD_BYTES, round);
     mempool.lanes.conditions = { nowMs: 2000, openMs: 2000, validators: 4 };
     mempool.decided(decided(ids, 'TIMEOUT'), timeMs);
     expect(mempool.take(OWN_PAYLOAD_BYTES, ++round).positions).toHaveLength(room);
