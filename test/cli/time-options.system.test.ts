@@ -5,18 +5,26 @@ import { temporaryDirectory } from '../node/temporary.ts';
 import { holdTestnetPorts } from '../support/testnet-ports.ts';
 import { PATIENCE, Running } from './running.ts';
 
-test('a test network fits its voting window to --timeout-phase, and its client finds it', PATIENCE, async () => {
-  await holdTestnetPorts();
-  const folder = temporaryDirectory();
-  const pq = async (...args: string[]) => {
-    const running = new Running(args, folder);
-    return { code: await running.code(), output: running.output };
-  };
-  const refused = { code: 2, output: expect.stringContaining('CONFIG_TIMEOUT_PHASE') };
-  expect(await pq('testnet', 'start', '--timeout-phase', '5s', '--open-ms', '4000')).toEqual(refused);
-  onTestFinished(async () => void (await pq('testnet', 'stop')), PATIENCE.timeout);
-  expect(await pq('testnet', 'start', '--validators', '1', '--timeout-phase', '5s')).toMatchObject({ code: 0 });
-  const genesis = JSON.parse(readFileSync(join(folder, '.pq', 'testnet', 'genesis.json'), 'utf8'));
-  expect(genesis.parameters.openMs).toBe(20_000);
-  expect(await pq('client')).toEqual({ code: 0, output: expect.stringContaining('APPROVED') });
-});
+test(
+  'a test network takes --timeout-phase and --pooled into its genesis, and its client finds it',
+  PATIENCE,
+  async () => {
+    await holdTestnetPorts();
+    const folder = temporaryDirectory();
+    const pq = async (...args: string[]) => {
+      const running = new Running(args, folder);
+      return { code: await running.code(), output: running.output };
+    };
+    const refused = { code: 2, output: expect.stringContaining('CONFIG_TIMEOUT_PHASE') };
+    expect(await pq('testnet', 'start', '--timeout-phase', '5s', '--open-ms', '4000')).toEqual(refused);
+    onTestFinished(async () => void (await pq('testnet', 'stop')), PATIENCE.timeout);
+    expect(
+      await pq('testnet', 'start', '--validators', '1', '--timeout-phase', '5s', '--pooled', 'loan'),
+    ).toMatchObject({ code: 0 });
+    expect((await pq('genesis', 'show', '.pq/testnet/genesis.json')).output).toContain('by pooled score: loan');
+    expect((await pq('testnet', 'start', '--pooled', 'order')).output).toContain('TESTNET_EXISTS');
+    const genesis = JSON.parse(readFileSync(join(folder, '.pq', 'testnet', 'genesis.json'), 'utf8'));
+    expect(genesis.parameters.openMs).toBe(20_000);
+    expect(await pq('client')).toEqual({ code: 0, output: expect.stringContaining('APPROVED') });
+  },
+);

@@ -16,12 +16,13 @@ import { checkTimeoutPhase, longestTimeoutPhase, openMsFor } from '../../node/dr
 import { openModelFile } from '../../node/learning/learned-model.ts';
 import type { SignerName } from '../../node/signer.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
-import { DEFAULT_PARAMETERS } from '../../protocol/committee/genesis.ts';
+import { DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';
 import { isSameEndpoint } from '../../qzmq/endpoint.ts';
 import { freePorts, isFree, launchNode, type NodeLaunch, shippedModel } from '../devnet/launch.ts';
 import { lastWordOf } from '../devnet/testbed.ts';
 import { NodeProcess } from '../devnet/testnet-processes.ts';
 import { EXIT, UsageError } from '../exit.ts';
+import { POOLED_OPTION, withPooled } from '../kind-options.ts';
 import { collect, integer } from '../options.ts';
 import { addNodeFlags } from '../own/settings.ts';
 import { OPEN_MS_OPTION } from '../time-options.ts';
@@ -50,6 +51,8 @@ interface Layout {
   readonly timeoutPhase?: number;
   /** The voting window in genesis, milliseconds; absent if it is the default. */
   readonly openMs?: number;
+  /** Kinds that are decided by pooled score, sorted; absent if there is none. */
+  readonly pooled?: readonly string[];
 }
 
 interface InitOptions extends RetentionSettings {
@@ -57,6 +60,7 @@ interface InitOptions extends RetentionSettings {
   readonly signer?: SignerName;
   readonly timeoutPhase?: number;
   readonly openMs?: number;
+  readonly pooled: readonly string[];
   readonly force?: boolean;
 }
 
@@ -87,6 +91,7 @@ export function addTestnetCommand(program: Command): void {
     .description('make a network: its size, ports, signer and retention; refuses while there is one')
     .option(...validators)
     .option(...OPEN_MS_OPTION)
+    .option(...POOLED_OPTION)
     .option('--force', 'delete the network that is there, with all its data')
     .action((options: InitOptions) => init(terminal, options));
   addNodeFlags(testnet.command('start', { isDefault: true }), ...passedOn)
@@ -94,6 +99,7 @@ export function addTestnetCommand(program: Command): void {
     .option(...validators)
     .option('--model <file>', 'a model of your own, for every node; may be repeated', collect(String), [])
     .option(...OPEN_MS_OPTION)
+    .option(...POOLED_OPTION)
     // It is the default command, so it also gets the names of commands that do not exist.
     .allowExcessArguments()
     .action((options: StartOptions, { args }: Command) => {
@@ -161,10 +167,15 @@ async function init(terminal: Terminal, options: InitOptions): Promise<void> {
     ...(signer && { signer }),
     ...(timeoutPhase && { timeoutPhase }),
     ...(openMs !== DEFAULT_PARAMETERS.openMs && { openMs }),
+    ...(options.pooled.length > 0 && { pooled: options.pooled.toSorted() }),
   };
   writeFileSync(layoutFile(), `${JSON.stringify(layout, null, 2)}\n`);
-  writeFileSync(GENESIS_FILE, `${JSON.stringify(withOpenMs(devnetGenesis(validators), openMs), null, 2)}\n`);
+  writeFileSync(GENESIS_FILE, `${JSON.stringify(genesisOf(layout), null, 2)}\n`);
   terminal.line(`${validators} validators on ports ${layout.ports.join(' ')}; genesis document ${GENESIS_FILE}`);
+}
+
+function genesisOf({ ports, openMs, pooled = [] }: Layout): Genesis {
+  return withPooled(withOpenMs(devnetGenesis(ports.length), openMs), pooled);
 }
 
 async function start(terminal: Terminal, options: StartOptions): Promise<void> {
@@ -262,12 +273,13 @@ async function chooseApiPorts(): Promise<void> {
 
 /** Throws `TESTNET_EXISTS` for options that differ from those that the network was created with. */
 function requireSame(options: InitOptions): void {
-  const { ports, history = {}, openMs = DEFAULT_PARAMETERS.openMs } = readLayout();
+  const { ports, history = {}, openMs = DEFAULT_PARAMETERS.openMs, pooled } = readLayout();
   const size = ports.length;
   const { validators = size, retain, retainBytes, snapshotEvery } = options;
   const isSame =
     validators === size &&
     (options.openMs ?? openMs) === openMs &&
+    (options.pooled.length === 0 || isDeepStrictEqual(options.pooled.toSorted(), pooled)) &&
     (retain ?? history.retain) === history.retain &&
     (retainBytes ?? history.retainBytes) === history.retainBytes &&
     (snapshotEvery ?? history.snapshotEvery) === history.snapshotEvery;
@@ -288,7 +300,7 @@ function hasStarted(status: MemberStatus['status']): boolean {
 async function waitUntilReady(all: readonly Member[], signal: AbortSignal): Promise<void> {
   const deadlineMs = performance.now() + READY_TIMEOUT_MS;
   for (const member of all) {
-    while (!hasStarted(await askStatus(member, all.length))) {
+    while (!hasStarted(await askStatus(member))) {
       const { launch, process: running } = member;
       if (running.state === 'paused') break;
       if (running.state === 'stopped')
@@ -318,7 +330,7 @@ async function stop(terminal: Terminal): Promise<void> {
 
 async function printStatus(terminal: Terminal, json: boolean): Promise<void> {
   const all = members();
-  const statuses = await Promise.all(all.map((member) => statusOf(member, all.length)));
+  const statuses = await Promise.all(all.map(statusOf));
   if (json) {
     terminal.line(JSON.stringify(statuses, null, 2));
     return;
@@ -326,16 +338,16 @@ async function printStatus(terminal: Terminal, json: boolean): Promise<void> {
   printMembers(terminal, statuses);
 }
 
-async function statusOf(member: Member, validators: number): Promise<MemberStatus> {
+async function statusOf(member: Member): Promise<MemberStatus> {
   const { launch, endpoint, process: running } = member;
   const { state, pid } = running;
-  const status = state === 'running' ? await askStatus(member, validators) : null;
+  const status = state === 'running' ? await askStatus(member) : null;
   return { node: launch.node, endpoint, api: launch.api!, state, pid, status };
 }
 
 /** Null when the node does not answer. */
-async function askStatus({ endpoint }: Member, validators: number): Promise<NodeStatus | null> {
-  const committee = committeeOf(loadKernels(), withOpenMs(devnetGenesis(validators), readLayout().openMs));
+async function askStatus({ endpoint }: Member): Promise<NodeStatus | null> {
+  const committee = committeeOf(loadKernels(), genesisOf(readLayout()));
   let client: Client | null = null;
   try {
     client = await Client.connect({ connect: linkTo(endpoint, committee) });
@@ -383,8 +395,9 @@ function members(): Member[] {
     models: ownModels = [],
     timeoutPhase,
     openMs,
+    pooled,
   } = readLayout();
-  const times = { ...(timeoutPhase && { timeoutPhase }), ...(openMs && { genesis: GENESIS_FILE }) };
+  const times = { ...(timeoutPhase && { timeoutPhase }), ...((openMs || pooled) && { genesis: GENESIS_FILE }) };
   const endpoints = ports.map((port) => `localhost:${port}`);
   return ports.map((port, i) => {
     const node = i + 1;
