@@ -12,6 +12,7 @@ export type {
   Signer,
   VerifiedCommit,
   VerifiedDecision,
+  VerifiedEntry,
   VerifiedEquivocation,
   VerifiedModel,
   Verifier,

@@ -75,6 +75,7 @@ const MAY_WAIT: readonly string[] = [
   'protocol/proofs/epoch-chain.ts',
   'protocol/proofs/evidence.ts',
   'protocol/proofs/proof.ts',
+  'protocol/proofs/seal.ts',
   'protocol/proofs/verifier.ts',
 ];
 

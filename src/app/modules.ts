@@ -18,7 +18,7 @@ import type { Source } from './learning/agreed-features.ts';
 import { Learning } from './learning/learning.ts';
 import type { SharedModel } from './learning/shared-model.ts';
 import { Payments } from './payments.ts';
-import { Records } from './records.ts';
+import { type RecordKeys, Records } from './records.ts';
 import { refuseSnapshot } from './snapshot-error.ts';
 import type { StateSnapshot } from './state-view.ts';
 
@@ -127,6 +127,11 @@ export class Modules implements Application {
   /** The digests whose hash is the models' root, for proofs. */
   get modelRoots(): readonly Uint8Array[] {
     return this.#learning?.roots ?? [];
+  }
+
+  /** The approved keys; undefined in a chain without records. */
+  get recordKeys(): RecordKeys | undefined {
+    return this.#mounted.map(({ application }) => application).find((module) => module instanceof Records);
   }
 
   get #learning(): Learning | undefined {

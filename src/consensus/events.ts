@@ -9,6 +9,7 @@ import type {
   CommitIndex,
   ProposalId,
 } from '../protocol/types.ts';
+import type { DecidedCommit } from './focus/focus.ts';
 
 /** Events of the consensus. The driver prints, stores, counts or forwards them. */
 export type ConsensusEvent =
@@ -34,6 +35,8 @@ export type ConsensusEvent =
       readonly commit: Commit;
       readonly digest: CommitDigest;
       readonly decisions: DecisionList;
+      /** The proposals of the decisions, and the votes on them. */
+      readonly decided: Pick<DecidedCommit, 'proposals' | 'votes'>;
       readonly replayed: boolean;
     }
   /** Horizon: every commit up to `index` is final. `certificate` begins with commit `index`. */

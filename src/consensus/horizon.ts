@@ -23,6 +23,7 @@ import type {
   Ref,
 } from '../protocol/types.ts';
 import type { DecidedCommit } from './focus/focus.ts';
+import type { CommitVotes } from './focus/vote-notes.ts';
 import { COMMIT_VOTE_WINDOW } from './limits.ts';
 import type { OrderedCommit } from './prism/prism.ts';
 
@@ -34,6 +35,7 @@ export interface PendingCommit {
   readonly refs: readonly Ref[];
   readonly decisions: DecisionList;
   readonly proposals: readonly IdentifiedProposal[];
+  readonly votes: CommitVotes;
   /** The digest that this commit must get, if it came from the store or from a certified peer. */
   readonly expected: CommitDigest | null;
   /** The hash of the committee after this commit. It changes in the last commit of an epoch. */
@@ -145,6 +147,7 @@ export class Horizon {
       refs: ordered.blocks.map((block) => block.ref),
       decisions: decided.decisions,
       proposals: decided.proposals,
+      votes: decided.votes,
       expected,
       nextCommitteeHash,
     };

@@ -233,7 +233,7 @@ export class Pipeline {
       const { refs } = pending;
       this.#out.push({ type: 'storeCommit', commit, digest, refs, leaves: decisions.leaves });
     }
-    this.#out.event({ type: 'executed', commit, digest, decisions, replayed });
+    this.#out.event({ type: 'executed', commit, digest, decisions, decided: pending, replayed });
     this.#handOut(commit);
     this.#adoptProven();
     this.certify();

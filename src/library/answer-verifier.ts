@@ -8,7 +8,7 @@ import type { Kernels } from '../kernels/kernels.ts';
 import { encodeProposal, identifyProposal } from '../protocol/blocks/proposal.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { CONFIDENCE_MAX } from '../protocol/constants.ts';
-import { type VerifiedDecision, Verifier } from '../protocol/proofs/verifier.ts';
+import { type VerifiedDecision, type VerifiedEntry, Verifier } from '../protocol/proofs/verifier.ts';
 import type { DecisionRules } from '../protocol/types.ts';
 import { fromBase64 } from './json-outcome.ts';
 
@@ -33,7 +33,7 @@ export interface VerifiedAnswer extends VerifiedDecision {
   readonly accepted: boolean;
   /** The record whose hash is the id. Absent if neither the answer nor the caller has named one. */
   readonly record?: JsonRecord;
-  /** The fields of the answer that no proof covers, such as `votes` and `winner`. They are only the word of the node. */
+  /** The fields of the answer that no proof covers, such as `winner`, and `votes` without an archive proof. They are only the word of the node. */
   readonly unchecked: readonly string[];
 }
 
@@ -43,8 +43,13 @@ type Fields = Readonly<Record<string, unknown>>;
 const SUBMISSION_FIELDS = ['record', 'salt', 'expiryMs', 'expireTime'];
 /** The fields of an answer that speak of a decision. */
 export const DECISION_FIELDS = ['id', 'state', 'accepted', 'decision', 'reason', 'confidence', 'execution', 'record'];
+/** The fields of a vote that an archive proof covers. */
+const VOTE_FIELDS = ['validator', 'verdict'];
 const CHECKED_NAMES = new Map(
-  [...DECISION_FIELDS, ...SUBMISSION_FIELDS, 'commit', 'verified', 'proof'].map((name) => [folded(name), name]),
+  [...DECISION_FIELDS, ...SUBMISSION_FIELDS, ...VOTE_FIELDS, 'commit', 'verified', 'proof', 'votes'].map((name) => [
+    folded(name),
+    name,
+  ]),
 );
 
 /** The id of a record's proposal in a chain with these rules. Throws `RECORD_…` for a record that no node takes. */
@@ -91,7 +96,10 @@ export class AnswerVerifier extends Verifier {
     }
     const record = this.recordOf(outcome.id, said, expected.record);
     const checked = ['proof', ...Object.keys(proved), ...(record === undefined ? [] : SUBMISSION_FIELDS)];
-    const unchecked = Object.keys(said).filter((field) => !checked.includes(field));
+    const unchecked = Object.keys(said).flatMap((field) => {
+      if (field === 'votes' && shown.archived !== undefined) return uncheckedOfVotes(said.votes, shown.archived.votes);
+      return checked.includes(field) ? [] : field;
+    });
     return { ...shown, accepted: outcome.accepted, ...(record && { record }), unchecked };
   }
 
@@ -131,6 +139,19 @@ export class AnswerVerifier extends Verifier {
       throw error;
     }
   }
+}
+
+/** The fields of an answer's votes that an archive proof does not cover. Throws `PROOF_MISMATCH` unless voters and verdicts are the proved ones. */
+function uncheckedOfVotes(said: unknown, proved: VerifiedEntry['votes']): string[] {
+  const votes = Array.isArray(said) ? said.map((vote) => fieldsOf(vote as object)) : [];
+  const isProved = ({ validator, verdict }: Fields, i: number): boolean =>
+    validator === proved[i]!.validator && verdict === proved[i]!.verdict;
+  if (votes.length !== proved.length || !votes.every(isProved)) {
+    const message = 'The votes of the answer are not those that the proof shows: do not use this answer.';
+    throw new PqError('PROOF_MISMATCH', message, { field: 'votes', proved });
+  }
+  const others = votes.flatMap((vote) => Object.keys(vote)).filter((field) => !VOTE_FIELDS.includes(field));
+  return Array.from(new Set(others), (field) => `votes.${field}`);
 }
 
 /** Every field of an outcome that a proof covers, with the proved value. */

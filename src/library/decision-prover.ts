@@ -14,6 +14,8 @@ import { FollowingVerifier } from './following-verifier.ts';
 const MAX_PROOFS_AT_ONCE = 16;
 /** The first byte that is hashed for the root of a tree, see {@link Kernels.merkleRoot}. */
 const ROOT_PREFIX = Uint8Array.of(2);
+/** Stands for the path of an archive proof, which says nothing about the leaves of other decisions. */
+const WITHOUT_NEIGHBOURS: MerklePath = { position: 0, count: 1, siblings: [] };
 
 /**
  * One proof covers many decisions: each hash of its Merkle path stands for a range of the commit's decisions. If the reported neighbours of
@@ -60,12 +62,12 @@ export class DecisionProver implements DecisionChecks {
   async #proveOne(source: ProofSource, commit: number, leaf: Uint8Array): Promise<MerklePath> {
     const id = leaf.subarray(0, ID_BYTES);
     const proof = await source.proof(id);
-    await this.#verifier.check(
+    const { decision, archived } = await this.#verifier.check(
       (verifier) => verifier.verifyAnswer({ commit, proof }, { id: toHex(id) }),
       (epoch) => source.epochs(epoch),
     );
-    const { decided, path } = decodeProof(proof!);
-    if (equalBytes(decisionLeaf(decided, decided.receipt), leaf)) return path;
+    const isProved = equalBytes(decisionLeaf({ ...decision, id }, decision.receipt), leaf);
+    if (isProved) return archived === undefined ? decodeProof(proof!).path : WITHOUT_NEIGHBOURS;
     const message = 'The node reported another decision than its proof shows: ask another node.';
     throw new PqError('PROOF_MISMATCH', message, { id: toHex(id) });
   }

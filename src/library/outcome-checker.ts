@@ -41,7 +41,7 @@ export class OutcomeChecker {
       epochsOf(node),
     );
     const { votes, winner, salt, expiryMs, proof: bytes } = outcomeOf(answer);
-    const unchecked = [...(votes ? ['votes'] : []), ...(winner ? ['winner'] : [])];
+    const unchecked = shown.unchecked.filter((field) => /^(?:votes(?:\.model|\.confidence)?|winner)$/.test(field));
     return {
       ...provedOutcome(shown),
       ...(shown.record && { record: shown.record, salt: salt!, expiryMs: expiryMs! }),

@@ -93,6 +93,13 @@ export const MAX_CERTIFICATE_COMMITS = 100;
 /** Siblings in a Merkle path: the height of a tree whose leaves are counted by a u32. */
 export const MAX_PATH_SIBLINGS = 32;
 
+// The decision archive
+
+/** A segment ends at each multiple of this many commits, and at the end of an epoch. */
+export const ARCHIVE_SEGMENT_COMMITS = 5000;
+/** Entries in one page of a segment's Merkle tree. */
+export const ARCHIVE_PAGE_ENTRIES = 256;
+
 // Messages
 
 /** One encoded message. The largest that honest nodes send is an answer of commit sync (1.6 MB). */

@@ -13,9 +13,13 @@ import { badRequest, busy, WAITING_MAX } from './calls.ts';
 import type { HeaderRecord } from './header-record.ts';
 
 /** All that a validator signs besides headers: handshakes, its endpoint, its consent to an upgrade, and learning proposals. */
-const OTHER_CONTEXTS = ['QZMQ/1', 'QZMQ/1 endpoint', 'photon-quasar/upgrade/1', 'photon-quasar/learning/1'].map(
-  (text) => utf8(text),
-);
+const OTHER_CONTEXTS = [
+  'QZMQ/1',
+  'QZMQ/1 endpoint',
+  'photon-quasar/upgrade/1',
+  'photon-quasar/learning/1',
+  'photon-quasar/archive/1',
+].map((text) => utf8(text));
 const CHECK_CONTEXT = utf8('photon-quasar/signer-check/1');
 
 type Job = () => Promise<void>;

@@ -92,7 +92,7 @@ export class Proofs {
   }
 }
 
-function resultOf({ names }, { decision, accepted, commit, signers, stake, totalStake, tookMs, chainId }) {
+function resultOf({ names }, { decision, accepted, commit, signers, stake, totalStake, tookMs, chainId, archived }) {
   const signed = new Set(signers.map(({ name }) => name));
   const marks = names.map(
     (name) => html`<li class="${signed.has(name) && 'yes'}">${signed.has(name) && '✓ '}${name}</li>`,
@@ -101,7 +101,7 @@ function resultOf({ names }, { decision, accepted, commit, signers, stake, total
   const [, word] = DECISIONS[decision.decision === 'EXPIRED' ? 'E' : decision.decision[0]];
   return html`<b>✓ “${word}” is proved${failure({ decision, accepted })}</b>
     ${names.length > MAX_NAMES ? share : html`<ul aria-label="Signed by">${marks}</ul>`}
-    <p>${signers.length} of ${names.length} signed commit ${commit.index}. Your browser checked their post-quantum signatures in ${duration(tookMs)}. It trusts only the keys in genesis ${chainId.slice(0, 8)}…</p>`;
+    <p>${signers.length} of ${names.length} signed ${archived && 'the sealed segment with '}commit ${commit.index}. Your browser checked their post-quantum signatures in ${duration(tookMs)}. It trusts only the keys in genesis ${chainId.slice(0, 8)}…</p>`;
 }
 
 const failure = ({ decision, accepted }) =>

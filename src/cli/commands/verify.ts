@@ -10,6 +10,7 @@ import { EPOCH_CHAIN_FIXED_BYTES } from '../../protocol/proofs/epoch-chain.ts';
 import { MODEL_PROOF_FIXED_BYTES } from '../../protocol/proofs/model-proof.ts';
 import type { Hallucination } from '../../protocol/proofs/model-state.ts';
 import { PROOF_FIXED_BYTES } from '../../protocol/proofs/proof.ts';
+import { isArchiveProof } from '../../protocol/proofs/seal.ts';
 import {
   type VerifiedCommit,
   type VerifiedEquivocation,
@@ -128,7 +129,7 @@ async function shownBy(
   { bytes, fields }: Content,
   id: string | undefined,
 ): Promise<VerifiedCommit | VerifiedAnswer | ModelReport> {
-  if (id !== undefined || firstOffset(bytes) === PROOF_FIXED_BYTES)
+  if (id !== undefined || firstOffset(bytes) === PROOF_FIXED_BYTES || isArchiveProof(bytes))
     return verifier.verifyAnswer({ ...fields, proof: bytes }, { id });
   const shown =
     firstOffset(bytes) === MODEL_PROOF_FIXED_BYTES
@@ -250,18 +251,27 @@ export function printReport(terminal: Terminal, report: VerifiedReport | Equivoc
   }
   terminal.line(`  chain       ${harmless(report.chainName)}  ${report.chainId}`);
   if (report.epoch > 0) terminal.line(`  epoch       ${report.epoch}, followed from genesis`);
-  terminal.line(`  commit      ${report.commit.digest}  at ${new Date(report.commit.timestampMs).toISOString()}`);
-  terminal.line(`  state root  ${report.commit.stateRoot}`);
+  const time = new Date(report.commit.timestampMs).toISOString();
+  const archived = 'archived' in report ? report.archived : undefined;
+  if (archived === undefined) {
+    terminal.line(`  commit      ${report.commit.digest}  at ${time}`);
+    terminal.line(`  state root  ${report.commit.stateRoot}`);
+  } else {
+    const { first, last } = archived.segment;
+    terminal.line(`  decided     at ${time}, proposed by ${harmless(archived.proposer)}`);
+    terminal.line(`  segment     commits ${first} to ${last}, sealed in epoch ${archived.signingEpoch}`);
+  }
   terminal.line(
     `  signers     ${harmless(names)}: stake ${report.stake} of ${report.totalStake}, a quorum is ${report.quorum}`,
   );
-  terminal.line('  signatures  ML-DSA-65 (FIPS 204), each over a header that names this commit');
+  const signed = archived === undefined ? 'a header that names this commit' : 'the seal of this segment';
+  terminal.line(`  signatures  ML-DSA-65 (FIPS 204), each over ${signed}`);
   if (report.unchecked.length === 0) return;
   const fields = harmless(report.unchecked.join(', '));
   terminal.line(`  ${terminal.paint('yellow', 'not checked')} ${fields}: no proof covers these fields of the file`);
 }
 
-function printDecision(terminal: Terminal, { decision: decided, record }: VerifiedAnswer): void {
+function printDecision(terminal: Terminal, { decision: decided, record, archived }: VerifiedAnswer): void {
   const { id, decision, reason, confidence, receipt } = decided;
   terminal.line(`  proposal    ${id}`);
   const execution = decision === 'APPROVED' ? `, execution ${receiptName(receipt)}` : '';
@@ -271,4 +281,6 @@ function printDecision(terminal: Terminal, { decision: decided, record }: Verifi
       ? 'not in the file: compare the id with that of your record'
       : escapeControls(recordText(record));
   terminal.line(`  record      ${text}`);
+  const votes = archived?.votes.map(({ validator, verdict }) => `${validator} ${verdict}`);
+  if (votes !== undefined) terminal.line(`  votes       ${harmless(votes.join(', ')) || 'none'}`);
 }

@@ -2,7 +2,7 @@
 import type { Outcome } from '../../api/outcome.ts';
 import { SALT_BYTES } from '../../app/record-format.ts';
 import { fromHex, toHex } from '../../bytes.ts';
-import { decodeProof } from '../../protocol/proofs/proof.ts';
+import { decisionTimeOf } from '../../protocol/proofs/proof.ts';
 import type { Cells } from './output.ts';
 import type { KeyedRecord } from './records.ts';
 import type { Network } from './target.ts';
@@ -87,7 +87,7 @@ export class Row {
     winner = '',
     proof,
   }: Outcome): void {
-    const timeMs = verified && proof ? decodeProof(proof).certificate.commits[0]!.timestampMs : undefined;
+    const timeMs = verified && proof ? decisionTimeOf(proof) : undefined;
     this.#result = {
       accepted: String(accepted),
       decision: decision ?? '',

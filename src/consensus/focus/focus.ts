@@ -24,12 +24,14 @@ import { type DecidedId, readDecidedIds } from './decided-ids.ts';
 import { type OpenProposal, OpenProposals, type Verdict, type VotingWindow } from './open-proposals.ts';
 import { type PooledScore, poolScores } from './pooled-score.ts';
 import { exceedsShare, ReplayGuard } from './replay-guard.ts';
+import { type CommitVotes, modelNameOf, VoteNotes } from './vote-notes.ts';
 import { fits, isFirst, type PooledSlot, recast, scoresOf, type TargetSlots, tallyVote } from './votes.ts';
 
 /** The decisions of one commit, in order, each with its proposal. */
 export interface DecidedCommit {
   readonly decisions: DecisionList;
   readonly proposals: readonly IdentifiedProposal[];
+  readonly votes: CommitVotes;
   /** The approved upgrade, which makes this commit the last of its epoch. */
   readonly upgrade: IdentifiedProposal | null;
 }
@@ -56,6 +58,7 @@ export class Focus {
   readonly #keysOf: KeysOf;
   readonly #pooledKinds: PooledKinds;
   readonly #tally: TallyKernel;
+  readonly #notes: VoteNotes;
   readonly #open: OpenProposals;
   readonly #guard: ReplayGuard;
   /** Committed blocks on whose proposals votes can still count, by ref. */
@@ -85,6 +88,7 @@ export class Focus {
     this.#keysOf = keysOf;
     this.#guard = guard;
     this.#open = new OpenProposals(guard.seed);
+    this.#notes = new VoteNotes(committee.size);
     this.#timestampMs = committee.genesisTimeMs;
     this.#openOf = new Array(committee.size).fill(0);
     this.#tally = kernels.createTally({
@@ -162,20 +166,30 @@ export class Focus {
     for (const votable of state.votable) {
       const target = { ...votable, voters: votable.voters.slice(), openAt: 0, slots: null, firstPlace: 0 };
       this.#votable.set(refKey(votable.ref), target);
+      this.#restoreRounds(votable);
     }
     for (const ref of state.deferred) this.#deferred.push(blockOf(ref) ?? refuse('a block that is not held'));
     for (const bytes of state.remembered) for (const each of readDecidedIds(bytes)) this.#restoreRemembered(each);
+  }
+
+  #restoreRounds({ ref, ids }: VotableState): void {
+    for (let at = 0; at < ids.length; at += DIGEST_BYTES) {
+      const entry = this.#open.get(ids, at);
+      if (entry?.author === ref.author) this.#notes.restoreRound(entry.slot, ref.round);
+    }
   }
 
   #restoreOpen({ open, ballots }: FocusState): void {
     const authors = this.#committee.size;
     if (ballots.length !== open.length * authors) refuse('ballots of another committee');
     for (const [i, each] of open.entries()) {
-      const slot = this.#hold(each);
+      const slot = this.#hold(each, 0);
       const votes: TallyVote[] = [];
       for (let author = 0; author < authors; author++) {
         const ballot = ballots[i * authors + author]!;
-        if (ballot !== 0) votes.push(recast(slot, author, ballot));
+        if (ballot === 0) continue;
+        votes.push(recast(slot, author, ballot));
+        this.#notes.note(slot, author, '', 0);
       }
       this.#tally.apply(votes);
     }
@@ -227,22 +241,26 @@ export class Focus {
   }
 
   /** Opens proposal `i` of a block. Returns its slot; −1 if it is not opened. */
-  #openOne({ payload, ref: { author } }: AcceptedBlock, i: number, commit: OrderedCommit): number {
+  #openOne({ payload, ref: { author, round } }: AcceptedBlock, i: number, commit: OrderedCommit): number {
     const [at, expiryMs, nowMs] = [i * DIGEST_BYTES, payload.expiryOf(i), commit.timestampMs];
     if (this.#open.has(payload.ids, at) || this.#guard.decided.has(payload.ids, at, expiryMs)) return -1;
     if (nowMs > expiryMs || expiryMs > nowMs + this.#committee.parameters.maxExpiryMs) return -1;
     if (this.#isFull(author)) return -1;
-    return this.#hold({ proposal: payload.at(i), author, openedRound: commit.leader.round, votableFromMs: null });
+    return this.#hold(
+      { proposal: payload.at(i), author, openedRound: commit.leader.round, votableFromMs: null },
+      round,
+    );
   }
 
-  /** Keeps an open proposal. Returns its slot in the tally. */
-  #hold({ proposal, author, openedRound, votableFromMs }: OpenState): number {
+  /** Keeps an open proposal. `round`: that of its block. Returns its slot in the tally. */
+  #hold({ proposal, author, openedRound, votableFromMs }: OpenState, round: number): number {
     const said = this.#keysOf(proposal.proposal);
     const keys = said.wellFormed && said.keys.length <= MAX_KEYS_PER_PROPOSAL ? said.keys : null;
     this.#openKeys += keys?.length ?? 0;
     this.#openOf[author]! += 1;
     const isPooled = this.#pooledKinds.has(proposal.proposal.kind);
     const slot = this.#tally.open();
+    this.#notes.open(slot, round);
     if (isPooled) this.#pooledSlots.add(slot);
     const window = this.#open.windowOf(openedRound, votableFromMs);
     this.#open.add({ proposal, slot, author, keys, isPooled, window });
@@ -270,6 +288,7 @@ export class Focus {
           const slots = slotsOf.get(target.ids) ?? this.#slotsOf(target);
           slotsOf.set(target.ids, slots);
           votes.push(tallyVote(block.ref.author, vote, slots.counted));
+          this.#notes.voted(block.ref.author, modelNameOf(block.header.modelId), vote, slots);
           for (const score of scoresOf(block.ref.author, vote, slots.pooled)) {
             votes.push(score);
             this.#polled.add(score.slots[0]!);
@@ -298,7 +317,7 @@ export class Focus {
 
   #decideAll(commit: OrderedCommit): DecidedCommit {
     const due = this.#open.takeDue(commit.timestampMs, (window) => this.#update(window, commit));
-    if (due.length === 0) return { decisions: NO_DECISIONS, proposals: [], upgrade: null };
+    if (due.length === 0) return { decisions: NO_DECISIONS, proposals: [], votes: this.#votesOn([]), upgrade: null };
     const slots = new Int32Array(due.length);
     for (let i = 0; i < due.length; i++) slots[i] = due[i]!.slot;
     const tallied = this.#tally.evaluate(slots);
@@ -310,6 +329,7 @@ export class Focus {
     if (upgrade) for (const entry of ending) entry.verdict ??= { decision: 'EXPIRED', reason: 'EPOCH' };
     const decided = ending.filter(({ verdict }) => verdict !== undefined);
     const proposals = decided.map(({ proposal }) => proposal);
+    const votes = this.#votesOn(decided);
     const decisions = DecisionList.blank(decided.length);
     for (let i = 0; i < decided.length; i++) {
       const entry = decided[i]!;
@@ -317,7 +337,13 @@ export class Focus {
       decisions.put(i, entry.proposal.id, decision, reason, this.#confidence(entry, entry.verdict!));
       this.#close(entry, entry.verdict!);
     }
-    return { decisions, proposals, upgrade };
+    return { decisions, proposals, votes, upgrade };
+  }
+
+  #votesOn(decided: readonly OpenProposal[]): CommitVotes {
+    const slots = new Int32Array(decided.map(({ slot }) => slot));
+    const ballots = slots.length === 0 ? [] : this.#tally.ballots(slots);
+    return { ...this.#notes.of(slots), proposers: decided.map(({ author }) => author), ballots };
   }
 
   #close(entry: OpenProposal, { decision }: Verdict): void {

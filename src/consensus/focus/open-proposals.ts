@@ -86,6 +86,11 @@ export class OpenProposals {
     return this.#slots.has(ids, at);
   }
 
+  /** The open proposal with this id. */
+  get(ids: Uint8Array, at: number): OpenProposal | undefined {
+    return this.#entries[this.#slots.get(ids, at)];
+  }
+
   /** True while the proposal is open that was opened at this place and got this slot. */
   isAt(slot: number, place: number): boolean {
     const entry = this.#entries[slot]!;

@@ -2,6 +2,7 @@ import type { ProposalData } from '../../agent/proposals.ts';
 import type { QueryAnswer, VotingContext } from '../../app/application.ts';
 import type { Source } from '../../app/learning/agreed-features.ts';
 import type { SharedModel } from '../../app/learning/shared-model.ts';
+import type { RecordKeys } from '../../app/records.ts';
 import type { StateSnapshot } from '../../app/state-view.ts';
 import type { Execution } from '../../consensus/io.ts';
 import type { PqError } from '../../errors.ts';
@@ -22,6 +23,8 @@ export interface NodeApplication {
   readonly keepBodiesMs?: number | undefined;
   /** The rule by which each kind of data is decided, from the genesis document. Absent: a quorum decides on every kind. */
   readonly rules?: DecisionRules | undefined;
+  /** The approved keys in the state; absent in a chain without records. */
+  readonly recordKeys?: RecordKeys | undefined;
   /** The proposal as models see it. */
   describe(proposal: IdentifiedProposal): ProposalData;
   /** The models that the members train together, as the last executed commit left them. */

@@ -18,6 +18,7 @@ import type { Committee } from '../committee/committee.ts';
 import { MAX_PATH_SIBLINGS } from '../constants.ts';
 import { OFFSET_BYTES, refuseAbove, SszReader, SszWriter } from '../ssz.ts';
 import type { Certificate } from '../types.ts';
+import { decodeEntry, ENTRY_AT } from './archive-entry.ts';
 import {
   type Certified,
   encodeCertificate,
@@ -26,6 +27,7 @@ import {
   verifyCertificate,
 } from './certificate.ts';
 import { rootOfPath } from './merkle-path.ts';
+import { decodeArchiveProof, isArchiveProof } from './seal.ts';
 
 /**
  * Offset of the certificate, the leaf, position u32, count u32, offset of the siblings. This is also the first offset in an encoded proof,
@@ -58,6 +60,13 @@ export async function verifyProof(
     });
   }
   return verifyCertificate(kernels, committee, certificate, verifySignature);
+}
+
+/** The commit time of the decision that an encoded proof is about, with a certificate or a seal. Checks only the encoding. */
+export function decisionTimeOf(bytes: Uint8Array): number {
+  if (!isArchiveProof(bytes)) return decodeProof(bytes).certificate.commits[0]!.timestampMs;
+  const { entry } = decodeArchiveProof(bytes);
+  return decodeEntry(entry, (entry.length - ENTRY_AT.ballots) / 2).timeMs;
 }
 
 /** SSZ of a proof. Throws `SSZ_LIMIT`, `SSZ_LENGTH`, `SSZ_NUMBER`. */

@@ -5,16 +5,19 @@
 import { toHex } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
+import type { ExecutedDecision } from '../blocks/commit.ts';
 import { type Committee, committeeOf } from '../committee/committee.ts';
 import { MAX_VALIDATORS } from '../constants.ts';
 import type { Certificate, DecisionName, ReasonName } from '../types.ts';
 import { parseGenesisToRead } from '../version-1.ts';
+import { type BallotVerdict, decodeEntry, verdictOfBallot } from './archive-entry.ts';
 import { type Certified, decodeCertificate, type VerifySignature, verifyCertificate } from './certificate.ts';
 import { decodeEpochChain, verifyEpochLink } from './epoch-chain.ts';
 import { decodeEvidence, verifyEvidence } from './evidence.ts';
 import { checkModelProof, decodeModelProof } from './model-proof.ts';
 import { type Hallucination, hallucinationOf, type ModelState, stateHash } from './model-state.ts';
 import { decodeProof, verifyProof } from './proof.ts';
+import { checkArchivePaths, decodeArchiveProof, isArchiveProof, type SealHead, verifySeal } from './seal.ts';
 
 /** One member whose signature a certificate carries. */
 export interface Signer {
@@ -60,6 +63,30 @@ export interface VerifiedDecision extends VerifiedCommit {
     /** Receipt code of the execution, 0 is success. */
     readonly receipt: number;
   };
+  /** Present for an archive proof. It does not show the hashes of `commit`, so these are empty, and `commits` is 0. */
+  readonly archived?: VerifiedEntry;
+}
+
+/** The facts that only an archive proof shows. Hashes are hex. */
+export interface VerifiedEntry {
+  /** Position among the decisions of the commit. */
+  readonly position: number;
+  readonly expiryMs: number;
+  /** Hash of the record's kind and key; absent without a key. */
+  readonly keyHash?: string;
+  /** The name of the member whose block carried the proposal. */
+  readonly proposer: string;
+  /** The votes that were counted, in the order of the committee. */
+  readonly votes: readonly { readonly validator: string; readonly verdict: BallotVerdict }[];
+  /** The sealed segment: its first and last commit, the digest of the last one, and its Merkle root. */
+  readonly segment: {
+    readonly first: number;
+    readonly last: number;
+    readonly lastDigest: string;
+    readonly root: string;
+  };
+  /** The epoch of `signers`. A later committee may seal the decisions of an earlier one. */
+  readonly signingEpoch: number;
 }
 
 /** The result of a valid model proof: the states of a shared model after this commit, the same on every honest validator. */
@@ -149,22 +176,64 @@ export class Verifier {
   }
 
   /**
-   * Checks the encoded proof of a decision, which must not change meanwhile. With `id` (hex), the proof must be about this proposal. Throws
+   * Checks the encoded proof of a decision, with a certificate or a seal, which must not change meanwhile. With `id` (hex), the proof must be about this proposal. Throws
    * `SSZ_…` or `LEAF_…` if `bytes` are no proof, and `PROOF_…` or `CERTIFICATE_…` if it proves nothing.
    */
   async verifyProof(bytes: Uint8Array, id?: string): Promise<VerifiedDecision> {
+    if (isArchiveProof(bytes)) return this.#verifyArchived(bytes, id);
     const proof = decodeProof(bytes);
-    const { decision, reason, confidence, receipt } = proof.decided;
-    const shown = toHex(proof.decided.id);
-    if (id !== undefined && id.toLowerCase() !== shown) {
-      throw new PqError('PROOF_ID', 'The proof is about another proposal.', { id, shown });
-    }
+    const decision = decisionOf(proof.decided, id);
     const committee = this.#committeeFor(proof.certificate);
     const certified = await verifyProof(this.#kernels, committee, proof, this.#check);
+    return { decision, ...this.#report(committee, proof.certificate, certified) };
+  }
+
+  async #verifyArchived(bytes: Uint8Array, id: string | undefined): Promise<VerifiedDecision> {
+    const proof = decodeArchiveProof(bytes);
+    const { head, signatures } = proof.seal;
+    const signing = this.#committees[head.signingEpoch] ?? this.#newest;
+    checkArchivePaths(this.#kernels, proof);
+    const stake = await verifySeal(this.#kernels, signing, proof.seal, this.#check);
+    const { validators } = this.#committees[head.epoch]!;
+    const { decided, commit, position, timeMs, expiryMs, keyHash, proposer, ballots } = decodeEntry(
+      proof.entry,
+      validators.length,
+    );
+    this.#requireRange(head, commit);
+    const votes = ballots.flatMap((ballot, author) => {
+      return ballot === 0 ? [] : { validator: validators[author]!.name, verdict: verdictOfBallot(ballot) };
+    });
     return {
-      decision: { id: shown, decision, reason, confidence, receipt },
-      ...this.#report(committee, proof.certificate, certified),
+      decision: decisionOf(decided, id),
+      chainId: this.chainId,
+      chainName: this.#chainName,
+      epoch: head.epoch,
+      commit: { index: commit, digest: '', timestampMs: timeMs, stateRoot: '', decisionsRoot: '' },
+      commits: 0,
+      ...signersOf(
+        signing,
+        signatures.map(({ author }) => author),
+        stake,
+      ),
+      archived: {
+        position,
+        expiryMs,
+        ...(keyHash && { keyHash: toHex(keyHash) }),
+        proposer: validators[proposer]?.name ?? '',
+        votes,
+        segment: { first: head.first, last: head.last, lastDigest: toHex(head.lastDigest), root: toHex(head.root) },
+        signingEpoch: head.signingEpoch,
+      },
     };
+  }
+
+  /** Throws `PROOF_SEAL_RANGE` unless the commit is in the segment, and the segment in its epoch as far as its end is known. */
+  #requireRange({ epoch, first, last }: SealHead, commit: number): void {
+    const start = this.#committees[epoch]!.origin.index;
+    const end = this.#committees[epoch + 1]?.origin.index ?? last;
+    if (start < first && first <= commit && commit <= last && last <= end) return;
+    const message = `The sealed commits ${first} to ${last} are not those of epoch ${epoch}, or do not have this decision.`;
+    throw new PqError('PROOF_SEAL_RANGE', message, { epoch, first, last, commit });
   }
 
   /**
@@ -196,13 +265,23 @@ export class Verifier {
         decisionsRoot: toHex(commit.decisionsRoot),
       },
       commits: certificate.commits.length,
-      signers: certified.signers.map((index) => {
-        const { name, stake } = committee.validators[index]!;
-        return { index, name, stake };
-      }),
-      stake: certified.stake,
-      quorum: committee.quorum,
-      totalStake: committee.total,
+      ...signersOf(committee, certified.signers, certified.stake),
     };
   }
+}
+
+function signersOf(
+  { validators, quorum, total }: Committee,
+  authors: readonly number[],
+  stake: number,
+): Pick<VerifiedCommit, 'signers' | 'stake' | 'quorum' | 'totalStake'> {
+  const signers = authors.map((index) => ({ index, name: validators[index]!.name, stake: validators[index]!.stake }));
+  return { signers, stake, quorum, totalStake: total };
+}
+
+/** Throws `PROOF_ID` unless the decision is about proposal `id`, if that is given. */
+function decisionOf(decided: ExecutedDecision, id: string | undefined): VerifiedDecision['decision'] {
+  const shown = toHex(decided.id);
+  if (id === undefined || id.toLowerCase() === shown) return { ...decided, id: shown };
+  throw new PqError('PROOF_ID', 'The proof is about another proposal.', { id, shown });
 }

@@ -9,6 +9,7 @@ import { decodeSignedRecord, firstSignedRecord, SignedRecordFile, signedRecordIn
 import { LAST_SIGNED_KEY, Store } from '../../store/store.ts';
 import type { Life } from '../life.ts';
 import type { SimWorld } from '../world.ts';
+import { SimArchiveDisk } from './archive-disk.ts';
 import { OrderedMap } from './ordered-map.ts';
 
 const RECORD_PATH = 'simulated/signed-record';
@@ -31,6 +32,7 @@ interface Sync {
 }
 
 export class SimDisk {
+  readonly archive = new SimArchiveDisk(() => this.#archiveSync());
   readonly #world: SimWorld;
   readonly #tables = new Map<number, OrderedMap>();
   /** Where the decision on each proposal may be, newest first. The store itself looks whether it is there. */
@@ -41,6 +43,8 @@ export class SimDisk {
   #next: Sync | null = null;
   #record: Buffer | null;
   #tearing: { readonly bytes: Uint8Array; readonly position: number } | null = null;
+  /** The number of crashes so far. A sync of the archive never ends after one. */
+  #crashes = 0;
   /** True: the next sync fails, as on a broken disk. */
   failsNext = false;
 
@@ -114,6 +118,8 @@ export class SimDisk {
       if (whole < bytes.length) this.#world.counters.tornWrites += 1;
     }
     this.#tearing = null;
+    this.#crashes += 1;
+    this.archive.crash(() => random.chance(0.5));
   }
 
   /** Copies the synced data, as a snapshot of a volume does. Returns the function that puts the copy back while no process runs. */
@@ -122,7 +128,9 @@ export class SimDisk {
     for (const { table, key, before } of this.#unsynced.flat().reverse()) tables.get(table)?.set(key, before);
     const copies = [...this.#tables].map(([name, table]) => [name, tables.get(table)!] as const);
     const record = this.#record && Buffer.from(this.#record);
+    const restoreArchive = this.archive.copy();
     return () => {
+      restoreArchive();
       this.#tables.clear();
       for (const [name, table] of copies) this.#tables.set(name, table.copy());
       this.#record = record && Buffer.from(record);
@@ -131,6 +139,7 @@ export class SimDisk {
 
   /** Loses the store, but not the last-signed record. */
   loseStore(): void {
+    this.archive.lose();
     this.#tables.clear();
   }
 
@@ -231,6 +240,13 @@ export class SimDisk {
       this.#unsynced.splice(0, frames);
       if (next) this.#start(life, next);
       life.do(() => sync.done.resolve());
+    });
+  }
+
+  #archiveSync(): Promise<void> {
+    const crashes = this.#crashes;
+    return new Promise((resolve) => {
+      this.#world.clock.after(this.#world.settings.disk.syncMs[1], () => crashes === this.#crashes && resolve());
     });
   }
 

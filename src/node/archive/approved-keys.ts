@@ -1,0 +1,74 @@
+import type { RecordKeys } from '../../app/records.ts';
+import { equalBytes } from '../../bytes.ts';
+import { isPqError } from '../../errors.ts';
+import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
+import { isRecordKind } from '../../protocol/constants.ts';
+import type { IdentifiedProposal } from '../../protocol/types.ts';
+import { without } from './catalog.ts';
+import type { ArchiveContext } from './context.ts';
+import { APPROVED_KEY_BYTES } from './indexes.ts';
+
+/** Keys that wait in memory while those of the state are copied. */
+const KEYS_PER_RUN = 2 ** 17;
+
+/** `taken`: another record was approved under the key. `unknown`: this node cannot tell yet. */
+export type KeyProblem = 'taken' | 'unknown';
+
+/** The approved keys of all time. The application's state has only the newest ones, and would execute a second record under an older key. */
+export class ApprovedKeys {
+  readonly #context: Pick<ArchiveContext, 'archive' | 'reader'>;
+  readonly #state: RecordKeys | undefined;
+
+  /** `state`: undefined in a chain without records. */
+  constructor(context: Pick<ArchiveContext, 'archive' | 'reader'>, state: RecordKeys | undefined) {
+    this.#context = context;
+    this.#state = state;
+  }
+
+  /** True once the state has dropped a key. */
+  get hasForgotten(): boolean {
+    return this.#state !== undefined && this.#state.approved > this.#state.limit;
+  }
+
+  /** True if a key that {@link winner} does not find was never approved. */
+  get areComplete(): boolean {
+    if (!this.hasForgotten) return true;
+    const { lacksKeys, isIndexed, gaps, copying } = this.#context.archive;
+    return !lacksKeys && isIndexed && gaps.every((gap) => without(gap, copying).length === 0);
+  }
+
+  /** The id of the record that was approved under a key. Throws `ARCHIVE_DAMAGED`. */
+  winner(keyHash: Uint8Array): Uint8Array | undefined {
+    return this.#state?.idOf(keyHash) ?? (this.hasForgotten ? this.#context.reader.approvedUnder(keyHash) : undefined);
+  }
+
+  /** The reason why this validator must not approve a proposal, whatever its models say. */
+  problemOf({ id, proposal: { kind, sender } }: IdentifiedProposal): KeyProblem | undefined {
+    const state = this.#state;
+    // The state goes on between the vote and the execution. So a key in the oldest quarter of a full table counts as forgotten.
+    const safeAge = (3 * (state?.limit ?? 0)) / 4;
+    if (state === undefined || state.approved < safeAge) return undefined;
+    if (!isRecordKind(kind) || sender.length !== DIGEST_BYTES) return undefined;
+    if ((state.ageOf(sender) ?? safeAge) < safeAge) return undefined;
+    try {
+      const winner = this.winner(sender);
+      if (winner !== undefined) return equalBytes(winner, id) ? undefined : 'taken';
+    } catch (error) {
+      if (!isPqError(error, 'ARCHIVE_DAMAGED')) throw error;
+      return 'unknown';
+    }
+    return this.areComplete ? undefined : 'unknown';
+  }
+
+  /** Copies the state's keys into the archive. Call it when the state comes from commits that the archive lacks. */
+  copyState(): void {
+    const { approved } = this.#context.archive.indexes;
+    for (const page of this.#state?.pages() ?? []) {
+      for (let at = 0; at < page.length; at += APPROVED_KEY_BYTES) {
+        approved.add(page.subarray(at, at + APPROVED_KEY_BYTES));
+      }
+      if (approved.waiting >= KEYS_PER_RUN) approved.flush();
+    }
+    approved.flush();
+  }
+}

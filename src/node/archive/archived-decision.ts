@@ -1,0 +1,147 @@
+import { confidenceIn } from '../../agent/opinion.ts';
+import { PROPOSAL_VERSION } from '../../app/application.ts';
+import { type JsonRecord, readRecord } from '../../app/record-format.ts';
+import { equalBytes } from '../../bytes.ts';
+import { BALLOT_CONFIDENCE_BITS, type Kernels } from '../../kernels/kernels.ts';
+import type { ExecutedDecision } from '../../protocol/blocks/commit.ts';
+import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
+import { statedKind } from '../../protocol/blocks/stated-kind.ts';
+import type { Committee } from '../../protocol/committee/committee.ts';
+import { CONFIDENCE_MAX, isRecordKind, POOLED_RECORD_KIND } from '../../protocol/constants.ts';
+import {
+  type ArchiveEntry,
+  type BallotVerdict,
+  decodeEntry,
+  verdictOfBallot,
+} from '../../protocol/proofs/archive-entry.ts';
+import type { IdentifiedProposal } from '../../protocol/types.ts';
+import type { Cursor, Note, Segment } from './segment.ts';
+
+const NOTHING = new Uint8Array(0);
+/** The proposer of an entry that was copied from a block log without the proposal's block. */
+export const UNKNOWN_PROPOSER = 0xffff;
+
+export interface ValidatorVote {
+  /** The validator's name in the committee that decided. */
+  readonly validator: string;
+  /** The validator's set of models: the first 16 hex digits of the hash. Empty without models. */
+  readonly model: string;
+  readonly verdict: BallotVerdict;
+  /** Confidence in this verdict, 0 … 1. If the vote has only one confidence for the whole block, it is that one. */
+  readonly confidence: number;
+}
+
+/** A decided proposal and the votes that were counted. A vote that came after the decision is not among them. */
+export interface DecidedVotes {
+  readonly proposal: IdentifiedProposal;
+  readonly votes: readonly ValidatorVote[];
+}
+
+export interface DecisionSources {
+  readonly kernels: Kernels;
+  /** Undefined where the node does not know the committee of an epoch. */
+  readonly committeeOf: (epoch: number) => Pick<Committee, 'validators'> | undefined;
+  /** The bodies of records that were decided up to this commit time count as deleted. */
+  readonly bodiesUpToMs: () => number;
+}
+
+/** The proposal of an entry's record with this body. Undefined unless it has the entry's id. */
+export function proposalWith(kernels: Kernels, entry: ArchiveEntry, body: Uint8Array): IdentifiedProposal | undefined {
+  const proposal = identifyProposal(kernels, encodeProposal({ ...headOf(entry), body }));
+  return equalBytes(proposal.id, entry.decided.id) ? proposal : undefined;
+}
+
+function headOf({ proposalKind, expiryMs, keyHash = NOTHING }: ArchiveEntry) {
+  return { version: PROPOSAL_VERSION, kind: proposalKind, expiryMs, sender: keyHash, signature: NOTHING };
+}
+
+/** One decision of the archive. Call {@link proposal} and {@link record} in the turn of the event loop that found it. */
+export class ArchivedDecision {
+  readonly entry: ArchiveEntry;
+  readonly #sources: DecisionSources;
+  readonly #segment: Segment;
+  readonly #row: Buffer;
+  #note: Note | undefined;
+
+  constructor(sources: DecisionSources, segment: Segment, row: Buffer) {
+    this.#sources = sources;
+    this.#segment = segment;
+    this.#row = row;
+    this.entry = decodeEntry(segment.entryOf(row), segment.footer.validators);
+  }
+
+  /** Id, decision, reason, confidence and receipt. */
+  get decided(): ExecutedDecision {
+    return this.entry.decided;
+  }
+
+  get cursor(): Cursor {
+    return { commit: this.entry.commit, position: this.entry.position };
+  }
+
+  get epoch(): number {
+    return this.#segment.head.epoch;
+  }
+
+  get note(): Note {
+    this.#note ??= this.#segment.noteOf(this.#row);
+    return this.#note;
+  }
+
+  /** The name of a record's kind, also after its body was deleted. Empty for other proposals, and where it is unknown. */
+  get kind(): string {
+    const body = this.note.kind === '' ? this.proposal()?.proposal.body : undefined;
+    return (body && statedKind(body)) ?? this.note.kind;
+  }
+
+  /** The name of the client that handed the proposal to this node; empty if there was none. */
+  get client(): string {
+    return this.note.client;
+  }
+
+  /** The name of the member whose block carried the proposal; empty where it is unknown. */
+  get proposer(): string {
+    const { proposer } = this.entry;
+    return proposer === UNKNOWN_PROPOSER ? '' : this.#nameOf(proposer);
+  }
+
+  /** The votes that were counted. */
+  get votes(): ValidatorVote[] {
+    const { models, logits } = this.note;
+    return this.entry.ballots.flatMap((ballot, author) => {
+      if (ballot === 0) return [];
+      const counted = ballot % 2 ** BALLOT_CONFIDENCE_BITS;
+      // The ballot on a pooled record has the logit in place of the confidence.
+      const logit = this.entry.proposalKind === POOLED_RECORD_KIND ? counted : logits[author]! - 1;
+      const p = 1 / (1 + Math.exp((128 - logit) / 16));
+      const sure = Math.round(confidenceIn(ballot >> BALLOT_CONFIDENCE_BITS, p) * 1000) / 1000;
+      const confidence = logit < 0 ? counted / CONFIDENCE_MAX : sure;
+      return { validator: this.#nameOf(author), model: models[author]!, verdict: verdictOfBallot(ballot), confidence };
+    });
+  }
+
+  /** The whole proposal of a record. Undefined for other proposals, and once the body is deleted. */
+  proposal(): IdentifiedProposal | undefined {
+    const { kernels, bodiesUpToMs } = this.#sources;
+    if (!isRecordKind(this.entry.proposalKind) || this.entry.timeMs <= bodiesUpToMs()) return undefined;
+    const body = this.#segment.bodyOf(this.#row);
+    return body && proposalWith(kernels, this.entry, body);
+  }
+
+  /** The record with its key. Undefined for other proposals, and once the body is deleted. */
+  record(): JsonRecord | undefined {
+    const proposal = this.proposal()?.proposal;
+    return (proposal && readRecord(this.#sources.kernels, proposal)) ?? undefined;
+  }
+
+  /** The proposal as far as the entry shows it. It has no bytes and no body. */
+  withoutBody(): IdentifiedProposal {
+    const deletedBytes = this.#segment.bodyPlace(this.#row).length;
+    const proposal = { ...headOf(this.entry), body: NOTHING, deletedBytes };
+    return { id: this.decided.id, bodyHash: NOTHING, bytes: NOTHING, proposal };
+  }
+
+  #nameOf(author: number): string {
+    return this.#sources.committeeOf(this.epoch)?.validators[author]?.name ?? `validator ${author}`;
+  }
+}

@@ -1,0 +1,274 @@
+import type { RecordKeys } from '../../app/records.ts';
+import { BoundedMap } from '../../bounded-map.ts';
+import { MAX_MEMPOOL_PROPOSALS } from '../../consensus/limits.ts';
+import { digestKey } from '../../protocol/blocks/block.ts';
+import { DECISION_LEAF_BYTES, decodeCommit } from '../../protocol/blocks/commit.ts';
+import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
+import type { Committee } from '../../protocol/committee/committee.ts';
+import { ARCHIVE_SEGMENT_COMMITS, MAX_CERTIFICATE_COMMITS } from '../../protocol/constants.ts';
+import type { Certificate } from '../../protocol/types.ts';
+import type { Store } from '../../store/store.ts';
+import type { PeerChannel } from '../peer-channel.ts';
+import { ApprovedKeys } from './approved-keys.ts';
+import { Archive } from './archive.ts';
+import type { Part } from './catalog.ts';
+import { type DecidedRows, endsSegment, writeRows } from './commit-rows.ts';
+import { type ArchiveContext, nextDecided, rowsFrom } from './context.ts';
+import { Exchange } from './exchange.ts';
+import { Jobs } from './jobs.ts';
+import { KeptCertificates } from './kept-certificates.ts';
+import { copyFromLog, EARLIER_COMMITS } from './log-copy.ts';
+import { ARCHIVE_FEATURE } from './messages.ts';
+import { ArchivePeers, type PeersParts } from './peers.ts';
+import { ArchiveReader } from './reader.ts';
+import { Seals, type SealsParts } from './seals.ts';
+import { ArchiveServer } from './server.ts';
+import { Upkeep } from './upkeep.ts';
+
+/** Milliseconds from a new entry to the next sync. A crash loses only the names of clients since the last one. */
+const SYNC_AFTER_MS = 3000;
+/** Milliseconds between two looks for old bodies, old segments and damage, while the network commits. */
+const LOOK_EVERY_MS = 10_000;
+/** Milliseconds until peers are asked again. The time doubles with each round that leaves work. */
+const FIRST_RETRY_MS = 250;
+const LAST_RETRY_MS = 60_000;
+/** Set in the store once its node has an archive. A store without it was written by an older release. */
+const HAS_ARCHIVE = 'archive';
+
+export interface ArchivistParts
+  extends Pick<ArchiveContext, 'kernels' | 'clock' | 'log' | 'disk' | 'certificates' | 'committeeOf'>,
+    SealsParts,
+    Omit<PeersParts, 'channel'> {
+  readonly store: ArchiveContext['store'] & Pick<Store, 'getMeta' | 'setMeta'>;
+  readonly channel: PeersParts['channel'] & Pick<PeerChannel, 'offer' | 'onAnnounced'>;
+  /** The keys in the application's state; undefined in a chain without records. */
+  readonly recordKeys: RecordKeys | undefined;
+  /** Commit time after which bodies are deleted, and after which whole decisions are, in milliseconds. */
+  readonly keepBodiesMs: number | undefined;
+  readonly keepDecisions: number | 'all';
+  /** Only tests and simulations change it. All validators need the same value. */
+  readonly segmentCommits?: number | undefined;
+  /** Called when the disk cannot be written any more. */
+  readonly onFailed: (error: unknown) => void;
+}
+
+/** Keeps the archive of a running node: adds each executed commit, and schedules the work in the background. */
+export class Archivist {
+  readonly reader: ArchiveReader;
+  readonly keys: ApprovedKeys;
+  readonly seals: Seals;
+  readonly #parts: ArchivistParts;
+  readonly #context: ArchiveContext;
+  readonly #archive: Archive;
+  readonly #committees = new Map<number, Committee>();
+  /** The names of the clients of undecided proposals, by id. */
+  readonly #clients = new BoundedMap<string, string>(MAX_MEMPOOL_PROPOSALS);
+  readonly #wake: Readonly<Record<'sync' | 'index' | 'look' | 'copy' | 'fetch' | 'seal', (delayMs?: number) => void>>;
+  /** The time of the newest executed commit. */
+  #nowMs = 0;
+  /** The last commit of the newest closed segment, until it is certified. */
+  #uncertified: number | undefined;
+  /** Rounds of each exchange in a row that have left work. */
+  #retries = { fetch: 0, seal: 0 };
+  #isStarted = false;
+
+  /** Opens the archive. Throws `STORE_FORMAT` and the codes of the disk. */
+  constructor(parts: ArchivistParts) {
+    const { kernels, clock, disk, channel, certificates, keepBodiesMs = Number.POSITIVE_INFINITY } = parts;
+    const { segmentCommits = ARCHIVE_SEGMENT_COMMITS } = parts;
+    this.#parts = parts;
+    const archive = new Archive({ ...parts, onDamage: () => this.#wakeAll() });
+    this.#archive = archive;
+    const sources = {
+      kernels,
+      committeeOf: (epoch: number) => this.#committeeOf(epoch),
+      bodiesUpToMs: () => this.#nowMs - keepBodiesMs,
+    };
+    this.reader = new ArchiveReader(archive, sources, () => certificates.newestIndex);
+    const jobs = new Jobs(clock, parts.onFailed);
+    const kept = new KeptCertificates(disk, segmentCommits);
+    this.#context = { ...parts, ...sources, archive, reader: this.reader, jobs, kept, segmentCommits };
+    this.keys = new ApprovedKeys(this.#context, parts.recordKeys);
+    this.seals = new Seals(this.#context, parts, () => this.#wakeAll());
+    const server = new ArchiveServer(this.#context, this.seals);
+    channel.offer(ARCHIVE_FEATURE, (peer, request) => jobs.track(() => server.answer(peer, request)));
+    channel.onAnnounced(() => this.#wakeAll());
+    this.#wake = this.#scheduleJobs();
+  }
+
+  /** Call it after recovery, and after a snapshot from peers was installed. The application must be in the state of this commit. */
+  reached(index: number): void {
+    const stored = this.#parts.store.commit(index);
+    if (stored !== undefined) this.#nowMs = decodeCommit(stored.commit).timestampMs;
+    this.#jumpTo(index);
+    this.#isStarted = true;
+    this.#wakeAll();
+    this.#wake.sync();
+  }
+
+  /** Call it when a commit was executed, also when it is executed again. */
+  executed(rows: DecidedRows): void {
+    const { commit, digest, decisions, votes } = rows;
+    const archive = this.#archive;
+    this.#nowMs = commit.timestampMs;
+    if (commit.index <= archive.lastCommit) return;
+    this.#jumpTo(commit.index - 1);
+    const isEnd = endsSegment(commit, this.#context.segmentCommits);
+    const clientOf = (i: number): string => (this.#clients.size === 0 ? '' : this.#takeClient(rows, i));
+    const runs = archive.indexes.ids.runs;
+    archive.append({ ...commit, digest }, votes.validators, isEnd, (writer) => {
+      writeRows(writer, archive.indexes, rows, clientOf);
+    });
+    if (isEnd) this.#uncertified = commit.index;
+    if (!this.#isStarted) return;
+    if (isEnd || decisions.length > 0) this.#wake.sync(SYNC_AFTER_MS);
+    if (runs !== archive.indexes.ids.runs) this.#wake.index();
+  }
+
+  /** Call it when a commit was certified. */
+  certified(index: number): void {
+    this.reader.notify();
+    if (!this.#isStarted) return;
+    this.#wake.look(LOOK_EVERY_MS);
+    if (this.#uncertified === undefined || index < this.#uncertified) return;
+    this.#uncertified = undefined;
+    this.#retries.seal = 0;
+    this.#wake.seal(FIRST_RETRY_MS);
+  }
+
+  /** Notes which client has handed in a proposal. Call it before the proposal is decided. The first name counts. */
+  noteClient(id: Uint8Array, name: string): void {
+    if (name !== '' && !this.#clients.has(digestKey(id))) this.#clients.set(digestKey(id), name);
+  }
+
+  /** The oldest commit that the block log must keep for the archive. */
+  get neededFrom(): number {
+    return (this.#archive.copying[0]?.first ?? Number.POSITIVE_INFINITY) - EARLIER_COMMITS;
+  }
+
+  /** The certificate and the decision leaves of a commit that the block log no longer has; undefined if no certificate is kept. */
+  kept(commit: number): { readonly certificate: Certificate; readonly leaves: Uint8Array[] } | undefined {
+    const certificate = this.#context.kept.of(commit);
+    if (certificate === undefined) return undefined;
+    const rows = rowsFrom(this.#archive, { commit, position: 0 }, commit);
+    return { certificate, leaves: Array.from(rows, ([, row]) => row.subarray(0, DECISION_LEAF_BYTES)) };
+  }
+
+  /** Resolves when all entries so far survive a crash. */
+  sync(): Promise<void> {
+    return this.#archive.sync();
+  }
+
+  /** Prepares the removal of the commits before `end`: keeps the certificates of those without a seal, and syncs. Rejects with `NODE_STOPPED`. */
+  release(end: number): Promise<void> {
+    const { archive, store, kept, jobs } = this.#context;
+    return jobs.track(async () => {
+      const range = { first: store.firstCommitIndex, last: end - 1 };
+      const isDone = (part: Part): boolean => part.isSealed || archive.catalog.damaged.has(part);
+      const held = [...archive.catalog.within(range).filter((part) => !isDone(part)), archive.openHead];
+      for (const head of held) {
+        const last = Math.min(range.last, head?.last ?? 0);
+        for (let commit = Math.max(range.first, head?.first ?? 1); ; await jobs.pause()) {
+          const first = nextDecided(archive, commit, last);
+          if (first === undefined) break;
+          const known = kept.of(first);
+          const certificate = known ?? this.#longCertificateOf(first);
+          if (certificate === undefined) commit = first + 1;
+          else commit = known === undefined ? kept.add(certificate) + 1 : first + known.commits.length;
+        }
+      }
+      await archive.sync();
+    });
+  }
+
+  /** Ends the work in the background, and writes everything to disk. */
+  async stop(): Promise<void> {
+    await this.#context.jobs.stop();
+    await this.#archive.close();
+  }
+
+  #scheduleJobs() {
+    const { jobs, archive } = this.#context;
+    const { store, keepDecisions, verify } = this.#parts;
+    const upkeep = new Upkeep(this.#context);
+    const onChanged = (): void => {
+      this.#wake.index();
+      this.#wake.seal();
+      this.#wake.sync(SYNC_AFTER_MS);
+      if (archive.copying.length > 0) this.#wake.copy();
+      this.reader.notify();
+    };
+    const peers = new ArchivePeers(this.#parts, jobs);
+    const exchange = new Exchange(this.#context, { peers, seals: this.seals, keys: this.keys, verify, onChanged });
+    const retried = (name: 'fetch' | 'seal') =>
+      jobs.scheduled(async () => {
+        if (!(await exchange[name]())) return Math.min(LAST_RETRY_MS, FIRST_RETRY_MS * 2 ** this.#retries[name]++);
+        this.#retries[name] = 0;
+        return undefined;
+      });
+    return {
+      fetch: retried('fetch'),
+      seal: retried('seal'),
+      sync: jobs.scheduled(async () => {
+        await archive.sync();
+        if (store.getMeta(HAS_ARCHIVE) === undefined) store.setMeta(HAS_ARCHIVE, Uint8Array.of(1));
+      }),
+      index: jobs.scheduled(async () => {
+        if (!(await upkeep.index())) return;
+        this.#wake.sync(SYNC_AFTER_MS);
+        this.reader.notify();
+      }),
+      look: jobs.scheduled(async () => {
+        await upkeep.deleteBodies();
+        while (keepDecisions !== 'all' && (await upkeep.deleteSegments(this.#nowMs - keepDecisions))) onChanged();
+        upkeep.checkSome(this.seals);
+      }),
+      copy: jobs.scheduled(() => copyFromLog(this.#context, onChanged)),
+    };
+  }
+
+  #wakeAll(): void {
+    if (!this.#isStarted) return;
+    this.#retries = { fetch: 0, seal: 0 };
+    for (const job of ['index', 'look', 'copy', 'fetch', 'seal'] as const) this.#wake[job]();
+  }
+
+  /** Continues after commit `index`, if the archive has not come so far by executing commits. */
+  #jumpTo(index: number): void {
+    const { store } = this.#parts;
+    const archive = this.#archive;
+    if (index <= archive.lastCommit) return;
+    const gap = archive.jumpTo(index);
+    this.keys.copyState();
+    if (store.getMeta(HAS_ARCHIVE) === undefined && !this.#isStarted) {
+      archive.skip({ first: gap.first, last: Math.min(index, store.firstCommitIndex - 1) });
+      archive.copyLater({ first: Math.max(gap.first, store.firstCommitIndex), last: index });
+    } else archive.lacksKeys ||= this.keys.hasForgotten;
+    this.#wakeAll();
+  }
+
+  /** A certificate of a stored commit that also proves many later ones. The nearest stored certificate may prove only a few. */
+  #longCertificateOf(index: number): Certificate | undefined {
+    const { store, certificates } = this.#parts;
+    const near = certificates.of(index);
+    const between = Math.floor(MAX_CERTIFICATE_COMMITS / 2);
+    const far = certificates.of(index + between);
+    const isSameEpoch = far !== undefined && far.commits[0]!.epoch === near?.commits[0]?.epoch;
+    if (!isSameEpoch || between + far.commits.length > MAX_CERTIFICATE_COMMITS) return near;
+    const commits = Array.from({ length: between }, (_, i) => decodeCommit(store.commit(index + i)!.commit));
+    return { commits: [...commits, ...far.commits], entries: far.entries };
+  }
+
+  #takeClient({ decisions }: DecidedRows, i: number): string {
+    const key = digestKey(decisions.leaves.subarray(decisions.idAt(i), decisions.idAt(i) + DIGEST_BYTES));
+    const name = this.#clients.get(key) ?? '';
+    this.#clients.delete(key);
+    return name;
+  }
+
+  #committeeOf(epoch: number): Committee | undefined {
+    const committee = this.#committees.get(epoch) ?? this.#parts.committeeOf(epoch);
+    if (committee !== undefined) this.#committees.set(epoch, committee);
+    return committee;
+  }
+}

@@ -1,0 +1,156 @@
+import { BoundedMap } from '../../bounded-map.ts';
+import { isPqError } from '../../errors.ts';
+import type { ArchiveDisk } from '../../store/archive-disk.ts';
+import { type Footer, fileOf, type Range, readFooter, Segment, type SegmentHead } from './segment.ts';
+
+const CLOSED_NAME = /^(\d{12,})-(\d+)-(\d+)-(\d+)\.(segment|copied)$/;
+const CACHED_FOOTERS = 128;
+
+/** A file with entries. It holds a whole segment, unless the node began to archive in the middle of one. */
+export interface Part extends SegmentHead {
+  /** The name of the file until it is whole and durable. */
+  temporary: string | undefined;
+  isSealed: boolean;
+  /** False once the file of its bodies is deleted. */
+  hasBodies: boolean;
+}
+
+/** The name of a closed file. It says all that a start must know, so a start opens no file of an old segment. */
+export function closedFileOf({ first, last, epoch, lastTimeMs, isTallied }: SegmentHead): string {
+  return fileOf(first, isTallied ? 'segment' : 'copied').replace('.', `-${last}-${epoch}-${lastTimeMs}.`);
+}
+
+/** The parts of `range` that lie outside the ranges of `others`, which must ascend. */
+export function without(range: Range, others: Iterable<Range>): Range[] {
+  const rest: Range[] = [];
+  let next = range.first;
+  for (const { first, last } of others) {
+    if (first > range.last) break;
+    if (first > next) rest.push({ first: next, last: first - 1 });
+    next = Math.max(next, last + 1);
+  }
+  return next <= range.last ? [...rest, { first: next, last: range.last }] : rest;
+}
+
+/** Ascending ranges that cover the same commits and do not touch each other. */
+export function joined(ranges: readonly Range[]): Range[] {
+  const all: Range[] = [];
+  for (const range of ranges.toSorted((a, b) => a.first - b.first)) {
+    const before = all.at(-1);
+    if (before === undefined || range.first > before.last + 1) all.push({ first: range.first, last: range.last });
+    else all[all.length - 1] = { first: before.first, last: Math.max(before.last, range.last) };
+  }
+  return all;
+}
+
+/** The closed files of the archive, in the order of their commits. */
+export class Catalog {
+  /** Parts with a damaged file. Their other rows can still be read. */
+  readonly damaged = new Set<Part>();
+  readonly #disk: ArchiveDisk;
+  readonly #onDamage: (file: string) => void;
+  readonly #parts: Part[] = [];
+  readonly #footers = new BoundedMap<Part, Footer>(CACHED_FOOTERS);
+
+  /** `names`: the files on the disk. `onDamage`: called once for each damaged file. */
+  constructor(disk: ArchiveDisk, names: ReadonlySet<string>, onDamage: (file: string) => void) {
+    this.#disk = disk;
+    this.#onDamage = onDamage;
+    const found: Part[] = [];
+    for (const name of names) {
+      const match = CLOSED_NAME.exec(name);
+      if (match === null) continue;
+      found.push({
+        first: Number(match[1]),
+        last: Number(match[2]),
+        epoch: Number(match[3]),
+        lastTimeMs: Number(match[4]),
+        isTallied: match[5] === 'segment',
+        temporary: undefined,
+        isSealed: names.has(`${match[1]}.seal`),
+        hasBodies: names.has(`${match[1]}.bodies`),
+      });
+    }
+    // A crash may have left the parts that a wider file has replaced.
+    for (const part of found.sort((a, b) => a.first - b.first || b.last - a.last)) {
+      if (part.first > (this.#parts.at(-1)?.last ?? 0)) this.#parts.push(part);
+      else this.#delete(part, part.first !== this.#parts.at(-1)!.first);
+    }
+  }
+
+  get parts(): readonly Part[] {
+    return this.#parts;
+  }
+
+  /** The number of parts that pass the test. They must all come before those that fail it. */
+  countWhile(test: (part: Part) => boolean): number {
+    let [low, high] = [0, this.#parts.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (test(this.#parts[middle]!)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** The parts that have commits of a range. */
+  within({ first, last }: Range): Part[] {
+    const from = this.countWhile((part) => part.last < first);
+    return this.#parts.slice(
+      from,
+      this.countWhile((part) => part.first <= last),
+    );
+  }
+
+  partAt(commit: number): Part | undefined {
+    const part = this.#parts[this.countWhile(({ last }) => last < commit)];
+    return part !== undefined && part.first <= commit ? part : undefined;
+  }
+
+  /** Throws `ARCHIVE_DAMAGED`. */
+  open(part: Part): Segment {
+    const file = part.temporary ?? closedFileOf(part);
+    let footer = this.#footers.get(part);
+    if (footer === undefined) {
+      try {
+        footer = readFooter(this.#disk, file);
+      } catch (error) {
+        if (isPqError(error, 'ARCHIVE_DAMAGED')) this.markDamaged(part);
+        throw error;
+      }
+      this.#footers.set(part, footer);
+    }
+    return new Segment(this.#disk, file, part, footer, () => this.markDamaged(part));
+  }
+
+  markDamaged(part: Part): void {
+    if (this.damaged.has(part)) return;
+    this.damaged.add(part);
+    this.#onDamage(closedFileOf(part));
+  }
+
+  /** Adds a part in place of those within its range, and returns these. Their files stay until {@link deleteReplaced}. */
+  put(part: Part): Part[] {
+    const at = this.countWhile(({ last }) => last < part.first);
+    const replaced = this.#parts.splice(at, this.within(part).length, part);
+    for (const each of replaced) this.damaged.delete(each);
+    return replaced;
+  }
+
+  /** Deletes the files of a part that `by` has replaced, except those that `by` has taken over. */
+  deleteReplaced(part: Part, by: Part): void {
+    if (closedFileOf(part) !== closedFileOf(by)) this.#delete(part, part.first !== by.first);
+  }
+
+  /** Deletes a part with its files. */
+  delete(part: Part): void {
+    this.#parts.splice(this.#parts.indexOf(part), 1);
+    this.damaged.delete(part);
+    this.#delete(part, true);
+  }
+
+  #delete(part: Part, withOthers: boolean): void {
+    if (withOthers) for (const ending of ['bodies', 'seal']) this.#disk.remove(fileOf(part.first, ending));
+    this.#disk.remove(closedFileOf(part));
+  }
+}

@@ -1,0 +1,173 @@
+/**
+ * Copies decisions from the block log into the archive. This is for commits that cannot be executed again, such as those in the home of an
+ * older release. The votes are searched in the blocks, so those from before the oldest block are missing.
+ */
+import { modelNameOf } from '../../consensus/focus/vote-notes.ts';
+import { fits } from '../../consensus/focus/votes.ts';
+import { BALLOT_CONFIDENCE_BITS, type Kernels, OPINION } from '../../kernels/kernels.ts';
+import { bitAt, decodeOldBlock, digestKey } from '../../protocol/blocks/block.ts';
+import { commitDigest, decodeCommit } from '../../protocol/blocks/commit.ts';
+import { DecisionList } from '../../protocol/blocks/decisions.ts';
+import { POOLED_RECORD_KIND } from '../../protocol/constants.ts';
+import type { Block, IdentifiedProposal, Vote } from '../../protocol/types.ts';
+import type { CommitEntry, Store } from '../../store/store.ts';
+import { refsOf } from '../history/history-server.ts';
+import { UNKNOWN_PROPOSER } from './archived-decision.ts';
+import { type DecidedRows, writeRows } from './commit-rows.ts';
+import { type ArchiveContext, segmentOf } from './context.ts';
+import type { Range } from './segment.ts';
+
+/** A proposal is forgotten after so many commits without a decision. It was never opened then, or was decided before. */
+const MAX_OPEN_COMMITS = 8000;
+/** Commits before the first copied one whose blocks are read. Twice as many as usually pass while a proposal is open. */
+export const EARLIER_COMMITS = 400;
+/** Bytes of blocks that are read between two pauses. */
+const STEP_BYTES = 256 * 1024;
+const NOTHING = new Uint8Array(0);
+
+interface Seen {
+  readonly proposal: Pick<IdentifiedProposal, 'proposal'>;
+  readonly author: number;
+  readonly round: number;
+  readonly votes: Map<number, { readonly ballot: number; readonly model: string; readonly logit: number }>;
+}
+
+const UNSEEN: Seen = {
+  proposal: { proposal: { version: 0, kind: 0, expiryMs: 0, sender: NOTHING, body: NOTHING, signature: NOTHING } },
+  author: UNKNOWN_PROPOSER,
+  round: 0,
+  votes: new Map(),
+};
+
+/** Copies all commits that wait for it, a segment at a time. Calls `onChanged` after each. */
+export async function copyFromLog(context: ArchiveContext, onChanged: () => void): Promise<void> {
+  const { archive, log } = context;
+  for (let range = archive.copying[0]; range !== undefined; range = archive.copying[0]) {
+    const message = `The decisions of commits ${range.first} to ${range.last} are being copied from the block log into the archive.`;
+    log({ level: 'info', code: 'ARCHIVE_COPYING', message, data: { ...range } });
+    await copyRange(context, range, onChanged);
+    archive.stopCopying(range);
+  }
+}
+
+/** Ends early if the block log loses the commits meanwhile. */
+async function copyRange(context: ArchiveContext, range: Range, onChanged: () => void): Promise<void> {
+  const { kernels, store, archive, jobs, committeeOf } = context;
+  const copy = new LogCopy(kernels, store);
+  const read = async (index: number): Promise<DecidedRows | undefined> => {
+    if (copy.readBytes >= STEP_BYTES) {
+      copy.readBytes = 0;
+      await jobs.pause();
+    }
+    const stored = store.commit(index);
+    return stored && copy.read(stored, (epoch) => committeeOf(epoch)!.size);
+  };
+  for (let index = Math.max(1, range.first - EARLIER_COMMITS); index < range.first; index++) await read(index);
+  for (let first = range.first; first <= range.last; ) {
+    const { committee, last: end } = segmentOf(context, first);
+    const last = Math.min(range.last, end);
+    const writer = archive.newFile(first, committee.size);
+    try {
+      let rows: DecidedRows | undefined;
+      for (let index = first; index <= last; index++) {
+        rows = await read(index);
+        if (rows === undefined) return;
+        writeRows(writer, archive.indexes, rows, () => '');
+        archive.flushFullIndexes();
+      }
+      writer.finish(rows!.digest);
+      const lastTimeMs = rows!.commit.timestampMs;
+      await archive.publish(writer, { first, last, epoch: committee.epoch, lastTimeMs, isTallied: false });
+    } finally {
+      archive.discard(writer);
+    }
+    onChanged();
+    first = last + 1;
+  }
+}
+
+/** Reads stored commits in order, and finds the proposals and votes of their decisions. */
+class LogCopy {
+  /** Bytes of blocks that were read since the caller set it to 0. */
+  readBytes = 0;
+  readonly #kernels: Kernels;
+  readonly #store: Pick<Store, 'block'>;
+  /** Proposals without a decision, by id. */
+  readonly #open = new Map<string, Seen>();
+  /** The ids in the blocks that have such proposals, by digest, oldest first. */
+  readonly #blocks = new Map<string, { readonly index: number; readonly ids: readonly string[] }>();
+  #epoch = 0;
+
+  constructor(kernels: Kernels, store: Pick<Store, 'block'>) {
+    this.#kernels = kernels;
+    this.#store = store;
+  }
+
+  /** Reads the next commit. `validatorsOf` gives the size of an epoch's committee. */
+  read(stored: CommitEntry, validatorsOf: (epoch: number) => number): DecidedRows {
+    const commit = decodeCommit(stored.commit);
+    if (commit.epoch !== this.#epoch) this.#forgetUpTo(commit.index);
+    this.#epoch = commit.epoch;
+    for (const { digest } of refsOf(stored)) {
+      const bytes = this.#store.block(digest);
+      this.readBytes += bytes?.length ?? 0;
+      if (bytes !== undefined) this.#take(decodeOldBlock(this.#kernels, bytes), commit.index);
+    }
+    const decisions = new DecisionList(stored.leaves);
+    const seen = Array.from(decisions, ({ id }) => {
+      const found = this.#open.get(digestKey(id)) ?? UNSEEN;
+      this.#open.delete(digestKey(id));
+      return found;
+    });
+    this.#forgetUpTo(commit.index - MAX_OPEN_COMMITS);
+    const validators = validatorsOf(commit.epoch);
+    const cast = seen.flatMap(({ votes }) => Array.from({ length: validators }, (_, author) => votes.get(author)));
+    const votes = {
+      validators,
+      proposers: seen.map(({ author }) => author),
+      rounds: seen.map(({ round }) => round),
+      ballots: cast.map((vote) => vote?.ballot ?? 0),
+      models: cast.map((vote) => vote?.model ?? ''),
+      logits: cast.map((vote) => vote?.logit ?? 0),
+    };
+    const proposals = seen.map(({ proposal }) => proposal);
+    return { commit, digest: commitDigest(this.#kernels, commit), decisions, proposals, votes };
+  }
+
+  #take({ ref, header, payload }: Block, index: number): void {
+    for (const vote of header.votes) {
+      const ids = this.#blocks.get(digestKey(vote.target.digest))?.ids ?? [];
+      if (!fits(vote, ids.length)) continue;
+      const model = modelNameOf(header.modelId);
+      for (const [i, id] of ids.entries()) {
+        const seen = this.#open.get(id);
+        const ballot = seen && ballotOf(vote, i, seen.proposal.proposal.kind === POOLED_RECORD_KIND);
+        if (!ballot || seen.votes.has(ref.author)) continue;
+        seen.votes.set(ref.author, { ballot, model, logit: (vote.logits[i] ?? -1) + 1 });
+      }
+    }
+    if (payload.count === 0) return;
+    const ids = payload.all().map((proposal) => {
+      const id = digestKey(proposal.id);
+      if (!this.#open.has(id)) this.#open.set(id, { proposal, author: ref.author, round: ref.round, votes: new Map() });
+      return id;
+    });
+    this.#blocks.set(digestKey(ref.digest), { index, ids });
+  }
+
+  /** Forgets the blocks up to a commit, and the oldest blocks whose proposals are all decided. */
+  #forgetUpTo(last: number): void {
+    for (const [digest, { index, ids }] of this.#blocks) {
+      if (index > last && ids.some((id) => this.#open.has(id))) return;
+      for (const id of ids) this.#open.delete(id);
+      this.#blocks.delete(digest);
+    }
+  }
+}
+
+/** The ballot that the tally makes of a vote on the proposal at position `i`; 0 if it does not count the vote. */
+function ballotOf({ rejects, abstains, logits, confidence }: Vote, i: number, isPooled: boolean): number {
+  if (isPooled && logits.length === 0) return 0;
+  const opinion = bitAt(rejects, i) ? OPINION.REJECT : bitAt(abstains, i) ? OPINION.ABSTAIN : OPINION.APPROVE;
+  return opinion * 2 ** BALLOT_CONFIDENCE_BITS + (isPooled ? logits[i]! : confidence);
+}

@@ -1,0 +1,130 @@
+/** The requests and answers with which validators exchange their archives. docs/protocol.md describes them. */
+import { concatBytes, utf8 } from '../../bytes.ts';
+import { PqError } from '../../errors.ts';
+import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
+import { MAX_BODY_BYTES, RECORD_KIND_NAME } from '../../protocol/constants.ts';
+import { entryBytes } from '../../protocol/proofs/archive-entry.ts';
+import { decodeSeal, encodeSeal, type Seal } from '../../protocol/proofs/seal.ts';
+import { SszReader, SszWriter } from '../../protocol/ssz.ts';
+import type { Note } from './segment.ts';
+
+export const ARCHIVE_FEATURE = 'archive/1';
+/** An answer has at least so many rows, unless the range ends before. A peer that sends fewer is stalling. */
+export const MIN_ANSWER_ROWS = 64;
+
+const REQUEST_TYPES = ['seal', 'offer', 'rows', 'certificate', 'keys'] as const;
+const REQUEST_BYTES = 1 + 3 * 8;
+const OFFER_BYTES = 1 + 8 + 8 + 2 * DIGEST_BYTES;
+const MODEL_NAME = /^([0-9a-f]{16})?$/;
+
+/** The first byte of an offer and of a list of keys. */
+export const HOLDING = {
+  /** The peer has what was asked for. */
+  HELD: 0,
+  /** An offer: the peer will never have the first commit. A list of keys: the range has too many. */
+  REFUSED: 1,
+  /** The peer is looking for it too. */
+  LACKING: 2,
+} as const;
+
+/**
+ * `seal`, `offer`, `rows`: commits `first` … `last`; for rows, `extra` is the position in the first commit. `certificate`: of commit `first`.
+ * `keys`: those whose hashes begin with `first` … `last`, approved up to commit `extra`.
+ */
+export interface Request {
+  readonly type: (typeof REQUEST_TYPES)[number];
+  readonly first: number;
+  readonly last: number;
+  readonly extra?: number;
+}
+
+/** The entries of a range of commits. Time and digest are zero unless the range ends a segment. */
+export interface Summary {
+  readonly entries: number;
+  readonly lastTimeMs: number;
+  readonly lastDigest: Uint8Array;
+  readonly root: Uint8Array;
+}
+
+export type Offer =
+  | { readonly holding: typeof HOLDING.HELD; readonly summary: Summary; readonly seal: Seal | undefined }
+  /** `next`: the first later commit that the peer may have. */
+  | { readonly holding: typeof HOLDING.REFUSED; readonly next: number }
+  | { readonly holding: typeof HOLDING.LACKING };
+
+export interface Row {
+  readonly entry: Uint8Array;
+  /** The name of the client does not leave its node. */
+  readonly note: Note;
+  readonly body: Uint8Array | undefined;
+}
+
+export function encodeRequest({ type, first, last, extra = 0 }: Request): Uint8Array {
+  return new SszWriter(REQUEST_BYTES).u8(REQUEST_TYPES.indexOf(type)).u64(first).u64(last).u64(extra).finish();
+}
+
+/** Throws `SSZ_…` and `ARCHIVE_MESSAGE`, as all decoders here do. */
+export function decodeRequest(bytes: Uint8Array): Required<Request> {
+  const reader = new SszReader(bytes);
+  reader.enterFixed(0, bytes.length, REQUEST_BYTES);
+  const [type, first, last, extra] = [REQUEST_TYPES[reader.u8()], reader.u64(), reader.u64(), reader.u64()];
+  return type === undefined || first > last ? refuse() : { type, first, last, extra };
+}
+
+export function encodeOffer(offer: Offer): Uint8Array {
+  if (offer.holding === HOLDING.LACKING) return Uint8Array.of(offer.holding);
+  if (offer.holding === HOLDING.REFUSED) return new SszWriter(9).u8(offer.holding).u64(offer.next).finish();
+  const head = encodeSummary(offer.summary);
+  return offer.seal === undefined ? head : concatBytes(head, encodeSeal(offer.seal));
+}
+
+export function encodeSummary({ entries, lastTimeMs, lastDigest, root }: Summary): Uint8Array {
+  const writer = new SszWriter(OFFER_BYTES).u8(HOLDING.HELD).u64(entries).u64(lastTimeMs);
+  return writer.vector(lastDigest, DIGEST_BYTES).vector(root, DIGEST_BYTES).finish();
+}
+
+export function decodeOffer(bytes: Uint8Array): Offer {
+  const holding = bytes[0];
+  if (holding === HOLDING.LACKING) return { holding };
+  const reader = new SszReader(bytes);
+  reader.enter(0, bytes.length, holding === HOLDING.REFUSED ? 9 : OFFER_BYTES);
+  reader.u8();
+  if (holding === HOLDING.REFUSED) return { holding, next: reader.u64() };
+  if (holding !== HOLDING.HELD) refuse();
+  const [entries, lastTimeMs] = [reader.u64(), reader.u64()];
+  const summary = { entries, lastTimeMs, lastDigest: reader.vector(DIGEST_BYTES), root: reader.vector(DIGEST_BYTES) };
+  return { holding, summary, seal: bytes.length > OFFER_BYTES ? decodeSeal(bytes.subarray(OFFER_BYTES)) : undefined };
+}
+
+/** entry ‖ round u32 ‖ a logit u16 for each validator ‖ length of the names u16 ‖ length of the body u16 ‖ names ‖ body */
+export function encodeRow({ entry, note, body = new Uint8Array(0) }: Row): Uint8Array {
+  const names = utf8([note.kind, ...note.models].join(' '));
+  const writer = new SszWriter(8 + 2 * note.models.length).u32(note.round);
+  for (const i of note.models.keys()) writer.u16(note.logits[i]!);
+  return concatBytes(entry, writer.u16(names.length).u16(body.length).finish(), names, body);
+}
+
+/** Reads rows that follow each other without gaps. */
+export function decodeRows(bytes: Uint8Array, validators: number): Row[] {
+  const rows: Row[] = [];
+  const reader = new SszReader(bytes);
+  const fixedBytes = entryBytes(validators) + 8 + 2 * validators;
+  for (let at = 0; at < bytes.length; ) {
+    reader.enter(at, bytes.length, fixedBytes);
+    const [entry, round] = [reader.vector(entryBytes(validators)), reader.u32()];
+    const logits = Array.from({ length: validators }, () => reader.u16());
+    const [nameBytes, bodyBytes] = [reader.u16(), reader.u16()];
+    at += fixedBytes + nameBytes + bodyBytes;
+    if (at > bytes.length || bodyBytes > MAX_BODY_BYTES) refuse();
+    const [kind = '', ...models] = new TextDecoder().decode(reader.vector(nameBytes)).split(' ');
+    const isKind = kind === '' || RECORD_KIND_NAME.test(kind);
+    if (!isKind || models.length !== validators || !models.every((model) => MODEL_NAME.test(model))) refuse();
+    const body = bodyBytes === 0 ? undefined : reader.vector(bodyBytes);
+    rows.push({ entry, note: { round, kind, client: '', models, logits }, body });
+  }
+  return rows;
+}
+
+function refuse(): never {
+  throw new PqError('ARCHIVE_MESSAGE', 'A peer sent a message about the archive that cannot be read.');
+}

@@ -1,0 +1,52 @@
+import type { Kernels } from '../../kernels/kernels.ts';
+import { decodeOldBlock, peekBlock } from '../../protocol/blocks/block.ts';
+import { isRecordKind } from '../../protocol/constants.ts';
+import type { IdentifiedProposal } from '../../protocol/types.ts';
+import { TokenBucket } from '../../qzmq/token-bucket.ts';
+import type { Store } from '../../store/store.ts';
+import type { Clock } from '../clock.ts';
+import type { ArchivedDecision } from './archived-decision.ts';
+
+/** Bytes of blocks that are read in a second for one member's labels, or for all clients. They take about a thirtieth of the node's time. */
+const BYTES_PER_SECOND = 4 * 1024 * 1024;
+
+/** Stands for the clients of this node. */
+export const CLIENTS = -1;
+
+export interface ProposalSources {
+  readonly kernels: Kernels;
+  readonly store: Pick<Store, 'blocksFrom'>;
+  readonly clock: Clock;
+}
+
+/** Finds the proposals of archived decisions. The archive has those of records. Others, such as payments, are only in their blocks. */
+export class ArchivedProposals {
+  readonly #sources: ProposalSources;
+  readonly #budgets = new Map<number, TokenBucket>();
+
+  constructor(sources: ProposalSources) {
+    this.#sources = sources;
+  }
+
+  /**
+   * The whole proposal. Undefined if its body or its block is deleted, and `busy` if too many blocks were read for `asker`, which is a
+   * member's place in the committee or {@link CLIENTS}.
+   */
+  of(decision: ArchivedDecision, asker: number): IdentifiedProposal | undefined | 'busy' {
+    if (isRecordKind(decision.entry.proposalKind)) return decision.proposal();
+    const { kernels, store, clock } = this.#sources;
+    const budget = this.#budgets.get(asker) ?? new TokenBucket(BYTES_PER_SECOND);
+    this.#budgets.set(asker, budget);
+    if (!budget.hasToken(clock.now())) return 'busy';
+    for (const bytes of store.blocksFrom(decision.note.round, decision.epoch)) {
+      const { round, author } = peekBlock(kernels, bytes).ref;
+      if (round !== decision.note.round || author > decision.entry.proposer) break;
+      if (author < decision.entry.proposer) continue;
+      budget.take(bytes.length);
+      const { payload } = decodeOldBlock(kernels, bytes);
+      const position = payload.positionOf(decision.decided.id);
+      if (position >= 0) return payload.at(position);
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,183 @@
+import { equalBytes } from '../../bytes.ts';
+import { PqError } from '../../errors.ts';
+import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
+import type { HashIndex } from '../../store/hash-index.ts';
+import type { Archive } from './archive.ts';
+import { ArchivedDecision, type DecisionSources } from './archived-decision.ts';
+import { type Place, placesOf } from './indexes.ts';
+import { type Cursor, compareCursors, cursorIn, type Segment } from './segment.ts';
+
+/** A position behind all decisions of a commit. */
+const LAST_POSITION = 2 ** 24 - 1;
+
+/** The cursor between a commit and the next one. */
+export function cursorBehind(commit: number): Cursor {
+  return { commit, position: LAST_POSITION };
+}
+
+/**
+ * Finds decisions in the archive. Use each generator within one turn of the event loop, and continue later from a cursor. Every search may
+ * throw `ARCHIVE_DAMAGED`.
+ */
+export class ArchiveReader {
+  readonly #archive: Archive;
+  readonly #sources: DecisionSources;
+  readonly #certifiedIndex: () => number;
+  readonly #listeners = new Set<() => void>();
+
+  constructor(archive: Archive, sources: DecisionSources, certifiedIndex: () => number) {
+    this.#archive = archive;
+    this.#sources = sources;
+    this.#certifiedIndex = certifiedIndex;
+  }
+
+  /** False while entries are fetched, copied or indexed. A search without a result proves nothing then. */
+  get isComplete(): boolean {
+    return this.#archive.gaps.length === 0 && this.#archive.isIndexed;
+  }
+
+  /** The decisions up to this commit are final and in the archive. */
+  get finalCommit(): number {
+    return Math.min(this.#archive.lastCommit, this.#certifiedIndex());
+  }
+
+  /** The cursor before the oldest decision that this node keeps. */
+  get oldest(): Cursor {
+    return cursorBehind(this.#archive.oldestCommit - 1);
+  }
+
+  /** Throws `NODE_STARTING` unless the archive {@link isComplete}. */
+  requireComplete(): void {
+    if (!this.isComplete) throw incomplete();
+  }
+
+  /** True unless decisions since this commit time may have been deleted or skipped. Throws as {@link cursorAt}. */
+  keepsAllSince(timeMs: number): boolean {
+    const last = this.#archive.skipped.at(-1)?.last;
+    return last === undefined || this.cursorAt(timeMs).commit > last;
+  }
+
+  /** The newest decision on a proposal. It is final if its commit is at most {@link finalCommit}. */
+  byId(id: Uint8Array): ArchivedDecision | undefined {
+    for (const place of this.#places(this.#archive.indexes.ids, id)) {
+      const found = this.at(place);
+      if (found !== undefined && equalBytes(found.decided.id, id)) return found;
+    }
+    return undefined;
+  }
+
+  /** The decisions on the records with a key, final or not, the newest first. `keyHash`: see `recordKey`. */
+  byKey(keyHash: Uint8Array): Generator<ArchivedDecision> {
+    return this.#withKey(this.#places(this.#archive.indexes.keys, keyHash), keyHash);
+  }
+
+  /** The id of the first record that was approved and carried out under a key. It is known even if its entry is deleted. */
+  approvedUnder(keyHash: Uint8Array): Uint8Array | undefined {
+    const { indexes } = this.#archive;
+    const old = this.#archive.using(indexes.approved, () => indexes.approvedUnder(keyHash));
+    if (old !== undefined) return old;
+    const places = this.#places(indexes.keys, keyHash).filter(({ tookKey }) => tookKey);
+    return this.#withKey(places.reverse(), keyHash).next().value?.decided.id;
+  }
+
+  /** The decision at a cursor; undefined if this node has none there. */
+  at(cursor: Cursor): ArchivedDecision | undefined {
+    const segment = this.#archive.segmentAt(cursor.commit);
+    if (segment === undefined) return undefined;
+    const number = segment.countBefore(cursor);
+    const [row] = segment.rows(number, Math.min(number + 1, segment.footer.rows));
+    if (row === undefined || compareCursors(cursorIn(row), cursor) !== 0) return undefined;
+    return new ArchivedDecision(this.#sources, segment, row);
+  }
+
+  /**
+   * The final decisions after a cursor, in order. Commit 0 stands for the oldest that this node keeps. Throws `CURSOR_PRUNED` when it
+   * reaches deleted commits, and `NODE_STARTING` when it reaches commits that are still being fetched.
+   */
+  *after(cursor: Cursor): Generator<ArchivedDecision> {
+    const { commit, position } = cursor.commit === 0 ? this.oldest : cursor;
+    let next = position >= LAST_POSITION ? { commit: commit + 1, position: 0 } : { commit, position: position + 1 };
+    for (const last = this.finalCommit; next.commit <= last; ) {
+      const segment = this.#segmentAt(next.commit);
+      if (segment === undefined) throw this.#pruned(next.commit);
+      for (const row of segment.walk(segment.countBefore(next))) {
+        if (cursorIn(row).commit > last) return;
+        yield new ArchivedDecision(this.#sources, segment, row);
+      }
+      next = { commit: segment.head.last + 1, position: 0 };
+    }
+  }
+
+  /** The final decisions before a cursor (default: all), the newest first. Leaves out deleted commits. Throws `NODE_STARTING`. */
+  *before(cursor?: Cursor): Generator<ArchivedDecision> {
+    let end = cursor !== undefined && cursor.commit <= this.finalCommit ? cursor : cursorBehind(this.finalCommit);
+    while (end.commit > 0) {
+      const segment = this.#segmentAt(end.commit);
+      for (const row of segment?.walk(segment.countBefore(end), true) ?? []) {
+        yield new ArchivedDecision(this.#sources, segment!, row);
+      }
+      end = cursorBehind((segment?.head ?? this.#skippedAt(end.commit)!).first - 1);
+    }
+  }
+
+  /** A cursor between two commits. The decisions after it have a commit time of at least `timeMs`, and those before it an earlier one. */
+  cursorAt(timeMs: number): Cursor {
+    const { catalog, openHead, lastCommit, gaps } = this.#archive;
+    const head = catalog.parts[catalog.countWhile(({ lastTimeMs }) => lastTimeMs < timeMs)] ?? openHead;
+    let commit = lastCommit;
+    if (head !== undefined) {
+      const segment = this.#archive.segmentAt(head.first)!;
+      const earlier = segment.countWhile((row) => row.readUIntLE(ENTRY_AT.timeMs, 6) < timeMs);
+      if (earlier > 0) return cursorBehind(cursorIn(segment.rows(earlier - 1, earlier)[0]!).commit);
+      commit = head.first - 1;
+    }
+    // The time may lie within the missing commits.
+    if (gaps.some(({ last }) => last === commit)) throw incomplete();
+    return cursorBehind(commit);
+  }
+
+  /** Calls `listener` whenever {@link finalCommit} may have risen or a gap was filled, until the returned function is called. */
+  onFinal(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** Calls the listeners of {@link onFinal}. */
+  notify(): void {
+    for (const listener of this.#listeners) listener();
+  }
+
+  #places(index: HashIndex, hash: Uint8Array): Place[] {
+    return this.#archive.using(index, () => placesOf(index, hash));
+  }
+
+  *#withKey(places: readonly Place[], keyHash: Uint8Array): Generator<ArchivedDecision, undefined> {
+    for (const place of places) {
+      const found = this.at(place);
+      if (found?.entry.keyHash !== undefined && equalBytes(found.entry.keyHash, keyHash)) yield found;
+    }
+  }
+
+  /** Undefined for a skipped commit. Throws `NODE_STARTING` for a commit in a gap. */
+  #segmentAt(commit: number): Segment | undefined {
+    if (this.#skippedAt(commit) !== undefined) return undefined;
+    const segment = this.#archive.segmentAt(commit);
+    if (segment === undefined) throw incomplete();
+    return segment;
+  }
+
+  #skippedAt(commit: number) {
+    return this.#archive.skipped.find(({ first, last }) => first <= commit && commit <= last);
+  }
+
+  #pruned(commit: number): PqError {
+    const { last } = this.#skippedAt(commit)!;
+    const message = `This node does not keep the decisions of commits ${commit} to ${last}: ask another node, or continue after them.`;
+    return new PqError('CURSOR_PRUNED', message, { oldest: cursorBehind(last) });
+  }
+}
+
+function incomplete(): PqError {
+  const message = 'This node is still filling its decision archive, so it cannot say: ask another node, or try later.';
+  return new PqError('NODE_STARTING', message);
+}

@@ -1,0 +1,179 @@
+import { crc32 } from 'node:zlib';
+import { BoundedMap } from '../../bounded-map.ts';
+import { equalBytes, fromHex, toHex } from '../../bytes.ts';
+import type { Signer } from '../../crypto/identity.ts';
+import { isPqError } from '../../errors.ts';
+import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
+import type { Committee } from '../../protocol/committee/committee.ts';
+import { ARCHIVE_PAGE_ENTRIES } from '../../protocol/constants.ts';
+import type { VerifySignature } from '../../protocol/proofs/certificate.ts';
+import { merklePath } from '../../protocol/proofs/merkle-path.ts';
+import {
+  type ArchiveProof,
+  decodeSeal,
+  encodeSeal,
+  SEAL_CONTEXT,
+  type Seal,
+  type SealHead,
+  sealDigest,
+  signedStake,
+  verifySeal,
+} from '../../protocol/proofs/seal.ts';
+import { type Part, without } from './catalog.ts';
+import { type ArchiveContext, segmentOf } from './context.ts';
+import { type Cursor, fileOf } from './segment.ts';
+
+/** This node's signatures that are kept, so that it need not sign again for each peer. */
+const CACHED_SIGNATURES = 256;
+
+export interface SealsParts {
+  /** The committee of the present epoch. */
+  readonly committee: () => Committee;
+  /** This node's place in that committee; null while it must not sign. */
+  readonly author: () => number | null;
+  readonly sign: Signer['sign'];
+  readonly verify: VerifySignature;
+}
+
+/** The seals of the archive's segments. Each is in a file of its own: crc32 u32 ‖ seal. */
+export class Seals {
+  readonly #context: ArchiveContext;
+  readonly #parts: SealsParts;
+  readonly #onLost: () => void;
+  readonly #signed = new BoundedMap<string, Promise<Uint8Array | undefined>>(CACHED_SIGNATURES);
+
+  /** `onLost`: called when the file of a seal turns out to be damaged. */
+  constructor(context: ArchiveContext, parts: SealsParts, onLost: () => void) {
+    this.#onLost = onLost;
+    this.#context = context;
+    this.#parts = parts;
+  }
+
+  /** The seal of a part. If its file is damaged, the part has none until the peers are asked again. */
+  of(part: Part): Seal | undefined {
+    if (!part.isSealed) return undefined;
+    const { disk } = this.#context;
+    const file = fileOf(part.first, 'seal');
+    const bytes = Buffer.alloc(disk.size(file));
+    part.isSealed = bytes.length > 4 && disk.read(file, 0, bytes) && bytes.readUInt32LE(0) === crc32(bytes.subarray(4));
+    if (part.isSealed) return decodeSeal(bytes.subarray(4));
+    this.#onLost();
+    return undefined;
+  }
+
+  /** True if a part is a whole certified segment that waits for its seal. */
+  isDue(part: Part): boolean {
+    const { archive, certificates } = this.#context;
+    if (part.isSealed || !part.isTallied || part.last > certificates.newestIndex) return false;
+    const { first, last } = segmentOf(this.#context, part.first);
+    return part.first === first && part.last === last && !archive.catalog.damaged.has(part);
+  }
+
+  /** A seal of the present epoch with this node's signature alone; undefined if it cannot sign. The part must be {@link isDue}. */
+  async signed(part: Part): Promise<Seal | undefined> {
+    const { kernels, jobs } = this.#context;
+    const author = this.#parts.author();
+    if (author === null) return undefined;
+    const head = this.#headOf(part, this.#parts.committee().epoch);
+    const digest = sealDigest(kernels, head);
+    const name = toHex(digest);
+    // A signer that is not reachable reports this itself.
+    const signing = this.#signed.get(name) ?? this.#parts.sign(digest, SEAL_CONTEXT).catch(() => undefined);
+    this.#signed.set(name, signing);
+    const signature = await jobs.until(signing);
+    if (signature === undefined) this.#signed.delete(name);
+    return signature && { head, signatures: [{ author, signature }] };
+  }
+
+  /** True if a seal has the valid signatures of a quorum. */
+  async isValid(seal: Seal): Promise<boolean> {
+    const { kernels, committeeOf, jobs } = this.#context;
+    const committee = committeeOf(seal.head.signingEpoch);
+    if (committee === undefined) return false;
+    return jobs.until(orFalse(verifySeal(kernels, committee, seal, this.#parts.verify)));
+  }
+
+  /** Adds the signatures of several members into one seal of this part, and stores it if they are a quorum. Returns true then. */
+  async collect(part: Part, offered: readonly Seal[]): Promise<boolean> {
+    const { kernels, jobs } = this.#context;
+    const committee = this.#parts.committee();
+    const head = this.#headOf(part, committee.epoch);
+    const signatures = new Map<number, Uint8Array>();
+    let stake = 0;
+    for (const {
+      signatures: [signed],
+    } of offered) {
+      if (stake >= committee.quorum || signed === undefined || signatures.has(signed.author)) continue;
+      const checked = signedStake(kernels, committee, { head, signatures: [signed] }, this.#parts.verify);
+      if (!(await jobs.until(orFalse(checked)))) continue;
+      signatures.set(signed.author, signed.signature);
+      stake += committee.stakes[signed.author]!;
+    }
+    if (stake < committee.quorum) return false;
+    const sorted = Array.from(signatures, ([author, signature]) => ({ author, signature }));
+    return this.store(part, { head, signatures: sorted.sort((a, b) => a.author - b.author) });
+  }
+
+  /** Stores a valid seal of a part's commits. If it is about other entries, marks the part as damaged and returns false. */
+  async store(part: Part, seal: Seal): Promise<boolean> {
+    const { kernels, archive, disk, kept } = this.#context;
+    if (archive.catalog.partAt(part.first) !== part) return false;
+    const own = this.#headOf(part, seal.head.signingEpoch);
+    if (!equalBytes(sealDigest(kernels, own), sealDigest(kernels, seal.head))) {
+      archive.catalog.markDamaged(part);
+      return false;
+    }
+    const bytes = Buffer.concat([Buffer.alloc(4), encodeSeal(seal)]);
+    bytes.writeUInt32LE(crc32(bytes.subarray(4)), 0);
+    disk.remove(fileOf(part.first, 'seal'));
+    disk.write(fileOf(part.first, 'seal'), 0, bytes);
+    // The block log and the kept certificates give up their proofs only for a durable seal.
+    await archive.sync();
+    part.isSealed = true;
+    const window = kept.windowOf(part.first);
+    const sealed = archive.catalog.within(window).filter(({ isSealed }) => isSealed);
+    if (without(window, sealed).length === 0) kept.delete(part.first);
+    return true;
+  }
+
+  /** The archive proof of the decision at a cursor; undefined while its segment has no seal. Throws `ARCHIVE_DAMAGED`. */
+  proofOf(cursor: Cursor): ArchiveProof | undefined {
+    const { kernels, archive } = this.#context;
+    const part = archive.catalog.partAt(cursor.commit);
+    const seal = part && this.of(part);
+    if (seal === undefined) return undefined;
+    const segment = archive.catalog.open(part!);
+    const number = segment.countBefore(cursor);
+    const page = Math.floor(number / ARCHIVE_PAGE_ENTRIES);
+    const start = page * ARCHIVE_PAGE_ENTRIES;
+    const rows = segment.rows(start, Math.min(segment.footer.rows, start + ARCHIVE_PAGE_ENTRIES));
+    const entries = rows.map((row) => segment.entryOf(row));
+    const all = segment.pageRoots(kernels, ARCHIVE_PAGE_ENTRIES);
+    const roots = Array.from({ length: all.length / DIGEST_BYTES }, (_, i) => {
+      return all.subarray(i * DIGEST_BYTES, (i + 1) * DIGEST_BYTES);
+    });
+    const isSealed = toHex(seal.head.root) === segment.footer.root;
+    if (!isSealed || !equalBytes(kernels.merkleRoot(entries), roots[page]!)) segment.damaged();
+    const inPage = merklePath(kernels, entries, number - start);
+    return { seal, entry: entries[number - start]!, inPage, ofPage: merklePath(kernels, roots, page) };
+  }
+
+  #headOf(part: Part, signingEpoch: number): SealHead {
+    const { rows, lastDigest, root } = this.#context.archive.catalog.open(part).footer;
+    const { epoch, first, last, lastTimeMs } = part;
+    const { chainId } = this.#parts.committee();
+    const hashes = { lastDigest: fromHex(lastDigest), root: fromHex(root) };
+    return { chainId, signingEpoch, epoch, first, last, lastTimeMs, entries: rows, ...hashes };
+  }
+}
+
+/** True if a check passes, and false if it throws a coded error. */
+export async function orFalse(check: Promise<unknown>): Promise<boolean> {
+  try {
+    await check;
+    return true;
+  } catch (error) {
+    if (isPqError(error)) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,156 @@
+import { crc32 } from 'node:zlib';
+import { concatBytes, toHex } from '../../bytes.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
+import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
+import { ARCHIVE_PAGE_ENTRIES } from '../../protocol/constants.ts';
+import { entryBytes } from '../../protocol/proofs/archive-entry.ts';
+import type { ArchiveDisk } from '../../store/archive-disk.ts';
+import { CRC_BYTES, type Footer, NOTE_AT, type Note, rowBytes, SEGMENT_FORMAT, type Segment } from './segment.ts';
+
+/** Names in one file. Further names are stored as unknown. */
+const MAX_NAMES = 2 ** 16;
+/** Bytes of bodies that are written at once. The longest body fits. */
+const BODY_BUFFER_BYTES = 64 * 1024;
+
+/** The Merkle roots of the pages of a list of entries that grows. */
+export class PageRoots {
+  readonly #kernels: Kernels;
+  readonly #entryBytes: number;
+  readonly #page: Uint8Array;
+  readonly #roots: Uint8Array[] = [];
+  #end = 0;
+
+  constructor(kernels: Kernels, validators: number) {
+    this.#kernels = kernels;
+    this.#entryBytes = entryBytes(validators);
+    this.#page = new Uint8Array(ARCHIVE_PAGE_ENTRIES * this.#entryBytes);
+  }
+
+  add(entry: Uint8Array): void {
+    this.#page.set(entry, this.#end);
+    this.#end += this.#entryBytes;
+    if (this.#end === this.#page.length) this.#endPage();
+  }
+
+  /** Ends the list. Returns the roots of its pages, and the root over them. */
+  finish(): { readonly pages: Uint8Array; readonly root: Uint8Array } {
+    if (this.#end > 0) this.#endPage();
+    const pages = new Uint8Array(this.#roots.length * DIGEST_BYTES);
+    for (const [i, root] of this.#roots.entries()) pages.set(root, i * DIGEST_BYTES);
+    return { pages, root: this.#kernels.merkleRootOfRecords(pages, DIGEST_BYTES) };
+  }
+
+  #endPage(): void {
+    this.#roots.push(this.#kernels.merkleRootOfRecords(this.#page.subarray(0, this.#end), this.#entryBytes));
+    this.#end = 0;
+  }
+}
+
+/** Writes the rows and bodies of one file of the archive. `segment.ts` has the format. */
+export class SegmentWriter {
+  readonly file: string;
+  readonly bodiesFile: string;
+  readonly #disk: ArchiveDisk;
+  readonly #validators: number;
+  readonly #rowBytes: number;
+  readonly #pages: PageRoots;
+  readonly #names = [''];
+  readonly #places = new Map([['', 0]]);
+  /** Rows and bodies that are not written yet. */
+  readonly #rowBuffer: Uint8Array;
+  readonly #view: DataView;
+  readonly #bodyBuffer = new Uint8Array(BODY_BUFFER_BYTES);
+  #rowEnd = 0;
+  #bodyEnd = 0;
+  #rows = 0;
+  #bodyBytes = 0;
+
+  constructor(kernels: Kernels, disk: ArchiveDisk, file: string, bodiesFile: string, validators: number) {
+    this.file = file;
+    this.bodiesFile = bodiesFile;
+    this.#disk = disk;
+    this.#validators = validators;
+    this.#rowBytes = rowBytes(validators);
+    this.#pages = new PageRoots(kernels, validators);
+    this.#rowBuffer = new Uint8Array(ARCHIVE_PAGE_ENTRIES * this.#rowBytes);
+    this.#view = new DataView(this.#rowBuffer.buffer);
+  }
+
+  /** Continues behind the rows that this writer's file has. Cuts off what a crash left after them. Throws `ARCHIVE_DAMAGED`. */
+  resume(segment: Segment): void {
+    for (const name of segment.footer.names) this.#placeOf(name);
+    for (const row of segment.walk(0)) {
+      this.#pages.add(segment.entryOf(row));
+      this.#bodyBytes += segment.bodyPlace(row).length;
+      this.#rows += 1;
+    }
+    this.#disk.truncate(this.file, this.#rows * this.#rowBytes);
+    if (this.#disk.size(this.bodiesFile) > this.#bodyBytes) this.#disk.truncate(this.bodiesFile, this.#bodyBytes);
+  }
+
+  /** Adds a row. `votesAt`: the place of the first validator in the lists of `note`. Call {@link flush} before the row is read. */
+  add(entry: Uint8Array, note: Note, body: Uint8Array | undefined, votesAt = 0): void {
+    const length = body?.length ?? 0;
+    if (this.#rowEnd === this.#rowBuffer.length || this.#bodyEnd + length > BODY_BUFFER_BYTES) this.flush();
+    const [view, start] = [this.#view, this.#rowEnd];
+    const at = start + entry.length;
+    this.#rowBuffer.set(entry, start);
+    view.setUint32(at + NOTE_AT.round, note.round, true);
+    view.setUint16(at + NOTE_AT.kind, this.#placeOf(note.kind), true);
+    view.setUint16(at + NOTE_AT.client, this.#placeOf(note.client), true);
+    view.setUint32(at + NOTE_AT.bodyStart, this.#bodyBytes % 2 ** 32, true);
+    view.setUint16(at + NOTE_AT.bodyStart + 4, Math.floor(this.#bodyBytes / 2 ** 32), true);
+    view.setUint16(at + NOTE_AT.bodyBytes, length, true);
+    for (let i = 0; i < this.#validators; i++) {
+      view.setUint16(at + NOTE_AT.votes + 4 * i, this.#placeOf(note.models[votesAt + i]!), true);
+      view.setUint16(at + NOTE_AT.votes + 4 * i + 2, note.logits[votesAt + i]!, true);
+    }
+    this.#rowEnd += this.#rowBytes;
+    const crcAt = this.#rowEnd - CRC_BYTES;
+    view.setUint32(crcAt, crc32(this.#rowBuffer.subarray(start, crcAt), this.#rows++), true);
+    this.#pages.add(entry);
+    if (body === undefined) return;
+    this.#bodyBuffer.set(body, this.#bodyEnd);
+    this.#bodyEnd += length;
+    this.#bodyBytes += length;
+  }
+
+  flush(): void {
+    if (this.#bodyEnd > 0) {
+      this.#disk.write(this.bodiesFile, this.#bodyBytes - this.#bodyEnd, this.#bodyBuffer.subarray(0, this.#bodyEnd));
+    }
+    if (this.#rowEnd > 0) {
+      const position = this.#rows * this.#rowBytes - this.#rowEnd;
+      this.#disk.write(this.file, position, this.#rowBuffer.subarray(0, this.#rowEnd));
+    }
+    this.#bodyEnd = 0;
+    this.#rowEnd = 0;
+  }
+
+  /** The footer of the rows so far. */
+  footer(lastDigest: Uint8Array): Footer {
+    const size = { validators: this.#validators, rows: this.#rows };
+    return { format: SEGMENT_FORMAT, ...size, lastDigest: toHex(lastDigest), root: '', names: this.#names };
+  }
+
+  /** Completes the file. */
+  finish(lastDigest: Uint8Array): Footer {
+    this.flush();
+    const { pages, root } = this.#pages.finish();
+    const footer = { ...this.footer(lastDigest), root: toHex(root) };
+    const text = Buffer.from(JSON.stringify(footer));
+    const tail = Buffer.alloc(8);
+    tail.writeUInt32LE(text.length, 0);
+    tail.writeUInt32LE(crc32(text), 4);
+    this.#disk.write(this.file, this.#rows * this.#rowBytes, concatBytes(pages, text, tail));
+    return footer;
+  }
+
+  #placeOf(name: string): number {
+    const known = this.#places.get(name);
+    if (known !== undefined) return known;
+    if (this.#names.length === MAX_NAMES) return 0;
+    this.#places.set(name, this.#names.length);
+    return this.#names.push(name) - 1;
+  }
+}

@@ -1,0 +1,119 @@
+import { concatBytes } from '../../bytes.ts';
+import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
+import { ARCHIVE_PAGE_ENTRIES } from '../../protocol/constants.ts';
+import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
+import type { Part } from './catalog.ts';
+import { type ArchiveContext, forEachRow } from './context.ts';
+import { tookKey } from './indexes.ts';
+import type { Seals } from './seals.ts';
+import { fileOf } from './segment.ts';
+
+/** Bytes of old bodies that are overwritten in one step. */
+const ERASE_BYTES = 256 * 1024;
+/** Rows whose checksums are checked at each look. */
+const CHECKED_ROWS = 4096;
+/** Segments that are deleted after one sync. */
+const DELETED_AT_ONCE = 64;
+
+/** Merges the indexes, deletes what is too old, and looks for damage. */
+export class Upkeep {
+  readonly #context: ArchiveContext;
+  /** The start of a file of bodies that is overwritten already. */
+  #erased = { first: 0, bytes: 0 };
+  /** The next row to check. */
+  #checked: { readonly part: number; readonly row: number };
+
+  constructor(context: ArchiveContext) {
+    this.#context = context;
+    // A node that is restarted often must not check the same segments each time.
+    this.#checked = { part: context.clock.systemMs(), row: 0 };
+  }
+
+  /** Brings the indexes up to date. Returns true if it has changed them. */
+  async index(): Promise<boolean> {
+    const { archive, jobs } = this.#context;
+    const { indexes } = archive;
+    const merge = (): boolean =>
+      indexes.all.some((index) => archive.using(index, () => indexes.mergeStep(index, archive.oldestCommit)));
+    let steps = 0;
+    for (; merge() || archive.reindexStep(); steps++) await jobs.pause();
+    return steps > 0;
+  }
+
+  /** Deletes the files whose bodies are all too old. In the next file, overwrites those that are. */
+  async deleteBodies(): Promise<void> {
+    const { archive, disk, jobs, bodiesUpToMs } = this.#context;
+    const upToMs = bodiesUpToMs();
+    if (upToMs < 0) return;
+    let next: Part | undefined;
+    for (const part of archive.catalog.parts.filter(({ hasBodies }) => hasBodies)) {
+      next = part;
+      if (part.lastTimeMs > upToMs) break;
+      next = undefined;
+      part.hasBodies = false;
+      disk.remove(fileOf(part.first, 'bodies'));
+      await jobs.pause();
+    }
+    const first = (next ?? archive.openHead)?.first;
+    while (first !== undefined && this.#erase(first, upToMs)) await jobs.pause();
+  }
+
+  /** Deletes the oldest segments that ended before a commit time. Their approved keys stay. Returns true if there may be more. */
+  async deleteSegments(beforeMs: number): Promise<boolean> {
+    const { archive, kept, reader, log } = this.#context;
+    const end = Math.min(archive.gaps[0]?.first ?? Number.POSITIVE_INFINITY, reader.finalCommit + 1);
+    const old = archive.catalog.parts
+      .slice(0, DELETED_AT_ONCE)
+      .filter(({ lastTimeMs, last, temporary }) => lastTimeMs < beforeMs && last < end && temporary === undefined);
+    const last = old.at(-1)?.last;
+    if (last === undefined) return false;
+    for (const part of old) {
+      await forEachRow(this.#context, part, (_, row) => {
+        if (!tookKey(row)) return;
+        const keyHash = row.subarray(ENTRY_AT.keyHash, ENTRY_AT.keyHash + DIGEST_BYTES);
+        archive.indexes.approved.add(concatBytes(keyHash, row.subarray(0, DIGEST_BYTES)));
+      });
+      archive.flushFullIndexes();
+    }
+    archive.flushIndexes();
+    archive.skip({ first: 1, last });
+    await archive.sync();
+    for (const part of archive.catalog.within({ first: 1, last })) {
+      archive.catalog.delete(part);
+      if (kept.windowOf(part.last).last <= last) kept.delete(part.last);
+    }
+    const message = `The decisions up to commit ${last} were removed from the archive.`;
+    log({ level: 'info', code: 'DECISIONS_PRUNED', message, data: { last } });
+    return true;
+  }
+
+  /** Checks some rows and the seal of a closed segment, so that damage is found while peers still have the entries. */
+  checkSome(seals: Pick<Seals, 'of'>): void {
+    const { archive, kernels } = this.#context;
+    const { parts } = archive.catalog;
+    const { part, row } = this.#checked;
+    if (parts.length === 0) return;
+    this.#checked = { part: part + 1, row: 0 };
+    seals.of(parts[part % parts.length]!);
+    const segment = archive.catalog.open(parts[part % parts.length]!);
+    const end = Math.min(segment.footer.rows, row + CHECKED_ROWS);
+    segment.rows(row, end);
+    if (end < segment.footer.rows) this.#checked = { part: part % parts.length, row: end };
+    else segment.pageRoots(kernels, ARCHIVE_PAGE_ENTRIES);
+  }
+
+  /** Overwrites some old bodies of one file. Returns false if there are none. */
+  #erase(first: number, upToMs: number): boolean {
+    const { archive, disk } = this.#context;
+    const segment = archive.segmentAt(first);
+    const old = segment?.countWhile((row) => row.readUIntLE(ENTRY_AT.timeMs, 6) <= upToMs) ?? 0;
+    if (segment?.head.first !== first || old === 0) return false;
+    const { start, length } = segment.bodyPlace(segment.rows(old - 1, old)[0]!);
+    const from = this.#erased.first === first ? this.#erased.bytes : 0;
+    const bytes = Math.min(ERASE_BYTES, start + length - from);
+    if (bytes <= 0) return false;
+    disk.write(fileOf(first, 'bodies'), from, new Uint8Array(bytes));
+    this.#erased = { first, bytes: from + bytes };
+    return true;
+  }
+}

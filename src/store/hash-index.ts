@@ -1,0 +1,280 @@
+/**
+ * An index of records that begin with a hash. It is a log-structured merge tree: new records wait in memory, and are then written as one
+ * sorted file, a run. Runs of similar length are merged, so their number grows with the logarithm of the number of records.
+ *
+ *   run     block ‖ block ‖ …, sorted by the first four bytes of the records (big-endian)
+ *   block   128 records, or fewer in the last one ‖ crc32 u32
+ */
+import { crc32 } from 'node:zlib';
+import { type ArchiveDisk, archiveDamaged } from './archive-disk.ts';
+
+const BLOCK_RECORDS = 128;
+const CRC_BYTES = 4;
+/** Blocks that a merge writes in one step: about two milliseconds of work. */
+const STEP_BLOCKS = 256;
+/** Hashes are spread evenly, so a search guesses the block. After this many guesses it halves the range, because hashes can be chosen. */
+const GUESSES = 5;
+/** The records in memory are chained by this many first bits of their hashes. */
+const CHAIN_BITS = 15;
+/** The most records that may wait in memory. A record's number and four bytes of its hash must fit into a safe integer. */
+const MAX_WAITING = 2 ** 21;
+const PREFIXES = 2 ** 32;
+
+export interface Run {
+  readonly number: number;
+  readonly records: number;
+}
+
+/** The first four bytes of a hash, by which the records are sorted. */
+export function prefixOf(bytes: Uint8Array, at = 0): number {
+  return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
+}
+
+export class HashIndex {
+  readonly #disk: ArchiveDisk;
+  readonly #name: string;
+  readonly #recordBytes: number;
+  readonly #block: Buffer;
+  #runs: Run[];
+  #nextNumber: number;
+  #waiting = new Uint8Array(0);
+  #count = 0;
+  /** The newest record of each chain, and the one before each record. Records are counted from 1 here. */
+  #heads = new Int32Array(0);
+  #links = new Int32Array(0);
+  #merge: Generator<void> | undefined;
+  #replaced: string[] = [];
+
+  /** `recordBytes`: a multiple of 4. `runs`: those that were durable last. */
+  constructor(disk: ArchiveDisk, name: string, recordBytes: number, runs: readonly Run[]) {
+    this.#disk = disk;
+    this.#name = name;
+    this.#recordBytes = recordBytes;
+    this.#block = Buffer.alloc(BLOCK_RECORDS * recordBytes + CRC_BYTES);
+    this.#runs = [...runs];
+    this.#nextNumber = Math.max(0, ...runs.map(({ number }) => number)) + 1;
+  }
+
+  get runs(): readonly Run[] {
+    return this.#runs;
+  }
+
+  get files(): string[] {
+    return this.#runs.map((run) => this.#fileOf(run));
+  }
+
+  /** The number of records that are only in memory. */
+  get waiting(): number {
+    return this.#count;
+  }
+
+  /** Adds a copy of a record. */
+  add(record: Uint8Array): void {
+    if (this.#count === MAX_WAITING) this.flush();
+    if (this.#count === this.#links.length) this.#grow();
+    this.#waiting.set(record, this.#count * this.#recordBytes);
+    const chain = prefixOf(record) >>> (32 - CHAIN_BITS);
+    this.#links[this.#count] = this.#heads[chain]!;
+    this.#heads[chain] = ++this.#count;
+  }
+
+  /** Copies of the records whose prefixes are `from` … `to`, in any order. Throws `ARCHIVE_DAMAGED`. */
+  find(from: number, to = from): Uint8Array[] {
+    const found: Uint8Array[] = [];
+    const size = this.#recordBytes;
+    for (let chain = from >>> (32 - CHAIN_BITS); this.#count > 0 && chain <= to >>> (32 - CHAIN_BITS); chain++) {
+      for (let next = this.#heads[chain]!; next > 0; next = this.#links[next - 1]!) {
+        const prefix = prefixOf(this.#waiting, (next - 1) * size);
+        if (prefix >= from && prefix <= to) found.push(this.#waiting.slice((next - 1) * size, next * size));
+      }
+    }
+    for (const run of this.#runs) this.#findIn(run, from, to, found);
+    return found;
+  }
+
+  /** Writes the records in memory as a run. */
+  flush(): void {
+    if (this.#count === 0) return;
+    const order = new Float64Array(this.#count);
+    for (let i = 0; i < order.length; i++) order[i] = prefixOf(this.#waiting, i * this.#recordBytes) * MAX_WAITING + i;
+    order.sort();
+    const writer = this.#newRun();
+    const words = new Uint32Array(this.#waiting.buffer);
+    for (const each of order) writer.add(words, ((each % MAX_WAITING) * this.#recordBytes) / 4);
+    this.#runs = [...this.#runs, writer.finish()];
+    this.#dropWaiting();
+  }
+
+  /**
+   * Does one step of a merge. Returns false if there is nothing to merge. `keeps`: tells whether the record at this position is still needed.
+   * Throws `ARCHIVE_DAMAGED`.
+   */
+  mergeStep(keeps: (bytes: Uint8Array, at: number) => boolean): boolean {
+    if (this.#merge === undefined) {
+      const runs = this.#runs.toSorted((a, b) => a.records - b.records);
+      const i = runs.findIndex((run, k) => k > 0 && run.records <= 2 * Math.max(BLOCK_RECORDS, runs[k - 1]!.records));
+      if (i < 0) return false;
+      this.#merge = this.#merged(runs[i - 1]!, runs[i]!, keeps);
+    }
+    if (this.#merge.next().done) this.#merge = undefined;
+    return true;
+  }
+
+  /** Forgets all records. */
+  clear(): void {
+    this.#replaced.push(...this.files);
+    this.#runs = [];
+    this.#merge = undefined;
+    this.#dropWaiting();
+  }
+
+  /** The files that {@link runs} no longer names. Delete them once the present list of runs is durable. */
+  takeReplaced(): string[] {
+    return this.#replaced.splice(0);
+  }
+
+  #dropWaiting(): void {
+    [this.#waiting, this.#heads, this.#links] = [new Uint8Array(0), new Int32Array(0), new Int32Array(0)];
+    this.#count = 0;
+  }
+
+  #grow(): void {
+    const capacity = Math.max(BLOCK_RECORDS, 4 * this.#count);
+    const [waiting, links] = [new Uint8Array(capacity * this.#recordBytes), new Int32Array(capacity)];
+    waiting.set(this.#waiting);
+    links.set(this.#links);
+    [this.#waiting, this.#links] = [waiting, links];
+    if (this.#count === 0) this.#heads = new Int32Array(2 ** CHAIN_BITS);
+  }
+
+  #findIn(run: Run, from: number, to: number, found: Uint8Array[]): void {
+    const [size, block] = [this.#recordBytes, this.#block];
+    const blocks = Math.ceil(run.records / BLOCK_RECORDS);
+    // The first record of at least `from` is in one of the blocks low … high + 1.
+    let [low, high, lowPrefix, highPrefix] = [0, blocks - 1, 0, PREFIXES];
+    let [held, end] = [-1, 0];
+    for (let tries = 0; low <= high; tries++) {
+      const share = tries < GUESSES ? (from - lowPrefix) / (highPrefix - lowPrefix + 1) : 0.5;
+      held = low + Math.floor(share * (high - low + 1));
+      end = this.#read(run, held, block);
+      const [first, last] = [prefixOf(block), prefixOf(block, end - size)];
+      if (last < from) [low, lowPrefix] = [held + 1, last];
+      else if (first >= from) [high, highPrefix] = [held - 1, first];
+      else [low, high] = [held, held - 1];
+    }
+    for (let number = low; number < blocks; number++) {
+      if (number !== held) end = this.#read(run, number, block);
+      held = number;
+      for (let at = 0; at < end; at += size) {
+        const prefix = prefixOf(block, at);
+        if (prefix > to) return;
+        if (prefix >= from) found.push(new Uint8Array(block.subarray(at, at + size)));
+      }
+    }
+  }
+
+  /** Reads a block. Returns the length of its records in bytes. */
+  #read(run: Run, number: number, into: Buffer): number {
+    const length = Math.min(BLOCK_RECORDS, run.records - number * BLOCK_RECORDS) * this.#recordBytes;
+    const file = this.#fileOf(run);
+    const isWhole = this.#disk.read(file, number * into.length, into.subarray(0, length + CRC_BYTES));
+    if (isWhole && into.readUInt32LE(length) === crc32(into.subarray(0, length), number)) return length;
+    throw archiveDamaged(file);
+  }
+
+  *#merged(first: Run, second: Run, keeps: (bytes: Uint8Array, at: number) => boolean): Generator<void> {
+    const writer = this.#newRun();
+    const [a, b] = [first, second].map((run) => {
+      const bytes = Buffer.alloc(this.#block.length);
+      return { run, bytes, words: new Uint32Array(bytes.buffer), block: -1, at: 0, end: 0, prefix: 0 };
+    });
+    const advance = (side: NonNullable<typeof a>): void => {
+      side.at += this.#recordBytes;
+      if (side.at >= side.end) {
+        side.block += 1;
+        side.at = 0;
+        side.end = side.block * BLOCK_RECORDS < side.run.records ? this.#read(side.run, side.block, side.bytes) : 0;
+      }
+      side.prefix = side.end === 0 ? PREFIXES : prefixOf(side.bytes, side.at);
+    };
+    advance(a!);
+    advance(b!);
+    const step = (count: number): void => {
+      for (let i = 0; i < count; i++) {
+        const side = a!.prefix <= b!.prefix ? a! : b!;
+        if (keeps(side.bytes, side.at)) writer.add(side.words, side.at / 4);
+        advance(side);
+      }
+    };
+    for (let left = first.records + second.records; left > 0; left -= STEP_BLOCKS * BLOCK_RECORDS) {
+      step(Math.min(left, STEP_BLOCKS * BLOCK_RECORDS));
+      if (left > STEP_BLOCKS * BLOCK_RECORDS) yield;
+    }
+    const merged = writer.finish();
+    this.#runs = this.#runs.filter((run) => run !== first && run !== second);
+    if (merged.records > 0) this.#runs.push(merged);
+    this.#replaced.push(this.#fileOf(first), this.#fileOf(second));
+  }
+
+  #newRun(): RunWriter {
+    const number = this.#nextNumber++;
+    return new RunWriter(this.#disk, this.#fileOf({ number }), number, this.#recordBytes);
+  }
+
+  #fileOf({ number }: Pick<Run, 'number'>): string {
+    return `${this.#name}-${number}.index`;
+  }
+}
+
+/** Blocks that are written to a file at once. */
+const WRITE_BLOCKS = 32;
+
+class RunWriter {
+  readonly #disk: ArchiveDisk;
+  readonly #file: string;
+  readonly #number: number;
+  readonly #recordWords: number;
+  readonly #bytes: Buffer;
+  readonly #words: Uint32Array;
+  #records = 0;
+  /** In words of the buffer: the end of its content, and the start of its last block. */
+  #end = 0;
+  #blockStart = 0;
+  #written = 0;
+
+  constructor(disk: ArchiveDisk, file: string, number: number, recordBytes: number) {
+    this.#disk = disk;
+    this.#file = file;
+    this.#number = number;
+    this.#recordWords = recordBytes / 4;
+    this.#bytes = Buffer.alloc(WRITE_BLOCKS * (BLOCK_RECORDS * recordBytes + CRC_BYTES));
+    this.#words = new Uint32Array(this.#bytes.buffer);
+  }
+
+  add(words: Uint32Array, at: number): void {
+    for (let i = 0; i < this.#recordWords; i++) this.#words[this.#end++] = words[at + i]!;
+    if (++this.#records % BLOCK_RECORDS > 0) return;
+    this.#endBlock();
+    if (this.#end === this.#words.length) this.#write();
+  }
+
+  finish(): Run {
+    if (this.#end > this.#blockStart) this.#endBlock();
+    if (this.#end > 0) this.#write();
+    return { number: this.#number, records: this.#records };
+  }
+
+  /** The checksum starts from the block's number, so a block at a wrong place fails it too. */
+  #endBlock(): void {
+    const number = Math.floor((this.#records - 1) / BLOCK_RECORDS);
+    this.#bytes.writeUInt32LE(crc32(this.#bytes.subarray(4 * this.#blockStart, 4 * this.#end), number), 4 * this.#end);
+    this.#blockStart = ++this.#end;
+  }
+
+  #write(): void {
+    this.#disk.write(this.#file, this.#written, this.#bytes.subarray(0, 4 * this.#end));
+    this.#written += 4 * this.#end;
+    this.#end = 0;
+    this.#blockStart = 0;
+  }
+}
