@@ -14,6 +14,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { openApi } from '../src/api/server.ts';
 import { headline, report } from '../src/bench/report.ts';
+import { ChildProcesses } from '../src/cli/devnet/child-processes.ts';
 import { freePorts, launchNode, shippedModel } from '../src/cli/devnet/launch.ts';
 import { loadText, readCpu, shareOfOthers } from '../src/cli/machine-load.ts';
 import { percentiles } from '../src/cli/statistics.ts';
@@ -140,12 +141,13 @@ function stubService(): NodeService {
 async function measureBatches(): Promise<Row> {
   const folder = mkdtempSync(join(tmpdir(), 'pq-bench-api-'));
   const ports = await freePorts(2 * VALIDATORS);
-  const nodes = Array.from({ length: VALIDATORS }, (_, i) => {
+  const nodes = new ChildProcesses();
+  for (let i = 0; i < VALIDATORS; i++) {
     const peers = ports.slice(0, VALIDATORS).flatMap((port, other) => (other === i ? [] : [`localhost:${port}`]));
     const files = { home: join(folder, `node-${i + 1}`), log: join(folder, `node-${i + 1}.log`) };
     const places = { node: i + 1, validators: VALIDATORS, port: ports[i]!, api: ports[VALIDATORS + i]!, peers };
-    return launchNode({ ...places, ...files, models: [shippedModel(i + 1)], quiet: true }, { detached: false });
-  });
+    nodes.add(launchNode({ ...places, ...files, models: [shippedModel(i + 1)], quiet: true }, { detached: false }));
+  }
   try {
     const url = `http://127.0.0.1:${ports[VALIDATORS]}`;
     while ((await fetch(`${url}/readyz`).catch(() => null))?.status !== 200) await delay(100);
@@ -158,7 +160,7 @@ async function measureBatches(): Promise<Row> {
     const values = { ...percentiles(times), target: TARGETS.batchMs };
     return { name: 'batch of 1000', params: { validators: VALIDATORS, batches: BATCHES }, unit: 'ms per call', values };
   } finally {
-    await Promise.all(nodes.map((node) => node.exitCode ?? (node.kill('SIGTERM') && once(node, 'exit'))));
+    await nodes.stop();
     rmSync(folder, { recursive: true });
   }
 }
