@@ -32,7 +32,7 @@ export class TestNetwork {
   }
 
   /** Starts validator `index`, or starts it again from its home. Stopped with the test. */
-  async start(index: number): Promise<Node> {
+  async start(index: number, clockOffsetMs = 0): Promise<Node> {
     const application = new EchoApplication();
     this.applications[index] = application;
     const { genesis } = this;
@@ -40,7 +40,7 @@ export class TestNetwork {
     const log = (line: LogLine) => void this.logs[index]!.push(line);
     const history = this.histories[index] ?? {};
     const peers = this.#peersOf(index);
-    const node = await startTestValidator({ index, genesis, home, peers, application, history, log });
+    const node = await startTestValidator({ index, genesis, home, peers, application, history, log, clockOffsetMs });
     onTestFinished(() => node.stop());
     this.#addresses.set(index, node.address);
     void node.exited.then(() => this.#addresses.delete(index));

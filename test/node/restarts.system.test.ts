@@ -33,3 +33,12 @@ test('a validator with an old copy of its data stops before it signs, and only f
   await expect.poll(() => follower.answer(ids[0]!).state, POLL).toBe('certified');
   expect(first!.service.evidence()).toEqual([]);
 });
+
+test('a validator that starts with a wrong clock in an idle network blames its clock, not the caller', async () => {
+  const network = await makeNetwork(4);
+  await network.startAll(0, 1, 2);
+  const node = await network.start(3, -90_000);
+  await expect.poll(() => String(node.service.status().problem), POLL).not.toMatch(/NO_QUORUM|STARTING/);
+  await expect(submit(node, [proposalOf(1)])).rejects.toThrow('CLOCK_SKEW');
+  expect(node.service.status().problem).toBe('CLOCK_SKEW');
+});

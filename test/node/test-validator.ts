@@ -50,6 +50,7 @@ export interface TestValidator {
   readonly application?: EchoApplication | null;
   readonly history?: Partial<HistoryOptions>;
   readonly log?: Log;
+  readonly clockOffsetMs?: number;
   /** Default: rejects bodies that begin with 0xff. */
   readonly agent?: Agent;
 }
@@ -64,6 +65,7 @@ export function startTestValidator({ index, genesis, home, peers, ...rest }: Tes
     agent: rest.agent ?? judgeOfBodies(),
     ...(rest.application === null ? {} : { application: rest.application ?? new EchoApplication() }),
     ...(rest.history === undefined ? {} : { history: rest.history }),
+    clockOffsetMs: rest.clockOffsetMs ?? 0,
     ...(rest.log === undefined ? {} : { log: rest.log }),
   });
 }

@@ -47,6 +47,9 @@ export class ClockWatch {
   #comparedMs = Number.NEGATIVE_INFINITY;
   #comparison: Promise<void> | undefined;
   #wasWrong = false;
+  /** The time until which {@link recheck} needs no new blocks, and the last wait for such blocks. */
+  #freshUntilMs = Number.NEGATIVE_INFINITY;
+  #rechecked: Promise<void> | undefined;
 
   constructor(parts: ClockWatchParts) {
     this.#parts = parts;
@@ -60,7 +63,10 @@ export class ClockWatch {
 
   record(event: ConsensusEvent): void {
     if (event.type === 'accepted') this.#accepted(event.block);
-    if (event.type === 'certified') this.look();
+    if (event.type === 'certified') {
+      this.#freshUntilMs = this.#parts.clock.now() + COMPARE_AGAIN_MS;
+      this.look();
+    }
     if (event.type !== 'epoch') return;
     this.#bounds.clear();
     this.#madeMs = new BoundedMap(MAX_OWN_BLOCKS);
@@ -79,6 +85,21 @@ export class ClockWatch {
       else this.#report(side);
     }
     return side !== null;
+  }
+
+  /**
+   * As {@link look}, before a client is blamed for an expiry. In an idle network it first waits for new blocks: the clock may have been wrong
+   * since the start, or may have drifted. Other clients do not wait, so expired proposals cannot slow them down.
+   */
+  async recheck(): Promise<boolean> {
+    const { clock, consensus, makeRounds } = this.#parts;
+    if (consensus.committee.size > 1 && clock.now() >= this.#freshUntilMs) {
+      this.#freshUntilMs = clock.now() + COMPARE_AGAIN_MS;
+      this.#rechecked = new Promise((resolve) => clock.after(COMPARE_MS, resolve));
+      makeRounds();
+    }
+    await this.#rechecked;
+    return this.look();
   }
 
   #offsetNow(): number {

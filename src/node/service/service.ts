@@ -226,7 +226,10 @@ export class NodeService {
     if (clockWatch.comparison) await clockWatch.comparison;
     if (!isServing()) throw new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
     if (!isSigning()) return refuseAll(payload, NOT_SIGNING);
-    return clockWatch.look() ? refuseAll(payload, CLOCK_SKEW) : admission.submit(payload, caller);
+    if (clockWatch.look()) return refuseAll(payload, CLOCK_SKEW);
+    const { ids, refusals } = await admission.submit(payload, caller);
+    if (!refusals.values().some(isForExpiry) || !(await clockWatch.recheck())) return { ids, refusals };
+    return { ids, refusals: new Map(refusals.entries().map(([i, why]) => [i, isForExpiry(why) ? CLOCK_SKEW : why])) };
   }
 
   /** The state of a proposal, whichever node it was submitted to. */
@@ -390,4 +393,8 @@ function idOf(id: string): ProposalId {
 
 function refused({ code, message, data }: PqError): RecordResult {
   return { taken: false, code, message, ...(typeof data.winner === 'string' && { winner: data.winner }) };
+}
+
+function isForExpiry({ code }: { readonly code: string }): boolean {
+  return code === 'PROPOSAL_EXPIRED' || code === 'PROPOSAL_EXPIRY_FAR';
 }

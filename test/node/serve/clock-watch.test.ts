@@ -70,3 +70,17 @@ test('a machine that was suspended, so that only its system clock went on, is no
   time.advance(1_000);
   expect([watch.look(), codes]).toEqual([false, []]);
 });
+
+test.each([
+  [0, false],
+  [-90_000, true],
+  [90_000, true],
+])('a clock that is off by %i ms from the start is compared before a client is blamed', async (offsetMs, isWrong) => {
+  const { watch, time } = watched([offsetMs, 0, 0, 0]);
+  const rechecked = watch.recheck();
+  expect(watch.comparison).toBeUndefined();
+  time.advance(1_000);
+  expect(await rechecked).toBe(isWrong);
+  // The next one needs no time.
+  expect(await watch.recheck()).toBe(isWrong);
+});
