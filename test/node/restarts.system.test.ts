@@ -21,16 +21,16 @@ test('a validator with an old copy of its data stops before it signs, and only f
   cpSync(copy, data, { recursive: true });
 
   const restored = await network.start(3);
-  void restored.submit([proposalOf(3)]).catch(() => undefined);
+  void restored.service.submitProposals([proposalOf(3)]).catch(() => undefined);
   expect(await restored.exited).toBe(1);
-  expect(restored.stats().blocksEmitted).toBe(0);
+  expect(restored.service.stats().blocksEmitted).toBe(0);
 
   network.logs[3]!.length = 0;
   const follower = await network.start(3);
   expect(network.logs[3]!.filter(({ level }) => level === 'error')).toMatchObject([{ code: 'OWN_BLOCK_UNKNOWN' }]);
-  expect(follower.status()).toMatchObject({ signing: false, problem: 'NODE_NOT_SIGNING' });
+  expect(follower.service.status()).toMatchObject({ signing: false, problem: 'NODE_NOT_SIGNING' });
   const ids = await submit(first!, [proposalOf(4)]);
-  await expect.poll(() => follower.answer(ids[0]!).state, POLL).toBe('certified');
+  await expect.poll(() => follower.service.answer(ids[0]!).state, POLL).toBe('certified');
   expect(first!.service.evidence()).toEqual([]);
 });
 
