@@ -98,7 +98,12 @@ export class Engine {
     this.#fetcher = new Fetcher(this.#pipeline.dag, committee.size);
     const sync = new CommitSync(kernels, committee);
     this.#intake = new Intake(options, this.#pipeline.dag, sync);
-    this.#startCheck = new StartCheck({ ...options, dag: this.#pipeline.dag, peers: this.#peers });
+    this.#startCheck = new StartCheck({
+      ...options,
+      dag: this.#pipeline.dag,
+      peers: this.#peers,
+      intake: this.#intake,
+    });
     this.#service = new PeerService({
       kernels,
       committee,

@@ -15,8 +15,8 @@ function status(peer: number, highestRound: number, more = {}) {
 }
 
 /** Validator 0 after a restart, with `rounds` whole rounds on its disk and a proposal that waits. */
-function restarted(rounds = 2) {
-  const consensus = driver({ checksStart: true });
+function restarted(rounds = 2, options = {}) {
+  const consensus = driver({ checksStart: true, ...options });
   consensus.feed({ type: 'reload', blocks: full.slice(0, rounds).flat() });
   consensus.start(recordOf(own(rounds)));
   consensus.connect(1, 2, 3);
@@ -83,6 +83,45 @@ describe('after a start, a validator', () => {
     consensus.pass(START_QUIET_MS - 1);
     consensus.tell(3, { kind: 'blockReply', bytes: own(3).bytes });
     expect([hasSigned(consensus), consensus.alarms]).toEqual([false, ['OWN_BLOCK_UNKNOWN']]);
+  });
+
+  test('waits for the end of an answer that pauses between two blocks', () => {
+    const consensus = restarted();
+    for (const peer of [1, 2]) consensus.tell(peer, status(peer, 2));
+    consensus.tell(3, status(3, 3));
+    consensus.tell(3, { kind: 'blockReply', bytes: full[2]![3]!.bytes });
+    consensus.pass(START_WAIT_MS / 2);
+    consensus.tell(3, { kind: 'blockReply', bytes: own(3).bytes });
+    expect([hasSigned(consensus), consensus.alarms]).toEqual([false, ['OWN_BLOCK_UNKNOWN']]);
+  });
+
+  test('signs soon after the status that ends an answer', () => {
+    const consensus = restarted();
+    for (const peer of [1, 2]) consensus.tell(peer, status(peer, 2));
+    const asked = consensus.tell(3, status(3, 3)).filter(({ type, to }) => type === 'send' && to === 3);
+    const peer = driver({ self: 3 });
+    peer.feed({ type: 'reload', blocks: [...full.slice(0, 2).flat(), full[2]![3]!] });
+    peer.start(recordOf(full[2]![3]!));
+    const answers = asked.flatMap(({ bytes }) => peer.feed({ type: 'message', peer: 0, bytes }));
+    for (const { type, to, bytes } of answers) {
+      if (type === 'send' && to === 0) consensus.feed({ type: 'message', peer: 3, bytes });
+    }
+    consensus.pass(START_QUIET_MS);
+    expect(hasSigned(consensus)).toBe(true);
+  });
+
+  test.each([
+    [true, false, ['OWN_BLOCK_UNKNOWN']],
+    [false, true, []],
+  ])('waits for the check of a block in its name, whose signature is valid: %s', (valid, signs, alarms) => {
+    const consensus = restarted(2, { verifies: false });
+    for (const peer of [1, 2]) consensus.tell(peer, status(peer, 2));
+    consensus.tell(3, status(3, 3));
+    consensus.tell(3, { kind: 'blockReply', bytes: own(3).bytes });
+    consensus.pass(3 * START_WAIT_MS);
+    expect(hasSigned(consensus)).toBe(false);
+    consensus.feed({ type: 'verified', token: consensus.all('verify')[0]!.token, valid });
+    expect([hasSigned(consensus), consensus.alarms]).toEqual([signs, alarms]);
   });
 
   test.each([

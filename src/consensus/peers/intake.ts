@@ -92,6 +92,15 @@ export class Intake {
     return this.#token;
   }
 
+  /** True while the signature of a block of `author` above `round` is being checked. */
+  isChecking(author: AuthorIndex, round: number): boolean {
+    for (const pending of this.#pending.values()) {
+      if (pending.kind === 'block' && pending.block.ref.author === author && pending.block.ref.round > round)
+        return true;
+    }
+    return false;
+  }
+
   /** True for a moment after the peer has cost this node time in vain. Otherwise a liar could keep it busy with nothing else. */
   ignores(nowMs: number, peer: AuthorIndex): boolean {
     return nowMs < this.#ignoredUntilMs[peer]!;

@@ -13,6 +13,7 @@ import { START_ASK_AGAIN_MS, START_QUIET_MS, START_WAIT_MS } from '../limits.ts'
 import type { Outbox } from '../outbox.ts';
 import type { PeerTable } from '../peer-table.ts';
 import type { Dag } from '../prism/dag.ts';
+import type { Intake } from './intake.ts';
 
 type Status = Extract<Message, { kind: 'status' }>;
 
@@ -24,6 +25,10 @@ const NO_DIGEST = new Uint8Array(DIGEST_BYTES) as CommitDigest;
  */
 export function isStatusRequest({ digest }: Status): boolean {
   return equalBytes(digest, NO_DIGEST);
+}
+
+function requestFrom(own: Status): Status {
+  return { ...own, index: 0 as CommitIndex, digest: NO_DIGEST, highestRound: 0 as Round };
 }
 
 /** The statuses that the connected peers have sent since this node's start. They outlive an epoch. */
@@ -66,6 +71,7 @@ export interface StartCheckParts {
   readonly dag: Dag;
   readonly peers: PeerTable;
   readonly out: Outbox;
+  readonly intake: Pick<Intake, 'isChecking'>;
 }
 
 /** The check in one epoch. */
@@ -73,6 +79,8 @@ export class StartCheck {
   readonly #parts: StartCheckParts;
   /** The time at which each asked peer's answer with blocks counts as complete. It is Infinity until the answer begins. */
   readonly #answeredAtMs = new Map<AuthorIndex, number>();
+  /** Asked peers that have sent no status since. The status that is requested after the blocks marks the end of the answer. */
+  readonly #answering = new Set<AuthorIndex>();
   #askedMs = Number.NEGATIVE_INFINITY;
   /** When missing statuses are requested next; null before the first look. */
   #requestAtMs: number | null = null;
@@ -92,6 +100,7 @@ export class StartCheck {
     const { reports, numbers } = this.#parts;
     if (reports.isPassed) return;
     if (message.kind === 'status') reports.add(numbers[peer]!, message);
+    if (message.kind === 'status' && !isStatusRequest(message)) this.#answering.delete(peer);
     if (message.kind === 'blockReply' && this.#answeredAtMs.has(peer)) {
       this.#answeredAtMs.set(peer, nowMs + START_QUIET_MS);
     }
@@ -102,7 +111,7 @@ export class StartCheck {
    * the last-signed record; `own`: this node's status.
    */
   look(nowMs: number, self: AuthorIndex, signedRound: number, own: Status): number {
-    const { committee, numbers, reports, peers } = this.#parts;
+    const { committee, numbers, reports, peers, intake } = this.#parts;
     const others = committee.validators.filter(({ index }) => index !== self);
     let [reportedStake, aheadStake] = [committee.stakes[self]!, 0];
     for (const { index, stake } of others) {
@@ -118,7 +127,7 @@ export class StartCheck {
     let settledAtMs = Number.NEGATIVE_INFINITY;
     for (const { index } of isLevel ? others : []) {
       const report = reports.of(numbers[index]!);
-      if (report) this.#askBlocks(nowMs, index, report, signedRound);
+      if (report) this.#askBlocks(nowMs, index, report, signedRound, own);
       settledAtMs = Math.max(settledAtMs, report ? this.#settledAtMs(index, report) : Number.POSITIVE_INFINITY);
     }
     this.#levelSinceMs = isLevel ? (this.#levelSinceMs ?? nowMs) : null;
@@ -127,6 +136,8 @@ export class StartCheck {
     const endMs = Math.min(Math.max(sinceMs, this.#askedMs), sinceMs + START_WAIT_MS) + START_WAIT_MS;
     const passAtMs = isLevel ? Math.min(settledAtMs, endMs) : Number.POSITIVE_INFINITY;
     if (nowMs < passAtMs) return Math.min(passAtMs, this.#requestStatuses(nowMs, own));
+    // A lost block may have arrived already. The result of its signature check brings the next call.
+    if (intake.isChecking(self, signedRound)) return Number.POSITIVE_INFINITY;
     reports.isPassed = true;
     return Number.POSITIVE_INFINITY;
   }
@@ -144,7 +155,7 @@ export class StartCheck {
   #settledAtMs(peer: AuthorIndex, { epoch, highestRound, last }: Status): number {
     const { committee, dag } = this.#parts;
     if (epoch < committee.epoch) return Number.NEGATIVE_INFINITY;
-    if (epoch > committee.epoch || highestRound > dag.highestRound || this.#lacks(last))
+    if (epoch > committee.epoch || highestRound > dag.highestRound || this.#lacks(last) || this.#answering.has(peer))
       return Number.POSITIVE_INFINITY;
     return this.#answeredAtMs.get(peer) ?? Number.NEGATIVE_INFINITY;
   }
@@ -158,7 +169,13 @@ export class StartCheck {
    * Asks a peer once for the rounds in which this validator may sign next: those after its record, and the peer's newest two. A lost block
    * there may be the ancestor of no other block.
    */
-  #askBlocks(nowMs: number, peer: AuthorIndex, { epoch, highestRound }: Status, signedRound: number): void {
+  #askBlocks(
+    nowMs: number,
+    peer: AuthorIndex,
+    { epoch, highestRound }: Status,
+    signedRound: number,
+    own: Status,
+  ): void {
     const { committee, dag, out } = this.#parts;
     const lowest = Math.max(signedRound, dag.gcRound) + 1;
     if (epoch !== committee.epoch || highestRound < lowest || this.#answeredAtMs.has(peer)) return;
@@ -167,6 +184,8 @@ export class StartCheck {
     for (const fromRound of new Set([Math.max(lowest, highestRound - 1), lowest])) {
       out.send(peer, { kind: 'fetchRounds', epoch, fromRound: fromRound as Round });
     }
+    this.#answering.add(peer);
+    out.send(peer, requestFrom(own));
   }
 
   /** Each peer sends its status when a session begins, but that message may be lost. Returns the time of the next call. */
@@ -180,8 +199,7 @@ export class StartCheck {
     this.#requestAtMs ??= nowMs + START_ASK_AGAIN_MS;
     if (nowMs < this.#requestAtMs) return this.#requestAtMs;
     this.#requestAtMs = nowMs + START_ASK_AGAIN_MS;
-    const request = { ...own, index: 0 as CommitIndex, digest: NO_DIGEST, highestRound: 0 as Round };
-    for (const peer of silent) out.send(peer, request);
+    for (const peer of silent) out.send(peer, requestFrom(own));
     return this.#requestAtMs;
   }
 }
