@@ -72,7 +72,7 @@ async function judgeOf(items: readonly ProposalData[], bounds: RunBounds | undef
     clock: wallClock(),
     agent: {
       opine: (some, deadlineMs, author, totalMs) => agent.opine(some, deadlineMs, author, totalMs),
-      expectedMs: (waiting, author) => (bounds === undefined ? agent.expectedMs(waiting, author) : 0),
+      isIdle: false,
       ruleFor: () => null,
     },
     application: { areOpaque: () => false, describe: ({ id }) => items[id[0]! % items.length]! },

@@ -105,8 +105,8 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
   {
     name: 'a client waits for all proposals of the others',
     file: 'node/serve/admission.ts',
-    from: 'if (ahead * intervalMs',
-    to: 'if (this.#owed.size * intervalMs',
+    from: 'backlog.aheadOf(client.session) * intervalMs',
+    to: 'backlog.size * intervalMs',
     tests: ['node/serve/admission'],
   },
   {
@@ -155,8 +155,8 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
   {
     name: 'one author fills the memory of the judge',
     file: 'node/drive/judge.ts',
-    from: 'forming.size + fresh.length <= MAX_WAITING_PER_AUTHOR && ',
-    to: '',
+    from: 'forming.size + fresh.length > MAX_WAITING_PER_AUTHOR',
+    to: 'false',
     tests: ['node/drive/judge'],
   },
   {
@@ -176,7 +176,7 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
   {
     name: 'runs of models cost nothing',
     file: 'agent/processes/pool.ts',
-    from: 'this.#queue.charge(owner, wallMs);',
+    from: 'this.#queue.charge(account, wallMs);',
     to: '',
     tests: ['agent/onnx-model'],
   },

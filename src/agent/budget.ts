@@ -23,6 +23,8 @@ export interface Budget {
   readonly owner: number;
   /** Aborted when nobody needs an answer any more. */
   readonly signal: AbortSignal;
+  /** Once this returns false, work that still waits for a model is dropped. Running work goes on, so that its failures are noticed. */
+  readonly isWanted?: (() => boolean) | undefined;
   readonly onFailure: (failure: Failure) => void;
 }
 

@@ -75,6 +75,7 @@ interface List {
   readonly outcomes: Outcome<unknown>[];
   readonly end: () => void;
   open: number;
+  hasStarted: boolean;
   /** True once one of its calls was late alone. That explains why its other calls were abandoned. */
   hasSlowRecord: boolean;
   /** True once several of its calls were late together. */
@@ -185,6 +186,7 @@ export class CallQueue {
       outcomes,
       end,
       open: tasks.length,
+      hasStarted: false,
       hasSlowRecord: false,
       hasSlowGroup: false,
     };
@@ -228,6 +230,7 @@ export class CallQueue {
   async #run(call: Call): Promise<void> {
     const run = new Run(call, this.#change());
     this.#running.add(run);
+    call.list.hasStarted = true;
     this.#silentSinceMs ??= run.startedMs;
     try {
       this.#onAnswer(run, await attempt(run));
@@ -465,11 +468,15 @@ export class CallQueue {
 
   /** Ends a list whose time is over, or whose model is down. A model that answers nobody for long has failed. A rate limit is no failure. */
   #endIfOver(list: List, nowMs: number): void {
-    const { limitMs, untilMs, signal } = list.budget;
+    const { limitMs, untilMs, signal, isWanted } = list.budget;
     const busy = this.#busy;
     const hasLasted = (sinceMs: number, leastMs: number): boolean =>
       nowMs - sinceMs >= Math.max(leastMs, 2 * limitMs) && nowMs - list.startedMs >= limitMs;
-    if (nowMs >= untilMs || signal.aborted) this.#end(list, busy === null ? UNFINISHED : { busy: busy.error });
+    // While the model is silent, a waiting list may be the one that shows that it is down.
+    const isSilent = this.#silentSinceMs !== null && nowMs - this.#silentSinceMs > limitMs;
+    const isDropped = !list.hasStarted && !isSilent && isWanted?.() === false;
+    if (nowMs >= untilMs || signal.aborted || isDropped)
+      this.#end(list, busy === null ? UNFINISHED : { busy: busy.error });
     else if (busy !== null && hasLasted(busy.sinceMs, UNAVAILABLE_IS_DOWN_MS))
       this.#end(list, { failure: { cause: 'error', error: busy.error } });
     else if (this.#silentSinceMs !== null && hasLasted(this.#silentSinceMs, SILENCE_IS_DOWN_MS)) this.#end(list, LATE);

@@ -62,7 +62,9 @@ export const LATE_RUN_KILL_MS_MAX = 5000;
 export const RUN_ROWS_MIN = 8;
 export const RUN_ROWS_MAX = 1024;
 /** The most rows that several lists of one author may have in one run. If these rows are slow, the other authors wait for all of them. */
-export const SHARED_RUN_ROWS = 128;
+export const SHARED_RUN_ROWS = 512;
+/** Rows of a late run that a child gets at once, to run them one by one. */
+export const STEPWISE_ROWS = 128;
 /** Processor time that one run should take, milliseconds. Short runs let other owners have their turn soon. */
 export const RUN_MS = 25;
 /** Time that a freshly loaded model may take for its probe, milliseconds. */

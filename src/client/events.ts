@@ -140,6 +140,9 @@ export type NodeEvent =
       readonly message: string;
     };
 
+/** Why a node cast no vote on a block: see {@link NodeStats}. */
+export type MissingCause = 'decided' | 'late' | 'backlog' | 'failed' | 'noModel';
+
 /** The counters of a node. */
 export interface NodeStats {
   /** This node's place in the current committee; null while it has none. */
@@ -161,6 +164,11 @@ export interface NodeStats {
     readonly failed: number;
     readonly restarts: number;
   };
+  /**
+   * Blocks with proposals on which this node cast no vote. `decided`: the others decided first, which is normal. `late`: the models were too
+   * slow. `backlog`: too many proposals of the author waited. `failed`: an error. `noModel`: no model or module. Absent in version 0.1.0.
+   */
+  readonly missingVotes?: Readonly<Record<MissingCause, number>>;
   /** CPU time of the node's process since its start, without the models. */
   readonly cpuMs: number;
   /** CPU time of the processes that run the models. */

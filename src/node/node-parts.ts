@@ -31,7 +31,7 @@ export interface NodeParts {
   readonly agent: Pick<
     Agent,
     | ('opine' | 'ruleFor' | 'unjudged' | 'modelId' | 'config' | 'stats' | 'onProblem' | 'close')
-    | ('expectedMs' | 'shareModel' | 'noteLabel')
+    | ('isIdle' | 'shareModel' | 'noteLabel')
   >;
   readonly application: NodeApplication;
   readonly local: Partial<LocalParameters>;

@@ -94,6 +94,8 @@ export interface FaultSettings {
 export interface ModelSettings {
   /** How long an opinion takes. */
   readonly ms: Range;
+  /** Replaces `ms`: the time for one record at a validator. Each kind has its own model, which judges one record at a time. */
+  readonly recordMs?: (validator: number, kind: string) => number;
   /** Probability that a model judges wrongly. */
   readonly errs: number;
   /** Probability that a model abstains. */

@@ -33,11 +33,23 @@ test('a row that never ends costs only itself: not its list, nor the lists that 
   expect(failures).toEqual([{ cause: 'late' }]);
 });
 
+test('after a late run, the other rows need few messages, and work on a decided block is dropped', async () => {
+  const { score, failures } = await setUp(300);
+  await score(new Array(8).fill(QUICK));
+  const spy = vi.spyOn(ModelChild.prototype, 'ask');
+  onTestFinished(() => spy.mockRestore());
+  const items = Array.from({ length: 128 }, (_, i) => (i === 100 ? SLOW : QUICK));
+  const lists = [score(items), score([QUICK], { owner: 1, isWanted: () => false })];
+  expect(await Promise.all(lists)).toEqual([items.map((item) => (item === SLOW ? Number.NaN : 0.5)), null]);
+  expect(failures).toEqual([{ cause: 'late' }]);
+  expect(spy.mock.calls.length).toBeLessThan(64);
+});
+
 test('a row that crashes its process costs only itself', async () => {
   const { score, failures } = await setUp(30_000);
   const { ask } = ModelChild.prototype;
-  const spy = vi.spyOn(ModelChild.prototype, 'ask').mockImplementation(function (this: ModelChild, question) {
-    const answer = ask.call(this, question);
+  const spy = vi.spyOn(ModelChild.prototype, 'ask').mockImplementation(function (this: ModelChild, question, onStep) {
+    const answer = ask.call(this, question, onStep);
     if (question.op === 'score' && question.rows.some(([amount]) => amount === 1e12))
       process.kill(this.pid!, 'SIGKILL');
     return answer;

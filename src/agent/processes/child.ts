@@ -33,6 +33,7 @@ const CRASHES: readonly (NodeJS.Signals | null)[] = ['SIGILL', 'SIGSEGV', 'SIGBU
 interface Pending {
   readonly resolve: (answer: Answer) => void;
   readonly reject: (error: PqError) => void;
+  readonly onStep?: ((p: number) => void) | undefined;
 }
 
 export class ModelChild {
@@ -100,7 +101,7 @@ export class ModelChild {
   }
 
   /** Sends a question and waits for its answer. Throws `MODEL_RUN` or another code if it fails, `MODEL_CHILD` if the child ends. */
-  ask(question: Question): Promise<Answer> {
+  ask(question: Question, onStep?: (p: number) => void): Promise<Answer> {
     return new Promise((resolve, reject) => {
       if (!this.#alive) {
         reject(this.#died('has ended'));
@@ -108,7 +109,7 @@ export class ModelChild {
       }
       const id = this.#nextId;
       this.#nextId += 1;
-      this.#pending.set(id, { resolve, reject });
+      this.#pending.set(id, { resolve, reject, onStep });
       this.#process.channel?.ref();
       const request: Request = { id, question };
       this.#process.send(request);
@@ -148,6 +149,7 @@ export class ModelChild {
   #receive({ id, cpuMs, answer }: Reply): void {
     this.#cpuMs = Math.max(this.#cpuMs, cpuMs);
     const pending = this.#pending.get(id);
+    if (answer.op === 'step') return pending?.onStep?.(answer.p);
     this.#pending.delete(id);
     if (this.#pending.size === 0) this.#process.channel?.unref();
     if (answer.op === 'failed') pending?.reject(new PqError(answer.code, `The model failed: ${answer.message}`));

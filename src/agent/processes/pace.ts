@@ -23,21 +23,22 @@ interface Times {
 }
 
 /**
- * Measures how long the models take for a row, separately for each owner. Models may be slow on some data, and an owner with slow
+ * Measures how long one model takes for a row, separately for each owner. Models may be slow on some data, and an owner with slow
  * rows must not make those of others look slow.
  */
 export class Pace {
   readonly #runs: RunBounds;
   /** Duration of one row, by owner. */
   readonly #rows = new Map<number, Times>();
-  /** Processor time of one row in the last run, by model. Milliseconds. */
-  readonly #modelRowMs = new Map<string, number>();
+  /** Processor time of one row in the last run of any owner. Milliseconds. */
+  #lastRowMs: number | undefined;
 
   constructor(runs: RunBounds = { least: RUN_ROWS_MIN, most: RUN_ROWS_MAX }) {
     this.#runs = runs;
   }
 
   took(owner: number, rows: number, run: Times): void {
+    this.#lastRowMs = Math.max(0, run.cpuMs - RUN_OVERHEAD_MS) / rows;
     // A short run is mostly overhead.
     if (rows < this.#runs.least) return;
     const known = this.#rows.get(owner);
@@ -46,14 +47,9 @@ export class Pace {
     this.#rows.set(owner, { wallMs: next(run.wallMs, known?.wallMs), cpuMs: next(run.cpuMs, known?.cpuMs) });
   }
 
-  modelTook(model: string, rows: number, cpuMs: number): void {
-    this.#modelRowMs.set(model, Math.max(0, cpuMs - RUN_OVERHEAD_MS) / rows);
-  }
-
-  /** Number of rows that a model judges in `ms`, at least 1. It keeps the runs of a slow model within their time limit. */
-  rowsWithin(model: string, ms: number): number {
-    const rowMs = this.#modelRowMs.get(model);
-    return rowMs === undefined ? this.#runs.least : Math.max(1, Math.floor(ms / rowMs));
+  /** Number of rows that the model judges in `ms`, at least 1. It keeps the runs of a slow model within their time limit. */
+  rowsWithin(ms: number): number {
+    return this.#lastRowMs === undefined ? this.#runs.least : Math.max(1, Math.floor(ms / this.#lastRowMs));
   }
 
   /**

@@ -16,8 +16,10 @@ import {
   MAX_QUEUED_RUNS,
   MODEL_LOAD_BYTES_PER_MS,
   MODEL_LOAD_MS,
+  RUN_MS,
   SHARED_RUN_ROWS,
   SPARE_CHILD_MS,
+  STEPWISE_ROWS,
 } from '../limits.ts';
 import { ModelChild } from './child.ts';
 import { Pace, type RunBounds } from './pace.ts';
@@ -49,11 +51,14 @@ interface Watch {
   readonly isExclusive: boolean;
   /** Set when the run starts: true if it has one row. */
   ranAlone: boolean;
+  /** The results so far of a run that takes its rows one by one. */
+  readonly steps: number[];
 }
 
 interface Job {
-  /** The owner who is charged for this job. */
   readonly owner: number;
+  /** The number that is charged for this job: one for each owner and model. So an owner's slow model does not hold up its fast one. */
+  readonly account: number;
   readonly question: Question;
   readonly watch: Watch | undefined;
   readonly resolve: (answer: Answer | null) => void;
@@ -82,6 +87,8 @@ const LATE_CPU_SHARE = 0.5;
 const SPARE_CPU_SHARE = 0.25;
 /** A run should take at most this share of the limit. A running child is looked at as often. */
 const RUN_SHARE = 0.125;
+/** Models beyond this number share their accounts with others. */
+const ACCOUNTS_PER_OWNER = 256;
 
 export class ModelPool {
   readonly #children = new Set<ModelChild>();
@@ -107,12 +114,14 @@ export class ModelPool {
   /** Number of children without the spare one. */
   readonly #size: number;
   readonly #loadMs: number;
-  readonly #pace: Pace;
+  readonly #runs: RunBounds | undefined;
+  /** By model. */
+  readonly #paces = new Map<string, Pace>();
 
   private constructor(size: number, { loadMs = MODEL_LOAD_MS, runs }: PoolOptions) {
     this.#size = size;
     this.#loadMs = loadMs;
-    this.#pace = new Pace(runs);
+    this.#runs = runs;
   }
 
   /** Starts `children` processes (1 … 16) and waits until all are ready. Throws `MODEL_POOL`, `MODEL_CHILD`. */
@@ -158,6 +167,7 @@ export class ModelPool {
   /** Forgets a model. */
   async unload(model: string): Promise<void> {
     this.#models.delete(model);
+    this.#paces.delete(model);
     await Promise.all([...this.#children].map((child) => child.ask({ op: 'unload', model })));
   }
 
@@ -189,7 +199,7 @@ export class ModelPool {
     const untilMs = performance.now() + deadlineMs;
     const p = new Float64Array(rows.length);
     for (let from = 0; from < rows.length; ) {
-      const some = rows.slice(from, from + this.#pace.runOf(owner));
+      const some = rows.slice(from, from + this.#paceOf(model).runOf(owner));
       const answer = await this.#ask({ op: 'score', model, rows: some }, untilMs - performance.now(), owner);
       if (answer?.op !== 'scored') return null;
       p.set(answer.p, from);
@@ -205,31 +215,48 @@ export class ModelPool {
   async scoreEach(model: string, rows: readonly Row[], budget: Budget): Promise<Float64Array | null> {
     const { owner, limitMs, untilMs, signal, onFailure } = budget;
     const p = new Float64Array(rows.length).fill(Number.NaN);
+    const pace = this.#paceOf(model);
+    // After a late run, the child itself takes the rows one by one: on a busy node, a message for each would take longer than the window.
+    let isStepwise = false;
     for (let from = 0, suspectsEnd = 0; from < rows.length; ) {
       if (signal.aborted) return null;
-      const watch = { budget, isExclusive: from < suspectsEnd, ranAlone: false };
-      const most = Math.min(this.#pace.runOf(owner), this.#pace.rowsWithin(model, RUN_SHARE * limitMs));
-      const some = rows.slice(from, from + (watch.isExclusive ? 1 : most));
+      const watch: Watch = { budget, isExclusive: from < suspectsEnd, ranAlone: false, steps: [] };
+      const most = Math.min(pace.runOf(owner), pace.rowsWithin(RUN_SHARE * limitMs));
+      const suspects = isStepwise ? Math.min(STEPWISE_ROWS, suspectsEnd - from) : 1;
+      const some = rows.slice(from, from + (watch.isExclusive ? suspects : most));
+      const hasSteps = watch.isExclusive && some.length > 1;
       try {
-        const answer = await this.#ask({ op: 'score', model, rows: some }, untilMs - performance.now(), owner, watch);
+        const question = { op: 'score', model, rows: some, ...(hasSteps && { stepwiseMs: RUN_MS }) } as const;
+        const answer = await this.#ask(question, untilMs - performance.now(), owner, watch);
         if (answer?.op !== 'scored') return null;
         p.set(answer.p, from);
+        from += answer.p.length;
       } catch (error) {
         if (this.#closed) throw error;
-        if (!watch.ranAlone) {
-          suspectsEnd = from + some.length;
-          continue;
+        p.set(watch.steps, from);
+        from += watch.steps.length;
+        // The last steps of a child that died may be lost, so they do not show which row it died of.
+        if (watch.ranAlone || (hasSteps && error === LATE)) {
+          onFailure(error === LATE ? { cause: 'late' } : { cause: 'error', error });
+          from += 1;
+        } else {
+          if (!watch.isExclusive) suspectsEnd = from + some.length;
+          isStepwise = error === LATE;
         }
-        onFailure(error === LATE ? { cause: 'late' } : { cause: 'error', error });
       }
-      from += some.length;
     }
     return p;
   }
 
+  #paceOf(model: string): Pace {
+    const pace = this.#paces.get(model) ?? new Pace(this.#runs);
+    this.#paces.set(model, pace);
+    return pace;
+  }
+
   /** Milliseconds until the rows of `owner` are scored, as measured; 0 if unknown. `waiting`: number of rows by owner. */
-  expectedMs(waiting: ReadonlyMap<number, number>, owner: number): number {
-    return this.#pace.expectedMs(waiting, owner) / Math.max(1, this.#children.size);
+  expectedMs(model: string, waiting: ReadonlyMap<number, number>, owner: number): number {
+    return this.#paceOf(model).expectedMs(waiting, owner) / Math.max(1, this.#children.size);
   }
 
   stats(): PoolStats {
@@ -259,15 +286,28 @@ export class ModelPool {
 
   #ask(question: Question, deadlineMs: number, owner: number = OPERATOR, watch?: Watch): Promise<Answer | null> {
     if (this.#closed) return Promise.reject(new PqError('MODEL_POOL', 'The pool is closed: start another.'));
-    if (this.#queue.sizeOf(owner) >= MAX_QUEUED_RUNS || !(deadlineMs > 0)) {
+    const account =
+      owner * ACCOUNTS_PER_OWNER + (Math.max(0, [...this.#models.keys()].indexOf(question.model)) % ACCOUNTS_PER_OWNER);
+    if (this.#queue.sizeOf(account) >= MAX_QUEUED_RUNS || !(deadlineMs > 0)) {
       this.#late += 1;
       return Promise.resolve(null);
     }
     return new Promise((resolve, reject) => {
-      const job: Job = { owner, question, watch, resolve, reject, timer: undefined, child: undefined, ended: false };
+      const job: Job = {
+        owner,
+        account,
+        question,
+        watch,
+        resolve,
+        reject,
+        timer: undefined,
+        child: undefined,
+        ended: false,
+      };
       job.timer = setTimeout(() => void this.#expire(job), deadlineMs);
-      this.#queue.push(owner, job);
-      this.#pump();
+      this.#queue.push(account, job);
+      // The pieces of one block share a run.
+      queueMicrotask(() => this.#pump());
     });
   }
 
@@ -334,10 +374,19 @@ export class ModelPool {
     if (this.#loading > 0) return;
     for (const child of this.#children) {
       if (child.busy) continue;
-      const job = this.#queue.shift();
+      const job = this.#nextWanted();
       if (job === undefined) return;
       void this.#runIn(child, [job, ...this.#alike(job)]);
     }
+  }
+
+  /** The rows of a late run are never dropped, so that the operator learns of the row that is to blame. */
+  #nextWanted(): Job | undefined {
+    for (const job of this.#waiting()) {
+      if (job.watch?.isExclusive !== false || job.watch.budget.isWanted?.() !== false) return job;
+      this.#settle(job, () => job.resolve(null));
+    }
+    return undefined;
   }
 
   /**
@@ -346,9 +395,10 @@ export class ModelPool {
    */
   #alike({ owner, question, watch }: Job): Job[] {
     if (question.op !== 'score' || watch?.isExclusive === true) return [];
-    const inTime = watch && this.#pace.rowsWithin(question.model, RUN_SHARE * watch.budget.limitMs);
+    const pace = this.#paceOf(question.model);
+    const inTime = watch && pace.rowsWithin(RUN_SHARE * watch.budget.limitMs);
     const jobs: Job[] = [];
-    let room = Math.min(SHARED_RUN_ROWS, this.#pace.runOf(owner), inTime ?? SHARED_RUN_ROWS) - question.rows.length;
+    let room = Math.min(SHARED_RUN_ROWS, pace.runOf(owner), inTime ?? SHARED_RUN_ROWS) - question.rows.length;
     const fits = (next: Job): boolean =>
       next.owner === owner &&
       next.watch?.isExclusive === watch?.isExclusive &&
@@ -372,20 +422,23 @@ export class ModelPool {
       this.#running.add(job);
     }
     const [startedMs, cpuBeforeMs] = [performance.now(), child.cpuMs];
-    const watching = this.#watch(child, jobs);
-    const [answer, error] = await child.ask(togetherOf(jobs)).then(
+    const { owner, account, question, watch } = jobs[0]!;
+    const since = { ms: startedMs, cpuMs: cpuBeforeMs };
+    const watching = this.#watch(child, jobs, since);
+    const onStep = (p: number): void => {
+      watch?.steps.push(p);
+      Object.assign(since, { ms: performance.now(), cpuMs: child.cpuMs });
+    };
+    const [answer, error] = await child.ask(togetherOf(jobs), onStep).then(
       (said) => [said, undefined] as const,
       (reason: unknown) => [undefined, reason] as const,
     );
     clearInterval(watching);
-    const { owner, question } = jobs[0]!;
     const wallMs = performance.now() - startedMs;
-    this.#queue.charge(owner, wallMs);
+    this.#queue.charge(account, wallMs);
     // A run that crashed or was killed says nothing about the pace of other rows.
-    if (answer !== undefined && question.op === 'score') {
-      const cpuMs = child.cpuMs - cpuBeforeMs;
-      this.#pace.took(owner, rows, { wallMs, cpuMs });
-      this.#pace.modelTook(question.model, rows, cpuMs);
+    if (answer?.op === 'scored' && question.op === 'score' && question.stepwiseMs === undefined) {
+      this.#paceOf(question.model).took(owner, rows, { wallMs, cpuMs: child.cpuMs - cpuBeforeMs });
     }
     child.busy = false;
     let from = 0;
@@ -399,18 +452,25 @@ export class ModelPool {
     this.#pump();
   }
 
-  /** Looks at a run that begins now until the returned timer is cleared. Its jobs fail with {@link LATE} when it exceeds their limit. */
-  #watch(child: ModelChild, jobs: readonly Job[]): NodeJS.Timeout | undefined {
+  /**
+   * Looks at a run until the returned timer is cleared. Its jobs fail with {@link LATE} when it exceeds their limit. `since`: the start of
+   * the run, or its last step.
+   */
+  #watch(
+    child: ModelChild,
+    jobs: readonly Job[],
+    since: { readonly ms: number; readonly cpuMs: number },
+  ): NodeJS.Timeout | undefined {
     const first = jobs[0]!;
     if (first.watch === undefined) return undefined;
-    const { budget, ranAlone } = first.watch;
+    const { budget } = first.watch;
+    const ranAlone = first.watch.ranAlone || first.watch.isExclusive;
     const limitMs = ranAlone ? budget.limitMs : batchLimitMs(budget);
-    const [startedMs, cpuBeforeMs] = [performance.now(), child.cpuMs];
     let isLate = false;
     const look = (): void => {
       if (first.ended) return;
-      const wallMs = performance.now() - startedMs;
-      const cpuMs = (child.cpuMsNow() ?? cpuBeforeMs + wallMs) - cpuBeforeMs;
+      const wallMs = performance.now() - since.ms;
+      const cpuMs = (child.cpuMsNow() ?? since.cpuMs + wallMs) - since.cpuMs;
       if (cpuMs < SPARE_CPU_SHARE * limitMs) return;
       this.#startSpare();
       if (!isLate && wallMs >= limitMs && (!ranAlone || cpuMs >= LATE_CPU_SHARE * limitMs)) {
@@ -441,7 +501,7 @@ export class ModelPool {
     if (job.timer === undefined) return;
     this.#late += 1;
     const { child } = job;
-    if (child === undefined) this.#queue.remove(job.owner, job);
+    if (child === undefined) this.#queue.remove(job.account, job);
     this.#settle(job, () => job.resolve(null));
     if (child !== undefined) this.#endIfStuck(job, child);
   }

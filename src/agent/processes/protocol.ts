@@ -32,13 +32,15 @@ export type Question =
       readonly batches: readonly Feeds[];
       readonly outputs: readonly string[];
     }
-  | { readonly op: 'score'; readonly model: string; readonly rows: readonly Row[] };
+  /** With `stepwiseMs`, the rows run one by one, and a `step` follows each. The child stops after this time, and answers for the rows so far. */
+  | { readonly op: 'score'; readonly model: string; readonly rows: readonly Row[]; readonly stepwiseMs?: number };
 
 export type Answer =
   | { readonly op: 'ready'; readonly nativeError: string | undefined }
   | { readonly op: 'done' }
   | { readonly op: 'ran'; readonly results: readonly Feeds[] }
   | { readonly op: 'scored'; readonly p: Float64Array }
+  | { readonly op: 'step'; readonly p: number }
   | { readonly op: 'failed'; readonly code: string; readonly message: string };
 
 export interface Request {

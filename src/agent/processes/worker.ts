@@ -5,6 +5,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import type { InferenceSession, OnnxValue } from 'onnxruntime-web';
 import { isPqError } from '../../errors.ts';
+import type { Row } from '../features/fields.ts';
 import { loadRuntime } from './load-runtime.ts';
 import type { Answer, Feeds, Question, Reply, Request, TensorData, TensorMessage } from './protocol.ts';
 import { Scorer } from './scorer.ts';
@@ -67,7 +68,7 @@ function modelNamed(name: string): Loaded {
   return loaded;
 }
 
-async function answer(question: Question): Promise<Answer> {
+async function answer(id: number, question: Question): Promise<Answer> {
   switch (question.op) {
     case 'load': {
       const session = await ort.InferenceSession.create(question.bytes, SESSION_OPTIONS);
@@ -83,8 +84,18 @@ async function answer(question: Question): Promise<Answer> {
     case 'score': {
       const { session, scorer } = modelNamed(question.model);
       if (scorer === null) throw new Error(`the model ${question.model} was loaded without a plan`);
-      const p = await scorer.score(question.rows, (batches, outputs) => run(session, batches, outputs));
-      return { op: 'scored', p: p ?? new Float64Array(0) };
+      const score = async (rows: readonly Row[]): Promise<Float64Array> =>
+        (await scorer.score(rows, (batches, outputs) => run(session, batches, outputs))) ?? new Float64Array(0);
+      const { rows, stepwiseMs } = question;
+      if (stepwiseMs === undefined) return { op: 'scored', p: await score(rows) };
+      const untilMs = performance.now() + stepwiseMs;
+      const steps: number[] = [];
+      do {
+        const [p = Number.NaN] = await score([rows[steps.length]!]);
+        steps.push(p);
+        if (steps.length < rows.length) send(id, { op: 'step', p });
+      } while (steps.length < rows.length && performance.now() < untilMs);
+      return { op: 'scored', p: Float64Array.from(steps) };
     }
   }
 }
@@ -105,7 +116,7 @@ const OOM_SCORE = '/proc/self/oom_score_adj';
 let tail: Promise<void> = Promise.resolve();
 
 process.on('message', ({ id, question }: Request) => {
-  tail = tail.then(async () => send(id, await answer(question).catch(failed)));
+  tail = tail.then(async () => send(id, await answer(id, question).catch(failed)));
 });
 // Terminals and service managers send signals to the whole process group, but only the parent decides when this process ends.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => undefined);

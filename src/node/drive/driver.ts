@@ -2,6 +2,8 @@
  * The node: everything around the consensus. The driver passes inputs to one consensus, and carries out its outputs. This folder may use
  * clocks, timers, files and sockets; `src/consensus` may not.
  */
+
+import type { MissingCause } from '../../client/events.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import type { Execution, Input, Output } from '../../consensus/io.ts';
@@ -16,6 +18,7 @@ import type { Clock } from '../clock.ts';
 import { mark } from '../marks.ts';
 import { AlarmClock } from './alarm-clock.ts';
 import { type Judge, OWN } from './judge.ts';
+import { MissingVotes } from './missing-votes.ts';
 import type { Sealer } from './sealer.ts';
 
 /** The result of executing a commit. */
@@ -53,6 +56,7 @@ const NO_MODELS = new Uint8Array(32);
 export class Driver {
   readonly #parts: DriverParts;
   readonly #alarm: AlarmClock;
+  readonly #missing: MissingVotes;
   readonly #inputs: Input[] = [];
   /** The messages that came in this turn of the event loop. */
   readonly #messages: Input[] = [];
@@ -63,6 +67,13 @@ export class Driver {
   constructor(parts: DriverParts) {
     this.#parts = parts;
     this.#alarm = new AlarmClock(parts.clock, () => this.post({ type: 'timer' }));
+    this.#missing = new MissingVotes((digest) => parts.consensus.wantsOpinion(digest));
+  }
+
+  /** Blocks with proposals on which this node cast no vote, by cause. */
+  get missingVotes(): Readonly<Record<MissingCause, number>> {
+    this.#missing.sweep();
+    return { ...this.#missing.counts };
   }
 
   /** True when the driver takes no more inputs. */
@@ -139,6 +150,7 @@ export class Driver {
       case 'snapshot':
         return parts.onSnapshot(output.snapshot);
       case 'seal':
+        this.#missing.cast(output.block.header.votes);
         return parts.sealer.seal(output.block, output.record);
       case 'serve':
         return this.#serve(output.peer, output.request);
@@ -171,10 +183,17 @@ export class Driver {
   }
 
   #score(block: AcceptedBlock): void {
-    const { consensus, judge } = this.#parts;
-    void judge.judge(block.payload, block.ref.author === consensus.self ? OWN : block.ref.author).then((judgement) => {
+    const { consensus, judge, clock } = this.#parts;
+    const { author, digest } = block.ref;
+    const untilMs = clock.now() + consensus.committee.parameters.openMs;
+    const vote = {
+      isWanted: () => !this.#stopped && consensus.wantsOpinion(digest),
+      onMissing: (cause: MissingCause) => void this.#missing.counts[cause]++,
+    };
+    void judge.judge(block.payload, author === consensus.self ? OWN : author, vote).then((judgement) => {
       if (this.#stopped) return;
-      this.post({ type: 'opinion', digest: block.ref.digest, opinion: judgement });
+      if (judgement !== null) this.#missing.formed(digest, clock.now() > untilMs);
+      this.post({ type: 'opinion', digest, opinion: judgement });
       this.#parts.onOpinion(block, judgement);
     });
   }

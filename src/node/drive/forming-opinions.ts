@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import type { MissingCause } from '../../client/events.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
 import { IdMap } from '../../protocol/id-map.ts';
@@ -17,6 +18,8 @@ export interface Opinions {
   readonly verdicts: Uint8Array;
   /** P(should be rejected), 0 … 1. */
   readonly p: Float64Array;
+  /** Why a piece has ended without opinions, unless it was late. */
+  cause?: MissingCause;
 }
 
 /** Proposals of one payload that are judged together. */

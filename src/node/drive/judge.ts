@@ -2,12 +2,14 @@ import type { Agent } from '../../agent/agent.ts';
 import { FairQueue } from '../../agent/fair-queue.ts';
 import { type Opinion as AgentOpinion, logitByte, meanConfidence, verdictOf } from '../../agent/opinion.ts';
 import { PROTOCOL_DATA, type ProposalData } from '../../agent/proposals.ts';
+import type { MissingCause } from '../../client/events.ts';
 import type { Opinion } from '../../consensus/io.ts';
 import type { PqError } from '../../errors.ts';
 import { OPINION } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
 import { PROTOCOL_KINDS } from '../../protocol/committee/upgrade.ts';
+import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal, PooledKinds, Proposal } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';
 import { settled } from '../settled.ts';
@@ -22,8 +24,10 @@ const MAX_WAITING_PER_AUTHOR = 32_768;
  * Work that is started in one turn of the event loop. A signature may be checked on this thread, so a signed proposal counts as several
  * others. One piece of signed proposals fills a turn.
  */
-const TURN_WORK = 512;
+const TURN_WORK = 2048;
 const SIGNED_WORK = TURN_WORK / PIECE_PROPOSALS;
+/** Voting windows that the models get for a block that stays undecided. When rounds are slow, votes count for longer than one window. */
+const MAX_WINDOWS = 4;
 
 /** Upgrades have no signature of their own, but carry the signed consent of each new member. */
 function hasSignatures({ kind, signature }: Proposal): boolean {
@@ -47,8 +51,14 @@ export interface JudgeParts {
   /** This node's models and rules. */
   readonly agent: {
     /** Resolves with null if load makes the models late. `deadlineMs`: time for one proposal. `totalMs`: time for all, from now. */
-    opine(items: readonly ProposalData[], deadlineMs: number, author: number, totalMs: number): Promise<Said | null>;
-  } & Pick<Agent, 'expectedMs' | 'ruleFor'>;
+    opine(
+      items: readonly ProposalData[],
+      deadlineMs: number,
+      author: number,
+      totalMs: number,
+      isWanted: () => boolean,
+    ): Promise<Said | null>;
+  } & Pick<Agent, 'ruleFor' | 'isIdle'>;
   readonly application: Pick<NodeApplication, 'areOpaque' | 'describe'>;
   /** Checks a proposal without looking at the state: format and signature. Returns the problem, or null if there is none. */
   readonly problemOf: (proposal: IdentifiedProposal, author: number) => PqError | null | Promise<PqError | null>;
@@ -56,7 +66,7 @@ export interface JudgeParts {
   readonly ruleOn?: (proposal: IdentifiedProposal) => number | undefined;
   /** Milliseconds that the models may take for one proposal, from `timeoutPhase`. */
   readonly deadlineMs: () => number;
-  /** The voting window in milliseconds. An opinion that is not ready after this time is given up. */
+  /** The voting window in milliseconds. After this time, only opinions on undecided blocks are still formed. */
   readonly windowMs: () => number;
   /** The kinds of proposals that are decided by pooled score. */
   readonly pooledKinds: PooledKinds;
@@ -65,9 +75,17 @@ export interface JudgeParts {
   readonly onFailure: (error: unknown) => void;
 }
 
+/** The vote that an opinion is for. */
+export interface WantedVote {
+  /** False once the block is decided. */
+  isWanted(): boolean;
+  onMissing(cause: MissingCause): void;
+}
+
 interface Waiting extends Piece {
   readonly author: number;
-  readonly untilMs: number;
+  readonly sinceMs: number;
+  readonly vote: WantedVote | undefined;
   readonly end: () => void;
 }
 
@@ -113,10 +131,10 @@ export class Judge {
 
   /**
    * Returns one opinion on all proposals of a payload. Null if load made the models late, or if too many proposals of this author wait.
-   * `author`: the author of the block that carries them, or {@link OWN}. Never rejects.
+   * `author`: the author of the block that carries them, or {@link OWN}. `vote`: absent if no block carries them yet. Never rejects.
    */
-  async judge(payload: Payload, author: number): Promise<Judgement | null> {
-    return this.#judgeAtOnce(payload) ?? this.#judgeEach(payload, author);
+  async judge(payload: Payload, author: number, vote?: WantedVote): Promise<Judgement | null> {
+    return this.#judgeAtOnce(payload) ?? this.#judgeEach(payload, author, vote);
   }
 
   /** The opinion on a payload of opaque proposals, if a rule says the same about all of them. Then nobody looks at each. */
@@ -128,11 +146,11 @@ export class Judge {
     return judgementOf({ verdicts: new Uint8Array(count).fill(rule.verdict), p: new Float64Array(count).fill(rule.p) });
   }
 
-  async #judgeEach(payload: Payload, author: number): Promise<Judgement | null> {
+  async #judgeEach(payload: Payload, author: number, vote: WantedVote | undefined): Promise<Judgement | null> {
     const { count, ids } = payload;
     const forming = this.#forming.get(author) ?? new FormingOpinions();
     this.#forming.set(author, forming);
-    const opinions = { verdicts: new Uint8Array(count), p: new Float64Array(count) };
+    const opinions: Opinions = { verdicts: new Uint8Array(count), p: new Float64Array(count) };
     const fresh: number[] = [];
     /** Opinions that are being formed for another payload of this author, and their positions in this one. */
     const shared: { readonly i: number; readonly expected: Expected }[] = [];
@@ -144,12 +162,13 @@ export class Judge {
       else shared.push({ i, expected });
     }
     const pieces = new Set(shared.map(({ expected }) => expected.piece));
-    if (forming.size + fresh.length <= MAX_WAITING_PER_AUTHOR && this.#isInTime(fresh.length, author)) {
-      const untilMs = this.#parts.clock.now() + this.#parts.windowMs();
+    if (forming.size + fresh.length > MAX_WAITING_PER_AUTHOR) opinions.cause = 'backlog';
+    else {
+      const sinceMs = this.#parts.clock.now();
       for (let from = 0; from < fresh.length; from += PIECE_PROPOSALS) {
         const { promise: ended, resolve: end } = Promise.withResolvers<void>();
         const positions = fresh.slice(from, from + PIECE_PROPOSALS);
-        const piece = { number: forming.nextNumber(), payload, positions, opinions, author, untilMs, ended, end };
+        const piece = { number: forming.nextNumber(), payload, positions, opinions, author, sinceMs, vote, ended, end };
         forming.add(piece);
         pieces.add(piece);
         this.#waiting.push(author, piece);
@@ -158,25 +177,15 @@ export class Judge {
     }
     await Promise.all(Array.from(pieces, ({ ended }) => ended));
     for (const { i, expected } of shared) {
-      const { verdicts, p } = expected.piece.opinions;
+      const { verdicts, p, cause } = expected.piece.opinions;
+      if (cause !== undefined) opinions.cause = cause;
       setOpinion(opinions, i, verdicts[expected.position]!, p[expected.position]!);
     }
     if (!opinions.verdicts.includes(OPINION.NONE)) return judgementOf(opinions);
+    vote?.onMissing(opinions.cause ?? 'late');
     // An abstention is a vote: it would end a record as SPLIT, and let a shared model be adopted. So lateness under load casts no vote.
     this.#late++;
     return null;
-  }
-
-  /**
-   * Returns false if, by measurements, the opinion on `fresh` more proposals would be late. Then it is not started, and the time goes to
-   * opinions that can be ready. If no proposals wait, it is always started, because that delays nobody.
-   */
-  #isInTime(fresh: number, author: number): boolean {
-    const { agent, deadlineMs } = this.#parts;
-    const waiting = new Map([...this.#forming].map(([other, { size }]) => [other, size]));
-    if (waiting.values().every((size) => size === 0)) return true;
-    waiting.set(author, (waiting.get(author) ?? 0) + fresh);
-    return agent.expectedMs(waiting, author) <= deadlineMs();
   }
 
   /** Starts as many pieces as this turn of the event loop has room for. */
@@ -186,10 +195,14 @@ export class Judge {
       if (piece === undefined) return;
       if (this.#room === TURN_WORK) this.#parts.clock.after(0, () => this.#nextTurn());
       const { payload, positions, author } = piece;
-      for (const i of positions) this.#room -= hasSignatures(payload.at(i).proposal) ? SIGNED_WORK : 1;
+      for (const i of positions)
+        this.#room -= isRecordKind(payload.kinds[i]!) || !hasSignatures(payload.at(i).proposal) ? 1 : SIGNED_WORK;
       this.#waiting.charge(author, positions.length);
       void this.#form(piece)
-        .catch(this.#parts.onFailure)
+        .catch((error: unknown) => {
+          piece.opinions.cause = 'failed';
+          this.#parts.onFailure(error);
+        })
         .finally(() => {
           this.#forming.get(author)!.delete(piece);
           piece.end();
@@ -203,10 +216,10 @@ export class Judge {
   }
 
   /** Fills in the opinions of a piece. They stay as they are if load makes the models late. */
-  async #form({ payload, positions, opinions, author, untilMs }: Waiting): Promise<void> {
-    const { clock, agent, application, problemOf, ruleOn, deadlineMs, pooledKinds } = this.#parts;
-    const leftMs = untilMs - clock.now();
-    if (leftMs <= 0) return;
+  async #form(piece: Waiting): Promise<void> {
+    const { payload, positions, opinions, author, sinceMs, vote } = piece;
+    const { clock, agent, application, problemOf, ruleOn, windowMs, pooledKinds } = this.#parts;
+    if (clock.now() >= sinceMs + windowMs() && vote?.isWanted() !== true) return;
     const proposals = positions.map((i) => payload.at(i));
     const ruled = proposals.map((proposal) => ruleOn?.(proposal));
     const items = proposals.map((proposal, place) =>
@@ -214,12 +227,15 @@ export class Judge {
     );
     const judged = items.filter((item) => item !== null);
     // The models are asked first: signatures are checked while a child process runs them.
-    const opining = judged.length === 0 ? NOTHING_JUDGED : agent.opine(judged, deadlineMs(), author, leftMs);
+    const opining = judged.length === 0 ? NOTHING_JUDGED : this.#opine(judged, piece);
     const problems = settled(
       proposals.map((proposal, place) => (items[place] instanceof CheckedRecord ? null : problemOf(proposal, author))),
     );
     const [said, known] = await Promise.all([opining, problems]);
-    if (said === null) return;
+    if (said === null) {
+      if (agent.isIdle) opinions.cause = 'noModel';
+      return;
+    }
     this.#scored += proposals.length;
     let next = 0;
     for (const [place, i] of positions.entries()) {
@@ -232,6 +248,19 @@ export class Judge {
       if (known[place] !== null) [p, verdict] = [1, OPINION.REJECT];
       setOpinion(opinions, i, verdict, p);
       this.#known.set(payload.ids, i * DIGEST_BYTES, verdict, p);
+    }
+  }
+
+  /** Asks the models, and asks again if their time ran out while a vote would still count. */
+  async #opine(items: readonly ProposalData[], { author, sinceMs, vote }: Waiting): Promise<Said | null> {
+    const { clock, agent, deadlineMs, windowMs } = this.#parts;
+    // Work on a decided block is dropped only from a long queue. Otherwise a validator that is always last would not notice a broken model.
+    const isWanted = (): boolean => vote === undefined || clock.now() < sinceMs + deadlineMs() || vote.isWanted();
+    for (let windows = 1; ; windows++) {
+      const startedMs = clock.now();
+      const said = await agent.opine(items, deadlineMs(), author, windowMs(), isWanted);
+      const wasLate = said === null && clock.now() - startedMs > windowMs() / 2;
+      if (!wasLate || windows === MAX_WINDOWS || vote?.isWanted() !== true) return said;
     }
   }
 }

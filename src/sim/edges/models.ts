@@ -5,6 +5,7 @@ import { PqError } from '../../errors.ts';
 import type { NodeParts } from '../../node/node-parts.ts';
 import type { Life } from '../life.ts';
 import type { SimWorld } from '../world.ts';
+import { SerialModels } from './serial-models.ts';
 
 /** Transfers from this origin should be rejected. Models that do not err reject them. */
 export const BAD_ORIGIN = 'bad.example';
@@ -13,10 +14,10 @@ export const GOOD_ORIGIN = 'good.example';
 type SimAgent = NodeParts['agent'];
 
 /** The models of one validator: slow, late, failing or wrong, as the settings say. */
-export function simulatedAgent(world: SimWorld, life: Life): SimAgent {
+export function simulatedAgent(world: SimWorld, life: Life, validator = 0): SimAgent {
   const { clock, counters, settings } = world;
   const random = world.streams.models;
-  const { errs, unsure, late, fails, ms } = settings.models;
+  const { errs, unsure, late, fails, ms, recordMs } = settings.models;
   const threshold = DEFAULT_AGENT_CONFIG.confidenceThreshold;
 
   function probabilityOfBad(item: ProposalData): number {
@@ -45,9 +46,15 @@ export function simulatedAgent(world: SimWorld, life: Life): SimAgent {
     return promise;
   }
 
+  const serial = recordMs && new SerialModels(clock, life, (kind) => recordMs(validator, kind));
+  const opineInTurn: Agent['opine'] = async (items, _, owner = 0, totalMs = 0, isWanted = () => true) => {
+    const isJudged = await serial?.judge(items, owner, totalMs, isWanted);
+    return isJudged ? opinionOf(Float64Array.from(items, probabilityOfBad), threshold) : null;
+  };
+
   return {
     config: DEFAULT_AGENT_CONFIG,
-    opine,
+    opine: serial === undefined ? opine : opineInTurn,
     ruleFor: () => null,
     modelId: () => new Uint8Array(32),
     stats: () => ({
@@ -64,7 +71,7 @@ export function simulatedAgent(world: SimWorld, life: Life): SimAgent {
     }),
     unjudged: () => null,
     onProblem: () => undefined,
-    expectedMs: () => 0,
+    isIdle: false,
     shareModel: () => undefined,
     noteLabel: () => undefined,
     close: async () => undefined,

@@ -30,7 +30,7 @@ type Options = Partial<JudgeParts & JudgeParts['agent'] & JudgeParts['applicatio
 
 function setUp({
   opine,
-  expectedMs = () => 0,
+  isIdle = false,
   ruleFor = () => null,
   areOpaque = () => false,
   describe,
@@ -44,7 +44,7 @@ function setUp({
   };
   const judge = new Judge({
     clock: wallClock(),
-    agent: { opine: opine ?? approve, expectedMs, ruleFor },
+    agent: { opine: opine ?? approve, isIdle, ruleFor },
     application: {
       describe: describe ?? (({ proposal }) => protocolData(PROTOCOL_DATA.OTHER, { body: toHex(proposal.body) })),
       areOpaque,
@@ -185,9 +185,9 @@ test('a full payload of signed proposals delays the opinions on blocks of other 
 
 test('proposals without a signature are begun in larger numbers', async () => {
   const { judge, asked } = setUp({ clock: new ManualClock() });
-  const unsigned = makeProposals(kernels, 600).map((each) => signedWith(new Uint8Array(0), each));
+  const unsigned = makeProposals(kernels, 2100).map((each) => signedWith(new Uint8Array(0), each));
   void judge.judge(payloadOf(...unsigned), AUTHOR);
-  expect(asked).toEqual([128, 128, 128, 128]);
+  expect(asked).toEqual(new Array(16).fill(128));
 });
 
 test('upgrades count as signed, because they carry signed consents', async () => {
@@ -221,24 +221,24 @@ test('an author with more than eight full payloads waiting gets no opinion on a 
   expect(await judge.judge(one, AUTHOR)).not.toBeNull();
 });
 
-test('an opinion that would be late is not begun, unless the models have nothing else to do', async () => {
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const asked: number[] = [];
-  const { judge } = setUp({
-    expectedMs: (waiting, author) => 10 * waiting.get(author)!,
-    opine: async (items, _, author) => {
-      asked.push(author);
-      await promise;
-      return approvalOf(items);
-    },
-  });
-  const proposals = makeProposals(kernels, 230);
-  const first = judge.judge(payloadOf(...proposals.slice(0, 100)), AUTHOR);
-  expect(await judge.judge(payloadOf(...proposals.slice(100, 200)), LIAR)).toBeNull();
-  const small = judge.judge(payloadOf(...proposals.slice(200)), LIAR);
-  resolve();
-  expect([await first, await small]).not.toContain(null);
-  expect(asked).toEqual([AUTHOR, LIAR]);
+test('the models get more time while a block is undecided, within a bound, and a missing vote names its cause', async () => {
+  const run = async (lateTimes: number, isWanted: boolean, options: Options = {}) => {
+    const clock = new ManualClock();
+    const heard: unknown[] = [];
+    const opine: Options['opine'] = async (items, _, __, totalMs) => {
+      if (heard.push('asked') > lateTimes) return approvalOf(items);
+      clock.advance(totalMs);
+      return null;
+    };
+    const vote = { isWanted: () => isWanted, onMissing: (cause: string) => void heard.push(cause) };
+    const judgement = await setUp({ clock, opine, ...options }).judge.judge(makePayload(1), AUTHOR, vote);
+    return [...heard, judgement !== null].join();
+  };
+  expect(await run(1, true)).toBe('asked,asked,true');
+  expect(await run(1, false)).toBe('asked,late,false');
+  expect(await run(9, true)).toBe('asked,asked,asked,asked,late,false');
+  expect(await run(0, true, { opine: async () => null, isIdle: true })).toBe('noModel,false');
+  expect(await run(0, true, { opine: () => Promise.reject(new Error('broken')) })).toBe('failed,false');
 });
 
 test('a payload that a rule judges as a whole gets the same opinion as proposal by proposal', async () => {
