@@ -1,12 +1,13 @@
 import type { Refusal, Submitted } from '../../client/messages.ts';
 import type { Input, Submission } from '../../consensus/io.ts';
-import { MAX_MEMPOOL_BYTES, MAX_MEMPOOL_PROPOSALS } from '../../consensus/limits.ts';
+import { MAX_LANES, MAX_MEMPOOL_BYTES, MAX_MEMPOOL_PROPOSALS } from '../../consensus/limits.ts';
+import { isRecordLane, LANE, laneOf } from '../../consensus/photon/lanes.ts';
 import { isPqError, type PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { encodePayload, Payload, splitPayload } from '../../protocol/blocks/payload.ts';
 import { decodeProposal } from '../../protocol/blocks/proposal.ts';
-import { CONFIDENCE_MAX, MAX_PROPOSAL_BYTES } from '../../protocol/constants.ts';
+import { CONFIDENCE_MAX, isRecordKind, MAX_PROPOSAL_BYTES } from '../../protocol/constants.ts';
 import type { IdentifiedProposal, ProposalId } from '../../protocol/types.ts';
 import { FairRate } from '../../qzmq/fair-rate.ts';
 import { type ClientName, LOCAL_CLIENT, Shares } from '../../qzmq/shares.ts';
@@ -15,6 +16,7 @@ import type { Clock } from '../clock.ts';
 import { type Judge, OWN } from '../drive/judge.ts';
 import { mark } from '../marks.ts';
 import { settled } from '../settled.ts';
+import { Backlog, BURST_WAIT_MS } from './backlog.ts';
 import { Owed, type Submit } from './owed.ts';
 import { Pace } from './pace.ts';
 
@@ -38,6 +40,10 @@ export interface AdmissionParts {
   /** Agreed limit for the expiry of proposals, in milliseconds. The node allows half of it, because commit time may be behind its clock. */
   readonly maxExpiryMs: () => number;
   readonly maxProposalsPerSec: number;
+  /** False while too few validators are connected. The pace of decisions then says nothing about load. */
+  readonly hasQuorum?: () => boolean;
+  /** False once the node has begun to stop. */
+  readonly isServing?: () => boolean;
 }
 
 /** Searches for the decisions on expired proposals. One takes up to two milliseconds in a long history. */
@@ -54,12 +60,16 @@ type Refusals = Map<number, Refusal>;
 /**
  * Takes proposals from clients. A proposal that passes the checks enters the consensus at once. It is acknowledged when it is in the log.
  * From then on, the node owes the client a decision, even after a restart. Rate and places are divided among clients, see {@link Shares}.
+ * A record is taken only if it can be decided in time, by the pace of its kind: see {@link Backlog}.
  */
 export class Admission {
   readonly #parts: AdmissionParts;
   readonly #rate: FairRate;
   readonly #searches = new FairRate(SEARCHES_PER_SECOND, 2 * SEARCHES_PER_SECOND);
+  /** The pace of proposals that are no records. */
   readonly #pace: Pace;
+  /** By lane. */
+  readonly #backlogs = new Map<string, Backlog>();
   /** Proposals that are acknowledged (or about to be) and not decided. */
   readonly #owed = new Owed();
   readonly #places = new Shares(MAX_MEMPOOL_PROPOSALS);
@@ -90,7 +100,7 @@ export class Admission {
       if (this.owes(undecided.idOf(i))) continue;
       this.#places.add(EARLIER_CLIENTS, 1);
       this.#bytes.add(EARLIER_CLIENTS, undecided.sizeOf(i));
-      this.#owed.add(undecided, i, submit);
+      this.#owed.add(undecided, i, submit, this.#backlogOf(laneOf(undecided, i)));
     }
     if (submit.unsettled === 0) this.#parts.store.removeProposals([batch]);
   }
@@ -99,35 +109,49 @@ export class Admission {
   settle(proposals: readonly { readonly id: Uint8Array }[]): void {
     const ids = new Uint8Array(proposals.length * DIGEST_BYTES);
     for (const [i, { id }] of proposals.entries()) ids.set(id, i * DIGEST_BYTES);
-    this.decided(ids);
+    this.#free(ids, DIGEST_BYTES, false);
   }
 
   /** Frees the places of proposals that have a decision. An id begins at each multiple of `distance` in `ids`. */
   decided(ids: Uint8Array, distance = DIGEST_BYTES): void {
+    this.#free(ids, distance, true);
+  }
+
+  #free(ids: Uint8Array, distance: number, isDecided: boolean): void {
     const over: number[] = [];
     // Most proposals of one client are decided one after the other, so their places are given back together.
-    let [client, count, bytes] = [LOCAL_CLIENT, 0, 0];
+    const groups: { readonly client: ClientName; readonly backlog: Backlog; count: number; bytes: number }[] = [];
     for (let at = 0; at < ids.length; at += distance) {
       const owed = this.#owed.remove(ids, at);
       if (owed === undefined) continue;
-      const { submit } = owed;
-      if (submit.client !== client) {
-        this.#giveBack(client, count, bytes);
-        [client, count, bytes] = [submit.client, 0, 0];
-      }
-      count += 1;
-      bytes += owed.bytes;
+      const { submit, backlog, bytes } = owed;
+      const last = groups.at(-1);
+      if (last?.client === submit.client && last.backlog === backlog) {
+        last.count += 1;
+        last.bytes += bytes;
+      } else groups.push({ client: submit.client, backlog, count: 1, bytes });
       if (submit.unsettled === 0 && submit.batch >= 0) over.push(submit.batch);
     }
-    this.#giveBack(client, count, bytes);
+    for (const { client, backlog, count, bytes } of groups) {
+      this.#places.give(client, count);
+      this.#bytes.give(client, bytes);
+      backlog.remove(client.session, count, isDecided);
+      if (backlog === this.#backlogs.get(LANE.other)) this.#pace.decided(count);
+    }
     this.#parts.store.removeProposals(over);
   }
 
-  #giveBack(client: ClientName, count: number, bytes: number): void {
-    if (count === 0) return;
-    this.#places.give(client, count);
-    this.#bytes.give(client, bytes);
-    this.#pace.decided(count);
+  #backlogOf(lane: string): Backlog {
+    const known = this.#backlogs.get(lane);
+    if (known !== undefined) return known;
+    if (this.#backlogs.size >= MAX_LANES && isRecordLane(lane) && lane !== LANE.more) {
+      const idle = [...this.#backlogs].find(([, { size }]) => size === 0);
+      if (idle === undefined) return this.#backlogOf(LANE.more);
+      this.#backlogs.delete(idle[0]);
+    }
+    const backlog = new Backlog(this.#parts.clock);
+    this.#backlogs.set(lane, backlog);
+    return backlog;
   }
 
   /**
@@ -167,10 +191,41 @@ export class Admission {
     const isLate = checks instanceof Promise;
     const passed = withoutProblem(affordable, isLate ? await checks : checks, refusals);
     // While the checks took their time, a proposal may have expired, or another submit may have brought it.
-    this.#enter(payload, isLate ? this.#unknown(payload, passed, client, refusals) : passed, client, refusals);
+    const left = this.#enter(
+      payload,
+      isLate ? this.#unknown(payload, passed, client, refusals) : passed,
+      client,
+      refusals,
+    );
+    if (left.size > 0) {
+      await Promise.all(
+        Array.from(left, ([backlog, places]) => this.#enterBurst(payload, places, backlog, client, refusals)),
+      );
+    }
     // Known proposals need the sync too: an earlier submit of them may still be on its way to the disk.
     if (refusals.size < payload.count) await this.#sync();
     return { ids: payload.ids, refusals };
+  }
+
+  /** Lets records wait a short time for room in their backlog, and refuses those that find none. */
+  async #enterBurst(
+    payload: Payload,
+    places: number[],
+    backlog: Backlog,
+    client: ClientName,
+    refusals: Refusals,
+  ): Promise<void> {
+    const untilMs = this.#parts.clock.now() + BURST_WAIT_MS;
+    let left = places;
+    while (left.length > 0) {
+      const room = backlog.waitForRoom(left.length, untilMs);
+      if (room !== null) await room;
+      if (room === null || this.#parts.isServing?.() === false) break;
+      left = [
+        ...this.#enter(payload, this.#unknown(payload, left, client, refusals), client, refusals).values(),
+      ].flat();
+    }
+    for (const i of left) refusals.set(i, BUSY);
   }
 
   async #sync(): Promise<void> {
@@ -216,12 +271,18 @@ export class Admission {
 
   /**
    * Hands new proposals to the log and to the consensus at once; only their acknowledgement waits for the disk. The log keeps its order, so
-   * the write that makes their block durable also covers the proposals.
+   * the write that makes their block durable also covers the proposals. Returns the records for which their backlog has no room.
    */
-  #enter(payload: Payload, places: readonly number[], client: ClientName, refusals: Refusals): void {
+  #enter(payload: Payload, places: readonly number[], client: ClientName, refusals: Refusals): Map<Backlog, number[]> {
     const submit: Submit = { client, batch: -1, unsettled: 0 };
-    const taken = this.#reserve(payload, places, submit, refusals);
-    if (taken.length === 0) return;
+    const left = new Map<Backlog, number[]>();
+    const taken = this.#reserve(payload, places, submit, refusals, left);
+    if (taken.length > 0) this.#take(payload, taken, submit);
+    return left;
+  }
+
+  #take(payload: Payload, taken: readonly number[], submit: Submit): void {
+    const { client } = submit;
     const { kernels, store, judge } = this.#parts;
     const isWhole = taken.length === payload.count;
     const entering = isWhole ? payload : Payload.gather(kernels, new Array(taken.length).fill(payload), taken);
@@ -233,39 +294,63 @@ export class Admission {
       throw error;
     }
     // The models start first: they run in another process while the consensus makes a block.
-    const judging = judge.judge(entering, OWN);
+    const judging = this.#isSentAtOnce(entering) ? judge.judge(entering, OWN) : undefined;
     this.#feed({ payload: entering, client: client.session });
-    void judging.then((judgement) => {
+    void judging?.then((judgement) => {
       if (judgement === null) return;
       this.#parts.post({ type: 'judged', payload: entering, confidences: judgement.p.map(confidenceOf) });
     });
   }
 
-  /** Takes a place for each of these proposals. Returns those that got one, and refuses the others. */
-  #reserve(payload: Payload, places: readonly number[], submit: Submit, refusals: Refusals): number[] {
+  /** Records that may have to wait are judged with their block. Earlier, they would take the models' time from blocks that need votes. */
+  #isSentAtOnce(entering: Payload): boolean {
+    if (!entering.kinds.some(isRecordKind)) return true;
+    return entering.count === 1 && this.#backlogOf(laneOf(entering, 0)).size === 1;
+  }
+
+  /** Takes a place for each of these proposals. Returns those that got one. Records without room are added to `left`; the others are refused. */
+  #reserve(
+    payload: Payload,
+    places: readonly number[],
+    submit: Submit,
+    refusals: Refusals,
+    left: Map<Backlog, number[]>,
+  ): number[] {
     const { client } = submit;
     const nowMs = this.#parts.clock.systemMs();
-    const held = this.#places.heldBy(client);
-    const clients = this.#places.sessions + (held === 0 ? 1 : 0);
-    const intervalMs = this.#pace.intervalMs(this.#owed.size);
+    const intervalMs = this.#pace.intervalMs(this.#backlogOf(LANE.other).size);
+    const paces = new Map<Backlog, number>();
+    let hasQuorum: boolean | undefined;
     const taken: number[] = [];
     for (const i of places) {
       // The same proposal may be in the payload twice.
       if (this.#owed.has(payload.ids, i * DIGEST_BYTES)) continue;
-      // Clients take turns in the blocks. So this proposal waits for no more proposals of another client than this client has itself.
-      const ahead = Math.min(this.#owed.size, (held + taken.length + 1) * clients);
-      if (ahead * intervalMs > payload.expiryOf(i) - nowMs) {
+      const lane = laneOf(payload, i);
+      const backlog = this.#backlogOf(lane);
+      const lifetimeMs = payload.expiryOf(i) - nowMs;
+      if (lane === LANE.other && backlog.aheadOf(client.session) * intervalMs > lifetimeMs) {
         refusals.set(i, BUSY);
         continue;
       }
-      this.#owed.add(payload, i, submit);
+      if (!paces.has(backlog)) paces.set(backlog, backlog.pace());
+      if (isRecordLane(lane) && !backlog.hasRoom(client.session, lifetimeMs, paces.get(backlog)!)) {
+        hasQuorum ??= this.#parts.hasQuorum?.();
+        if (hasQuorum) {
+          if (!left.has(backlog)) left.set(backlog, []);
+          left.get(backlog)!.push(i);
+          continue;
+        }
+      }
+      this.#owed.add(payload, i, submit, backlog);
       taken.push(i);
     }
     const room = this.#places.takeRow(client, taken.length, () => 1);
     const within = this.#bytes.takeRow(client, room, (k) => payload.sizeOf(taken[k]!));
     if (within === taken.length) return taken;
     this.#places.give(client, room - within);
-    for (const i of taken.splice(within)) this.#owed.remove(payload.ids, i * DIGEST_BYTES);
+    left.clear();
+    for (const i of taken.splice(within))
+      this.#owed.remove(payload.ids, i * DIGEST_BYTES)!.backlog.remove(client.session, 1, false);
     for (const i of places) {
       if (!refusals.has(i) && !this.#owed.has(payload.ids, i * DIGEST_BYTES)) refusals.set(i, FULL);
     }
@@ -289,7 +374,8 @@ const EXPIRED: Refusal = {
 };
 const BUSY: Refusal = {
   code: 'NODE_BUSY',
-  message: 'The proposal would expire before its decision: submit it again later, or to another node.',
+  message:
+    'This node has more of this kind than the network can decide in time: submit it again in a second, or to another node.',
 };
 const FULL: Refusal = {
   code: 'MEMPOOL_FULL',

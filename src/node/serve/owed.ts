@@ -3,6 +3,7 @@ import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
 import { IdPlaces } from '../../protocol/id-places.ts';
 import type { ClientName } from '../../qzmq/shares.ts';
+import type { Backlog } from './backlog.ts';
 
 /** The new proposals of one submit. They leave the log together, when the last of them is settled. */
 export interface Submit {
@@ -15,7 +16,8 @@ export interface Submit {
 /** The acknowledged proposals without a decision. */
 export class Owed {
   readonly #places = new IdPlaces(randomBytes(16));
-  /** The submit and the number of bytes of each proposal, by its place. */
+  /** The submit, the backlog and the number of bytes of each proposal, by its place. */
+  readonly #backlogs: Backlog[] = [];
   readonly #submits: Submit[] = [];
   readonly #sizes: number[] = [];
 
@@ -29,19 +31,24 @@ export class Owed {
   }
 
   /** Adds proposal i of a payload, which must be new. */
-  add(payload: Payload, i: number, submit: Submit): void {
+  add(payload: Payload, i: number, submit: Submit, backlog: Backlog): void {
     const place = this.#places.add(payload.ids, i * DIGEST_BYTES);
     this.#submits[place] = submit;
+    this.#backlogs[place] = backlog;
+    backlog.add(submit.client.session);
     this.#sizes[place] = payload.sizeOf(i);
     submit.unsettled += 1;
   }
 
-  /** Removes a proposal. Returns its submit and its number of bytes; undefined if it is not owed. */
-  remove(ids: Uint8Array, at = 0): { readonly submit: Submit; readonly bytes: number } | undefined {
+  /** Removes a proposal. The caller removes it from its backlog. Undefined if it is not owed. */
+  remove(
+    ids: Uint8Array,
+    at = 0,
+  ): { readonly submit: Submit; readonly backlog: Backlog; readonly bytes: number } | undefined {
     const place = this.#places.remove(ids, at);
     if (place < 0) return undefined;
     const submit = this.#submits[place]!;
     submit.unsettled -= 1;
-    return { submit, bytes: this.#sizes[place]! };
+    return { submit, backlog: this.#backlogs[place]!, bytes: this.#sizes[place]! };
   }
 }

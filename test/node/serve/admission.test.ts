@@ -1,13 +1,17 @@
 import { expect, test, vi } from 'vitest';
+import { GRADIENT_KIND } from '../../../src/app/learning/learning-format.ts';
+import { recordProposal } from '../../../src/app/record-format.ts';
 import type { SubmitResult } from '../../../src/client/messages.ts';
 import { PqError } from '../../../src/errors.ts';
 import { OPINION } from '../../../src/kernels/kernels.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import type { Judgement } from '../../../src/node/drive/judge.ts';
 import { Admission, type AdmissionParts } from '../../../src/node/serve/admission.ts';
+import { BURST_WAIT_MS } from '../../../src/node/serve/backlog.ts';
 import { submitList } from '../../../src/node/service/submit-queue.ts';
 import { countProposals, encodePayload, Payload } from '../../../src/protocol/blocks/payload.ts';
 import { encodeProposal, identifyProposal, identifyProposals } from '../../../src/protocol/blocks/proposal.ts';
+import { UPGRADE_KIND } from '../../../src/protocol/committee/upgrade.ts';
 import { MAX_PROPOSAL_BYTES } from '../../../src/protocol/constants.ts';
 import type { ClientName } from '../../../src/qzmq/shares.ts';
 import { ManualClock } from '../manual-clock.ts';
@@ -53,6 +57,8 @@ async function setUp(parts: Partial<AdmissionParts> = {}) {
     },
     maxExpiryMs: () => MAX_EXPIRY_MS,
     maxProposalsPerSec: 1000,
+    hasQuorum: () => true,
+    isServing: () => true,
     ...parts,
   });
   const make = (tag: number, expiresInMs = 10_000): Uint8Array =>
@@ -347,6 +353,44 @@ test('a client with few proposals is not refused because another one has many th
   // 100 a second: the 1800 that are left take 18 seconds.
   expect(codesOf(await submit(makeMany(1), GREEDY))).toEqual(['NODE_BUSY']);
   expect(codesOf(await submit(makeMany(1), MODEST))).toEqual(['taken']);
+});
+
+function records(kind: string, count: number, expiryMs: number, changes = {}): Uint8Array[] {
+  return Array.from({ length: count }, (_, i) => {
+    return encodeProposal({
+      ...recordProposal(kernels, { kind, data: { i } }, new Uint8Array(16), expiryMs),
+      ...changes,
+    });
+  });
+}
+
+test('a burst of records waits until the first decisions show that it can be decided in time', async () => {
+  const { clock, admission, submit } = await setUp({ store: NO_DISK, check: () => null });
+  const burst = records('loan', 500, clock.now() + 25_000);
+  const results = submit(burst);
+  expect(admission.owed).toBe(16);
+  clock.advance(50);
+  for (const bytes of burst.slice(0, 16)) admission.decided(identifyProposal(kernels, bytes).id);
+  expect(new Set(codesOf(await results))).toEqual(new Set(['taken']));
+});
+
+test('an overloaded kind is refused, but not a repeated record, another kind, an upgrade or learning', async () => {
+  const { clock, submit } = await setUp({ store: NO_DISK, check: () => null });
+  const expiryMs = clock.now() + 25_000;
+  const slow = records('slow', 20, expiryMs);
+  const first = submit(slow);
+  clock.advance(BURST_WAIT_MS);
+  expect(codesOf(await first).slice(15)).toEqual(['taken', ...new Array(4).fill('NODE_BUSY')]);
+  const control = [UPGRADE_KIND, GRADIENT_KIND].flatMap((kind) => records('slow', 50, expiryMs, { kind }));
+  const [refused, ...others] = codesOf(
+    await submit([slow[19]!, slow[0]!, ...records('fast', 1, expiryMs), ...control]),
+  );
+  expect([refused, new Set(others)]).toEqual(['NODE_BUSY', new Set(['taken'])]);
+});
+
+test('a node without a quorum takes records, because their pace says nothing about load', async () => {
+  const { clock, submit } = await setUp({ store: NO_DISK, hasQuorum: () => false });
+  expect(new Set(codesOf(await submit(records('loan', 50, clock.now() + 25_000))))).toEqual(new Set(['taken']));
 });
 
 test('an opaque payload is taken without a check of each proposal', async () => {

@@ -1,0 +1,107 @@
+import type { Clock } from '../clock.ts';
+
+/** Records that are taken whatever the pace: before the first decision, and after it. */
+const FIRST_RECORDS = 16;
+const FEWEST_RECORDS = 4;
+/** A record is taken only if its turn should come within this share of its lifetime. The pace may fall when other validators get busy. */
+const LIFETIME_SHARE = 1 / 3;
+/** Beyond one full call, a backlog holds the decisions of this time at most. A longer one would only add latency. Milliseconds. */
+const BACKLOG_MS = 1500;
+const FULL_CALL = 1024;
+/** The pace is that of the last one or two samples, each of at least this length. Milliseconds. */
+const SAMPLE_MS = 1000;
+/** A burst waits for room instead of being refused: for so many milliseconds, and with so many records of one kind at most. */
+export const BURST_WAIT_MS = 3000;
+const MAX_BURST_RECORDS = 4096;
+/** After a refusal, the load counts as lasting for this time, and nothing waits for room. Milliseconds. */
+const OVERLOAD_MS = 2000;
+
+/** The proposals of one lane that this node owes a decision for. For records, it knows how many more can be decided in time. */
+export class Backlog {
+  readonly #clock: Clock;
+  /** By session. */
+  readonly #held = new Map<number, number>();
+  #size = 0;
+  /** Decisions and time of the last sample and of this one. Time counts only while something is owed. */
+  #last = { decided: 0, ms: 0 };
+  #sample = { decided: 0, ms: 0 };
+  #countedMs = 0;
+  readonly #waiters = new Set<() => void>();
+  #waiting = 0;
+  #refusedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Clients take turns in the blocks. So a new proposal waits for no more proposals of another client than its client has itself. */
+  aheadOf(session: number): number {
+    const held = this.#held.get(session) ?? 0;
+    return Math.min(this.#size, (held + 1) * (this.#held.size + (held === 0 ? 1 : 0)));
+  }
+
+  /** Decisions in a millisecond while something was owed. The network may be faster, if it was not used to the full. */
+  pace(): number {
+    this.#countTime();
+    return (this.#last.decided + this.#sample.decided) / Math.max(1, this.#last.ms + this.#sample.ms);
+  }
+
+  /** True if a record that expires in `lifetimeMs` can be decided in time. `perMs`: the result of {@link pace}. */
+  hasRoom(session: number, lifetimeMs: number, perMs: number): boolean {
+    const most = Math.min(perMs * LIFETIME_SHARE * lifetimeMs, Math.max(FULL_CALL, perMs * BACKLOG_MS));
+    return this.aheadOf(session) < Math.max(most, perMs === 0 ? FIRST_RECORDS : FEWEST_RECORDS);
+  }
+
+  add(session: number): void {
+    if (this.#size === 0) this.#countTime();
+    this.#size += 1;
+    this.#held.set(session, (this.#held.get(session) ?? 0) + 1);
+  }
+
+  /** `isDecided`: false if the proposals are gone for another reason, which says nothing about the pace. */
+  remove(session: number, count: number, isDecided: boolean): void {
+    this.#countTime();
+    this.#size -= count;
+    const held = this.#held.get(session)! - count;
+    if (held === 0) this.#held.delete(session);
+    else this.#held.set(session, held);
+    if (isDecided) this.#sample.decided += count;
+    if (isDecided && this.#sample.ms >= SAMPLE_MS) [this.#last, this.#sample] = [this.#sample, { decided: 0, ms: 0 }];
+    this.#wake();
+  }
+
+  /** Waits with `count` records until there may be room, at most until `untilMs`. Null if they must be refused instead. */
+  waitForRoom(count: number, untilMs: number): Promise<void> | null {
+    const nowMs = this.#clock.now();
+    if (nowMs >= untilMs || nowMs < this.#refusedMs + OVERLOAD_MS || this.#waiting + count > MAX_BURST_RECORDS) {
+      this.#refusedMs = nowMs;
+      this.#wake();
+      return null;
+    }
+    this.#waiting += count;
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        cancel();
+        this.#waiters.delete(wake);
+        this.#waiting -= count;
+        resolve();
+      };
+      const cancel = this.#clock.after(untilMs - nowMs, wake);
+      this.#waiters.add(wake);
+    });
+  }
+
+  #wake(): void {
+    for (const wake of this.#waiters) wake();
+  }
+
+  #countTime(): void {
+    const nowMs = this.#clock.now();
+    if (this.#size > 0) this.#sample.ms += nowMs - this.#countedMs;
+    this.#countedMs = nowMs;
+  }
+}
