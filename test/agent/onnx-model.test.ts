@@ -317,7 +317,7 @@ test('the owner of many runs does not keep another one waiting for all of them',
   expect(ended.indexOf(1)).toBeLessThan(5);
 });
 
-test('lists of one owner that wait are judged in one run, of 128 rows at most', async () => {
+test('lists of one owner that wait are judged in one run, of 128 rows at most until their pace is known', async () => {
   const model = await OnnxModel.open(write(sklearnLogistic({ zipMap: false }), CARD), { pool });
   const alone = await model.score(ITEMS, DEADLINE_MS, 4);
   const asked = vi.spyOn(ModelChild.prototype, 'ask');

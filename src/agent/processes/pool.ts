@@ -306,8 +306,7 @@ export class ModelPool {
       };
       job.timer = setTimeout(() => void this.#expire(job), deadlineMs);
       this.#queue.push(account, job);
-      // The pieces of one block share a run.
-      queueMicrotask(() => this.#pump());
+      this.#pump();
     });
   }
 
