@@ -14,8 +14,9 @@ export class Running {
   readonly child: ChildProcess;
   output = '';
 
-  constructor(args: readonly string[], cwd: string) {
-    this.child = spawn(process.execPath, [MAIN, ...args], {
+  /** `program`: the `pq` of another release. */
+  constructor(args: readonly string[], cwd: string, program = MAIN) {
+    this.child = spawn(process.execPath, [program, ...args], {
       cwd,
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...process.env, NO_COLOR: '1' },

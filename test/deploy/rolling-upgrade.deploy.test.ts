@@ -1,0 +1,106 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { readFileSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFinished, test } from 'vitest';
+import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { connect } from '../../src/connect.ts';
+import { Running } from '../cli/running.ts';
+import { released } from '../compatibility/release.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+
+const RELEASE = '5bab973';
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const NODES = [0, 1, 2, 3];
+/** Each validator must answer this many records in each stage of the upgrade. */
+const RECORDS_PER_STAGE = 10;
+const POLL = { timeout: 90_000, interval: 100 };
+const GOOD = { amount: 5000, applicant: { risk: 0.1 }, secured: true };
+
+/** The `pq` of the release: from the built checkout in RELEASE_FOLDER, or built from the history. Undefined if the clone lacks the commit. */
+function releasedProgram(): string | undefined {
+  const given = process.env.RELEASE_FOLDER;
+  if (given !== undefined) return join(given, 'build/cli/pq.js');
+  const archive = spawnSync('git', ['archive', RELEASE], { cwd: ROOT, maxBuffer: 1 << 30 });
+  if (archive.status !== 0) return undefined;
+  const folder = temporaryDirectory();
+  execFileSync('tar', ['-x', '-C', folder], { input: archive.stdout });
+  symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
+  execFileSync('npm', ['run', 'build'], { cwd: folder });
+  return join(folder, 'build/cli/pq.js');
+}
+
+test('validators of the release are upgraded one by one under load, and every decision stays', async ({ skip }) => {
+  const old = releasedProgram() ?? skip(`This clone lacks commit ${RELEASE}: run git fetch --unshallow.`);
+  const folder = temporaryDirectory();
+  const ports = await freePorts(2 * NODES.length);
+  const urlOf = (i: number) => `http://127.0.0.1:${ports[NODES.length + i]}`;
+  const runs: Running[] = [];
+  const start = (i: number, program?: string) => {
+    const peers = NODES.filter((other) => other !== i).flatMap((other) => ['--peer', `127.0.0.1:${ports[other]}`]);
+    const place = ['--validators', '4', '--node', `${i + 1}`, '--home', `home-${i}`, '--port', `${ports[i]}`, ...peers];
+    const work = ['--api', new URL(urlOf(i)).port, '--model', released('loan.json'), '--snapshot-every', '50'];
+    const run = new Running(['node', ...place, ...work, '--quiet'], folder, program);
+    onTestFinished(() => run.stop('SIGKILL'));
+    runs.push(run);
+    return run;
+  };
+  const ready = (i: number) => expect.poll(async () => (await fetch(`${urlOf(i)}/readyz`)).status, POLL).toBe(200);
+  const nodes = NODES.map((i) => start(i, old));
+  await Promise.all(NODES.map(ready));
+  const genesis = JSON.parse(readFileSync(join(folder, 'home-0/genesis.json'), 'utf8'));
+  const clients = await Promise.all(NODES.map((i) => connect(urlOf(i), { genesis })));
+
+  const answered = NODES.map(() => []);
+  const failures = [];
+  let [away, isLoaded] = [-1, true];
+  const load = NODES.map(async (i) => {
+    for (let n = 0; isLoaded; n++) {
+      if (away === i) await delay(100);
+      else {
+        const proposed = clients[i].propose({ kind: 'loan', key: `${i}/${n}`, data: GOOD });
+        await proposed.then(
+          (outcome) => answered[i].push(outcome),
+          (error) => away === i || failures.push(`${i}: ${error.code}`),
+        );
+      }
+    }
+  });
+  onTestFinished(() => {
+    isLoaded = false;
+  });
+  const everyoneAnswers = (...who: number[]) => {
+    const before = answered.map(({ length }) => length);
+    const slow = () => who.filter((i) => answered[i].length < before[i] + RECORDS_PER_STAGE);
+    return expect.poll(slow, POLL).toEqual([]);
+  };
+
+  await everyoneAnswers(...NODES);
+  for (const i of NODES) {
+    away = i;
+    await nodes[i].stop();
+    // With one validator away, the three others are the only quorum, whichever release each of them runs.
+    await everyoneAnswers(...NODES.filter((other) => other !== i));
+    nodes[i] = start(i);
+    await ready(i);
+    away = -1;
+    await everyoneAnswers(...NODES);
+  }
+  isLoaded = false;
+  await Promise.all(load);
+
+  expect(failures).toEqual([]);
+  const outcomes = answered.flat();
+  expect(outcomes.filter(({ accepted }) => accepted).length).toBeGreaterThan(0.9 * outcomes.length);
+  for (const { id, decision, commit } of outcomes.filter((outcome) => outcome.state === 'FINAL')) {
+    for (const client of clients) {
+      await expect.poll(() => client.get(id), POLL).toMatchObject({ decision, commit, verified: true });
+    }
+  }
+  for (const node of nodes) await node.stop();
+  expect(await Promise.all(runs.map((run) => run.code()))).toEqual(runs.map(() => 0));
+  expect(runs.map(({ output }) => output).join()).not.toMatch(/signed two blocks|EQUIVOCATION/);
+  const check = new Running(['store', 'check', '--home', 'home-0'], folder);
+  expect(await check.code(), check.output).toBe(0);
+}, 600_000);
