@@ -5,7 +5,7 @@ import { loadKernels } from '../../kernels/load.ts';
 import { Agent } from '../../library/agent.ts';
 import { parseSettings } from '../../library/settings.ts';
 import { startValidator } from '../../library/validator.ts';
-import { readGenesis as genesisOfHome, homePaths, readHomeKeys } from '../../node/home.ts';
+import { readGenesis as genesisOfHome, homePaths, readHomeKeys, refuseVersion1 } from '../../node/home.ts';
 import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
 import { formatEndpoint } from '../../qzmq/endpoint.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
@@ -39,6 +39,7 @@ export function addStartCommand(program: Command): void {
 async function start(options: StartOptions): Promise<ExitCode> {
   collectGarbageLessOften();
   const { home } = options;
+  refuseVersion1(home);
   const settings = parseSettings(givenSettings(home, options, process.env));
   if (!existsSync(homePaths(home).keystore)) {
     throw new UsageError('HOME_MISSING', `${home} has no keystore: make a home with pq init.`, { home });
