@@ -20,7 +20,7 @@ export class Jury {
   readonly #own = new Map<string, EnsembleModel>();
   readonly #shared = new Map<string, SharedOrOwn>();
   readonly #models: Model[] = [];
-  #lessons: Lesson[] = [];
+  #lessons: LabelledItem[] = [];
   #isStudying = false;
   readonly #lessonBudget: () => Budget;
 
@@ -96,6 +96,7 @@ export class Jury {
 
   /** Stores a label, and processes it soon in the background. If too many are waiting, the oldest are dropped. */
   learn(lesson: Lesson): void {
+    if (lesson.isHeldOut) this.#sharedFor(lesson.item.kind)?.holdOut(lesson);
     this.#lessons.push(lesson);
     if (this.#lessons.length > 2 * MAX_LESSONS) this.#lessons = this.#lessons.slice(-MAX_LESSONS);
     if (!this.#isStudying) void this.#study();
@@ -129,13 +130,11 @@ export class Jury {
 
   async #study(): Promise<void> {
     this.#isStudying = true;
-    while (this.#lessons.length > 0) {
+    while (this.#lessons.length > 0 || this.#shared.values().some(({ isBehind }) => isBehind)) {
       const lessons = this.#lessons.splice(0, LESSON_ITEMS);
-      for (const [kind, labelled] of Map.groupBy(lessons, ({ item }) => item.kind)) {
+      for (const [kind, labelled] of Map.groupBy(lessons, ({ item }) => item.kind))
         await this.ownFor(kind)?.learn(labelled, this.#lessonBudget());
-        const heldOut = labelled.filter(({ isHeldOut }) => isHeldOut);
-        if (heldOut.length > 0) await this.#sharedFor(kind)?.learn(heldOut, this.#lessonBudget());
-      }
+      for (const shared of this.#shared.values()) if (shared.isBehind) await shared.study(this.#lessonBudget());
     }
     this.#isStudying = false;
   }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { Jury } from '../../src/agent/jury.ts';
 import type { Model } from '../../src/agent/model.ts';
 import { EnsembleModel } from '../../src/agent/pooling/ensemble-model.ts';
 import { doesSharedHelp, SharedOrOwn } from '../../src/agent/pooling/shared-or-own.ts';
@@ -88,6 +89,11 @@ test('an ensemble refuses models of two kinds, and the same one twice', () => {
   expect(new EnsembleModel([says('any', 0.5, { kind: '*' }), loans]).kind).toBe('loan');
 });
 
+async function study(contest, items) {
+  for (const item of items) contest.holdOut(item);
+  while (contest.isBehind) await contest.study(budgetOf());
+}
+
 test("a shared model votes beside the agent's own model only while this judges held-out proposals better", async () => {
   let [state, sure] = ['first', 0.5];
   const shared: Model = {
@@ -99,12 +105,12 @@ test("a shared model votes beside the agent's own model only while this judges h
   const contest = new SharedOrOwn(shared, () => says('own', 0.4));
   const pOf = async () => (await contest.assessInBudget([BAD], budgetOf()))!.p[0]!;
   expect([contest.isShared, await pOf()]).toEqual([false, 0.4]);
-  await contest.learn(labelled(8), budgetOf());
+  await study(contest, labelled(8));
   [state, sure] = ['second', 0.99];
   await contest.compare();
   // Five of each label are needed.
   expect(contest.isShared).toBe(false);
-  await contest.learn(labelled(2), budgetOf());
+  await study(contest, labelled(2));
   expect([contest.isShared, await pOf()]).toEqual([true, expect.closeTo(0.89, 2)]);
   [state, sure] = ['third', 0.1];
   expect(await pOf()).toBe(0.4);
@@ -115,8 +121,22 @@ test("a shared model votes beside the agent's own model only while this judges h
 test('a shared model votes alone for an agent without models of its own', async () => {
   const contest = new SharedOrOwn(knows('shared', 0.9), () => undefined);
   expect((await contest.assessInBudget([BAD], budgetOf()))!.p[0]).toBeNaN();
-  await contest.learn(labelled(20), budgetOf());
+  await study(contest, labelled(20));
   expect((await contest.assessInBudget([BAD], budgetOf()))!.p[0]).toBe(0.9);
+});
+
+test('a shared model votes although the few bad records came long before all others', async () => {
+  const jury = new Jury(budgetOf);
+  jury.share(knows('shared', 0.99));
+  const [bad, good] = [true, false].map((reject) => labelled(2).find((each) => each.reject === reject));
+  for (let i = 0; i < 50_000; i++) jury.learn({ ...(i >= 100 && i < 150 ? bad : good), isHeldOut: i % 5 === 0 });
+  await expect.poll(() => jury.isIdle).toBe(false);
+});
+
+test('the Brier score weighs the labels by their true shares, and not by the number of rows that are kept', () => {
+  // The agent's own model knows only that 1 % are bad. The shared one ranks perfectly, but is far too afraid.
+  const opinions = judged(20, 0.9).map(({ reject }) => ({ reject, own: 0.01, shared: reject ? 0.999 : 0.9 }));
+  expect([0.5, 0.01].map((share) => doesSharedHelp(opinions, share))).toEqual([true, false]);
 });
 
 /** 20 proposals, the first `right` of them judged rightly with p or 1 − p. */

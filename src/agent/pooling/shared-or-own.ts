@@ -1,11 +1,12 @@
 import { type Assessment, assess, GAP, mergeGaps, unknown } from '../assessment.ts';
 import type { Budget } from '../budget.ts';
+import { LESSON_ITEMS } from '../limits.ts';
 import type { LabelledItem, Model } from '../model.ts';
 import type { ProposalData } from '../proposals.ts';
 import { pooledOpinion } from './pooled-opinion.ts';
 
-/** Maximum number of held-out proposals that are kept for the comparison. */
-const MAX_HELD_OUT = 500;
+/** Maximum number of held-out proposals of each label that are kept for the comparison. So common ones never displace rare ones. */
+const MAX_HELD_OUT = 250;
 /** Minimum number of held-out proposals for each label. With fewer, the shared model does not vote. */
 const MIN_HELD_OUT = 5;
 /** Time for one comparison, milliseconds: no vote waits for it. */
@@ -37,6 +38,10 @@ export class SharedOrOwn {
   readonly #shared: Model;
   readonly #own: () => Model | undefined;
   #heldOut: readonly HeldOut[] = [];
+  /** Held-out proposals that the agent's own models have not judged yet. */
+  #waiting: LabelledItem[] = [];
+  /** Number of held-out proposals so far, and of those among them that should be rejected. */
+  readonly #seen = { all: 0, bad: 0 };
   #isHelpful = false;
   /** Hash of the shared model's state that was compared last. */
   #compared = '';
@@ -69,8 +74,21 @@ export class SharedOrOwn {
     return own === undefined ? { p: unknown(items) } : assess(own, items, budget);
   }
 
-  /** Takes labelled proposals that no shared model learns from. */
-  async learn(labelled: readonly LabelledItem[], budget: Budget): Promise<void> {
+  /** Takes a labelled proposal that no shared model learns from. It counts after {@link study}. */
+  holdOut(labelled: LabelledItem): void {
+    this.#seen.all++;
+    this.#seen.bad += Number(labelled.reject);
+    if (this.#waiting.push(labelled) > 4 * MAX_HELD_OUT) this.#waiting = newestOfEachLabel(this.#waiting);
+  }
+
+  /** True while {@link study} has something to do. */
+  get isBehind(): boolean {
+    return this.#waiting.length > 0;
+  }
+
+  /** Lets the agent's own models judge some of the proposals that were held out, and compares again. */
+  async study(budget: Budget): Promise<void> {
+    const labelled = this.#waiting.splice(0, LESSON_ITEMS);
     const items = labelled.map(({ item }) => item);
     const own = await this.#assessOwn(items, budget);
     // If the agent's own models counted as ignorant whenever they are late, load would make the shared model look helpful.
@@ -78,7 +96,7 @@ export class SharedOrOwn {
     const added = labelled
       .map((each, i) => ({ ...each, own: own.p[i]! }))
       .filter((_, i) => own.gaps?.[i] !== GAP.FAILED);
-    this.#heldOut = [...this.#heldOut, ...added].slice(-MAX_HELD_OUT);
+    this.#heldOut = newestOfEachLabel([...this.#heldOut, ...added]);
     await this.compare();
   }
 
@@ -95,9 +113,14 @@ export class SharedOrOwn {
     const { sha256 } = this.#shared;
     const items = heldOut.map(({ item }) => item);
     const shared = await this.#shared.score(items, COMPARISON_MS).catch(() => null);
-    this.#isHelpful = shared !== null && doesSharedHelp(heldOut.map((each, i) => ({ ...each, shared: shared[i]! })));
+    const opinions = shared && heldOut.map((each, i) => ({ ...each, shared: shared[i]! }));
+    this.#isHelpful = opinions !== null && doesSharedHelp(opinions, this.#seen.bad / this.#seen.all);
     this.#compared = sha256;
   }
+}
+
+function newestOfEachLabel<Item extends LabelledItem>(items: readonly Item[]): Item[] {
+  return [true, false].flatMap((label) => items.filter(({ reject }) => reject === label).slice(-MAX_HELD_OUT));
 }
 
 /** The opinion of both, or of the one that knows. */
@@ -115,9 +138,10 @@ interface Compared {
 /**
  * True if the pooled opinions are better than the agent's own ones: they tell bad from good proposals better, by more than one
  * standard error of the area under the ROC curve, and their Brier score is not higher.
- * Without the second condition, liars could shift all probabilities and keep their order.
+ * Without the second condition, liars could shift all probabilities and keep their order. `badShare`: the true share of bad
+ * proposals, by which the Brier score weighs the labels. Default: their share in `heldOut`.
  */
-export function doesSharedHelp(heldOut: readonly LabelledOpinions[]): boolean {
+export function doesSharedHelp(heldOut: readonly LabelledOpinions[], badShare?: number): boolean {
   const known = heldOut
     .filter(({ shared }) => Number.isFinite(shared))
     // 0.5 is the probability without any knowledge.
@@ -125,7 +149,10 @@ export function doesSharedHelp(heldOut: readonly LabelledOpinions[]): boolean {
   const [bad, good] = [known.filter(({ reject }) => reject), known.filter(({ reject }) => !reject)];
   if (Math.min(bad.length, good.length) < MIN_HELD_OUT) return false;
   const loss = (p: number, reject: boolean): number => (p - Number(reject)) ** 2;
-  if (meanOf(known.map(({ reject, own, both }) => loss(both, reject) - loss(own, reject))) > 0) return false;
+  const excess = (some: readonly Compared[]): number =>
+    meanOf(some.map(({ reject, own, both }) => loss(both, reject) - loss(own, reject)));
+  const share = badShare ?? bad.length / known.length;
+  if (share * excess(bad) + (1 - share) * excess(good) > 0) return false;
   const gain = (high: Compared, low: Compared): number => rank(high.both, low.both) - rank(high.own, low.own);
   const byBad = bad.map((high) => meanOf(good.map((low) => gain(high, low))));
   const byGood = good.map((low) => meanOf(bad.map((high) => gain(high, low))));
