@@ -1,4 +1,4 @@
-/** Four agents judge blocks, decide on them together, and learn one model from outcomes that they do not show each other. */
+/** Four agents judge blocks, decide on them together, and learn one model from the outcomes that each of them knows. */
 import { Agent, SimpleModel } from 'photon-quasar';
 import { startTestNetwork } from 'photon-quasar/testing';
 
@@ -23,15 +23,14 @@ const prize = blockOf('claim-your-prize.top', [9000, 4000]);
 const opinion = await bob.validateProposal(prize);
 console.log(`Block of ${prize.data.origin}: Bob's model says ${opinion?.verdict}`);
 
-// Feed the outcomes back: 1 accepted, -1 rejected. Agents exchange gradients, which can reveal these records.
-for (const agent of agents) {
-  for (const block of [lunch, prize, blockOf('books.example', [25]), blockOf('free-coins.top', [7000])]) {
-    const { accepted } = await agent.proposeDecision(block);
-    agent.addTrainingData({ input: block, label: accepted ? 1 : -1 });
-  }
+// Each agent later finds out what was right: 1 for a good block, -1 for a bad one. The network's own verdicts would teach nothing new.
+for (const [i, agent] of agents.entries()) {
+  agent.addTrainingData({ input: blockOf(`shop-${i}.example`, [25]), feedback: 1 });
+  // The models approved this small amount, but it was fraud.
+  agent.addTrainingData({ input: blockOf(`free-coins-${i}.top`, [40]), feedback: -1 });
 }
 
-// The agents learn from them in rounds. Each sends one gradient a round, and no data.
+// The agents learn in rounds. Each sends one gradient a round, which can reveal its records: see the setting `privacy`.
 const { head, commit } = await alice.syncSharedMemory({ round: 5 });
 console.log(`Model weights updated: ${head.round} rounds, ${head.contributors.length} agents in the last`);
 

@@ -13,7 +13,7 @@ export { EnsembleModel, type ModelStanding } from './agent/pooling/ensemble-mode
 export type { ProposalData } from './agent/proposals.ts';
 export { SimpleModel, type SimpleModelFile } from './agent/simple-model.ts';
 export type { TrainingOptions } from './agent/training/fit.ts';
-export type { Label, LabelledRecord } from './agent/training/labelled-records.ts';
+export type { FeedbackRecord, Label, LabelledRecord } from './agent/training/labelled-records.ts';
 export {
   type Connection,
   type ConnectOptions,

@@ -3,7 +3,7 @@ import { exampleOr } from '../agent/example-file.ts';
 import type { Model } from '../agent/model.ts';
 import type { OnnxModelOptions } from '../agent/onnx-model.ts';
 import type { ProposalData } from '../agent/proposals.ts';
-import { isReject } from '../agent/training/labelled-records.ts';
+import { type FeedbackRecord, shouldReject } from '../agent/training/labelled-records.ts';
 import type { Outcome } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import { PqError } from '../errors.ts';
@@ -31,7 +31,7 @@ type AgentNode = Pick<OwnNode, 'propose' | 'addTrainingData' | 'syncSharedMemory
 export class Agent extends BaseAgent {
   #node: AgentNode | null = null;
   /** Training data for the node that will be started. */
-  #waiting: TrainingData[] = [];
+  #waiting: (TrainingData | FeedbackRecord<JsonRecord>)[] = [];
   #memory: ProvenMemory | null = null;
   #isClaimed = false;
 
@@ -73,8 +73,8 @@ export class Agent extends BaseAgent {
    * Gives the agent a record with its correct decision, to learn from. The node sends gradients instead of records, but gradients
    * can reveal records and their labels to the other members. Before the node starts, the agent keeps the newest 50 000 records for it. Throws `TRAINING_LABEL`.
    */
-  addTrainingData(data: TrainingData): void {
-    isReject(data.label);
+  addTrainingData(data: TrainingData | FeedbackRecord<JsonRecord>): void {
+    shouldReject(data);
     if (this.#node !== null) this.#node.addTrainingData(data);
     else if (this.#waiting.push(data) > MAX_ROWS) this.#waiting.shift();
   }

@@ -2,7 +2,7 @@
  * The library: a validator inside a program, a client of nodes that run elsewhere, and a network for tests. This folder may import every
  * other one but `src/cli`, `src/sim` and `src/consensus`. The package's entry points and `src/cli` import it.
  */
-import type { Label } from '../agent/training/labelled-records.ts';
+import type { FeedbackRecord, Label } from '../agent/training/labelled-records.ts';
 import type { NetworkStatus, Outcome } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
@@ -88,7 +88,7 @@ export interface OwnNode extends Decisions {
    * Gives this member a labelled record to learn from. The node keeps it in memory until it stops. It sends gradients, which can reveal the
    * record and its label to the other members. Returns false if no shared model of the network reads such records.
    */
-  addTrainingData(data: TrainingData): boolean;
+  addTrainingData(data: TrainingData | FeedbackRecord<JsonRecord>): boolean;
   /**
    * Labels a decided proposal, by its id. This node learns from it, also after a restart. With `publish`, the node also signs the label as
    * evidence for all members. The network decides on this evidence too: `published` has the ids. Throws `PROPOSAL_UNKNOWN`, `REPORT_UNUSED`.

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { isReject, type Label } from '../agent/training/labelled-records.ts';
+import { type FeedbackRecord, isReject, type Label, shouldReject } from '../agent/training/labelled-records.ts';
 import { eventFeed } from '../api/event-feed.ts';
 import type { NetworkStatus, Outcome } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
@@ -92,9 +92,9 @@ export class LocalNode implements OwnNode {
     }
   }
 
-  addTrainingData({ input, label }: TrainingData): boolean {
-    const { kind, data } = input;
-    return this.#service.teach({ kind, data, reject: isReject(label) }) > 0;
+  addTrainingData(record: TrainingData | FeedbackRecord<JsonRecord>): boolean {
+    const { kind, data } = record.input;
+    return this.#service.teach({ kind, data, reject: shouldReject(record) }) > 0;
   }
 
   async report(id: string, label: Label, { publish = false }: { readonly publish?: boolean } = {}): Promise<Reported> {

@@ -19,11 +19,28 @@ export interface LabelledRecord {
   readonly label: Label;
 }
 
+/** A {@link LabelledRecord} in another spelling. */
+export interface FeedbackRecord<Input = LabelledRecord['input']> {
+  readonly input: Input;
+  /** 1 if the record should be approved, −1 if it should be rejected. */
+  readonly feedback: 1 | -1;
+}
+
+/** True if the record should be rejected. Throws `TRAINING_LABEL`, also if its `label` and its `feedback` disagree. */
+export function shouldReject({ label, feedback }: { readonly label?: Label; readonly feedback?: 1 | -1 }): boolean {
+  if (feedback === undefined) return isReject(label as Label);
+  if (label === undefined || isReject(label) === isReject(feedback)) return isReject(feedback);
+  throw new PqError('TRAINING_LABEL', 'The label and the feedback of a record disagree: give only one.', {
+    label,
+    feedback,
+  });
+}
+
 /** Throws `TRAINING_LABEL`. */
-export function labelledItem({ input, label }: LabelledRecord): LabelledItem {
-  const { kind, data } = input;
+export function labelledItem(record: LabelledRecord): LabelledItem {
+  const { kind, data } = record.input;
   const item = new LazyData(kind, data, () => JSON.stringify({ data, kind }, withSortedNames));
-  return { item, reject: isReject(label) };
+  return { item, reject: shouldReject(record) };
 }
 
 function withSortedNames(_: string, value: unknown): unknown {
