@@ -111,3 +111,52 @@ describe('the bins of a numeric field', () => {
     }
   });
 });
+
+describe('features of table columns', () => {
+  const amount = {
+    type: 'number',
+    field: 'amount',
+    decimals: 1,
+    edges: [0, 100, 300],
+    centres: [128, 64],
+    flagsMissing: true,
+  };
+  const country = {
+    type: 'categories',
+    field: 'country',
+    values: ['DE', 'FR'],
+    centres: [192, 32],
+    flagsMissing: false,
+  };
+  const joined = parseFeatures({ type: 'joined', parts: [amount, country] }, '');
+
+  test.each([
+    [{ amount: 20, country: 'FR' }, [0.5, 0.25, 0, -0.75, 0.875]],
+    [{ amount: -1e9, country: 'XX' }, [-0.5, -0.25, 0, -0.75, -0.125]],
+    [{ country: 'DE' }, [0, 0, 1, 0.25, -0.125]],
+    [{ amount: 1e9 }, [0.5, 0.75, 0, 0, 0]],
+  ])('give %j its agreed row, and accept its values as a published label', (data, expected) => {
+    const source = sourceOf(joined, data);
+    const row = new Float32Array(rowLength(joined));
+    writeRow(joined, source, row, 0);
+    expect([...row]).toEqual(expected);
+    expect(readSource(joined, JSON.stringify(source))).toEqual(source);
+  });
+
+  test.each(['["DE","DE"]', '[1.5,"DE"]', '[1,2]', '[null,null]', '[1]'])('refuse the published values %s', (json) => {
+    expect(readSource(joined, json)).toBeNull();
+  });
+
+  test.each([
+    { ...amount, edges: [0, 0, 300] },
+    { ...amount, centres: [128] },
+    { ...amount, centres: [128, 0.5] },
+    { ...amount, flagsMissing: 1 },
+    { ...amount, decimals: undefined },
+    { ...amount, scale: 2 },
+    { ...country, values: ['DE', 'DE'] },
+    { ...country, values: [], centres: [] },
+  ])('are refused in a genesis document: %j', (features) => {
+    expect(() => parseFeatures(features, '')).toThrow(expect.objectContaining({ code: 'APP_STATE_INVALID' }));
+  });
+});

@@ -5,6 +5,14 @@
 import { PqError } from '../../errors.ts';
 import { namedValue } from '../../protocol/named-value.ts';
 import { hashEnd, hashStart, hashStep } from '../../protocol/text-hash.ts';
+import {
+  type CategoryFeatures,
+  MAX_CATEGORIES,
+  type NumberFeatures,
+  STEPS,
+  stepsBelow,
+  writeColumn,
+} from './column-features.ts';
 
 /** Hashed character n-grams of one text field. Each one that occurs gets the value 1 / √(number of different n-grams). */
 export interface NgramFeatures {
@@ -34,14 +42,14 @@ export interface BinFeatures {
   readonly fields: readonly BinnedField[];
 }
 
-/** Several features side by side. An item may lack some of them; their numbers are then 0. */
+/** Several features side by side. An item may lack some of them; their numbers are then 0, except a flag for this. */
 export interface JoinedFeatures {
   readonly type: 'joined';
   /** 1 … 64. */
   readonly parts: readonly PlainFeatures[];
 }
 
-type PlainFeatures = NgramFeatures | BinFeatures;
+export type PlainFeatures = NgramFeatures | BinFeatures | NumberFeatures | CategoryFeatures;
 export type FeatureSpec = PlainFeatures | JoinedFeatures;
 
 /**
@@ -57,24 +65,27 @@ const MAX_NGRAM = 8;
 const MAX_EDGES = 33;
 const MAX_FIELDS = 64;
 const MAX_DECIMALS = 9;
-/** Number of steps in a bin. */
-const STEPS = 256;
-/** For narrower bins, products and quotients are exact enough in double precision, which is much faster than BigInt. */
-const EXACT_SPAN = 2 ** 45;
 const ONE = 2 ** 16;
 /** Factor for bins in joined features. The row of a text has the norm 1, and the row of a field about four times that. */
-const JOINED_BINS = 0.25;
+export const JOINED_BINS = 0.25;
 
 /** Length of a row. */
 export function rowLength(spec: FeatureSpec): number {
   if (spec.type === 'joined') return spec.parts.reduce((sum, part) => sum + rowLength(part), 0);
   if (spec.type === 'ngrams') return spec.size;
+  if (spec.type !== 'bins') return spec.centres.length + Number(spec.flagsMissing);
   return spec.fields.reduce((sum, { edges }) => sum + new Set(edges).size - 1, 0);
 }
 
 /** Number of values in a source. */
 function sourceLength(spec: PlainFeatures): number {
-  return spec.type === 'ngrams' ? 1 : spec.fields.length;
+  return spec.type === 'bins' ? spec.fields.length : 1;
+}
+
+/** The numeric fields that the features read; none if they read a text. */
+export function numericFields(spec: PlainFeatures): readonly BinnedField[] {
+  if (spec.type === 'number') return [{ name: spec.field, edges: spec.edges, decimals: spec.decimals }];
+  return spec.type === 'bins' ? spec.fields : [];
 }
 
 /**
@@ -88,11 +99,11 @@ export function sourceOf(spec: FeatureSpec, data: Readonly<Record<string, unknow
     const source = spec.parts.flatMap((part) => sourceOf(part, data) ?? Array<null>(sourceLength(part)).fill(null));
     return source.every((value) => value === null) ? null : source;
   }
-  if (spec.type === 'ngrams') {
+  if (spec.type === 'ngrams' || spec.type === 'categories') {
     const text = valueAt(data, spec.field);
     return typeof text === 'string' && text !== '' ? [text.slice(0, MAX_TEXT)] : null;
   }
-  const values = spec.fields.map(({ name, decimals = 0 }) => integerOf(valueAt(data, name), decimals));
+  const values = numericFields(spec).map(({ name, decimals = 0 }) => integerOf(valueAt(data, name), decimals));
   return values.every((value) => Number.isSafeInteger(value)) ? (values as number[]) : null;
 }
 
@@ -117,7 +128,8 @@ function isSource(spec: FeatureSpec, source: unknown): source is Source {
       isWhole && !isAbsent(source) && parts.every(({ part, values }) => isAbsent(values) || isSource(part, values))
     );
   }
-  if (spec.type === 'bins') return source.length === spec.fields.length && source.every(Number.isSafeInteger);
+  if (spec.type === 'bins' || spec.type === 'number')
+    return source.length === sourceLength(spec) && source.every(Number.isSafeInteger);
   const [text] = source as readonly unknown[];
   return source.length === 1 && typeof text === 'string' && text !== '' && text.length <= MAX_TEXT;
 }
@@ -151,6 +163,7 @@ function dividedSource(
 export function writeRow(spec: FeatureSpec, source: Source, out: Float32Array, at: number): void {
   if (spec.type === 'joined') return writeJoined(spec, source, out, at);
   if (spec.type === 'ngrams') return writeNgrams(spec, source[0] as string, out, at);
+  if (spec.type !== 'bins') return writeColumn(spec, source[0] as Source[number], out, at);
   let next = at;
   for (const [i, { edges }] of spec.fields.entries()) {
     for (let bin = 0; bin + 1 < edges.length; bin++) {
@@ -161,10 +174,13 @@ export function writeRow(spec: FeatureSpec, source: Source, out: Float32Array, a
 }
 
 function writeJoined(spec: JoinedFeatures, source: Source, out: Float32Array, at: number): void {
-  let from = at;
-  for (const { part, values } of dividedSource(spec, source)) {
+  let [from, read] = [at, 0];
+  for (const part of spec.parts) {
     const end = from + rowLength(part);
-    if (values[0] !== null) writeRow(part, values, out, from);
+    const value = source[read] as Source[number];
+    if (part.type === 'number' || part.type === 'categories') writeColumn(part, value, out, from);
+    else if (value !== null) writeRow(part, source.slice(read, read + sourceLength(part)), out, from);
+    read += sourceLength(part);
     if (part.type === 'bins') for (let i = from; i < end; i++) out[i]! *= JOINED_BINS;
     from = end;
   }
@@ -178,14 +194,6 @@ function writeJoined(spec: JoinedFeatures, source: Source, out: Float32Array, at
 function binValue(value: number, from: number, to: number, bin: number, bins: number): number {
   const mean = STEPS - Math.floor(((2 * bin + 1) * STEPS) / (2 * bins));
   return (2 * (stepsBelow(value, from, to) - mean)) / STEPS;
-}
-
-function stepsBelow(value: number, from: number, to: number): number {
-  if (value <= from) return 0;
-  if (value >= to) return STEPS;
-  // In this range, a quotient below an integer is not rounded up to it.
-  if (to - from < EXACT_SPAN) return Math.floor(((value - from) * STEPS) / (to - from));
-  return Number(((BigInt(value) - BigInt(from)) * BigInt(STEPS)) / (BigInt(to) - BigInt(from)));
 }
 
 function writeNgrams(
@@ -243,9 +251,7 @@ export function parseFeatures(json: unknown, path: string): FeatureSpec {
       ? joined
       : refuse('.parts', `features with at most ${MAX_ROW} numbers together`);
   }
-  const isName = (name: unknown): boolean => typeof name === 'string' && name !== '' && name.length <= MAX_TEXT;
-  const isBetween = (value: unknown, least: number, most: number): boolean =>
-    Number.isInteger(value) && Number(value) >= least && Number(value) <= most;
+  if (spec.type === 'number' || spec.type === 'categories') return parseColumn(spec, refuse);
   if (spec.type === 'ngrams') {
     const lengths: readonly unknown[] = Array.isArray(spec.lengths) ? spec.lengths : [];
     if (!isName(spec.field)) refuse('.field', 'the name of a text field');
@@ -255,7 +261,7 @@ export function parseFeatures(json: unknown, path: string): FeatureSpec {
       refuse('.lengths', '[shortest, longest], 1 to 8');
     return json as NgramFeatures;
   }
-  if (spec.type !== 'bins') refuse('.type', "'ngrams', 'bins' or 'joined'");
+  if (spec.type !== 'bins') refuse('.type', "'ngrams', 'bins', 'number', 'categories' or 'joined'");
   const fields: readonly (Partial<Record<keyof BinnedField, unknown>> | null)[] = Array.isArray(spec.fields)
     ? spec.fields
     : [];
@@ -273,4 +279,44 @@ export function parseFeatures(json: unknown, path: string): FeatureSpec {
   }
   if (rowLength(json as BinFeatures) > MAX_ROW) refuse('.fields', `fields with at most ${MAX_ROW} bins together`);
   return json as BinFeatures;
+}
+
+/** Unknown fields are refused: a validator that ignored a field of a later release would compute other rows. */
+function parseColumn(
+  spec: Partial<Record<string, unknown>>,
+  refuse: (field: string, expected: string) => never,
+): NumberFeatures | CategoryFeatures {
+  const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
+  const [edges, values, centres] = [listOf(spec.edges), listOf(spec.values), listOf(spec.centres)];
+  const isNumber = spec.type === 'number';
+  if (!isName(spec.field)) refuse('.field', 'the name of a field');
+  if (typeof spec.flagsMissing !== 'boolean') refuse('.flagsMissing', 'true or false');
+  if (isNumber) {
+    if (!isBetween(spec.decimals, 0, MAX_DECIMALS)) refuse('.decimals', `an integer of 0 to ${MAX_DECIMALS}`);
+    const isAscending = edges.every(
+      (edge, at) => Number.isSafeInteger(edge) && (at === 0 || Number(edge) > Number(edges[at - 1])),
+    );
+    if (!isBetween(edges.length, 2, MAX_EDGES) || !isAscending)
+      refuse('.edges', `2 to ${MAX_EDGES} strictly ascending integers`);
+  } else if (
+    !isBetween(values.length, 1, MAX_CATEGORIES) ||
+    !values.every(isName) ||
+    new Set(values).size < values.length
+  )
+    refuse('.values', `1 to ${MAX_CATEGORIES} different texts of 1 to ${MAX_TEXT} characters`);
+  const count = isNumber ? edges.length - 1 : values.length;
+  if (centres.length !== count || !centres.every((centre) => isBetween(centre, 0, STEPS)))
+    refuse('.centres', `${count} integers of 0 to ${STEPS}`);
+  const known = ['type', 'field', 'centres', 'flagsMissing', ...(isNumber ? ['edges', 'decimals'] : ['values'])];
+  const unknown = Object.keys(spec).find((key) => !known.includes(key));
+  if (unknown !== undefined) refuse(`.${unknown}`, 'absent: there is no such field');
+  return spec as unknown as NumberFeatures | CategoryFeatures;
+}
+
+function isName(name: unknown): boolean {
+  return typeof name === 'string' && name !== '' && name.length <= MAX_TEXT;
+}
+
+function isBetween(value: unknown, least: number, most: number): boolean {
+  return Number.isInteger(value) && Number(value) >= least && Number(value) <= most;
 }

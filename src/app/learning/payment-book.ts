@@ -4,7 +4,7 @@ import type { DecidedPayment } from '../application.ts';
 import { PAYMENT_DATA } from '../payments-format.ts';
 import { refuseSnapshot } from '../snapshot-error.ts';
 import { type StateSnapshot, StateView, StateViews } from '../state-view.ts';
-import { type FeatureSpec, type Source, sourceOf } from './agreed-features.ts';
+import { type FeatureSpec, numericFields, type Source, sourceOf } from './agreed-features.ts';
 import { frames, unframe } from './frames.ts';
 import type { SharedModelSpec } from './model-spec.ts';
 
@@ -132,7 +132,7 @@ export function readsBehaviour({ kind, features }: SharedModelSpec): boolean {
 
 function hasBehaviour(features: FeatureSpec): boolean {
   if (features.type === 'joined') return features.parts.some(hasBehaviour);
-  return features.type === 'bins' && features.fields.some(({ name }) => /^(?:behaviour|recipient)\./.test(name));
+  return numericFields(features).some(({ name }) => /^(?:behaviour|recipient)\./.test(name));
 }
 
 function keysOf({ id, paid }: Entry): string[] {

@@ -4,14 +4,16 @@
  */
 import { type Field, FieldReader, type Row, type Unread } from '../../agent/features/fields.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
-import { type FeatureSpec, MAX_TEXT, type Source } from '../../app/learning/agreed-features.ts';
+import { type FeatureSpec, MAX_TEXT, numericFields, type Source } from '../../app/learning/agreed-features.ts';
 
 /** The fields of a record that these features read, in the order of a source. */
 export function fieldsOf(features: FeatureSpec): Field[] {
   if (features.type === 'joined')
     return features.parts.flatMap(fieldsOf).map((field) => ({ ...field, isOptional: features.parts.length > 1 }));
   if (features.type === 'ngrams') return [{ path: features.field, wants: 'text', isOptional: false }];
-  return features.fields.map(({ name }) => ({ path: name, wants: 'number', isOptional: false }));
+  if (features.type === 'categories')
+    return [{ path: features.field, wants: 'text', isOptional: false, categories: features.values }];
+  return numericFields(features).map(({ name }) => ({ path: name, wants: 'number', isOptional: false }));
 }
 
 /** The place of one value in a source. */
@@ -29,10 +31,12 @@ export class SourceReader {
   constructor(features: FeatureSpec) {
     const parts = features.type === 'joined' ? features.parts : [features];
     this.#slots = parts.flatMap((spec, part) =>
-      (spec.type === 'bins' ? spec.fields : [{ decimals: 0 }]).map(({ decimals = 0 }) => ({
-        part,
-        factor: 10 ** decimals,
-      })),
+      (spec.type === 'ngrams' || spec.type === 'categories' ? [{ decimals: 0 }] : numericFields(spec)).map(
+        ({ decimals = 0 }) => ({
+          part,
+          factor: 10 ** decimals,
+        }),
+      ),
     );
     this.reader = new FieldReader(fieldsOf(features), (values) => this.#lacking(values));
   }
