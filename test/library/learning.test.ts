@@ -93,10 +93,13 @@ test('training data that was added before the start is learned, and what no mode
   const agent = new Agent();
   for (let i = 0; i < 20; i++) {
     const { isFraud, input } = example();
-    agent.addTrainingData({ input, label: isFraud ? -1 : 1 });
+    agent.addTrainingData({ input, feedback: isFraud ? -1 : 1 });
   }
   agent.addTrainingData({ input: { kind: 'note', data: {} }, label: 1 });
   expect(() => agent.addTrainingData({ input: { kind: 'note', data: {} }, label: 0 as 1 })).toThrow('A label is');
+  expect(() => agent.addTrainingData({ input: { kind: 'note', data: {} }, label: 1, feedback: -1 })).toThrow(
+    'disagree',
+  );
   agent.addModule('all', () => ({ verdict: 'approve', weight: 1 }));
   const lines: LogLine[] = [];
   const node = await startNode({ agent, log: (line) => lines.push(line) });
@@ -105,5 +108,7 @@ test('training data that was added before the start is learned, and what no mode
   );
   await agent.proposeDecision({ kind: 'note', data: {} });
   expect((await agent.syncSharedMemory({ round: 2 })).head.contributors).toEqual([0]);
+  expect(lines.filter(({ code }) => code === 'GRADIENTS_REVEAL')).toHaveLength(1);
+  expect(lines.find(({ code }) => code === 'LEARN').data).toMatchObject({ change: 'advanced', round: 1 });
   await node.stop();
 });

@@ -2,38 +2,47 @@
 import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Command } from 'commander';
+import { type AlarmBudget, largerBudgets } from '../../agent/training/alarm-budget.ts';
+import { ADOPTION_ROUNDS } from '../../app/learning/shared-model.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { modelFile } from '../../node/learning/learned-model.ts';
+import { PRIVATE_ROUNDS } from '../../node/learning/privacy/accountant.ts';
+import { fieldsOf } from '../../node/learning/source-reader.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
 import { interruptible } from '../devnet/interruptible.ts';
 import { Testbed } from '../devnet/testbed.ts';
 import { UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
+import { tryBudget } from '../learning/budgets.ts';
 import { curveSvg } from '../learning/curve-svg.ts';
+import { Evaluation } from '../learning/evaluation.ts';
 import { type FileOptions, type FileTask, readTask } from '../learning/labelled-file.ts';
 import { LearningRun } from '../learning/learning-run.ts';
-import { memberOptions } from '../learning/task.ts';
+import { DEFAULT_ROUNDS, memberOptions } from '../learning/task.ts';
+import { addBudgetOptions } from '../model/budget-options.ts';
 import { collect, integer } from '../options.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table/options.ts';
+import { showBudgets } from '../ui/budgets.ts';
 import { percent, plural } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
-interface LearnOptions extends FileOptions {
+interface LearnOptions extends Omit<FileOptions, 'rounds' | 'privacy'>, AlarmBudget {
+  readonly rounds?: number;
+  readonly epsilon?: number;
   readonly svg?: string;
   readonly json?: string;
   readonly out?: string;
 }
 
 const DEFAULT_MEMBERS = 4;
-const DEFAULT_ROUNDS = 100;
 /** Length of a learning round in a genesis document. On one machine rounds are shorter, to save time. */
 const OWN_NETWORK_MS = 2000;
 const MAX_ROUNDS = 10_000;
 
 export function addLearnCommand(program: Command): void {
-  addTableOptions(addLabelOptions(program.command('learn')))
+  addBudgetOptions(addTableOptions(addLabelOptions(program.command('learn'))))
     .description('members of a network on this machine learn one model from your labelled records (docs/learning.md)')
     .argument('<records>', TABLE_HELP)
     .option('--label <name>', 'column that says what should be rejected: 1 or 0, fraud or ok, …; default: by its name')
@@ -47,7 +56,11 @@ export function addLearnCommand(program: Command): void {
       DEFAULT_MEMBERS,
     )
     .option('--liars <n>', 'how many of them lie: less than a third', integer('liars', 0, MAX_DEVNET_VALIDATORS), 0)
-    .option('--rounds <n>', 'learning rounds', integer('rounds', 1, MAX_ROUNDS), DEFAULT_ROUNDS)
+    .option(
+      '--rounds <n>',
+      `learning rounds; default: ${DEFAULT_ROUNDS}, or ${PRIVATE_ROUNDS} with --epsilon`,
+      integer('rounds', 1, MAX_ROUNDS),
+    )
     .option('--svg <file>', 'write the learning curve as a picture')
     .option('--out <file>', 'write the learned model, for pq model and for genesis documents (.json)')
     .option('--json <file>', 'write the figures as JSON')
@@ -66,7 +79,12 @@ function kindNamed(text: string): string {
 }
 
 async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2> {
-  const { members, liars, svg, json, out } = options;
+  const { members, liars, svg, json, out, epsilon } = options;
+  const { rounds = epsilon === undefined ? DEFAULT_ROUNDS : PRIVATE_ROUNDS } = options;
+  if (epsilon !== undefined && rounds > PRIVATE_ROUNDS) {
+    const message = `The privacy budget of a record lasts ${PRIVATE_ROUNDS} rounds, not ${rounds}: give fewer --rounds, or leave out --epsilon.`;
+    throw new UsageError('USAGE_LEARN', message, { rounds });
+  }
   const tolerated = Math.floor((members - 1) / 3);
   if (liars > tolerated) {
     const message = `${plural(members, 'member')} can learn with ${tolerated} that lie, not with ${liars}: give more --members, or fewer --liars.`;
@@ -74,7 +92,7 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
   }
   const outputs = [out, svg, json].filter((file) => file !== undefined);
   for (const file of outputs) requireFolderOf(file);
-  const read = await readTask(path, options);
+  const read = await readTask(path, { ...options, rounds, privacy: epsilon === undefined ? undefined : { epsilon } });
   const { task } = read;
   const terminal = new Terminal(process.stdout, process.env);
   describe(terminal, path, read);
@@ -86,15 +104,31 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
     const launch = { signer: 'wasm', genesis, models: ['none'], members: memberOptions(task, folder) } as const;
     const testbed = await Testbed.start(committee, folder, launch);
     try {
-      const learned = await new LearningRun(testbed, task).learn(terminal, signal);
+      const run = new LearningRun(testbed, task);
+      const learned = await run.learn(terminal, signal);
+      const inForce = await run.inForce(signal);
+      const inForceRound = inForce?.round ?? 0;
+      // A state that the members have refused is not written if they have adopted a better one.
+      const { weights } = inForce !== null && rounds - inForceRound >= ADOPTION_ROUNDS ? inForce : learned.state;
+      const evaluation = new Evaluation(loadKernels(), task.spec, task.heldOut);
+      showAdoption(terminal, rounds, inForceRound, evaluation.auc(weights));
+      const scored = evaluation.scores(weights);
+      const budgets = [options, ...largerBudgets(options)].map((budget) => tryBudget(budget, scored));
+      const { thresholds } = budgets[0]!;
+      const limits = `approves below ${thresholds.approveBelow} and rejects above ${thresholds.rejectAbove}`;
+      terminal.line(`\nWith the first budget, the model ${limits}. On the held-out records:`);
+      showBudgets(terminal, budgets);
       // The curve has pushed the first warning out of sight.
       if (read.leftOut[0] !== undefined) terminal.line(`\n${terminal.paint('yellow', harmless(read.leftOut[0]))}`);
       if (svg !== undefined)
         writeFileSync(svg, curveSvg(learned, `${basename(path)}: AUC on ${task.heldOut.length} held-out records`));
       if (json !== undefined)
-        writeFileSync(json, `${JSON.stringify({ ...learned.report, curve: learned.curve }, null, 2)}\n`);
+        writeFileSync(
+          json,
+          `${JSON.stringify({ ...learned.report, inForceRound, thresholds, budgets, curve: learned.curve }, null, 2)}\n`,
+        );
       if (out !== undefined)
-        writeFileSync(out, modelFile({ ...task.spec, intervalMs: OWN_NETWORK_MS }, learned.state.weights));
+        writeFileSync(out, modelFile({ ...task.spec, intervalMs: OWN_NETWORK_MS }, weights, thresholds));
       if (outputs.length > 0) terminal.line(`\nWritten: ${outputs.join(', ')}`);
       return new Set(learned.report.hashes).size === 1;
     } finally {
@@ -104,9 +138,22 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
   });
 }
 
+function showAdoption(terminal: Terminal, rounds: number, inForceRound: number, auc: number): void {
+  const inForce = `The state of round ${inForceRound} is in force`;
+  if (rounds < ADOPTION_ROUNDS)
+    terminal.line(`No state has come into force, because members vote on one every ${ADOPTION_ROUNDS} rounds.`);
+  else if (inForceRound === 0)
+    terminal.line(terminal.paint('yellow', 'The members have adopted no learned state. Do not rely on this model.'));
+  else if (rounds - inForceRound < ADOPTION_ROUNDS) terminal.line(`${inForce}.`);
+  else
+    terminal.line(
+      `${inForce}, because the members refused the later ones. It is the result, with an AUC of ${auc.toFixed(3)}.`,
+    );
+}
+
 function describe(terminal: Terminal, path: string, read: FileTask): void {
   const { task, label, columns, unlabelled, notes, leftOut } = read;
-  const { members, liars, heldOut, spec } = task;
+  const { members, liars, heldOut, spec, privacy } = task;
   const all = [...members.flat(), ...heldOut];
   const rejected = all.filter(({ reject }) => reject).length;
   const name = path === '-' ? 'standard input' : path;
@@ -119,7 +166,7 @@ function describe(terminal: Terminal, path: string, read: FileTask): void {
       `${plural(all.length, 'record')}; by the column "${label}", ${percent(rejected / all.length)} should be rejected${skipped}.`,
     ),
   );
-  const used = new Set(spec.features.type === 'joined' ? spec.features.parts.map(nameOf) : []);
+  const used = new Set(fieldsOf(spec.features).map((field) => field.path));
   const names = (isText: boolean): string =>
     columns.flatMap((column) => (used.has(column.path) && column.isText === isText ? [column.path] : [])).join(', ');
   for (const [kind, list] of [
@@ -129,20 +176,16 @@ function describe(terminal: Terminal, path: string, read: FileTask): void {
     if (list !== '') terminal.line(harmless(`  ${kind.padEnd(9)}${list}`));
   const [least, most] = [Math.min, Math.max].map((of) => of(...members.map(({ length }) => length)));
   const shares = least === most ? `${most}` : `${least} to ${most}`;
+  const exchanged =
+    privacy === undefined
+      ? 'gradients, which can reveal records'
+      : `gradients with noise, for epsilon ${privacy.epsilon}`;
   terminal.line(
-    `${plural(members.length, 'member')} with ${shares} records each. They exchange gradients, which can reveal records (docs/learning.md).`,
+    `${plural(members.length, 'member')} with ${shares} records each. They exchange ${exchanged} (docs/learning.md).`,
   );
   if (liars > 0)
     terminal.line(
       `${plural(liars, 'more node')} that ${liars === 1 ? 'lies and sends' : 'lie and send'} −10 times the gradient.`,
     );
   terminal.line(`The model's quality (AUC) on ${heldOut.length} other records; 0.5 is guessing, 1 is perfect:`);
-}
-
-function nameOf(part: {
-  readonly type: string;
-  readonly field?: string;
-  readonly fields?: readonly { readonly name: string }[];
-}): string {
-  return part.field ?? part.fields![0]!.name;
 }

@@ -20,19 +20,20 @@ import {
 } from '../../node/devnet.ts';
 import { checkTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
 import { homePaths, readGenesis } from '../../node/home.ts';
+import { LEARN, type LearnData } from '../../node/learning/progress-log.ts';
 import type { Log } from '../../node/log.ts';
 import { type Committee, committeeOf } from '../../protocol/committee/committee.ts';
 import { chainIdOf, DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';
 import { formatEndpoint, isSameEndpoint } from '../../qzmq/endpoint.ts';
 import { shippedModel } from '../devnet/launch.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
-import { addMember, learningOf, reportStates, teach } from '../learning/member.ts';
+import { addMember, learningOf, reportRefusal, reportStates, teach } from '../learning/member.ts';
 import { readGenesis as readGenesisFile } from '../network.ts';
 import { integer, offsetMs } from '../options.ts';
 import { addSettings, givenSettings } from '../own/settings.ts';
 import { devnetSizeAt } from '../reach.ts';
 import { OPEN_MS_OPTION } from '../time-options.ts';
-import { PHASE_TOPICS, PhasePrinter } from '../ui/phases.ts';
+import { learnLine, PHASE_TOPICS, PhasePrinter } from '../ui/phases.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
 /** The flags that are no settings. */
@@ -133,7 +134,7 @@ async function runNode(flags: NodeFlags, settings: Settings): Promise<ExitCode> 
     ...{ home, genesis, agent },
     seed: devnetSeed(options.node - 1),
     settings: { ...settings, models },
-    log: logTo(terminal),
+    log: logTo(terminal, options.quiet === true),
     trial: { learning, clockOffsetMs: options.clockOffsetMs ?? 0 },
   });
   try {
@@ -208,13 +209,17 @@ async function genesisOf(home: string, usual: Genesis): Promise<Genesis> {
   throw new UsageError('NODE_OTHER_CHAIN', message, { home, validators });
 }
 
-/** Prints the models, and on stderr the warnings, the errors and the message that there is a quorum. */
-function logTo(terminal: Terminal): Log {
+/** Prints the models and the LEARN phase, and on stderr the warnings, the errors and the message that there is a quorum. */
+function logTo(terminal: Terminal, quiet: boolean): Log {
   const errors = new Terminal(process.stderr, process.env);
   return ({ level, code, message, data }) => {
     if (code === 'MODEL') {
       const judged = data?.kind === ANY_KIND ? 'payments and records of every kind' : `kind ${data?.kind}`;
       terminal.line(`model ${data?.file} judges ${judged}  (sha256 ${String(data?.sha256).slice(0, 16)}…)`);
+    }
+    if (code === LEARN) {
+      reportRefusal(data as LearnData);
+      if (!quiet) terminal.line(learnLine(terminal, message));
     }
     if (level === 'info' && code !== 'QUORUM') return;
     const style = { info: 'green', warn: 'yellow', error: 'red' } as const;

@@ -1,9 +1,11 @@
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import { FieldReader } from '../../agent/features/fields.ts';
 import { valueAt } from '../../agent/features/values.ts';
-import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { toHex, utf8 } from '../../bytes.ts';
 import { sha3_256 } from '../../crypto/bytes.ts';
+import { loadKernels } from '../../kernels/load.ts';
+import type { Privacy } from '../../node/learning/privacy/accountant.ts';
+import { MIN_PRIVATE_ROWS } from '../../node/learning/private-gradients.ts';
 import type { TrainingItem } from '../../node/learning/private-labels.ts';
 import { UsageError } from '../exit.ts';
 import { type ModelRecord, soundRecords } from '../model/records.ts';
@@ -12,14 +14,13 @@ import { KEPT } from '../table/limits.ts';
 import type { TableFlags } from '../table/options.ts';
 import { listed } from '../table/problem.ts';
 import { openTable, type Table } from '../table/table.ts';
-import { type Column, columnsOf, featuresOf } from './columns.ts';
+import { type Column, columnsOf, specOf } from './columns.ts';
+import { offlineMember } from './offline.ts';
 import type { LearningTask } from './task.ts';
 
 const HELD_OUT_SHARE = 0.2;
 /** Minimum number of records of each label for every member, and for the held-out part. */
 const LEAST_OF_LABEL = 10;
-/** A step size that suits rows with a norm of 1. */
-const RATE_PER_MILLE = 30_000;
 
 export interface FileOptions extends TableFlags, LabelFlags {
   /** Kind of the records that do not name theirs. */
@@ -32,6 +33,7 @@ export interface FileOptions extends TableFlags, LabelFlags {
   readonly members: number;
   readonly liars: number;
   readonly rounds: number;
+  readonly privacy?: Privacy | undefined;
 }
 
 export interface FileTask {
@@ -59,9 +61,9 @@ export async function readTask(path: string, options: FileOptions): Promise<File
   const records = await Array.fromAsync(soundRecords(table, reading, leftOut));
   const withLabel = records.filter((record) => record.label !== null);
   const labelled = wellTyped(withLabel, used, leftOut);
-  const kind = kindOf(labelled);
+  requireOneKind(labelled);
   requireTwoLabels(labelled, label);
-  const columns = columnsOf(labelled, texts).filter((column) => !unused.includes(column.path));
+  const columns = columnsOf(labelled.map(itemOf), texts).filter((column) => !unused.includes(column.path));
   const { learning, heldOut } = divide(labelled);
   const members =
     options.by === undefined
@@ -69,26 +71,15 @@ export async function readTask(path: string, options: FileOptions): Promise<File
       : grouped(learning, options.by, options.members - options.liars);
   for (const [i, rows] of [...members, heldOut].entries())
     requireBoth(rows, i === members.length ? 'the held-out part' : `member ${i + 1}`);
-  const rejected = labelled.filter((record) => record.label === true).length;
-  const features = featuresOf(
-    columnsOf(learning, texts).filter(({ path: name }) => columns.some((column) => column.path === name)),
-  );
-  const parts = features.type === 'joined' ? features.parts.length : 1;
-  const spec: SharedModelSpec = {
-    name: 'learned',
-    kind,
-    features,
-    intervalMs: 100,
-    ratePerMille: Math.max(1, Math.round(RATE_PER_MILLE / parts)),
-    rejectPercent: Math.min(99, Math.max(1, Math.round((100 * rejected) / labelled.length))),
-  };
   const task = {
-    spec,
+    spec: specOf(learning.map(itemOf), columns),
     members: members.map((rows) => rows.map(itemOf)),
     liars: options.liars,
     heldOut: heldOut.map(itemOf),
     rounds: options.rounds,
+    privacy: options.privacy,
   };
+  if (task.privacy !== undefined) requirePrivateRows(task);
   return { task, label, columns, unlabelled: records.length - withLabel.length, notes: table.notes, leftOut };
 }
 
@@ -97,9 +88,9 @@ function itemOf({ item, label }: ModelRecord): TrainingItem {
 }
 
 /** A model judges one kind of records. */
-function kindOf(records: readonly ModelRecord[]): string {
+function requireOneKind(records: readonly ModelRecord[]): void {
   const [kind = '', other] = new Set(records.map(({ item }) => item.kind));
-  if (other === undefined) return kind;
+  if (other === undefined) return;
   const message = `There are records of the kinds ${kind} and ${other}: give a file for each, as a model judges one kind.`;
   throw new UsageError('RECORD_KIND', message, { kind, other });
 }
@@ -168,6 +159,14 @@ function grouped(records: readonly ModelRecord[], column: string, members: numbe
   const groups = [...Map.groupBy(records, groupOf).values()].sort((a, b) => b.length - a.length);
   for (const group of groups) parts.reduce((least, part) => (part.length < least.length ? part : least)).push(...group);
   return parts;
+}
+
+/** Throws `RECORD_FEW` if a member has so few records that it would never send a gradient with privacy. */
+export function requirePrivateRows(task: Pick<LearningTask, 'spec' | 'members' | 'privacy'>): void {
+  const member = task.members.findIndex((items) => !offlineMember(loadKernels(), task, items).isReady) + 1;
+  if (member === 0) return;
+  const message = `With --epsilon, each member needs ${MIN_PRIVATE_ROWS} records besides the fifth that it holds out, and member ${member} has fewer. Give more records, or fewer --members.`;
+  throw new UsageError('RECORD_FEW', message, { member });
 }
 
 function requireBoth(records: readonly ModelRecord[], who: string): void {

@@ -18,6 +18,8 @@ export interface LearningReport {
   readonly withLiar: number | null;
   /** The same with the plain average of the gradients; null without a liar. */
   readonly average: number | null;
+  /** The network if its members added no noise. Only there if they add some. */
+  readonly withoutPrivacy?: number;
   /** Hash of the model on each node. */
   readonly hashes: readonly string[];
 }
@@ -50,10 +52,22 @@ export class LearningRun {
       signal,
     );
     printer.end();
-    const { alone, together, average } = await compare(kernels, task, evaluation, signal);
+    const { alone, together, average, withoutPrivacy } = await compare(kernels, task, evaluation, signal);
     const isLiedTo = task.liars > 0;
-    const report = { alone, together: together ?? auc, withLiar: isLiedTo ? auc : null, average, hashes };
+    const report = {
+      alone,
+      together: together ?? auc,
+      withLiar: isLiedTo ? auc : null,
+      average,
+      ...(withoutPrivacy !== null && { withoutPrivacy }),
+      hashes,
+    };
     printer.compare(report);
     return { report, curve, state };
+  }
+
+  /** The learned state in force; null if there is none. Call it after {@link learn}. */
+  inForce(signal: AbortSignal): Promise<ModelState | null> {
+    return this.#states.inForce(signal);
   }
 }

@@ -3,6 +3,8 @@ import type { Command } from 'commander';
 import { fieldText } from '../../agent/features/fields.ts';
 import type { Settings } from '../../library/settings.ts';
 import type { LearningOptions } from '../../node/learning/learner.ts';
+import type { Privacy } from '../../node/learning/privacy/accountant.ts';
+import type { LearnData } from '../../node/learning/progress-log.ts';
 import { fieldsOf } from '../../node/learning/source-reader.ts';
 import type { NodeService } from '../../node/service/service.ts';
 import { encodeState } from '../../protocol/proofs/model-state.ts';
@@ -23,13 +25,15 @@ export interface MemberOptions extends ReadingOptions {
   readonly learn?: string;
   readonly learnRounds?: number;
   readonly lie?: boolean;
+  readonly privacy?: Privacy;
 }
 
-/** The newest state of a shared model, as a node reports it. */
+/** A new state of a shared model, as a node reports it. */
 export interface StateReport {
   readonly model: string;
   /** The encoded state, base64. */
   readonly state: string;
+  readonly role: 'head' | 'inForce';
 }
 
 const MAX_ROUNDS = 1_000_000;
@@ -74,7 +78,7 @@ export async function teach(
       if (label !== null && node.teach({ kind: item.kind, data: item.data, reject: label }) > 0) labels.push(label);
   }
   if (labels.length > 0) {
-    const told = `it learns from ${plural(labels.length, 'labelled record')}; its gradients can reveal them to the other members`;
+    const told = `it learns from ${plural(labels.length, 'labelled record')}`;
     const hasBoth = new Set(labels).size === 2;
     const waits = hasBoth ? [] : ['all of them have the same label: it cannot begin before it has some of the other'];
     return { lines: [told, ...waits, ...table.notes.map(harmless)], warnings: [...new Set(leftOut.map(harmless))] };
@@ -83,16 +87,28 @@ export async function teach(
   throw new UsageError('RECORD_LEARN', message, { file });
 }
 
+/** Tells the process that started this one, if there is one, that the members have refused a state. */
+export function reportRefusal(data: LearnData): void {
+  if (data.change === 'refused' && process.connected === true) process.send?.(data);
+}
+
 /** Reports every new state to the process that started this one. Does nothing without such a process. */
 export function reportStates(node: NodeService): void {
   const told = new Map<string, number>();
   node.subscribe(['horizon'], () => {
     if (process.connected !== true) return;
-    for (const { spec, head } of node.sharedModels()) {
-      if (told.get(spec.name) === head.state.round) continue;
-      told.set(spec.name, head.state.round);
-      const state = Buffer.from(encodeState(head.state)).toString('base64');
-      process.send?.({ model: spec.name, state } satisfies StateReport);
+    for (const model of node.sharedModels()) {
+      for (const role of ['head', 'inForce'] as const) {
+        const { name } = model.spec;
+        const { state } = model[role];
+        if (told.get(`${role} ${name}`) === state.round) continue;
+        told.set(`${role} ${name}`, state.round);
+        process.send?.({
+          model: name,
+          role,
+          state: Buffer.from(encodeState(state)).toString('base64'),
+        } satisfies StateReport);
+      }
     }
   });
 }

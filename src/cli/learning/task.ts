@@ -5,8 +5,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
+import type { Privacy } from '../../node/learning/privacy/accountant.ts';
 import type { TrainingItem } from '../../node/learning/private-labels.ts';
 import type { MemberOptions } from './member.ts';
+
+export const DEFAULT_ROUNDS = 400;
 
 export interface LearningTask {
   readonly spec: SharedModelSpec;
@@ -17,16 +20,19 @@ export interface LearningTask {
   /** Items that no member learns from. The quality is measured on them. */
   readonly heldOut: readonly TrainingItem[];
   readonly rounds: number;
+  /** The setting of all honest members. */
+  readonly privacy?: Privacy | undefined;
 }
 
 /** Options of each member's node. Its items are in a file under `folder`. */
 export function memberOptions(task: LearningTask, folder: string): MemberOptions[] {
-  const { members, liars, rounds } = task;
+  const { members, liars, rounds, privacy } = task;
   const all = members.flat();
   return [...members, ...Array.from({ length: liars }, () => all)].map((items, i) => {
     const learn = join(folder, `labels-${i + 1}.ndjson`);
     writeFileSync(learn, items.map(lineOf).join(''));
-    return { learn, learnRounds: rounds, lie: i >= members.length };
+    const lie = i >= members.length;
+    return { learn, learnRounds: rounds, lie, ...(privacy && !lie && { privacy }) };
   });
 }
 

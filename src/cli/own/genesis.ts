@@ -5,6 +5,7 @@ import { toHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { longestTimeoutPhase } from '../../node/drive/time-limit.ts';
+import { parseModelFile } from '../../node/learning/learned-model.ts';
 import { createGenesis, DEFAULT_RECORDS } from '../../node/new-genesis.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
@@ -91,7 +92,7 @@ async function create(files: readonly string[], options: CreateOptions): Promise
 async function readSharedModel(file: string): Promise<SharedModelSpec> {
   const text = await readText(file, MAX_MODEL_BYTES);
   try {
-    return parseSpecs({ models: [JSON.parse(text)] })[0]!;
+    return parseModelFile(JSON.parse(text)).spec;
   } catch (error) {
     if (!isPqError(error) && !(error instanceof SyntaxError)) throw error;
     const message = `${file} is not a model that members can train together: pq learn --out writes such a file.`;

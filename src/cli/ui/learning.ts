@@ -67,19 +67,25 @@ export class LearningPrinter {
     if (average !== null) this.#bar('if they trusted the liar', average, 'grey');
   }
 
-  #compareFully({ alone, together, withLiar, average, hashes }: LearningReport): void {
+  #compareFully({ alone, together, withLiar, average, withoutPrivacy, hashes }: LearningReport): void {
     const { liars, rounds } = this.#task;
     const who = liars === 1 ? `node ${hashes.length} lies` : `${liars} nodes lie`;
     const rows: [string, number][] = alone.map((auc, i) => [`member ${i + 1} alone`, auc]);
     rows.push(['together, nobody lies', together]);
     if (withLiar !== null) rows.push([`together, ${who}`, withLiar]);
     if (average !== null) rows.push([`plain average, ${who}`, average]);
+    if (withoutPrivacy !== undefined) rows.push(['this network without privacy', withoutPrivacy]);
     this.#terminal.line();
     for (const [name, auc] of rows) this.#terminal.line(`  ${name.padEnd(30)}${auc.toFixed(3)}`);
     const network = withLiar === null ? 'together, nobody lies' : `together, ${who}`;
     this.#terminal.line(
       `  "${network}" is this network. The other lines were computed without one, by the same steps.`,
     );
+    const best = Math.max(...alone);
+    if (withoutPrivacy !== undefined && best > (withLiar ?? together))
+      this.#terminal.line(
+        '  With this epsilon, the best member does better alone, where it sends no gradients at all.',
+      );
     const isOne = new Set(hashes).size === 1;
     const what = isOne ? 'All nodes hold one model' : this.#terminal.paint('red', 'The nodes hold DIFFERENT models');
     this.#terminal.line(`\n${what} after ${plural(rounds, 'round')}. Its hash at each:`);

@@ -54,6 +54,11 @@ export const PHASE_STYLES = {
 } as const satisfies Readonly<Record<string, Style>>;
 export type Phase = keyof typeof PHASE_STYLES;
 
+/** The line of the phase LEARN, in the columns of the others. It belongs to no block. */
+export function learnLine(terminal: Terminal, text: string): string {
+  return `${' '.repeat(9 + 2 + BLOCK_WIDTH + 1)}${terminal.paint('bold', 'LEARN'.padEnd(7))}  ${harmless(text)}`;
+}
+
 type DagEvent = Extract<NodeEvent, { type: 'dag' }>;
 
 interface Story {

@@ -6,6 +6,7 @@ import { parseJson } from '../../agent/onnx/card.ts';
 import { sha256 } from '../../agent/onnx/parse.ts';
 import { readBounded } from '../../agent/onnx/read-bounded.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
+import { parseThresholds, type Thresholds } from '../../agent/thresholds.ts';
 import { firstWeights, parseSpecs, type SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { toHex } from '../../bytes.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -13,9 +14,24 @@ import { bytesOf } from '../../protocol/proofs/model-state.ts';
 import { decodeText } from '../../text.ts';
 import { SharedScorer } from './shared-voter.ts';
 
-/** The content of a learned model's file. In a genesis document, the same text describes a shared model that begins with these weights. */
-export function modelFile(spec: SharedModelSpec, weights: Float32Array): string {
-  return `${JSON.stringify({ ...spec, weights: toHex(bytesOf(weights)) }, null, 2)}\n`;
+/** The content of a learned model's file. Without its thresholds, it describes a shared model that begins with these weights. */
+export function modelFile(spec: SharedModelSpec, weights: Float32Array, thresholds?: Thresholds): string {
+  return `${JSON.stringify({ thresholds, ...spec, weights: toHex(bytesOf(weights)) }, null, 2)}\n`;
+}
+
+interface ModelFile {
+  readonly spec: SharedModelSpec;
+  /** Each member may choose others, so they stay out of a genesis document. */
+  readonly thresholds: Thresholds | undefined;
+}
+
+/** Checks the content of a learned model's file. Throws `APP_STATE_INVALID`, `THRESHOLDS_INVALID`. */
+export function parseModelFile(content: unknown): ModelFile {
+  const { thresholds, ...spec } = (content ?? {}) as Readonly<Record<string, unknown>>;
+  return {
+    spec: parseSpecs({ models: [spec] })[0]!,
+    thresholds: thresholds === undefined ? undefined : parseThresholds(thresholds, '"thresholds" of the model'),
+  };
 }
 
 /** A model that members have trained together, read from a file. It judges records outside of their network, like other models. */
@@ -23,12 +39,14 @@ export class LearnedModel implements Model {
   readonly name: string;
   readonly sha256: string;
   readonly reader: FieldReader;
+  readonly thresholds: Thresholds | undefined;
   readonly #spec: SharedModelSpec;
   readonly #weights: Float32Array;
   readonly #scorer: SharedScorer;
 
-  private constructor(name: string, bytes: Uint8Array, spec: SharedModelSpec) {
+  private constructor(name: string, bytes: Uint8Array, { spec, thresholds }: ModelFile) {
     this.name = name;
+    this.thresholds = thresholds;
     this.sha256 = sha256(bytes);
     this.#scorer = new SharedScorer(loadKernels(), spec);
     this.reader = this.#scorer.reader;
@@ -41,8 +59,7 @@ export class LearnedModel implements Model {
     const bytes = await readBounded(file, MAX_CARD_BYTES);
     const content = parseJson(decodeText(bytes, file), file) as Partial<SharedModelSpec> | null;
     if (typeof content?.features !== 'object') return null;
-    const [spec] = parseSpecs({ models: [content] });
-    return new LearnedModel(file, bytes, spec!);
+    return new LearnedModel(file, bytes, parseModelFile(content));
   }
 
   get kind(): string {

@@ -25,19 +25,16 @@ import type { Parameters } from '../../protocol/committee/genesis.ts';
 import { PROTOCOL_KINDS } from '../../protocol/committee/upgrade.ts';
 import type { ModelState } from '../../protocol/proofs/model-state.ts';
 import type { IdentifiedProposal, Proposal } from '../../protocol/types.ts';
+import type { Store } from '../../store/store.ts';
 import type { Clock } from '../clock.ts';
 import { AlarmClock } from '../drive/alarm-clock.ts';
-import { PrivateGradients } from './private-gradients.ts';
-import type { LabelledRow, TrainingItem } from './private-labels.ts';
+import type { Log } from '../log.ts';
+import type { Privacy } from './privacy/accountant.ts';
+import { MIN_PRIVATE_ROWS, PrivateGradients } from './private-gradients.ts';
+import type { TrainingItem } from './private-labels.ts';
 
-/** How far the loss of a learned state may be above that of the state in force. */
-const TOLERATED_LOSS = 0.01;
-/** Held-out rows of each label that a judgement needs. */
-const MIN_JUDGES = 5;
 /** P(should be rejected). */
 const [APPROVE, UNDECIDED, REJECT] = [0, 0.5, 1];
-/** Most rows that judge a learned state. The judgement blocks this thread, and other members choose when it happens. */
-const MAX_JUDGES = 1024;
 /** Milliseconds until a learning proposal expires. Gradients of an old state are soon worthless. */
 const EXPIRY_MS = 10_000;
 /** With a wide voting window, a proposal lasts this much longer than the window, whose end an adoption may have to wait for. Milliseconds. */
@@ -58,8 +55,10 @@ const ROUNDS_AFTER_LABEL = 3 * ADOPTION_ROUNDS;
 /** A member that lies multiplies its gradients by this: it pulls the model away from what it has learned. */
 export const LIE = -10;
 
-/** How a member learns; for development networks. */
+/** How a member learns. All options except `privacy` are for development networks. */
 export interface LearningOptions {
+  /** Makes the member's gradients differentially private. Default: they are not. */
+  readonly privacy?: Privacy | undefined;
   /** The member sends gradients until this round. Default: some hundred rounds from its newest label on. */
   readonly lastRound?: number;
   /** The member sends −10 times its gradients, to show that the network learns all the same. Default: false. */
@@ -77,6 +76,9 @@ export interface LearnerParts {
   readonly sign: (message: Uint8Array, context: SigningContext) => Promise<Uint8Array>;
   readonly submit: (proposals: readonly Uint8Array[]) => Promise<readonly SubmitResult[]>;
   readonly clock: Clock;
+  /** Keeps the spent privacy budgets. */
+  readonly store: Pick<Store, 'getMeta' | 'setMeta' | 'sync'>;
+  readonly log: Log;
   readonly onFailed: (error: unknown) => void;
   readonly options: LearningOptions;
 }
@@ -106,6 +108,8 @@ interface Pupil {
   lastRound: number;
   /** When it proposed an adoption last. */
   adoptedMs: number;
+  /** True if the operator was told that the member has too few rows with a privacy budget. */
+  isPaused: boolean;
   /** The last judgement, and the states that it compares. */
   judged: { readonly states: string; readonly isGood: boolean | null } | null;
 }
@@ -114,6 +118,7 @@ export class Learner {
   readonly #parts: LearnerParts;
   readonly #pupils = new Map<SharedModel['spec'], Pupil>();
   readonly #alarm: AlarmClock;
+  #hasWarned = false;
 
   constructor(parts: LearnerParts) {
     this.#parts = parts;
@@ -152,7 +157,7 @@ export class Learner {
    * True while this member or another one has new labels. A member cannot end a round alone, so the others join when they see its gradient.
    * Without new labels, the network becomes idle. A liar can keep it busy, as with any other proposals.
    */
-  #isLearning({ head, parts }: SharedModel, pupil: Pupil): boolean {
+  #isLearning({ spec, head, parts }: SharedModel, pupil: Pupil): boolean {
     const { round } = head.state;
     const { labels } = pupil.gradients;
     if (labels.changes !== pupil.changes) {
@@ -161,7 +166,20 @@ export class Learner {
     }
     const isOpen = round < (this.#parts.options.lastRound ?? pupil.lastRound);
     const isCalled = this.#parts.options.lastRound === undefined && parts.gathered.length > 0;
-    return (isOpen || isCalled) && hasBoth(labels.learn, 1);
+    // The last gradient of a privacy budget may have to be repeated too.
+    return (isOpen || isCalled) && (pupil.head === toHex(head.hash) || this.#isReady(spec.name, pupil));
+  }
+
+  /** True if the member has rows for another gradient. Tells the operator when the privacy budget is the reason that it has none. */
+  #isReady(model: string, pupil: Pupil): boolean {
+    const { isReady, labels } = pupil.gradients;
+    const isPaused = !isReady && this.#parts.options.privacy !== undefined && labels.changes > 0;
+    if (isPaused && !pupil.isPaused) {
+      const message = `This member sends no gradients for the model ${model}: fewer than ${MIN_PRIVATE_ROWS} of its records have a privacy budget left. It goes on when it has enough new records.`;
+      this.#parts.log({ level: 'warn', code: 'PRIVACY_PAUSED', message });
+    }
+    pupil.isPaused = isPaused;
+    return isReady;
   }
 
   /** The values that the shared models read from an item, by the name of the model. A model that cannot read the item is left out. */
@@ -200,21 +218,9 @@ export class Learner {
     });
   }
 
-  /**
-   * The share of this member's held-out labels that a state judges right, 0 … 1: the mean of the shares for both labels. Null with too few
-   * labels.
-   */
+  /** The share of this member's held-out labels that a state judges right: see {@link PrivateGradients.right}. */
   heldOut(model: SharedModel, { weights }: ModelState): number | null {
-    const { gradients } = this.#pupilOf(model);
-    const rows = gradients.labels.judge;
-    if (!hasBoth(rows, MIN_JUDGES)) return null;
-    const shares = [true, false].map((reject) =>
-      gradients.right(
-        weights,
-        rows.filter((row) => row.reject === reject),
-      ),
-    );
-    return (shares[0]! + shares[1]!) / 2;
+    return this.#pupilOf(model).gradients.right(weights);
   }
 
   /**
@@ -224,23 +230,9 @@ export class Learner {
   judge(model: SharedModel, learned: NamedState): boolean | null {
     const pupil = this.#pupilOf(model);
     const states = toHex(model.inForce.hash) + toHex(learned.hash);
-    if (pupil.judged?.states !== states) pupil.judged = { states, isGood: this.#compare(pupil, model, learned.state) };
+    if (pupil.judged?.states !== states)
+      pupil.judged = { states, isGood: pupil.gradients.isNoWorse(learned.state.weights, model.inForce.state.weights) };
     return pupil.judged.isGood;
-  }
-
-  #compare(pupil: Pupil, model: SharedModel, learned: ModelState): boolean | null {
-    const rows = pupil.gradients.labels.judge.slice(-MAX_JUDGES);
-    if (!hasBoth(rows, MIN_JUDGES)) return null;
-    const lossOf = (state: ModelState): number => {
-      const losses = [true, false].map((reject) =>
-        pupil.gradients.loss(
-          state.weights,
-          rows.filter((row) => row.reject === reject),
-        ),
-      );
-      return (losses[0]! + losses[1]!) / 2;
-    };
-    return lossOf(learned) <= lossOf(model.inForce.state) + TOLERATED_LOSS;
   }
 
   /**
@@ -262,9 +254,11 @@ export class Learner {
   #pupilOf(model: SharedModel): Pupil {
     let pupil = this.#pupils.get(model.spec);
     if (pupil === undefined) {
-      const gradients = new PrivateGradients(this.#parts.kernels, model.spec);
+      const { kernels, store, options } = this.#parts;
+      const privacy = options.privacy && { ...options.privacy, store };
+      const gradients = new PrivateGradients(kernels, model.spec, { privacy });
       const nothing = { head: '', code: new Uint8Array(0), repeatAtMs: 0, pauseMs: 0, proposed: 0, adoptedMs: 0 };
-      pupil = { gradients, ...nothing, changes: 0, lastRound: 0, judged: null };
+      pupil = { gradients, ...nothing, changes: 0, lastRound: 0, isPaused: false, judged: null };
       this.#pupils.set(model.spec, pupil);
     }
     return pupil;
@@ -302,9 +296,10 @@ export class Learner {
     if (!isNew && pupil.proposed > MAX_REPEATS && model.hasGradientOf(author)) return Number.POSITIVE_INFINITY;
     if (nowMs < dueMs) return dueMs;
     if (isNew) {
+      this.#warnOfGradients();
+      pupil.code = pupil.gradients.next(head.state.weights, options.lies === true ? LIE : 1);
       pupil.head = name;
       pupil.proposed = 0;
-      pupil.code = pupil.gradients.next(head.state.weights, options.lies === true ? LIE : 1);
       pupil.pauseMs = Math.max(REPEAT_MS, spec.intervalMs);
     }
     pupil.proposed++;
@@ -314,12 +309,23 @@ export class Learner {
     return pupil.repeatAtMs;
   }
 
+  /** Tells the operator once, before the first gradient without privacy. */
+  #warnOfGradients(): void {
+    if (this.#hasWarned || this.#parts.options.privacy !== undefined) return;
+    this.#hasWarned = true;
+    const message =
+      'This member begins to send gradients. They can reveal its records and their labels to the other members, and archives keep them. The setting privacy limits this (docs/learning.md).';
+    this.#parts.log({ level: 'warn', code: 'GRADIENTS_REVEAL', message });
+  }
+
   #propose(body: LearningBody, author: number): void {
     this.#signed(body, author).then((proposal) => this.#submit(proposal), this.#parts.onFailed);
   }
 
   async #signed(body: LearningBody, author: number): Promise<Uint8Array> {
-    const { kernels, chainId, sign, clock } = this.#parts;
+    const { kernels, chainId, sign, clock, store, options } = this.#parts;
+    // A crash must not give back the budget of a gradient that has left. A repeated gradient waits too, because the first sync may have failed.
+    if (body.kind === GRADIENT_KIND && options.privacy !== undefined) await store.sync();
     const { openMs, maxExpiryMs } = this.#parts.parameters();
     // A node takes no proposal that lasts for more than half of `maxExpiryMs`.
     const lastsMs = Math.min(Math.max(EXPIRY_MS, openMs + AFTER_WINDOW_MS), Math.floor(maxExpiryMs / 2));
@@ -336,9 +342,4 @@ export class Learner {
 /** True for the network's own proposals, for learning and for upgrades. Votes on them say nothing about how well a member's models judge. */
 export function isRuled({ kind }: Pick<Proposal, 'kind'>): boolean {
   return (kind >= GRADIENT_KIND && kind <= ROLLBACK_KIND) || kind >= PROTOCOL_KINDS;
-}
-
-function hasBoth(rows: readonly LabelledRow[], least: number): boolean {
-  const rejects = rows.filter(({ reject }) => reject).length;
-  return rejects >= least && rows.length - rejects >= least;
 }

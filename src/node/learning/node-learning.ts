@@ -10,7 +10,7 @@ import type { ConsensusEvent } from '../../consensus/events.ts';
 import { PqError } from '../../errors.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { encodeModelProof } from '../../protocol/proofs/model-proof.ts';
-import type { Store } from '../../store/store.ts';
+import type { IdentifiedProposal } from '../../protocol/types.ts';
 import type { NodeApplication } from '../drive/application.ts';
 import { ownData, recordData } from '../drive/described.ts';
 import type { Certificates } from '../history/certificates.ts';
@@ -18,6 +18,7 @@ import { ModelProofs } from '../history/model-proofs.ts';
 import type { DecidedVotes } from '../serve/votes.ts';
 import { Learner, type LearnerParts } from './learner.ts';
 import type { Reported, TrainingItem } from './private-labels.ts';
+import { ProgressLog } from './progress-log.ts';
 import { Reports } from './reports.ts';
 import { RoundRecord } from './round-record.ts';
 import { fieldsOf } from './source-reader.ts';
@@ -26,7 +27,6 @@ import { VoteBook } from './vote-book.ts';
 export interface NodeLearningParts extends Omit<LearnerParts, 'models' | 'parameters'> {
   readonly application: Pick<NodeApplication, 'sharedModels' | 'modelRoots' | 'paymentSources' | 'describe'>;
   readonly agent: Pick<Agent, 'noteLabel'>;
-  readonly store: Pick<Store, 'getMeta' | 'setMeta' | 'sync'>;
   readonly certificates: Pick<Certificates, 'of' | 'newestIndex'>;
   readonly committee: () => Pick<Committee, 'validators' | 'parameters'>;
   /** The committee at this commit time; undefined if this node does not know it any more. */
@@ -42,6 +42,7 @@ export class NodeLearning {
   readonly #rounds: RoundRecord;
   readonly #votes: VoteBook;
   readonly #reports: Reports;
+  readonly #progress: ProgressLog;
 
   constructor(parts: NodeLearningParts) {
     this.#parts = parts;
@@ -57,6 +58,7 @@ export class NodeLearning {
     });
     this.#votes = new VoteBook((author) => nameIn(parts.committee(), author));
     this.#reports = new Reports(parts.store);
+    this.#progress = new ProgressLog(parts.log, () => this.models);
   }
 
   get models(): readonly SharedModel[] {
@@ -66,6 +68,7 @@ export class NodeLearning {
   /** Call it when the node has recovered its state, with the last executed commit. */
   start(index: number): void {
     this.#proofs.executed(index, this.#parts.application);
+    this.#progress.skip();
     for (const { id, reject, sources } of this.#reports.all()) this.learner.report(id, sources, reject);
   }
 
@@ -74,9 +77,16 @@ export class NodeLearning {
     if (event.type !== 'executed') return;
     this.#proofs.executed(event.commit.index, this.#parts.application);
     this.#rounds.look(this.models);
-    if (event.replayed) return;
+    if (event.replayed) return this.#progress.skip();
+    this.#progress.executed(event.decisions);
     this.#votes.decided(event.decisions);
     this.learner.wake();
+  }
+
+  /** See {@link Learner.ruleOn}. */
+  ruleOn(proposal: IdentifiedProposal): number | undefined {
+    this.#progress.proposed(proposal);
+    return this.learner.ruleOn(proposal);
   }
 
   teach(item: TrainingItem): number {

@@ -1,61 +1,143 @@
-import { randomInt } from 'node:crypto';
 import { batchOf, kernelsFor } from '../../app/learning/evidence.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
+import { noiseFor, PRIVATE_ROUNDS, type Privacy, SAMPLING_RATE } from './privacy/accountant.ts';
+import { type BudgetStore, PrivacyBudget } from './privacy/budget.ts';
+import { noisySum, type Random, secureRandom } from './privacy/noisy-gradient.ts';
 import { type LabelledRow, PrivateLabels } from './private-labels.ts';
 
-/** Rows of one gradient. Larger batches reveal less of each row. */
+/** Rows of one gradient without privacy. */
 const BATCH = 128;
 /** Share of its earlier gradients that a member's momentum keeps. */
-const MOMENTUM = 0.9;
+export const MOMENTUM = 0.9;
+/** Rows with a budget that a gradient with privacy needs. With fewer, it would be nothing but noise. */
+export const MIN_PRIVATE_ROWS = 100;
+/** With fewer rows than this, a gradient with privacy is shortened. Then its noise is no larger than with this many. */
+const STEADY_ROWS = 2000;
+/** Held-out rows of each label that a judgement needs. */
+const MIN_JUDGES = 5;
+/** Most rows of each label that judge a learned state. The judgement blocks this thread, and other members choose when it happens. */
+const MAX_JUDGES = 512;
+/**
+ * How far the loss of a learned state may be above that of the state in force, as a share of the loss of a model that knows only how
+ * common bad rows are. A fixed amount would excuse any model where they are rare.
+ */
+const TOLERATED_LOSS = 0.015;
 
-/** A member's own labels for one shared model, and the gradients that it computes of them. */
+export interface GradientOptions {
+  /** With this, gradients are differentially private, and `store` keeps the spent budgets. */
+  readonly privacy?: (Privacy & { readonly store: BudgetStore }) | undefined;
+  /** For measurements that can be repeated. Default: the system's secure generator. */
+  readonly random?: Random | undefined;
+}
+
+/** A member's own labels for one shared model, the gradients that it computes of them, and its judgement of learned states. */
 export class PrivateGradients {
   readonly labels: PrivateLabels;
   readonly #spec: SharedModelSpec;
   readonly #kernels: ReturnType<typeof kernelsFor>;
+  readonly #random: Random;
+  readonly #privacy: { readonly budget: PrivacyBudget; readonly noise: number } | undefined;
   #momentum: Float32Array;
+  /** The rows that the next gradient may be made of, as of so many changes to the labels. The node asks for them after every commit. */
+  #usable: { readonly changes: number; readonly rows: readonly LabelledRow[] } | null = null;
 
-  constructor(kernels: Kernels, spec: SharedModelSpec) {
-    this.labels = new PrivateLabels(spec);
+  constructor(kernels: Kernels, spec: SharedModelSpec, { privacy, random = secureRandom }: GradientOptions = {}) {
+    this.#privacy = privacy && { budget: new PrivacyBudget(privacy.store, spec.name), noise: noiseFor(privacy) };
+    const budget = this.#privacy?.budget;
+    this.labels = new PrivateLabels(spec, budget && ((row) => budget.admit(row)));
     this.#spec = spec;
     this.#kernels = kernelsFor(kernels, spec, BATCH);
+    this.#random = random;
     this.#momentum = new Float32Array(this.#kernels.network.parameters);
+  }
+
+  /** True if there are rows for a gradient: some of each label, or with privacy {@link MIN_PRIVATE_ROWS} that have a budget left. */
+  get isReady(): boolean {
+    return this.#usableRows().length > 0;
   }
 
   /**
    * Adds the gradient of a random batch at `weights` to the member's momentum. Returns the momentum times `factor`, encoded for a proposal.
-   * There must be labels.
+   * With privacy, this spends a round of the budget. Call it only if {@link isReady}.
    */
   next(weights: Float32Array, factor = 1): Uint8Array {
-    const { learn } = this.labels;
-    const rows = Array.from({ length: BATCH }, () => learn[randomInt(learn.length)]!);
-    const { gradient } = this.#kernels.network.gradient(weights, batchOf(this.#spec, rows));
+    const gradient = this.#privacy === undefined ? this.#plainGradient(weights) : this.#noisyGradient(weights);
     this.#momentum = this.#momentum.map((value, i) => MOMENTUM * value + (1 - MOMENTUM) * gradient[i]!);
     return this.#kernels.aggregator.encode(
       factor === 1 ? this.#momentum : this.#momentum.map((value) => factor * value),
     );
   }
 
-  /** The share of the rows that `weights` judge right, 0 … 1. */
-  right(weights: Float32Array, rows: readonly LabelledRow[]): number {
-    const some = rows.slice(-BATCH);
-    const logits = this.#kernels.network.logits(weights, batchOf(this.#spec, some).inputs);
-    // A state that has learned nothing returns 0 for every row, which counts as half right.
-    const right = logits.reduce(
-      (sum, logit, i) => sum + (logit === 0 ? 0.5 : Number(logit > 0 === some[i]!.reject)),
-      0,
-    );
-    return right / some.length;
+  /**
+   * The share of the held-out rows that `weights` judge right, 0 … 1: the mean of the shares for both labels. A row counts as rejected if
+   * its probability is above the share of bad rows. Null with too few labels.
+   */
+  right(weights: Float32Array): number | null {
+    const judges = this.#judges(BATCH);
+    if (judges === null) return null;
+    const cut = Math.log(judges[0]!.share / judges[1]!.share);
+    const shares = judges.map(({ rows }) => {
+      const logits = this.#kernels.network.logits(weights, batchOf(this.#spec, rows).inputs);
+      return rows.filter(({ reject }, i) => logits[i]! > cut === reject).length / rows.length;
+    });
+    return (shares[0]! + shares[1]!) / 2;
   }
 
-  /** Mean loss of rows at `weights`. */
-  loss(weights: Float32Array, rows: readonly LabelledRow[]): number {
-    let sum = 0;
-    for (let from = 0; from < rows.length; from += BATCH) {
-      const some = rows.slice(from, from + BATCH);
-      sum += this.#kernels.network.loss(weights, batchOf(this.#spec, some)) * some.length;
+  /**
+   * True if the `learned` weights are no worse than those `inForce`; null with too few labels. It compares the loss that training
+   * minimises, on the held-out rows.
+   */
+  isNoWorse(learned: Float32Array, inForce: Float32Array): boolean | null {
+    const judges = this.#judges(MAX_JUDGES);
+    if (judges === null) return null;
+    let [excess, entropy] = [0, 0];
+    for (const { rows, share } of judges) {
+      entropy -= share * Math.log(share);
+      for (let from = 0; from < rows.length; from += BATCH) {
+        const batch = batchOf(this.#spec, rows.slice(from, from + BATCH));
+        const difference = this.#kernels.network.loss(learned, batch) - this.#kernels.network.loss(inForce, batch);
+        excess += (share * difference * batch.targets.length) / rows.length;
+      }
     }
-    return sum / rows.length;
+    return excess <= TOLERATED_LOSS * entropy;
+  }
+
+  /** The newest held-out rows to reject, then those to approve, each with the share of its label among all. Null with too few of one. */
+  #judges(most: number): { readonly rows: readonly LabelledRow[]; readonly share: number }[] | null {
+    const { judge } = this.labels;
+    const byLabel = [true, false].map((reject) => judge.filter((row) => row.reject === reject));
+    if (byLabel.some(({ length }) => length < MIN_JUDGES)) return null;
+    return byLabel.map((rows) => ({ rows: rows.slice(-most), share: rows.length / judge.length }));
+  }
+
+  #plainGradient(weights: Float32Array): Float32Array {
+    const rows = this.#usableRows();
+    const batch = Array.from({ length: BATCH }, () => rows[Math.floor(this.#random() * rows.length)]!);
+    return this.#kernels.network.gradient(weights, batchOf(this.#spec, batch)).gradient;
+  }
+
+  #noisyGradient(weights: Float32Array): Float64Array {
+    const { budget, noise } = this.#privacy!;
+    const rows = this.#usableRows();
+    const left = rows.reduce((sum, row) => sum + budget.roundsLeft(row), 0) / (rows.length * PRIVATE_ROUNDS);
+    budget.spend(rows);
+    this.#usable = null;
+    // Gradients shrink in the second half of the budget. Otherwise the last state would hold the full noise of the last rounds.
+    const factor = Math.min(1, 2 * left) / (SAMPLING_RATE * Math.max(rows.length, STEADY_ROWS));
+    return noisySum(this.#spec.features, rows, weights, noise, this.#random).map((sum) => factor * sum);
+  }
+
+  #usableRows(): readonly LabelledRow[] {
+    const { changes } = this.labels;
+    if (this.#usable?.changes === changes) return this.#usable.rows;
+    const budget = this.#privacy?.budget;
+    const { learn } = this.labels;
+    const rows = budget === undefined ? learn : learn.filter((row) => budget.roundsLeft(row) > 0);
+    // With privacy, the labels do not decide whether the member sends: that could reveal the label of one row.
+    const isEnough =
+      budget === undefined ? rows.some(({ reject }) => reject !== rows[0]!.reject) : rows.length >= MIN_PRIVATE_ROWS;
+    this.#usable = { changes, rows: isEnough ? rows : [] };
+    return this.#usable.rows;
   }
 }

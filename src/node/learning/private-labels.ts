@@ -28,8 +28,8 @@ export interface LabelledRow {
 
 /** Rows that are kept of each model and part. */
 export const MAX_ROWS = 50_000;
-/** Every fifth row is held out: it judges learned states, and no model learns from it. */
-const HELD_OUT = 5;
+/** One row in so many is held out: it judges learned states, and no model learns from it. */
+export const HELD_OUT = 5;
 
 /** The rows of one model. */
 export class PrivateLabels {
@@ -39,10 +39,12 @@ export class PrivateLabels {
   readonly #judge = new Newest<LabelledRow>(MAX_ROWS);
   /** Rows of proposals that people have labelled, by the id of the proposal. */
   readonly #reported = new BoundedMap<string, { readonly source: Source; reject: boolean }>(MAX_ROWS);
-  #added = 0;
+  readonly #isHeldOut: (row: LabelledRow) => boolean;
   #changes = 0;
 
-  constructor(spec: SharedModelSpec) {
+  /** `isHeldOut` is called once with each new row. Default: every fifth row of each label, so that a rare label gets its share. */
+  constructor(spec: SharedModelSpec, isHeldOut = everyFifth()) {
+    this.#isHeldOut = isHeldOut;
     this.#spec = spec;
     this.#sources = new SourceReader(spec.features);
   }
@@ -89,15 +91,20 @@ export class PrivateLabels {
 
   #keep(row: LabelledRow): 'learn' | 'judge' {
     this.#changes++;
-    const part = ++this.#added % HELD_OUT === 0 ? 'judge' : 'learn';
+    const part = this.#isHeldOut(row) ? 'judge' : 'learn';
     (part === 'judge' ? this.#judge : this.#learn).add(row);
     return part;
   }
 }
 
-/** The items that were added last, in no order. */
+function everyFifth(): (row: LabelledRow) => boolean {
+  const added = [0, 0];
+  return ({ reject }) => ++added[Number(reject)]! % HELD_OUT === 0;
+}
+
+/** The items that were added last, oldest first. */
 class Newest<Item> {
-  readonly items: Item[] = [];
+  readonly #ring: Item[] = [];
   readonly #most: number;
   #added = 0;
 
@@ -105,7 +112,12 @@ class Newest<Item> {
     this.#most = most;
   }
 
+  get items(): readonly Item[] {
+    const oldest = this.#added <= this.#most ? 0 : this.#added % this.#most;
+    return oldest === 0 ? this.#ring : this.#ring.slice(oldest).concat(this.#ring.slice(0, oldest));
+  }
+
   add(item: Item): void {
-    this.items[this.#added++ % this.#most] = item;
+    this.#ring[this.#added++ % this.#most] = item;
   }
 }

@@ -21,11 +21,14 @@ describe('pq learn', PATIENCE, () => {
     const folder = temporaryDirectory();
     writeFileSync(join(folder, 'payments.csv'), payments(800));
     const outputs = ['--out', 'learned.json', '--svg', 'curve.svg', '--json', 'figures.json'];
-    const learn = new Running(['learn', 'payments.csv', '--liars', '1', '--rounds', '20', ...outputs], folder);
+    const learn = new Running(['learn', 'payments.csv', '--liars', '1', '--rounds', '100', ...outputs], folder);
     expect([await learn.code(), learn.output]).toEqual([0, expect.stringContaining('All nodes hold one model')]);
     const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
-    const { withLiar, average, hashes } = JSON.parse(read('figures.json'));
+    const { withLiar, average, hashes, inForceRound, thresholds } = JSON.parse(read('figures.json'));
     expect(withLiar).toBeGreaterThan(0.85);
+    expect(inForceRound).toBe(100);
+    expect(JSON.parse(read('learned.json')).thresholds).toEqual(thresholds);
+    expect(learn.output).toMatch(/bad rejected.*\n1 %, 5 %/);
     expect(average).toBeLessThan(0.5);
     expect([hashes.length, new Set(hashes).size]).toEqual([4, 1]);
     expect(read('curve.svg')).toMatch(/^<svg[\s\S]*<polyline points="[\d., ]+"[\s\S]*<\/svg>\n$/);
@@ -36,7 +39,7 @@ describe('pq learn', PATIENCE, () => {
       expect.stringContaining('memo (a text), amount (a number)'),
     ]);
     writeFileSync(join(folder, 'new.csv'), 'memo,amount\nprize 1,140.5\nrent 2,3.5\n');
-    const score = new Running(['model', 'score', 'learned.json', 'new.csv', '--threshold', '0.51'], folder);
+    const score = new Running(['model', 'score', 'learned.json', 'new.csv'], folder);
     expect([await score.code(), score.output]).toEqual([0, expect.stringMatching(/^2,.*REJECT\n3,.*APPROVE$/m)]);
   });
 

@@ -26,9 +26,9 @@ describe('a file of labelled records', () => {
     expect(task.spec.features).toMatchObject({
       type: 'joined',
       parts: [
-        { type: 'ngrams', field: 'memo', size: 1024 },
-        { type: 'bins', fields: [{ name: 'amount', decimals: 2 }] },
-        { type: 'ngrams', field: 'bank' },
+        { type: 'ngrams', field: 'memo', size: 2048 },
+        { type: 'number', field: 'amount', decimals: 2 },
+        { type: 'categories', field: 'bank' },
       ],
     });
     const all = [...task.members.flat(), ...task.heldOut];
@@ -74,7 +74,7 @@ describe('a file of labelled records', () => {
   test('leaves out a record of JSON with a text in a column of numbers', async () => {
     const lines = ROWS.map(([, amount, , label], i) => JSON.stringify({ amount: i === 7 ? 'ten' : +amount, label }));
     const { task, leftOut } = await read(lines.join('\n'));
-    expect(task.spec.features.parts).toMatchObject([{ type: 'bins' }]);
+    expect(task.spec.features.parts).toMatchObject([{ type: 'number' }]);
     expect(leftOut.join()).toContain('line 8');
   });
 
@@ -97,6 +97,7 @@ describe('a file of labelled records', () => {
       'loan and card',
     ],
     [`${CSV}${'\nrent,5,ok'.repeat(30)}`, {}, 'RECORD_COLUMNS', 'line 302'],
+    [CSV, { privacy: { epsilon: 8 } }, 'RECORD_FEW', '--epsilon'],
     [CSV, { reject: ['frod'] }, 'RECORD_FEW', '--reject'],
   ])('that cannot be learned from is refused: %#', async (content, options, code, text) => {
     await expect(read(content, options)).rejects.toThrow(

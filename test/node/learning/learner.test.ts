@@ -25,11 +25,30 @@ const SPEC: SharedModelSpec = {
 };
 const REJECT = 1;
 
-function started(options: LearningOptions = {}, openMs = 2000) {
+/** A store that keeps only synced values in a crash. */
+class CrashingStore {
+  isFull = false;
+  #values = new Map();
+  #synced = new Map();
+  getMeta = (name) => this.#values.get(name);
+  setMeta = (name, value) => void this.#values.set(name, value);
+  async sync() {
+    if (this.isFull) throw new Error('The disk is full.');
+    this.#synced = new Map(this.#values);
+  }
+  crash() {
+    this.#values = new Map(this.#synced);
+  }
+}
+
+function started(options: LearningOptions = {}, openMs = 2000, store = new CrashingStore()) {
   const clock = new ManualClock();
   const model = new SharedModel(kernels, SPEC);
   const sent: Uint8Array[] = [];
+  const logged = [];
   const learner = new Learner({
+    store,
+    log: ({ code }) => logged.push(code),
     kernels,
     chainId: new Uint8Array(32),
     models: () => [model],
@@ -43,7 +62,7 @@ function started(options: LearningOptions = {}, openMs = 2000) {
     clock,
     options,
     onFailed: (error) => {
-      throw error;
+      if (!store.isFull) throw error;
     },
   });
   // The two origins share no n-grams, so the gradients of two random batches point nearly the same way.
@@ -67,7 +86,7 @@ function started(options: LearningOptions = {}, openMs = 2000) {
     model.takeGradient(1, model.head.hash, code);
     model.endRound(clock.now(), 0);
   };
-  return { clock, model, learner, said, sent, endRound, report };
+  return { clock, model, learner, said, sent, endRound, report, logged };
 }
 
 test('a member with labels begins to learn in an idle network, and repeats its gradient while the round does not end', async () => {
@@ -223,4 +242,65 @@ test('the adoption of a rejected state is proposed again, each time after a long
     if ((await said()).some(({ kind }) => kind === ADOPTION_KIND)) adoptions.push(second);
   }
   expect(adoptions).toEqual([1, 11, 31, 71, 151]);
+});
+
+const origins = (count, name = 'shop') =>
+  Array.from({ length: count }, (_, i) => ({
+    kind: 'transaction',
+    data: { origin: `${name}-${i}` },
+    reject: i % 2 === 0,
+  }));
+
+/** Lets so many rounds pass. Returns the number of those in which the member sent a gradient. */
+async function gradientsIn(rounds, { clock, learner, said, endRound }) {
+  let sent = 0;
+  for (let round = 0; round < rounds; round++) {
+    learner.wake();
+    clock.advance(200);
+    sent += Number((await said()).some(({ kind }) => kind === GRADIENT_KIND));
+    endRound();
+  }
+  return sent;
+}
+
+test('a member without privacy is told once what its gradients can reveal', async () => {
+  const member = started();
+  expect(member.logged).toEqual([]);
+  expect(await gradientsIn(3, member)).toBe(3);
+  expect(member.logged).toEqual(['GRADIENTS_REVEAL']);
+});
+
+test('a privacy budget lasts 200 gradients, in spite of a crash, another order and other labels; new records have their own', async () => {
+  const store = new CrashingStore();
+  const restarted = (items) => {
+    store.crash();
+    const member = started({ privacy: { epsilon: 8 }, lastRound: 1000 }, 2000, store);
+    for (const item of items) member.learner.teach(item);
+    return member;
+  };
+  expect(await gradientsIn(120, restarted(origins(150)))).toBe(120);
+  const member = restarted(
+    origins(150)
+      .reverse()
+      .map((item) => ({ ...item, reject: !item.reject })),
+  );
+  expect(await gradientsIn(120, member)).toBe(80);
+  expect(member.logged).toEqual(['PRIVACY_PAUSED']);
+  expect(await gradientsIn(5, restarted(origins(150)))).toBe(0);
+  expect(await gradientsIn(5, restarted([...origins(150), ...origins(30, 'new')]))).toBe(0);
+  expect(await gradientsIn(5, restarted([...origins(150), ...origins(150, 'new')]))).toBe(5);
+});
+
+test('no gradient leaves, and none is repeated, before its budget is on the disk', async () => {
+  const store = new CrashingStore();
+  const { clock, learner, said } = started({ privacy: { epsilon: 8 } }, 2000, store);
+  for (const item of origins(150)) learner.teach(item);
+  store.isFull = true;
+  for (let second = 0; second < 5; second++) clock.advance(1000);
+  expect(await said()).toEqual([]);
+  store.isFull = false;
+  clock.advance(10_000);
+  expect(await said()).not.toEqual([]);
+  store.crash();
+  expect(new TextDecoder().decode(store.getMeta('privacy/origins'))).toBe('1');
 });
