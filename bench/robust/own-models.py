@@ -2,6 +2,9 @@
 import json
 import sys
 
+# LightGBM imports these if they are installed, which takes longer than the training.
+sys.modules.update(dict.fromkeys(["matplotlib", "pandas", "sklearn"]))
+
 import lightgbm
 import numpy
 

@@ -1,6 +1,7 @@
 /** Members that each train a LightGBM model on their own rows. It needs a Python with the package `lightgbm`. */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import type { Source } from '../../src/app/learning/agreed-features.ts';
 import { SeededRandom } from '../../src/sim/random.ts';
 import type { DataSet } from './data.ts';
 import type { Committee } from './simulation.ts';
@@ -23,9 +24,22 @@ export function ownModels(python: string, { train, test }: DataSet, committee: C
   const parts = split(committee.split, rows, train.targets, committee.members, new SeededRandom(1000 + seed));
   const members = parts.map((own) => ({
     rows: own.map((row) => train.examples[row]!.source),
-    labels: own.map((row) => train.targets[row]),
+    labels: own.map((row) => train.targets[row]!),
   }));
-  const input = JSON.stringify({ members, test: test.examples.map(({ source }) => source) });
+  return trees(
+    python,
+    members,
+    test.examples.map(({ source }) => source),
+  );
+}
+
+/** Trains a model for each member. Returns the log-odds that each gives to the `test` rows. */
+export function trees(
+  python: string,
+  members: readonly { readonly rows: readonly Source[]; readonly labels: readonly number[] }[],
+  test: readonly Source[],
+): number[][] {
+  const input = JSON.stringify({ members, test });
   const run = spawnSync(python, [SCRIPT], { input, encoding: 'utf8', maxBuffer: MAX_ANSWER_BYTES });
   if (run.status !== 0) throw new Error(`${python} cannot train LightGBM models: ${run.error?.message ?? run.stderr}`);
   return JSON.parse(run.stdout) as number[][];

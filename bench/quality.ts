@@ -1,0 +1,98 @@
+/**
+ * The quality of a shared model on labelled tables, beside LightGBM, as medians of five splits:
+ * `npm run bench:quality -- [FOLDER] [--lightgbm PYTHON] [--json F] [--filter TEXT] [--quick]`.
+ * The members run the learning code of real nodes, without a network between them. All draws are seeded.
+ */
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { report } from '../src/bench/report.ts';
+import { readTask } from '../src/cli/learning/labelled-file.ts';
+import { quantile } from '../src/cli/statistics.ts';
+import { table } from '../src/cli/ui/table.ts';
+import { harmless } from '../src/cli/ui/terminal.ts';
+import { isPqError } from '../src/errors.ts';
+import { leakOf } from './quality/leak.ts';
+import { type Figures, measurementsOf, Split } from './quality/split.ts';
+import { problemOf } from './robust/own-models.ts';
+
+const { values: options, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    json: { type: 'string' },
+    /** Part of a name such as `rare-intrusions uneven shared model`, or `leak`. */
+    filter: { type: 'string', default: '' },
+    /** A Python that has the package `lightgbm`. Without it, the rows with trees are left out. */
+    lightgbm: { type: 'string' },
+    quick: { type: 'boolean', default: false },
+  },
+});
+
+const SEEDS = options.quick ? [0] : [0, 1, 2, 3, 4];
+const PUBLIC_TABLES = ['rare-intrusions.csv.gz', 'bank-marketing.csv.gz', 'german-credit.csv.gz'];
+const TABLE_ENDING = /\.(?:csv|tsv|ndjson|jsonl|xlsx|parquet)(?:\.gz)?$/;
+const folder = positionals[0] ?? fileURLToPath(new URL('../../shared/data', import.meta.url));
+const files = (existsSync(folder) ? readdirSync(folder) : []).filter((file) =>
+  positionals.length === 0 ? PUBLIC_TABLES.includes(file) : TABLE_ENDING.test(file),
+);
+const problem = options.lightgbm === undefined ? undefined : problemOf(options.lightgbm);
+if (problem !== undefined) {
+  console.error(problem);
+  process.exit(1);
+}
+if (files.length === 0)
+  console.error(`${folder} has no tables: name a folder with labelled tables, as pq learn reads them.`);
+if (options.lightgbm === undefined) console.error('Add --lightgbm PYTHON to compare with trees.');
+
+const rows: { name: string; params: { splits: number }; unit: string; values: Figures }[] = [];
+for (const file of files) await measureTable(file).catch((error: unknown) => skip(file, error));
+for (const epsilon of [undefined, 8]) {
+  const name = `leak test, ${epsilon === undefined ? 'no privacy' : `epsilon ${epsilon}`}`;
+  await measure(name, (seed) => leakOf(epsilon === undefined ? undefined : { epsilon }, seed));
+}
+for (const [header, group] of Map.groupBy(rows, ({ values }) => Object.keys(values).join('\t'))) {
+  const cells = group.map(({ name, values }) => [harmless(name), ...Object.values(values).map(cellOf)]);
+  console.log(`${table([`medians of ${SEEDS.length}`, ...header.split('\t')], cells).join('\n')}\n`);
+}
+if (rows.length === 0) {
+  console.error(`No row has "${options.filter}" in its name. Try --filter "one liar".`);
+  process.exitCode = 1;
+}
+if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify({ ...report([]), rows }, null, 2)}\n`);
+
+async function measureTable(file: string): Promise<void> {
+  const measurements = Object.entries(measurementsOf(options.lightgbm))
+    .map(([name, run]) => ({ name: `${file.replace(TABLE_ENDING, '')} ${name}`, run }))
+    .filter(({ name }) => name.includes(options.filter));
+  if (measurements.length === 0) return;
+  const { task, columns } = await readTask(join(folder, file), { without: [], members: 4, liars: 0, rounds: 1 });
+  const splits = SEEDS.map((seed) => new Split([...task.members.flat(), ...task.heldOut], columns, seed));
+  for (const { name, run } of measurements)
+    await measure(name, (seed) => run(splits[seed]!)).catch((error: unknown) => skip(name, error));
+}
+
+async function measure(name: string, run: (seed: number) => Promise<Figures>): Promise<void> {
+  if (!name.includes(options.filter)) return;
+  process.stderr.write(`${harmless(name)}\n`);
+  const runs: Figures[] = [];
+  for (const seed of SEEDS) runs.push(await run(seed));
+  const medianOf = (column: string): number =>
+    quantile(
+      runs.map((figures) => figures[column]!).sort((a, b) => a - b),
+      0.5,
+    );
+  const values = Object.fromEntries(Object.keys(runs[0]!).map((column) => [column, medianOf(column)]));
+  rows.push({ name, params: { splits: SEEDS.length }, unit: 'share of 0 to 1, or round', values });
+}
+
+/** A table that `pq learn` would refuse costs only its own rows. */
+function skip(name: string, error: unknown): void {
+  if (!isPqError(error)) throw error;
+  console.error(harmless(`${name} is left out: ${error.message}`));
+  process.exitCode = 1;
+}
+
+function cellOf(value: number): string {
+  return value > 1 ? String(value) : value.toFixed(3);
+}

@@ -1,0 +1,159 @@
+/** One division of a table into training and test rows, and the measurements on it. */
+import { DEFAULT_ALARM_BUDGET } from '../../src/agent/training/alarm-budget.ts';
+import { generator, shuffle } from '../../src/agent/training/random.ts';
+import { numericFields, type Source } from '../../src/app/learning/agreed-features.ts';
+import type { SharedModelSpec } from '../../src/app/learning/model-spec.ts';
+import { tryBudget } from '../../src/cli/learning/budgets.ts';
+import { type Column, specOf } from '../../src/cli/learning/columns.ts';
+import { Evaluation, type Scored } from '../../src/cli/learning/evaluation.ts';
+import { requirePrivateRows } from '../../src/cli/learning/labelled-file.ts';
+import { learnOffline } from '../../src/cli/learning/offline.ts';
+import { DEFAULT_ROUNDS, type LearningTask } from '../../src/cli/learning/task.ts';
+import { areaUnderCurve, recallAt } from '../../src/cli/statistics.ts';
+import { loadKernels } from '../../src/kernels/load.ts';
+import { PRIVATE_ROUNDS, type Privacy } from '../../src/node/learning/privacy/accountant.ts';
+import type { TrainingItem } from '../../src/node/learning/private-labels.ts';
+import { SourceReader } from '../../src/node/learning/source-reader.ts';
+import { trees } from '../robust/own-models.ts';
+import { familiesOf } from './families.ts';
+
+export type Figures = Readonly<Record<string, number>>;
+type Items = readonly TrainingItem[];
+type Dealing = 'even' | 'uneven';
+
+const MEMBERS = 4;
+const TEST_SHARE = 0.3;
+/** `pq learn` holds out this share of its file, and chooses the thresholds on it. */
+const HELD_OUT_SHARE = 0.2;
+
+/** The measurements by name. `python`: one that has the package `lightgbm`. */
+export function measurementsOf(python: string | undefined): Record<string, (split: Split) => Promise<Figures>> {
+  return {
+    ...(python !== undefined && {
+      'LightGBM on pooled data': async (split) => split.pooledTrees(python),
+      'even own trees': async (split) => split.ownTrees(python, 'even'),
+      'uneven own trees': async (split) => split.ownTrees(python, 'uneven'),
+    }),
+    'even shared model': (split) => split.sharedModel('even'),
+    'uneven shared model': (split) => split.sharedModel('uneven'),
+    'one liar': (split) => split.withLiar(),
+    'one liar, epsilon 8': (split) => split.withLiar({ epsilon: 8 }),
+  };
+}
+
+export class Split {
+  readonly #seed: number;
+  readonly #train: Items;
+  readonly #test: Items;
+  readonly #spec: SharedModelSpec;
+
+  constructor(items: Items, columns: readonly Column[], seed: number) {
+    const mixed = [...items];
+    shuffle(mixed, generator(seed));
+    this.#seed = seed;
+    [this.#test, this.#train] = divided(mixed, TEST_SHARE);
+    this.#spec = specOf(this.#train, columns);
+  }
+
+  /**
+   * Like `pq learn --liars 1` on the training rows. The figures are those of the state in force, on the test rows. The thresholds are those
+   * of the default budget, chosen on other rows.
+   */
+  async withLiar(privacy?: Privacy): Promise<Figures> {
+    const [heldOut, learning] = divided(this.#train, HELD_OUT_SHARE);
+    const members = dealt(learning, MEMBERS - 1);
+    const task = { spec: this.#spec, members, liars: 1, privacy, rounds: privacy ? PRIVATE_ROUNDS : DEFAULT_ROUNDS };
+    if (privacy !== undefined) requirePrivateRows(task);
+    const { weights, round } = await this.#learn(task);
+    const scored = this.#scores(weights, this.#test);
+    const { badRejected, badApproved, goodRejected, undecided } = tryBudget(
+      DEFAULT_ALARM_BUDGET,
+      this.#scores(weights, heldOut),
+      scored,
+    );
+    return { auc: areaUnderCurve(scored)!, inForceRound: round, badRejected, badApproved, goodRejected, undecided };
+  }
+
+  /** Four honest members. The rule still allows for one liar. */
+  async sharedModel(dealing: Dealing): Promise<Figures> {
+    const task = { spec: this.#spec, members: this.#members(dealing), liars: 0, rounds: DEFAULT_ROUNDS };
+    return figuresOf(this.#scores((await this.#learn(task)).weights, this.#test));
+  }
+
+  pooledTrees(python: string): Figures {
+    return this.#figuresOfTest(this.#trees(python, [this.#train])[0]!);
+  }
+
+  /** The pooled score of four members is the mean of the two middle log-odds. */
+  ownTrees(python: string, dealing: Dealing): Figures {
+    const members = this.#trees(python, this.#members(dealing));
+    const sorted = this.#test.map((_, row) => members.map((scores) => scores[row]!).sort((a, b) => a - b));
+    return this.#figuresOfTest(sorted.map((votes) => (votes[1]! + votes[2]!) / 2));
+  }
+
+  /** Each member has a quarter of the good rows. `uneven`: it has seen only one family of bad rows. */
+  #members(dealing: Dealing): Items[] {
+    if (dealing === 'even') return dealt(this.#train, MEMBERS);
+    const [bad, good] = byLabel(this.#train);
+    const families = familiesOf(this.#spec, bad.map(this.#reader()), MEMBERS, generator(this.#seed));
+    return dealt(good, MEMBERS).map((own, member) => [...own, ...bad.filter((_, i) => families[i] === member)]);
+  }
+
+  async #learn(task: Omit<LearningTask, 'heldOut'>) {
+    return (await learnOffline(loadKernels(), task, { rule: 'robust', random: generator(this.#seed) })).inForce.state;
+  }
+
+  #scores(weights: Float32Array, items: Items): Scored[] {
+    return new Evaluation(loadKernels(), this.#spec, items).scores(weights);
+  }
+
+  #figuresOfTest(scores: readonly number[]): Figures {
+    return figuresOf(this.#test.map(({ reject }, row) => ({ score: scores[row]!, positive: reject })));
+  }
+
+  /** Trees get the numbers as they are, and a column for each category. They get no other texts. */
+  #trees(python: string, members: readonly Items[]): number[][] {
+    const { features } = this.#spec;
+    const parts = features.type === 'joined' ? features.parts : [features];
+    const read = this.#reader();
+    const rowOf = (item: TrainingItem): Source =>
+      read(item).flatMap((value, i) => {
+        const part = parts[i]!;
+        if (part.type === 'categories') return part.values.map((known) => Number(known === value));
+        return numericFields(part).length > 0 ? [value] : [0];
+      });
+    const tables = members.map((items) => ({
+      rows: items.map(rowOf),
+      labels: items.map(({ reject }) => Number(reject)),
+    }));
+    return trees(python, tables, this.#test.map(rowOf));
+  }
+
+  #reader(): (item: TrainingItem) => Source {
+    const sources = new SourceReader(this.#spec.features);
+    return ({ kind, data }) => sources.read({ kind, data, text: '' }) ?? sources.reader.fields.map(() => null);
+  }
+}
+
+/** `caught`: the share of bad rows above the score that 1 % of the good rows exceed. */
+function figuresOf(scored: readonly Scored[]): Figures {
+  return { auc: areaUnderCurve(scored)!, caught: recallAt(scored, DEFAULT_ALARM_BUDGET.falseAlarms / 100)! };
+}
+
+function byLabel(items: Items): [bad: Items, good: Items] {
+  return [items.filter(({ reject }) => reject), items.filter(({ reject }) => !reject)];
+}
+
+/** The first `share` of each label, and the rest. */
+function divided(items: Items, share: number): [Items, Items] {
+  const labels = byLabel(items);
+  return [
+    labels.flatMap((some) => some.slice(0, share * some.length)),
+    labels.flatMap((some) => some.slice(share * some.length)),
+  ];
+}
+
+/** Deals out the items in turn. They are sorted by label, so all members get the same share of both. */
+function dealt(items: Items, members: number): Items[] {
+  return Array.from({ length: members }, (_, member) => items.filter((_, i) => i % members === member));
+}
