@@ -120,8 +120,8 @@ export const JUDGEMENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'a shared model votes that rejects everything',
     file: 'agent/pooling/shared-or-own.ts',
-    from: 'loss(both, reject) - loss(own, reject))) > 0',
-    to: 'loss(both, reject) - loss(own, reject))) > 1',
+    from: '(1 - share) * excess(good) > 0',
+    to: '(1 - share) * excess(good) > 1',
     tests: ['agent/ensemble-model'],
   },
   {
