@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Node, type ParseResult, parseSync, type Span, type Statement } from 'oxc-parser';
 import { SETTING_NAMES, SETTINGS } from '../src/library/settings.ts';
+import { METRICS, PREFIX } from '../src/node/metrics/definitions.ts';
 
 const SOURCES = fileURLToPath(new URL('../src', import.meta.url));
 export const REFERENCE = fileURLToPath(new URL('../docs/reference', import.meta.url));
@@ -242,7 +243,24 @@ export function referencePages(): ReadonlyMap<string, string> {
       }
       return [page, `${parts.join('\n\n')}\n`];
     }),
-  ).set('settings.md', settingsPage());
+  )
+    .set('settings.md', settingsPage())
+    .set('metrics.md', metricsPage());
+}
+
+function metricsPage(): string {
+  const rows = Object.entries(METRICS).map(
+    ([name, { type, labels, help }]) => `| \`${PREFIX}${name}\` | ${type} | ${labels.join(', ')} | ${help} |\n`,
+  );
+  return `# Metrics of a validator
+
+*Written by \`npm run reference:doc\` from the source; do not edit.*
+
+The API and the port of the setting \`metricsListen\` serve them at \`/metrics\`. Counters and histograms begin again at each start.
+
+| metric | type | labels | meaning |
+|---|---|---|---|
+${rows.join('')}`;
 }
 
 function settingsPage(): string {

@@ -3,8 +3,9 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { NodeProblem, NodeStatus } from '../client/messages.ts';
 import type { NodeService } from '../node/service/service.ts';
 import { eventFeed, topicsOf } from './event-feed.ts';
-import { metricsText } from './metrics.ts';
 import { PAGE_ANSWERS } from './page/answers.ts';
+
+export const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 export interface PageContext {
   readonly service: NodeService;
@@ -45,8 +46,9 @@ export function probe(
   return { code: 503, text: `${problem}: ${PROBLEMS[problem](status)}\n` };
 }
 
-function serveMetrics({ service, response }: PageContext): void {
-  response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }).end(metricsText(service));
+async function serveMetrics({ service, response }: PageContext): Promise<void> {
+  const text = await service.metrics.text();
+  response.writeHead(200, { 'content-type': METRICS_TYPE }).end(text);
 }
 
 /** Server-sent events, for `curl -N` and `EventSource`: `/events?topics=prism,horizon`. */

@@ -15,7 +15,7 @@ import {
   toJson,
 } from '@bufbuild/protobuf';
 import { type Empty, EmptySchema } from '@bufbuild/protobuf/wkt';
-import { createContextKey, createContextValues, type HandlerContext } from '@connectrpc/connect';
+import { type ConnectError, createContextKey, createContextValues, type HandlerContext } from '@connectrpc/connect';
 import { connectNodeAdapter } from '@connectrpc/connect-node';
 import { PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
@@ -50,6 +50,8 @@ export interface Api {
 }
 
 type Call<Result> = (request: Message, context: CallContext) => Result;
+/** Counts a call that has ended. */
+type Count = (caller: ClientName, method: string, error?: ConnectError) => void;
 type Answer = MessageInitShape<DescMessage>;
 
 const PREFIX = `/${Decisions.typeName}/`;
@@ -81,7 +83,9 @@ export async function openApi({ host = HOST, port, token, origins, log }: ApiOpt
     return service;
   };
   const decisions = new DecisionsService(serviceNow, stopping.signal);
-  const connect = connectHandler(decisions, log);
+  const count: Count = (caller, method, error) =>
+    service?.metrics.called(caller, method, error?.metadata.get('pq-code') ?? undefined);
+  const connect = connectHandler(decisions, log, count);
   const received = new ReceivedBytes();
 
   const serve = async (request: IncomingMessage, response: ServerResponse, fail: (error: unknown) => void) => {
@@ -102,12 +106,16 @@ export async function openApi({ host = HOST, port, token, origins, log }: ApiOpt
     const method = jsonMethodOf(request);
     received.watch(request, response, method === null ? () => response.destroy() : fail);
     const caller = door.callerOf(request);
-    return method === null
-      ? connect(request, response, caller)
-      : serveJson(method, decisions, caller, request, response);
+    if (method === null) return connect(request, response, caller);
+    await serveJson(method, decisions, caller, request, response);
+    if (response.statusCode === 200) count(caller, method.name);
   };
   const handle: Handler = (request, response) => {
-    const fail = (error: unknown): void => refuse(request, response, toConnectError(error, log));
+    const fail = (cause: unknown): void => {
+      const error = toConnectError(cause, log);
+      count(door.callerOf(request), METHODS.get(request.url ?? '')?.name ?? '(none)', error);
+      refuse(request, response, error);
+    };
     serve(request, response, fail).catch(fail);
   };
 
@@ -212,6 +220,7 @@ function readJson(input: DescMessage, text: string): Message {
 function connectHandler(
   decisions: DecisionsService,
   log: Log,
+  count: Count,
 ): (request: IncomingMessage, response: ServerResponse, caller: ClientName) => void {
   const failed = (error: unknown): never => {
     throw toConnectError(error, log);
@@ -237,12 +246,26 @@ function connectHandler(
             const request = isBinary ? readBinary(method.input, message as Empty) : message;
             return callOf<Result>(decisions, method.localName)(request, { signal, caller: values.get(CALLER)! });
           };
-          const unary = (message: Message, context: HandlerContext) => call<Answer>(message, context).catch(failed);
+          const unary = async (message: Message, context: HandlerContext) => {
+            let error: ConnectError | undefined;
+            try {
+              return await call<Answer>(message, context);
+            } catch (cause) {
+              error = toConnectError(cause, log);
+              throw error;
+            } finally {
+              count(context.values.get(CALLER)!, method.name, error);
+            }
+          };
           const stream = async function* (message: Message, context: HandlerContext) {
+            let error: ConnectError | undefined;
             try {
               yield* await call<AsyncIterable<Answer>>(message, context);
-            } catch (error) {
-              failed(error);
+            } catch (cause) {
+              error = toConnectError(cause, log);
+              throw error;
+            } finally {
+              count(context.values.get(CALLER)!, method.name, error);
             }
           };
           // Connect calls a binary message that it cannot read an internal error. As `Empty`, a message reaches our code with its fields unread.

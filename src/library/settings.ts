@@ -65,6 +65,11 @@ export const SETTINGS = {
   },
 
   api: { what: '[HOST:]PORT for programs (docs/api.md)', example: '127.0.0.1:8080', read: read.httpAddress },
+  metricsListen: {
+    what: '[HOST:]PORT that serves only /metrics, /healthz and /readyz, without a token',
+    example: '0.0.0.0:9464',
+    read: read.httpAddress,
+  },
   apiTokenFile: {
     what: 'file with the token that programs must send; required beyond this machine',
     example: 'api-token',

@@ -1,6 +1,7 @@
 /** The one way to start a validator. `pq start`, `pq node` and `startNode` only gather its configuration. */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
+import { type MetricsPort, openMetrics } from '../api/metrics.ts';
 import { type Api, openApi } from '../api/server.ts';
 import { toHex } from '../bytes.ts';
 import type { StoredKeys } from '../crypto/identity.ts';
@@ -58,6 +59,8 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     // The API comes first, so that a port in use is noticed before other work.
     const api = await openApiOf(config);
     closers.unshift(() => api?.close());
+    const metrics = await openMetricsOf(config);
+    closers.unshift(() => metrics?.close());
     await prepareAgent(config);
     const identity = openIdentity({ seed, signerKey }, settings.signer, log, settings.signerTls);
     closers.unshift(() => identity.signing.close?.());
@@ -77,6 +80,8 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     });
     closers.unshift(() => node.stop());
     api?.attach(node.service);
+    metrics?.attach(node.service);
+    node.service.metrics.watchDisk(homePaths(home).data);
 
     const exited = node.exited.then(async (code) => ((await close()) ? code : 1));
     const stop: Validator['stop'] = async ({ drain = true } = {}) => {
@@ -101,6 +106,18 @@ async function openApiOf({ settings, apiToken, log }: ValidatorConfig): Promise<
   if (api === undefined) return undefined;
   const token = apiToken ?? (file === undefined ? undefined : decodeText(readFileSync(file), file).trim());
   return openApi({ ...api, token, origins, log });
+}
+
+async function openMetricsOf({ settings, log }: ValidatorConfig): Promise<MetricsPort | undefined> {
+  if (settings.metricsListen === undefined) return undefined;
+  const metrics = await openMetrics({ ...settings.metricsListen, log });
+  log({
+    level: 'info',
+    code: 'METRICS',
+    message: `Metrics are at ${metrics.url}/metrics.`,
+    data: { url: metrics.url },
+  });
+  return metrics;
 }
 
 async function prepareAgent(config: ValidatorConfig): Promise<void> {

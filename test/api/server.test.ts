@@ -187,12 +187,12 @@ describe('pages for operators and browsers', () => {
 
     const { text, headers } = await ask(`${api.url}/metrics`);
     expect(headers['content-type']).toBe('text/plain; version=0.0.4; charset=utf-8');
-    const names = [...text.matchAll(/^# TYPE (\w+) (?:gauge|counter)$/gm)].map(([, name]) => name!);
+    const names = [...text.matchAll(/^# TYPE (\w+) (?:gauge|counter)\n(?=\w)/gm)].map(([, name]) => name!);
     expect(names.length).toBeGreaterThan(15);
     for (const name of names) {
       expect(name).toMatch(/^pq_[a-z_]+$/);
       expect(text).toMatch(
-        new RegExp(`# HELP ${name} .+\\n# TYPE ${name} \\w+\\n${name}(\\{(\\w+="[^"]*",?)+\\})? [0-9.]+\\n`),
+        new RegExp(`# HELP ${name} .+\\n# TYPE ${name} \\w+\\n${name}(\\{(\\w+="[^"]*",?)+\\})? -?[0-9.]+\\n`),
       );
     }
     expect(text).toContain('\npq_peers_connected 1\n');

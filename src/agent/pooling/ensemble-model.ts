@@ -14,6 +14,8 @@ import { TrackRecord } from './track-record.ts';
 export interface ModelStanding {
   readonly name: string;
   readonly kind: string;
+  /** SHA-256 of its file, in hex. */
+  readonly sha256: string;
   /** Its share of the pooled opinion, 0 … 1. */
   readonly weight: number;
   /** Mean Brier score of the newest labelled proposals; null before the first. */
@@ -169,8 +171,8 @@ export class EnsembleModel implements Model {
     const weights = weightsOf(voting.map(({ record }) => record.loss));
     return this.#members.map((member) => {
       const { brier, labels, hasDrifted } = member.record;
-      const { name, kind } = member.model;
-      return { name, kind, weight: weights[voting.indexOf(member)] ?? 0, brier, labels, hasDrifted };
+      const { name, kind, sha256 } = member.model;
+      return { name, kind, sha256, weight: weights[voting.indexOf(member)] ?? 0, brier, labels, hasDrifted };
     });
   }
 

@@ -12,6 +12,7 @@ import { PROTOCOL_KINDS } from '../../protocol/committee/upgrade.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal, PooledKinds, Proposal } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';
+import type { NodeMetrics } from '../metrics/metrics.ts';
 import { settled } from '../settled.ts';
 import type { NodeApplication } from './application.ts';
 import { CheckedRecord } from './described.ts';
@@ -71,6 +72,7 @@ export interface JudgeParts {
   /** The kinds of proposals that are decided by pooled score. */
   readonly pooledKinds: PooledKinds;
   readonly clock: Clock;
+  readonly metrics?: Pick<NodeMetrics, 'startTimer'>;
   /** Called when no opinion can be formed because of an error. The agent reports the failures of single models itself. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -226,12 +228,14 @@ export class Judge {
       ruled[place] === undefined ? application.describe(proposal) : null,
     );
     const judged = items.filter((item) => item !== null);
+    const endTimer = judged.length === 0 ? undefined : this.#parts.metrics?.startTimer('model_seconds');
     // The models are asked first: signatures are checked while a child process runs them.
     const opining = judged.length === 0 ? NOTHING_JUDGED : this.#opine(judged, piece);
     const problems = settled(
       proposals.map((proposal, place) => (items[place] instanceof CheckedRecord ? null : problemOf(proposal, author))),
     );
     const [said, known] = await Promise.all([opining, problems]);
+    endTimer?.();
     if (said === null) {
       if (agent.isIdle) opinions.cause = 'noModel';
       return;

@@ -4,11 +4,13 @@ import { HEADER_CONTEXT } from '../../protocol/blocks/block.ts';
 import type { Block, BlockDigest, SignedRecord } from '../../protocol/types.ts';
 import type { LastSigned } from '../../store/last-signed.ts';
 import { mark } from '../marks.ts';
+import type { NodeMetrics } from '../metrics/metrics.ts';
 
 export interface SealerParts {
   /** Null: this node has no record (it follows, or its record is lost) and never signs. */
   readonly lastSigned: Pick<LastSigned, 'write'> | null;
   readonly signer: Pick<Signer, 'sign'>;
+  readonly metrics?: Pick<NodeMetrics, 'startTimer'>;
   readonly onSealed: (digest: BlockDigest, signature: Uint8Array) => void;
   /** Called once; nothing is signed afterwards. */
   readonly onFailed: (error: unknown) => void;
@@ -72,17 +74,21 @@ export class Sealer {
   }
 
   async #seal(block: Block, record: SignedRecord): Promise<Uint8Array> {
-    const { lastSigned, signer } = this.#parts;
+    const { lastSigned, signer, metrics } = this.#parts;
     if (lastSigned === null) {
       throw new PqError('SEAL_NO_RECORD', 'This node has no last-signed record and must not sign.', {
         round: block.ref.round,
       });
     }
     const { round, author, digest } = block.ref;
+    const endSync = metrics?.startTimer('disk_sync_seconds');
     await lastSigned.write({ epoch: block.header.epoch, round, author, digest, bytes: block.bytes }, record);
+    endSync?.();
     this.#requireRunning();
     mark(() => ({ point: 'durable', digest }));
+    const endSigning = metrics?.startTimer('signing_seconds');
     const signature = await signer.sign(digest, HEADER_CONTEXT);
+    endSigning?.();
     mark(() => ({ point: 'signed', digest }));
     return signature;
   }

@@ -88,13 +88,19 @@ export class Admission {
     return this.#owed.size;
   }
 
+  /** Milliseconds since the oldest of these proposals was taken; 0 without one. */
+  get oldestOwedMs(): number {
+    const nowMs = this.#parts.clock.now();
+    return nowMs - (this.#owed.oldest?.takenMs ?? nowMs);
+  }
+
   owes(id: Uint8Array): boolean {
     return this.#owed.has(id);
   }
 
   /** Takes over the undecided proposals of a batch that was acknowledged before a restart. */
   resume(batch: number, undecided: Payload): void {
-    const submit = { client: EARLIER_CLIENTS, batch, unsettled: 0 };
+    const submit = { client: EARLIER_CLIENTS, batch, unsettled: 0, takenMs: this.#parts.clock.now() };
     for (let i = 0; i < undecided.count; i++) {
       // An earlier batch may have it too.
       if (this.owes(undecided.idOf(i))) continue;
@@ -112,13 +118,18 @@ export class Admission {
     this.#free(ids, DIGEST_BYTES, false);
   }
 
-  /** Frees the places of proposals that have a decision. An id begins at each multiple of `distance` in `ids`. */
-  decided(ids: Uint8Array, distance = DIGEST_BYTES): void {
-    this.#free(ids, distance, true);
+  /**
+   * Frees the places of proposals that have a decision. An id begins at each multiple of `distance` in `ids`. Returns the times at which the
+   * submits were taken that are now complete, except those from before a restart.
+   */
+  decided(ids: Uint8Array, distance = DIGEST_BYTES): number[] {
+    return this.#free(ids, distance, true).flatMap(({ client, takenMs }) =>
+      client === EARLIER_CLIENTS ? [] : takenMs,
+    );
   }
 
-  #free(ids: Uint8Array, distance: number, isDecided: boolean): void {
-    const over: number[] = [];
+  #free(ids: Uint8Array, distance: number, isDecided: boolean): Submit[] {
+    const over: Submit[] = [];
     // Most proposals of one client are decided one after the other, so their places are given back together.
     const groups: { readonly client: ClientName; readonly backlog: Backlog; count: number; bytes: number }[] = [];
     for (let at = 0; at < ids.length; at += distance) {
@@ -130,7 +141,7 @@ export class Admission {
         last.count += 1;
         last.bytes += bytes;
       } else groups.push({ client: submit.client, backlog, count: 1, bytes });
-      if (submit.unsettled === 0 && submit.batch >= 0) over.push(submit.batch);
+      if (submit.unsettled === 0 && submit.batch >= 0) over.push(submit);
     }
     for (const { client, backlog, count, bytes } of groups) {
       this.#places.give(client, count);
@@ -138,7 +149,8 @@ export class Admission {
       backlog.remove(client.session, count, isDecided);
       if (backlog === this.#backlogs.get(LANE.other)) this.#pace.decided(count);
     }
-    this.#parts.store.removeProposals(over);
+    this.#parts.store.removeProposals(over.map(({ batch }) => batch));
+    return over;
   }
 
   #backlogOf(lane: string): Backlog {
@@ -274,7 +286,7 @@ export class Admission {
    * the write that makes their block durable also covers the proposals. Returns the records for which their backlog has no room.
    */
   #enter(payload: Payload, places: readonly number[], client: ClientName, refusals: Refusals): Map<Backlog, number[]> {
-    const submit: Submit = { client, batch: -1, unsettled: 0 };
+    const submit: Submit = { client, batch: -1, unsettled: 0, takenMs: this.#parts.clock.now() };
     const left = new Map<Backlog, number[]>();
     const taken = this.#reserve(payload, places, submit, refusals, left);
     if (taken.length > 0) this.#take(payload, taken, submit);

@@ -102,6 +102,14 @@ export class ClockWatch {
     return this.look();
   }
 
+  /** The least milliseconds by which each validator's clock is ahead of the system clock; negative if it is behind. */
+  offsets(): Map<AuthorIndex, number> {
+    const offsetMs = this.#offsetNow();
+    const nearest = ({ leastMs, mostMs }: Bounds): number =>
+      Math.max(leastMs - offsetMs, Math.min(0, mostMs - offsetMs));
+    return new Map(Array.from(this.#bounds, ([author, bounds]) => [author, nearest(bounds)]));
+  }
+
   #offsetNow(): number {
     const { clock } = this.#parts;
     return clock.systemMs() - clock.now();

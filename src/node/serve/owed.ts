@@ -11,6 +11,8 @@ export interface Submit {
   /** Their batch in the store; −1 until they are there. */
   batch: number;
   unsettled: number;
+  /** The monotonic time at which they were taken, or at which the node took them over after a restart. */
+  readonly takenMs: number;
 }
 
 /** The acknowledged proposals without a decision. */
@@ -20,6 +22,12 @@ export class Owed {
   readonly #backlogs: Backlog[] = [];
   readonly #submits: Submit[] = [];
   readonly #sizes: number[] = [];
+  /** Submits with undecided proposals, oldest first. */
+  readonly #open = new Set<Submit>();
+
+  get oldest(): Submit | undefined {
+    return this.#open.values().next().value;
+  }
 
   get size(): number {
     return this.#places.size;
@@ -37,7 +45,7 @@ export class Owed {
     this.#backlogs[place] = backlog;
     backlog.add(submit.client.session);
     this.#sizes[place] = payload.sizeOf(i);
-    submit.unsettled += 1;
+    if (submit.unsettled++ === 0) this.#open.add(submit);
   }
 
   /** Removes a proposal. The caller removes it from its backlog. Undefined if it is not owed. */
@@ -48,7 +56,7 @@ export class Owed {
     const place = this.#places.remove(ids, at);
     if (place < 0) return undefined;
     const submit = this.#submits[place]!;
-    submit.unsettled -= 1;
+    if (--submit.unsettled === 0) this.#open.delete(submit);
     return { submit, backlog: this.#backlogs[place]!, bytes: this.#sizes[place]! };
   }
 }

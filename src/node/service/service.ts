@@ -36,6 +36,7 @@ import type { EvidenceBook } from '../history/evidence-book.ts';
 import { proofOf } from '../history/proofs.ts';
 import type { NodeLearning } from '../learning/node-learning.ts';
 import type { Reported, TrainingItem } from '../learning/private-labels.ts';
+import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { Admission } from '../serve/admission.ts';
 import type { ClockWatch } from '../serve/clock-watch.ts';
@@ -56,6 +57,7 @@ export interface ServiceParts extends Pick<NodeParts, 'kernels' | 'genesis' | 'i
   readonly epochs: Epochs;
   readonly evidence: EvidenceBook;
   readonly hub: EventHub;
+  readonly metrics: NodeMetrics;
   readonly learning: NodeLearning;
   readonly votes: VoteSearch;
   readonly clockWatch: ClockWatch;
@@ -96,6 +98,7 @@ export class NodeService {
   readonly genesis: Genesis;
   /** Resolves when the node begins to stop. The service still answers queries in that turn of the event loop. */
   readonly stopping: Promise<void>;
+  readonly metrics: NodeMetrics;
   readonly #parts: ServiceParts;
   readonly #maker: RecordMaker;
   readonly #waiting = new WaitingCalls(this);
@@ -104,6 +107,7 @@ export class NodeService {
   constructor(parts: ServiceParts) {
     this.genesis = parts.genesis;
     this.stopping = parts.stopping;
+    this.metrics = parts.metrics;
     this.#parts = parts;
     this.#maker = new RecordMaker(parts.kernels, this, parts.identity.saltKey);
     void parts.stopping.then(() => this.#waiting.stop());
@@ -220,7 +224,13 @@ export class NodeService {
    * Takes the proposals of an encoded payload. A taken proposal is in the log: even after a restart, it will be decided or expire. Codes of
    * refusals: see `Admission`, `NODE_NOT_SIGNING` and `CLOCK_SKEW`. Rejects with `NODE_STOPPED` or a code of the store.
    */
-  async submitPayload(payload: Uint8Array, caller?: ClientName): Promise<Submitted> {
+  async submitPayload(payload: Uint8Array, caller = LOCAL_CLIENT): Promise<Submitted> {
+    const submitted = await this.#admit(payload, caller);
+    this.metrics.submitted(caller, submitted);
+    return submitted;
+  }
+
+  async #admit(payload: Uint8Array, caller: ClientName): Promise<Submitted> {
     const { clockWatch, isServing, isSigning, admission } = this.#parts;
     clockWatch.look();
     if (clockWatch.comparison) await clockWatch.comparison;

@@ -47,6 +47,18 @@ test.each([[[0, 0, 0, 1e6]], [[0, 0, -1e6]], [[0, 1e6]], [[0, 0, 0, 0, 0, 1e6, 1
   },
 );
 
+test('the offset of each clock is known, and a block that arrives late does not count as one', () => {
+  const { watch, time, makeRounds, accept } = watched([1_000, 1_000, 6_000, -2_000]);
+  makeRounds();
+  time.advance(60_000);
+  accept(1, time.now() + 1_000 - 60_000);
+  expect([...watch.offsets()]).toEqual([
+    [1, 0],
+    [2, 5_000],
+    [3, -3_000],
+  ]);
+});
+
 test('liars that are the only ones to have sent blocks do not make this clock wrong', () => {
   const { watch, time, accept } = watched([0, 0, 0, 0, 0, 0, 0]);
   for (const liar of [5, 6]) accept(liar, time.now() + 1e6);

@@ -1,0 +1,211 @@
+/**
+ * `src/node/metrics` has a node's figures for Prometheus. This file lists them: a new metric is one more entry, and
+ * `npm run reference:doc` describes it. Label values come from the code, the committee or the settings, never from a caller's text.
+ */
+import type { AgentStats } from '../../agent/agent.ts';
+import type { NodeStats } from '../../client/events.ts';
+import type { NodeStatus } from '../../client/messages.ts';
+import type { AuthorIndex } from '../../protocol/types.ts';
+import { connectedStake } from '../serve/quorum-watch.ts';
+import type { DiskUse } from './disk-use.ts';
+
+/** The state of a node at a scrape. */
+export interface Figures {
+  readonly stats: NodeStats;
+  readonly status: NodeStatus;
+  readonly models: AgentStats['models'];
+  readonly waitingCalls: number;
+  readonly oldestUndecidedMs: number;
+  /** By the index of the member. */
+  readonly clockOffsetsMs: ReadonlyMap<number, number>;
+  /** `NodeMetrics` adds it, if the disk can be read. */
+  readonly disk?: DiskUse | undefined;
+}
+
+/** The values of the labels in their order, and then the value of the series. */
+type Series = readonly [...labels: string[], value: number];
+/** Returns one number for a metric without labels, and undefined while it is not known. */
+type Read = (figures: Figures) => number | undefined | readonly Series[];
+
+export interface Definition {
+  readonly type: 'gauge' | 'counter' | 'histogram';
+  readonly help: string;
+  readonly labels: readonly string[];
+  /** Absent: the node's parts call `count` or `observe` of `NodeMetrics`. */
+  readonly read?: Read;
+}
+
+export const PREFIX = 'pq_';
+
+/** Names stay the same in later releases. */
+export const METRICS = {
+  build_info: gauge('The version of the node, as a label. Always 1.', ({ status }) => [[status.version, 1]], [
+    'version',
+  ]),
+  ready: gauge('1 if the node can take proposals, else 0.', ({ status }) => Number(status.problem === null)),
+  problem: gauge(
+    '1 with the code that /readyz gives. Absent while the node is ready.',
+    ({ status }) => (status.problem === null ? [] : [[status.problem, 1]]),
+    ['code'],
+  ),
+  uptime_seconds: gauge('Time since the node started.', ({ stats }) => stats.uptimeMs / 1000),
+
+  validators: gauge('Validators in the committee.', ({ stats }) => stats.validators),
+  peers_connected: gauge('Other validators that this node is connected with.', ({ status }) => status.peers.length),
+  peer_connected: gauge(
+    '1 if this node is connected with the validator, else 0.',
+    ({ status: { members, peers, validator } }) =>
+      members.flatMap(({ name }, i): Series[] => (i === validator ? [] : [[name, Number(peers.includes(i))]])),
+    ['validator'],
+  ),
+  peer_clock_offset_seconds: gauge(
+    "The least time by which a connected validator's clock is ahead of this node's, or behind it if negative. Only new blocks update it.",
+    ({ status, clockOffsetsMs }) =>
+      status.peers.map((i) => [status.members[i]!.name, (clockOffsetsMs.get(i) ?? 0) / 1000]),
+    ['validator'],
+  ),
+  stake_connected: gauge('Stake of this node and of the validators that it is connected with.', ({ status }) =>
+    stakeOf(status),
+  ),
+  stake_needed: gauge('Stake that a decision needs: the quorum.', ({ status }) => status.quorum),
+  stake_committee: gauge('Stake of all validators.', ({ status }) =>
+    status.members.reduce((sum, { stake }) => sum + stake, 0),
+  ),
+
+  epoch: gauge('The current epoch.', ({ stats }) => stats.epoch),
+  round: gauge("The round of this node's newest block.", ({ stats }) => stats.round),
+  commit_index: gauge(
+    'The newest commit that was executed. An idle network makes none.',
+    ({ stats }) => stats.commitIndex,
+  ),
+  certified_index: gauge(
+    'The newest commit that is final. In an idle network it stays below the commit index.',
+    ({ stats }) => stats.certifiedIndex,
+  ),
+  blocks_accepted_total: counter('Blocks that entered the DAG.', ({ stats }) => stats.blocksAccepted),
+  blocks_emitted_total: counter('Blocks that this node made.', ({ stats }) => stats.blocksEmitted),
+  equivocations_total: counter(
+    'Validators caught signing two blocks of one round.',
+    ({ stats }) => stats.equivocations,
+  ),
+
+  proposals_submitted_total: counter(
+    'Proposals that reached this node, with the code OK or that of the refusal.',
+    undefined,
+    ['client', 'code'],
+  ),
+  proposals_waiting: gauge(
+    'Proposals that wait for a place in a block. It does not count undecided ones in blocks.',
+    ({ stats }) => stats.mempool,
+  ),
+  oldest_undecided_seconds: gauge(
+    'Age of the oldest proposal that this node took and that has no decision; 0 without one.',
+    ({ oldestUndecidedMs }) => oldestUndecidedMs / 1000,
+  ),
+  proposals_decided_total: counter(
+    'Proposals decided by the network. It includes those that the node replayed at its start.',
+    ({ stats }) => Object.entries(stats.proposalsDecided).map(([decision, count]) => [decision.toLowerCase(), count]),
+    ['decision'],
+  ),
+  finality_seconds: histogram(
+    'Time from taking proposals to their certificate. Proposals that were taken together count once, by the last.',
+  ),
+  signing_seconds: histogram("Time to sign one of this node's blocks."),
+  disk_sync_seconds: histogram('Time to make a block durable before it is signed.'),
+
+  model_seconds: histogram("Time for this node's models and modules to judge a list of proposals, waiting included."),
+  model_info: gauge(
+    'A model of this node, with the SHA-256 of its file. Always 1.',
+    ({ models }) => models.map(({ kind, name, sha256 }) => [kind, name, sha256, 1]),
+    ['kind', 'model', 'sha256'],
+  ),
+  model_problems: gauge(
+    'Models that cannot judge well now; pq status names them.',
+    ({ status }) => status.modelProblems.length,
+  ),
+  model_restarts_total: counter(
+    'Model processes started in place of one that died.',
+    ({ stats }) => stats.opinions.restarts,
+  ),
+  opinions_total: counter(
+    "Opinions asked of this node's models. In a late or failed one, at least one record was not judged.",
+    ({ stats }) => (['scored', 'late', 'failed'] as const).map((result) => [result, stats.opinions[result]]),
+    ['result'],
+  ),
+  missing_votes_total: counter(
+    'Blocks with proposals on which this node cast no vote. The cause decided is normal: the others decided first.',
+    ({ stats }) => Object.entries(stats.missingVotes ?? {}),
+    ['cause'],
+  ),
+  member_votes_total: counter(
+    'Votes of the members compared with the decisions, for one proposal of each block.',
+    ({ status }) =>
+      status.memberVotes.flatMap((votes) =>
+        (['agreed', 'disagreed', 'abstained'] as const).map(
+          (result): Series => [votes.validator, result, votes[result]],
+        ),
+      ),
+    ['validator', 'result'],
+  ),
+  member_brier_score: gauge(
+    'Brier score of the votes on proposals that were labelled here: 0 is perfect, 0.25 is what a coin gets.',
+    ({ status }) =>
+      status.memberVotes.flatMap(({ validator, brier }): Series[] => (brier === null ? [] : [[validator, brier]])),
+    ['validator'],
+  ),
+
+  api_calls_total: counter('Calls of the API that have ended, with the code OK or that of the error.', undefined, [
+    'client',
+    'method',
+    'code',
+  ]),
+  api_waiting_calls: gauge('Calls of the API that wait for a decision.', ({ waitingCalls }) => waitingCalls),
+  network_bytes_total: counter(
+    'Bytes exchanged with validators and QZMQ clients.',
+    ({ stats }) => [
+      ['in', stats.bytesIn],
+      ['out', stats.bytesOut],
+    ],
+    ['direction'],
+  ),
+
+  cpu_seconds_total: counter(
+    'Processor time of the node and of its models.',
+    ({ stats }) => [
+      ['node', stats.cpuMs / 1000],
+      ['models', stats.aiCpuMs / 1000],
+    ],
+    ['part'],
+  ),
+  resident_memory_bytes: gauge('Memory of the node process.', ({ stats }) => stats.rssBytes),
+  event_loop_delay_seconds: histogram('Lateness of a timer that runs ten times a second, from the first scrape on.'),
+  store_bytes: gauge("Disk space that the home's data folder takes.", ({ disk }) => disk?.storeBytes),
+  disk_free_bytes: gauge(
+    'Space that the node can still use on the disk of its data folder.',
+    ({ disk }) => disk?.freeBytes,
+  ),
+  disk_size_bytes: gauge('Size of the disk of the data folder.', ({ disk }) => disk?.sizeBytes),
+} satisfies Record<string, Definition>;
+
+export type MetricName = keyof typeof METRICS;
+
+function gauge(help: string, read: Read, labels: readonly string[] = []): Definition {
+  return { type: 'gauge', help, labels, read };
+}
+
+function counter(help: string, read: Read | undefined, labels: readonly string[] = []): Definition {
+  return { type: 'counter', help, labels, ...(read && { read }) };
+}
+
+/** A histogram of seconds. */
+function histogram(help: string): Definition {
+  return { type: 'histogram', help, labels: [] };
+}
+
+function stakeOf({ members, validator, peers }: NodeStatus): number {
+  return connectedStake(
+    { stakes: members.map(({ stake }) => stake) },
+    validator as AuthorIndex | null,
+    peers as AuthorIndex[],
+  );
+}
