@@ -30,6 +30,8 @@ const PROBLEMS: Readonly<Record<NodeProblem, (status?: NodeStatus) => string>> =
   NODE_NOT_SIGNING: () => 'this node only follows: propose at another one',
   NODE_BEHIND: () => 'the node is catching up with the network',
   HISTORY_PRUNED: () => 'the node cannot catch up: connect it to an archive',
+  SIGNER_UNREACHABLE: () => 'the signer of this validator does not answer',
+  OWN_EQUIVOCATION: () => 'the key of this validator signed two blocks of one round: give it new keys',
   CLOCK_SKEW: () => 'the clock of this machine differs from those of the other validators',
 };
 

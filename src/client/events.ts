@@ -181,4 +181,17 @@ export interface NodeStats {
   readonly peers: readonly number[];
   /** Proposals that wait for a block. */
   readonly mempool: number;
+  /** Absent in the answer of an older release. */
+  readonly signer?: SignerStats;
+}
+
+/** The state of a validator's signer, and the time that it took to sign block headers. */
+export interface SignerStats {
+  /** False from a failure of the signer until its next answer. */
+  readonly isReachable: boolean;
+  /** Calls to the signer that failed. */
+  readonly failures: number;
+  readonly signatures: number;
+  /** Sum of the times of these signatures, without failed calls. */
+  readonly totalMs: number;
 }

@@ -195,6 +195,8 @@ export type NodeProblem =
   | 'NODE_BEHIND'
   | 'NODE_STARTING'
   | 'HISTORY_PRUNED'
+  | 'SIGNER_UNREACHABLE'
+  | 'OWN_EQUIVOCATION'
   | 'CLOCK_SKEW';
 
 /** The state of the node that answers. Validators are numbered by their places in {@link members}. */

@@ -10,6 +10,11 @@ const LIAR_TOLD_MS = 60_000;
 const PROBLEMS = {
   NODE_BEHIND: (name) => [`${name} is catching up.`, 'The others are ahead of what you see.'],
   HISTORY_PRUNED: (name) => [`${name} cannot catch up.`, 'It needs a connection to an archive.'],
+  SIGNER_UNREACHABLE: (name) => [
+    `The signer of ${name} does not answer.`,
+    'Its proposals wait until the signer is back.',
+  ],
+  OWN_EQUIVOCATION: (name) => [`${name} signed two blocks of one round.`, 'Stop any copy of it, and give it new keys.'],
   CLOCK_SKEW: (name) => [`The clock of ${name} is wrong.`, 'It takes no proposals until the clock is set right.'],
   NODE_NOT_SIGNING: (name) => [`${name} only follows.`, 'It does not vote, and takes no proposals.'],
 };

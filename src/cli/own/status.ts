@@ -50,6 +50,8 @@ const PROBLEMS: Readonly<Record<NodeProblem, string>> = {
   NODE_BEHIND: 'it is catching up',
   NODE_STARTING: 'it is starting, and compares its disk with the blocks of the others',
   HISTORY_PRUNED: 'it cannot catch up, because its peers have deleted the history: connect it to an archive',
+  SIGNER_UNREACHABLE: 'its signer does not answer: check pq signer',
+  OWN_EQUIVOCATION: 'its key signed two blocks of one round: stop any copy of it, and give it new keys',
   CLOCK_SKEW: 'the clock of this machine differs from those of the others: set it right',
 };
 
