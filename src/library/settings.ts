@@ -8,6 +8,7 @@ import { parseThresholdsByKind } from '../agent/thresholds.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { requireLoopback } from '../node/devnet.ts';
 import { DEFAULT_HISTORY, type HistoryOptions } from '../node/history/history.ts';
+import { parsePrivacy } from '../node/learning/privacy/accountant.ts';
 import { signerSetting } from '../node/signer.ts';
 import { requireEndpoint } from '../qzmq/endpoint.ts';
 import * as read from './setting-values.ts';
@@ -115,9 +116,14 @@ export const SETTINGS = {
   },
 
   learn: {
-    what: 'table of labelled records to learn from; the gradients that it sends can reveal them (docs/learning.md)',
+    what: 'table of labelled records to learn from; the gradients that it sends can reveal them: see privacy (docs/learning.md)',
     example: 'labels.csv',
     read: read.text,
+  },
+  privacy: {
+    what: 'differential privacy for the gradients that this validator sends; default: none (docs/learning.md)',
+    example: '{epsilon: 8}',
+    read: read.nested(parsePrivacy),
   },
   learnLabel: { what: 'column with the labels to learn from; default: by its name', example: 'state', read: read.text },
   learnReject: { what: 'labels of records to reject (docs/files.md)', example: '[late]', read: read.listOf(read.text) },

@@ -77,6 +77,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
       ...picked(settings, 'advertise', 'peers'),
       local: { ...(settings.roundDelay !== undefined && { minRoundDelayMs: settings.roundDelay }) },
       ...config.trial,
+      learning: { ...config.trial?.learning, privacy: settings.privacy },
     });
     closers.unshift(() => node.stop());
     api?.attach(node.service);

@@ -2,6 +2,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { Agent, type OwnNode, startNode } from '../../src/index.ts';
+import { homePaths } from '../../src/node/home.ts';
+import { openStore } from '../../src/store/store.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { temporaryDirectory } from './temporary.ts';
 
@@ -80,4 +82,24 @@ test('programs that use up what the node takes of them do not keep it from propo
   };
   await expect(untilRefused()).rejects.toMatchObject({ code: 'RATE_LIMITED' });
   expect(await node.report(id, 'approve', { publish: true })).toMatchObject({ published: [expect.any(String)] });
+});
+
+test('the setting privacy reaches the learner, and its budget goes on after a restart', async () => {
+  const home = join(temporaryDirectory(), 'home');
+  const codes = [];
+  const gradientsAfter = async (round) => {
+    const agent = new Agent();
+    for (let i = 0; i < 200; i++)
+      agent.addTrainingData({ input: { kind: 'order', data: { origin: `shop-${i}` } }, label: i % 2 === 0 ? 1 : -1 });
+    const node = await startNode({ agent, home, privacy: { epsilon: 8 }, log: ({ code }) => codes.push(code) });
+    await node.syncSharedMemory({ round }).finally(() => node.stop());
+    const store = await openStore(homePaths(home).data);
+    const count = Number(new TextDecoder().decode(store.getMeta('privacy/origins')));
+    await store.close();
+    return count;
+  };
+  const first = await gradientsAfter(5);
+  expect(first).toBeGreaterThanOrEqual(5);
+  expect(await gradientsAfter(first + 1)).toBeGreaterThan(first);
+  expect(codes).not.toContain('GRADIENTS_REVEAL');
 });

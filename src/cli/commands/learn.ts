@@ -7,7 +7,7 @@ import { ADOPTION_ROUNDS } from '../../app/learning/shared-model.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { modelFile } from '../../node/learning/learned-model.ts';
-import { PRIVATE_ROUNDS } from '../../node/learning/privacy/accountant.ts';
+import { PRIVATE_ROUNDS, parsePrivacy } from '../../node/learning/privacy/accountant.ts';
 import { fieldsOf } from '../../node/learning/source-reader.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
@@ -60,6 +60,11 @@ export function addLearnCommand(program: Command): void {
       '--rounds <n>',
       `learning rounds; default: ${DEFAULT_ROUNDS}, or ${PRIVATE_ROUNDS} with --epsilon`,
       integer('rounds', 1, MAX_ROUNDS),
+    )
+    .option(
+      '--epsilon <number>',
+      'learn with differential privacy, such as 8, and show what it costs',
+      (text) => parsePrivacy({ epsilon: Number(text) }).epsilon,
     )
     .option('--svg <file>', 'write the learning curve as a picture')
     .option('--out <file>', 'write the learned model, for pq model and for genesis documents (.json)')

@@ -43,6 +43,17 @@ describe('pq learn', PATIENCE, () => {
     expect([await score.code(), score.output]).toEqual([0, expect.stringMatching(/^2,.*REJECT\n3,.*APPROVE$/m)]);
   });
 
+  it('shows the price of privacy', async () => {
+    const folder = temporaryDirectory();
+    writeFileSync(join(folder, 'payments.csv'), payments(800));
+    const options = ['--members', '1', '--rounds', '10', '--epsilon', '0.1', '--json', 'figures.json'];
+    const learn = new Running(['learn', 'payments.csv', ...options], folder);
+    expect([await learn.code(), learn.output]).toEqual([0, expect.stringContaining('this network without privacy')]);
+    const { together, withoutPrivacy, inForceRound } = JSON.parse(readFileSync(join(folder, 'figures.json'), 'utf8'));
+    expect(together).toBeLessThan(withoutPrivacy);
+    expect(inForceRound).toBe(0);
+  });
+
   it('refuses more liars than the members can bear', async () => {
     const learn = new Running(['learn', 'none.csv', '--liars', '2'], temporaryDirectory());
     expect([await learn.code(), learn.output]).toEqual([2, expect.stringContaining('error USAGE_LIARS: ')]);
