@@ -14,7 +14,7 @@ export const GOOD_ORIGIN = 'good.example';
 type SimAgent = NodeParts['agent'];
 
 /** The models of one validator: slow, late, failing or wrong, as the settings say. */
-export function simulatedAgent(world: SimWorld, life: Life, validator = 0): SimAgent {
+export function simulatedAgent(world: SimWorld, life: Life, validator: number): SimAgent {
   const { clock, counters, settings } = world;
   const random = world.streams.models;
   const { errs, unsure, late, fails, ms, recordMs } = settings.models;
