@@ -21,16 +21,12 @@ import { eventsIn } from './event-stream.ts';
 import { type ProvenMemory, type SyncOptions, syncMemory } from './hallucinations.ts';
 import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from './json-outcome.ts';
 import { epochsOf, OutcomeChecker, requireAbout } from './outcome-checker.ts';
+import { isOverload, pause, TRY_MS } from './overload.ts';
 
 /** Nodes take an expiry of up to 30 s ahead of their clock. The rest is for clocks that differ. Milliseconds. */
 const EXPIRY_MS = 25_000;
 /** How long one node is asked to wait for a decision. One that has none by then may be cut off from the others. Milliseconds. */
 const WAIT_MS = 10_000;
-/** How long a call goes on trying while no node answers, at least. Milliseconds. */
-const TRY_MS = 10_000;
-/** Pause after all nodes were tried. It doubles up to the second value. Milliseconds. */
-const PAUSE_MIN_MS = 100;
-const PAUSE_MAX_MS = 2_000;
 /** Codes after which another node, or the same one later, may take the call. */
 export const PASSING =
   /^(?:API_UNREACHABLE|NODE_STARTING|NODE_STOPPED|NODE_NOT_SIGNING|CLOCK_SKEW|NODE_BUSY|RATE_LIMITED|MEMPOOL_FULL|PROPOSAL_UNKNOWN)$/;
@@ -149,21 +145,27 @@ export class Connection implements Decisions {
   }
 
   async #submit(record: JsonRecord, options: ProposeOptions): Promise<Outcome> {
-    const { timeout = DEFAULT_TIMEOUT_MS, signal, expiryMs = Date.now() + EXPIRY_MS } = options;
+    const { timeout = DEFAULT_TIMEOUT_MS, signal } = options;
+    let { expiryMs = Date.now() + EXPIRY_MS } = options;
     const wasLate = Date.now() > expiryMs;
     const salt = options.salt ?? crypto.getRandomValues(new Uint8Array(SALT_BYTES));
-    const submission = { record, salt, expiryMs };
     // Also throws for a record that no node takes.
-    const id = idOf(this.#kernels, this.#rules, submission);
-    const request = { record, salt: toBase64(salt), expireTime: new Date(expiryMs).toISOString() };
+    let id = idOf(this.#kernels, this.#rules, { record, salt, expiryMs });
+    let [calls, refusals] = [0, 0];
     try {
       return await this.#ask(timeout, signal, async (node, waitMs) => {
-        const answer = await node.call<JsonProposal>(
-          'Propose',
-          { ...request, wait: durationOf(waitMs) },
-          waitMs,
-          signal,
-        );
+        // While no node has taken the record, the time that it waits for room is not taken from its lifetime.
+        if (calls > 0 && calls === refusals && options.expiryMs === undefined) {
+          expiryMs = Date.now() + EXPIRY_MS;
+          id = idOf(this.#kernels, this.#rules, { record, salt, expiryMs });
+        }
+        calls += 1;
+        const expireTime = new Date(expiryMs).toISOString();
+        const request = { record, salt: toBase64(salt), expireTime, wait: durationOf(waitMs) };
+        const answer = await node.call<JsonProposal>('Propose', request, waitMs, signal).catch((error: unknown) => {
+          if (isOverload(error)) refusals += 1;
+          throw error;
+        });
         if (this.#checker === null) return outcomeOf(answer);
         // Also while it is pending: the caller may ask for this id later, and would get the proof of another record.
         if (answer.id !== id) await this.#checker.requireEarlier(node, answer, record, signal);
@@ -186,7 +188,7 @@ export class Connection implements Decisions {
       });
       if (outcome.state === 'FINAL' || performance.now() >= untilMs) return outcome;
       this.#current = (this.#current + 1) % this.#nodes.length;
-      await pause(PAUSE_MIN_MS, signal);
+      await pause(0, signal);
     }
   }
 
@@ -197,7 +199,6 @@ export class Connection implements Decisions {
     call: (node: HttpNode) => Promise<Answer>,
   ): Promise<Answer> {
     const first = this.#current;
-    let pauseMs = PAUSE_MIN_MS;
     for (let tries = 1; ; tries++) {
       const index = (first + tries - 1) % this.#nodes.length;
       try {
@@ -210,8 +211,7 @@ export class Connection implements Decisions {
         if (tries % this.#nodes.length !== 0) continue;
         const limitMs = UNPROVEN.test(code) ? 0 : code === 'PROPOSAL_UNKNOWN' ? untilMs : patientUntilMs;
         if (performance.now() >= limitMs) throw error;
-        await pause(pauseMs, signal);
-        pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
+        await pause(tries / this.#nodes.length - 1, signal);
       }
     }
   }
@@ -219,17 +219,6 @@ export class Connection implements Decisions {
 
 function durationOf(ms: number): string {
   return `${(ms / 1000).toFixed(3)}s`;
-}
-
-function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const timer = setTimeout(resolve, ms);
-  const onAbort = (): void => reject(signal?.reason);
-  signal?.addEventListener('abort', onAbort);
-  return promise.finally(() => {
-    clearTimeout(timer);
-    signal?.removeEventListener('abort', onAbort);
-  });
 }
 
 /** The node that took the record may be gone with the answer. */

@@ -65,6 +65,16 @@ test('a call whose node is gone is repeated at the next one, with the same recor
   expect([dying.asked.length, healthy.asked.length]).toEqual([4, 5]);
 });
 
+test('a record that a busy node refuses is sent again with a later expiry, unless a node may have taken it', async () => {
+  const busy = [429, { message: 'NODE_BUSY: later' }] as const;
+  const answers: (Answer | null)[] = [busy, null, busy, [200, APPROVED]];
+  const node = await standIn(() => answers.shift() ?? null);
+  expect((await (await connect([node.url])).propose(order)).accepted).toBe(true);
+  const [first, ...later] = node.asked.map(({ body }) => Date.parse(body.expireTime as string));
+  expect(later).toEqual([later[0], later[0], later[0]]);
+  expect(later[0]).toBeGreaterThan(first!);
+});
+
 test('a node that has no decision in time is not the only one that is asked', async () => {
   const cutOff = await standIn(() => [200, { id: ID, state: 'PENDING', accepted: false }]);
   const healthy = await standIn(() => [200, APPROVED]);

@@ -1,19 +1,21 @@
 /** Turns lists of proposals into the payloads that admission takes. */
 import { ID_BYTES, type Refusal, type SubmitResult, type Submitted, submitEnd } from '../../client/messages.ts';
 import { countProposals, encodePayload } from '../../protocol/blocks/payload.ts';
+import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import type { ClientName } from '../../qzmq/shares.ts';
 
 type Submit = (proposals: readonly Uint8Array[], caller: ClientName) => Promise<SubmitResult[]>;
 
 /**
  * Joins the calls that one caller makes in one turn of the event loop into one submit. Each submit costs a question to the models and a step
- * of the consensus, however many proposals it has. A call alone waits for nothing; a timer of 2 ms doubled its cost.
+ * of the consensus, however many proposals it has. A call alone waits for nothing; a timer of 2 ms doubled its cost. Calls with
+ * different kinds of records stay apart, because a submit may wait for room for a slow kind.
  */
 export class SubmitQueue {
   readonly #submit: Submit;
-  /** The batch of this turn, by the caller's session. */
+  /** The batch of this turn, by the caller's session and the kind of the first record. */
   readonly #batches = new Map<
-    number,
+    string,
     { readonly proposals: Uint8Array[]; readonly results: Promise<SubmitResult[]> }
   >();
 
@@ -23,15 +25,16 @@ export class SubmitQueue {
 
   /** Returns one result for each proposal, in order. */
   async submit(proposals: readonly Uint8Array[], caller: ClientName): Promise<SubmitResult[]> {
-    let batch = this.#batches.get(caller.session);
+    const key = `${caller.session} ${proposals[0] && statedKind(proposals[0])}`;
+    let batch = this.#batches.get(key);
     if (batch === undefined) {
       const all: Uint8Array[] = [];
       const results = new Promise((resolve) => setImmediate(resolve)).then(() => {
-        this.#batches.delete(caller.session);
+        this.#batches.delete(key);
         return this.#submit(all, caller);
       });
       batch = { proposals: all, results };
-      this.#batches.set(caller.session, batch);
+      this.#batches.set(key, batch);
     }
     const end = batch.proposals.push(...proposals);
     return (await batch.results).slice(end - proposals.length, end);
