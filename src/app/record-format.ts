@@ -24,6 +24,20 @@ const PLAIN_TEXT = /^[ !#-[\]-\ud7ff\ue000-\uffff]*$/;
 const MAX_UNIT_BYTES = 3;
 /** Room for the bytes that are hashed for one key. */
 const KEY_INPUT = concatBytes(KEY_PREFIX, new Uint8Array(2 * MAX_RECORD_KEY_BYTES));
+const KEY_ROOM = KEY_INPUT.subarray(KEY_PREFIX.length);
+/** Room for one body. A new array of this size costs more than encoding a record. */
+const BODY = new Uint8Array(MAX_BODY_BYTES);
+const TEXT_ROOM = BODY.subarray(SALT_BYTES);
+const ENCODER = new TextEncoder();
+const NOTHING = new Uint8Array(0);
+
+/** The names of an object as it lists them, and in canonical order, each with the text before its value. */
+interface Layout {
+  readonly names: readonly string[];
+  readonly members: readonly { readonly name: string; readonly head: string }[];
+}
+/** The last layout at each depth. The records of one call mostly have the same names, and sorting and quoting them is most of the work. */
+const LAYOUTS: Layout[] = [];
 
 /** Any JSON value. Numbers are finite, and whole numbers are at most 2^53 − 1. */
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
@@ -94,14 +108,25 @@ function canonical(value: unknown, steps: (string | number)[]): string {
     refuseValue('RECORD_VALUE', steps, 'is not a JSON value: write it as text, a list or a plain object.');
   }
   let text = '';
-  for (const step of isList ? value.keys() : Object.keys(value).sort()) {
-    if (text !== '') text += ',';
-    if (!isList) text += `${canonical(step, steps)}:`;
+  const inner = (step: string | number): string => {
     steps.push(step);
-    text += canonical((value as Readonly<Record<string, unknown>>)[step], steps);
+    const inside = canonical((value as Readonly<Record<string, unknown>>)[step], steps);
     steps.pop();
-  }
+    return inside;
+  };
+  if (isList) for (let i = 0; i < value.length; i++) text += i === 0 ? inner(i) : `,${inner(i)}`;
+  else for (const { name, head } of layoutOf(Object.keys(value), steps).members) text += head + inner(name);
   return isList ? `[${text}]` : `{${text}}`;
+}
+
+function layoutOf(names: readonly string[], steps: (string | number)[]): Layout {
+  const last = LAYOUTS[steps.length];
+  if (last?.names.length === names.length && names.every((name, i) => name === last.names[i])) return last;
+  const members = names
+    .toSorted()
+    .map((name, i) => ({ name, head: `${i === 0 ? '' : ','}${canonical(name, steps)}:` }));
+  LAYOUTS[steps.length] = { names, members };
+  return { names, members };
 }
 
 function refuseValue(code: string, steps: readonly (string | number)[], problem: string, data = {}): never {
@@ -121,29 +146,34 @@ export function recordProposal(
   expiryMs: number,
   rules: DecisionRules = {},
 ): Proposal {
-  const text = utf8(recordText(record));
+  const { written } = ENCODER.encodeInto(recordText(record), TEXT_ROOM);
+  const body = BODY.slice(0, SALT_BYTES + written);
   const other = Object.keys(record).find((name) => !RECORD_FIELDS.includes(name));
   if (other !== undefined) {
     const message = `A record has no field "${other}", only kind, key and data: put everything else into data.`;
     throw new PqError('RECORD_FIELD', message, { field: other });
   }
-  const salt = typeof makeSalt === 'function' ? makeSalt(text) : makeSalt;
+  const salt = typeof makeSalt === 'function' ? makeSalt(body.subarray(SALT_BYTES)) : makeSalt;
   if (salt.length !== SALT_BYTES) {
     throw new PqError('RECORD_SALT', `The salt of a record has ${SALT_BYTES} bytes.`, { bytes: salt.length });
   }
+  body.set(salt);
   return {
     version: PROPOSAL_VERSION,
     kind: recordKindOf(rules, record.kind),
     expiryMs,
-    sender: record.key === undefined ? new Uint8Array(0) : recordKey(kernels, record.kind, record.key),
-    body: concatBytes(salt, text),
-    signature: new Uint8Array(0),
+    sender: record.key === undefined ? NOTHING : recordKey(kernels, record.kind, record.key),
+    body,
+    signature: NOTHING,
   };
 }
 
 /** Hash of kind and key, 32 bytes. It is the `sender` field of a proposal, and the key in the state. */
 export function recordKey(kernels: Kernels, kind: string, key: string): Uint8Array {
-  return kernels.sha3_256(KEY_PREFIX, utf8(`${kind}\0${key}`));
+  const name = `${kind}\0${key}`;
+  const { read, written } = ENCODER.encodeInto(name, KEY_ROOM);
+  if (read < name.length) return kernels.sha3_256(KEY_PREFIX, utf8(name));
+  return kernels.sha3_256(KEY_INPUT.subarray(0, KEY_PREFIX.length + written));
 }
 
 /** Decodes the record of a proposal. Returns null unless the body is its canonical encoding and the `sender` field fits it. */
@@ -190,7 +220,7 @@ function parsedAndCompared(kernels: Kernels, { sender, body }: Proposal): JsonRe
     const text = DECODER.decode(body.subarray(SALT_BYTES));
     const record = JSON.parse(text) as JsonRecord;
     if (recordText(record) !== text) return null;
-    const expected = record.key === undefined ? new Uint8Array(0) : recordKey(kernels, record.kind, record.key);
+    const expected = record.key === undefined ? NOTHING : recordKey(kernels, record.kind, record.key);
     return equalBytes(sender, expected) ? record : null;
   } catch {
     return null;

@@ -77,11 +77,14 @@ export class FieldReader {
   /** Required fields that an item does not have, and values that the model cannot use. Empty if the model can read the item. */
   missing(item: ProposalData): Unread[] {
     const values = this.#valuesOf(item);
-    const unread = this.fields.flatMap((field, i): Unread[] => {
-      const value = values[i];
-      if (value instanceof Unusable) return [{ ...field, problem: value.problem }];
-      return value === undefined && !field.isOptional ? [field] : [];
-    });
+    const isUsable = (value: unknown): boolean => value !== undefined && !(value instanceof Unusable);
+    const unread = values.every(isUsable)
+      ? []
+      : this.fields.flatMap((field, i): Unread[] => {
+          const value = values[i];
+          if (value instanceof Unusable) return [{ ...field, problem: value.problem }];
+          return value === undefined && !field.isOptional ? [field] : [];
+        });
     const refused = unread.length === 0 ? this.#refusal?.(values) : null;
     return refused ? [refused] : unread;
   }
@@ -134,7 +137,8 @@ export class FieldReader {
   read(item: ProposalData): Row | null {
     const values = this.#valuesOf(item);
     let isComplete = true;
-    for (const [i, field] of this.fields.entries()) {
+    for (let i = 0; i < values.length; i++) {
+      const field = this.fields[i]!;
       const value = values[i];
       if (value instanceof Unusable) {
         isComplete = false;
@@ -146,9 +150,12 @@ export class FieldReader {
   }
 
   #valuesOf(item: ProposalData): Row {
-    return this.fields.map(({ path, wants, categories }, i) => {
+    const values: unknown[] = [];
+    for (let i = 0; i < this.fields.length; i++) {
+      const { path, wants, categories } = this.fields[i]!;
       const value = fieldValue(item, path, this.#steps[i]);
-      return value === undefined ? undefined : converted(value, wants, categories);
-    });
+      values.push(value === undefined ? undefined : converted(value, wants, categories));
+    }
+    return values;
   }
 }

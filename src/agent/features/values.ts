@@ -49,8 +49,10 @@ export function valueAt(data: unknown, steps: readonly string[]): unknown {
   return found;
 }
 
+const NO_CATEGORIES: readonly string[] = [];
+
 /** Converts a value that is not absent. `categories`: the texts that the model knows for this field. */
-export function converted(value: unknown, wants: Wanted, categories: readonly string[] = []): unknown {
+export function converted(value: unknown, wants: Wanted, categories = NO_CATEGORIES): unknown {
   if (wants === 'value' || value instanceof Unusable) return value;
   if (wants === 'text') return textOf(value, categories);
   if (typeof value === 'boolean') return Number(value);

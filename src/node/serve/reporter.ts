@@ -175,10 +175,10 @@ export class Reporter {
       parents: block.header.parents.length,
       links: block.header.parents.map(({ round, author }) => [round, author] as const),
       proposals: block.payload.count,
-      described: block.payload
-        .all()
-        .slice(0, MAX_DESCRIBED_PROPOSALS)
-        .map((proposal) => ({ id: toHex(proposal.id), summary: this.#summary(proposal) })),
+      described: Array.from({ length: Math.min(block.payload.count, MAX_DESCRIBED_PROPOSALS) }, (_, i) => {
+        const proposal = block.payload.at(i);
+        return { id: toHex(proposal.id), summary: this.#summary(proposal) };
+      }),
       size: this.#status().dagBlocks,
     });
   }
@@ -213,7 +213,10 @@ export class Reporter {
     for (let i = 0; i < decisions.length; i++) this.counters.decided[decisions.decisionOf(i)]++;
     if (!this.#hub.wants('prism')) return;
     const { index, leader } = event.commit;
-    const reports = Array.from(decisions, (each): DecisionReport => ({ ...each, id: toHex(each.id) }));
+    const reports: DecisionReport[] = [];
+    for (const { id, decision, reason, confidence, receipt } of decisions) {
+      reports.push({ id: toHex(id), decision, reason, confidence, receipt });
+    }
     const blocks = this.#commitBlocks.get(index) ?? 0;
     this.#hub.emit({
       type: 'prism',
