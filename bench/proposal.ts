@@ -57,7 +57,7 @@ async function startNode(index: number): Promise<RunningNode> {
   const disk = new SimDisk(world);
   const store = disk.openStore(life);
   const { publicKey } = world.seats[index]!;
-  const agent = simulatedAgent(world, life);
+  const agent = simulatedAgent(world, life, 0);
   const node = new RunningNode({
     kernels: world.kernels,
     committee: world.committee,
