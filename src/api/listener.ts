@@ -64,7 +64,8 @@ export async function listen(
   });
 
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  http1.once('error', reject).listen(port, host, resolve);
+  // With the default backlog of 511, the system drops a part of a burst of connections, and their clients wait for a second or more.
+  http1.once('error', reject).listen({ port, host, backlog: MAX_CONNECTIONS }, resolve);
   await promise;
   const close = async (): Promise<void> => {
     const closed = new Promise<void>((done) => http1.close(() => done()));
