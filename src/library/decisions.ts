@@ -54,7 +54,7 @@ export interface Decisions {
    * Submits a record. Resolves with the id of its proposal when a node has written it to its disk. Then it will be decided, or expire.
    *
    * Throws `RECORD_…` for an invalid record, `KIND_UNJUDGED`, `KEY_TAKEN` when another record was approved under its key
-   * (`data.winner` is the id), and `RATE_LIMITED`, `MEMPOOL_FULL` or `NODE_BUSY` when a node has too much to do.
+   * (`data.winner` is the id), and `RATE_LIMITED`, `MEMPOOL_FULL` or `NODE_BUSY` when a node has too much to do. The call is then repeated first, for its timeout and at least 10 s.
    */
   submit(record: JsonRecord, options?: SubmitOptions): Promise<string>;
   /**

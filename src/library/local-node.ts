@@ -24,6 +24,7 @@ import {
 } from './decisions.ts';
 import { FollowingVerifier } from './following-verifier.ts';
 import { memoryOf, type ProvenMemory, type SharedMemory, type SyncOptions, syncMemory } from './hallucinations.ts';
+import { despiteOverload } from './overload.ts';
 import type { Validator } from './validator.ts';
 
 const POLL_MS = 50;
@@ -55,12 +56,14 @@ export class LocalNode implements OwnNode {
   }
 
   submit(record: JsonRecord, options: SubmitOptions = {}): Promise<string> {
-    return this.#service.submit(record, options);
+    return despiteOverload(0, options.signal, () => this.#service.submit(record, options));
   }
 
   async propose(record: JsonRecord, options: ProposeOptions = {}): Promise<Outcome> {
     const { timeout = DEFAULT_TIMEOUT_MS } = options;
-    return this.#service.propose(record, { ...options, timeout: requireTimeout(timeout) });
+    return despiteOverload(requireTimeout(timeout), options.signal, (leftMs) =>
+      this.#service.propose(record, { ...options, timeout: leftMs }),
+    );
   }
 
   async get(id: string, options: GetOptions = {}): Promise<Outcome> {

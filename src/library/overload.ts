@@ -25,3 +25,20 @@ export function pause(repeated: number, signal: AbortSignal | undefined): Promis
     signal?.removeEventListener('abort', onAbort);
   });
 }
+
+/** Repeats `call` while it is refused because of load, for `timeoutMs` and at least {@link TRY_MS}. It gets the rest of `timeoutMs`. */
+export async function despiteOverload<Result>(
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+  call: (leftMs: number) => Promise<Result>,
+): Promise<Result> {
+  const startedMs = performance.now();
+  for (let repeated = 0; ; repeated++) {
+    try {
+      return await call(Math.max(0, timeoutMs - Math.floor(performance.now() - startedMs)));
+    } catch (error) {
+      if (!isOverload(error) || performance.now() - startedMs >= Math.max(timeoutMs, TRY_MS)) throw error;
+      await pause(repeated, signal);
+    }
+  }
+}
