@@ -88,12 +88,6 @@ export class Jury {
     return this.#judgeOf(kind) !== undefined;
   }
 
-  /** The expected time of the fastest model. */
-  expectedMs(waiting: ReadonlyMap<number, number>, owner: number): number {
-    if (this.#own.size === 0 || this.#shared.values().some(({ isShared }) => isShared)) return 0;
-    return Math.min(...this.#own.values().map((ensemble) => ensemble.expectedMs(waiting, owner)));
-  }
-
   /** Stores a label, and processes it soon in the background. If too many are waiting, the oldest are dropped. */
   learn(lesson: Lesson): void {
     if (lesson.isHeldOut) this.#sharedFor(lesson.item.kind)?.holdOut(lesson);

@@ -196,6 +196,9 @@ export class EnsembleModel implements Model {
 
   /** All fields that its models read. If no model can judge a proposal, it lacks the fields of the model that misses the fewest. @internal */
   get reader(): NonNullable<Model['reader']> {
+    // Read for each submitted record, and most kinds have one model.
+    const only = this.#members.length === 1 ? this.#members[0]!.model.reader : undefined;
+    if (only !== undefined) return only;
     return {
       fields: this.#members.flatMap(({ model }) => model.reader?.fields ?? []),
       missing: (item) => {

@@ -41,9 +41,9 @@ export interface AdmissionParts {
   readonly maxExpiryMs: () => number;
   readonly maxProposalsPerSec: number;
   /** False while too few validators are connected. The pace of decisions then says nothing about load. */
-  readonly hasQuorum?: () => boolean;
+  readonly hasQuorum: () => boolean;
   /** False once the node has begun to stop. */
-  readonly isServing?: () => boolean;
+  readonly isServing: () => boolean;
 }
 
 /** Searches for the decisions on expired proposals. One takes up to two milliseconds in a long history. */
@@ -232,7 +232,7 @@ export class Admission {
     while (left.length > 0) {
       const room = backlog.waitForRoom(left.length, untilMs);
       if (room !== null) await room;
-      if (room === null || this.#parts.isServing?.() === false) break;
+      if (room === null || !this.#parts.isServing()) break;
       left = [
         ...this.#enter(payload, this.#unknown(payload, left, client, refusals), client, refusals).values(),
       ].flat();
@@ -346,7 +346,7 @@ export class Admission {
       }
       if (!paces.has(backlog)) paces.set(backlog, backlog.pace());
       if (isRecordLane(lane) && !backlog.hasRoom(client.session, lifetimeMs, paces.get(backlog)!)) {
-        hasQuorum ??= this.#parts.hasQuorum?.();
+        hasQuorum ??= this.#parts.hasQuorum();
         if (hasQuorum) {
           if (!left.has(backlog)) left.set(backlog, []);
           left.get(backlog)!.push(i);

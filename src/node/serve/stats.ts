@@ -20,7 +20,7 @@ export interface StatsSources {
   readonly consensus: ConsensusStatus;
   readonly counters: Counters;
   readonly agent: ReturnType<Agent['stats']>;
-  readonly missingVotes?: NonNullable<NodeStats['missingVotes']>;
+  readonly missingVotes: NonNullable<NodeStats['missingVotes']>;
   readonly memberVotes: readonly MemberVotes[];
   readonly transport: Pick<TransportStats, 'bytesIn' | 'bytesOut'>;
   /** Members of the committee that are connected. */
@@ -50,7 +50,7 @@ export function statsOf(sources: StatsSources): NodeStats {
     proposalsDecided: { ...counters.decided },
     equivocations: counters.equivocations,
     opinions: { scored: agent.scored, late: agent.late, failed: agent.failed, restarts: agent.restarts },
-    ...(sources.missingVotes && { missingVotes: sources.missingVotes }),
+    missingVotes: sources.missingVotes,
     cpuMs: Math.round((cpu.user + cpu.system) / 1000),
     aiCpuMs: Math.round(agent.cpuMs),
     rssBytes: process.memoryUsage.rss(),
