@@ -16,9 +16,13 @@ export function scalar<Value>(
   code = 'CONFIG_VALUE',
 ): Reader<Value> {
   return (value, name) => {
-    const parsed = ['string', 'number', 'boolean'].includes(typeof value) ? parse(String(value)) : undefined;
+    const isPlain = ['string', 'number', 'boolean'].includes(typeof value);
+    const parsed = isPlain ? parse(String(value)) : undefined;
     if (parsed !== undefined) return parsed;
-    throw new PqError(code, `${name} takes ${expected}, not ${JSON.stringify(String(value))}.`, { name });
+    const other = value === null ? 'an empty value' : `this ${Array.isArray(value) ? 'list' : typeof value}`;
+    throw new PqError(code, `${name} takes ${expected}, not ${isPlain ? JSON.stringify(String(value)) : other}.`, {
+      name,
+    });
   };
 }
 
