@@ -103,6 +103,20 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
     tests: ['node/serve/admission'],
   },
   {
+    name: 'a validator that votes many times counts as a quorum for the pace',
+    file: 'consensus/photon/lanes.ts',
+    from: 'if (block === undefined || block.voters.has(author)) continue;',
+    to: 'if (block === undefined) continue;',
+    tests: ['consensus/photon/lanes'],
+  },
+  {
+    name: 'one validator without votes pauses a kind',
+    file: 'consensus/photon/lanes.ts',
+    from: 'block.delayedStake > committee.total - needed',
+    to: 'block.delayedStake > 0',
+    tests: ['consensus/photon/lanes'],
+  },
+  {
     name: 'a client waits for all proposals of the others',
     file: 'node/serve/admission.ts',
     from: 'backlog.aheadOf(client.session) * intervalMs',

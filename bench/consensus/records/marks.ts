@@ -69,7 +69,7 @@ export class RecordsBench {
     if (needsSearch || wants('finality') || wants('overload')) {
       await this.#with(four, async (client) => {
         if (wants('finality')) p50Ms = await this.#finality(client);
-        if (needsSearch) highest = await this.#highestRecords(client, 4883);
+        if (needsSearch) highest = await this.#highestRecords(client, 3906);
         if (!wants('overload')) return;
         const { finalizedPerSecond, latencyMs } = await this.#overload(client, highest, 'four validators');
         this.#mark('decided under that load, against the highest rate', finalizedPerSecond, highest, { least: 0.9 });
@@ -115,7 +115,9 @@ export class RecordsBench {
   }
 
   async #highestRecords(client: RecordsClient, first: number): Promise<number> {
-    await client.load(first / 2, this.#seconds(6));
+    // The compilers need this long for all processes on few cores.
+    await client.load(first / 2, this.#seconds(4));
+    await client.load(first, this.#seconds(6));
     return this.#highest(first, async (perSecond) => {
       const load = shown(await client.load(perSecond, this.#seconds(5)));
       return load.approved === load.submitted && load.latencyMs.p99 <= P99_LIMIT_MS;

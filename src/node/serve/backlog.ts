@@ -12,7 +12,7 @@ const FULL_CALL = 1024;
 const SAMPLE_MS = 1000;
 /** A burst waits for room instead of being refused: for so many milliseconds, and with so many records of one kind at most. */
 export const BURST_WAIT_MS = 3000;
-const MAX_BURST_RECORDS = 4096;
+const MAX_BURST_RECORDS = 2048;
 /** After a refusal, the load counts as lasting for this time, and nothing waits for room. Milliseconds. */
 const OVERLOAD_MS = 2000;
 
