@@ -3,6 +3,7 @@
  * docs/library.md has a program for each of them.
  */
 export type { AgentConfig, AgentStats, OwnVerdict } from './agent/agent.ts';
+export type { Explanation, FieldEffect } from './agent/explanation.ts';
 export type { LLMModelConfig } from './agent/llm/config.ts';
 export { type CalibrationCounts, LLMModel } from './agent/llm/llm-model.ts';
 export type { Model } from './agent/model.ts';
@@ -11,7 +12,9 @@ export { NeuralModel, type NeuralTrainingOptions } from './agent/neural-model.ts
 export { OnnxModel, type OnnxModelOptions } from './agent/onnx-model.ts';
 export { EnsembleModel, type ModelStanding } from './agent/pooling/ensemble-model.ts';
 export type { ProposalData } from './agent/proposals.ts';
+export type { ShadowStanding } from './agent/shadows.ts';
 export { SimpleModel, type SimpleModelFile } from './agent/simple-model.ts';
+export type { Thresholds, ThresholdsByKind } from './agent/thresholds.ts';
 export type { TrainingOptions } from './agent/training/fit.ts';
 export type { FeedbackRecord, Label, LabelledRecord } from './agent/training/labelled-records.ts';
 export {

@@ -2,6 +2,7 @@
  * The models of an agent, by the kind of data that they judge. Several models for one kind are pooled, and shared models of the
  * network may vote too.
  */
+import { PqError } from '../errors.ts';
 import { type Assessment, unknown } from './assessment.ts';
 import type { Budget } from './budget.ts';
 import { LESSON_ITEMS, MAX_LESSONS } from './limits.ts';
@@ -17,9 +18,9 @@ interface Lesson extends LabelledItem {
 
 export class Jury {
   /** Keyed by kind, like the next map. */
-  readonly #own = new Map<string, EnsembleModel>();
+  #own = new Map<string, EnsembleModel>();
   readonly #shared = new Map<string, SharedOrOwn>();
-  readonly #models: Model[] = [];
+  #models: readonly Model[] = [];
   #lessons: LabelledItem[] = [];
   #isStudying = false;
   readonly #lessonBudget: () => Budget;
@@ -44,7 +45,24 @@ export class Jury {
     const ensemble = this.#own.get(model.kind);
     if (ensemble === undefined) this.#own.set(model.kind, new EnsembleModel([model], model.kind));
     else ensemble.add(model);
-    this.#models.push(model);
+    this.#models = [...this.#models, model];
+  }
+
+  /**
+   * Makes these the agent's own models, all at once. Assessments that have begun end with the previous ones. Throws `MODEL_KINDS` if a kind
+   * would be left without a model, and like {@link add}. Then nothing changes.
+   */
+  replace(models: readonly Model[]): void {
+    const kinds = Map.groupBy(models, ({ kind }) => kind);
+    const lost = [...this.#own.keys()].find((kind) => !kinds.has(kind) && !kinds.has(ANY_KIND));
+    if (lost !== undefined) {
+      const message = `No new model judges records of kind ${lost}: check "kind" in its file. To stop judging that kind, restart.`;
+      throw new PqError('MODEL_KINDS', message, { kinds: [lost] });
+    }
+    const pooled = (kind: string, own: readonly Model[]): EnsembleModel =>
+      this.#own.get(kind)?.with(own) ?? new EnsembleModel(own, kind);
+    this.#own = new Map(Array.from(kinds, ([kind, own]) => [kind, pooled(kind, own)]));
+    this.#models = models;
   }
 
   /** Lets a shared model vote on its kind, together with the agent's own models, while this improves the judgement of labelled proposals. */

@@ -17,6 +17,8 @@ export interface ModuleVerdict {
   readonly verdict: 'approve' | 'reject' | 'abstain';
   /** 0 … 10. The model has a weight of 1. */
   readonly weight: number;
+  /** A text for reviewers. It is shown by `explain`, and is no part of the vote. */
+  readonly reason?: string;
 }
 
 /** Judges one proposal. It runs in the validator's process, so it must not compute for long; waiting is fine. */
@@ -37,6 +39,8 @@ export interface UpgradeGuard {
   /** Called if a change is rejected although this module without kinds approved it. */
   onIgnored(module: string, change: ProposalData): void;
 }
+
+export const NO_MODULES: ModuleSum = { weight: 0, rejectWeight: 0, hasFailed: false };
 
 const VERDICTS: readonly unknown[] = ['approve', 'reject', 'abstain'];
 const FORM = `return { verdict: 'approve', 'reject' or 'abstain', weight: 0 to ${MAX_MODULE_WEIGHT} }`;
@@ -138,6 +142,13 @@ export class ModuleSet {
     return answered.includes(false) ? null : given.map(sumOf);
   }
 
+  /** The verdict of each module on one record; null for a module that failed or was late. Never rejects. */
+  async verdictsOn(item: ProposalData, budget: Budget): Promise<Map<string, ModuleVerdict | null>> {
+    const asked = [...this.#modules].filter(([, entry]) => isAsked(entry, item.kind));
+    const verdicts = await Promise.all(asked.map(([name, entry]) => this.#askOne(name, entry, [item], budget)));
+    return new Map(asked.map(([name], i) => [name, verdicts[i]?.[0] ?? null]));
+  }
+
   /** A change that the operator has not approved is rejected, unless a module was written to judge such changes. */
   #operatorVerdict(change: ProposalData, ignoredModule: string | undefined): ModuleVerdict {
     if (this.guard?.isApproved(change)) return { verdict: 'approve', weight: 1 };
@@ -177,7 +188,7 @@ function isVerdict(given: unknown): given is ModuleVerdict {
   return VERDICTS.includes(verdict) && typeof weight === 'number' && weight >= 0 && weight <= MAX_MODULE_WEIGHT;
 }
 
-function sumOf(verdicts: readonly (ModuleVerdict | null)[]): ModuleSum {
+export function sumOf(verdicts: readonly (ModuleVerdict | null)[]): ModuleSum {
   let weight = 0;
   let rejectWeight = 0;
   for (const given of verdicts) {

@@ -6,6 +6,12 @@ import { logit } from './calibration.ts';
 export const VERDICT = { APPROVE: 1, REJECT: 2, ABSTAIN: 3 } as const;
 export type Verdict = (typeof VERDICT)[keyof typeof VERDICT];
 
+export const VERDICT_NAMES = {
+  [VERDICT.APPROVE]: 'approve',
+  [VERDICT.REJECT]: 'reject',
+  [VERDICT.ABSTAIN]: 'abstain',
+} as const;
+
 /** An agent's opinion on a block's proposals, with one entry per proposal in block order. */
 export interface Opinion {
   /** 0 … 10000: mean of {@link confidenceIn}. A sure rejection has a high confidence. */

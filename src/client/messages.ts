@@ -199,6 +199,16 @@ export type NodeProblem =
   | 'OWN_EQUIVOCATION'
   | 'CLOCK_SKEW';
 
+/** A model that scores records after the vote. Brier scores are null before the first label. */
+export interface ShadowStatus {
+  readonly name: string;
+  readonly compared: number;
+  readonly disagreed: number;
+  readonly skipped: number;
+  readonly brier: number | null;
+  readonly votingBrier: number | null;
+}
+
 /** The state of the node that answers. Validators are numbered by their places in {@link members}. */
 export interface NodeStatus {
   /** Hex. */
@@ -206,6 +216,8 @@ export interface NodeStatus {
   readonly version: string;
   /** Problems that keep models of this node from judging, as text. One line for each model. */
   readonly modelProblems: readonly string[];
+  /** The shadow models, each with the Brier score of the best voting model of its kind. Absent if there is none. */
+  readonly shadows?: readonly ShadowStatus[];
   /** This node's place in the current committee; null while it has none. */
   readonly validator: number | null;
   readonly validators: number;

@@ -84,7 +84,8 @@ class EpochConsensus implements Consensus {
 
   constructor(options: ConsensusOptions) {
     const { kernels, committee, tableSeed } = options;
-    this.#options = options;
+    // All engines share this copy, which the input `models` changes.
+    this.#options = { ...options, modelId: Uint8Array.from(options.modelId) };
     this.#roster = new Roster(kernels);
     const seed = tableSeed ?? committee.hash.subarray(0, 16);
     this.#guard = new ReplayGuard(kernels, seed);
@@ -191,6 +192,8 @@ class EpochConsensus implements Consensus {
         return this.#peer(nowMs, input);
       case 'message':
         return this.#peer(nowMs, input);
+      case 'models':
+        return this.#options.modelId.set(input.modelId);
       case 'judged':
         return this.#mempool.judged(input.payload, input.confidences);
       case 'sealed':

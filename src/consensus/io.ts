@@ -110,6 +110,8 @@ type InputOf<Peer> =
   | { readonly type: 'judged'; readonly payload: Payload; readonly confidences: ArrayLike<number> }
   /** Makes the blocks of a few rounds although nothing waits. The peers' blocks then show their clocks. */
   | { readonly type: 'makeRounds' }
+  /** This node's models were replaced. Its next blocks name the new set. */
+  | { readonly type: 'models'; readonly modelId: Uint8Array }
   /** The time that `arm` has set is here. */
   | { readonly type: 'timer' };
 

@@ -1,21 +1,28 @@
 import { Agent as BaseAgent, type OwnVerdict } from '../agent/agent.ts';
 import { exampleOr } from '../agent/example-file.ts';
+import { type Explanation, REFERENCE_RECORDS } from '../agent/explanation.ts';
 import type { Model } from '../agent/model.ts';
-import type { OnnxModelOptions } from '../agent/onnx-model.ts';
+import type { OpenModelOptions } from '../agent/model-file.ts';
 import type { ProposalData } from '../agent/proposals.ts';
 import { type FeedbackRecord, shouldReject } from '../agent/training/labelled-records.ts';
 import type { Outcome } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
+import { BoundedMap } from '../bounded-map.ts';
 import { PqError } from '../errors.ts';
-import { recordData } from '../node/drive/described.ts';
-import { openLearned } from '../node/learning/learned-model.ts';
+import { explainedOf, recordData } from '../node/drive/described.ts';
+import { openModelFile } from '../node/learning/learned-model.ts';
 import { MAX_ROWS } from '../node/learning/private-labels.ts';
 import type { Hallucination } from '../protocol/proofs/model-state.ts';
 import type { Decisions, OwnNode, ProposeOptions, TrainingData } from './decisions.ts';
 import type { ProvenMemory, SyncOptions } from './hallucinations.ts';
 
 type MemorySource = Pick<Decisions, 'syncSharedMemory'>;
-type AgentNode = Pick<OwnNode, 'propose' | 'addTrainingData' | 'syncSharedMemory'>;
+type AgentNode = Pick<OwnNode, 'propose' | 'addTrainingData' | 'syncSharedMemory'> & {
+  approvedRecords?(kind: string): readonly JsonRecord[];
+};
+
+/** Number of kinds for which an agent without a node keeps approved records. */
+const MAX_REMEMBERED_KINDS = 64;
 
 /**
  * The AI half of a validator: its models and modules, and the way to have the whole network decide.
@@ -34,6 +41,8 @@ export class Agent extends BaseAgent {
   #waiting: (TrainingData | FeedbackRecord<JsonRecord>)[] = [];
   #memory: ProvenMemory | null = null;
   #isClaimed = false;
+  /** The newest records that {@link validateProposal} approved, by kind. */
+  readonly #approved = new BoundedMap<string, readonly JsonRecord[]>(MAX_REMEMBERED_KINDS);
 
   /** For `startNode`: throws `AGENT_IN_USE` the second time. @internal */
   claim(): void {
@@ -51,13 +60,19 @@ export class Agent extends BaseAgent {
     return unused.length;
   }
 
-  /** Opens a model's file, ONNX or JSON, and adds the model. The file may hold a model that members have learned together. */
-  override async loadModel(path: string, options: OnnxModelOptions = {}): Promise<Model> {
-    const file = exampleOr(path);
-    const learned = await openLearned(file);
-    if (learned === null) return super.loadModel(file, options);
-    this.addModel(learned);
-    return learned;
+  /** The file may also hold a model that members have learned together. @internal */
+  protected override openFile(file: string, options: OpenModelOptions): Promise<Model> {
+    return openModelFile(exampleOr(file), options);
+  }
+
+  /**
+   * The reasons for this agent's verdict on a record: scores, thresholds, the modules that fired, and the three strongest fields. These are
+   * found by comparison with `approved` records of the same kind; the default is the newest ones of the agent's node, or else of {@link validateProposal}.
+   * Throws `MODEL_LATE`.
+   */
+  explain(record: JsonRecord, approved?: readonly JsonRecord[]): Promise<Explanation> {
+    const known = approved ?? this.#node?.approvedRecords?.(record.kind) ?? this.#approved.get(record.kind) ?? [];
+    return this.explainItem(explainedOf(record, known));
   }
 
   /**
@@ -106,7 +121,10 @@ export class Agent extends BaseAgent {
    * The verdict of this agent alone on a record. Casts no vote, and works without a node. Returns null if the agent has neither models nor
    * modules, or if they failed or were late: `stats()` says why.
    */
-  override validateProposal(record: JsonRecord | ProposalData, deadlineMs?: number): Promise<OwnVerdict | null> {
-    return super.validateProposal('text' in record ? record : recordData(record), deadlineMs);
+  override async validateProposal(record: JsonRecord | ProposalData, deadlineMs?: number): Promise<OwnVerdict | null> {
+    const own = await super.validateProposal('text' in record ? record : recordData(record), deadlineMs);
+    if (own?.verdict === 'approve' && this.#node === null && !('text' in record))
+      this.#approved.set(record.kind, [record, ...(this.#approved.get(record.kind) ?? [])].slice(0, REFERENCE_RECORDS));
+    return own;
   }
 }

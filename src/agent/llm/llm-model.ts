@@ -103,6 +103,11 @@ export class LLMModel implements Model {
     return this.#reader;
   }
 
+  /** @internal */
+  get isDown(): boolean {
+    return this.#failure !== null;
+  }
+
   problem(): string | null {
     const problems = [this.#failure ?? this.#reader.problem(), unknownFieldsText(this.#config)];
     return problems.filter((text) => text !== null).join('. It ') || null;

@@ -79,6 +79,14 @@ export class EnsembleModel implements Model {
     return this.#compared === 0 ? null : this.#spreads / this.#compared;
   }
 
+  /** A copy with only these models. Those that it had before keep their track records. @internal */
+  with(models: readonly Model[]): EnsembleModel {
+    const copy = new EnsembleModel(models, this.name);
+    for (const [i, { model }] of copy.#members.entries())
+      copy.#members[i] = this.#members.find((member) => member.model === model) ?? copy.#members[i]!;
+    return copy;
+  }
+
   add(model: Model): void {
     const { kind } = this;
     if (model.kind !== ANY_KIND && kind !== ANY_KIND && model.kind !== kind) {

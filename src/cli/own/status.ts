@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import type { NodeProblem, NodeStatus } from '../../client/messages.ts';
+import type { NodeProblem, NodeStatus, ShadowStatus } from '../../client/messages.ts';
 import { homePaths } from '../../node/home.ts';
 import { EXIT } from '../exit.ts';
 import { reach } from '../reach.ts';
@@ -65,5 +65,12 @@ function describe(status: NodeStatus): string[] {
     `commit ${commitIndex}, certified up to ${certifiedIndex}`,
     `${up.size} of ${members.length} validators connected${away.length === 0 ? '' : `, missing: ${away.join(', ')}`}`,
     ...modelProblems,
+    ...(status.shadows ?? []).map(shadowText),
   ].map(harmless);
+}
+
+function shadowText({ name, compared, disagreed, skipped, brier, votingBrier }: ShadowStatus): string {
+  const voting = votingBrier === null ? '' : `, against ${votingBrier.toFixed(4)} of the voting model`;
+  const score = brier === null ? 'no labels yet' : `Brier score ${brier.toFixed(4)}${voting}`;
+  return `shadow model ${name}: disagrees on ${disagreed} of ${compared} records, skipped ${skipped}; ${score}`;
 }

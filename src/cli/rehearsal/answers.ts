@@ -7,6 +7,7 @@ import type { Agent } from '../../agent/agent.ts';
 import { GAP } from '../../agent/assessment.ts';
 import { OPERATOR } from '../../agent/budget.ts';
 import { MAX_TIMEOUT_PHASE_MS } from '../../agent/limits.ts';
+import { NO_MODULES } from '../../agent/modules.ts';
 import { ANY_KIND } from '../../agent/proposals.ts';
 import type { Answers } from '../../agent/vote.ts';
 import { PqError } from '../../errors.ts';
@@ -19,7 +20,6 @@ import { plural } from '../ui/format.ts';
 
 /** With fewer bad records, shares of them are too uncertain to print without a warning. */
 const FEW_BAD_RECORDS = 30;
-const NO_MODULES = { weight: 0, rejectWeight: 0, hasFailed: false } as const;
 
 /** The labelled records of one kind, and the answers of each agent on them. */
 export interface Judged {

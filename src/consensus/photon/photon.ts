@@ -92,7 +92,7 @@ export class Photon {
         author: self,
         timestampMs: Math.floor(systemMs),
         confidence: meanConfidence(taken.confidences),
-        modelId,
+        modelId: modelId.slice(),
         parents: parents.refs,
         votes: wave.takeVotes(),
         commitVotes,

@@ -1,4 +1,5 @@
 /** Proposals as models and modules see them. */
+import type { Explained } from '../../agent/explanation.ts';
 import { LazyData, PROTOCOL_DATA, type ProposalData } from '../../agent/proposals.ts';
 import type { DescribedTransfer, ProposalDescription } from '../../app/application.ts';
 import { ROLLBACK_KIND } from '../../app/learning/learning-format.ts';
@@ -9,6 +10,12 @@ import { toHex } from '../../bytes.ts';
 /** A record as models see it, also outside of a network. */
 export function recordData(record: JsonRecord): ProposalData {
   return new LazyData(record.kind, record.data, () => recordText(record));
+}
+
+/** A record, and approved records of its kind, as an agent needs them for an explanation. */
+export function explainedOf(record: JsonRecord, approved: readonly JsonRecord[]): Explained {
+  const withData: Explained['withData'] = (data) => recordData({ ...record, data: data as JsonRecord['data'] });
+  return { item: recordData(record), approved: approved.map(({ data }) => data), withData };
 }
 
 /** A record that has passed the application's check while it was read, so that nobody needs to read it again. */

@@ -81,6 +81,6 @@ export async function openModelFile(file: string, options: OpenModelOptions): Pr
 }
 
 /** The learned model in a file; null if the file holds a model of another type. */
-export async function openLearned(file: string): Promise<LearnedModel | null> {
+async function openLearned(file: string): Promise<LearnedModel | null> {
   return file.endsWith('.json') ? LearnedModel.open(file) : null;
 }

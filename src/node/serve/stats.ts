@@ -2,7 +2,7 @@ import type { Agent } from '../../agent/agent.ts';
 import { toHex } from '../../bytes.ts';
 import type { NodeStats, SignerStats } from '../../client/events.ts';
 import type { MemberVotes } from '../../client/learning.ts';
-import type { NodeProblem, NodeStatus } from '../../client/messages.ts';
+import type { NodeProblem, NodeStatus, ShadowStatus } from '../../client/messages.ts';
 import type { ConsensusStatus } from '../../consensus/options.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { AuthorIndex } from '../../protocol/types.ts';
@@ -62,6 +62,13 @@ export function statsOf(sources: StatsSources): NodeStats {
   };
 }
 
+function shadowsOf({ shadows = [], models }: StatsSources['agent']): ShadowStatus[] {
+  return shadows.map(({ kind, ...shadow }) => {
+    const scores = models.flatMap((model) => (model.kind === kind ? (model.brier ?? []) : []));
+    return { ...shadow, votingBrier: scores.length === 0 ? null : Math.min(...scores) };
+  });
+}
+
 /** `isRunning`: the node takes inputs. */
 export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus {
   const { committee, peers, consensus } = sources;
@@ -72,6 +79,7 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
     chainId: toHex(committee.chainId),
     version: packageVersion(),
     modelProblems: sources.agent.problems,
+    ...(sources.agent.shadows && { shadows: shadowsOf(sources.agent) }),
     validator: consensus.self,
     validators: committee.size,
     members: committee.validators.map(({ name, stake }) => ({ name, stake })),
