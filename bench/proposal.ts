@@ -12,6 +12,7 @@ import { loadKernels } from '../src/kernels/load.ts';
 import { createApplication } from '../src/node/drive/applications.ts';
 import { RunningNode } from '../src/node/running-node.ts';
 import { HEADER_CONTEXT } from '../src/protocol/blocks/block.ts';
+import { SimArchiveDisk } from '../src/sim/edges/archive-disk.ts';
 import { SimDisk } from '../src/sim/edges/disk.ts';
 import { simulatedAgent } from '../src/sim/edges/models.ts';
 import { SimNetwork } from '../src/sim/edges/network.ts';
@@ -83,7 +84,8 @@ async function startNode(index: number): Promise<RunningNode> {
     application: createApplication(genesis, kernels),
     local: {},
     snapshots: new SimSnapshots(),
-    history: { ...CALM.history, retainBytes: 'all', snapshotEvery: 0 },
+    archive: new SimArchiveDisk(),
+    history: { ...CALM.history, retainBytes: 'all', keepDecisions: 'all', snapshotEvery: 0 },
     log: ({ level, code, message }) => {
       if (level !== 'info') console.error(code, message);
     },

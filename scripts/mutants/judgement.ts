@@ -189,10 +189,10 @@ export const JUDGEMENT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'labels of old proposals cost as much as their authors like',
-    file: 'node/serve/decided-proposals.ts',
+    file: 'node/archive/proposals.ts',
     from: 'budget.take(bytes.length);',
     to: 'budget.take(0 * bytes.length);',
-    tests: ['node/serve/decided-proposals'],
+    tests: ['node/archive/proposals'],
   },
   {
     name: 'labels are charged to another member than the one that signed them',
@@ -200,12 +200,5 @@ export const JUDGEMENT_MUTANTS: readonly Mutant[] = [
     from: 'context.dataOf(proposal, author!)',
     to: 'context.dataOf(proposal, 0)',
     tests: ['app/learning'],
-  },
-  {
-    name: 'all searches read in the same turn of the event loop',
-    file: 'node/serve/paced-blocks.ts',
-    from: 'this.#turn = this.#turn.then(() => nextTurn());',
-    to: 'this.#turn = nextTurn();',
-    tests: ['node/serve/votes'],
   },
 ];

@@ -22,6 +22,7 @@ export interface HomePaths {
   readonly keystore: string;
   readonly data: string;
   readonly snapshots: string;
+  readonly archive: string;
   /** The last-signed record. Losing it means that this validator may not sign any more. */
   readonly record: string;
   /** Marks a home whose keys have never signed. A copy of the keys alone lacks it, and must not sign. */
@@ -36,6 +37,7 @@ export function homePaths(home: string): HomePaths {
     keystore: join(home, 'keystore.json'),
     data,
     snapshots: join(data, 'snapshots'),
+    archive: join(data, 'archive'),
     record: join(data, 'last-signed'),
     neverSigned: join(data, 'never-signed'),
   };

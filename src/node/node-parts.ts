@@ -5,6 +5,7 @@ import type { Identity } from '../crypto/identity.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import type { Committee } from '../protocol/committee/committee.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
+import type { ArchiveDisk } from '../store/archive-disk.ts';
 import type { LastSigned } from '../store/last-signed.ts';
 import type { Store } from '../store/store.ts';
 import type { Clock } from './clock.ts';
@@ -36,6 +37,7 @@ export interface NodeParts {
   readonly application: NodeApplication;
   readonly local: Partial<LocalParameters>;
   readonly snapshots: SnapshotStore;
+  readonly archive: ArchiveDisk;
   readonly history: HistoryOptions;
   readonly learning?: LearningOptions;
   readonly log: Log;

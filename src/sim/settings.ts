@@ -33,7 +33,7 @@ export interface Settings {
   /** Processes whose keys are in no committee of genesis. They are started by the script, or when the network is timely. */
   readonly newcomers: number;
   /** The history that each validator keeps. The first `archives` validators keep all of it. */
-  readonly history: Omit<HistoryOptions, 'retainBytes'>;
+  readonly history: Omit<HistoryOptions, 'retainBytes' | 'keepDecisions'>;
   readonly archives: number;
   /** Commit time after which the bodies of records are deleted; null: never. */
   readonly keepBodiesMs: number | null;

@@ -80,6 +80,13 @@ export class HashIndex {
 
   /** Copies of the records whose prefixes are `from` … `to`, in any order. Throws `ARCHIVE_DAMAGED`. */
   find(from: number, to = from): Uint8Array[] {
+    const found = this.findWaiting(from, to);
+    for (const run of this.#runs) this.#findIn(run, from, to, found);
+    return found;
+  }
+
+  /** As {@link find}, but only among the records in memory. */
+  findWaiting(from: number, to = from): Uint8Array[] {
     const found: Uint8Array[] = [];
     const size = this.#recordBytes;
     for (let chain = from >>> (32 - CHAIN_BITS); this.#count > 0 && chain <= to >>> (32 - CHAIN_BITS); chain++) {
@@ -88,7 +95,6 @@ export class HashIndex {
         if (prefix >= from && prefix <= to) found.push(this.#waiting.slice((next - 1) * size, next * size));
       }
     }
-    for (const run of this.#runs) this.#findIn(run, from, to, found);
     return found;
   }
 

@@ -30,6 +30,16 @@ export class ApprovedKeys {
     return this.#state !== undefined && this.#state.approved > this.#state.limit;
   }
 
+  /** True once the state may forget a key soon. From then on, validators check keys before they vote. */
+  get areGuarded(): boolean {
+    return this.#state !== undefined && this.#state.approved >= this.#safeAge;
+  }
+
+  /** The state goes on between a vote and the execution. So a key in the oldest quarter of a full table counts as forgotten. */
+  get #safeAge(): number {
+    return (3 * (this.#state?.limit ?? 0)) / 4;
+  }
+
   /** True if a key that {@link winner} does not find was never approved. */
   get areComplete(): boolean {
     if (!this.hasForgotten) return true;
@@ -44,12 +54,8 @@ export class ApprovedKeys {
 
   /** The reason why this validator must not approve a proposal, whatever its models say. */
   problemOf({ id, proposal: { kind, sender } }: IdentifiedProposal): KeyProblem | undefined {
-    const state = this.#state;
-    // The state goes on between the vote and the execution. So a key in the oldest quarter of a full table counts as forgotten.
-    const safeAge = (3 * (state?.limit ?? 0)) / 4;
-    if (state === undefined || state.approved < safeAge) return undefined;
-    if (!isRecordKind(kind) || sender.length !== DIGEST_BYTES) return undefined;
-    if ((state.ageOf(sender) ?? safeAge) < safeAge) return undefined;
+    if (!this.areGuarded || !isRecordKind(kind) || sender.length !== DIGEST_BYTES) return undefined;
+    if ((this.#state!.ageOf(sender) ?? this.#safeAge) < this.#safeAge) return undefined;
     try {
       const winner = this.winner(sender);
       if (winner !== undefined) return equalBytes(winner, id) ? undefined : 'taken';

@@ -13,7 +13,16 @@ import type { HashIndex } from '../../store/hash-index.ts';
 import type { Log } from '../log.ts';
 import { Catalog, closedFileOf, joined, type Part, without } from './catalog.ts';
 import { Indexes } from './indexes.ts';
-import { cursorIn, fileOf, type Range, SEGMENT_FORMAT, Segment, type SegmentHead } from './segment.ts';
+import {
+  type Cursor,
+  compareCursors,
+  cursorIn,
+  fileOf,
+  type Range,
+  SEGMENT_FORMAT,
+  Segment,
+  type SegmentHead,
+} from './segment.ts';
 import { SegmentWriter } from './segment-writer.ts';
 import { type ArchiveState, NEXT_STATE_FILE, readState, STATE_FILE, writeNextState } from './state-file.ts';
 
@@ -140,6 +149,16 @@ export class Archive {
     if (commit > open.head.last) return undefined;
     const { writer, head, digest } = open;
     return new Segment(this.#parts.disk, writer.file, head, writer.footer(digest), () => undefined);
+  }
+
+  /** The row at a cursor, with its file. Throws `ARCHIVE_DAMAGED`. */
+  rowAt(cursor: Cursor): readonly [Segment, Buffer] | undefined {
+    const segment = this.segmentAt(cursor.commit);
+    if (segment === undefined) return undefined;
+    const start = this.#open?.writer.starts.get(cursor.commit);
+    const number = start === undefined ? segment.countBefore(cursor) : start + cursor.position;
+    const [row] = segment.rows(number, Math.min(number + 1, segment.footer.rows));
+    return row !== undefined && compareCursors(cursorIn(row), cursor) === 0 ? [segment, row] : undefined;
   }
 
   /** Takes the commit after {@link lastCommit}. `write` adds its rows, and calls {@link Indexes.add} for each. */

@@ -1,4 +1,3 @@
-import { confidenceIn } from '../../agent/opinion.ts';
 import { PROPOSAL_VERSION } from '../../app/application.ts';
 import { type JsonRecord, readRecord } from '../../app/record-format.ts';
 import { equalBytes } from '../../bytes.ts';
@@ -8,34 +7,14 @@ import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { CONFIDENCE_MAX, isRecordKind, POOLED_RECORD_KIND } from '../../protocol/constants.ts';
-import {
-  type ArchiveEntry,
-  type BallotVerdict,
-  decodeEntry,
-  verdictOfBallot,
-} from '../../protocol/proofs/archive-entry.ts';
+import { type ArchiveEntry, decodeEntry, verdictOfBallot } from '../../protocol/proofs/archive-entry.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
+import { confidenceOfLogit, type ValidatorVote } from '../serve/votes.ts';
 import type { Cursor, Note, Segment } from './segment.ts';
 
 const NOTHING = new Uint8Array(0);
 /** The proposer of an entry that was copied from a block log without the proposal's block. */
 export const UNKNOWN_PROPOSER = 0xffff;
-
-export interface ValidatorVote {
-  /** The validator's name in the committee that decided. */
-  readonly validator: string;
-  /** The validator's set of models: the first 16 hex digits of the hash. Empty without models. */
-  readonly model: string;
-  readonly verdict: BallotVerdict;
-  /** Confidence in this verdict, 0 … 1. If the vote has only one confidence for the whole block, it is that one. */
-  readonly confidence: number;
-}
-
-/** A decided proposal and the votes that were counted. A vote that came after the decision is not among them. */
-export interface DecidedVotes {
-  readonly proposal: IdentifiedProposal;
-  readonly votes: readonly ValidatorVote[];
-}
 
 export interface DecisionSources {
   readonly kernels: Kernels;
@@ -113,10 +92,9 @@ export class ArchivedDecision {
       const counted = ballot % 2 ** BALLOT_CONFIDENCE_BITS;
       // The ballot on a pooled record has the logit in place of the confidence.
       const logit = this.entry.proposalKind === POOLED_RECORD_KIND ? counted : logits[author]! - 1;
-      const p = 1 / (1 + Math.exp((128 - logit) / 16));
-      const sure = Math.round(confidenceIn(ballot >> BALLOT_CONFIDENCE_BITS, p) * 1000) / 1000;
-      const confidence = logit < 0 ? counted / CONFIDENCE_MAX : sure;
-      return { validator: this.#nameOf(author), model: models[author]!, verdict: verdictOfBallot(ballot), confidence };
+      const verdict = verdictOfBallot(ballot);
+      const confidence = logit < 0 ? counted / CONFIDENCE_MAX : confidenceOfLogit(verdict, logit);
+      return { validator: this.#nameOf(author), model: models[author]!, verdict, confidence };
     });
   }
 

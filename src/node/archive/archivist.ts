@@ -1,17 +1,18 @@
 import type { RecordKeys } from '../../app/records.ts';
 import { BoundedMap } from '../../bounded-map.ts';
 import { MAX_MEMPOOL_PROPOSALS } from '../../consensus/limits.ts';
+import { isPqError } from '../../errors.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
-import { DECISION_LEAF_BYTES, decodeCommit } from '../../protocol/blocks/commit.ts';
+import { DECISION_LEAF_BYTES, decisionLeaf, decodeCommit } from '../../protocol/blocks/commit.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { ARCHIVE_SEGMENT_COMMITS, MAX_CERTIFICATE_COMMITS } from '../../protocol/constants.ts';
 import type { Certificate } from '../../protocol/types.ts';
-import type { Store } from '../../store/store.ts';
+import type { DecisionEntry, Store } from '../../store/store.ts';
 import type { PeerChannel } from '../peer-channel.ts';
 import { ApprovedKeys } from './approved-keys.ts';
 import { Archive } from './archive.ts';
-import type { Part } from './catalog.ts';
+import { type Part, without } from './catalog.ts';
 import { type DecidedRows, endsSegment, writeRows } from './commit-rows.ts';
 import { type ArchiveContext, nextDecided, rowsFrom } from './context.ts';
 import { Exchange } from './exchange.ts';
@@ -39,7 +40,7 @@ export interface ArchivistParts
   extends Pick<ArchiveContext, 'kernels' | 'clock' | 'log' | 'disk' | 'certificates' | 'committeeOf'>,
     SealsParts,
     Omit<PeersParts, 'channel'> {
-  readonly store: ArchiveContext['store'] & Pick<Store, 'getMeta' | 'setMeta'>;
+  readonly store: ArchiveContext['store'] & Pick<Store, 'getMeta' | 'setMeta' | 'decision'>;
   readonly channel: PeersParts['channel'] & Pick<PeerChannel, 'offer' | 'onAnnounced'>;
   /** The keys in the application's state; undefined in a chain without records. */
   readonly recordKeys: RecordKeys | undefined;
@@ -139,6 +140,28 @@ export class Archivist {
   /** Notes which client has handed in a proposal. Call it before the proposal is decided. The first name counts. */
   noteClient(id: Uint8Array, name: string): void {
     if (name !== '' && !this.#clients.has(digestKey(id))) this.#clients.set(digestKey(id), name);
+  }
+
+  /** The decision on a proposal. While the archive is incomplete or damaged, the block log may still have it. */
+  decision(id: Uint8Array): DecisionEntry | undefined {
+    try {
+      const found = this.reader.byId(id);
+      if (found !== undefined) {
+        const { decided, commit, position } = found.entry;
+        return { commitIndex: commit, position, leaf: decisionLeaf(decided, decided.receipt) };
+      }
+      if (this.reader.isComplete) return undefined;
+    } catch (error) {
+      if (!isPqError(error, 'ARCHIVE_DAMAGED')) throw error;
+    }
+    return this.#parts.store.decision(id);
+  }
+
+  /** True if a search under a key finds all that this node must know before it proposes a record with this key. */
+  get knowsKeys(): boolean {
+    const { gaps, copying, isIndexed } = this.#archive;
+    // The release that wrote the block log did not remember rejections either, so its copy need not be waited for.
+    return isIndexed && this.keys.areComplete && gaps.every((gap) => without(gap, copying).length === 0);
   }
 
   /** The oldest commit that the block log must keep for the archive. */

@@ -78,9 +78,9 @@ export class Indexes {
   }
 }
 
-/** The places in the index of ids or keys that fit a hash, the newest first. */
-export function placesOf(index: HashIndex, hash: Uint8Array): Place[] {
-  const found = index.find(prefixOf(hash)).filter((record) => record[4] === hash[4] && record[5] === hash[5]);
+/** The places that fit a hash, among records of the index of ids or keys with its prefix. The newest comes first. */
+export function placesOf(records: readonly Uint8Array[], hash: Uint8Array): Place[] {
+  const found = records.filter((record) => record[4] === hash[4] && record[5] === hash[5]);
   const places = found.map(placeIn).sort((a, b) => compareCursors(b, a));
   // An entry is indexed again when it is fetched again.
   return places.filter((place, i) => i === 0 || compareCursors(place, places[i - 1]!) !== 0);

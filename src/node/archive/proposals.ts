@@ -1,3 +1,4 @@
+import { isPqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { decodeOldBlock, peekBlock } from '../../protocol/blocks/block.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
@@ -6,6 +7,7 @@ import { TokenBucket } from '../../qzmq/token-bucket.ts';
 import type { Store } from '../../store/store.ts';
 import type { Clock } from '../clock.ts';
 import type { ArchivedDecision } from './archived-decision.ts';
+import type { ArchiveReader } from './reader.ts';
 
 /** Bytes of blocks that are read in a second for one member's labels, or for all clients. They take about a thirtieth of the node's time. */
 const BYTES_PER_SECOND = 4 * 1024 * 1024;
@@ -26,6 +28,18 @@ export class ArchivedProposals {
 
   constructor(sources: ProposalSources) {
     this.#sources = sources;
+  }
+
+  /** The decided proposal that a member's label refers to; undefined if this node cannot read it now. */
+  labelled(archive: Pick<ArchiveReader, 'byId'>, id: Uint8Array, member: number): IdentifiedProposal | undefined {
+    try {
+      const decision = archive.byId(id);
+      const proposal = decision && this.of(decision, member);
+      return proposal === 'busy' || proposal?.proposal.deletedBytes !== undefined ? undefined : proposal;
+    } catch (error) {
+      if (isPqError(error, 'ARCHIVE_DAMAGED')) return undefined;
+      throw error;
+    }
   }
 
   /**

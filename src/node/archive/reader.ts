@@ -1,11 +1,11 @@
 import { equalBytes } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
-import type { HashIndex } from '../../store/hash-index.ts';
+import { type HashIndex, prefixOf } from '../../store/hash-index.ts';
 import type { Archive } from './archive.ts';
 import { ArchivedDecision, type DecisionSources } from './archived-decision.ts';
 import { type Place, placesOf } from './indexes.ts';
-import { type Cursor, compareCursors, cursorIn, type Segment } from './segment.ts';
+import { type Cursor, cursorIn, type Segment } from './segment.ts';
 
 /** A position behind all decisions of a commit. */
 const LAST_POSITION = 2 ** 24 - 1;
@@ -57,13 +57,16 @@ export class ArchiveReader {
     return last === undefined || this.cursorAt(timeMs).commit > last;
   }
 
-  /** The newest decision on a proposal. It is final if its commit is at most {@link finalCommit}. */
+  /** The decision on a proposal. It is final if its commit is at most {@link finalCommit}. */
   byId(id: Uint8Array): ArchivedDecision | undefined {
-    for (const place of this.#places(this.#archive.indexes.ids, id)) {
-      const found = this.at(place);
-      if (found !== undefined && equalBytes(found.decided.id, id)) return found;
-    }
-    return undefined;
+    const { ids } = this.#archive.indexes;
+    const among = (places: readonly Place[]): ArchivedDecision | undefined =>
+      places
+        .values()
+        .map((place) => this.at(place))
+        .find((found) => found !== undefined && equalBytes(found.decided.id, id));
+    // Most calls are about a new decision, which is found without the files of the index.
+    return among(placesOf(ids.findWaiting(prefixOf(id)), id)) ?? among(this.#places(ids, id));
   }
 
   /** The decisions on the records with a key, final or not, the newest first. `keyHash`: see `recordKey`. */
@@ -82,12 +85,8 @@ export class ArchiveReader {
 
   /** The decision at a cursor; undefined if this node has none there. */
   at(cursor: Cursor): ArchivedDecision | undefined {
-    const segment = this.#archive.segmentAt(cursor.commit);
-    if (segment === undefined) return undefined;
-    const number = segment.countBefore(cursor);
-    const [row] = segment.rows(number, Math.min(number + 1, segment.footer.rows));
-    if (row === undefined || compareCursors(cursorIn(row), cursor) !== 0) return undefined;
-    return new ArchivedDecision(this.#sources, segment, row);
+    const found = this.#archive.rowAt(cursor);
+    return found && new ArchivedDecision(this.#sources, ...found);
   }
 
   /**
@@ -148,7 +147,7 @@ export class ArchiveReader {
   }
 
   #places(index: HashIndex, hash: Uint8Array): Place[] {
-    return this.#archive.using(index, () => placesOf(index, hash));
+    return this.#archive.using(index, () => placesOf(index.find(prefixOf(hash)), hash));
   }
 
   *#withKey(places: readonly Place[], keyHash: Uint8Array): Generator<ArchivedDecision, undefined> {

@@ -3,9 +3,18 @@ import { concatBytes, toHex } from '../../bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { ARCHIVE_PAGE_ENTRIES } from '../../protocol/constants.ts';
-import { entryBytes } from '../../protocol/proofs/archive-entry.ts';
+import { ENTRY_AT, entryBytes } from '../../protocol/proofs/archive-entry.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
-import { CRC_BYTES, type Footer, NOTE_AT, type Note, rowBytes, SEGMENT_FORMAT, type Segment } from './segment.ts';
+import {
+  CRC_BYTES,
+  cursorIn,
+  type Footer,
+  NOTE_AT,
+  type Note,
+  rowBytes,
+  SEGMENT_FORMAT,
+  type Segment,
+} from './segment.ts';
 
 /** Names in one file. Further names are stored as unknown. */
 const MAX_NAMES = 2 ** 16;
@@ -50,6 +59,8 @@ export class PageRoots {
 export class SegmentWriter {
   readonly file: string;
   readonly bodiesFile: string;
+  /** The number of the first row of each commit. Most searches are for new decisions, and this saves them the search in the file. */
+  readonly starts = new Map<number, number>();
   readonly #disk: ArchiveDisk;
   readonly #validators: number;
   readonly #rowBytes: number;
@@ -80,9 +91,8 @@ export class SegmentWriter {
   resume(segment: Segment): void {
     for (const name of segment.footer.names) this.#placeOf(name);
     for (const row of segment.walk(0)) {
-      this.#pages.add(segment.entryOf(row));
+      this.#take(segment.entryOf(row));
       this.#bodyBytes += segment.bodyPlace(row).length;
-      this.#rows += 1;
     }
     this.#disk.truncate(this.file, this.#rows * this.#rowBytes);
     if (this.#disk.size(this.bodiesFile) > this.#bodyBytes) this.#disk.truncate(this.bodiesFile, this.#bodyBytes);
@@ -107,8 +117,8 @@ export class SegmentWriter {
     }
     this.#rowEnd += this.#rowBytes;
     const crcAt = this.#rowEnd - CRC_BYTES;
-    view.setUint32(crcAt, crc32(this.#rowBuffer.subarray(start, crcAt), this.#rows++), true);
-    this.#pages.add(entry);
+    view.setUint32(crcAt, crc32(this.#rowBuffer.subarray(start, crcAt), this.#rows), true);
+    this.#take(entry);
     if (body === undefined) return;
     this.#bodyBuffer.set(body, this.#bodyEnd);
     this.#bodyEnd += length;
@@ -144,6 +154,14 @@ export class SegmentWriter {
     tail.writeUInt32LE(crc32(text), 4);
     this.#disk.write(this.file, this.#rows * this.#rowBytes, concatBytes(pages, text, tail));
     return footer;
+  }
+
+  #take(entry: Uint8Array): void {
+    const at = ENTRY_AT.position;
+    const isFirst = (entry[at]! | entry[at + 1]! | entry[at + 2]!) === 0;
+    if (isFirst) this.starts.set(cursorIn(Buffer.from(entry)).commit, this.#rows);
+    this.#pages.add(entry);
+    this.#rows += 1;
   }
 
   #placeOf(name: string): number {

@@ -11,6 +11,7 @@ import type { Payload } from '../../protocol/blocks/payload.ts';
 import { PROTOCOL_KINDS } from '../../protocol/committee/upgrade.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal, PooledKinds, Proposal } from '../../protocol/types.ts';
+import type { KeyProblem } from '../archive/approved-keys.ts';
 import type { Clock } from '../clock.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { settled } from '../settled.ts';
@@ -63,6 +64,8 @@ export interface JudgeParts {
   readonly application: Pick<NodeApplication, 'areOpaque' | 'describe'>;
   /** Checks a proposal without looking at the state: format and signature. Returns the problem, or null if there is none. */
   readonly problemOf: (proposal: IdentifiedProposal, author: number) => PqError | null | Promise<PqError | null>;
+  /** The reason why a record must not be approved because of its key, whatever the models say. */
+  readonly keyProblemOf?: (proposal: IdentifiedProposal) => KeyProblem | undefined;
   /** P(should be rejected) of a proposal that a rule of this node judges in place of its models; undefined for all others. */
   readonly ruleOn?: (proposal: IdentifiedProposal) => number | undefined;
   /** Milliseconds that the models may take for one proposal, from `timeoutPhase`. */
@@ -100,6 +103,7 @@ const NO_LOGITS = new Uint8Array(0);
 const NOTHING_JUDGED: Said = { verdicts: new Uint8Array(0), p: new Float64Array(0) };
 /** Threshold for the verdicts of rules, which return 0, 1, or one half for an abstention. */
 const RULE_THRESHOLD = 0.7;
+const KEY_RULES: Readonly<Record<KeyProblem, number>> = { taken: 1, unknown: 0.5 };
 
 /**
  * Forms this node's opinions on proposals. The models give the verdicts, but a proposal that fails a check without state is always
@@ -223,7 +227,11 @@ export class Judge {
     const { clock, agent, application, problemOf, ruleOn, windowMs, pooledKinds } = this.#parts;
     if (clock.now() >= sinceMs + windowMs() && vote?.isWanted() !== true) return;
     const proposals = positions.map((i) => payload.at(i));
-    const ruled = proposals.map((proposal) => ruleOn?.(proposal));
+    const keyProblems = proposals.map((proposal) => this.#parts.keyProblemOf?.(proposal));
+    const ruled = proposals.map((proposal, place) => {
+      const problem = keyProblems[place];
+      return problem === undefined ? ruleOn?.(proposal) : KEY_RULES[problem];
+    });
     const items = proposals.map((proposal, place) =>
       ruled[place] === undefined ? application.describe(proposal) : null,
     );
@@ -246,7 +254,7 @@ export class Judge {
       const rule = ruled[place];
       const isPooled = pooledKinds.has(proposals[place]!.proposal.kind);
       let p = rule ?? ((isPooled && said.scaled) || said.p)[next]!;
-      const hasFailed = rule === undefined && said.failed?.[next] === 1;
+      const hasFailed = rule === undefined ? said.failed?.[next] === 1 : keyProblems[place] === 'unknown';
       let verdict = rule === undefined ? said.verdicts[next++]! : verdictOf(rule, RULE_THRESHOLD);
       if (hasFailed && isPooled) verdict |= WITHOUT_LOGITS;
       if (known[place] !== null) [p, verdict] = [1, OPINION.REJECT];

@@ -42,6 +42,7 @@ export function withUpgrades(
     keysOf: application.keysOf,
     checksAtOnce: application.checksAtOnce,
     keepBodiesMs: application.keepBodiesMs,
+    recordKeys: application.recordKeys,
     rules: application.rules,
     check: (proposal, context) =>
       isUpgrade(proposal) ? checkUpgrade(kernels, proposal, verifies) : application.check(proposal, context),

@@ -12,17 +12,23 @@ import { Pins } from './transfer/pins.ts';
 
 /** Keys of the history before an installed snapshot that are removed at once: a millisecond or two of the event loop. */
 const KEYS_PER_STEP = 256;
+/** A proposal can be open for a day, and a repeated call must find its decision. Milliseconds. */
+export const MIN_KEEP_DECISIONS_MS = 24 * 60 * 60_000;
 
 export interface HistoryOptions {
-  /** Number of commits that are kept, with their blocks, decisions and certificates. `all`: the node is an archive, and deletes nothing. */
+  /** Number of commits that the block log keeps, with their blocks and certificates. `all`: it deletes nothing. */
   readonly retain: number | 'all';
   /**
-   * Bytes of disk for blocks, commits and decisions. The oldest history is removed beyond it, but never the part that a restart needs. `all`:
+   * Bytes of disk for the block log. The oldest history is removed beyond it, but never the part that a restart needs. `all`:
    * no limit.
    */
   readonly retainBytes: number | 'all';
   /** Commits from one snapshot of the state to the next. 0: no snapshots, and then no history is deleted either. */
   readonly snapshotEvery: number;
+  /** Commit time for which the archive keeps decisions, in milliseconds; at least a day. Approved keys stay for ever. */
+  readonly keepDecisions: number | 'all';
+  /** Commits in a segment of the archive. Only tests and simulations set it, and all validators need the same value. @internal */
+  readonly segmentCommits?: number;
 }
 
 /** Enough history for peers that come back after an outage, on a disk that does not fill up. After a longer one, they fetch a snapshot. */
@@ -30,13 +36,15 @@ export const DEFAULT_HISTORY: HistoryOptions = {
   retain: 1_000_000,
   retainBytes: 32 * 1024 ** 3,
   snapshotEvery: COMMON_SNAPSHOT_EVERY,
+  keepDecisions: 'all',
 };
 
 export interface HistoryParts
-  extends Omit<SnapshotsParts, 'onWritten' | 'store'>,
-    Omit<PrunerParts, 'snapshots' | 'store'>,
+  extends Omit<SnapshotsParts, 'onWritten' | 'store' | 'archive'>,
+    Omit<PrunerParts, 'snapshots' | 'store' | 'archive'>,
     Omit<BodiesParts, 'store'> {
   readonly store: Store;
+  readonly archive: SnapshotsParts['archive'] & PrunerParts['archive'];
 }
 
 export class History {
@@ -107,13 +115,17 @@ export class History {
   }
 }
 
-/** Fills in the defaults. An archive has no limit in bytes unless one is given. Throws `CONFIG_RETENTION`. */
+/** Fills in the defaults. A node that retains all commits has no limit in bytes unless one is given. Throws `CONFIG_RETENTION`. */
 export function historyOptions(options: Partial<HistoryOptions> = {}): HistoryOptions {
   const isArchive = options.retain === 'all' && options.retainBytes === undefined;
   const history: HistoryOptions = { ...DEFAULT_HISTORY, ...(isArchive && { retainBytes: 'all' }), ...options };
-  const { retain, retainBytes, snapshotEvery } = history;
+  const { retain, retainBytes, snapshotEvery, keepDecisions } = history;
   const isCount = (value: number, min: number) => Number.isSafeInteger(value) && value >= min;
   const isLimit = (value: number | 'all') => value === 'all' || isCount(value, 1);
+  if (keepDecisions !== 'all' && !isCount(keepDecisions, MIN_KEEP_DECISIONS_MS)) {
+    const message = `\`keepDecisions\` must be \`all\` or at least a day (${MIN_KEEP_DECISIONS_MS} ms).`;
+    throw new PqError('CONFIG_RETENTION', message, { keepDecisions });
+  }
   if (isLimit(retain) && isLimit(retainBytes) && isCount(snapshotEvery, 0)) return history;
   const message =
     '`retain` must be `all` or at least 1 commit, and `retainBytes` must be `all` or at least 1 byte; `snapshotEvery` must be a number of commits, or 0 for no snapshots.';

@@ -1,6 +1,8 @@
+import { isPqError } from '../../errors.ts';
 import { decodeCommit } from '../../protocol/blocks/commit.ts';
 import type { HistoryStart } from '../../store/prune.ts';
 import type { Store } from '../../store/store.ts';
+import type { Archivist } from '../archive/archivist.ts';
 import type { Log } from '../log.ts';
 import { storedGcRound } from '../stored-gc-round.ts';
 import { Steps, type StepsParts } from './steps.ts';
@@ -17,17 +19,20 @@ export interface PrunerParts extends Omit<StepsParts, 'step'> {
   /** Commits that have a snapshot, newest first. */
   readonly snapshots: () => readonly number[];
   readonly certifiedIndex: () => number;
+  readonly archive: Pick<Archivist, 'neededFrom' | 'release'>;
   readonly log: Log;
 }
 
 /**
- * Deletes old history, so that it does not fill the disk. Keeps everything that a start from the older of two snapshots needs, and all
- * commits that are not certified.
+ * Deletes the old part of the block log, so that it does not fill the disk. Keeps everything that a start from the older of two snapshots
+ * needs, all commits that are not certified, and those that the archive does not have yet.
  */
 export class Pruner {
   readonly #parts: PrunerParts;
   readonly #steps: Steps;
   #start: HistoryStart | undefined;
+  /** True while the archive prepares a removal. */
+  #isReleasing = false;
   /** The number of flushes of the store after which the history that was removed last takes no space any more. */
   #freedAtFlush = 0;
 
@@ -38,8 +43,19 @@ export class Pruner {
 
   /** Call it when there may be more history to delete. */
   wake(): void {
-    this.#start = this.#find() ?? this.#start;
-    if (this.#start !== undefined) this.#steps.wake();
+    const start = this.#isReleasing ? undefined : this.#find();
+    if (start === undefined || start.commit <= (this.#start?.commit ?? 0)) return;
+    this.#isReleasing = true;
+    this.#parts.archive.release(start.commit).then(
+      () => {
+        this.#isReleasing = false;
+        this.#start = start;
+        this.#steps.wake();
+        // More may have become due meanwhile.
+        this.wake();
+      },
+      (error: unknown) => isPqError(error, 'NODE_STOPPED') || this.#parts.onFailed(error),
+    );
   }
 
   stop(): void {
@@ -48,13 +64,13 @@ export class Pruner {
 
   /** The point from which history is kept; undefined if there is nothing to delete. */
   #find(): HistoryStart | undefined {
-    const { store, retain, snapshots, certifiedIndex } = this.#parts;
+    const { store, retain, snapshots, certifiedIndex, archive } = this.#parts;
     const held = snapshots();
     // Two snapshots are needed, in case one of them is damaged.
     if (held.length < 2) return undefined;
     const oldest = held.at(-1)!;
     const wanted = Math.max(retain === 'all' ? 0 : store.lastCommitIndex - retain + 1, this.#firstThatFits());
-    const commit = Math.min(wanted, oldest, certifiedIndex());
+    const commit = Math.min(wanted, oldest, certifiedIndex(), archive.neededFrom);
     const before = commit > store.firstCommitIndex ? store.commit(commit - 1) : undefined;
     if (before === undefined) return undefined;
     const { epoch } = decodeCommit(before.commit);
@@ -79,7 +95,7 @@ export class Pruner {
     this.#start = undefined;
     // The flush that is running may have begun before the last removal.
     this.#freedAtFlush = this.#parts.store.stats().flushes + 2;
-    const message = `Commits before ${first} were removed, with their blocks, decisions and certificates.`;
+    const message = `Commits before ${first} were removed from the block log. Their decisions stay in the archive.`;
     this.#parts.log({ level: 'info', code: 'PRUNED', message, data: { first } });
     return false;
   }

@@ -11,6 +11,7 @@ import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { SnapshotFiles } from '../../store/snapshot-files.ts';
 import type { Store } from '../../store/store.ts';
+import type { Archivist } from '../archive/archivist.ts';
 import type { NodeApplication } from '../drive/application.ts';
 import type { Log } from '../log.ts';
 
@@ -33,6 +34,7 @@ export function regularSnapshots(indexes: readonly number[]): number[] {
 export interface SnapshotsParts {
   readonly files: SnapshotStore;
   readonly store: Pick<Store, 'sync'>;
+  readonly archive: Pick<Archivist, 'sync'>;
   readonly application: Pick<NodeApplication, 'snapshot'>;
   readonly log: Log;
   /** Called when a snapshot is durable. */
@@ -75,11 +77,13 @@ export class Snapshots {
 
   /** Never rejects, because a missing snapshot only makes the next start longer. */
   async #write(consensus: ConsensusSnapshot, state: StateSnapshot): Promise<void> {
-    const { store, files, log, onWritten } = this.#parts;
+    const { store, archive, files, log, onWritten } = this.#parts;
     const { index } = consensus.commit;
     try {
       // The commits are synced first: a snapshot that is newer than the stored commits could not be used.
       await store.sync();
+      // A start executes only the commits after the snapshot again, so it cannot restore earlier entries of the archive.
+      await archive.sync();
       await files.write(index, this.#pieces(consensus, state));
       onWritten();
     } catch (error) {

@@ -31,7 +31,6 @@ export interface NodeLearningParts extends Omit<LearnerParts, 'models' | 'parame
   readonly committee: () => Pick<Committee, 'validators' | 'parameters'>;
   /** The committee at this commit time; undefined if this node does not know it any more. */
   readonly committeeAt: (timeMs: number) => Pick<Committee, 'validators'> | undefined;
-  readonly votesOf: (id: Uint8Array) => Promise<DecidedVotes | undefined>;
 }
 
 /** The node's part in the shared models: training, labels, proofs and statistics. */
@@ -97,15 +96,10 @@ export class NodeLearning {
 
   /**
    * Keeps a person's label for a decided proposal: whether it should have been rejected. With `publish`, also signs the label as evidence
-   * for all members. Throws `PROPOSAL_UNKNOWN`, `REPORT_UNUSED`, and the codes of submitting a proposal.
+   * for all members. Throws `REPORT_UNUSED` and the codes of submitting a proposal.
    */
-  async report(id: Uint8Array, reject: boolean, publish: boolean): Promise<Reported> {
-    const decided = await this.#parts.votesOf(id);
-    if (decided === undefined) {
-      const message =
-        'This node does not hold the proposal: it is not decided yet, or its text was deleted. Check the id.';
-      throw new PqError('PROPOSAL_UNKNOWN', message, { id: toHex(id) });
-    }
+  async report(decided: DecidedVotes, reject: boolean, publish: boolean): Promise<Reported> {
+    const { id } = decided.proposal;
     const item = this.#parts.application.describe(decided.proposal);
     const { kind, data } = item;
     // Models that read how accounts behave learn from the time of the payment.

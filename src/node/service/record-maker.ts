@@ -3,18 +3,25 @@ import { DEFAULT_EXPIRY_MS, MAX_REMEMBERED_KEYS } from '../../api/limits.ts';
 import { type JsonRecord, recordProposal, SALT_BYTES } from '../../app/record-format.ts';
 import { BoundedMap } from '../../bounded-map.ts';
 import { concatBytes, equalBytes, toHex } from '../../bytes.ts';
-import { sha3_256 } from '../../crypto/bytes.ts';
-import { isPqError, PqError } from '../../errors.ts';
+import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
 import type { Proposal } from '../../protocol/types.ts';
+import type { ApprovedKeys } from '../archive/approved-keys.ts';
+import { type ArchivedDecision, proposalWith } from '../archive/archived-decision.ts';
+import type { ArchiveReader } from '../archive/reader.ts';
 import type { NodeService } from './service.ts';
+
+/** The newest decisions under a key that are searched for a rejection of the same record. */
+const MAX_COMPARED_DECISIONS = 100;
 
 export interface RecordOptions {
   /** Milliseconds since 1970. Default: in 25 s. */
   readonly expiryMs?: number | undefined;
   /** 16 bytes. Default: random, or with a key or an expiry made from the record with a secret of this node. */
   readonly salt?: Uint8Array | undefined;
+  /** Has a record judged again that was rejected under its key. */
+  readonly reconsider?: boolean | undefined;
 }
 
 /** A record with the same salt and expiry has the same id. */
@@ -23,81 +30,101 @@ export interface Made {
   readonly expiryMs: number;
 }
 
+/** The proposal that a record has become. `decidedId`: it is an earlier one that is decided, and need not be submitted. */
+export interface MadeProposal {
+  readonly proposal: Proposal;
+  readonly decidedId?: Uint8Array;
+}
+
+export interface RecordMakerParts {
+  readonly kernels: Kernels;
+  readonly service: Pick<NodeService, 'rules' | 'unjudged' | 'answer'>;
+  readonly archive: Pick<ArchiveReader, 'byId' | 'byKey' | 'requireComplete'>;
+  readonly keys: Pick<ApprovedKeys, 'winner'>;
+  /** Throws `NODE_STARTING` if there may be decisions under keys that this node does not know. */
+  readonly requireCurrent: () => void;
+  /** See `Identity`. */
+  readonly saltKey: Uint8Array;
+}
+
 /**
  * Makes proposals of records. The same record under the same key becomes the same proposal again, unless that one expired. So a client
- * that did not hear an answer may repeat itself.
+ * that did not hear an answer may repeat itself, at any node.
  */
 export class RecordMaker {
-  readonly #kernels: Kernels;
-  readonly #service: NodeService;
-  readonly #saltKey: Uint8Array;
-  /** Keyed by the node's own salt, which depends on the whole record. */
+  readonly #parts: RecordMakerParts;
+  /** Proposals with a key that may be undecided. Keyed by the node's salt for the record. */
   readonly #made = new BoundedMap<string, Made>(MAX_REMEMBERED_KEYS);
 
-  /** `saltKey`: see `Identity`. */
-  constructor(kernels: Kernels, service: NodeService, saltKey: Uint8Array) {
-    this.#kernels = kernels;
-    this.#service = service;
-    this.#saltKey = saltKey;
+  constructor(parts: RecordMakerParts) {
+    this.#parts = parts;
   }
 
-  /** Throws the codes of `recordProposal`, `KIND_UNJUDGED` and `KEY_TAKEN`, which names the `winner` in its data. */
-  async make(record: JsonRecord, options: RecordOptions = {}): Promise<Proposal> {
+  /** Throws the codes of `recordProposal` and of the archive, `KIND_UNJUDGED`, and `KEY_TAKEN`, which names the `winner` in its data. */
+  make(record: JsonRecord, options: RecordOptions = {}): MadeProposal {
+    const { kernels, service, keys, requireCurrent } = this.#parts;
     // Without a key and an expiry, nothing marks a call as a repetition: equal records are separate proposals.
     const isRepeatable = record?.key !== undefined || options.expiryMs !== undefined;
     const { expiryMs = Date.now() + DEFAULT_EXPIRY_MS, salt = isRepeatable ? this.#saltOf : randomBytes(SALT_BYTES) } =
       options;
-    const proposal = recordProposal(this.#kernels, record, salt, expiryMs, this.#service.rules);
-    const unjudged = this.#service.unjudged(record);
-    if (unjudged !== null) throw new PqError('KIND_UNJUDGED', unjudged, { kind: record.kind });
-    if (record.key === undefined) return proposal;
-    const name = this.#nameOf(proposal);
-    const before = this.#again(proposal, name);
-    if (before !== undefined) return before;
-    const winner = this.winner(proposal.sender);
+    const proposal = recordProposal(kernels, record, salt, expiryMs, service.rules);
+    if (record.key === undefined) return { proposal: this.#judged(record, proposal) };
+    const winner = keys.winner(proposal.sender);
     if (winner !== undefined) return this.#approved(winner, proposal, record.key);
-    // There was no wait up to here. So if two calls have the same record, the second one finds the proposal of the first.
-    this.#made.set(name, { salt: proposal.body.slice(0, SALT_BYTES), expiryMs });
-    return proposal;
+    const name = toHex(options.salt === undefined ? saltIn(proposal) : this.#saltOf(textOf(proposal)));
+    const open = this.#undecided(proposal, name);
+    if (open !== undefined) return { proposal: open };
+    const rejected = options.reconsider === true ? undefined : this.#rejected(proposal);
+    if (rejected !== undefined) return rejected;
+    requireCurrent();
+    this.#judged(record, proposal);
+    this.#made.set(name, { salt: saltIn(proposal), expiryMs });
+    return { proposal };
   }
 
-  /** The node did not take this proposal. */
+  /** Call it when the node did not take a proposal. */
   forget(proposal: Proposal): void {
-    this.#made.delete(this.#nameOf(proposal));
+    this.#made.delete(toHex(this.#saltOf(textOf(proposal))));
   }
 
-  /** The id of the record that was approved under a key; `key` is the `sender` field of its proposal. */
-  winner(key: Uint8Array): Uint8Array | undefined {
-    if (key.length === 0) return undefined;
-    try {
-      const { found, value } = this.#service.query('/records/key', key);
-      return found ? value : undefined;
-    } catch (error) {
-      // A chain without records has no keys.
-      if (isPqError(error, 'APP_QUERY_UNKNOWN')) return undefined;
-      throw error;
-    }
+  /** Throws `KIND_UNJUDGED`. An earlier decision is returned even if this node has no model for its kind any more. */
+  #judged(record: JsonRecord, proposal: Proposal): Proposal {
+    const unjudged = this.#parts.service.unjudged(record);
+    if (unjudged === null) return proposal;
+    throw new PqError('KIND_UNJUDGED', unjudged, { kind: record.kind });
   }
 
-  /** The proposal that was made of the same record last; undefined if there is none, or if it expired. */
-  #again(proposal: Proposal, name: string): Proposal | undefined {
+  /** The proposal that this node made of the same record, while it waits for its decision. */
+  #undecided(proposal: Proposal, name: string): Proposal | undefined {
     const made = this.#made.get(name);
     if (made === undefined) return undefined;
-    const body = concatBytes(made.salt, textOf(proposal));
-    const again = { ...proposal, expiryMs: made.expiryMs, body };
-    const answer = this.#service.answer(identifyProposal(this.#kernels, encodeProposal(again)).id);
-    if ('index' in answer) return answer.decided.decision === 'EXPIRED' ? undefined : again;
-    // Unknown while it is on its way to the node.
-    return answer.state === 'pending' || made.expiryMs > Date.now() ? again : undefined;
+    const again = { ...proposal, expiryMs: made.expiryMs, body: concatBytes(made.salt, textOf(proposal)) };
+    const { state } = this.#parts.service.answer(identifyProposal(this.#parts.kernels, encodeProposal(again)).id);
+    // It is unknown while it is on its way to the node.
+    if (state === 'pending' || (state === 'unknown' && made.expiryMs > Date.now())) return again;
+    this.#made.delete(name);
+    return undefined;
+  }
+
+  /** The newest rejection of the same record under its key. */
+  #rejected(proposal: Proposal): MadeProposal | undefined {
+    for (const earlier of this.#parts.archive.byKey(proposal.sender).take(MAX_COMPARED_DECISIONS)) {
+      const same = earlier.decided.decision === 'REJECTED' ? this.#same(earlier, proposal) : undefined;
+      if (same !== undefined) return same;
+    }
+    return undefined;
   }
 
   /** The same record, if it was approved under this key as proposal `id`, maybe by way of another node. Throws `KEY_TAKEN`. */
-  async #approved(id: Uint8Array, proposal: Proposal, key: string): Promise<Proposal> {
-    const approved = (await this.#service.votes(id))?.proposal.proposal;
-    if (approved !== undefined && equalBytes(textOf(approved), textOf(proposal))) return approved;
+  #approved(id: Uint8Array, proposal: Proposal, key: string): MadeProposal {
+    const { archive } = this.#parts;
+    const approved = archive.byId(id);
+    if (approved === undefined) archive.requireComplete();
+    const same = approved && this.#same(approved, proposal);
+    if (same !== undefined) return same;
     const winner = toHex(id);
     const quoted = JSON.stringify(key);
-    if (approved === undefined || approved.deletedBytes !== undefined) {
+    if (approved?.proposal() === undefined) {
       const deleted = `A record was approved under the key ${quoted}, as proposal ${winner}. This node no longer has its content: this may be your own record.`;
       throw new PqError('KEY_TAKEN', deleted, { winner });
     }
@@ -105,11 +132,27 @@ export class RecordMaker {
     throw new PqError('KEY_TAKEN', message, { winner });
   }
 
-  #nameOf(proposal: Proposal): string {
-    return toHex(this.#saltOf(textOf(proposal)));
+  /** The earlier proposal, if the record of `proposal` has its id. Once its body is deleted, only the same salt can show that. */
+  #same(earlier: ArchivedDecision, proposal: Proposal): MadeProposal | undefined {
+    const text = textOf(proposal);
+    const held = earlier.proposal()?.proposal;
+    if (earlier.entry.proposalKind !== proposal.kind) return undefined;
+    if (held !== undefined) {
+      return equalBytes(textOf(held), text) ? { proposal: held, decidedId: earlier.decided.id } : undefined;
+    }
+    for (const salt of [saltIn(proposal), this.#saltOf(text)]) {
+      const same = proposalWith(this.#parts.kernels, earlier.entry, concatBytes(salt, text));
+      if (same !== undefined) return { proposal: same.proposal, decidedId: same.id };
+    }
+    return undefined;
   }
 
-  readonly #saltOf = (text: Uint8Array): Uint8Array => sha3_256(this.#saltKey, text).subarray(0, SALT_BYTES);
+  readonly #saltOf = (text: Uint8Array): Uint8Array =>
+    this.#parts.kernels.sha3_256(this.#parts.saltKey, text).subarray(0, SALT_BYTES);
+}
+
+export function saltIn({ body }: Proposal): Uint8Array {
+  return body.slice(0, SALT_BYTES);
 }
 
 function textOf({ body }: Proposal): Uint8Array {

@@ -6,7 +6,7 @@ import { MAX_BATCH } from '../../api/limits.ts';
 import type { NetworkStatus, Outcome } from '../../api/outcome.ts';
 import { type QueryAnswer, RECEIPT, receiptName } from '../../app/application.ts';
 import type { SharedModel } from '../../app/learning/shared-model.ts';
-import { type JsonRecord, readRecord, SALT_BYTES } from '../../app/record-format.ts';
+import { type JsonRecord, readRecord } from '../../app/record-format.ts';
 import { equalBytes, fromHex, toHex } from '../../bytes.ts';
 import type { NodeEvent, NodeStats } from '../../client/events.ts';
 import type { LearnedState } from '../../client/learning.ts';
@@ -21,19 +21,21 @@ import {
   type Topic,
 } from '../../client/messages.ts';
 import { PqError } from '../../errors.ts';
-import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
+import { encodeProposal } from '../../protocol/blocks/proposal.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
-import { CONFIDENCE_MAX, isRecordKind } from '../../protocol/constants.ts';
+import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
-import { encodeProof } from '../../protocol/proofs/proof.ts';
 import type { DecisionRules, Proposal, ProposalId } from '../../protocol/types.ts';
 import { type ClientName, LOCAL_CLIENT } from '../../qzmq/shares.ts';
+import type { Archivist } from '../archive/archivist.ts';
+import { type ArchivedProposals, CLIENTS } from '../archive/proposals.ts';
+import type { ArchiveReader } from '../archive/reader.ts';
 import type { NodeApplication } from '../drive/application.ts';
 import { recordData } from '../drive/described.ts';
 import type { Certificates } from '../history/certificates.ts';
 import type { Epochs } from '../history/epochs.ts';
 import type { EvidenceBook } from '../history/evidence-book.ts';
-import { proofOf } from '../history/proofs.ts';
+import { proofAt } from '../history/proofs.ts';
 import type { NodeLearning } from '../learning/node-learning.ts';
 import type { Reported, TrainingItem } from '../learning/private-labels.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
@@ -43,8 +45,11 @@ import type { ClockWatch } from '../serve/clock-watch.ts';
 import type { Decisions } from '../serve/decisions.ts';
 import type { EventHub } from '../serve/event-hub.ts';
 import type { Follower } from '../serve/followers.ts';
-import type { DecidedVotes, VoteSearch } from '../serve/votes.ts';
-import { type Made, RecordMaker, type RecordOptions } from './record-maker.ts';
+import type { DecidedVotes } from '../serve/votes.ts';
+import { checkExpired } from './expired.ts';
+import { type Freshness, MAY_BE_BEHIND } from './freshness.ts';
+import { labelledOf, type ReportedRecord } from './labelled.ts';
+import { type Made, RecordMaker, type RecordOptions, saltIn } from './record-maker.ts';
 import { CLOCK_SKEW, NOT_SIGNING, refuseAll, SubmitQueue, submitList } from './submit-queue.ts';
 import { isFinal, WaitingCalls } from './waiting-calls.ts';
 
@@ -59,7 +64,9 @@ export interface ServiceParts extends Pick<NodeParts, 'kernels' | 'genesis' | 'i
   readonly hub: EventHub;
   readonly metrics: NodeMetrics;
   readonly learning: NodeLearning;
-  readonly votes: VoteSearch;
+  readonly archivist: Archivist;
+  readonly proposals: ArchivedProposals;
+  readonly freshness: Freshness;
   readonly clockWatch: ClockWatch;
   readonly stopping: Promise<void>;
   readonly isServing: () => boolean;
@@ -79,11 +86,13 @@ export interface BatchOptions {
   readonly expiryMs?: number | undefined;
   /** None, or one for each record. */
   readonly salts?: readonly Uint8Array[] | undefined;
+  /** As in {@link RecordOptions}. */
+  readonly reconsider?: boolean | undefined;
 }
 
 /**
- * `winner`: the proposal that has the key, after `KEY_TAKEN`. `earlier`: the caller has chosen a salt, but the record became an earlier
- * proposal under its key. With these values the caller can check the id.
+ * `winner`: the proposal that has the key, after `KEY_TAKEN`. `earlier`: the salt and the expiry that make the id, unless the caller has
+ * chosen both. They differ from the caller's if the record became an earlier proposal under its key.
  */
 export type RecordResult =
   | { readonly taken: true; readonly id: string; readonly earlier?: Made }
@@ -109,7 +118,12 @@ export class NodeService {
     this.stopping = parts.stopping;
     this.metrics = parts.metrics;
     this.#parts = parts;
-    this.#maker = new RecordMaker(parts.kernels, this, parts.identity.saltKey);
+    const { kernels, archivist, freshness, identity } = parts;
+    const requireCurrent = (): void => {
+      if (!freshness.isCurrent || !archivist.knowsKeys) throw new PqError('NODE_STARTING', MAY_BE_BEHIND.message);
+    };
+    const { reader: archive, keys } = archivist;
+    this.#maker = new RecordMaker({ kernels, service: this, archive, keys, requireCurrent, saltKey: identity.saltKey });
     void parts.stopping.then(() => this.#waiting.stop());
   }
 
@@ -123,10 +137,10 @@ export class NodeService {
 
   async #submitOne(
     record: JsonRecord,
-    { salt, expiryMs }: RecordOptions,
+    { salt, expiryMs, reconsider }: RecordOptions,
     caller?: ClientName,
   ): Promise<Extract<RecordResult, { taken: true }>> {
-    const [result] = await this.submitMany([record], { expiryMs, ...(salt && { salts: [salt] }) }, caller);
+    const [result] = await this.submitMany([record], { expiryMs, reconsider, ...(salt && { salts: [salt] }) }, caller);
     if (result!.taken) return result!;
     const { code, message, winner } = result!;
     throw new PqError(code, message, winner === undefined ? {} : { winner });
@@ -135,7 +149,7 @@ export class NodeService {
   /** As {@link submit} for up to 1000 records: one result each, in order. Throws `BATCH_BIG`, `BATCH_SALTS`, and what concerns the node. */
   async submitMany(
     records: readonly JsonRecord[],
-    { expiryMs, salts = [] }: BatchOptions = {},
+    { expiryMs, salts = [], reconsider }: BatchOptions = {},
     caller = LOCAL_CLIENT,
   ): Promise<RecordResult[]> {
     if (records.length > MAX_BATCH) {
@@ -144,21 +158,19 @@ export class NodeService {
     if (salts.length > 0 && salts.length !== records.length) {
       throw new PqError('BATCH_SALTS', 'Send one salt for each record, or none.', { salts: salts.length });
     }
+    const { freshness } = this.#parts;
+    if (!freshness.isCurrent && records.some((record) => record?.key !== undefined)) await freshness.catchUp();
     const results: (RecordResult | undefined)[] = [];
     const made: { readonly at: number; readonly proposal: Proposal }[] = [];
     const taken = (at: number, id: Uint8Array, proposal: Proposal): RecordResult => {
-      const own = { salt: proposal.body.slice(0, SALT_BYTES), expiryMs: proposal.expiryMs };
-      const isAsked =
-        salts[at] === undefined || (equalBytes(salts[at], own.salt) && (expiryMs ?? own.expiryMs) === own.expiryMs);
+      const own = { salt: saltIn(proposal), expiryMs: proposal.expiryMs };
+      const isAsked = salts[at] !== undefined && equalBytes(salts[at], own.salt) && expiryMs === own.expiryMs;
       return { taken: true, id: toHex(id), ...(!isAsked && { earlier: own }) };
     };
     for (const [at, record] of records.entries()) {
       try {
-        const proposal = await this.#maker.make(record, { expiryMs, salt: salts[at] });
-        // The record became an earlier proposal that is past its expiry. The maker has found it, so the node need not look it up again.
-        const isFound = proposal.expiryMs !== expiryMs && proposal.expiryMs <= Date.now();
-        const id = isFound ? identifyProposal(this.#parts.kernels, encodeProposal(proposal)).id : undefined;
-        if (id !== undefined && isFinal(this.answer(id))) results[at] = taken(at, id, proposal);
+        const { proposal, decidedId } = this.#maker.make(record, { expiryMs, salt: salts[at], reconsider });
+        if (decidedId !== undefined) results[at] = taken(at, decidedId, proposal);
         else made.push({ at, proposal });
       } catch (error) {
         if (!(error instanceof PqError)) throw error;
@@ -194,23 +206,22 @@ export class NodeService {
    */
   async get(
     id: string,
-    options: WaitOptions & { readonly votes?: boolean; readonly proof?: boolean } = {},
+    options: WaitOptions & { readonly votes?: boolean; readonly proof?: boolean; readonly sealed?: boolean } = {},
   ): Promise<Outcome> {
     const bytes = idOf(id);
-    const { timeout = 0, signal, votes = false, proof = false } = options;
+    const { timeout = 0, signal, votes = false, sealed = false, proof = sealed } = options;
     if (timeout > 0 && this.#waiting.isFull) {
       throw new PqError('NODE_BUSY', 'Too many calls wait for decisions here: ask again without waiting.');
     }
     await this.#waiting.wait(bytes, timeout, signal);
+    if (!this.#parts.freshness.isCurrent && this.answer(bytes).state === 'unknown')
+      await this.#parts.freshness.catchUp();
     const answer = this.answer(bytes);
-    if (answer.state === 'unknown') {
-      const message = `This node did not take it, and knows of no decision on it: ask the node that took it, or propose the record again.`;
-      throw new PqError('PROPOSAL_UNKNOWN', message, { id });
-    }
-    const proved = proof && answer.state === 'certified' ? this.proof(bytes) : undefined;
+    if (answer.state === 'unknown') this.#refuseUnknown(id);
+    const proved = proof && answer.state === 'certified' ? this.proof(bytes, sealed) : undefined;
     return {
       ...(await this.#outcomeOf(id, answer)),
-      ...(votes && (await this.#details(bytes))),
+      ...(votes && this.#details(bytes)),
       ...(proved && proved.length > 0 && { proof: proved }),
     };
   }
@@ -238,7 +249,9 @@ export class NodeService {
     if (!isSigning()) return refuseAll(payload, NOT_SIGNING);
     if (clockWatch.look()) return refuseAll(payload, CLOCK_SKEW);
     const { ids, refusals } = await admission.submit(payload, caller);
-    if (!refusals.values().some(isForExpiry) || !(await clockWatch.recheck())) return { ids, refusals };
+    if (!refusals.values().some(isForExpiry)) return { ids, refusals };
+    if (!(await clockWatch.recheck()))
+      return checkExpired({ ...this.#parts, archive: this.archive }, payload, { ids, refusals });
     return { ids, refusals: new Map(refusals.entries().map(([i, why]) => [i, isForExpiry(why) ? CLOCK_SKEW : why])) };
   }
 
@@ -266,19 +279,27 @@ export class NodeService {
     return certificate === undefined ? new Uint8Array(0) : encodeCertificate(certificate);
   }
 
-  /** The encoded proof of the decision on a proposal; empty while no certified commit holds one. */
-  proof(id: Uint8Array): Uint8Array {
-    const { kernels, store, certificates } = this.#parts;
-    const proof = proofOf(kernels, store, certificates, id);
-    return proof === undefined ? new Uint8Array(0) : encodeProof(proof);
+  /** The decisions of all commits that this node keeps. */
+  get archive(): ArchiveReader {
+    return this.#parts.archivist.reader;
+  }
+
+  /** The encoded proof of the decision on a proposal; empty while no certified commit holds one. `prefersSeal`: see `proofAt`. */
+  proof(id: Uint8Array, prefersSeal = false): Uint8Array {
+    const found = this.#parts.archivist.decision(id);
+    const proof = found && proofAt(this.#parts, { commit: found.commitIndex, position: found.position }, prefersSeal);
+    return proof ?? new Uint8Array(0);
   }
 
   /**
-   * A decided proposal and the votes on it. Undefined before the decision, and after its blocks were deleted. Rejects with `NODE_BUSY` when
-   * too many votes on old proposals are looked for, and with `NODE_STOPPED`.
+   * A decided proposal and the votes on it; undefined before the decision. The proposal has `deletedBytes` once its body is deleted. Rejects
+   * with `NODE_BUSY` when too many proposals that are no records are read from their blocks.
    */
-  votes(id: Uint8Array): Promise<DecidedVotes | undefined> {
-    return this.#parts.votes.find(id);
+  async votes(id: Uint8Array): Promise<DecidedVotes | undefined> {
+    const decision = this.archive.byId(id);
+    const proposal = decision && this.#parts.proposals.of(decision, CLIENTS);
+    if (proposal !== 'busy') return decision && { proposal: proposal ?? decision.withoutBody(), votes: decision.votes };
+    throw new PqError('NODE_BUSY', 'This node reads too many old blocks: ask again in some seconds.');
   }
 
   /** Reads the executed state of the application: `/MODULE/PATH`. Throws `APP_QUERY_UNKNOWN`. */
@@ -311,9 +332,15 @@ export class NodeService {
     return this.#parts.learning.teach(item);
   }
 
-  /** Labels a decided proposal: see `NodeLearning.report`. Throws `PROPOSAL_ID` too. */
-  async report(id: string, reject: boolean, publish = false): Promise<Reported> {
-    return this.#parts.learning.report(idOf(id), reject, publish);
+  /**
+   * Labels a decided proposal: see `NodeLearning.report`. `submission` stands in for a deleted body. Throws `PROPOSAL_ID`, `PROPOSAL_UNKNOWN`
+   * and the codes of `labelledOf` too.
+   */
+  async report(id: string, reject: boolean, publish = false, submission?: ReportedRecord): Promise<Reported> {
+    const decided = await this.votes(idOf(id));
+    if (decided === undefined) this.#refuseUnknown(id);
+    const proposal = labelledOf(this.#parts.kernels, this.rules, decided.proposal, publish, submission);
+    return this.#parts.learning.report({ ...decided, proposal }, reject, publish);
   }
 
   /** The models that the members train together, as the last executed commit left them. They change with every commit. */
@@ -365,7 +392,7 @@ export class NodeService {
     const { index, decided } = answer;
     const { decision, reason, confidence, receipt } = decided;
     const certain = isFinal(answer);
-    const winner = await this.#winnerOver(decided);
+    const winner = this.#winnerOver(decided);
     return {
       id,
       state: certain ? 'FINAL' : 'DECIDED',
@@ -379,20 +406,35 @@ export class NodeService {
     };
   }
 
-  async #winnerOver({ id, decision, receipt }: DecidedProposal): Promise<Uint8Array | undefined> {
-    if (decision !== 'CONFLICT' && receipt !== RECEIPT.KEY_EXISTS) return undefined;
-    const proposal = (await this.votes(id))?.proposal.proposal;
-    return proposal && isRecordKind(proposal.kind) ? this.#maker.winner(proposal.sender) : undefined;
+  /** The proposal that has the key of a record that was not carried out. Validators reject a record whose key only their archives remember. */
+  #winnerOver({ id, decision, receipt }: DecidedProposal): Uint8Array | undefined {
+    const { keys } = this.#parts.archivist;
+    const isLoser =
+      decision === 'CONFLICT' || receipt === RECEIPT.KEY_EXISTS || (decision === 'REJECTED' && keys.areGuarded);
+    const keyHash = isLoser ? this.archive.byId(id)?.entry.keyHash : undefined;
+    return keyHash && keys.winner(keyHash);
   }
 
-  async #details(id: ProposalId): Promise<Partial<Outcome>> {
-    const decided = await this.votes(id);
-    if (decided === undefined) return {};
-    const { votes, proposal } = decided;
-    const record = readRecord(this.#parts.kernels, proposal.proposal);
-    if (record === null) return { votes };
-    const { body, expiryMs } = proposal.proposal;
-    return { votes, record, salt: body.slice(0, SALT_BYTES), expiryMs };
+  #details(id: ProposalId): Partial<Outcome> {
+    const decision = this.archive.byId(id);
+    if (decision === undefined) {
+      this.archive.requireComplete();
+      return {};
+    }
+    const { votes } = decision;
+    const proposal = decision.proposal()?.proposal;
+    const record = proposal && readRecord(this.#parts.kernels, proposal);
+    return record ? { votes, record, salt: saltIn(proposal), expiryMs: proposal.expiryMs } : { votes };
+  }
+
+  /** Throws `NODE_STARTING` or `ARCHIVE_DAMAGED` if there may be a decision that this node cannot find now, or else `PROPOSAL_UNKNOWN`. */
+  #refuseUnknown(id: string): never {
+    this.archive.byId(fromHex(id));
+    this.archive.requireComplete();
+    this.#parts.freshness.requireCurrent();
+    const message =
+      'This node knows of no decision on it. That is no refusal: check the id, and ask the node that took it.';
+    throw new PqError('PROPOSAL_UNKNOWN', message, { id });
   }
 }
 

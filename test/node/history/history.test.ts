@@ -95,7 +95,7 @@ test('who was away for longer than most keep is brought back by an archive, and 
   expect(network.applications[0]!.executed.length).toBeGreaterThan(5);
   // What was removed is answered by the archive alone.
   expect(network.logs[0]!.some(({ code }) => code === 'PRUNED')).toBe(false);
-  expect(again.certificate(2).length).toBeGreaterThan(0);
+  expect(again.service.certificate(2).length).toBeGreaterThan(0);
   expect(second.service.certificate(2)).toHaveLength(0);
 }, 180_000);
 

@@ -38,15 +38,17 @@ async function flushed(store: Store): Promise<void> {
 }
 
 /** Prunes as a node with these snapshots does, until nothing is left to do. */
-function prunerOf(store: Store, retainBytes: number, snapshots: readonly number[]): () => void {
+function prunerOf(store: Store, retainBytes: number, snapshots: readonly number[]): () => Promise<void> {
   const clock = new ManualClock();
   const onFailed = (error: unknown): never => {
     throw error;
   };
   const rest = { clock, onFailed, log: () => undefined, certifiedIndex: () => COMMITS };
-  const pruner = new Pruner({ ...rest, store, retain: 'all', retainBytes, snapshots: () => snapshots });
-  return () => {
+  const archive = { neededFrom: Number.POSITIVE_INFINITY, release: async () => undefined };
+  const pruner = new Pruner({ ...rest, archive, store, retain: 'all', retainBytes, snapshots: () => snapshots });
+  return async () => {
     pruner.wake();
+    await delay(0);
     clock.advance(60_000);
   };
 }
@@ -56,12 +58,12 @@ test('the oldest history is removed until the rest fits into the given space, an
   const before = store.stats().usedBytes;
   expect(before).toBeGreaterThan(4000 * KB);
   const prune = prunerOf(store, before / 2, [COMMITS - 10, COMMITS - 20]);
-  prune();
+  await prune();
   const { firstCommitIndex } = store;
   expect(firstCommitIndex).toBeGreaterThan(400);
   expect(firstCommitIndex).toBeLessThan(600);
   // The removed blocks still take space, which must not be taken for too much history.
-  prune();
+  await prune();
   expect(store.firstCommitIndex).toBe(firstCommitIndex);
   await flushed(store);
   expect(store.stats().usedBytes).toBeLessThan(0.65 * before);
@@ -70,13 +72,13 @@ test('the oldest history is removed until the rest fits into the given space, an
 
 test('the history that a restart needs stays, however little space is given', async () => {
   const store = await filled();
-  prunerOf(store, 1, [COMMITS - 100, COMMITS - 200])();
+  await prunerOf(store, 1, [COMMITS - 100, COMMITS - 200])();
   expect(store.firstCommitIndex).toBe(COMMITS - 200);
   expect(store.block(hash('sha256', `${COMMITS - 200}`, 'buffer'))).toHaveLength(4000);
 });
 
 test('history that fits is kept', async () => {
   const store = await filled();
-  prunerOf(store, 2 * store.stats().usedBytes, [COMMITS - 10, COMMITS - 20])();
+  await prunerOf(store, 2 * store.stats().usedBytes, [COMMITS - 10, COMMITS - 20])();
   expect(store.firstCommitIndex).toBe(1);
 });
