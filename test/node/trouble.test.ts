@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { NodeEvent } from '../../src/client/events.ts';
 import type { Execution } from '../../src/consensus/io.ts';
 import { identityFromSeed } from '../../src/crypto/identity.ts';
@@ -31,12 +31,14 @@ test('a validator that executed another state than the quorum reports it once an
   expect(decided[0]!.decision).toBe('APPROVED');
 });
 
-test('a validator whose signer fails ends with exit code 1', async () => {
+test('a validator whose signer fails is not ready, and retries the same block', async () => {
   const { genesis, homes } = await makeNetwork(1);
   const identity = identityFromSeed(seedOf(0));
   const { publicKey } = identity.signing;
   let isGone = false;
+  const asked = new Set<string>();
   const sign: typeof identity.signing.sign = async (...args) => {
+    if (isGone) asked.add(String(args[0]));
     if (isGone) throw new Error('the device is gone');
     return identity.signing.sign(...args);
   };
@@ -52,10 +54,14 @@ test('a validator whose signer fails ends with exit code 1', async () => {
     identity: { ...identity, signing },
     log,
   });
+  onTestFinished(() => node.stop());
   isGone = true;
-  await node.service.submitProposals([proposalOf(1)]);
-  expect(await node.exited).toBe(1);
-  expect(codesOf(lines, 'error')).toEqual(['SEAL_FAILED']);
+  const ids = await submit(node, [proposalOf(1)]);
+  await expect.poll(() => node.stats().signer!.failures, { timeout: 20_000 }).toBeGreaterThan(1);
+  expect(node.status()).toMatchObject({ ready: false, problem: 'SIGNER_UNREACHABLE' });
+  isGone = false;
+  expect(await certified(node, ids)).toMatchObject([{ decision: 'APPROVED' }]);
+  expect([asked.size, node.status().ready, codesOf(lines, 'warn')]).toEqual([1, true, ['SIGNER_UNREACHABLE']]);
 });
 
 test('a node says on its log and in events that the quorum is lost, and that there is one again', async () => {

@@ -1,15 +1,14 @@
-import type { Signer } from '../../crypto/identity.ts';
 import { PqError } from '../../errors.ts';
-import { HEADER_CONTEXT } from '../../protocol/blocks/block.ts';
 import type { Block, BlockDigest, SignedRecord } from '../../protocol/types.ts';
 import type { LastSigned } from '../../store/last-signed.ts';
 import { mark } from '../marks.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
+import type { BlockSigner } from './block-signer.ts';
 
 export interface SealerParts {
   /** Null: this node has no record (it follows, or its record is lost) and never signs. */
   readonly lastSigned: Pick<LastSigned, 'write'> | null;
-  readonly signer: Pick<Signer, 'sign'>;
+  readonly signer: Pick<BlockSigner, 'sign' | 'stop'>;
   readonly metrics?: Pick<NodeMetrics, 'startTimer'>;
   readonly onSealed: (digest: BlockDigest, signature: Uint8Array) => void;
   /** Called once; nothing is signed afterwards. */
@@ -66,6 +65,7 @@ export class Sealer {
   /** Ends signing. A signature that is being made is not handed out. */
   stop(): void {
     this.#stopped = true;
+    this.#parts.signer.stop();
   }
 
   /** Resolves when the write or signature in progress has ended. */
@@ -87,7 +87,7 @@ export class Sealer {
     this.#requireRunning();
     mark(() => ({ point: 'durable', digest }));
     const endSigning = metrics?.startTimer('signing_seconds');
-    const signature = await signer.sign(digest, HEADER_CONTEXT);
+    const signature = await signer.sign(block);
     endSigning?.();
     mark(() => ({ point: 'signed', digest }));
     return signature;
@@ -99,7 +99,7 @@ export class Sealer {
 
   #fail(error: unknown): void {
     if (this.#stopped) return;
-    this.#stopped = true;
+    this.stop();
     this.#parts.onFailed(error);
   }
 }

@@ -27,7 +27,7 @@ export interface StatsSources {
   readonly peers: readonly AuthorIndex[];
   /** False for a node that follows and never signs. */
   readonly signing: boolean;
-  readonly signer?: SignerStats;
+  readonly signer: SignerStats;
   readonly isClockWrong: boolean;
   /** CPU time of the process before the node started, which is not the node's. */
   readonly cpuAtStart: NodeJS.CpuUsage;
@@ -58,7 +58,7 @@ export function statsOf(sources: StatsSources): NodeStats {
     bytesOut: transport.bytesOut,
     peers: sources.peers,
     mempool: consensus.mempool,
-    ...(sources.signer && { signer: sources.signer }),
+    signer: sources.signer,
   };
 }
 
@@ -100,7 +100,7 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
 function problemOf({ consensus, signing, signer, isClockWrong }: StatsSources, hasQuorum: boolean): NodeProblem | null {
   if (consensus.stranded) return 'HISTORY_PRUNED';
   if (consensus.exposed) return 'OWN_EQUIVOCATION';
-  if (signer?.isReachable === false) return 'SIGNER_UNREACHABLE';
+  if (!signer.isReachable) return 'SIGNER_UNREACHABLE';
   if (!signing) return 'NODE_NOT_SIGNING';
   if (!hasQuorum) return 'NODE_NO_QUORUM';
   if (consensus.syncing || consensus.behind) return 'NODE_BEHIND';

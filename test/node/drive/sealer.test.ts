@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { identityFromSeed, type Signer } from '../../../src/crypto/identity.ts';
+import { identityFromSeed } from '../../../src/crypto/identity.ts';
 import { verify } from '../../../src/crypto/verify.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { Sealer } from '../../../src/node/drive/sealer.ts';
@@ -57,11 +57,12 @@ async function setUp(file: 'there' | 'missing' = 'there') {
   const store = await temporaryStore();
   const order: string[] = [];
   const { promise: answer, resolve } = Promise.withResolvers<Uint8Array | unknown>();
-  const signer: Pick<Signer, 'sign'> = {
-    sign: (message, context) => {
+  const signer = {
+    sign: (block: Block) => {
       order.push('sign');
-      return signing.sign(message, context);
+      return signing.sign(block.ref.digest, HEADER_CONTEXT);
     },
+    stop: () => undefined,
   };
   const path = join(temporaryDirectory(), 'last-signed');
   if (file === 'there') await createSignedRecord(path, committee.chainId);
