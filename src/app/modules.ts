@@ -131,7 +131,7 @@ export class Modules implements Application {
 
   /** The approved keys; undefined in a chain without records. */
   get recordKeys(): RecordKeys | undefined {
-    return this.#mounted.map(({ application }) => application).find((module) => module instanceof Records);
+    return this.#mounted.find(({ application }) => application instanceof Records)?.application as Records | undefined;
   }
 
   get #learning(): Learning | undefined {

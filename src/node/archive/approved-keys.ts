@@ -17,12 +17,19 @@ export type KeyProblem = 'taken' | 'unknown';
 /** The approved keys of all time. The application's state has only the newest ones, and would execute a second record under an older key. */
 export class ApprovedKeys {
   readonly #context: Pick<ArchiveContext, 'archive' | 'reader'>;
-  readonly #state: RecordKeys | undefined;
+  readonly #stateOf: (() => RecordKeys | undefined) | undefined;
 
-  /** `state`: undefined in a chain without records. */
-  constructor(context: Pick<ArchiveContext, 'archive' | 'reader'>, state: RecordKeys | undefined) {
+  /** `stateOf` gives the keys of the present state, and undefined in a chain without records. */
+  constructor(
+    context: Pick<ArchiveContext, 'archive' | 'reader'>,
+    stateOf: (() => RecordKeys | undefined) | undefined,
+  ) {
     this.#context = context;
-    this.#state = state;
+    this.#stateOf = stateOf;
+  }
+
+  get #state(): RecordKeys | undefined {
+    return this.#stateOf?.();
   }
 
   /** True once the state has dropped a key. */

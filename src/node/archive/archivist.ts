@@ -43,7 +43,7 @@ export interface ArchivistParts
   readonly store: ArchiveContext['store'] & Pick<Store, 'getMeta' | 'setMeta' | 'decision'>;
   readonly channel: PeersParts['channel'] & Pick<PeerChannel, 'offer' | 'onAnnounced'>;
   /** The keys in the application's state; undefined in a chain without records. */
-  readonly recordKeys: RecordKeys | undefined;
+  readonly recordKeys: (() => RecordKeys | undefined) | undefined;
   /** Commit time after which bodies are deleted, and after which whole decisions are, in milliseconds. */
   readonly keepBodiesMs: number | undefined;
   readonly keepDecisions: number | 'all';

@@ -23,8 +23,8 @@ export interface NodeApplication {
   readonly keepBodiesMs?: number | undefined;
   /** The rule by which each kind of data is decided, from the genesis document. Absent: a quorum decides on every kind. */
   readonly rules?: DecisionRules | undefined;
-  /** The approved keys in the state; absent in a chain without records. */
-  readonly recordKeys?: RecordKeys | undefined;
+  /** The approved keys in the present state; undefined in a chain without records. A restored snapshot replaces the object. */
+  readonly recordKeys?: (() => RecordKeys | undefined) | undefined;
   /** The proposal as models see it. */
   describe(proposal: IdentifiedProposal): ProposalData;
   /** The models that the members train together, as the last executed commit left them. */

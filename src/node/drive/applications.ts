@@ -31,7 +31,7 @@ export function createApplication(genesis: Genesis, kernels: Kernels): NodeAppli
     keysOf: application.keys,
     checksAtOnce: application.checksAtOnce,
     keepBodiesMs: keepBodiesMsIn(genesis),
-    recordKeys: application instanceof Modules ? application.recordKeys : undefined,
+    recordKeys: () => (application instanceof Modules ? application.recordKeys : undefined),
     rules,
     check: (proposal, context) => {
       const result = application.checkTx(proposal, context);

@@ -118,7 +118,7 @@ export class Member {
     const { sign } = cheapSigner(kernels, committee.validators[self]!.publicKey);
     const member = this;
     this.archivist = new Archivist({
-      ...{ kernels, clock, sign, disk: this.disk, recordKeys: this.records, segmentCommits: SEGMENT },
+      ...{ kernels, clock, sign, disk: this.disk, recordKeys: () => this.records, segmentCommits: SEGMENT },
       log: (line) => this.lines.push(line),
       store: {
         firstCommitIndex: Math.max(1, from),
