@@ -40,6 +40,8 @@ let kernels: Kernels | undefined;
  * `reconnect` the client opens a new session when one is lost, and asks again for everything that it waits for. The client checks
  * the proof of each decision before it reports the decision as certified.
  *
+ * `token` is the one that `pq clients add` printed. A node that asks for one refuses calls without it with `CLIENT_DENIED`.
+ *
  * Throws `GENESIS_…` for an unusable document, and the reason why the first session could not be opened (`QZMQ_…`).
  *
  * @example
@@ -51,11 +53,11 @@ let kernels: Kernels | undefined;
 export async function connectQzmq(
   endpoint: string,
   genesis: unknown,
-  options: Omit<ClientOptions, 'connect'> = {},
+  options: Omit<ClientOptions, 'connect'> & { readonly token?: string | undefined } = {},
 ): Promise<Client> {
   const committee = committeeOf(loadKernels(), parseGenesis(genesis));
   return Client.connect(
-    { ...options, connect: linkTo(endpoint, committee) },
+    { ...options, connect: linkTo(endpoint, committee, [], options.token) },
     new DecisionProver(loadKernels(), genesis),
   );
 }

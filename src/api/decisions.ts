@@ -4,7 +4,8 @@ import type { JsonRecord } from '../app/record-format.ts';
 import type { MemberVotes } from '../client/learning.ts';
 import { PqError } from '../errors.ts';
 import type { NodeService, RecordResult, WaitOptions } from '../node/service/service.ts';
-import type { ClientName } from '../qzmq/shares.ts';
+import type { Caller } from './access/access.ts';
+import { requireRole } from './access/rules.ts';
 import { escapeControls } from './escape.ts';
 import { eventFeed, topicsOf } from './event-feed.ts';
 import {
@@ -37,7 +38,7 @@ import type { Outcome } from './outcome.ts';
 export interface CallContext {
   /** Aborts when the client is gone. */
   readonly signal: AbortSignal;
-  readonly caller: ClientName;
+  readonly caller: Caller;
 }
 
 /** The methods of the schema, in terms of the service. They throw `PqError`. */
@@ -75,8 +76,9 @@ export class DecisionsService {
     return { results: results.map(resultOf) };
   }
 
-  async get(request: GetRequest, { signal }: CallContext): Promise<MessageInitShape<typeof ProposalSchema>> {
+  async get(request: GetRequest, { signal, caller }: CallContext): Promise<MessageInitShape<typeof ProposalSchema>> {
     const { id, votes, proof, wait } = request;
+    if (votes) requireRole(caller, 'Get with votes');
     return proposalOf(await this.#service().get(id, { votes, proof, ...this.#waitOf(wait, signal) }));
   }
 

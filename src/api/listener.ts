@@ -10,9 +10,15 @@ import {
   REQUEST_TIMEOUT_MS,
   STOP_GRACE_MS,
 } from './limits.ts';
+import type { Tls } from './tls.ts';
 
 /** Called for both versions of HTTP: the requests and responses of HTTP/2 have the interface of those of HTTP/1.1. */
 export type Handler = (request: IncomingMessage, response: ServerResponse) => void;
+
+export interface ListenOptions {
+  readonly tls?: Tls | undefined;
+  readonly requestTimeoutMs?: number;
+}
 
 export interface Listener {
   readonly port: number;
@@ -23,12 +29,12 @@ export interface Listener {
 /** The first bytes from every HTTP/2 client (RFC 9113, section 3.4). */
 const HTTP2_START = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
-/** HTTP/1.1 and HTTP/2 without TLS, which gRPC speaks, on one port. Rejects with the error of the system, such as EADDRINUSE. */
+/** HTTP/1.1 and HTTP/2, which gRPC speaks, on one port. Rejects with the error of the system, such as EADDRINUSE. */
 export async function listen(
   host: string,
   port: number,
   handler: Handler,
-  requestTimeoutMs = REQUEST_TIMEOUT_MS,
+  { tls, requestTimeoutMs = REQUEST_TIMEOUT_MS }: ListenOptions = {},
 ): Promise<Listener> {
   const http2 = createHttp2Server({ settings: { maxConcurrentStreams: MAX_STREAMS } }, (request, response) => {
     // HTTP/1.1 has such a limit in the server.
@@ -46,21 +52,25 @@ export async function listen(
   const timeouts = {
     requestTimeout: requestTimeoutMs,
     headersTimeout: requestTimeoutMs,
+    // A proxy reuses a connection for about 60 s. If this side closed it first, a request could be lost.
+    keepAliveTimeout: IDLE_TIMEOUT_MS,
     connectionsCheckingInterval: Math.ceil(requestTimeoutMs / 4),
   };
   const http1 = createServer(timeouts, handler);
   http1.timeout = IDLE_TIMEOUT_MS;
   http1.maxConnections = connectionsAllowed(MAX_CONNECTIONS, CONNECTIONS_SHARE);
-  // This server listens, because otherwise it would not check its timeouts. It gets its sockets from `sniff`.
+  // This server listens, because otherwise it would not check its timeouts. It gets its sockets from `serve`.
   const [serveHttp1] = http1.listeners('connection') as [(socket: Socket) => void];
   http1.removeAllListeners('connection');
+  const serve = (socket: Socket, isHttp2: boolean): void =>
+    void (isHttp2 ? http2.emit('connection', socket) : serveHttp1.call(http1, socket));
+  tls?.onSecure((socket) => serve(socket, socket.alpnProtocol === 'h2'));
   const sockets = new Set<Socket>();
   http1.on('connection', (socket: Socket) => {
     sockets.add(socket);
     socket.once('close', () => sockets.delete(socket)).on('error', () => socket.destroy());
-    sniff(socket, requestTimeoutMs, (isHttp2) =>
-      isHttp2 ? http2.emit('connection', socket) : serveHttp1.call(http1, socket),
-    );
+    if (tls === undefined) sniff(socket, requestTimeoutMs, (isHttp2) => serve(socket, isHttp2));
+    else tls.accept(socket);
   });
 
   const { promise, resolve, reject } = Promise.withResolvers<void>();

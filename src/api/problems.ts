@@ -21,11 +21,13 @@ const CODES: Readonly<Record<string, Code>> = {
   NODE_STOPPED: Code.Unavailable,
   NODE_FAILED: Code.Internal,
   API_TOKEN: Code.Unauthenticated,
+  CLIENT_DENIED: Code.PermissionDenied,
   API_HOST: Code.PermissionDenied,
   API_ORIGIN: Code.PermissionDenied,
 };
 /** HTTP statuses that fit better than those of the Connect codes. */
 const STATUS: Readonly<Record<string, number>> = { API_TYPE: 415, API_BIG: 413, API_METHOD: 405 };
+const GRPC_TYPE = /^application\/grpc(?:\+|$)/i;
 const RETRY_SECONDS = '1';
 
 /**
@@ -48,10 +50,18 @@ export function toConnectError(error: unknown, log: Log): ConnectError {
   });
 }
 
-/** Answers with the JSON of an error, as Connect does. */
+/** Answers with the JSON of an error, as Connect does. A gRPC client gets the error in trailers, because it reads nothing else. */
 export function refuse(request: IncomingMessage, response: ServerResponse, error: ConnectError): void {
   if (response.headersSent) return void response.end();
   const name = error.metadata.get('pq-code') ?? '';
+  if (request.httpVersionMajor === 2 && GRPC_TYPE.test(request.headers['content-type'] ?? '')) {
+    response.writeHead(200, { 'content-type': 'application/grpc' });
+    const status = String(name === 'API_PATH' ? Code.Unimplemented : error.code);
+    const message = encodeURIComponent(error.rawMessage);
+    response.addTrailers({ ...Object.fromEntries(error.metadata), 'grpc-status': status, 'grpc-message': message });
+    request.resume();
+    return void response.end();
+  }
   const headers = { ...Object.fromEntries(error.metadata), 'content-type': 'application/json' };
   response.writeHead(STATUS[name] ?? codeToHttpStatus(error.code), headers);
   const end = (): void => void response.end(`${JSON.stringify(errorToJson(error, undefined))}\n`);

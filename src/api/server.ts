@@ -20,19 +20,24 @@ import { connectNodeAdapter } from '@connectrpc/connect-node';
 import { PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
 import type { NodeService } from '../node/service/service.ts';
-import type { ClientName } from '../qzmq/shares.ts';
+import { Access, type Caller } from './access/access.ts';
 import { type CallContext, DecisionsService } from './decisions.ts';
 import { Door, type DoorOptions } from './door.ts';
 import { Decisions } from './gen/pq/v1/pq_pb.ts';
-import { MAX_REQUEST_BYTES } from './limits.ts';
+import { HEALTH_PATHS, healthHandler } from './health.ts';
+import { MAX_REQUEST_BYTES, REQUEST_TIMEOUT_MS } from './limits.ts';
 import { type Handler, listen } from './listener.ts';
+import { openApiJson } from './openapi.ts';
 import { servePageFile } from './page/files.ts';
 import { viewOf } from './page/view.ts';
 import { PAGES, probe } from './pages.ts';
 import { refuse, toConnectError } from './problems.ts';
 import { ReceivedBytes } from './received-bytes.ts';
+import { Tls, type TlsFiles } from './tls.ts';
 
-export interface ApiOptions extends Partial<DoorOptions> {
+export interface ApiOptions extends Partial<Omit<DoorOptions, 'scheme'>> {
+  /** Default: no TLS. */
+  readonly tls?: TlsFiles | undefined;
   /** 0 takes a free one. */
   readonly port: number;
   /** Gets the errors that no client has caused. */
@@ -51,12 +56,13 @@ export interface Api {
 
 type Call<Result> = (request: Message, context: CallContext) => Result;
 /** Counts a call that has ended. */
-type Count = (caller: ClientName, method: string, error?: ConnectError) => void;
+type Count = (caller: Caller | undefined, method: string, error?: ConnectError) => void;
 type Answer = MessageInitShape<DescMessage>;
 
-const PREFIX = `/${Decisions.typeName}/`;
-const METHODS = new Map(Decisions.methods.map((method) => [PREFIX + method.name, method]));
-const CALLER = createContextKey<ClientName | undefined>(undefined);
+const METHODS = new Map(Decisions.methods.map((method) => [`/${Decisions.typeName}/${method.name}`, method]));
+const CALLER = createContextKey<Caller | undefined>(undefined);
+/** The caller of each request that the door has admitted. */
+const callers = new WeakMap<object, Caller>();
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
 const HOST = '127.0.0.1';
 const BINARY_TYPE = /^application\/(?:grpc|grpc-web|(?:[a-z-]+\+)?proto)$/i;
@@ -66,15 +72,24 @@ const UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 
 
 /**
  * Opens the port of the API. Open it before the node starts, so that a port in use or a missing token stops nothing that runs; until
- * {@link Api.attach} calls are refused with `NODE_STARTING`. Throws `API_PORT…`, the codes of {@link Door}, and errors of the system.
+ * {@link Api.attach} calls are refused with `NODE_STARTING`. Throws `API_PORT…`, `API_TLS`, the codes of {@link Door}, and errors of the system.
  */
-export async function openApi({ host = HOST, port, token, origins, log }: ApiOptions): Promise<Api> {
+export async function openApi({
+  host = HOST,
+  port,
+  access = new Access(),
+  origins,
+  tls: files,
+  log,
+}: ApiOptions): Promise<Api> {
   // Programs in JavaScript may pass a text from the environment, and Node.js would choose another port.
   if (!Number.isInteger(port) || port < 0 || port > 65_535) {
     const message = `The port of the API is a whole number from 0 to 65535, not ${JSON.stringify(port)}.`;
     throw new PqError('API_PORT_NUMBER', message, { port });
   }
-  const door = new Door({ host, token, origins });
+  const scheme = files === undefined ? 'http' : 'https';
+  const door = new Door({ host, access, origins, scheme });
+  const tls = files && new Tls(files, REQUEST_TIMEOUT_MS, log);
   const stopping = new AbortController();
   let service: NodeService | undefined;
   const serviceNow = (): NodeService => {
@@ -86,6 +101,7 @@ export async function openApi({ host = HOST, port, token, origins, log }: ApiOpt
   const count: Count = (caller, method, error) =>
     service?.metrics.called(caller, method, error?.metadata.get('pq-code') ?? undefined);
   const connect = connectHandler(decisions, log, count);
+  const health = healthHandler(() => service?.status().ready === true, stopping.signal);
   const received = new ReceivedBytes();
 
   const serve = async (request: IncomingMessage, response: ServerResponse, fail: (error: unknown) => void) => {
@@ -95,31 +111,46 @@ export async function openApi({ host = HOST, port, token, origins, log }: ApiOpt
       response.writeHead(probed.code, { 'content-type': 'text/plain; charset=utf-8' });
       return void response.end(probed.text);
     }
-    if (servePageFile(path, request, response) || door.admit(request, response)) return;
-    if (request.method === 'POST' && path === '/v1/session') return door.giveSession(request, response);
+    // Without this header, nginx holds the events of a stream back until its buffer is full.
+    response.setHeader('x-accel-buffering', 'no');
+    dropFarDeadline(request);
+    if (HEALTH_PATHS.includes(path)) return health(request, response);
+    if (path === '/openapi.json' && (request.method === 'GET' || request.method === 'HEAD')) {
+      const document = openApiJson();
+      return void response.writeHead(200, { 'content-type': 'application/json' }).end(document);
+    }
+    if (servePageFile(path, request, response)) return;
+    const caller = door.admit(request, response);
+    if (caller === null) return;
+    callers.set(request, caller);
     const page = request.method === 'GET' ? PAGES.get(path) : undefined;
-    if (request.method === 'GET' && path.startsWith(PREFIX) && !request.url?.includes('?')) {
+    const isSignIn = request.method === 'POST' && path === '/v1/session';
+    const call = page !== undefined || isSignIn ? path : METHODS.get(path)?.name;
+    if (call === undefined) {
+      throw new PqError('API_PATH', 'There is nothing here: POST to /pq.v1.Decisions/Propose, or see docs/api.md.');
+    }
+    door.guard(call, caller, request, response);
+    if (isSignIn) return door.giveSession(request, response);
+    if (request.method === 'GET' && page === undefined && !request.url?.includes('?')) {
       throw new PqError('API_METHOD', 'Send the message as JSON in a POST request, such as {"id": "…"}.');
     }
     if (page !== undefined) return page({ service: serviceNow(), request, response, stopping: stopping.signal });
-    dropFarDeadline(request);
     const method = jsonMethodOf(request);
     received.watch(request, response, method === null ? () => response.destroy() : fail);
-    const caller = door.callerOf(request);
-    if (method === null) return connect(request, response, caller);
+    if (method === null) return connect(request, response);
     await serveJson(method, decisions, caller, request, response);
     if (response.statusCode === 200) count(caller, method.name);
   };
   const handle: Handler = (request, response) => {
     const fail = (cause: unknown): void => {
       const error = toConnectError(cause, log);
-      count(door.callerOf(request), METHODS.get(request.url ?? '')?.name ?? '(none)', error);
+      count(callers.get(request), METHODS.get(request.url ?? '')?.name ?? '(none)', error);
       refuse(request, response, error);
     };
     serve(request, response, fail).catch(fail);
   };
 
-  const listener = await listen(host, port, handle).catch((error: NodeJS.ErrnoException) => {
+  const listener = await listen(host, port, handle, { tls }).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'EADDRINUSE') throw error;
     throw new PqError('API_PORT', `Port ${port} of the API is in use: choose another one, or end what listens there.`, {
       port,
@@ -137,7 +168,7 @@ export async function openApi({ host = HOST, port, token, origins, log }: ApiOpt
     void opened.stopping.then(close);
   };
   const name = host.includes(':') && !host.startsWith('[') ? `[${host}]` : host;
-  return { url: `http://${name}:${listener.port}`, port: listener.port, attach, close };
+  return { url: `${scheme}://${name}:${listener.port}`, port: listener.port, attach, close };
 }
 
 /** The method of {@link DecisionsService} that has the name of a method of the schema. */
@@ -160,7 +191,7 @@ function jsonMethodOf({ method, headers, url = '' }: IncomingMessage): DescMetho
 async function serveJson(
   { input, output, localName }: DescMethod,
   decisions: DecisionsService,
-  caller: ClientName,
+  caller: Caller,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -217,19 +248,10 @@ function readJson(input: DescMessage, text: string): Message {
 }
 
 /** gRPC, gRPC-Web, and the Connect calls that {@link serveJson} does not serve. */
-function connectHandler(
-  decisions: DecisionsService,
-  log: Log,
-  count: Count,
-): (request: IncomingMessage, response: ServerResponse, caller: ClientName) => void {
+function connectHandler(decisions: DecisionsService, log: Log, count: Count): Handler {
   const failed = (error: unknown): never => {
     throw toConnectError(error, log);
   };
-  const callers = new WeakMap<object, ClientName>();
-  const unknownPath = new PqError(
-    'API_PATH',
-    'There is nothing here: POST to /pq.v1.Decisions/Propose, or see docs/api.md.',
-  );
   const decode = (bytes: Uint8Array): string => {
     try {
       return jsonText(bytes);
@@ -274,14 +296,11 @@ function connectHandler(
         }
       },
       contextValues: (request) => createContextValues().set(CALLER, callers.get(request)),
-      fallback: (request, response) =>
-        refuse(request as IncomingMessage, response as ServerResponse, toConnectError(unknownPath, log)),
       readMaxBytes: MAX_REQUEST_BYTES,
       jsonOptions,
     });
   const [typed, binary] = [handlerOf(false), handlerOf(true)];
-  return (request, response, caller) => {
-    callers.set(request, caller);
+  return (request, response) => {
     (BINARY_TYPE.test(request.headers['content-type'] ?? '') ? binary : typed)(request, response);
   };
 }

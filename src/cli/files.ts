@@ -55,3 +55,10 @@ async function collect(stream: Readable, name: string, maxBytes: number): Promis
   }
   return new Uint8Array(Buffer.concat(chunks));
 }
+
+const MAX_TOKEN_BYTES = 4096;
+
+/** Reads the file of `--api-token-file`. */
+export async function readToken(path: string): Promise<string> {
+  return (await readText(path, MAX_TOKEN_BYTES)).trim();
+}

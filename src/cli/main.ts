@@ -19,6 +19,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<AddCommand>>> = {
   config: async () => (await import('./own/config.ts')).addConfigCommand,
   keys: async () => (await import('./own/keys.ts')).addKeysCommand,
   signer: async () => (await import('./own/signer.ts')).addSignerCommand,
+  clients: async () => (await import('./own/clients.ts')).addClientsCommand,
   backup: async () => (await import('./own/backup.ts')).addBackupCommand,
   doctor: async () => (await import('./own/doctor.ts')).addDoctorCommand,
   node: async () => (await import('./commands/node.ts')).addNodeCommand,

@@ -12,10 +12,11 @@ import { devnetChainIds, MAX_DEVNET_VALIDATORS } from '../node/devnet.ts';
 import { homePaths } from '../node/home.ts';
 import { findNetwork } from '../qzmq/find-network.ts';
 import { UsageError } from './exit.ts';
+import { readToken } from './files.ts';
 import { type Network, networkOf } from './network.ts';
 import { endpoint, integer } from './options.ts';
 import { entryOfHome } from './own/entry.ts';
-import { addressFile, runningAddress } from './own/running.ts';
+import { addressFile, ownTokenFile, runningAddress } from './own/running.ts';
 import { shellWord } from './ui/format.ts';
 
 export interface NodeChoice {
@@ -27,10 +28,22 @@ export interface NodeChoice {
   readonly validators?: number;
   /** Home of a validator. Its keys are trusted, also before it is a member. */
   readonly home?: string;
+  /** File with a client's token. Default: the token of `home`. */
+  readonly apiTokenFile?: string;
 }
 
-/** Adds the options of {@link NodeChoice} to a command. Without `--home` if the command uses this option otherwise. */
-export function addNodeChoice(command: Command, withHome = true): Command {
+interface ChoiceOptions {
+  /** False if the command uses `--home` otherwise. */
+  readonly withHome?: boolean;
+  /** True if the command needs only the committee. With `--epochs` it then works without a node, and gets no `endpoint`. */
+  readonly worksOffline?: boolean;
+}
+
+/** Adds the options of {@link NodeChoice} to a command. */
+export function addNodeChoice(
+  command: Command,
+  { withHome = true, worksOffline = false }: ChoiceOptions = {},
+): Command {
   if (withHome) {
     const what = 'home of a validator that runs on this machine, in place of --endpoint and --genesis';
     command.option('--home <folder>', what);
@@ -46,6 +59,9 @@ export function addNodeChoice(command: Command, withHome = true): Command {
       const home = withHome ? more.home : undefined;
       if (home !== undefined && genesis === undefined && existsSync(homePaths(home).genesis))
         command.setOptionValue('genesis', homePaths(home).genesis);
+      const hasNode = endpoint !== undefined || (home !== undefined && existsSync(addressFile(home)));
+      if (worksOffline && !hasNode && more.epochs !== undefined && command.getOptionValue('genesis') !== undefined)
+        return;
       const address =
         endpoint ??
         (home === undefined
@@ -57,6 +73,7 @@ export function addNodeChoice(command: Command, withHome = true): Command {
       const file = (await import('./commands/testnet.ts')).genesisFileAt(address);
       if (file !== undefined) command.setOptionValue('genesis', file);
     })
+    .option('--api-token-file <file>', 'file with the token of a client, if the node asks for one')
     .option('--genesis <file>', 'genesis document of its network; default: that of a development network')
     .option('--epochs <file>', 'chain of epochs, for a node that joined after genesis: pq committee chain writes it')
     .option(
@@ -67,9 +84,11 @@ export function addNodeChoice(command: Command, withHome = true): Command {
 }
 
 /** The options with which another command reaches the same node. */
-export function sameNode({ home, endpoint, genesis }: NodeChoice): string {
+export function sameNode({ home, endpoint, genesis, epochs, apiTokenFile }: NodeChoice): string {
   if (home !== undefined && existsSync(addressFile(home))) return `--home ${shellWord(home)}`;
-  return genesis === undefined ? `--endpoint ${endpoint}` : `--endpoint ${endpoint} --genesis ${shellWord(genesis)}`;
+  const files = Object.entries({ genesis, epochs, 'api-token-file': apiTokenFile });
+  const options = files.flatMap(([name, file]) => (file === undefined ? [] : `--${name} ${shellWord(file)}`));
+  return [`--endpoint ${endpoint}`, ...options].join(' ');
 }
 
 /** Throws `USAGE_ENDPOINT` if no test network runs in this folder. */
@@ -91,7 +110,9 @@ export interface Reached {
 export async function reach(choice: NodeChoice, options: Omit<ClientOptions, 'connect'> = {}): Promise<Reached> {
   const network = await networkAt(choice);
   const own = choice.home === undefined ? [] : [await keysOf(choice.home)];
-  const connect = linkTo(choice.endpoint, network.committee, [...network.later, ...own]);
+  const tokenFile = choice.apiTokenFile ?? (choice.home && ownTokenFile(choice.home));
+  const token = tokenFile ? await readToken(tokenFile) : undefined;
+  const connect = linkTo(choice.endpoint, network.committee, [...network.later, ...own], token);
   const checks = new DecisionProver(loadKernels(), network.genesis);
   const client = await Client.connect({ ...options, connect }, checks).catch((error: unknown) => {
     throw isPqError(error, 'QZMQ_NO_ANSWER') ? notKnown(choice) : error;

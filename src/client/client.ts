@@ -77,7 +77,7 @@ const MAX_QUESTIONS_AT_ONCE = 64;
 /** Codes of errors that refuse a whole submit: the node has taken none of its proposals. */
 const REFUSED_SUBMITS = new Set([
   ...['CLIENT_BUSY', 'CLIENT_FLOOD', 'CLIENT_FOLLOWS_TOO_MANY', 'CLIENT_FULL', 'CLIENT_REQUESTS'],
-  ...['CLIENT_MESSAGE_BIG', 'NODE_STOPPED'],
+  ...['CLIENT_MESSAGE_BIG', 'CLIENT_DENIED', 'NODE_STOPPED'],
 ]);
 
 /** A session with one node, which {@link connectQzmq} opens. Every question rejects with `CLIENT_DISCONNECTED` when the session is lost. */

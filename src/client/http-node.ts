@@ -4,6 +4,8 @@ import { PqError } from '../errors.ts';
 const GRACE_MS = 5_000;
 /** The code at the beginning of an error message. */
 const CODE = /^([A-Z][A-Z0-9_]+): (.*)$/s;
+/** The codes with which Node.js reports a failed TLS handshake. */
+const TLS_CODE = /CERT|SSL|TLS|SIGNATURE/;
 
 /** The API of one node, as JSON over HTTP. */
 export class HttpNode {
@@ -67,12 +69,11 @@ export class HttpNode {
 
   #gone(cause: unknown, signal: AbortSignal | undefined): never {
     if (signal?.aborted) throw signal.reason;
-    throw new PqError(
-      'API_UNREACHABLE',
-      `No answer from ${this.url}: start this node, or give the address of another node's API.`,
-      { url: this.url },
-      cause,
-    );
+    const { code } = ((cause as Error | undefined)?.cause ?? {}) as { readonly code?: unknown };
+    const remedy = TLS_CODE.test(String(code))
+      ? `TLS failed with ${code}. Check the name in the URL, and name a private authority in NODE_EXTRA_CA_CERTS`
+      : "start this node, or give the address of another node's API";
+    throw new PqError('API_UNREACHABLE', `No answer from ${this.url}: ${remedy}.`, { url: this.url }, cause);
   }
 }
 

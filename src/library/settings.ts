@@ -5,6 +5,7 @@
 import { CONFIG_LIMITS, DEFAULT_AGENT_CONFIG } from '../agent/agent.ts';
 import { MAX_TIMEOUT_PHASE_MS } from '../agent/limits.ts';
 import { parseThresholdsByKind } from '../agent/thresholds.ts';
+import { CLIENT_AUTHS } from '../api/access/access.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { requireLoopback } from '../node/devnet.ts';
 import { DEFAULT_HISTORY, type HistoryOptions } from '../node/history/history.ts';
@@ -72,8 +73,24 @@ export const SETTINGS = {
     read: read.httpAddress,
   },
   apiTokenFile: {
-    what: 'file with the token that programs must send; required beyond this machine',
+    what: 'file with a token that has all roles; beyond this machine, the API needs it or named clients',
     example: 'api-token',
+    read: read.text,
+  },
+  clientAuth: {
+    what: 'auto: a token closes the QZMQ port to strangers too; required: both ports always ask for a token; default: only named clients close the QZMQ port',
+    example: 'auto',
+    read: read.oneOf(CLIENT_AUTHS, 'CONFIG_VALUE'),
+  },
+  apiCert: {
+    what: 'PEM file with the certificate of the API, which then speaks only TLS',
+    example: 'api.crt',
+    read: read.text,
+  },
+  apiKey: { what: 'PEM file with the key of this certificate', example: 'api.key', read: read.text },
+  apiClientCa: {
+    what: 'PEM file with the authorities of client certificates; the API then asks for one, besides the token',
+    example: 'clients-ca.crt',
     read: read.text,
   },
   apiOrigins: {

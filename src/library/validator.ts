@@ -1,6 +1,7 @@
 /** The one way to start a validator. `pq start`, `pq node` and `startNode` only gather its configuration. */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
+import { Access, type AccessOptions, openPortWarning } from '../api/access/access.ts';
 import { type MetricsPort, openMetrics } from '../api/metrics.ts';
 import { type Api, openApi } from '../api/server.ts';
 import { toHex } from '../bytes.ts';
@@ -56,8 +57,10 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
   try {
     if (isDevnetSeed(seed)) requireLoopbackSettings(settings);
     const history = historyOf(settings);
+    const access = new Access({ ...accessOptionsOf(home, settings, config.apiToken), log });
+    closers.unshift(() => access.close());
     // The API comes first, so that a port in use is noticed before other work.
-    const api = await openApiOf(config);
+    const api = await openApiOf(config, access);
     closers.unshift(() => api?.close());
     const metrics = await openMetricsOf(config);
     closers.unshift(() => metrics?.close());
@@ -69,9 +72,10 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     const joining = settings.joining === true && !genesis.validators.some((member) => member.publicKey === publicKey);
     if (isDevelopment(config) && !existsSync(homePaths(home).genesis)) await initHome(home, { genesis, seed, joining });
     else await enterNetwork(home, genesis);
+    if (!isDevelopment(config)) access.openHomeToken();
 
     const node = await startNode({
-      ...{ home, genesis, identity, joining, history, agent, log },
+      ...{ home, genesis, identity, joining, history, agent, access, log },
       listen: settings.listen === undefined ? FREE_LOOPBACK_PORT : requireEndpoint(settings.listen),
       ...(settings.clientListen !== undefined && { clientListen: requireEndpoint(settings.clientListen) }),
       ...picked(settings, 'advertise', 'peers'),
@@ -83,6 +87,8 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     api?.attach(node.service);
     metrics?.attach(node.service);
     node.service.metrics.watchDisk(homePaths(home).data);
+    const message = access.isQzmqClosed ? null : openPortWarning(home, requireEndpoint(node.clientAddress));
+    if (message !== null) log({ level: 'warn', code: 'CLIENTS_OPEN', message });
 
     const exited = node.exited.then(async (code) => ((await close()) ? code : 1));
     const stop: Validator['stop'] = async ({ drain = true } = {}) => {
@@ -102,11 +108,17 @@ function isDevelopment({ home, seed }: ValidatorConfig): boolean {
   return isDevnetSeed(seed) && !existsSync(homePaths(home).keystore);
 }
 
-async function openApiOf({ settings, apiToken, log }: ValidatorConfig): Promise<Api | undefined> {
-  const { api, apiTokenFile: file, apiOrigins: origins } = settings;
-  if (api === undefined) return undefined;
-  const token = apiToken ?? (file === undefined ? undefined : decodeText(readFileSync(file), file).trim());
-  return openApi({ ...api, token, origins, log });
+/** Throws the errors of reading the token's file. `token` counts before this file. */
+export function accessOptionsOf(home: string, settings: Settings, token?: string): AccessOptions {
+  const { api, apiTokenFile: file, clientAuth } = settings;
+  const isRead = token === undefined && file !== undefined && (api !== undefined || clientAuth !== undefined);
+  return { home, clientAuth, token: isRead ? decodeText(readFileSync(file), file).trim() : token };
+}
+
+async function openApiOf({ settings, log }: ValidatorConfig, access: Access): Promise<Api | undefined> {
+  const { api, apiOrigins: origins, apiCert: cert, apiKey: key, apiClientCa: clientCa } = settings;
+  const tls = (cert ?? key ?? clientCa) === undefined ? undefined : { cert, key, clientCa };
+  return api && openApi({ ...api, access, origins, tls, log });
 }
 
 async function openMetricsOf({ settings, log }: ValidatorConfig): Promise<MetricsPort | undefined> {

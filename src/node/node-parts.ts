@@ -1,4 +1,5 @@
 import type { Agent } from '../agent/agent.ts';
+import type { Access } from '../api/access/access.ts';
 import type { ConsensusEvent } from '../consensus/events.ts';
 import type { LocalParameters, ReadBlock } from '../consensus/options.ts';
 import type { Identity } from '../crypto/identity.ts';
@@ -40,6 +41,8 @@ export interface NodeParts {
   readonly archive: ArchiveDisk;
   readonly history: HistoryOptions;
   readonly learning?: LearningOptions;
+  /** Default: every client may make every call. */
+  readonly access?: Access | undefined;
   readonly log: Log;
   /** Called with every event of the consensus, before the node handles it. */
   readonly observe?: (event: ConsensusEvent) => void;

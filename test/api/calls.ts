@@ -1,5 +1,6 @@
 import { request } from 'node:http';
 import { onTestFinished } from 'vitest';
+import { Access } from '../../src/api/access/access.ts';
 import { type Api, type ApiOptions, openApi } from '../../src/api/server.ts';
 import type { LogLine } from '../../src/node/log.ts';
 
@@ -8,10 +9,15 @@ export const SOON = { timeout: 30_000 };
 
 /** An API on a free port of the loopback, closed with the test. */
 export async function testApi(
-  options: Partial<ApiOptions> = {},
+  options: Partial<ApiOptions> & { readonly token?: string } = {},
 ): Promise<Api & { readonly lines: readonly LogLine[] }> {
   const lines: LogLine[] = [];
-  const api = await openApi({ port: 0, log: (line) => void lines.push(line), ...options });
+  const api = await openApi({
+    port: 0,
+    log: (line) => void lines.push(line),
+    access: new Access({ token: options.token }),
+    ...options,
+  });
   onTestFinished(() => api.close());
   return { ...api, lines };
 }

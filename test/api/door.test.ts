@@ -115,7 +115,7 @@ describe('the port of the API', () => {
       (request, response) => {
         request.resume().once('end', () => response.end('done'));
       },
-      250,
+      { requestTimeoutMs: 250 },
     );
     onTestFinished(() => listener.close());
     return listener.port;

@@ -30,6 +30,7 @@ import { decodeEvidence, type Equivocation, verifyEvidence } from '../../protoco
 import { decisionJson } from '../client-report.ts';
 import { committeesAlong, followEpochs } from '../epochs.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
+import { networkOf } from '../network.ts';
 import { collect, integer } from '../options.ts';
 import { entryOfHome } from '../own/entry.ts';
 import { keysOfHome, settingsOfHome } from '../own/password.ts';
@@ -114,15 +115,15 @@ export function addCommitteeCommand(program: Command): void {
       .option('--stake <s>', 'stake of a new validator', integer('stake', 1, Number.MAX_SAFE_INTEGER), 1)
       .requiredOption('--out <file>', 'file to write'),
     // A validator that is no member yet does not know the newest epoch, so another one must be asked.
-    false,
+    { withHome: false, worksOffline: true },
   ).action(async (options: ConsentOptions) => {
     process.exitCode = await consent(options);
   });
 }
 
 /** Adds the options that all subcommands have. */
-function reaching(command: Command, withHome?: boolean): Command {
-  return addNodeChoice(command, withHome).option('--json', 'print one JSON object');
+function reaching(command: Command, choice?: Parameters<typeof addNodeChoice>[1]): Command {
+  return addNodeChoice(command, choice).option('--json', 'print one JSON object');
 }
 
 interface Reached {
@@ -134,10 +135,7 @@ interface Reached {
   readonly chain: Uint8Array;
 }
 
-export async function withNode<Result>(
-  options: ReachOptions,
-  work: (reached: Reached) => Promise<Result>,
-): Promise<Result> {
+async function withNode<Result>(options: ReachOptions, work: (reached: Reached) => Promise<Result>): Promise<Result> {
   const { client, network } = await reach(options);
   try {
     const genesis = network.committee;
@@ -145,6 +143,13 @@ export async function withNode<Result>(
   } finally {
     await client.close();
   }
+}
+
+/** The newest committee that the node knows. Without a node, it is the last one in the file of `--epochs`. */
+export async function newestCommittee(options: NodeChoice): Promise<Committee> {
+  if (options.endpoint !== undefined) return withNode(options, async ({ committee }) => committee);
+  const { committee, later } = await networkOf(options);
+  return later.at(-1) ?? committee;
 }
 
 function show(options: ReachOptions): Promise<ExitCode> {
@@ -262,6 +267,10 @@ function printChange(line: string): ExitCode {
 
 /** There may still be a decision on the proposal, unless the node refused it. */
 function explain(error: unknown, id: string, node: NodeChoice): never {
+  if (error instanceof RefusedError && error.code === 'CLIENT_DENIED') {
+    const message = `This node takes proposals only from its clients. Give --api-token-file, or let a member's operator run this command with --home.`;
+    throw new PqError(error.code, message, {}, error);
+  }
   if (!isPqError(error) || error instanceof RefusedError) throw error;
   const what = `${error.message} The proposal may still be approved: see npx pq decision ${id} ${sameNode(node)}`;
   throw new PqError(error.code, what, error.data, error);
@@ -311,23 +320,20 @@ interface ConsentOptions extends ReachOptions {
   readonly out: string;
 }
 
-function consent(options: ConsentOptions): Promise<ExitCode> {
-  return withNode(options, async ({ committee }) => {
-    const { identity, name } = await newcomer(options);
-    const place =
-      options.rotate === undefined
-        ? { name, stake: options.stake }
-        : { author: authorNamed(committee, options.rotate) };
-    const signed = await consentTo(loadKernels(), committee, identity, place);
-    writeFileSync(options.out, `${JSON.stringify(signed, null, 2)}\n`);
-    const what = { file: options.out, epoch: committee.epoch };
-    if (options.json === true) print(what);
-    else
-      new Terminal(process.stdout, process.env).line(
-        `${options.out}: to be proposed in epoch ${committee.epoch}; a later epoch needs a new one`,
-      );
-    return EXIT.OK;
-  });
+async function consent(options: ConsentOptions): Promise<ExitCode> {
+  const committee = await newestCommittee(options);
+  const { identity, name } = await newcomer(options);
+  const place =
+    options.rotate === undefined ? { name, stake: options.stake } : { author: authorNamed(committee, options.rotate) };
+  const signed = await consentTo(loadKernels(), committee, identity, place);
+  writeFileSync(options.out, `${JSON.stringify(signed, null, 2)}\n`);
+  const what = { file: options.out, epoch: committee.epoch };
+  if (options.json === true) print(what);
+  else
+    new Terminal(process.stdout, process.env).line(
+      `${options.out}: to be proposed in epoch ${committee.epoch}; a later epoch needs a new one`,
+    );
+  return EXIT.OK;
 }
 
 /** The identity and the name of the new validator. Throws `USAGE_NEWCOMER` if the options do not name one. */

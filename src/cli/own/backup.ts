@@ -1,6 +1,7 @@
 import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Command } from 'commander';
+import { clientsFile } from '../../api/access/clients-file.ts';
 import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { approvalsFile } from '../../library/approvals.ts';
 import { homePaths } from '../../node/home.ts';
@@ -33,7 +34,9 @@ async function backup({ home, out }: BackupOptions): Promise<void> {
   await entryOfHome(home);
   parseKeystore(readFileSync(keystore, 'utf8'), keystore);
   mkdirSync(out, { recursive: true, mode: 0o700 });
-  const files = [keystore, entryFile(home), config, approvalsFile(home), genesis].filter((file) => existsSync(file));
+  const files = [keystore, entryFile(home), config, approvalsFile(home), clientsFile(home), genesis].filter((file) =>
+    existsSync(file),
+  );
   for (const file of files) copyFileSync(file, join(out, basename(file)));
   const terminal = new Terminal(process.stdout, process.env);
   terminal.line(`${out} has ${files.map((file) => basename(file)).join(', ')}. Keep the password elsewhere.`);

@@ -3,11 +3,14 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { createServer, type ListenOptions } from 'node:net';
 import type { Command } from 'commander';
+import { closesQzmq, openPortWarning } from '../../api/access/access.ts';
+import { readClients } from '../../api/access/clients-file.ts';
 import { fromHex } from '../../bytes.ts';
 import { type Identity, MASTER_SEED_BYTES, nodeIdOf, type StoredKeys } from '../../crypto/identity.ts';
 import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { parseSettings, type Settings } from '../../library/settings.ts';
+import { accessOptionsOf } from '../../library/validator.ts';
 import { homePaths, readGenesis, readHomeKeys } from '../../node/home.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
 import type { NodeMember } from '../../node/node.ts';
@@ -132,8 +135,15 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   });
   if (entry === undefined) return findings;
   const { publicKey, endpoint } = entry;
+  const listen = await listenAddress(settings.listen, endpoint);
+  await add('clients', () => {
+    readClients(home);
+    const port = settings.clientListen === undefined ? listen : requireEndpoint(settings.clientListen);
+    const mend = closesQzmq(accessOptionsOf(home, settings)) ? null : openPortWarning(home, port);
+    if (mend !== null) findings.push({ about: 'strangers', mend, isWarning: true });
+    return null;
+  });
   if (!existsSync(addressFile(home))) {
-    const listen = await listenAddress(settings.listen, endpoint);
     const { clientListen } = settings;
     const users = clientListen === undefined ? 'validators and clients' : 'validators alone';
     await add(`port ${listen.port} for ${users}`, () => busy(listen));

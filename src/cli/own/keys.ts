@@ -2,6 +2,7 @@
 import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { clientsFile } from '../../api/access/clients-file.ts';
 import { fromHex, toHex } from '../../bytes.ts';
 import { publicKeysOf } from '../../crypto/identity.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -10,9 +11,9 @@ import { consentTo, shortKey } from '../../node/drive/upgrades.ts';
 import { homePaths } from '../../node/home.ts';
 import { isSignerAddress } from '../../node/signer.ts';
 import { readKeys, writeKeystore } from '../../store/keystore.ts';
-import { withNode } from '../commands/committee.ts';
+import { newestCommittee } from '../commands/committee.ts';
 import { authorNamed } from '../commands/committee-changes.ts';
-import { EXIT, UsageError } from '../exit.ts';
+import { UsageError } from '../exit.ts';
 import { readTextSync } from '../files.ts';
 import { addNodeChoice, type NodeChoice, sameNode } from '../reach.ts';
 import { shellWord } from '../ui/format.ts';
@@ -57,7 +58,7 @@ export function addKeysCommand(program: Command): void {
     .argument('<file>', 'file from pq keys export, or a copy of keystore.json')
     .option(...PASSWORD)
     .action(importKeys);
-  addSignerOptions(addNodeChoice(keys.command('rotate')))
+  addSignerOptions(addNodeChoice(keys.command('rotate'), { worksOffline: true }))
     .description('make a home with new keys for the place of a validator. The members must agree to them')
     .requiredOption('--to <folder>', 'home to make')
     .option(...PASSWORD)
@@ -100,7 +101,7 @@ async function importKeys(file: string, { home, passwordFile }: HomeOptions): Pr
   new Terminal(process.stdout, process.env).line(`${keystore} has the keys of ${file}, and its password.`);
 }
 
-/** The new home keeps name, address and settings. Its keys have never signed, so it needs nothing of the old `data/`. */
+/** The new home keeps name, address, settings and clients. Its keys have never signed, so it needs nothing of the old `data/`. */
 async function rotate(options: RotateOptions): Promise<void> {
   const { home, to, genesis } = options;
   if (home === undefined || genesis === undefined) {
@@ -114,27 +115,28 @@ async function rotate(options: RotateOptions): Promise<void> {
     const message = `The key of ${name} is in a signer. Name a new signer with --signer, or give --signer openssl for a key in the keystore.`;
     throw new UsageError('USAGE_SIGNER', message);
   }
-  process.exitCode = await withNode(options, async ({ committee }) => {
-    const author = authorNamed(committee, name);
-    const old = homePaths(home).config;
-    // The new home has the same settings, so it finds its password in the same file.
-    const passwordFile = options.passwordFile ?? settings.passwordFile;
-    const config = existsSync(old) ? readTextSync(old) : configTemplate();
-    const usedKeys = committee.validators.map(({ publicKey }) => publicKey);
-    const signer = { ...picked(settings, 'signerTls'), ...picked(options, 'signer', 'signerTls') };
-    const identity = await makeHome(to, { name, stake, endpoint }, { ...signer, passwordFile, config, usedKeys });
-    copyFileSync(genesis, homePaths(to).genesis);
-    const consent = join(to, 'consent.json');
-    const signed = await consentTo(loadKernels(), committee, identity, { author });
-    writeFileSync(consent, `${JSON.stringify(signed, null, 2)}\n`);
-    const terminal = new Terminal(process.stdout, process.env);
-    terminal.line(
-      `Made ${to} with new keys for ${harmless(name)}. The members must agree to them in epoch ${committee.epoch}:`,
-    );
-    const change = shellWord(`${harmless(name)}=${consent}`);
-    terminal.command(`npx pq committee propose --rotate ${change} --dry-run ${sameNode(options)}`);
-    terminal.line('After the decision, stop the old validator, and start the new one:');
-    terminal.command(`npx pq start --home ${shellWord(to)}`);
-    return EXIT.OK;
-  });
+  const committee = await newestCommittee(options);
+  const author = authorNamed(committee, name);
+  const old = homePaths(home).config;
+  // The new home has the same settings, so it finds its password in the same file.
+  const passwordFile = options.passwordFile ?? settings.passwordFile;
+  const config = existsSync(old) ? readTextSync(old) : configTemplate();
+  const usedKeys = committee.validators.map(({ publicKey }) => publicKey);
+  const signer = { ...picked(settings, 'signerTls'), ...picked(options, 'signer', 'signerTls') };
+  const identity = await makeHome(to, { name, stake, endpoint }, { ...signer, passwordFile, config, usedKeys });
+  copyFileSync(genesis, homePaths(to).genesis);
+  if (existsSync(clientsFile(home))) copyFileSync(clientsFile(home), clientsFile(to));
+  const consent = join(to, 'consent.json');
+  const signed = await consentTo(loadKernels(), committee, identity, { author });
+  writeFileSync(consent, `${JSON.stringify(signed, null, 2)}\n`);
+  const terminal = new Terminal(process.stdout, process.env);
+  terminal.line(
+    `Made ${to} with new keys for ${harmless(name)}. The members must agree to them in epoch ${committee.epoch}:`,
+  );
+  const change = shellWord(`${harmless(name)}=${consent}`);
+  const node = options.endpoint === undefined ? '--home HOME' : sameNode(options);
+  terminal.command(`npx pq committee propose --rotate ${change} --dry-run ${node}`);
+  terminal.line(`Without a token for a running node, send ${consent} to a member, who runs this command with --home.`);
+  terminal.line('After the decision, stop the old validator, and start the new one:');
+  terminal.command(`npx pq start --home ${shellWord(to)}`);
 }

@@ -1,13 +1,14 @@
 /** The files with which the running validator of a home tells other commands how to connect. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { homeTokenFile } from '../../api/access/access.ts';
 import type { Settings } from '../../library/settings.ts';
 import { homePaths } from '../../node/home.ts';
 import type { Node } from '../../node/node.ts';
 import { formatEndpoint, isWildcard, requireEndpoint } from '../../qzmq/endpoint.ts';
 import { UsageError } from '../exit.ts';
 
-type ApiSettings = Pick<Settings, 'api' | 'apiTokenFile' | 'models'>;
+type ApiSettings = Pick<Settings, 'api' | 'apiTokenFile' | 'apiCert' | 'models'>;
 
 /** File with the address at which the validator answers programs of this machine. It exists while the validator runs. */
 export function addressFile(home: string): string {
@@ -28,14 +29,23 @@ export function runningSettings(home: string): ApiSettings | undefined {
   return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as ApiSettings) : undefined;
 }
 
+/** File with the token of a home. Undefined before its first start. */
+export function ownTokenFile(home: string): string | undefined {
+  return existsSync(homeTokenFile(home)) ? homeTokenFile(home) : undefined;
+}
+
 function apiFile(home: string): string {
   return join(homePaths(home).data, 'api.json');
 }
 
 /** Writes the files, and deletes them when the validator has stopped. */
-export function announce(home: string, node: Node, { api, apiTokenFile, models = [] }: ApiSettings): void {
+export function announce(home: string, node: Node, { api, apiTokenFile, apiCert, models = [] }: ApiSettings): void {
   // Other commands may run in another folder.
-  const paths = { apiTokenFile: apiTokenFile && resolve(apiTokenFile), models: models.map((file) => resolve(file)) };
+  const paths = {
+    apiTokenFile: apiTokenFile && resolve(apiTokenFile),
+    apiCert: apiCert && resolve(apiCert),
+    models: models.map((file) => resolve(file)),
+  };
   writeFileSync(apiFile(home), JSON.stringify({ api, ...paths }));
   const { host, port } = requireEndpoint(node.clientAddress);
   writeFileSync(addressFile(home), formatEndpoint({ host: isWildcard(host) ? 'localhost' : host, port }));

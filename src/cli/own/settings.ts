@@ -75,14 +75,14 @@ export function givenSettings(
   });
 }
 
-/** A config.yaml that explains every setting and sets none. */
+/** A config.yaml that explains every setting, and sets only `clientAuth`. */
 export function configTemplate(): string {
   const lines = SETTING_NAMES.map((name) => `# ${SETTINGS[name].what}\n# ${name}: ${SETTINGS[name].example}\n`);
   const head = [
     '# Settings of this validator. An option of pq start or a variable PQ_… counts before a line here.',
     '# Paths begin at the folder in which you run pq start, not at this file.',
   ];
-  return `${head.join('\n')}\n\n${lines.join('\n')}`;
+  return `${head.join('\n')}\n\n${lines.join('\n')}`.replace(/^# (?=clientAuth:)/m, '');
 }
 
 function fromFile(path: string): Readonly<Record<string, unknown>> {

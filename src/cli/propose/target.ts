@@ -1,5 +1,6 @@
 /** The nodes that `pq propose` sends to, and what this machine knows about their network. */
-import { existsSync } from 'node:fs';
+import { X509Certificate } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
 import { HttpNode } from '../../client/http-node.ts';
 import { PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -9,13 +10,12 @@ import { homePaths } from '../../node/home.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
 import { formatEndpoint, isWildcard } from '../../qzmq/endpoint.ts';
 import { UsageError } from '../exit.ts';
-import { readText } from '../files.ts';
+import { readToken } from '../files.ts';
 import { readGenesis } from '../network.ts';
-import { runningSettings } from '../own/running.ts';
+import { ownTokenFile, runningSettings } from '../own/running.ts';
 import { givenSettings } from '../own/settings.ts';
 
 const DEFAULT_API = 'http://127.0.0.1:8101';
-const MAX_TOKEN_BYTES = 4096;
 
 export interface TargetOptions {
   readonly api: readonly string[];
@@ -60,7 +60,7 @@ export async function findTarget(options: TargetOptions): Promise<Target> {
     throw new UsageError('USAGE_API', message);
   }
   const tokenFile = options.apiTokenFile ?? found.tokenFile;
-  const token = tokenFile === undefined ? undefined : (await readText(tokenFile, MAX_TOKEN_BYTES)).trim();
+  const token = tokenFile === undefined ? undefined : await readToken(tokenFile);
   const urlOf = (api: string): string =>
     api.includes('://') ? api : `http://${/^\d+$/.test(api) ? '127.0.0.1:' : ''}${api}`;
   const nodes = apis.map((api) => new HttpNode(urlOf(api), token));
@@ -77,14 +77,26 @@ async function foundBy({ api, home }: TargetOptions): Promise<Found> {
     throw new UsageError('NODE_NOT_RUNNING', `No validator runs in ${home}: start it with pq start --home ${home}.`);
   }
   const settings = runningSettings(home) ?? parseSettings(givenSettings(home, {}, process.env));
-  const { api: address, apiTokenFile: tokenFile, models } = settings;
+  const { api: address, apiTokenFile, apiCert, models } = settings;
   const host = address?.host === undefined || isWildcard(address.host) ? '127.0.0.1' : address.host;
   return {
-    apis: address === undefined ? [] : [formatEndpoint({ host, port: address.port })],
-    tokenFile,
+    apis: address === undefined ? [] : [urlOfHome(host, address.port, apiCert)],
+    // The home's token is not sent to another node.
+    tokenFile: (api.length === 0 ? ownTokenFile(home) : undefined) ?? apiTokenFile,
     genesis,
     models,
   };
+}
+
+/** With TLS, the URL must have a name that the certificate has. */
+function urlOfHome(host: string, port: number, certFile: string | undefined): string {
+  if (certFile === undefined) return formatEndpoint({ host, port });
+  const cert = new X509Certificate(readFileSync(certFile));
+  const names = [...(cert.subjectAltName ?? '').matchAll(/(?:DNS|IP Address):([\w.:-]+)(?:,|$)/g)].map(
+    (match) => match[1]!,
+  );
+  const name = [host, 'localhost'].find((each) => names.includes(each)) ?? names[0] ?? host;
+  return `https://${formatEndpoint({ host: name, port })}`;
 }
 
 /** Asks all nodes for their status. One must answer. Throws its error, `CLIENT_OTHER_CHAIN` and `GENESIS_…`. */

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import type { Caller } from '../../api/access/access.ts';
 import { ID_BYTES, type Submitted } from '../../client/messages.ts';
 import { type ClientName, LEARNING_CLIENT, LOCAL_CLIENT } from '../../qzmq/shares.ts';
 import type { Clock } from '../clock.ts';
@@ -74,7 +75,7 @@ export class NodeMetrics {
   }
 
   /** Counts a call of the API that has ended. `code`: that of its error; undefined if it has none. */
-  called(caller: ClientName, method: string, code = OK): void {
+  called(caller: ClientName | undefined, method: string, code = OK): void {
     this.count('api_calls_total', [labelOf(caller), method, code]);
   }
 
@@ -151,7 +152,8 @@ export class NodeMetrics {
 }
 
 /** The label of a caller. Network addresses are no labels, because there is no limit to their number. */
-function labelOf(caller: ClientName): string {
+function labelOf(caller: (ClientName & Pick<Caller, 'client'>) | undefined): string {
+  if (caller?.client !== undefined) return caller.client;
   if (caller === LOCAL_CLIENT) return '(local)';
   return caller === LEARNING_CLIENT ? '(learning)' : '(unnamed)';
 }

@@ -1,4 +1,6 @@
 /** Serves clients over their sessions: answers their requests, and pushes decisions and events. Each client has limits. */
+import { Access, type Caller } from '../../api/access/access.ts';
+import { requireRole } from '../../api/access/rules.ts';
 import { encodeNodeMessage } from '../../client/answers.ts';
 import {
   type ClientMessage,
@@ -29,6 +31,8 @@ const MAX_FOLLOWED_PER_CLIENT = 20_000;
 /** One client's session, as the transport gives it. */
 export interface ClientSession {
   readonly name: ClientName;
+  /** The identity that the client proved in the handshake, if any. */
+  readonly nodeId: Uint8Array | undefined;
   /** Returns false if the message was dropped, because the session is gone or its queue is full. */
   send(bytes: Uint8Array): boolean;
   /** Ends the session. The client may connect again. */
@@ -41,14 +45,24 @@ export interface ClientSession {
 export class ClientService implements Follower {
   readonly #session: ClientSession;
   readonly #service: NodeService;
+  readonly #access: Access;
+  readonly #unwatch: () => void;
+  /** The roles that the client had at its last message. */
+  #roles: Caller['roles'] = [];
   #submits = 0;
   #events = 0;
   #unsubscribe: (() => void) | undefined;
   #closed = false;
 
-  constructor(session: ClientSession, service: NodeService) {
+  constructor(session: ClientSession, service: NodeService, access = new Access()) {
     this.#session = session;
     this.#service = service;
+    this.#access = access;
+    this.#unwatch = access.onChange(() => {
+      const { roles } = access.atQzmq(session.name, session.nodeId);
+      if (this.#roles.every((role) => roles.includes(role))) return;
+      this.sendAway(0, new PqError('CLIENT_DENIED', 'This session has lost its rights: connect with a valid token.'));
+    });
   }
 
   get name(): ClientName {
@@ -75,6 +89,7 @@ export class ClientService implements Follower {
   /** Call it when the session is gone. */
   close(): void {
     this.#closed = true;
+    this.#unwatch();
     this.#unsubscribe?.();
     this.#service.followers.drop(this);
   }
@@ -92,9 +107,12 @@ export class ClientService implements Follower {
 
   #handle(message: ClientMessage): void {
     const { requestId } = message;
+    const caller = this.#access.atQzmq(this.#session.name, this.#session.nodeId);
+    this.#roles = caller.roles;
+    requireRole(caller, message.kind);
     switch (message.kind) {
       case 'submit':
-        return this.#submit(requestId, message.payload);
+        return this.#submit(requestId, message.payload, caller);
       case 'queryDecision':
         return this.#queryDecision(requestId, message.id as ProposalId);
       case 'queryCertificate':
@@ -109,8 +127,11 @@ export class ClientService implements Follower {
       }
       case 'queryStats':
         return this.#send({ kind: 'stats', requestId, stats: this.#service.stats() });
-      case 'queryStatus':
-        return this.#send({ kind: 'status', requestId, status: this.#service.status() });
+      case 'queryStatus': {
+        // Strangers learn nothing about the models and their votes.
+        const hidden = caller.roles.length === 0 && { modelProblems: [], memberVotes: [] };
+        return this.#send({ kind: 'status', requestId, status: { ...this.#service.status(), ...hidden } });
+      }
       case 'queryHallucinations':
         return this.#send({ kind: 'hallucinations', requestId, states: this.#service.hallucinations() });
       case 'subscribe':
@@ -118,7 +139,7 @@ export class ClientService implements Follower {
     }
   }
 
-  #submit(requestId: number, payload: Uint8Array): void {
+  #submit(requestId: number, payload: Uint8Array, caller: Caller): void {
     if (this.#submits >= MAX_SUBMITS_IN_FLIGHT) {
       throw new PqError('CLIENT_BUSY', `Wait for answers: at most ${MAX_SUBMITS_IN_FLIGHT} submits are taken at once.`);
     }
@@ -126,7 +147,7 @@ export class ClientService implements Follower {
     requireAtMost(count, MAX_SUBMIT_PROPOSALS);
     this.#requireRoom(count);
     this.#submits++;
-    void this.#service.submitPayload(payload, this.#session.name).then(
+    void this.#service.submitPayload(payload, caller).then(
       ({ ids, refusals }) => {
         this.#submits--;
         // The answer comes first. Without it, the client does not know the ids of its proposals, and would ignore their decisions.

@@ -130,10 +130,11 @@ export class Sessions implements TransportHandlers {
     this.#parts.onPeer(peer, false);
   }
 
-  onClientUp(client: number, _nodeId: Uint8Array | undefined, host: string): void {
+  onClientUp(client: number, nodeId: Uint8Array | undefined, host: string): void {
     const name = { session: client, host };
     const session: ClientSession = {
       name,
+      nodeId,
       listen: () => this.#listen(name),
       send: (bytes) => this.#transport?.sendClient(client, bytes) === 'ok',
       close: () => this.#transport?.closeClient(client),

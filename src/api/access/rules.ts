@@ -1,0 +1,62 @@
+/** The roles of clients, and the calls that each role allows at the API and at the QZMQ port. */
+import { PqError } from '../../errors.ts';
+
+export const ROLES = ['propose', 'read', 'report', 'review', 'metrics'] as const;
+export type Role = (typeof ROLES)[number];
+
+/** A caller needs one of these roles. `anybody` needs none; the API still asks for a credential, and the QZMQ port does not. */
+export type Rule = readonly Role[] | 'anybody';
+
+const PROPOSE: Rule = ['propose'];
+const READ: Rule = ['read'];
+/** A client that proposes must be able to learn the decision, and to check it. */
+const OUTCOME: Rule = ['propose', 'read'];
+
+/**
+ * The rule of each call. Methods of the schema begin with a capital letter, QZMQ messages with a small one, and paths with a slash.
+ * A call without a rule is refused.
+ */
+export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
+  ['Status', 'anybody'],
+  ['queryStatus', 'anybody'],
+  ['Epochs', 'anybody'],
+  ['queryEpochs', 'anybody'],
+
+  ['Propose', PROPOSE],
+  ['ProposeMany', PROPOSE],
+  ['submit', PROPOSE],
+
+  ['Get', OUTCOME],
+  ['queryDecision', OUTCOME],
+  ['queryProof', OUTCOME],
+
+  ['Get with votes', READ],
+  ['Watch', READ],
+  ['/events', READ],
+  ['subscribe', READ],
+  ['SharedModel', READ],
+  ['queryHallucinations', READ],
+  ['queryCertificate', READ],
+  ['queryEvidence', READ],
+  ['/v1/session', READ],
+  ['/v1/view', READ],
+  ['/v1/genesis', READ],
+  ['/v1/epochs', READ],
+  ['/v1/learned', READ],
+  ['/v1/proof', READ],
+  ['/v1/record', READ],
+
+  ['Report', ['report']],
+
+  ['/metrics', ['metrics']],
+  ['queryStats', ['metrics']],
+]);
+
+/** Throws `CLIENT_DENIED` unless the rule of `call` allows one of the caller's roles. */
+export function requireRole({ roles }: { readonly roles: readonly Role[] }, call: string): void {
+  const rule = RULES.get(call);
+  if (rule === undefined) throw new PqError('CLIENT_DENIED', `No role allows ${call} at this node.`, { call });
+  if (rule === 'anybody' || rule.some((role) => roles.includes(role))) return;
+  const message = `This call needs the token of a client with the role ${rule.join(' or ')}. The node's operator makes one with pq clients add.`;
+  throw new PqError('CLIENT_DENIED', message, { call, roles: rule });
+}

@@ -1,0 +1,80 @@
+/** `pq clients`: the programs and people that may call a validator. */
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import type { Command } from 'commander';
+import { addClient, readClients, removeClient } from '../../api/access/clients-file.ts';
+import { ROLES, type Role } from '../../api/access/rules.ts';
+import { homePaths } from '../../node/home.ts';
+import { decodeText } from '../../text.ts';
+import { UsageError } from '../exit.ts';
+import { fittingTable } from '../ui/table.ts';
+import { Terminal } from '../ui/terminal.ts';
+
+interface ClientsOptions {
+  readonly home: string;
+  readonly role: readonly Role[];
+  readonly json?: boolean;
+}
+
+const REQUIRED = 'clientAuth: required';
+
+export function addClientsCommand(program: Command): void {
+  const clients = program.command('clients').description('the programs and people that may call a validator');
+  const ofHome = (name: string): Command =>
+    clients
+      .command(name)
+      .requiredOption('--home <folder>', 'home of the validator')
+      .hook('preAction', (command) => requireHome(command.opts<ClientsOptions>().home));
+  ofHome('add')
+    .description('print the token of a new client, once. From then on, both ports refuse callers without a token')
+    .argument('<name>', 'name of the client')
+    .requiredOption('--role <roles>', `one or more of ${ROLES.join(',')}`, rolesOf)
+    .action(add);
+  ofHome('list').description('print the clients and their roles').option('--json', 'print JSON').action(list);
+  ofHome('remove')
+    .description('refuse the token of a client, and end its streams')
+    .argument('<name>', 'name of the client')
+    .action((name: string, { home }: ClientsOptions) => {
+      removeClient(home, name);
+      new Terminal(process.stdout, process.env).line(`The token of ${name} is no longer valid.`);
+    });
+}
+
+/** Only the token goes to standard output, so that it can be written into a file. */
+function add(name: string, { home, role }: ClientsOptions): void {
+  process.stdout.write(`${addClient(home, name, role)}\n`);
+  const terminal = new Terminal(process.stderr, process.env);
+  terminal.line(`Added ${name}. Keep its token secret; it cannot be shown again. Both ports now ask for a token.`);
+  requireCredentials(homePaths(home).config);
+}
+
+/** The setting keeps the ports closed if `clients.json` is lost. The operator's other lines and comments stay. */
+function requireCredentials(config: string): void {
+  const text = existsSync(config) ? decodeText(readFileSync(config), config) : '';
+  const line = /^["']?clientAuth["']? *:.*$/m;
+  const changed = line.test(text) ? text.replace(line, REQUIRED) : `${text.trimEnd()}\n${REQUIRED}\n`.trimStart();
+  if (changed !== text) writeFileSync(config, changed, { mode: 0o600 });
+}
+
+function list({ home, json }: ClientsOptions): void {
+  const clients = readClients(home).map(({ name, roles }) => ({ name, roles }));
+  const terminal = new Terminal(process.stdout, process.env);
+  if (json === true) return terminal.line(JSON.stringify(clients, null, 2));
+  if (clients.length === 0) return terminal.line('There are no named clients: pq clients add makes one.');
+  const rows = clients.map(({ name, roles }) => [name, roles.join(',')]);
+  for (const line of fittingTable(['client', 'roles'], rows, terminal.width)) terminal.line(line);
+}
+
+function rolesOf(text: string, before: readonly Role[] = []): Role[] {
+  const roles = text.split(',').map((name) => {
+    const role = ROLES.find((known) => known === name.trim().toLowerCase());
+    if (role !== undefined) return role;
+    throw new UsageError('USAGE_ROLE', `There is no role ${JSON.stringify(name)}: choose from ${ROLES.join(', ')}.`);
+  });
+  return [...before, ...roles];
+}
+
+function requireHome(home: string): void {
+  const { keystore, genesis, config } = homePaths(home);
+  if ([keystore, genesis, config].some((file) => existsSync(file))) return;
+  throw new UsageError('HOME_MISSING', `${home} is not the home of a validator: make one with pq init.`, { home });
+}
