@@ -4,7 +4,7 @@
 # It needs Debian 12, cargo and micromamba. It needs root only if a Debian package is missing.
 set -euo pipefail
 
-PROGRAMS=(kryoptic softhsm openssl)
+PROGRAMS=(kryoptic softhsm openssl curl nginx grpcurl grpcio)
 KRYOPTIC_VERSION=1.5.4
 
 [ $# -ge 1 ] || { echo "usage: $0 FOLDER [PROGRAM...]; the programs are: ${PROGRAMS[*]}" >&2; exit 2; }
@@ -56,6 +56,31 @@ install_softhsm() {
 
 install_openssl() {
   debian openssl
+}
+
+install_curl() {
+  debian curl
+}
+
+install_nginx() {
+  debian nginx-light
+  mkdir -p "$folder/bin"
+  ln -sf /usr/sbin/nginx "$folder/bin/"
+}
+
+install_grpcurl() {
+  conda_forge grpcurl
+}
+
+# A Python that has grpcio and its generator, as the program python-grpcio.
+install_grpcio() {
+  [ -e "$folder/bin/python-grpcio" ] && return
+  python3 -c 'import ensurepip' 2> /dev/null || debian python3-venv
+  python3 -m venv "$folder/python"
+  "$folder/python/bin/pip" install --quiet grpcio-tools
+  mkdir -p "$folder/bin"
+  printf '#!/bin/sh\nexec "%s" "$@"\n' "$folder/python/bin/python" > "$folder/bin/python-grpcio"
+  chmod +x "$folder/bin/python-grpcio"
 }
 
 [ $# -gt 0 ] || set -- "${PROGRAMS[@]}"

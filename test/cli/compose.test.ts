@@ -44,7 +44,7 @@ test(
     for (const name of MEMBERS) running.push(new Running(here(services[name]!.command as string).split(' '), folder));
     await Promise.all(running.map((node) => node.says(/"code":"QUORUM"/)));
 
-    const authorization = `Bearer ${readFileSync(join(folder, 'token'), 'utf8')}`;
+    const authorization = `Bearer ${readFileSync(join(folder, 'alice.token'), 'utf8').trim()}`;
     const propose = async (key: string): Promise<unknown> => {
       const data = { amount: 5000, applicant: { risk: 0.1 }, secured: true };
       const body = JSON.stringify({ record: { kind: 'loan', key, data }, wait: '20s' });

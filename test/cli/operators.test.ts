@@ -4,6 +4,7 @@ import { appendFileSync, cpSync, readdirSync, rmSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, expect, test } from 'vitest';
+import { addClient, readClients } from '../../src/api/access/clients-file.ts';
 import { mainFile } from '../../src/cli/devnet/launch.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { PATIENCE, Running } from './running.ts';
@@ -49,7 +50,7 @@ test('keys are exported and imported with a new password, and only into their ow
 });
 
 test(
-  'a lost validator gets new keys, one joins and one leaves, and clients use only the port for clients',
+  'a lost validator gets new keys, one joins and one leaves, while all are closed to strangers',
   PATIENCE,
   async () => {
     const folder = temporaryDirectory();
@@ -69,12 +70,22 @@ test(
     writeFileSync(join(folder, 'alice/config.yaml'), 'clientListen: 127.0.0.1:21986\n');
     const first = ['alice', 'bob', 'carol', 'dave'];
     await pq(`genesis create ${first.map((name) => `${name}/validator.json`).join(' ')} --chain loans`);
+    for (const name of ['alice', 'bob', 'dave']) addClient(join(folder, name), 'shop', ['read']);
     for (const name of first) start(name, '--genesis', 'genesis.json');
     for (const name of first) await running.get(name)!.says(/"code":"QUORUM"/);
 
     const closed = await pq('committee show --genesis genesis.json --endpoint 127.0.0.1:21981');
     expect(closed).toEqual({ code: 2, output: expect.stringContaining('QZMQ_MEMBERS_ONLY') });
     expect(JSON.parse((await pq('committee show --home alice --json')).output)).toMatchObject({ epoch: 0 });
+
+    // A named client closes Carol's ports without a restart.
+    expect((await pq('doctor --home carol')).output).toMatch(/warn +strangers: .* pq clients add/);
+    await running.get('carol')!.says(/"code":"CLIENTS_OPEN"/);
+    const [token] = (await pq('clients add auditor --role read --home carol')).output.split('\n');
+    writeFileSync(join(folder, 'auditor.token'), `${token}\r\n`);
+    const atCarol = 'committee evidence --genesis genesis.json --endpoint 127.0.0.1:21983';
+    expect(await pq(atCarol)).toMatchObject({ output: expect.stringContaining('CLIENT_DENIED') });
+    expect(await pq(`${atCarol} --api-token-file auditor.token`)).toMatchObject({ code: 0 });
 
     // Dave's disk is lost. A copy of the keys follows, and does not sign.
     expect(await pq('backup --home dave --out backup/dave')).toMatchObject({ code: 0 });
@@ -86,8 +97,12 @@ test(
     await running.get('restored')!.says(/"code":"QUORUM"/);
     const restored = await pq('status --home restored');
     expect(restored).toEqual({ code: 1, output: expect.stringMatching(/^dave: it follows and does not sign\n/) });
-    expect((await pq('keys rotate --home restored --to dave')).output).toContain('Made dave with new keys for dave.');
     await stop('restored', 'SIGINT');
+    const rotated = await pq('keys rotate --home restored --to dave --endpoint 127.0.0.1:21982');
+    expect(rotated.output).toContain('Made dave with new keys for dave.');
+    expect(readClients(join(folder, 'dave'))).toMatchObject([{ name: 'shop' }]);
+    const alone = await pq(/npx pq (committee .*) --dry-run(.*)/.exec(rotated.output)!.slice(1).join(''));
+    expect(alone.output).toMatch(/CLIENT_DENIED.*--home/s);
 
     const unwritten = await pq('committee propose --home alice --rotate dave=dave/consent.json');
     expect(unwritten).toEqual({ code: 1, output: expect.stringMatching(/^REJECTED .*\n.*approvals\.txt/m) });
@@ -110,7 +125,9 @@ test(
     expect(await agree('--rotate dave=dave/consent.json', ['alice', 'bob', 'carol'])).toMatchObject({ code: 0 });
     start('dave');
     await isReady('dave');
-    const member = '--endpoint 127.0.0.1:21986 --genesis genesis.json';
+    // Erin reaches no port for clients, so a member sends her the chain of epochs.
+    await pq('committee chain --home alice --out epochs.bin');
+    const member = '--epochs epochs.bin --genesis genesis.json';
     expect(await pq(`committee consent --home erin --out erin.json ${member}`)).toMatchObject({ code: 0 });
     const joined = await agree('--join erin.json --leave bob', ['alice', 'carol', 'dave']);
     expect(joined).toEqual({ code: 0, output: expect.stringContaining('alice, carol, dave, erin') });
