@@ -1,21 +1,20 @@
 /** `pq clients`: the programs and people that may call a validator. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
+import { parseDocument } from 'yaml';
 import { addClient, readClients, removeClient } from '../../api/access/clients-file.ts';
 import { ROLES, type Role } from '../../api/access/rules.ts';
 import { homePaths } from '../../node/home.ts';
-import { decodeText } from '../../text.ts';
 import { UsageError } from '../exit.ts';
+import { readTextSync } from '../files.ts';
 import { fittingTable } from '../ui/table.ts';
-import { Terminal } from '../ui/terminal.ts';
+import { harmless, Terminal } from '../ui/terminal.ts';
 
 interface ClientsOptions {
   readonly home: string;
   readonly role: readonly Role[];
   readonly json?: boolean;
 }
-
-const REQUIRED = 'clientAuth: required';
 
 export function addClientsCommand(program: Command): void {
   const clients = program.command('clients').description('the programs and people that may call a validator');
@@ -44,15 +43,21 @@ function add(name: string, { home, role }: ClientsOptions): void {
   process.stdout.write(`${addClient(home, name, role)}\n`);
   const terminal = new Terminal(process.stderr, process.env);
   terminal.line(`Added ${name}. Keep its token secret; it cannot be shown again. Both ports now ask for a token.`);
-  requireCredentials(homePaths(home).config);
+  const { config } = homePaths(home);
+  try {
+    requireCredentials(config);
+  } catch (error) {
+    // The file may be mounted read-only. The client is valid all the same.
+    terminal.line(harmless(`Set clientAuth: required in ${config} yourself: ${(error as Error).message}`));
+  }
 }
 
-/** The setting keeps the ports closed if `clients.json` is lost. The operator's other lines and comments stay. */
+/** The setting keeps the ports closed if `clients.json` is lost. The operator's other settings and comments stay. */
 function requireCredentials(config: string): void {
-  const text = existsSync(config) ? decodeText(readFileSync(config), config) : '';
-  const line = /^["']?clientAuth["']? *:.*$/m;
-  const changed = line.test(text) ? text.replace(line, REQUIRED) : `${text.trimEnd()}\n${REQUIRED}\n`.trimStart();
-  if (changed !== text) writeFileSync(config, changed, { mode: 0o600 });
+  const document = parseDocument(existsSync(config) ? readTextSync(config) : '');
+  if (document.get('clientAuth') === 'required') return;
+  document.set('clientAuth', 'required');
+  writeFileSync(config, document.toString({ lineWidth: 0, flowCollectionPadding: false }), { mode: 0o600 });
 }
 
 function list({ home, json }: ClientsOptions): void {
