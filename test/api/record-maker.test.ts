@@ -27,6 +27,15 @@ describe('the proposal of a record', () => {
     expect(other!.body.subarray(16)).toEqual(first!.body.subarray(16));
   });
 
+  it('counts as surely new only if no earlier call or decision can belong to it', () => {
+    const maker = makerOf(1);
+    const keyless = { kind: 'loan', data: {} };
+    expect([maker.isNew(loan, {}), maker.isNew(keyless, {})]).toEqual([true, true]);
+    maker.make(loan);
+    expect([loan, decided('a-9'), decided('r-9')].filter((record) => maker.isNew(record, {}))).toEqual([]);
+    expect(maker.isNew(keyless, { expiryMs: 1 })).toBe(false);
+  });
+
   it('is the same for the same record under a key, until the node refused it', () => {
     const maker = makerOf(1);
     const make = (record: JsonRecord, expiryMs: number) => maker.make(record, { expiryMs }).proposal;

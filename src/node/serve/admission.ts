@@ -98,6 +98,25 @@ export class Admission {
     return this.#owed.has(id);
   }
 
+  /**
+   * Returns a check for the new records of one call, which expire in `lifetimeMs`. It gives the refusal of a record whose kind is overloaded
+   * and has no more room; otherwise null. So the caller need not make a proposal that would be refused.
+   */
+  overloadCheck(client: ClientName, lifetimeMs: number): (kind: string, isNew: () => boolean) => Refusal | null {
+    const rooms = new Map<Backlog, number>();
+    return (kind, isNew) => {
+      const backlog = this.#backlogs.get(kind);
+      if (backlog === undefined || !backlog.isOverloaded || !isRecordLane(kind)) return null;
+      const room =
+        rooms.get(backlog) ??
+        (this.#parts.hasQuorum() ? backlog.room(client.session, lifetimeMs, backlog.pace()) : Number.POSITIVE_INFINITY);
+      rooms.set(backlog, room - 1);
+      if (room > 0 || !isNew()) return null;
+      backlog.refused();
+      return BUSY;
+    };
+  }
+
   /** Takes over the undecided proposals of a batch that was acknowledged before a restart. */
   resume(batch: number, undecided: Payload): void {
     const submit = { client: EARLIER_CLIENTS, batch, unsettled: 0, takenMs: this.#parts.clock.now() };
@@ -345,7 +364,7 @@ export class Admission {
         continue;
       }
       if (!paces.has(backlog)) paces.set(backlog, backlog.pace());
-      if (isRecordLane(lane) && !backlog.hasRoom(client.session, lifetimeMs, paces.get(backlog)!)) {
+      if (isRecordLane(lane) && backlog.room(client.session, lifetimeMs, paces.get(backlog)!) <= 0) {
         hasQuorum ??= this.#parts.hasQuorum();
         if (hasQuorum) {
           if (!left.has(backlog)) left.set(backlog, []);
@@ -386,8 +405,7 @@ const EXPIRED: Refusal = {
 };
 const BUSY: Refusal = {
   code: 'NODE_BUSY',
-  message:
-    'This node has more of this kind than the network can decide in time: submit it again in a second, or to another node.',
+  message: 'Too many proposals of this kind wait: submit it again in a second.',
 };
 const FULL: Refusal = {
   code: 'MEMPOOL_FULL',

@@ -50,10 +50,21 @@ export class Backlog {
     return (this.#last.decided + this.#sample.decided) / Math.max(1, this.#last.ms + this.#sample.ms);
   }
 
-  /** True if a record that expires in `lifetimeMs` can be decided in time. `perMs`: the result of {@link pace}. */
-  hasRoom(session: number, lifetimeMs: number, perMs: number): boolean {
+  /** At most so many more records that expire in `lifetimeMs` can be decided in time. `perMs`: the result of {@link pace}. */
+  room(session: number, lifetimeMs: number, perMs: number): number {
     const most = Math.min(perMs * LIFETIME_SHARE * lifetimeMs, Math.max(FULL_CALL, perMs * BACKLOG_MS));
-    return this.aheadOf(session) < Math.max(most, perMs === 0 ? FIRST_RECORDS : FEWEST_RECORDS);
+    return Math.max(most, perMs === 0 ? FIRST_RECORDS : FEWEST_RECORDS) - this.aheadOf(session);
+  }
+
+  /** True while records without room are refused at once. */
+  get isOverloaded(): boolean {
+    return this.#clock.now() < this.#refusedMs + OVERLOAD_MS;
+  }
+
+  /** Notes that records were refused. Those that wait for room are then refused too. */
+  refused(): void {
+    this.#refusedMs = this.#clock.now();
+    this.#wake();
   }
 
   add(session: number): void {
@@ -77,9 +88,8 @@ export class Backlog {
   /** Waits with `count` records until there may be room, at most until `untilMs`. Null if they must be refused instead. */
   waitForRoom(count: number, untilMs: number): Promise<void> | null {
     const nowMs = this.#clock.now();
-    if (nowMs >= untilMs || nowMs < this.#refusedMs + OVERLOAD_MS || this.#waiting + count > MAX_BURST_RECORDS) {
-      this.#refusedMs = nowMs;
-      this.#wake();
+    if (nowMs >= untilMs || this.isOverloaded || this.#waiting + count > MAX_BURST_RECORDS) {
+      this.refused();
       return null;
     }
     this.#waiting += count;

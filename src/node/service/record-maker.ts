@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { DEFAULT_EXPIRY_MS, MAX_REMEMBERED_KEYS } from '../../api/limits.ts';
-import { type JsonRecord, recordProposal, SALT_BYTES } from '../../app/record-format.ts';
+import { type JsonRecord, recordKey, recordProposal, SALT_BYTES } from '../../app/record-format.ts';
 import { BoundedMap } from '../../bounded-map.ts';
 import { concatBytes, equalBytes, toHex } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
@@ -14,6 +14,11 @@ import type { NodeService } from './service.ts';
 
 /** The newest decisions under a key that are searched for a rejection of the same record. */
 const MAX_COMPARED_DECISIONS = 100;
+/** Places of the table of recent keys, and the seconds for which a proposal may stay undecided after its expiry. */
+const RECENT_KEY_PLACES = 1 << 19;
+const DECIDED_WITHIN_SECONDS = 10;
+/** No genesis document allows a later expiry. */
+const MAX_RECENT_MS = 24 * 60 * 60_000;
 
 export interface RecordOptions {
   /** Milliseconds since 1970. Default: in 25 s. */
@@ -55,6 +60,8 @@ export class RecordMaker {
   readonly #parts: RecordMakerParts;
   /** Proposals with a key that may be undecided. Keyed by the node's salt for the record. */
   readonly #made = new BoundedMap<string, Made>(MAX_REMEMBERED_KEYS);
+  /** The time until which a proposal with a key of this place may be undecided, in seconds since 1970. Many keys share a place. */
+  #recentKeys: Uint32Array | undefined;
 
   constructor(parts: RecordMakerParts) {
     this.#parts = parts;
@@ -79,7 +86,20 @@ export class RecordMaker {
     requireCurrent();
     this.#judged(record, proposal);
     this.#made.set(name, { salt: saltIn(proposal), expiryMs });
+    this.#recentKeys ??= new Uint32Array(RECENT_KEY_PLACES);
+    const place = placeOf(proposal.sender);
+    const until = Math.min(expiryMs, Date.now() + MAX_RECENT_MS) / 1000 + DECIDED_WITHIN_SECONDS;
+    this.#recentKeys[place] = Math.max(this.#recentKeys[place]!, until);
     return { proposal };
+  }
+
+  /** True if a call surely repeats no earlier one. This costs much less than {@link make}, and says false for some new records too. */
+  isNew({ kind, key }: JsonRecord, { expiryMs }: RecordOptions): boolean {
+    if (typeof key !== 'string') return key === undefined && expiryMs === undefined;
+    const { kernels, keys, archive } = this.#parts;
+    const hash = recordKey(kernels, kind, key);
+    if (1000 * (this.#recentKeys?.[placeOf(hash)] ?? 0) > Date.now()) return false;
+    return keys.winner(hash) === undefined && archive.byKey(hash).next().done === true;
   }
 
   /** Call it when the node did not take a proposal. */
@@ -149,6 +169,10 @@ export class RecordMaker {
 
   readonly #saltOf = (text: Uint8Array): Uint8Array =>
     this.#parts.kernels.sha3_256(this.#parts.saltKey, text).subarray(0, SALT_BYTES);
+}
+
+function placeOf(keyHash: Uint8Array): number {
+  return (keyHash[0]! | (keyHash[1]! << 8) | (keyHash[2]! << 16)) % RECENT_KEY_PLACES;
 }
 
 export function saltIn({ body }: Proposal): Uint8Array {

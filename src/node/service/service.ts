@@ -2,7 +2,7 @@
  * The service of a node answers every call, whether it comes over HTTP, gRPC or QZMQ, or from the node's own process. This folder has the
  * service and its helpers. It knows no transport: `src/api` and `serve/client-service.ts` decode the calls.
  */
-import { MAX_BATCH } from '../../api/limits.ts';
+import { DEFAULT_EXPIRY_MS, MAX_BATCH } from '../../api/limits.ts';
 import type { NetworkStatus, Outcome } from '../../api/outcome.ts';
 import { type QueryAnswer, RECEIPT, receiptName } from '../../app/application.ts';
 import type { SharedModel } from '../../app/learning/shared-model.ts';
@@ -13,9 +13,11 @@ import type { LearnedState } from '../../client/learning.ts';
 import {
   type DecidedProposal,
   type DecisionAnswer,
+  ID_BYTES,
   type KeptEvidence,
   NEWEST_CERTIFICATE,
   type NodeStatus,
+  type Refusal,
   type SubmitResult,
   type Submitted,
   type Topic,
@@ -167,8 +169,19 @@ export class NodeService {
       const isAsked = salts[at] !== undefined && equalBytes(salts[at], own.salt) && expiryMs === own.expiryMs;
       return { taken: true, id: toHex(id), ...(!isAsked && { earlier: own }) };
     };
+    const overload = this.#parts.admission.overloadCheck(
+      caller,
+      expiryMs === undefined ? DEFAULT_EXPIRY_MS : expiryMs - Date.now(),
+    );
+    const refusals = new Map<number, Refusal>();
     for (const [at, record] of records.entries()) {
       try {
+        const refusal = overload(record?.kind, () => this.#maker.isNew(record, { expiryMs }));
+        if (refusal !== null) {
+          refusals.set(refusals.size, refusal);
+          results[at] = { taken: false, ...refusal };
+          continue;
+        }
         const { proposal, decidedId } = this.#maker.make(record, { expiryMs, salt: salts[at], reconsider });
         if (decidedId !== undefined) results[at] = taken(at, decidedId, proposal);
         else made.push({ at, proposal });
@@ -177,6 +190,7 @@ export class NodeService {
         results[at] = refused(error);
       }
     }
+    if (refusals.size > 0) this.metrics.submitted(caller, { ids: new Uint8Array(ID_BYTES * refusals.size), refusals });
     const answers =
       made.length === 0
         ? []

@@ -13,7 +13,7 @@ import { countProposals, encodePayload, Payload } from '../../../src/protocol/bl
 import { encodeProposal, identifyProposal, identifyProposals } from '../../../src/protocol/blocks/proposal.ts';
 import { UPGRADE_KIND } from '../../../src/protocol/committee/upgrade.ts';
 import { MAX_PROPOSAL_BYTES } from '../../../src/protocol/constants.ts';
-import type { ClientName } from '../../../src/qzmq/shares.ts';
+import { type ClientName, LOCAL_CLIENT } from '../../../src/qzmq/shares.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { temporaryStore } from '../temporary.ts';
 
@@ -375,7 +375,7 @@ test('a burst of records waits until the first decisions show that it can be dec
 });
 
 test('an overloaded kind is refused, but not a repeated record, another kind, an upgrade or learning', async () => {
-  const { clock, submit } = await setUp({ store: NO_DISK, check: () => null });
+  const { admission, clock, submit } = await setUp({ store: NO_DISK, check: () => null });
   const expiryMs = clock.now() + 25_000;
   const slow = records('slow', 20, expiryMs);
   const first = submit(slow);
@@ -386,6 +386,9 @@ test('an overloaded kind is refused, but not a repeated record, another kind, an
     await submit([slow[19]!, slow[0]!, ...records('fast', 1, expiryMs), ...control]),
   );
   expect([refused, new Set(others)]).toEqual(['NODE_BUSY', new Set(['taken'])]);
+  const check = admission.overloadCheck(LOCAL_CLIENT, 25_000);
+  const early = [check('slow', () => true), check('slow', () => false), check('fast', () => true)];
+  expect(early.map((refusal) => refusal?.code)).toEqual(['NODE_BUSY', undefined, undefined]);
 });
 
 test('a node without a quorum takes records, because their pace says nothing about load', async () => {

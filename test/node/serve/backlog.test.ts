@@ -13,7 +13,7 @@ function setUp(decided: number) {
   if (decided > 0) backlog.remove(1, decided, true);
   const fill = (session: number): number => {
     const [before, perMs] = [backlog.size, backlog.pace()];
-    while (backlog.hasRoom(session, LIFETIME_MS, perMs)) backlog.add(session);
+    while (backlog.room(session, LIFETIME_MS, perMs) > 0) backlog.add(session);
     return backlog.size - before;
   };
   return { clock, backlog, fill };
@@ -43,7 +43,7 @@ test('a burst waits for the next decision; after a refusal nothing waits until t
   backlog.remove(1, 1, true);
   await expect(first).resolves.toBeUndefined();
   const second = wait(100);
-  expect([wait(4000), wait(1)]).toEqual([null, null]);
+  expect([wait(2000), wait(1)]).toEqual([null, null]);
   await expect(second).resolves.toBeUndefined();
   clock.advance(2000);
   expect(wait(1)).not.toBeNull();
