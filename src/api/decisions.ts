@@ -12,6 +12,8 @@ import {
   type EpochsRequest,
   type EpochsResponseSchema,
   type EventSchema,
+  type ExplainRequest,
+  type ExplainResponseSchema,
   type GetRequest,
   type MemberVotesSchema,
   Proposal_Decision,
@@ -33,6 +35,8 @@ import {
   type WatchRequest,
 } from './gen/pq/v1/pq_pb.ts';
 import type { Outcome } from './outcome.ts';
+
+const VERDICTS = { approve: Vote_Verdict.APPROVE, reject: Vote_Verdict.REJECT, abstain: Vote_Verdict.ABSTAIN } as const;
 
 /** The context of a call, whichever protocol it uses. */
 export interface CallContext {
@@ -111,6 +115,17 @@ export class DecisionsService {
     }
     const { models, published } = await this.#service().report(id, label === ReportRequest_Label.REJECT, publish);
     return { models: [...models], published: [...published] };
+  }
+
+  async explain({ id }: ExplainRequest): Promise<MessageInitShape<typeof ExplainResponseSchema>> {
+    const { verdict, vote, changed, p, thresholds, models, modules, fields, notes } = await this.#service().explain(id);
+    return {
+      ...{ verdict: VERDICTS[verdict], changed, ...thresholds, fields: [...fields], notes: [...notes] },
+      ...(vote !== null && { vote: VERDICTS[vote] }),
+      ...(p !== null && { p }),
+      models: models.map(({ p, ...model }) => ({ ...model, ...(p !== null && { p }) })),
+      modules: modules.map((module) => ({ ...module, verdict: VERDICTS[module.verdict] })),
+    };
   }
 
   async sharedModel({

@@ -28,6 +28,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<AddCommand>>> = {
   client: async () => (await import('./commands/client.ts')).addClientCommand,
   decision: async () => (await import('./commands/decision.ts')).addDecisionCommand,
   report: async () => (await import('./commands/report.ts')).addReportCommand,
+  explain: async () => (await import('./commands/explain.ts')).addExplainCommand,
   hallucinations: async () => (await import('./commands/hallucinations.ts')).addHallucinationsCommand,
   testnet: async () => (await import('./commands/testnet.ts')).addTestnetCommand,
   learn: async () => (await import('./commands/learn.ts')).addLearnCommand,

@@ -48,6 +48,8 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
 
   ['Report', ['report']],
 
+  ['Explain', ['review']],
+
   ['/metrics', ['metrics']],
   ['queryStats', ['metrics']],
 ]);

@@ -51,6 +51,7 @@ import type { DecidedVotes } from '../serve/votes.ts';
 import { checkExpired } from './expired.ts';
 import { type Freshness, MAY_BE_BEHIND } from './freshness.ts';
 import { labelledOf, type ReportedRecord } from './labelled.ts';
+import { ReasonFinder, type Reasons } from './reasons.ts';
 import { type Made, RecordMaker, type RecordOptions, saltIn } from './record-maker.ts';
 import { CLOCK_SKEW, NOT_SIGNING, refuseAll, SubmitQueue, submitList } from './submit-queue.ts';
 import { isFinal, WaitingCalls } from './waiting-calls.ts';
@@ -112,6 +113,7 @@ export class NodeService {
   readonly metrics: NodeMetrics;
   readonly #parts: ServiceParts;
   readonly #maker: RecordMaker;
+  readonly #reasons: ReasonFinder;
   readonly #waiting = new WaitingCalls(this);
   readonly #queue = new SubmitQueue((proposals, caller) => this.submitProposals(proposals, caller));
 
@@ -121,6 +123,11 @@ export class NodeService {
     this.metrics = parts.metrics;
     this.#parts = parts;
     const { kernels, archivist, freshness, identity } = parts;
+    const name = (): string | undefined => {
+      const { members, validator } = parts.status();
+      return members[validator ?? -1]?.name;
+    };
+    this.#reasons = new ReasonFinder({ agent: parts.agent, archive: this.archive, name });
     const requireCurrent = (): void => {
       if (!freshness.isCurrent || !archivist.knowsKeys) throw new PqError('NODE_STARTING', MAY_BE_BEHIND.message);
     };
@@ -355,6 +362,16 @@ export class NodeService {
     if (decided === undefined) this.#refuseUnknown(id);
     const proposal = labelledOf(this.#parts.kernels, this.rules, decided.proposal, publish, submission);
     return this.#parts.learning.report({ ...decided, proposal }, reject, publish);
+  }
+
+  /** This validator's reasons for its vote on a decided record: see {@link ReasonFinder.explain}. Throws `PROPOSAL_ID` too. */
+  async explain(id: string): Promise<Reasons> {
+    return this.#reasons.explain(idOf(id));
+  }
+
+  /** The newest approved records of a kind, to compare a record with. */
+  approvedRecords(kind: string): JsonRecord[] {
+    return this.#reasons.approvedRecords(kind);
   }
 
   /** The models that the members train together, as the last executed commit left them. They change with every commit. */

@@ -17,7 +17,7 @@ import type { JsonObject, Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file pq/v1/pq.proto.
  */
 export const file_pq_v1_pq: GenFile = /*@__PURE__*/
-  fileDesc("Cg5wcS92MS9wcS5wcm90bxIFcHEudjEiSgoGUmVjb3JkEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEiUKBGRhdGEYAyABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0IpcBCg5Qcm9wb3NlUmVxdWVzdBIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtleHBpcmVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2FsdBgEIAEoDCJ0ChJQcm9wb3NlTWFueVJlcXVlc3QSHgoHcmVjb3JkcxgBIAMoCzINLnBxLnYxLlJlY29yZBIvCgtleHBpcmVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc2FsdHMYAyADKAwizgEKE1Byb3Bvc2VNYW55UmVzcG9uc2USMgoHcmVzdWx0cxgBIAMoCzIhLnBxLnYxLlByb3Bvc2VNYW55UmVzcG9uc2UuUmVzdWx0GoIBCgZSZXN1bHQSCgoCaWQYASABKAkSDAoEY29kZRgCIAEoCRIPCgdtZXNzYWdlGAMgASgJEg4KBndpbm5lchgEIAEoCRIMCgRzYWx0GAUgASgMEi8KC2V4cGlyZV90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJfCgpHZXRSZXF1ZXN0EgoKAmlkGAEgASgJEicKBHdhaXQYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFdm90ZXMYAyABKAgSDQoFcHJvb2YYBCABKAginwQKCFByb3Bvc2FsEgoKAmlkGAEgASgJEiQKBXN0YXRlGAIgASgOMhUucHEudjEuUHJvcG9zYWwuU3RhdGUSFQoIYWNjZXB0ZWQYAyABKAhIAIgBARIqCghkZWNpc2lvbhgEIAEoDjIYLnBxLnYxLlByb3Bvc2FsLkRlY2lzaW9uEg4KBnJlYXNvbhgFIAEoCRISCgpjb25maWRlbmNlGAYgASgBEhEKCWV4ZWN1dGlvbhgHIAEoCRIOCgZjb21taXQYCCABKAQSDgoGd2lubmVyGAkgASgJEhoKBXZvdGVzGAogAygLMgsucHEudjEuVm90ZRINCgVwcm9vZhgLIAEoDBIdCgZyZWNvcmQYDCABKAsyDS5wcS52MS5SZWNvcmQSDAoEc2FsdBgNIAEoDBIvCgtleHBpcmVfdGltZRgOIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHcHJvYmxlbRgPIAEoCSJDCgVTdGF0ZRIVChFTVEFURV9VTlNQRUNJRklFRBAAEgsKB1BFTkRJTkcQARILCgdERUNJREVEEAISCQoFRklOQUwQAyJbCghEZWNpc2lvbhIYChRERUNJU0lPTl9VTlNQRUNJRklFRBAAEgwKCEFQUFJPVkVEEAESDAoIUkVKRUNURUQQAhIMCghDT05GTElDVBADEgsKB0VYUElSRUQQBEILCglfYWNjZXB0ZWQirAEKBFZvdGUSEQoJdmFsaWRhdG9yGAEgASgJEg0KBW1vZGVsGAIgASgJEiQKB3ZlcmRpY3QYAyABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSEgoKY29uZmlkZW5jZRgEIAEoASJICgdWZXJkaWN0EhcKE1ZFUkRJQ1RfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAISCwoHQUJTVEFJThADIh4KDFdhdGNoUmVxdWVzdBIOCgZ0b3BpY3MYASADKAkiPAoFRXZlbnQSDAoEdHlwZRgBIAEoCRIlCgRkYXRhGAIgASgLMhcuZ29vZ2xlLnByb3RvYnVmLlN0cnVjdCIeCg1TdGF0dXNSZXF1ZXN0Eg0KBXZvdGVzGAEgASgIIogCCg5TdGF0dXNSZXNwb25zZRIQCghjaGFpbl9pZBgBIAEoCRIPCgd2ZXJzaW9uGAIgASgJEhIKBXJlYWR5GAMgASgISACIAQESDwoHcHJvYmxlbRgEIAEoCRIRCgljb25uZWN0ZWQYBSABKA0SEgoKdmFsaWRhdG9ycxgGIAEoDRITCgZjb21taXQYByABKARIAYgBARIWCgljZXJ0aWZpZWQYCCABKARIAogBARIUCgxwb29sZWRfa2luZHMYCSADKAkSIQoFdm90ZXMYCiADKAsyEi5wcS52MS5NZW1iZXJWb3Rlc0IICgZfcmVhZHlCCQoHX2NvbW1pdEIMCgpfY2VydGlmaWVkIoYBCgtNZW1iZXJWb3RlcxIRCgl2YWxpZGF0b3IYASABKAkSDgoGYWdyZWVkGAIgASgEEhEKCWRpc2FncmVlZBgDIAEoBBIRCglhYnN0YWluZWQYBCABKAQSEAoIbGFiZWxsZWQYBSABKAQSEgoFYnJpZXIYBiABKAFIAIgBAUIICgZfYnJpZXIikAEKDVJlcG9ydFJlcXVlc3QSCgoCaWQYASABKAkSKQoFbGFiZWwYAiABKA4yGi5wcS52MS5SZXBvcnRSZXF1ZXN0LkxhYmVsEg8KB3B1Ymxpc2gYAyABKAgiNwoFTGFiZWwSFQoRTEFCRUxfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAIiMwoOUmVwb3J0UmVzcG9uc2USDgoGbW9kZWxzGAEgAygJEhEKCXB1Ymxpc2hlZBgCIAMoCSIzChJTaGFyZWRNb2RlbFJlcXVlc3QSDQoFbW9kZWwYASABKAkSDgoGY29tbWl0GAIgASgEIiQKE1NoYXJlZE1vZGVsUmVzcG9uc2USDQoFcHJvb2YYASABKAwiHgoNRXBvY2hzUmVxdWVzdBINCgVlcG9jaBgBIAEoDSIfCg5FcG9jaHNSZXNwb25zZRINCgVjaGFpbhgBIAEoDDLcAwoJRGVjaXNpb25zEjEKB1Byb3Bvc2USFS5wcS52MS5Qcm9wb3NlUmVxdWVzdBoPLnBxLnYxLlByb3Bvc2FsEkQKC1Byb3Bvc2VNYW55EhkucHEudjEuUHJvcG9zZU1hbnlSZXF1ZXN0GhoucHEudjEuUHJvcG9zZU1hbnlSZXNwb25zZRIuCgNHZXQSES5wcS52MS5HZXRSZXF1ZXN0Gg8ucHEudjEuUHJvcG9zYWwiA5ACARIsCgVXYXRjaBITLnBxLnYxLldhdGNoUmVxdWVzdBoMLnBxLnYxLkV2ZW50MAESOgoGU3RhdHVzEhQucHEudjEuU3RhdHVzUmVxdWVzdBoVLnBxLnYxLlN0YXR1c1Jlc3BvbnNlIgOQAgESNQoGUmVwb3J0EhQucHEudjEuUmVwb3J0UmVxdWVzdBoVLnBxLnYxLlJlcG9ydFJlc3BvbnNlEkkKC1NoYXJlZE1vZGVsEhkucHEudjEuU2hhcmVkTW9kZWxSZXF1ZXN0GhoucHEudjEuU2hhcmVkTW9kZWxSZXNwb25zZSIDkAIBEjoKBkVwb2NocxIULnBxLnYxLkVwb2Noc1JlcXVlc3QaFS5wcS52MS5FcG9jaHNSZXNwb25zZSIDkAIBQhpaGHBob3Rvbi1xdWFzYXIvcHEvdjE7cHF2MWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_struct, file_google_protobuf_timestamp]);
+  fileDesc("Cg5wcS92MS9wcS5wcm90bxIFcHEudjEiSgoGUmVjb3JkEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEiUKBGRhdGEYAyABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0IpcBCg5Qcm9wb3NlUmVxdWVzdBIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtleHBpcmVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2FsdBgEIAEoDCJ0ChJQcm9wb3NlTWFueVJlcXVlc3QSHgoHcmVjb3JkcxgBIAMoCzINLnBxLnYxLlJlY29yZBIvCgtleHBpcmVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc2FsdHMYAyADKAwizgEKE1Byb3Bvc2VNYW55UmVzcG9uc2USMgoHcmVzdWx0cxgBIAMoCzIhLnBxLnYxLlByb3Bvc2VNYW55UmVzcG9uc2UuUmVzdWx0GoIBCgZSZXN1bHQSCgoCaWQYASABKAkSDAoEY29kZRgCIAEoCRIPCgdtZXNzYWdlGAMgASgJEg4KBndpbm5lchgEIAEoCRIMCgRzYWx0GAUgASgMEi8KC2V4cGlyZV90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJfCgpHZXRSZXF1ZXN0EgoKAmlkGAEgASgJEicKBHdhaXQYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFdm90ZXMYAyABKAgSDQoFcHJvb2YYBCABKAginwQKCFByb3Bvc2FsEgoKAmlkGAEgASgJEiQKBXN0YXRlGAIgASgOMhUucHEudjEuUHJvcG9zYWwuU3RhdGUSFQoIYWNjZXB0ZWQYAyABKAhIAIgBARIqCghkZWNpc2lvbhgEIAEoDjIYLnBxLnYxLlByb3Bvc2FsLkRlY2lzaW9uEg4KBnJlYXNvbhgFIAEoCRISCgpjb25maWRlbmNlGAYgASgBEhEKCWV4ZWN1dGlvbhgHIAEoCRIOCgZjb21taXQYCCABKAQSDgoGd2lubmVyGAkgASgJEhoKBXZvdGVzGAogAygLMgsucHEudjEuVm90ZRINCgVwcm9vZhgLIAEoDBIdCgZyZWNvcmQYDCABKAsyDS5wcS52MS5SZWNvcmQSDAoEc2FsdBgNIAEoDBIvCgtleHBpcmVfdGltZRgOIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHcHJvYmxlbRgPIAEoCSJDCgVTdGF0ZRIVChFTVEFURV9VTlNQRUNJRklFRBAAEgsKB1BFTkRJTkcQARILCgdERUNJREVEEAISCQoFRklOQUwQAyJbCghEZWNpc2lvbhIYChRERUNJU0lPTl9VTlNQRUNJRklFRBAAEgwKCEFQUFJPVkVEEAESDAoIUkVKRUNURUQQAhIMCghDT05GTElDVBADEgsKB0VYUElSRUQQBEILCglfYWNjZXB0ZWQirAEKBFZvdGUSEQoJdmFsaWRhdG9yGAEgASgJEg0KBW1vZGVsGAIgASgJEiQKB3ZlcmRpY3QYAyABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSEgoKY29uZmlkZW5jZRgEIAEoASJICgdWZXJkaWN0EhcKE1ZFUkRJQ1RfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAISCwoHQUJTVEFJThADIh4KDFdhdGNoUmVxdWVzdBIOCgZ0b3BpY3MYASADKAkiPAoFRXZlbnQSDAoEdHlwZRgBIAEoCRIlCgRkYXRhGAIgASgLMhcuZ29vZ2xlLnByb3RvYnVmLlN0cnVjdCIeCg1TdGF0dXNSZXF1ZXN0Eg0KBXZvdGVzGAEgASgIIogCCg5TdGF0dXNSZXNwb25zZRIQCghjaGFpbl9pZBgBIAEoCRIPCgd2ZXJzaW9uGAIgASgJEhIKBXJlYWR5GAMgASgISACIAQESDwoHcHJvYmxlbRgEIAEoCRIRCgljb25uZWN0ZWQYBSABKA0SEgoKdmFsaWRhdG9ycxgGIAEoDRITCgZjb21taXQYByABKARIAYgBARIWCgljZXJ0aWZpZWQYCCABKARIAogBARIUCgxwb29sZWRfa2luZHMYCSADKAkSIQoFdm90ZXMYCiADKAsyEi5wcS52MS5NZW1iZXJWb3Rlc0IICgZfcmVhZHlCCQoHX2NvbW1pdEIMCgpfY2VydGlmaWVkIoYBCgtNZW1iZXJWb3RlcxIRCgl2YWxpZGF0b3IYASABKAkSDgoGYWdyZWVkGAIgASgEEhEKCWRpc2FncmVlZBgDIAEoBBIRCglhYnN0YWluZWQYBCABKAQSEAoIbGFiZWxsZWQYBSABKAQSEgoFYnJpZXIYBiABKAFIAIgBAUIICgZfYnJpZXIikAEKDVJlcG9ydFJlcXVlc3QSCgoCaWQYASABKAkSKQoFbGFiZWwYAiABKA4yGi5wcS52MS5SZXBvcnRSZXF1ZXN0LkxhYmVsEg8KB3B1Ymxpc2gYAyABKAgiNwoFTGFiZWwSFQoRTEFCRUxfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAIiMwoOUmVwb3J0UmVzcG9uc2USDgoGbW9kZWxzGAEgAygJEhEKCXB1Ymxpc2hlZBgCIAMoCSIcCg5FeHBsYWluUmVxdWVzdBIKCgJpZBgBIAEoCSLIBAoPRXhwbGFpblJlc3BvbnNlEiQKB3ZlcmRpY3QYASABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSIQoEdm90ZRgCIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBIPCgdjaGFuZ2VkGAMgASgIEg4KAXAYBCABKAFIAIgBARIaCg1hcHByb3ZlX2JlbG93GAUgASgBSAGIAQESGQoMcmVqZWN0X2Fib3ZlGAYgASgBSAKIAQESLAoGbW9kZWxzGAcgAygLMhwucHEudjEuRXhwbGFpblJlc3BvbnNlLk1vZGVsEi4KB21vZHVsZXMYCCADKAsyHS5wcS52MS5FeHBsYWluUmVzcG9uc2UuTW9kdWxlEiwKBmZpZWxkcxgJIAMoCzIcLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5GaWVsZBINCgVub3RlcxgKIAMoCRo7CgVNb2RlbBIMCgRuYW1lGAEgASgJEg4KBnNoYTI1NhgCIAEoCRIOCgFwGAMgASgBSACIAQFCBAoCX3AaXAoGTW9kdWxlEgwKBG5hbWUYASABKAkSJAoHdmVyZGljdBgCIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBIOCgZ3ZWlnaHQYAyABKAESDgoGcmVhc29uGAQgASgJGjUKBUZpZWxkEg0KBWZpZWxkGAEgASgJEg0KBXZhbHVlGAIgASgJEg4KBmVmZmVjdBgDIAEoAUIECgJfcEIQCg5fYXBwcm92ZV9iZWxvd0IPCg1fcmVqZWN0X2Fib3ZlIjMKElNoYXJlZE1vZGVsUmVxdWVzdBINCgVtb2RlbBgBIAEoCRIOCgZjb21taXQYAiABKAQiJAoTU2hhcmVkTW9kZWxSZXNwb25zZRINCgVwcm9vZhgBIAEoDCIeCg1FcG9jaHNSZXF1ZXN0Eg0KBWVwb2NoGAEgASgNIh8KDkVwb2Noc1Jlc3BvbnNlEg0KBWNoYWluGAEgASgMMpsECglEZWNpc2lvbnMSMQoHUHJvcG9zZRIVLnBxLnYxLlByb3Bvc2VSZXF1ZXN0Gg8ucHEudjEuUHJvcG9zYWwSRAoLUHJvcG9zZU1hbnkSGS5wcS52MS5Qcm9wb3NlTWFueVJlcXVlc3QaGi5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlEi4KA0dldBIRLnBxLnYxLkdldFJlcXVlc3QaDy5wcS52MS5Qcm9wb3NhbCIDkAIBEiwKBVdhdGNoEhMucHEudjEuV2F0Y2hSZXF1ZXN0GgwucHEudjEuRXZlbnQwARI6CgZTdGF0dXMSFC5wcS52MS5TdGF0dXNSZXF1ZXN0GhUucHEudjEuU3RhdHVzUmVzcG9uc2UiA5ACARI1CgZSZXBvcnQSFC5wcS52MS5SZXBvcnRSZXF1ZXN0GhUucHEudjEuUmVwb3J0UmVzcG9uc2USPQoHRXhwbGFpbhIVLnBxLnYxLkV4cGxhaW5SZXF1ZXN0GhYucHEudjEuRXhwbGFpblJlc3BvbnNlIgOQAgESSQoLU2hhcmVkTW9kZWwSGS5wcS52MS5TaGFyZWRNb2RlbFJlcXVlc3QaGi5wcS52MS5TaGFyZWRNb2RlbFJlc3BvbnNlIgOQAgESOgoGRXBvY2hzEhQucHEudjEuRXBvY2hzUmVxdWVzdBoVLnBxLnYxLkVwb2Noc1Jlc3BvbnNlIgOQAgFCGloYcGhvdG9uLXF1YXNhci9wcS92MTtwcXYxYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_struct, file_google_protobuf_timestamp]);
 
 /**
  * @generated from message pq.v1.Record
@@ -773,6 +773,191 @@ export const ReportResponseSchema: GenMessage<ReportResponse> = /*@__PURE__*/
   messageDesc(file_pq_v1_pq, 13);
 
 /**
+ * @generated from message pq.v1.ExplainRequest
+ */
+export type ExplainRequest = Message<"pq.v1.ExplainRequest"> & {
+  /**
+   * @generated from field: string id = 1;
+   */
+  id: string;
+};
+
+/**
+ * Describes the message pq.v1.ExplainRequest.
+ * Use `create(ExplainRequestSchema)` to create a new message.
+ */
+export const ExplainRequestSchema: GenMessage<ExplainRequest> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 14);
+
+/**
+ * @generated from message pq.v1.ExplainResponse
+ */
+export type ExplainResponse = Message<"pq.v1.ExplainResponse"> & {
+  /**
+   * The verdict of the present models and modules.
+   *
+   * @generated from field: pq.v1.Vote.Verdict verdict = 1;
+   */
+  verdict: Vote_Verdict;
+
+  /**
+   * This validator's vote that was counted. Absent if none was.
+   *
+   * @generated from field: pq.v1.Vote.Verdict vote = 2;
+   */
+  vote: Vote_Verdict;
+
+  /**
+   * True if the vote came from other models, or differs from `verdict`.
+   *
+   * @generated from field: bool changed = 3;
+   */
+  changed: boolean;
+
+  /**
+   * The probability that the record should be rejected, by all models together.
+   *
+   * @generated from field: optional double p = 4;
+   */
+  p?: number | undefined;
+
+  /**
+   * @generated from field: optional double approve_below = 5;
+   */
+  approveBelow?: number | undefined;
+
+  /**
+   * @generated from field: optional double reject_above = 6;
+   */
+  rejectAbove?: number | undefined;
+
+  /**
+   * @generated from field: repeated pq.v1.ExplainResponse.Model models = 7;
+   */
+  models: ExplainResponse_Model[];
+
+  /**
+   * The modules that approved or rejected.
+   *
+   * @generated from field: repeated pq.v1.ExplainResponse.Module modules = 8;
+   */
+  modules: ExplainResponse_Module[];
+
+  /**
+   * The three strongest fields.
+   *
+   * @generated from field: repeated pq.v1.ExplainResponse.Field fields = 9;
+   */
+  fields: ExplainResponse_Field[];
+
+  /**
+   * Limits of this explanation, and problems of the models.
+   *
+   * @generated from field: repeated string notes = 10;
+   */
+  notes: string[];
+};
+
+/**
+ * Describes the message pq.v1.ExplainResponse.
+ * Use `create(ExplainResponseSchema)` to create a new message.
+ */
+export const ExplainResponseSchema: GenMessage<ExplainResponse> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 15);
+
+/**
+ * @generated from message pq.v1.ExplainResponse.Model
+ */
+export type ExplainResponse_Model = Message<"pq.v1.ExplainResponse.Model"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: string sha256 = 2;
+   */
+  sha256: string;
+
+  /**
+   * Absent if the model gave no score.
+   *
+   * @generated from field: optional double p = 3;
+   */
+  p?: number | undefined;
+};
+
+/**
+ * Describes the message pq.v1.ExplainResponse.Model.
+ * Use `create(ExplainResponse_ModelSchema)` to create a new message.
+ */
+export const ExplainResponse_ModelSchema: GenMessage<ExplainResponse_Model> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 15, 0);
+
+/**
+ * @generated from message pq.v1.ExplainResponse.Module
+ */
+export type ExplainResponse_Module = Message<"pq.v1.ExplainResponse.Module"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: pq.v1.Vote.Verdict verdict = 2;
+   */
+  verdict: Vote_Verdict;
+
+  /**
+   * @generated from field: double weight = 3;
+   */
+  weight: number;
+
+  /**
+   * @generated from field: string reason = 4;
+   */
+  reason: string;
+};
+
+/**
+ * Describes the message pq.v1.ExplainResponse.Module.
+ * Use `create(ExplainResponse_ModuleSchema)` to create a new message.
+ */
+export const ExplainResponse_ModuleSchema: GenMessage<ExplainResponse_Module> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 15, 1);
+
+/**
+ * @generated from message pq.v1.ExplainResponse.Field
+ */
+export type ExplainResponse_Field = Message<"pq.v1.ExplainResponse.Field"> & {
+  /**
+   * @generated from field: string field = 1;
+   */
+  field: string;
+
+  /**
+   * Its value in the record, as JSON.
+   *
+   * @generated from field: string value = 2;
+   */
+  value: string;
+
+  /**
+   * The log-odds that this value adds, compared with the values of approved records. Positive speaks for rejection.
+   *
+   * @generated from field: double effect = 3;
+   */
+  effect: number;
+};
+
+/**
+ * Describes the message pq.v1.ExplainResponse.Field.
+ * Use `create(ExplainResponse_FieldSchema)` to create a new message.
+ */
+export const ExplainResponse_FieldSchema: GenMessage<ExplainResponse_Field> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 15, 2);
+
+/**
  * @generated from message pq.v1.SharedModelRequest
  */
 export type SharedModelRequest = Message<"pq.v1.SharedModelRequest"> & {
@@ -796,7 +981,7 @@ export type SharedModelRequest = Message<"pq.v1.SharedModelRequest"> & {
  * Use `create(SharedModelRequestSchema)` to create a new message.
  */
 export const SharedModelRequestSchema: GenMessage<SharedModelRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 14);
+  messageDesc(file_pq_v1_pq, 16);
 
 /**
  * @generated from message pq.v1.SharedModelResponse
@@ -815,7 +1000,7 @@ export type SharedModelResponse = Message<"pq.v1.SharedModelResponse"> & {
  * Use `create(SharedModelResponseSchema)` to create a new message.
  */
 export const SharedModelResponseSchema: GenMessage<SharedModelResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 15);
+  messageDesc(file_pq_v1_pq, 17);
 
 /**
  * @generated from message pq.v1.EpochsRequest
@@ -834,7 +1019,7 @@ export type EpochsRequest = Message<"pq.v1.EpochsRequest"> & {
  * Use `create(EpochsRequestSchema)` to create a new message.
  */
 export const EpochsRequestSchema: GenMessage<EpochsRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 16);
+  messageDesc(file_pq_v1_pq, 18);
 
 /**
  * @generated from message pq.v1.EpochsResponse
@@ -853,7 +1038,7 @@ export type EpochsResponse = Message<"pq.v1.EpochsResponse"> & {
  * Use `create(EpochsResponseSchema)` to create a new message.
  */
 export const EpochsResponseSchema: GenMessage<EpochsResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 17);
+  messageDesc(file_pq_v1_pq, 19);
 
 /**
  * @generated from service pq.v1.Decisions
@@ -918,6 +1103,16 @@ export const Decisions: GenService<{
     methodKind: "unary";
     input: typeof ReportRequestSchema;
     output: typeof ReportResponseSchema;
+  },
+  /**
+   * Gives this validator's reasons for its vote on a decided record. They are computed now, with its present models, and are not certified.
+   *
+   * @generated from rpc pq.v1.Decisions.Explain
+   */
+  explain: {
+    methodKind: "unary";
+    input: typeof ExplainRequestSchema;
+    output: typeof ExplainResponseSchema;
   },
   /**
    * Gives the states of a model that the members train together, with their proof.

@@ -1,0 +1,81 @@
+/** Explains this validator's vote on a decided record, with its present models. */
+import type { Agent } from '../../agent/agent.ts';
+import { type Explanation, REFERENCE_RECORDS } from '../../agent/explanation.ts';
+import type { JsonRecord } from '../../app/record-format.ts';
+import { equalBytes, toHex } from '../../bytes.ts';
+import { modelNameOf } from '../../consensus/focus/vote-notes.ts';
+import { PqError } from '../../errors.ts';
+import type { ArchiveReader } from '../archive/reader.ts';
+import { explainedOf } from '../drive/described.ts';
+
+/** Number of the newest decisions among which approved records of a kind are looked for. */
+const MAX_SEARCHED_DECISIONS = 5_000;
+/** Explanations that may be under way at once. They share the models with the votes. */
+const MAX_EXPLANATIONS = 4;
+
+export interface Reasons extends Explanation {
+  /** This validator's vote that was counted; null if none was. */
+  readonly vote: Explanation['verdict'] | null;
+  /** True if the vote came from other models, or differs from `verdict`. The reasons are then not those of the vote. */
+  readonly changed: boolean;
+}
+
+export interface ReasonParts {
+  readonly agent: Pick<Agent, 'modelId'> & Partial<Pick<Agent, 'explainItem'>>;
+  readonly archive: ArchiveReader;
+  /** This validator's name in the committee; undefined if it is no member. */
+  readonly name: () => string | undefined;
+}
+
+export class ReasonFinder {
+  readonly #parts: ReasonParts;
+  #running = 0;
+
+  constructor(parts: ReasonParts) {
+    this.#parts = parts;
+  }
+
+  /** Throws `PROPOSAL_UNKNOWN`, `RECORD_GONE`, `NODE_BUSY`, `MODEL_LATE`, and the codes of the archive. */
+  async explain(id: Uint8Array): Promise<Reasons> {
+    const { agent, archive, name } = this.#parts;
+    const found = archive.byId(id);
+    if (found === undefined) {
+      archive.requireComplete();
+      throw new PqError('PROPOSAL_UNKNOWN', 'This node knows of no decision with this id.', { id: toHex(id) });
+    }
+    const record = found.record();
+    if (record === undefined || agent.explainItem === undefined)
+      throw new PqError(
+        'RECORD_GONE',
+        'There is nothing to explain: this proposal is no record, or its body is deleted.',
+      );
+    if (this.#running >= MAX_EXPLANATIONS)
+      throw new PqError('NODE_BUSY', 'This node is explaining other records: ask again in a moment.');
+    const own = name();
+    const cast = found.votes.find(({ validator }) => validator === own);
+    const vote = (cast?.verdict.toLowerCase() ?? null) as Reasons['vote'];
+    const hasOtherModels = cast !== undefined && cast.model !== modelNameOf(agent.modelId());
+    this.#running += 1;
+    try {
+      const explanation = await agent.explainItem(explainedOf(record, this.approvedRecords(record.kind, id)));
+      return { ...explanation, vote, changed: hasOtherModels || (vote !== null && vote !== explanation.verdict) };
+    } finally {
+      this.#running -= 1;
+    }
+  }
+
+  /** The newest approved records of a kind, without the one that has the id `except`. */
+  approvedRecords(kind: string, except?: Uint8Array): JsonRecord[] {
+    const { archive } = this.#parts;
+    if (!archive.isComplete) return [];
+    const approved = archive
+      .before()
+      .take(MAX_SEARCHED_DECISIONS)
+      .filter(({ decided }) => decided.decision === 'APPROVED' && !(except && equalBytes(decided.id, except)));
+    const records = approved.flatMap((found) => (found.kind === kind ? [found.record()] : []));
+    return records
+      .filter((record) => record !== undefined)
+      .take(REFERENCE_RECORDS)
+      .toArray();
+  }
+}
