@@ -49,8 +49,13 @@ export { createGenesis, type GenesisDetails, type ValidatorDetails, validatorEnt
 export type { Genesis, Parameters } from './protocol/committee/genesis.ts';
 export {
   type AnswerVerifier,
+  type CoreSource,
+  type OpenOptions,
   openVerifier,
+  type Signer,
   type VerifiedAnswer,
+  type VerifiedCommit,
   type VerifiedDecision,
+  type VerifiedEquivocation,
   type Verifier,
 } from './verify.ts';

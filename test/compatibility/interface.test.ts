@@ -1,12 +1,21 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { publicInterface } from '../../scripts/public-interface.ts';
 import { releasedLines } from './release.ts';
 
+const lines = publicInterface();
+
 test('every export, argument, command, flag, call and field of release 5bab973 still exists', async () => {
-  const present = new Set(await publicInterface());
+  const present = new Set(await lines);
   // A type that has become a value too is no break.
   const missing = releasedLines('interface.txt').filter(
     (line) => !present.has(line) && !present.has(line.replace(/^type /, 'export ')),
   );
   expect(missing).toEqual([]);
+});
+
+test('every name that release 03e62a6 exported still exists', async () => {
+  const present = new Set((await lines).map((line) => /^(?:export|type) (\S+ \w+)/.exec(line)?.[1]));
+  const names = readFileSync(new URL('fixtures/03e62a6/exports.txt', import.meta.url), 'utf8');
+  expect(names.split('\n').filter((name) => name !== '' && !present.has(name))).toEqual([]);
 });
