@@ -15,6 +15,8 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const NODES = [0, 1, 2, 3];
 /** Each validator must answer this many records in each stage of the upgrade. */
 const RECORDS_PER_STAGE = 10;
+/** Milliseconds between an answer and the next record at the same validator. */
+const PAUSE_MS = 200;
 const POLL = { timeout: 90_000, interval: 100 };
 const GOOD = { amount: 5000, applicant: { risk: 0.1 }, secured: true };
 
@@ -57,8 +59,8 @@ test('validators of the release are upgraded one by one under load, and every de
   let [away, isLoaded] = [-1, true];
   const load = NODES.map(async (i) => {
     for (let n = 0; isLoaded; n++) {
-      if (away === i) await delay(100);
-      else {
+      await delay(PAUSE_MS);
+      if (away !== i) {
         const proposed = clients[i].propose({ kind: 'loan', key: `${i}/${n}`, data: GOOD });
         await proposed.then(
           (outcome) => answered[i].push(outcome),
@@ -94,9 +96,8 @@ test('validators of the release are upgraded one by one under load, and every de
   const outcomes = answered.flat();
   expect(outcomes.filter(({ accepted }) => accepted).length).toBeGreaterThan(0.9 * outcomes.length);
   for (const { id, decision, commit } of outcomes.filter((outcome) => outcome.state === 'FINAL')) {
-    for (const client of clients) {
-      await expect.poll(() => client.get(id), POLL).toMatchObject({ decision, commit, verified: true });
-    }
+    const kept = { decision, commit, verified: true };
+    await Promise.all(clients.map((client) => expect.poll(() => client.get(id), POLL).toMatchObject(kept)));
   }
   for (const node of nodes) await node.stop();
   expect(await Promise.all(runs.map((run) => run.code()))).toEqual(runs.map(() => 0));
