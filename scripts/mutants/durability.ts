@@ -299,14 +299,14 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
     name: 'a restart owes proposals again that are decided',
     file: 'node/history/recovery.ts',
-    from: 'store.decision(id, lastCommitIndex) === undefined && ',
+    from: 'store.decision(id, lastCommitIndex) !== undefined || ',
     to: '',
     tests: ['node/history/recovery'],
   },
   {
     name: 'a restart owes expired proposals whose decision may have been deleted',
     file: 'node/history/recovery.ts',
-    from: ' && !(isForgotten && proposal.expiryMs < nowMs)',
+    from: ' || (isForgotten && proposal.expiryMs < nowMs)',
     to: '',
     tests: ['node/history/recovery'],
   },

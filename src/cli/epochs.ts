@@ -11,8 +11,7 @@ import {
   verifyEpochLink,
 } from '../protocol/proofs/epoch-chain.ts';
 
-/** Room for thousands of epochs of a small committee, or for hundreds of a large one. */
-export const MAX_CHAIN_BYTES = 256 * 1024 * 1024;
+export { MAX_CHAIN_BYTES } from '../protocol/proofs/epoch-chain.ts';
 
 /** The committee after each link, in order. Throws the error of an invalid link. */
 export async function committeesAlong(genesis: Committee, links: readonly EpochLink[]): Promise<Committee[]> {

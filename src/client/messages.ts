@@ -210,6 +210,14 @@ export interface ShadowStatus {
 }
 
 /** The state of the node that answers. Validators are numbered by their places in {@link members}. */
+/** How much of a snapshot a node has fetched from its peers. */
+export interface SnapshotProgress {
+  /** The commit of the snapshot. */
+  readonly commit: number;
+  readonly bytes: number;
+  readonly totalBytes: number;
+}
+
 export interface NodeStatus {
   /** Hex. */
   readonly chainId: string;
@@ -241,6 +249,8 @@ export interface NodeStatus {
   readonly ready: boolean;
   /** True while this node signs blocks, and so takes proposals. False for one that only follows. */
   readonly signing: boolean;
+  /** Present while this node fetches or installs a snapshot from its peers. */
+  readonly snapshot?: SnapshotProgress;
 }
 
 export type NodeMessage =

@@ -50,7 +50,7 @@ export interface Consensus {
   readonly self: AuthorIndex | null;
   /** The members of the current committee among these peers. */
   authorsOf(peers: readonly number[]): AuthorIndex[];
-  /** The peers that this node needs sessions with: the members of the previous and the current committee, and of the next one once it is known. */
+  /** The peers that this node needs sessions with: the members of the previous and the current committee, and of the next or a later one once it is known. */
   roster(): RosterEntry[];
 }
 
@@ -58,43 +58,59 @@ export function createConsensus(options: ConsensusOptions): Consensus {
   return new EpochConsensus(options);
 }
 
+/** The inputs that a suspended consensus drops. Recovery brings the acknowledged proposals again. */
+const DROPPED_WHILE_SUSPENDED: readonly Input['type'][] = [
+  'submit',
+  'judged',
+  'opinion',
+  'verified',
+  'makeRounds',
+  'timer',
+];
+
 type Seal = Extract<Output, { type: 'seal' }>;
 
 class EpochConsensus implements Consensus {
   readonly #options: ConsensusOptions;
   readonly #roster: Roster;
-  readonly #guard: ReplayGuard;
-  readonly #mempool: Mempool;
+  #guard!: ReplayGuard;
+  #mempool!: Mempool;
   readonly #reports: StartReports;
   readonly #up = new Set<PeerNumber>();
-  #engine: Engine;
-  #out: Outbox;
+  #engine!: Engine;
+  #out!: Outbox;
   /** Authors of the current committee by number. */
-  #authors: ReadonlyMap<PeerNumber, AuthorIndex>;
+  #authors!: ReadonlyMap<PeerNumber, AuthorIndex>;
   #previous: Committee | null = null;
   /** The next committee; null until the epoch's last commit is executed. */
   #next: Committee | null = null;
+  /** A committee that this node has not reached yet, and whose members can send it a snapshot. */
+  #expected: Committee | null = null;
   /** The last-signed record. After the loss of a store, it may belong to a later epoch than the current one. Null: this node must not sign. */
   #record: SignedRecord | null = null;
   #started = false;
+  #isSuspended = false;
   #systemMs = 0;
   /** A block that the previous engine handed out to be signed. Until its signature arrives, no other block is handed out. */
   #unanswered: BlockDigest | null = null;
   #heldBack: Seal | null = null;
 
   constructor(options: ConsensusOptions) {
-    const { kernels, committee, tableSeed } = options;
     // All engines share this copy, which the input `models` changes.
     this.#options = { ...options, modelId: Uint8Array.from(options.modelId) };
-    this.#roster = new Roster(kernels);
+    this.#roster = new Roster(options.kernels);
+    this.#reports = new StartReports(options.skipsStartCheck === true);
+    this.#reset(0);
+  }
+
+  /** Begins with the state of genesis. */
+  #reset(firstToken: number): void {
+    const { kernels, committee, tableSeed } = this.#options;
     const seed = tableSeed ?? committee.hash.subarray(0, 16);
     this.#guard = new ReplayGuard(kernels, seed);
     this.#mempool = new Mempool(seed);
-    this.#reports = new StartReports(options.skipsStartCheck === true);
-    const numbers = this.#roster.learn(committee);
-    this.#authors = authorsByNumber(numbers);
-    this.#out = new Outbox(numbers);
-    this.#engine = this.#newEngine(committee, numbers, 0);
+    this.#previous = null;
+    this.#seat(committee, firstToken);
   }
 
   #newEngine(committee: Committee, numbers: readonly PeerNumber[], firstToken: number): Engine {
@@ -143,7 +159,8 @@ class EpochConsensus implements Consensus {
 
   roster(): RosterEntry[] {
     const entries = new Map<PeerNumber, RosterEntry>();
-    for (const committee of [this.#previous, this.committee, this.#next]) {
+    const expected = this.#expected && this.#expected.epoch > this.committee.epoch ? this.#expected : null;
+    for (const committee of [this.#previous, this.committee, this.#next, expected]) {
       if (!committee) continue;
       const numbers = this.#roster.learn(committee);
       for (const { index, publicKey, ed25519Key, gateKey } of committee.validators) {
@@ -161,8 +178,8 @@ class EpochConsensus implements Consensus {
   step(nowMs: number, input: Input, isLast = true, systemMs = nowMs): Output[] {
     this.#systemMs = systemMs;
     const outputs: Output[] = [];
-    this.#take(nowMs, input);
-    if (isLast) this.#engine.settle();
+    if (!this.#isSuspended || !DROPPED_WHILE_SUSPENDED.includes(input.type)) this.#take(nowMs, input);
+    if (isLast && !this.#isSuspended) this.#engine.settle();
     this.#drain(outputs);
     for (let { closed } = this.#engine; closed; closed = this.#engine.closed) {
       this.#change(nowMs, closed, closed.certificate);
@@ -181,8 +198,16 @@ class EpochConsensus implements Consensus {
         return this.#engine.step(nowMs, input);
       case 'start':
         this.#started = true;
+        this.#isSuspended = false;
         this.#record = input.record;
         return this.#start(nowMs, input.unsigned, input.pending);
+      case 'expect':
+        this.#expected = input.committee;
+        return;
+      case 'suspend':
+        return this.#suspend();
+      case 'reset':
+        return this.#reset(this.#engine.nextToken);
       case 'peerUp':
         this.#up.add(input.peer);
         return this.#peer(nowMs, input);
@@ -202,6 +227,14 @@ class EpochConsensus implements Consensus {
       default:
         return this.#engine.step(nowMs, input);
     }
+  }
+
+  /** A block that is being signed is not sent. It is in the log, so recovery finds it. */
+  #suspend(): void {
+    this.#isSuspended = true;
+    this.#started = false;
+    this.#unanswered ??= this.#engine.sealing;
+    this.#heldBack = null;
   }
 
   #drain(outputs: Output[]): void {
@@ -224,6 +257,7 @@ class EpochConsensus implements Consensus {
     const isCurrent = unsigned?.header.epoch === committee.epoch;
     const record = self === null ? null : this.#recordFor(committee, self);
     this.#engine.step(nowMs, { type: 'start', record, unsigned: isCurrent ? unsigned : null, pending });
+    for (const peer of this.#up) this.#peer(nowMs, { type: 'peerUp', peer });
   }
 
   /**
@@ -240,6 +274,7 @@ class EpochConsensus implements Consensus {
   // Peers --------------------------------------------------------------------------------------------------------
 
   #peer(nowMs: number, input: Extract<Input, { readonly peer: PeerNumber }>): void {
+    if (this.#isSuspended) return;
     const author = this.#authors.get(input.peer);
     if (author !== undefined) return this.#engine.step(nowMs, { ...input, peer: author });
     if (input.type === 'peerUp') this.#send(input.peer, this.#engine.introduction);
@@ -326,9 +361,7 @@ class EpochConsensus implements Consensus {
     const names = next.validators.map(({ name }) => name);
     this.#guard.decided.reseat(before.committee.validators.map(({ name }) => names.indexOf(name)));
     this.#install(next, before.nextToken, certificate);
-    if (!this.#started) return;
-    this.#start(nowMs, null, []);
-    for (const peer of this.#up) this.#peer(nowMs, { type: 'peerUp', peer });
+    if (this.#started) this.#start(nowMs, null, []);
   }
 
   /** Continues in the epoch that this node was in before a restart, without a replay of earlier epochs. */
@@ -351,11 +384,15 @@ class EpochConsensus implements Consensus {
   }
 
   #install(committee: Committee, firstToken: number, certificate: Certificate | null): void {
+    this.#seat(committee, firstToken);
+    this.#out.event({ type: 'epoch', committee, certificate });
+  }
+
+  #seat(committee: Committee, firstToken: number): void {
     const numbers = this.#roster.learn(committee);
     this.#next = null;
     this.#authors = authorsByNumber(numbers);
     this.#out = new Outbox(numbers);
     this.#engine = this.#newEngine(committee, numbers, firstToken);
-    this.#out.event({ type: 'epoch', committee, certificate });
   }
 }

@@ -1,5 +1,6 @@
 import type { DecisionList } from '../protocol/blocks/decisions.ts';
 import type { Payload } from '../protocol/blocks/payload.ts';
+import type { Committee } from '../protocol/committee/committee.ts';
 import type { Validator } from '../protocol/committee/members.ts';
 import type { Message } from '../protocol/messages.ts';
 import type { EpochLink } from '../protocol/proofs/epoch-chain.ts';
@@ -47,7 +48,14 @@ export interface CommitRecord {
 }
 
 /** The inputs of a consensus. They name a peer by its number in the roster, which stays the same over epochs. */
-export type Input = InputOf<PeerNumber>;
+export type Input =
+  | InputOf<PeerNumber>
+  /** Closing certificates prove this committee of a later epoch. Its members join the roster, so that this node can reach them. */
+  | { readonly type: 'expect'; readonly committee: Committee }
+  /** A snapshot from peers is being installed. Until the next `start`, nothing is taken from peers or clients, and nothing is signed. */
+  | { readonly type: 'suspend' }
+  /** After `suspend`: forgets the state, but not the peers. Recovery follows as after a restart. */
+  | { readonly type: 'reset' };
 /** The inputs of one epoch's engine. They name a peer by its place in the committee. */
 export type EngineInput = InputOf<AuthorIndex>;
 

@@ -60,6 +60,11 @@ export const SETTINGS = {
     example: 'true',
     read: read.onOrOff,
   },
+  epochs: {
+    what: 'file from pq committee chain; a new validator needs it when no member has its key of genesis any more',
+    example: 'epochs.bin',
+    read: read.text,
+  },
   roundDelay: {
     what: `least milliseconds between two blocks, up to ${MAX_ROUND_DELAY_MS}; more saves processor time and delays decisions; default: 0`,
     example: '20',
@@ -165,7 +170,7 @@ export const SETTINGS = {
   },
 
   retain: {
-    what: `commits to keep, with their blocks and decisions; all: an archive; default: ${DEFAULT_HISTORY.retain}`,
+    what: `commits to keep, with their blocks and decisions; all: nothing is deleted, and no snapshot is taken from peers; default: ${DEFAULT_HISTORY.retain}`,
     example: 'all',
     read: read.orAll(read.whole(1)),
   },

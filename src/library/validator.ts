@@ -1,11 +1,12 @@
 /** The one way to start a validator. `pq start`, `pq node` and `startNode` only gather its configuration. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { Access, type AccessOptions, openPortWarning } from '../api/access/access.ts';
 import { type MetricsPort, openMetrics } from '../api/metrics.ts';
 import { type Api, openApi } from '../api/server.ts';
 import { toHex } from '../bytes.ts';
 import type { StoredKeys } from '../crypto/identity.ts';
+import { PqError } from '../errors.ts';
 import { closeInOrder } from '../node/close-in-order.ts';
 import { isDevnetSeed } from '../node/devnet.ts';
 import { enterNetwork, homePaths, initHome } from '../node/home.ts';
@@ -13,6 +14,7 @@ import type { Log } from '../node/log.ts';
 import { type Node, type NodeOptions, startNode } from '../node/node.ts';
 import { openIdentity, waitForSigner } from '../node/signer.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
+import { MAX_CHAIN_BYTES } from '../protocol/proofs/epoch-chain.ts';
 import { requireEndpoint } from '../qzmq/endpoint.ts';
 import { decodeText } from '../text.ts';
 import type { Agent } from './agent.ts';
@@ -79,6 +81,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
       listen: settings.listen === undefined ? FREE_LOOPBACK_PORT : requireEndpoint(settings.listen),
       ...(settings.clientListen !== undefined && { clientListen: requireEndpoint(settings.clientListen) }),
       ...picked(settings, 'advertise', 'peers'),
+      ...(settings.epochs !== undefined && { epochs: readEpochs(settings.epochs) }),
       local: { ...(settings.roundDelay !== undefined && { minRoundDelayMs: settings.roundDelay }) },
       ...config.trial,
       learning: { ...config.trial?.learning, privacy: settings.privacy },
@@ -106,6 +109,14 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
 /** True for a validator of a development network: everybody knows its keys, and it has no keystore and no operator. */
 function isDevelopment({ home, seed }: ValidatorConfig): boolean {
   return isDevnetSeed(seed) && !existsSync(homePaths(home).keystore);
+}
+
+/** Throws `CONFIG_EPOCHS`. */
+function readEpochs(path: string): Uint8Array {
+  const file = statSync(path, { throwIfNoEntry: false });
+  if (file?.isFile() && file.size <= MAX_CHAIN_BYTES) return readFileSync(path);
+  const message = `${path} is no file with a chain of epochs: write one with pq committee chain.`;
+  throw new PqError('CONFIG_EPOCHS', message, { path });
 }
 
 /** Throws the errors of reading the token's file. `token` counts before this file. */

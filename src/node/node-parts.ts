@@ -40,6 +40,8 @@ export interface NodeParts {
   readonly snapshots: SnapshotStore;
   readonly archive: ArchiveDisk;
   readonly history: HistoryOptions;
+  /** Encoded closing certificates that lead to a later committee than the store knows. */
+  readonly epochs?: Uint8Array | undefined;
   readonly learning?: LearningOptions;
   /** Default: every client may make every call. */
   readonly access?: Access | undefined;

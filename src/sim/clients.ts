@@ -253,6 +253,9 @@ export class Clients {
       }
       return;
     }
+    // A snapshot from peers has skipped the decision. The client must be told once the archive has it.
+    const agreed = this.#invariants.decisionOn(id);
+    if (!told && agreed && agreed.index <= validator.heldCommits.installed) return;
     if (told && this.#retention.mayForget(validator.index, told.index, validator.heldCommits)) {
       submission.acknowledged = false;
       return;

@@ -10,7 +10,7 @@ import {
   type Upgrade,
 } from '../protocol/committee/upgrade.ts';
 import type { Clients } from './clients.ts';
-import type { Lag, SimNetwork } from './edges/network.ts';
+import type { Lag, SimNetwork, Tamper } from './edges/network.ts';
 import { cheapSignature } from './edges/signatures.ts';
 import { Pupils } from './pupils.ts';
 import type { SeededRandom } from './random.ts';
@@ -88,7 +88,8 @@ export class Stage {
   upgrade(change: Partial<Upgrade>): void {
     const { clients, invariants } = this.#parts;
     const { committee } = invariants;
-    const members = this.honest.filter(({ node }) => node?.status().validator !== null);
+    const members = this.honest.filter(({ node }) => node !== null && node.index !== null);
+    if (members.length === 0) return;
     this.#parts.world.note(`${describe(change)} is proposed to end epoch ${committee.epoch}`);
     clients.submitUpgrade(this.random.pick(members), { ...emptyUpgrade(committee), ...change });
   }
@@ -208,6 +209,11 @@ export class Stage {
   /** Delays messages by `lag`. `always`: also when the network is timely. */
   lag(lag: Lag, always = false): void {
     this.#parts.network.addLag(lag, always);
+  }
+
+  /** Changes or drops messages from now on. */
+  tamper(tamper: Tamper): void {
+    this.#parts.network.tamper = tamper;
   }
 
   /** Schedules the proposals and faults that the settings ask for, at random times of the hostile part, and then the script. */

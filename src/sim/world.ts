@@ -26,6 +26,8 @@ const SHARED_BYTES_MIN = 256;
 export interface Counters {
   messages: number;
   bytes: number;
+  /** Keys and values that validators wrote to their logs. */
+  logBytes: number;
   verifications: number;
   blocks: number;
   signatures: number;
@@ -57,6 +59,9 @@ export interface Counters {
   snapshotStarts: number;
   prunings: number;
   pruned: number;
+  /** Snapshots from peers that were installed, and peers that were given up for a wrong answer about one. */
+  snapshotInstalls: number;
+  snapshotWrongAnswers: number;
   /** Times that a validator deleted bodies of records. */
   bodyDeletions: number;
   /** Newcomers that signed something. */
@@ -72,6 +77,7 @@ function zeroCounters(): Counters {
   return {
     messages: 0,
     bytes: 0,
+    logBytes: 0,
     verifications: 0,
     blocks: 0,
     signatures: 0,
@@ -98,6 +104,8 @@ function zeroCounters(): Counters {
     snapshotStarts: 0,
     prunings: 0,
     pruned: 0,
+    snapshotInstalls: 0,
+    snapshotWrongAnswers: 0,
     bodyDeletions: 0,
     newcomers: 0,
     epochs: 0,

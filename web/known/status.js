@@ -9,7 +9,7 @@ const LIAR_TOLD_MS = 60_000;
 
 const PROBLEMS = {
   NODE_BEHIND: (name) => [`${name} is catching up.`, 'The others are ahead of what you see.'],
-  HISTORY_PRUNED: (name) => [`${name} cannot catch up.`, 'It needs a connection to an archive.'],
+  HISTORY_PRUNED: (name) => [`${name} cannot catch up.`, 'It gets no snapshot from its peers: its log says why.'],
   SIGNER_UNREACHABLE: (name) => [
     `The signer of ${name} does not answer.`,
     'Its proposals wait until the signer is back.',

@@ -4,6 +4,7 @@ import type { NodeProblem, NodeStatus, ShadowStatus } from '../../client/message
 import { homePaths } from '../../node/home.ts';
 import { EXIT } from '../exit.ts';
 import { reach } from '../reach.ts';
+import { bytes } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { runningAddress } from './running.ts';
 
@@ -49,20 +50,24 @@ const PROBLEMS: Readonly<Record<NodeProblem, string>> = {
   NODE_NOT_SIGNING: 'it follows and does not sign',
   NODE_BEHIND: 'it is catching up',
   NODE_STARTING: 'it is starting, and compares its disk with the blocks of the others',
-  HISTORY_PRUNED: 'it cannot catch up, because its peers have deleted the history: connect it to an archive',
+  HISTORY_PRUNED:
+    'it cannot catch up, because its peers have deleted the history, and it gets no snapshot: its log says why',
   SIGNER_UNREACHABLE: 'its signer does not answer: check pq signer',
   OWN_EQUIVOCATION: 'its key signed two blocks of one round: stop any copy of it, and give it new keys',
   CLOCK_SKEW: 'the clock of this machine differs from those of the others: set it right',
 };
 
 function describe(status: NodeStatus): string[] {
-  const { validator, members, peers, problem, commitIndex, certifiedIndex, modelProblems } = status;
+  const { validator, members, peers, problem, commitIndex, certifiedIndex, modelProblems, snapshot } = status;
   const own = validator === null ? 'a validator that is not a member' : members[validator]!.name;
   const up = new Set([...peers, ...(validator === null ? [] : [validator])]);
   const away = members.filter((_, index) => !up.has(index)).map(({ name }) => name);
   return [
     `${own}: ${problem === null ? 'ready' : PROBLEMS[problem]}`,
     `commit ${commitIndex}, certified up to ${certifiedIndex}`,
+    ...(snapshot
+      ? [`snapshot of commit ${snapshot.commit}: ${bytes(snapshot.bytes)} of ${bytes(snapshot.totalBytes)} fetched`]
+      : []),
     `${up.size} of ${members.length} validators connected${away.length === 0 ? '' : `, missing: ${away.join(', ')}`}`,
     ...modelProblems,
     ...(status.shadows ?? []).map(shadowText),

@@ -320,11 +320,12 @@ export class PeerService {
     else sync.stop();
   }
 
-  /** Raises an alarm if peers are ahead and none of them keeps the next commit: an operator must connect this node to an archive. */
+  /** Raises an alarm if peers are ahead and none of them keeps the next commit. */
   #noteMissing(index: number): void {
     if (!this.#syncPeers.isPruned(index) || this.#toldMissing === index) return;
     this.#toldMissing = index;
-    const message = 'no connected peer keeps the next commit any more: connect to an archive, which keeps all of them';
+    const message =
+      'no connected peer keeps the next commit any more: this node needs a snapshot, which it fetches by itself unless retain is all or snapshotEvery is 0';
     this.#parts.out.event({ type: 'alarm', fatal: false, code: 'HISTORY_PRUNED', message, data: { index } });
   }
 

@@ -12,7 +12,15 @@ import { decodeCommit, encodeCommit } from '../../protocol/blocks/commit.ts';
 import { Payload } from '../../protocol/blocks/payload.ts';
 import { isStripped } from '../../protocol/blocks/stripped-block.ts';
 import type { EpochLink } from '../../protocol/proofs/epoch-chain.ts';
-import type { Block, Commit, IdentifiedProposal, Ref, SignedBlock, SignedRecord } from '../../protocol/types.ts';
+import type {
+  Block,
+  Certificate,
+  Commit,
+  IdentifiedProposal,
+  Ref,
+  SignedBlock,
+  SignedRecord,
+} from '../../protocol/types.ts';
 import { DAMAGED_STORE_ADVICE } from '../../store/advice.ts';
 import type { CommitEntry, Store } from '../../store/store.ts';
 import type { NodeApplication } from '../drive/application.ts';
@@ -69,11 +77,41 @@ export interface Recovered {
  * digest.
  */
 export async function recover(parts: RecoveryParts): Promise<Recovered> {
-  const { kernels, store, post, record, admission, consensus } = parts;
-  const undecided = undecidedProposals(parts);
+  const undecided = undecidedProposals(parts).map(({ batch, payload }) => {
+    parts.admission.resume(batch, payload);
+    return payload;
+  });
   const committed = new Set<string>();
   const snapshot = restoreNewest(parts, committed);
   await replayCommits(parts, snapshot, committed);
+  return { snapshot, ...startConsensus(parts, undecided, committed) };
+}
+
+/**
+ * Recovers a running node from a snapshot that was just installed, while its consensus is suspended. `certificate` begins with the commit
+ * of the snapshot. Throws as {@link recover}.
+ */
+export function recoverInstalled(parts: RecoveryParts, certificate: Certificate): void {
+  const { post, admission } = parts;
+  const batches = undecidedProposals(parts);
+  for (const { others } of batches) admission.settle(others);
+  post({ type: 'reset' });
+  const committed = restoreAt(parts, certificate.commits[0]!.index).map(({ digest }) => digestKey(digest));
+  post({ type: 'certified', certificate });
+  startConsensus(
+    parts,
+    batches.map(({ payload }) => payload),
+    new Set(committed),
+  );
+}
+
+/** Reloads the blocks that are not among the `committed` ones, and starts the consensus with the proposals that are still owed. */
+function startConsensus(
+  parts: RecoveryParts,
+  undecided: readonly Payload[],
+  committed: ReadonlySet<string>,
+): Omit<Recovered, 'snapshot'> {
+  const { kernels, store, post, record, admission, consensus } = parts;
   const blocks: SignedBlock[] = [];
   const { floorRound, epoch } = parts.consensus.status();
   for (const bytes of store.blocksFrom(floorRound + 1, epoch)) {
@@ -93,21 +131,27 @@ export async function recover(parts: RecoveryParts): Promise<Recovered> {
   const pending = undecided.map((payload) => ({ payload: picked(kernels, payload, ({ id }) => admission.owes(id)) }));
   post({ type: 'start', record, unsigned: unsignedOf(parts), pending });
   const count = pending.reduce((sum, { payload }) => sum + payload.count, 0);
-  return { snapshot, commits: store.lastCommitIndex, blocks: blocks.length, pending: count };
+  return { commits: store.lastCommitIndex, blocks: blocks.length, pending: count };
 }
 
-/** Hands the acknowledged proposals without a decision to the admission, and returns them. */
-function undecidedProposals({ kernels, store, admission }: RecoveryParts): Payload[] {
+/** A batch of acknowledged proposals. `payload` has those that may still get a decision. */
+interface Acknowledged {
+  readonly batch: number;
+  readonly payload: Payload;
+  readonly others: readonly IdentifiedProposal[];
+}
+
+function undecidedProposals({ kernels, store }: RecoveryParts): Acknowledged[] {
   const last = store.commit(store.lastCommitIndex);
   const nowMs = last === undefined ? 0 : decodeCommit(last.commit).timestampMs;
   return store.acknowledgedProposals().map(({ batch, lastCommitIndex, payload }) => {
     // Nobody remembers the decision on an expired proposal if its commit was deleted. It must not be reported as expired then.
     const isForgotten = store.firstCommitIndex > lastCommitIndex + 1;
-    const undecided = picked(kernels, Payload.read(kernels, payload), ({ id, proposal }) => {
-      return store.decision(id, lastCommitIndex) === undefined && !(isForgotten && proposal.expiryMs < nowMs);
+    const { open = [], others = [] } = Object.groupBy(Payload.read(kernels, payload).all(), ({ id, proposal }) => {
+      const isOver = store.decision(id, lastCommitIndex) !== undefined || (isForgotten && proposal.expiryMs < nowMs);
+      return isOver ? 'others' : 'open';
     });
-    admission.resume(batch, undecided);
-    return undecided;
+    return { batch, payload: Payload.of(kernels, open), others };
   });
 }
 

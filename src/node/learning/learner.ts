@@ -116,7 +116,8 @@ interface Pupil {
 
 export class Learner {
   readonly #parts: LearnerParts;
-  readonly #pupils = new Map<SharedModel['spec'], Pupil>();
+  /** By the name of the model. The labels outlive the model objects, which an installed snapshot replaces. */
+  readonly #pupils = new Map<string, Pupil>();
   readonly #alarm: AlarmClock;
   #hasWarned = false;
 
@@ -252,14 +253,14 @@ export class Learner {
   }
 
   #pupilOf(model: SharedModel): Pupil {
-    let pupil = this.#pupils.get(model.spec);
+    let pupil = this.#pupils.get(model.spec.name);
     if (pupil === undefined) {
       const { kernels, store, options } = this.#parts;
       const privacy = options.privacy && { ...options.privacy, store };
       const gradients = new PrivateGradients(kernels, model.spec, { privacy });
       const nothing = { head: '', code: new Uint8Array(0), repeatAtMs: 0, pauseMs: 0, proposed: 0, adoptedMs: 0 };
       pupil = { gradients, ...nothing, changes: 0, lastRound: 0, isPaused: false, judged: null };
-      this.#pupils.set(model.spec, pupil);
+      this.#pupils.set(model.spec.name, pupil);
     }
     return pupil;
   }

@@ -71,6 +71,12 @@ export class NodeLearning {
     for (const { id, reject, sources } of this.#reports.all()) this.learner.report(id, sources, reject);
   }
 
+  /** Call it when a snapshot from peers has replaced the state, with its commit. */
+  installed(index: number): void {
+    this.#proofs.executed(index, this.#parts.application);
+    this.learner.wake();
+  }
+
   record(event: ConsensusEvent): void {
     if (event.type === 'committed' && !event.replayed) this.#votes.committed(event.blocks);
     if (event.type !== 'executed') return;

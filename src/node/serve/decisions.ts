@@ -48,6 +48,16 @@ export class Decisions {
     this.#tell(NO_COMMIT, DecisionList.of([decided]));
   }
 
+  /** Call it when the archive has fetched decisions that this node never executed. Notifies those who wait for one of them. */
+  recall(): void {
+    for (const id of this.#followers.ids) {
+      const entry = this.#store.decision(id);
+      const decided = entry && decodeDecisionLeaf(entry.leaf);
+      if (decided) this.#tell(entry.commitIndex, DecisionList.of([decided], [decided.receipt]));
+    }
+    this.certified(this.#certifiedIndex);
+  }
+
   /** Call it when commit `index` was certified. */
   certified(index: number): void {
     this.#certifiedIndex = Math.max(this.#certifiedIndex, index);

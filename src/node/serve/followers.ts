@@ -34,6 +34,11 @@ export class Followers {
     return this.#following.get(follower)?.size ?? 0;
   }
 
+  /** The proposals that somebody waits for. */
+  get ids(): ProposalId[] {
+    return this.#waiting.flatMap((followed) => (followed ? [followed.id] : []));
+  }
+
   follow(id: ProposalId, follower: Follower): void {
     let place = this.#places.find(id);
     if (place < 0) {

@@ -7,6 +7,7 @@ import type { ConsensusStatus } from '../../consensus/options.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { AuthorIndex } from '../../protocol/types.ts';
 import type { TransportStats } from '../../qzmq/counters.ts';
+import type { SnapshotSync } from '../history/transfer/snapshot-sync.ts';
 import { packageVersion } from '../version.ts';
 import { connectedStake } from './quorum-watch.ts';
 import type { Counters } from './reporter.ts';
@@ -18,6 +19,7 @@ export interface StatsSources {
   readonly startedMs: number;
   readonly nowMs: number;
   readonly consensus: ConsensusStatus;
+  readonly snapshotSync: Pick<SnapshotSync, 'progress' | 'isAvailable'>;
   readonly counters: Counters;
   readonly agent: ReturnType<Agent['stats']>;
   readonly missingVotes: NonNullable<NodeStats['missingVotes']>;
@@ -72,6 +74,7 @@ function shadowsOf({ shadows = [], models }: StatsSources['agent']): ShadowStatu
 /** `isRunning`: the node takes inputs. */
 export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus {
   const { committee, peers, consensus } = sources;
+  const snapshot = sources.snapshotSync.progress;
   const isWorking = isRunning && !consensus.halted;
   const hasQuorum = connectedStake(committee, consensus.self, peers) >= committee.quorum;
   const problem = isWorking ? problemOf(sources, hasQuorum) : 'NODE_STOPPED';
@@ -94,11 +97,16 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
     ready: problem === null,
     signing: isWorking && sources.signing,
     problem,
+    ...(snapshot && { snapshot }),
   };
 }
 
-function problemOf({ consensus, signing, signer, isClockWrong }: StatsSources, hasQuorum: boolean): NodeProblem | null {
-  if (consensus.stranded) return 'HISTORY_PRUNED';
+function problemOf(
+  { consensus, snapshotSync, signing, signer, isClockWrong }: StatsSources,
+  hasQuorum: boolean,
+): NodeProblem | null {
+  if (snapshotSync.progress !== null) return 'NODE_BEHIND';
+  if (consensus.stranded) return snapshotSync.isAvailable ? 'NODE_BEHIND' : 'HISTORY_PRUNED';
   if (consensus.exposed) return 'OWN_EQUIVOCATION';
   if (!signer.isReachable) return 'SIGNER_UNREACHABLE';
   if (!signing) return 'NODE_NOT_SIGNING';

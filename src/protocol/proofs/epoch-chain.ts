@@ -26,6 +26,8 @@ export interface EpochLink {
   readonly members: Members;
 }
 
+/** A file with a chain: room for thousands of epochs of a small committee, or for hundreds of a large one. */
+export const MAX_CHAIN_BYTES = 256 * 1024 * 1024;
 /** Offsets of certificate and members. */
 const LINK_FIXED_BYTES = 2 * OFFSET_BYTES;
 /** Offset of the links. It is the first number in an encoded chain, and distinguishes it from a certificate and from a proof. */

@@ -47,6 +47,8 @@ export class SimDisk {
   #crashes = 0;
   /** True: the next sync fails, as on a broken disk. */
   failsNext = false;
+  /** How many of the unsynced writes survive the next crash. Null: a random number. */
+  keptAtCrash: ((writes: number) => number) | null = null;
 
   constructor(world: SimWorld) {
     this.#world = world;
@@ -103,7 +105,9 @@ export class SimDisk {
   /** The process died or lost power. A random part of the unsynced writes survives, always the oldest ones, and a write in progress may be torn. */
   crash(): void {
     const random = this.#world.streams.disk;
-    const kept = random.chance(0.4) ? 0 : random.below(this.#unsynced.length + 1);
+    const writes = this.#unsynced.length;
+    const kept = this.keptAtCrash?.(writes) ?? (random.chance(0.4) ? 0 : random.below(writes + 1));
+    this.keptAtCrash = null;
     this.#world.counters.framesLost += this.#unsynced.length - kept;
     for (const frame of this.#unsynced.splice(kept).reverse()) {
       for (const { table, key, before } of [...frame].reverse()) table.set(key, before);
@@ -193,6 +197,7 @@ export class SimDisk {
 
   #write(operations: readonly Operation[]): void {
     for (const operation of operations) {
+      this.#world.counters.logBytes += operation.key.length + (operation.headBytes ?? operation.value?.length ?? 0);
       for (const [id, place] of placesOf(operation)) {
         this.#decisions.set(nameOf(id), [place, ...(this.#decisions.get(nameOf(id)) ?? [])]);
       }

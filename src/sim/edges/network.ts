@@ -31,6 +31,9 @@ interface Seat {
 /** Returns the extra delay of a message, in milliseconds. */
 export type Lag = (from: number, to: number) => number;
 
+/** Returns the bytes that travel in place of a message; null: none. */
+export type Tamper = (from: number, bytes: Uint8Array) => Uint8Array | null;
+
 export class SimNetwork {
   readonly #world: SimWorld;
   readonly #seats: (Seat | null)[];
@@ -46,6 +49,7 @@ export class SimNetwork {
   /** Arrival time of the newest message of each link. Later messages arrive after it, so that they stay in order. */
   readonly #lastArrivalMs = new Map<number, number>();
   #deadUntilMs = 0;
+  tamper: Tamper = (_from, bytes) => bytes;
 
   constructor(world: SimWorld) {
     this.#world = world;
@@ -179,7 +183,8 @@ export class SimNetwork {
       checkSize(bytes, PEER_MESSAGE_BYTES_MAX);
       if (seat.life.ended || !this.#sessions.has(this.#pair(index, other))) return 'gone';
       seat.counters.bytesOut += bytes.length;
-      this.#transmit(index, other, bytes);
+      const sent = this.tamper(index, bytes);
+      if (sent !== null) this.#transmit(index, other, sent);
       return 'ok';
     };
     const met = (): number[] => this.#others(index).filter((other) => this.#sessions.has(this.#pair(index, other)));

@@ -10,9 +10,11 @@ const SLACK_SNAPSHOTS = 4;
 /** Commit sync brings up to this many commits at once, and only the first snapshot among them is written. */
 const SYNCED_COMMITS = 200;
 
-interface HeldCommits {
+export interface HeldCommits {
   readonly first: number;
   readonly last: number;
+  /** The commit of the last snapshot from peers; 0 if there was none. */
+  readonly installed: number;
 }
 
 /** Checks which commits a validator still has, and which it has removed. */
@@ -40,17 +42,17 @@ export class Retention {
   }
 
   /** True when a validator may have forgotten what commit `index` decided. */
-  mayForget(validator: number, index: number, { last }: HeldCommits): boolean {
+  mayForget(validator: number, index: number, { last, installed }: HeldCommits): boolean {
     const retain = this.#retainOf(validator);
-    return retain !== 'all' && index <= last - retain;
+    return retain !== 'all' && (index <= last - retain || index < installed);
   }
 
   /** Call it at any time. The newest commits must be there. `held` is called only if the validator may remove any. */
   checkKept(validator: number, held: () => HeldCommits): void {
     const retain = this.#retainOf(validator);
     if (retain === 'all') return;
-    const { first, last } = held();
-    const isEnough = first <= Math.max(1, last - retain + 1);
+    const { first, last, installed } = held();
+    const isEnough = first <= Math.max(1, installed, last - retain + 1);
     if (!isEnough) this.#invariants.fail('SIM_KEEPS_TOO_LITTLE', { validator, first, last, retain });
   }
 

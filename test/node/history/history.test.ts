@@ -69,10 +69,10 @@ test('a start goes on from the newest snapshot that is whole, and executes what 
   expect(again.stats().equivocations).toBe(0);
 });
 
-test('who was away for longer than most keep is brought back by an archive, and says so while there is none', async () => {
+test('a validator that keeps its whole history takes no snapshot, and waits for a peer that has the commits', async () => {
   const network = await makeNetwork(4);
-  for (const index of [1, 2, 3]) network.histories[index] = { retain: 10, snapshotEvery: 10 };
-  network.histories[0] = { retain: 'all', snapshotEvery: 10 };
+  for (const index of [1, 2]) network.histories[index] = { retain: 10, snapshotEvery: 10 };
+  for (const index of [0, 3]) network.histories[index] = { retain: 'all', snapshotEvery: 10 };
   const nodes = await network.startAll(0, 1, 2, 3);
   const [archive, second, third, sleeper] = nodes as [Node, Node, Node, Node];
   await certified(sleeper, await submit(sleeper, [proposalOf(1)]));

@@ -1,0 +1,112 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { reach } from '../../../src/cli/reach.ts';
+import { connectQzmq } from '../../../src/client.ts';
+import { identityFromSeed } from '../../../src/crypto/identity.ts';
+import { Agent, createGenesis, initHome, startNode, validatorEntry } from '../../../src/index.ts';
+import { loadKernels } from '../../../src/kernels/load.ts';
+import { checkStore } from '../../../src/node/check/check-store.ts';
+import { devnetGenesis, devnetSeed } from '../../../src/node/devnet.ts';
+import { committeeOf } from '../../../src/protocol/committee/committee.ts';
+import { consentDigest, UPGRADE_CONTEXT } from '../../../src/protocol/committee/upgrade.ts';
+import { makeUpgrade } from '../../support/upgrades.ts';
+import { temporaryDirectory } from '../temporary.ts';
+import { seedOf } from '../test-validator.ts';
+
+const POLL = { timeout: 60_000 };
+const kernels = loadKernels();
+
+/** Real validators that approve everything, and keep hardly any history. */
+function forgetful(genesis, seedAt) {
+  const folder = temporaryDirectory();
+  const [nodes, logs] = [[], []];
+  const homeOf = (i: number) => join(folder, `${i}`);
+  const start = async (i: number, peers, more = {}) => {
+    if (logs[i] === undefined) await initHome(homeOf(i), { genesis, seed: seedAt(i), joining: true });
+    logs[i] = [];
+    const agent = new Agent();
+    agent.addModule('approve', { verdict: 'approve', weight: 1 }, ['order', 'protocol/upgrade']);
+    const settings = { retain: 10, snapshotEvery: 20, joining: true, peers: peers.map((j) => nodes[j].address) };
+    const node = await startNode({
+      home: homeOf(i),
+      seed: seedAt(i),
+      agent,
+      log: (line) => logs[i].push(line),
+      ...settings,
+      ...more,
+    });
+    onTestFinished(() => node.stop());
+    nodes[i] = node;
+    return node;
+  };
+  const said = (i: number, code: string) => logs[i].findLast((line) => line.code === code);
+  const order = (i: number, key = crypto.randomUUID()) => nodes[i].propose({ kind: 'order', key, data: { amount: 1 } });
+  return { folder, nodes, homeOf, start, said, order };
+}
+
+test('a validator that was away for longer than anybody keeps history fetches a snapshot, votes, and restarts from it', async () => {
+  const genesis = devnetGenesis(4);
+  const { nodes, homeOf, start, said, order } = forgetful(genesis, devnetSeed);
+  for (const i of [0, 1, 2, 3]) await start(i, i === 0 ? [] : [0]);
+  await Promise.all(nodes.map((node) => node.ready()));
+  const first = await order(3, 'first');
+  await nodes[3].stop();
+  const missed = await order(0);
+  const oldest = () => Math.min(...[0, 1, 2].map((i) => said(i, 'PRUNED')?.data.first ?? 0));
+  // The blocks of 60 rounds before the oldest commit stay too, and a round has up to four commits.
+  while (oldest() < first.commit + 4 * 70) await order(0);
+
+  await start(3, [0]);
+  await expect.poll(() => said(3, 'SNAPSHOT_INSTALLED'), POLL).toBeDefined();
+  await nodes[3].ready();
+  // Without validator 2, no decision is made unless validator 3 votes.
+  await nodes[2].stop();
+  await expect.poll(() => order(3), POLL).toMatchObject({ accepted: true });
+  await expect(nodes[3].propose({ kind: 'order', key: 'first', data: {} })).rejects.toMatchObject({
+    code: 'KEY_TAKEN',
+  });
+
+  await expect.poll(() => nodes[3].get(missed.id), POLL).toMatchObject({ accepted: true, commit: missed.commit });
+
+  await nodes[3].stop();
+  expect(await checkStore({ home: homeOf(3), genesis })).toMatchObject({ ok: true, findings: [] });
+  await (await start(3, [0])).ready();
+  expect(await order(3)).toMatchObject({ accepted: true });
+}, 180_000);
+
+test('a newcomer joins with a file of epochs after the only key of genesis was replaced', async () => {
+  const genesis = createGenesis({ chainName: 'keys', validators: [validatorEntry(seedOf(0), { name: 'first' })] });
+  const { folder, nodes, homeOf, start, said, order } = forgetful(genesis, seedOf);
+  const first = await start(0, []);
+  const client = await connectQzmq(first.address, genesis);
+  onTestFinished(() => client.close());
+  const change = async (list: 'rotations' | 'joins', epoch: number, i: number, what) => {
+    const { signing, ed25519, gate } = identityFromSeed(seedOf(i));
+    const place = { ...what, publicKey: signing.publicKey, ed25519Key: ed25519.publicKey, gateKey: gate.publicKey };
+    const committee = { chainId: committeeOf(kernels, genesis).chainId, epoch };
+    const consent = await signing.sign(consentDigest(kernels, committee, place), UPGRADE_CONTEXT);
+    return makeUpgrade(kernels, committee, { [list]: [{ ...place, consent }] }, { expiryMs: Date.now() + 25_000 })
+      .bytes;
+  };
+  await order(0, 'kept');
+  await client.submit([await change('rotations', 0, 1, { author: 0 })])[0].certified;
+  await (await start(1, [0])).ready();
+  const epochs = join(folder, 'epochs.bin');
+  writeFileSync(epochs, await client.epochs(0));
+  await first.stop();
+  const later = await reach({ endpoint: nodes[1].address, genesis: join(homeOf(1), 'genesis.json'), epochs });
+  onTestFinished(() => later.client.close());
+  await later.client.submit([await change('joins', 1, 2, { name: 'second', stake: 1 })])[0].certified;
+
+  const damaged = join(folder, 'damaged.bin');
+  writeFileSync(damaged, readFileSync(epochs).with(1000, readFileSync(epochs)[1000] ^ 1));
+  for (const file of [damaged, join(folder, 'missing'), folder]) {
+    await expect(start(2, [1], { epochs: file })).rejects.toMatchObject({ code: 'CONFIG_EPOCHS' });
+  }
+  await (await start(2, [1], { epochs })).ready();
+  expect(said(2, 'SNAPSHOT_INSTALLED')).toBeDefined();
+  // Each of the two members is needed for a quorum now.
+  await expect.poll(() => order(2), POLL).toMatchObject({ accepted: true });
+  await expect(order(2, 'kept')).rejects.toMatchObject({ code: 'KEY_TAKEN' });
+}, 180_000);
