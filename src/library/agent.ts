@@ -17,9 +17,7 @@ import type { Decisions, OwnNode, ProposeOptions, TrainingData } from './decisio
 import type { ProvenMemory, SyncOptions } from './hallucinations.ts';
 
 type MemorySource = Pick<Decisions, 'syncSharedMemory'>;
-type AgentNode = Pick<OwnNode, 'propose' | 'addTrainingData' | 'syncSharedMemory'> & {
-  approvedRecords?(kind: string): readonly JsonRecord[];
-};
+type AgentNode = Pick<OwnNode, 'propose' | 'addTrainingData' | 'syncSharedMemory'>;
 
 /** Number of kinds for which an agent without a node keeps approved records. */
 const MAX_REMEMBERED_KINDS = 64;
@@ -43,6 +41,7 @@ export class Agent extends BaseAgent {
   #isClaimed = false;
   /** The newest records that {@link validateProposal} approved, by kind. */
   readonly #approved = new BoundedMap<string, readonly JsonRecord[]>(MAX_REMEMBERED_KINDS);
+  #approvedOf = (kind: string): readonly JsonRecord[] => this.#approved.get(kind) ?? [];
 
   /** For `startNode`: throws `AGENT_IN_USE` the second time. @internal */
   claim(): void {
@@ -53,8 +52,9 @@ export class Agent extends BaseAgent {
   }
 
   /** For `startNode`: the node that this agent belongs to. Returns how many training data no shared model of its network reads. @internal */
-  attach(node: AgentNode): number {
+  attach(node: AgentNode, approvedOf: (kind: string) => readonly JsonRecord[]): number {
     this.#node = node;
+    this.#approvedOf = approvedOf;
     const unused = this.#waiting.filter((data) => !node.addTrainingData(data));
     this.#waiting = [];
     return unused.length;
@@ -70,9 +70,8 @@ export class Agent extends BaseAgent {
    * found by comparison with `approved` records of the same kind; the default is the newest ones of the agent's node, or else of {@link validateProposal}.
    * Throws `MODEL_LATE`.
    */
-  explain(record: JsonRecord, approved?: readonly JsonRecord[]): Promise<Explanation> {
-    const known = approved ?? this.#node?.approvedRecords?.(record.kind) ?? this.#approved.get(record.kind) ?? [];
-    return this.explainItem(explainedOf(record, known));
+  async explain(record: JsonRecord, approved?: readonly JsonRecord[]): Promise<Explanation> {
+    return this.explainItem(explainedOf(record, approved ?? this.#approvedOf(record.kind)));
   }
 
   /**

@@ -34,7 +34,8 @@ export interface NodeParts {
     Agent,
     | ('opine' | 'ruleFor' | 'unjudged' | 'modelId' | 'config' | 'stats' | 'onProblem' | 'close')
     | ('isIdle' | 'shareModel' | 'noteLabel')
-  >;
+  > &
+    Partial<Pick<Agent, 'onReplaced' | 'explainItem'>>;
   readonly application: NodeApplication;
   readonly local: Partial<LocalParameters>;
   readonly snapshots: SnapshotStore;

@@ -1,5 +1,4 @@
 /** Explains this validator's vote on a decided record, with its present models. */
-import type { Agent } from '../../agent/agent.ts';
 import { type Explanation, REFERENCE_RECORDS } from '../../agent/explanation.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
 import { equalBytes, toHex } from '../../bytes.ts';
@@ -7,6 +6,7 @@ import { modelNameOf } from '../../consensus/focus/vote-notes.ts';
 import { PqError } from '../../errors.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
 import { explainedOf } from '../drive/described.ts';
+import type { NodeParts } from '../node-parts.ts';
 
 /** Number of the newest decisions among which approved records of a kind are looked for. */
 const MAX_SEARCHED_DECISIONS = 5_000;
@@ -21,7 +21,7 @@ export interface Reasons extends Explanation {
 }
 
 export interface ReasonParts {
-  readonly agent: Pick<Agent, 'modelId'> & Partial<Pick<Agent, 'explainItem'>>;
+  readonly agent: NodeParts['agent'];
   readonly archive: ArchiveReader;
   /** This validator's name in the committee; undefined if it is no member. */
   readonly name: () => string | undefined;
