@@ -1,6 +1,7 @@
 import { onTestFinished } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import type { JsonObject } from '../../src/app/record-format.ts';
+import type { HistoryOptions } from '../../src/node/history/history.ts';
 import { initHome } from '../../src/node/home.ts';
 import type { Node } from '../../src/node/node.ts';
 import type { NodeService } from '../../src/node/service/service.ts';
@@ -34,7 +35,7 @@ export interface RecordsNode {
 export interface RecordsNetwork {
   readonly genesis: Genesis;
   /** Starts validator `index`, or starts it again from its home. Stopped with the test. */
-  start(index: number): Promise<RecordsNode>;
+  start(index: number, history?: Partial<HistoryOptions>): Promise<RecordsNode>;
 }
 
 /** Homes of a network that decides records. */
@@ -46,7 +47,7 @@ export async function recordsNetwork(
   const homes = Array.from({ length: validators }, () => temporaryDirectory());
   for (const [index, home] of homes.entries()) await initHome(home, { genesis, seed: seedOf(index) });
   const addresses = new Map<number, string>();
-  const start = async (index: number): Promise<RecordsNode> => {
+  const start = async (index: number, history = {}): Promise<RecordsNode> => {
     const peers = [...addresses].flatMap(([other, address]) => (other === index ? [] : [address]));
     const home = homes[index]!;
     const node = await startTestValidator({
@@ -54,6 +55,7 @@ export async function recordsNetwork(
       genesis,
       home,
       peers,
+      history,
       application: null,
       agent: obedientAgent(otherwise),
     });

@@ -1,0 +1,105 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { toHex } from '../../src/bytes.ts';
+import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
+import { loadKernels } from '../../src/kernels/load.ts';
+import { AnswerVerifier } from '../../src/library/answer-verifier.ts';
+import { isArchiveProof } from '../../src/protocol/proofs/seal.ts';
+import { SOON } from './calls.ts';
+import { judged, recordsNetwork } from './records-network.ts';
+
+const loan = (verdict: 'approve' | 'reject', key?: string) => ({
+  kind: 'loan',
+  ...(key && { key }),
+  data: judged(verdict),
+});
+
+test('a repeated call gets the first result at any node, also at one that was down', { timeout: 120_000 }, async () => {
+  const network = await recordsNetwork(4);
+  const nodes = [];
+  for (const index of [0, 1, 2, 3]) nodes.push(await network.start(index));
+  const [first, second, , fourth] = nodes.map(({ service }) => service);
+  await expect.poll(() => [first, second, fourth].every((each) => each!.status().ready), SOON).toBe(true);
+
+  const rejected = await first!.propose(loan('reject', 'bad'), SOON);
+  expect(rejected).toMatchObject({ state: 'FINAL', decision: 'REJECTED' });
+  await second!.get(rejected.id, SOON);
+  expect(await second!.propose(loan('reject', 'bad'), SOON)).toEqual(rejected);
+  const again = await second!.propose(loan('reject', 'bad'), { ...SOON, reconsider: true });
+  expect([again.id === rejected.id, again.decision]).toEqual([false, 'REJECTED']);
+
+  await nodes[3]!.node.stop();
+  const call = { salt: new Uint8Array(16).fill(7), expiryMs: Date.now() + 3000 };
+  const approved = await first!.propose(loan('approve'), { ...call, ...SOON });
+  const missed = await first!.propose(loan('reject', 'missed'), SOON);
+  expect(approved.accepted).toBe(true);
+  await delay(call.expiryMs - Date.now() + 1);
+  const { service } = await network.start(3);
+  const patiently = async (...args: Parameters<typeof service.propose>) => {
+    for (;;) {
+      const outcome = await service.propose(...args).catch((error) => {
+        if (error.code !== 'NODE_STARTING') throw error;
+      });
+      if (outcome) return outcome;
+    }
+  };
+  const repeated = [patiently(loan('approve'), { ...call, ...SOON }), patiently(loan('reject', 'missed'), SOON)];
+  expect(await Promise.all(repeated)).toEqual([approved, missed]);
+  const late = patiently(loan('approve'), { expiryMs: Date.now() - 1 });
+  await expect(late).rejects.toMatchObject({
+    code: 'PROPOSAL_EXPIRED',
+    message: expect.stringContaining('a later one'),
+  });
+});
+
+test('a decision keeps its record, votes and proof when its blocks are deleted', { timeout: 120_000 }, async () => {
+  const network = await recordsNetwork(1);
+  const history = { retain: 10, snapshotEvery: 10, segmentCommits: 200 };
+  const { node, service: before } = await network.start(0, history);
+  const { id } = await before.propose(loan('approve', 'old'), SOON);
+  const answer = await before.get(id, { votes: true, proof: true });
+  const verifier = new AnswerVerifier(loadKernels(), network.genesis);
+  // Old blocks go only when the commits after them span two seconds.
+  while (before.certificate(answer.commit!).length > 0) {
+    await before.propose(loan('approve'), SOON);
+    await delay(250);
+  }
+  await node.stop();
+
+  const { service } = await network.start(0, history);
+  const kept = await service.get(id, { votes: true, proof: true });
+  expect({ ...kept, proof: null }).toEqual({ ...answer, proof: null });
+  expect(await verifier.verifyAnswer(kept, { id })).toMatchObject({ accepted: true });
+  expect(await service.propose(loan('approve', 'old'))).toMatchObject({ id, accepted: true });
+  const other = service.submit({ ...loan('approve', 'old'), data: judged('approve', { amount: 1 }) });
+  await expect(other).rejects.toMatchObject({ code: 'KEY_TAKEN', data: { winner: id } });
+
+  while (service.status().commitIndex < 200) await service.propose(loan('approve'), SOON);
+  await expect.poll(async () => isArchiveProof((await service.get(id, { proof: true })).proof!), SOON).toBe(true);
+  const sealed = await service.get(id, { votes: true, proof: true });
+  const fileOf = (fields: object) =>
+    Buffer.from(
+      JSON.stringify({
+        ...sealed,
+        proof: toHex(sealed.proof!),
+        salt: Buffer.from(sealed.salt!).toString('base64'),
+        ...fields,
+      }),
+    );
+  expect(await verifyWithGenesis(fileOf({}), network.genesis)).toMatchObject({
+    verified: true,
+    record: { key: 'old' },
+    unchecked: ['votes.model', 'votes.confidence'],
+    archived: { votes: [{ validator: 'validator-0', verdict: 'APPROVE' }] },
+  });
+  const [vote] = sealed.votes!;
+  for (const votes of [
+    [{ ...vote, verdict: 'REJECT' }],
+    [vote, vote],
+    [{ ...vote, Verdict: 'REJECT' }],
+    'none',
+    [null],
+  ]) {
+    expect(await verifyWithGenesis(fileOf({ votes }), network.genesis)).toMatchObject({ code: 'PROOF_MISMATCH' });
+  }
+});
