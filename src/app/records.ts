@@ -33,7 +33,7 @@ const DAY_MS = 24 * 60 * 60_000;
  * Shortest and longest time for which genesis can have nodes keep the bodies of records. A proposal is open for up to a day.
  * Until it is decided, validators that restart need its body to vote.
  */
-const KEEP_BODIES_MS = [DAY_MS, 36_500 * DAY_MS] as const;
+export const KEEP_BODIES_MS = [DAY_MS, 36_500 * DAY_MS] as const;
 const NOTHING = new Uint8Array(0);
 
 /** The keys in the executed state, for a node that remembers older ones too. */

@@ -8,7 +8,7 @@ import { parseThresholdsByKind } from '../agent/thresholds.ts';
 import { CLIENT_AUTHS } from '../api/access/access.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { requireLoopback } from '../node/devnet.ts';
-import { DEFAULT_HISTORY, type HistoryOptions } from '../node/history/history.ts';
+import { DEFAULT_HISTORY, type HistoryOptions, MIN_KEEP_DECISIONS_MS } from '../node/history/history.ts';
 import { parsePrivacy } from '../node/learning/privacy/accountant.ts';
 import { signerSetting } from '../node/signer.ts';
 import { requireEndpoint } from '../qzmq/endpoint.ts';
@@ -170,7 +170,7 @@ export const SETTINGS = {
   },
 
   retain: {
-    what: `commits to keep, with their blocks and decisions; all: nothing is deleted, and no snapshot is taken from peers; default: ${DEFAULT_HISTORY.retain}`,
+    what: `commits to keep in the block log; all: nothing is deleted, and no snapshot is taken from peers; default: ${DEFAULT_HISTORY.retain}`,
     example: 'all',
     read: read.orAll(read.whole(1)),
   },
@@ -178,6 +178,11 @@ export const SETTINGS = {
     what: `disk space for these commits, or all; default: ${Number(DEFAULT_HISTORY.retainBytes) / 1024 ** 3}G, and all if all commits are kept`,
     example: '500G',
     read: read.orAll(read.size),
+  },
+  keepDecisions: {
+    what: 'how long the archive keeps decisions, at least 1d; approved keys stay for ever; default: all',
+    example: '3650d',
+    read: read.orAll(read.duration(MIN_KEEP_DECISIONS_MS, 36_500 * MIN_KEEP_DECISIONS_MS)),
   },
   snapshotEvery: {
     what: `commits from one snapshot of the state to the next; 0: none; default: ${DEFAULT_HISTORY.snapshotEvery}`,
@@ -235,7 +240,7 @@ export function requireLoopbackSettings(settings: Settings): void {
   }
 }
 
-export type RetentionSettings = Pick<Settings, 'retain' | 'retainBytes' | 'snapshotEvery'>;
+export type RetentionSettings = Pick<Settings, 'retain' | 'retainBytes' | 'snapshotEvery' | 'keepDecisions'>;
 
 /** Throws `CONFIG_RETENTION` if old commits are to be removed without snapshots, because a node then needs a snapshot to start. */
 export function historyOf(settings: RetentionSettings): Partial<HistoryOptions> {
@@ -244,7 +249,7 @@ export function historyOf(settings: RetentionSettings): Partial<HistoryOptions> 
     const message = 'Old commits cannot be removed without snapshots: set snapshotEvery above 0, or retain to all.';
     throw new PqError('CONFIG_RETENTION', message, { retain, retainBytes, snapshotEvery });
   }
-  return picked(settings, 'retain', 'retainBytes', 'snapshotEvery');
+  return picked(settings, 'retain', 'retainBytes', 'snapshotEvery', 'keepDecisions');
 }
 
 /** The named settings, without those that were not given. */

@@ -1,9 +1,11 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { parseSpecs, type SharedModelSpec } from '../../app/learning/model-spec.ts';
+import { KEEP_BODIES_MS } from '../../app/records.ts';
 import { toHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
+import { duration, orAll } from '../../library/setting-values.ts';
 import { longestTimeoutPhase } from '../../node/drive/time-limit.ts';
 import { parseModelFile } from '../../node/learning/learned-model.ts';
 import { createGenesis, DEFAULT_RECORDS } from '../../node/new-genesis.ts';
@@ -30,6 +32,7 @@ interface CreateOptions {
   readonly openMs?: number;
   readonly sharedModel: readonly string[];
   readonly pooled: readonly string[];
+  readonly keepRecords?: number | 'all';
 }
 
 export function addGenesisCommand(program: Command): void {
@@ -49,6 +52,11 @@ export function addGenesisCommand(program: Command): void {
     )
     .option(...OPEN_MS_OPTION)
     .option(...POOLED_OPTION)
+    .option(
+      '--keep-records <time>',
+      'how long validators keep the contents of records, such as 90d, or all; decisions and proofs stay; default: 30d',
+      (text) => orAll(duration(...KEEP_BODIES_MS))(text, '--keep-records'),
+    )
     .option(
       '--shared-model <file>',
       'a model that the members train together, from pq learn --out; may be given several times (docs/learning.md)',
@@ -76,7 +84,9 @@ async function create(files: readonly string[], options: CreateOptions): Promise
   const learning = models.length === 0 ? {} : { learning: { models } };
   // One by one they are valid, but two may have the same name.
   if (models.length > 0) parseSpecs(learning.learning);
-  const application = { name: 'modules', state: { records: DEFAULT_RECORDS, ...learning } } as const;
+  const { keepRecords = DEFAULT_RECORDS.keepBodiesMs } = options;
+  const records = keepRecords === 'all' ? {} : { keepBodiesMs: keepRecords };
+  const application = { name: 'modules', state: { records, ...learning } } as const;
   const genesis = withPooled(createGenesis({ chainName: chain, validators, parameters, application }), options.pooled);
   if (existsSync(out))
     throw new UsageError('FILE_EXISTS', `${out} exists: choose another name with --out.`, { file: out });
