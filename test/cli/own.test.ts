@@ -54,7 +54,7 @@ test('a mistake in config.yaml is refused with the place and the remedy', () => 
 
 test('the template of config.yaml explains every setting, and each of its examples is valid', () => {
   const template = configTemplate();
-  expect(parseSettings(givenSettings(homeWith(template), {}, {}))).toEqual({});
+  expect(parseSettings(givenSettings(homeWith(template), {}, {}))).toEqual({ clientAuth: 'auto' });
   const uncommented = template.replace(/^# (\w+: )/gm, '$1');
   expect(Object.keys(parseSettings(givenSettings(homeWith(uncommented), {}, {})))).toEqual(Object.keys(SETTINGS));
 });

@@ -88,11 +88,12 @@ export class Access {
       throw new PqError('API_TOKEN_WEAK', message);
     }
     this.#options = options;
+    // The version comes first, so that a file that appears during the start counts as a change.
+    if (home !== undefined) this.#version = versionOf(home);
     this.#isClosed = closesQzmq(options);
     if (token !== undefined) this.#tokens.push({ ...fingerprintsOf(token), roles: ROLES });
     this.#index([]);
     if (home === undefined) return;
-    this.#version = versionOf(home);
     this.#index(readClients(home));
     this.#timer = setInterval(() => this.#look(), LOOK_MS).unref();
   }
