@@ -116,6 +116,11 @@ export const SETTINGS = {
     read: read.listOf(read.text),
     alias: 'model',
   },
+  shadowModels: {
+    what: 'model files that score records after the vote, and never vote (docs/voting.md)',
+    example: '[next.onnx]',
+    read: read.listOf(read.text),
+  },
   allowOperator: {
     what: 'ONNX operators that these models may use besides the safe ones',
     example: '[Loop]',

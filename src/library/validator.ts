@@ -158,4 +158,6 @@ async function prepareAgent(config: ValidatorConfig): Promise<void> {
       data: { file, kind, sha256 },
     });
   }
+  for (const path of settings.shadowModels ?? [])
+    await agent.addShadowModel(path, { allowOperators: settings.allowOperator ?? [] });
 }

@@ -53,6 +53,11 @@ export function addModelCommand(program: Command): void {
     .argument(...FILE)
     .argument(...RECORDS)
     .action((file: string, records: string, options: ScoreOptions) => calibrateModel(file, records, options));
+  model
+    .command('reload')
+    .description('let a running validator read its models, shadow models and thresholds again; SIGHUP does the same')
+    .requiredOption('--home <folder>', 'home that pq init made')
+    .action(async ({ home }: { readonly home: string }) => (await import('../own/reload.ts')).askToReload(home));
   addReading('features')
     .description('the numbers that a model gets for each record, as CSV: train on them')
     .argument(...RECORDS)

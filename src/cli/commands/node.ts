@@ -8,7 +8,7 @@ import type { Topic } from '../../client/messages.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { Agent } from '../../library/agent.ts';
 import { parseSettings, requireLoopbackSettings, type Settings } from '../../library/settings.ts';
-import { startValidator, type Validator } from '../../library/validator.ts';
+import type { Validator } from '../../library/validator.ts';
 import {
   DEFAULT_DEVNET_VALIDATORS,
   devnetGenesis,
@@ -30,6 +30,7 @@ import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { addMember, learningOf, reportRefusal, reportStates, teach } from '../learning/member.ts';
 import { readGenesis as readGenesisFile } from '../network.ts';
 import { integer, offsetMs } from '../options.ts';
+import { startReloadable } from '../own/reload.ts';
 import { addSettings, givenSettings } from '../own/settings.ts';
 import { devnetSizeAt } from '../reach.ts';
 import { OPEN_MS_OPTION } from '../time-options.ts';
@@ -89,7 +90,7 @@ export function addNodeCommand(program: Command): void {
       `\nWithout --model, the node judges with a shipped model. With --model ${NO_MODEL}, it has no model.`,
     )
     .action(async (flags: NodeFlags & Readonly<Record<string, unknown>>) => {
-      process.exitCode = await runNode(flags, settingsOf(flags));
+      process.exitCode = await runNode(flags, () => settingsOf(flags));
     });
 }
 
@@ -108,7 +109,8 @@ function settingsOf(flags: NodeFlags & Readonly<Record<string, unknown>>): Setti
   return settings;
 }
 
-async function runNode(flags: NodeFlags, settings: Settings): Promise<ExitCode> {
+async function runNode(flags: NodeFlags, readSettings: () => Settings): Promise<ExitCode> {
+  const settings = readSettings();
   const options: NodeOptions = { ...flags, ...settings, validators: await sizeOf(flags, settings) };
   const joining = options.joining === true;
   if (options.node > options.validators && !joining) {
@@ -129,14 +131,18 @@ async function runNode(flags: NodeFlags, settings: Settings): Promise<ExitCode> 
     requireThisRelease(home, committee.chainId, usual);
   const agent = new Agent();
   agent.addModule('devnet-protocol', APPROVE_ALL, Object.values(PROTOCOL_DATA));
-  const models = settings.models?.filter((name) => name !== NO_MODEL) ?? [shippedModel(options.node)];
-  const validator = await startValidator({
+  const withModels = (given: Settings): Settings => ({
+    ...given,
+    models: given.models?.filter((name) => name !== NO_MODEL) ?? [shippedModel(options.node)],
+  });
+  const config = {
     ...{ home, genesis, agent },
     seed: devnetSeed(options.node - 1),
-    settings: { ...settings, models },
+    settings: withModels(settings),
     log: logTo(terminal, options.quiet === true),
     trial: { learning, clockOffsetMs: options.clockOffsetMs ?? 0 },
-  });
+  };
+  const validator = await startReloadable(config, () => withModels(readSettings()));
   try {
     const { node, api } = validator;
     if (api !== undefined) terminal.line(`its page and API are at ${api.url}`);

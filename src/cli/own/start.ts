@@ -3,8 +3,7 @@ import type { Command } from 'commander';
 import { equalBytes } from '../../bytes.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { Agent } from '../../library/agent.ts';
-import { parseSettings } from '../../library/settings.ts';
-import { startValidator } from '../../library/validator.ts';
+import { parseSettings, type Settings } from '../../library/settings.ts';
 import { readGenesis as genesisOfHome, homePaths, readHomeKeys, refuseVersion1 } from '../../node/home.ts';
 import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
 import { formatEndpoint } from '../../qzmq/endpoint.ts';
@@ -18,6 +17,7 @@ import { listenAddress } from './listen-address.ts';
 import { noteMembers } from './members-file.ts';
 import { operatorLog } from './operator-log.ts';
 import { unlock } from './password.ts';
+import { startReloadable } from './reload.ts';
 import { announce } from './running.ts';
 import { addSettings, givenSettings } from './settings.ts';
 
@@ -40,7 +40,8 @@ async function start(options: StartOptions): Promise<ExitCode> {
   collectGarbageLessOften();
   const { home } = options;
   refuseVersion1(home);
-  const settings = parseSettings(givenSettings(home, options, process.env));
+  const readSettings = (): Settings => parseSettings(givenSettings(home, options, process.env));
+  const settings = readSettings();
   if (!existsSync(homePaths(home).keystore)) {
     throw new UsageError('HOME_MISSING', `${home} has no keystore: make a home with pq init.`, { home });
   }
@@ -57,15 +58,8 @@ async function start(options: StartOptions): Promise<ExitCode> {
     agent.addModule('no-model', { verdict: 'abstain', weight: 0 }, []);
   }
   const defaults = { joining: true, advertise: endpoint };
-  const validator = await startValidator({
-    home,
-    genesis,
-    ...keys,
-    waitsForSigner: true,
-    agent,
-    log,
-    settings: { ...defaults, ...settings, listen },
-  });
+  const config = { home, genesis, ...keys, waitsForSigner: true, agent, log };
+  const validator = await startReloadable({ ...config, settings: { ...defaults, ...settings, listen } }, readSettings);
   const { node, api } = validator;
   const stop = (): void => void validator.stop();
   process.once('SIGINT', stop).once('SIGTERM', stop);

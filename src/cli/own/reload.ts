@@ -1,0 +1,117 @@
+/**
+ * Reloads the models of a running validator, on SIGHUP or on `pq model reload`. That command asks through a file in the home, because a
+ * signal has no answer, and a stored pid may belong to another process by now.
+ */
+import { randomUUID } from 'node:crypto';
+import { existsSync, readFileSync, renameSync, rmSync, unwatchFile, watchFile, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Agent, DEFAULT_AGENT_CONFIG } from '../../agent/agent.ts';
+import { errorText } from '../../agent/budget.ts';
+import { isPqError, PqError } from '../../errors.ts';
+import type { Settings } from '../../library/settings.ts';
+import { startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
+import { homePaths } from '../../node/home.ts';
+import { printRemarks } from '../model/output.ts';
+import { runningAddress } from './running.ts';
+
+/** Time between two looks at the files, milliseconds. */
+const POLL_MS = 250;
+/** Time for the validator to notice a request, milliseconds. */
+const NOTICE_MS = 15_000;
+/** Time for the models to load. A language model's server may take two minutes. Milliseconds. */
+const RELOAD_MS = 300_000;
+
+interface Answer {
+  /** The text of the request. */
+  readonly request: string;
+  /** Absent while the models load. */
+  readonly result?: { readonly code: 'MODEL_RELOADED' | 'MODEL_KEPT'; readonly message: string };
+}
+
+const requestFile = (home: string): string => join(homePaths(home).data, 'reload');
+const answerFile = (home: string): string => join(homePaths(home).data, 'reload.json');
+
+/** Starts a validator that reloads its models when it is asked to. `readSettings` reads the settings again. */
+export function startReloadable(config: ValidatorConfig, readSettings: () => Settings): Promise<Validator> {
+  const { home, agent, log } = config;
+  // The listeners are added during the start, so that an early SIGHUP does not end the process.
+  const started = startValidator(config);
+  const reloadNow = async (): Promise<Answer['result']> => {
+    await started;
+    const result = await reload(agent, readSettings);
+    log({ level: result.code === 'MODEL_KEPT' ? 'error' : 'info', ...result });
+    return result;
+  };
+  const answer = async (): Promise<void> => {
+    const request = readIfThere(requestFile(home));
+    if (request === undefined) return;
+    await started;
+    writeWhole(answerFile(home), JSON.stringify({ request }));
+    writeWhole(answerFile(home), JSON.stringify({ request, result: await reloadNow() }));
+  };
+  const logged = (work: () => Promise<unknown>) => (): void =>
+    void work().catch((error: unknown) => log({ level: 'warn', code: 'MODEL_KEPT', message: errorText(error) }));
+  const [onSignal, onRequest] = [logged(reloadNow), logged(answer)];
+  process.on('SIGHUP', onSignal);
+  watchFile(requestFile(home), { interval: POLL_MS, persistent: false }, onRequest);
+  const stopListening = (): void => {
+    process.removeListener('SIGHUP', onSignal);
+    unwatchFile(requestFile(home), onRequest);
+  };
+  void started.then(({ exited }) => exited).then(stopListening, stopListening);
+  return started;
+}
+
+/** Models, shadow models and thresholds change together, or not at all. */
+async function reload(agent: Agent, readSettings: () => Settings): Promise<NonNullable<Answer['result']>> {
+  try {
+    const { models = [], shadowModels = [], allowOperator = [], thresholds = {}, ...more } = readSettings();
+    const { confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold } = more;
+    const loaded = await agent.changeModels({
+      add: models,
+      shadows: shadowModels,
+      options: { allowOperators: allowOperator },
+      config: { thresholds, confidenceThreshold },
+    });
+    const lines = loaded.map(
+      ({ name, kind, sha256 }) => `${basename(name)} for ${kind} (sha256 ${sha256.slice(0, 12)})`,
+    );
+    return { code: 'MODEL_RELOADED', message: `This validator now judges with ${lines.join(', ') || 'no model'}.` };
+  } catch (error) {
+    const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);
+    return { code: 'MODEL_KEPT', message: `The previous models and thresholds stay in use. ${reason}` };
+  }
+}
+
+/** `pq model reload`. Throws `NODE_NOT_RUNNING`, `MODEL_KEPT` and `RELOAD_UNANSWERED`. */
+export async function askToReload(home: string): Promise<void> {
+  runningAddress(home);
+  const request = randomUUID();
+  const startedMs = performance.now();
+  writeWhole(requestFile(home), request);
+  try {
+    for (let limitMs = NOTICE_MS; performance.now() - startedMs < limitMs; await delay(POLL_MS)) {
+      const answer = JSON.parse(readIfThere(answerFile(home)) ?? '{}') as Partial<Answer>;
+      if (answer.request !== request) continue;
+      limitMs = RELOAD_MS;
+      if (answer.result?.code === 'MODEL_KEPT') throw new PqError('MODEL_KEPT', answer.result.message);
+      if (answer.result !== undefined) return printRemarks([answer.result.message]);
+    }
+  } finally {
+    rmSync(requestFile(home), { force: true });
+  }
+  const message = `The validator of ${home} did not answer: check that it runs this version of pq, and read its log.`;
+  throw new PqError('RELOAD_UNANSWERED', message, { home });
+}
+
+function readIfThere(file: string): string | undefined {
+  return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
+}
+
+/** The reader never sees half a file. */
+function writeWhole(file: string, text: string): void {
+  const unfinished = `${file}.${randomUUID()}`;
+  writeFileSync(unfinished, text);
+  renameSync(unfinished, file);
+}

@@ -1,0 +1,67 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+import { PATIENCE, Running } from './running.ts';
+
+test('a validator reloads its models under load, keeps them if a file is broken, and explains', PATIENCE, async () => {
+  const folder = temporaryDirectory();
+  const [port, api] = await freePorts(2);
+  vi.stubEnv('PQ_PASSWORD', 'correct horse');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const pq = async (line) => {
+    const running = new Running(line.split(' '), folder);
+    return { code: await running.code(), output: running.output };
+  };
+  const write = (name, text) => writeFileSync(join(folder, name), text);
+  /** Rejects amounts from about `limit`. */
+  const model = (limit) => JSON.stringify({ kind: 'loan', input: ['amount'], weights: [1], bias: -limit });
+  const propose = async (amount) => {
+    const body = JSON.stringify({ record: { kind: 'loan', data: { amount } }, wait: '30s' });
+    const headers = { 'content-type': 'application/json' };
+    return (await fetch(`http://127.0.0.1:${api}/pq.v1.Decisions/Propose`, { method: 'POST', headers, body })).json();
+  };
+  write('loan.json', model(100));
+  write('next.json', model(20));
+  await pq(`init --home a --name a --address 127.0.0.1:${port}`);
+  await pq('genesis create --chain reload a/validator.json');
+  const config = `api: ${api}\nmodels: [loan.json]\nshadowModels: [next.json]\n`;
+  write('a/config.yaml', config);
+  const node = new Running('start --home a --genesis genesis.json'.split(' '), folder);
+  onTestFinished(() => node.stop());
+  await node.says(/STARTED/);
+
+  const first = await propose(50);
+  expect(first.decision).toBe('APPROVED');
+  expect((await pq('status --home a')).output).toContain('shadow model next.json: disagrees on 1 of 1 records');
+
+  let isLoaded = true;
+  const load = (async () => {
+    const decisions = new Set();
+    while (isLoaded) decisions.add((await propose(1)).decision);
+    return decisions;
+  })();
+  write('loan.json', '{"kind": "loan", "inp');
+  node.child.kill('SIGHUP');
+  await node.says(/MODEL_KEPT.*MODEL_CARD/);
+  expect(await pq('model reload --home a')).toEqual({ code: 2, output: expect.stringContaining('MODEL_KEPT') });
+  expect((await propose(50)).decision).toBe('APPROVED');
+  write('loan.json', model(30));
+  node.child.kill('SIGHUP');
+  await node.says(/MODEL_RELOADED/);
+  isLoaded = false;
+  expect(await load).toEqual(new Set(['APPROVED']));
+  const second = await propose(40);
+  expect(second.decision).toBe('REJECTED');
+
+  const [before, after] = await Promise.all([first, second].map(({ id }) => pq(`explain ${id} --home a`)));
+  expect(before.output).toContain('have changed since it voted APPROVE');
+  expect(after.output).toMatch(/^REJECT: [\s\S]*amount +40 .* reject\n/);
+  expect(after.output).not.toContain('changed');
+
+  expect((await propose(28)).decision).toBe('APPROVED');
+  write('a/config.yaml', `${config}thresholds: {loan: {approveBelow: 0.01, rejectAbove: 0.05}}\n`);
+  expect(await pq('model reload --home a')).toEqual({ code: 0, output: expect.stringContaining('loan.json for loan') });
+  expect((await propose(28)).decision).toBe('REJECTED');
+});
