@@ -55,7 +55,7 @@ for (const [header, group] of Map.groupBy(rows, ({ values }) => Object.keys(valu
   const cells = group.map(({ name, values }) => [harmless(name), ...Object.values(values).map(cellOf)]);
   console.log(`${table([`medians of ${SEEDS.length}`, ...header.split('\t')], cells).join('\n')}\n`);
 }
-if (rows.length === 0) {
+if (rows.length === 0 && files.length > 0 && process.exitCode === undefined) {
   console.error(`No row has "${options.filter}" in its name. Try --filter "one liar".`);
   process.exitCode = 1;
 }

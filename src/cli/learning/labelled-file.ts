@@ -126,15 +126,18 @@ function labelNamed(table: Table, wanted: string | undefined): string {
   throw new UsageError('RECORD_LABEL', message, { names });
 }
 
-/** Orders the records by a hash, and holds some out. Equal records stay on one side. */
+/** Orders the records by a hash, and holds out a share of each label, so that a rare one gets its share. Equal records stay on one side. */
 function divide(records: readonly ModelRecord[]): {
   readonly learning: ModelRecord[];
   readonly heldOut: ModelRecord[];
 } {
   const hashed = records.map((record) => ({ record, hash: toHex(sha3_256(utf8(JSON.stringify(record.item.data)))) }));
   hashed.sort((a, b) => (a.hash < b.hash ? -1 : 1));
-  const limit = Math.floor(HELD_OUT_SHARE * 256);
-  const isHeldOut = ({ hash }: { readonly hash: string }): boolean => Number.parseInt(hash.slice(0, 2), 16) < limit;
+  const limits = [false, true].map((label) => {
+    const some = hashed.filter(({ record }) => record.label === label);
+    return some[Math.floor(HELD_OUT_SHARE * some.length)]!.hash;
+  });
+  const isHeldOut = ({ record, hash }: (typeof hashed)[number]): boolean => hash < limits[Number(record.label)]!;
   return {
     heldOut: hashed.filter(isHeldOut).map(({ record }) => record),
     learning: hashed.filter((one) => !isHeldOut(one)).map(({ record }) => record),

@@ -38,6 +38,12 @@ describe('a file of labelled records', () => {
     expect(task.members).toHaveLength(3);
   });
 
+  test('holds out a fifth of a rare label too, so that fifty such records are enough', async () => {
+    const rows = Array.from({ length: 2000 }, (_, i) => `${i},${i % 40 === 0 ? 'fraud' : 'ok'}`);
+    const { task } = await read(`amount,label\n${rows.join('\n')}`, { members: 4 });
+    expect([task.heldOut.length, task.heldOut.filter(({ reject }) => reject).length]).toEqual([400, 10]);
+  });
+
   test('is of the kind that is named, unless its records name theirs', async () => {
     expect((await read(CSV)).task.spec.kind).toBe('record');
     expect((await read(CSV, { kind: 'loan' })).task.spec.kind).toBe('loan');
