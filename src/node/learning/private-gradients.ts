@@ -23,6 +23,11 @@ const MAX_JUDGES = 512;
  * common bad rows are. A fixed amount would excuse any model where they are rare.
  */
 const TOLERATED_LOSS = 0.015;
+/**
+ * How far the AUC of a learned state may be below that of the state in force. Where bad rows are rare, a state that ranks them lowest
+ * still has a lower loss than zero weights, if it has learned that they are rare.
+ */
+const TOLERATED_AUC = 0.1;
 
 export interface GradientOptions {
   /** With this, gradients are differentially private, and `store` keeps the spent budgets. */
@@ -86,21 +91,25 @@ export class PrivateGradients {
 
   /**
    * True if the `learned` weights are no worse than those `inForce`; null with too few labels. It compares the loss that training
-   * minimises, on the held-out rows.
+   * minimises, and the AUC, on the held-out rows.
    */
   isNoWorse(learned: Float32Array, inForce: Float32Array): boolean | null {
     const judges = this.#judges(MAX_JUDGES);
     if (judges === null) return null;
+    const { network } = this.#kernels;
     let [excess, entropy] = [0, 0];
-    for (const { rows, share } of judges) {
+    const logits = [learned, inForce].map((): [bad: number[], good: number[]] => [[], []]);
+    for (const [label, { rows, share }] of judges.entries()) {
       entropy -= share * Math.log(share);
       for (let from = 0; from < rows.length; from += BATCH) {
         const batch = batchOf(this.#spec, rows.slice(from, from + BATCH));
-        const difference = this.#kernels.network.loss(learned, batch) - this.#kernels.network.loss(inForce, batch);
+        const difference = network.loss(learned, batch) - network.loss(inForce, batch);
         excess += (share * difference * batch.targets.length) / rows.length;
+        for (const [i, weights] of [learned, inForce].entries())
+          logits[i]![label]!.push(...network.logits(weights, batch.inputs));
       }
     }
-    return excess <= TOLERATED_LOSS * entropy;
+    return excess <= TOLERATED_LOSS * entropy && aucOf(...logits[0]!) >= aucOf(...logits[1]!) - TOLERATED_AUC;
   }
 
   /** The newest held-out rows to reject, then those to approve, each with the share of its label among all. Null with too few of one. */
@@ -140,4 +149,11 @@ export class PrivateGradients {
     this.#usable = { changes, rows: isEnough ? rows : [] };
     return this.#usable.rows;
   }
+}
+
+/** The share of pairs in which the bad row has the higher logit. Ties count half. */
+function aucOf(bad: readonly number[], good: readonly number[]): number {
+  let sum = 0;
+  for (const high of bad) for (const low of good) sum += Math.sign(high - low);
+  return (1 + sum / (bad.length * good.length)) / 2;
 }

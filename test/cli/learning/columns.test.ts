@@ -84,5 +84,9 @@ test('with 1 % bad records and a liar, a good model comes into force, and one th
   const member = offlineMember(kernels, task, members[0]);
   const blind = new Float32Array(weights.length).fill(Math.log(0.01), -1);
   expect([member.isNoWorse(blind, weights), member.right(blind)]).toEqual([false, 0.5]);
+  // This state knows that bad records are rare, so its loss is below that of zero weights. But it ranks them lowest.
+  const inverted = weights.map((weight) => -0.1 * weight).fill(Math.log(0.01), -1);
+  const zeros = new Float32Array(weights.length);
+  expect([blind, inverted].map((learned) => member.isNoWorse(learned, zeros))).toEqual([true, false]);
   expect(member.right(weights)).toBeGreaterThan(0.8);
 });
