@@ -83,7 +83,7 @@ export const SETTINGS = {
     read: read.text,
   },
   clientAuth: {
-    what: 'auto: a token closes the QZMQ port to strangers too; required: both ports always ask for a token; default: only named clients close the QZMQ port',
+    what: 'with auto, a token closes the QZMQ port to strangers too; with required, both ports always ask for a token; default: only named clients close the QZMQ port',
     example: 'auto',
     read: read.oneOf(CLIENT_AUTHS, 'CONFIG_VALUE'),
   },
