@@ -145,8 +145,8 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
     name: 'a limit in bytes removes history that a restart needs',
     file: 'node/history/pruner.ts',
-    from: 'Math.min(wanted, oldest, certifiedIndex())',
-    to: 'Math.min(wanted, certifiedIndex())',
+    from: 'Math.min(wanted, oldest, certifiedIndex(),',
+    to: 'Math.min(wanted, certifiedIndex(),',
     tests: ['node/history/pruner'],
   },
   {

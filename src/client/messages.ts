@@ -210,6 +210,17 @@ export interface ShadowStatus {
 }
 
 /** The state of the node that answers. Validators are numbered by their places in {@link members}. */
+/** The history that a node keeps. */
+export interface KeptHistory {
+  /** The oldest commit whose blocks it has, and the oldest whose decisions it has or fetches. */
+  readonly blocksFrom: number;
+  readonly decisionsFrom: number;
+  /** Commits whose decisions its archive is still fetching, copying or indexing. */
+  readonly missingCommits: number;
+  /** Files of its archive that wait for a copy from a peer. */
+  readonly damagedSegments: number;
+}
+
 /** How much of a snapshot a node has fetched from its peers. */
 export interface SnapshotProgress {
   /** The commit of the snapshot. */
@@ -249,6 +260,8 @@ export interface NodeStatus {
   readonly ready: boolean;
   /** True while this node signs blocks, and so takes proposals. False for one that only follows. */
   readonly signing: boolean;
+  /** Absent in the status of release 5bab973. */
+  readonly history?: KeptHistory;
   /** Present while this node fetches or installs a snapshot from its peers. */
   readonly snapshot?: SnapshotProgress;
 }

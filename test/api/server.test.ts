@@ -25,7 +25,8 @@ describe('the API', () => {
       json: { state: 'FINAL', accepted: true, decision: 'APPROVED', execution: 'OK' },
     });
     const { json: taken } = await call(api, 'Propose', { record: { kind: 'loan', data: judged('reject') } });
-    expect(taken).toEqual({ id: expect.stringMatching(/^[0-9a-f]{64}$/), state: 'PENDING', accepted: false });
+    const made = { salt: expect.any(String), expireTime: expect.any(String) };
+    expect(taken).toEqual({ id: expect.stringMatching(/^[0-9a-f]{64}$/), ...made, state: 'PENDING', accepted: false });
     const { json: rejected } = await call(api, 'Get', { id: taken.id, wait: '20s', votes: true, proof: true });
     expect(rejected).toMatchObject({
       accepted: false,

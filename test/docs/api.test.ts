@@ -6,7 +6,6 @@ import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import * as limits from '../../src/api/limits.ts';
 import { MAX_RECORD_BYTES, MAX_RECORD_DEPTH, MAX_RECORD_KEY_BYTES } from '../../src/app/record-format.ts';
-import { MAX_RECORD_KEYS } from '../../src/app/records.ts';
 import { testApi } from '../api/calls.ts';
 import { recordsNetwork } from '../api/records-network.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -74,7 +73,6 @@ describe('docs/api.md', () => {
       `${seconds(limits.DEFAULT_EXPIRY_MS)} if you do not say`,
       `${limits.MAX_CONNECTIONS} connections`,
       `${limits.MAX_WAITING.toLocaleString('en').replace(',', ' ')} waiting calls`,
-      `the last ${MAX_RECORD_KEYS.toLocaleString('en').replaceAll(',', ' ')} approved ones`,
     ])
       expect(table).toContain(text);
   });

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import type { NodeProblem, NodeStatus, ShadowStatus } from '../../client/messages.ts';
+import type { KeptHistory, NodeProblem, NodeStatus, ShadowStatus } from '../../client/messages.ts';
 import { homePaths } from '../../node/home.ts';
 import { EXIT } from '../exit.ts';
 import { reach } from '../reach.ts';
@@ -57,6 +57,12 @@ const PROBLEMS: Readonly<Record<NodeProblem, string>> = {
   CLOCK_SKEW: 'the clock of this machine differs from those of the others: set it right',
 };
 
+function historyText({ blocksFrom, decisionsFrom, missingCommits, damagedSegments }: KeptHistory): string {
+  const missing = missingCommits === 0 ? '' : `; the archive is still filling ${missingCommits} commits`;
+  const damaged = damagedSegments === 0 ? '' : `; damaged segments: ${damagedSegments}`;
+  return `blocks from commit ${blocksFrom}, decisions from commit ${decisionsFrom}${missing}${damaged}`;
+}
+
 function describe(status: NodeStatus): string[] {
   const { validator, members, peers, problem, commitIndex, certifiedIndex, modelProblems, snapshot } = status;
   const own = validator === null ? 'a validator that is not a member' : members[validator]!.name;
@@ -65,6 +71,7 @@ function describe(status: NodeStatus): string[] {
   return [
     `${own}: ${problem === null ? 'ready' : PROBLEMS[problem]}`,
     `commit ${commitIndex}, certified up to ${certifiedIndex}`,
+    ...(status.history ? [historyText(status.history)] : []),
     ...(snapshot
       ? [`snapshot of commit ${snapshot.commit}: ${bytes(snapshot.bytes)} of ${bytes(snapshot.totalBytes)} fetched`]
       : []),

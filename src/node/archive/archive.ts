@@ -134,6 +134,12 @@ export class Archive {
     return this.#unindexed === undefined;
   }
 
+  /** The number of commits that are in gaps, or not in the indexes. */
+  get missingCommits(): number {
+    const ranges = joined(this.#unindexed === undefined ? this.#gaps : [...this.#gaps, this.#unindexed]);
+    return ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+  }
+
   /** The commits of the segment that is being written. */
   get openHead(): SegmentHead | undefined {
     return this.#open?.head;

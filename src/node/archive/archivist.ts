@@ -1,5 +1,6 @@
 import type { RecordKeys } from '../../app/records.ts';
 import { BoundedMap } from '../../bounded-map.ts';
+import type { KeptHistory } from '../../client/messages.ts';
 import { MAX_MEMPOOL_PROPOSALS } from '../../consensus/limits.ts';
 import { isPqError } from '../../errors.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
@@ -162,6 +163,12 @@ export class Archivist {
     const { gaps, copying, isIndexed } = this.#archive;
     // The release that wrote the block log did not remember rejections either, so its copy need not be waited for.
     return isIndexed && this.keys.areComplete && gaps.every((gap) => without(gap, copying).length === 0);
+  }
+
+  get history(): KeptHistory {
+    const { oldestCommit, missingCommits, catalog } = this.#archive;
+    const blocksFrom = this.#parts.store.firstCommitIndex;
+    return { blocksFrom, decisionsFrom: oldestCommit, missingCommits, damagedSegments: catalog.damaged.size };
   }
 
   /** The oldest commit that the block log must keep for the archive. */

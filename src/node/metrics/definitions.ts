@@ -72,6 +72,20 @@ export const METRICS = {
     status.members.reduce((sum, { stake }) => sum + stake, 0),
   ),
 
+  oldest_block_commit: gauge('The oldest commit in the block log.', ({ status }) => status.history?.blocksFrom),
+  oldest_decision_commit: gauge(
+    'The oldest commit in the decision archive.',
+    ({ status }) => status.history?.decisionsFrom,
+  ),
+  archive_missing_commits: gauge(
+    'Commits whose decisions the archive is still fetching, copying or indexing.',
+    ({ status }) => status.history?.missingCommits,
+  ),
+  archive_damaged_segments: gauge(
+    'Damaged files of the archive that no peer has replaced yet.',
+    ({ status }) => status.history?.damagedSegments,
+  ),
+
   epoch: gauge('The current epoch.', ({ stats }) => stats.epoch),
   round: gauge("The round of this node's newest block.", ({ stats }) => stats.round),
   commit_index: gauge(

@@ -128,12 +128,14 @@ export class NodeMetrics {
     const { clock } = this.#parts;
     const directory = this.#directory;
     if (directory === undefined || clock.now() < this.#diskReadMs + DISK_EVERY_MS) return;
+    const beginMs = clock.now();
     // A disk that cannot be read has no series. The store reports its own failures.
     this.#diskReading ??= diskUseOf(directory)
       .catch(() => undefined)
       .then((disk) => {
         this.#disk = disk;
-        this.#diskReadMs = clock.now();
+        // An old archive has very many files. Reading their sizes may take a twentieth of the time.
+        this.#diskReadMs = clock.now() + Math.max(0, 20 * (clock.now() - beginMs) - DISK_EVERY_MS);
         this.#diskReading = undefined;
       });
     await Promise.race([this.#diskReading, delay(DISK_WAIT_MS, undefined, { ref: false })]);

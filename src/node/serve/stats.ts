@@ -2,7 +2,7 @@ import type { Agent } from '../../agent/agent.ts';
 import { toHex } from '../../bytes.ts';
 import type { NodeStats, SignerStats } from '../../client/events.ts';
 import type { MemberVotes } from '../../client/learning.ts';
-import type { NodeProblem, NodeStatus, ShadowStatus } from '../../client/messages.ts';
+import type { KeptHistory, NodeProblem, NodeStatus, ShadowStatus } from '../../client/messages.ts';
 import type { ConsensusStatus } from '../../consensus/options.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { AuthorIndex } from '../../protocol/types.ts';
@@ -20,6 +20,7 @@ export interface StatsSources {
   readonly nowMs: number;
   readonly consensus: ConsensusStatus;
   readonly snapshotSync: Pick<SnapshotSync, 'progress' | 'isAvailable'>;
+  readonly history: KeptHistory;
   readonly counters: Counters;
   readonly agent: ReturnType<Agent['stats']>;
   readonly missingVotes: NonNullable<NodeStats['missingVotes']>;
@@ -97,6 +98,7 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
     ready: problem === null,
     signing: isWorking && sources.signing,
     problem,
+    history: sources.history,
     ...(snapshot && { snapshot }),
   };
 }

@@ -1,0 +1,45 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFinished, test } from 'vitest';
+import { recordKey } from '../../src/app/record-format.ts';
+import { toHex } from '../../src/bytes.ts';
+import { loadKernels } from '../../src/kernels/load.ts';
+import { Archive } from '../../src/node/archive/archive.ts';
+import { ArchiveReader } from '../../src/node/archive/reader.ts';
+import { ArchiveDirectory } from '../../src/store/archive-disk.ts';
+import { openVerifier } from '../../src/verify.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+
+const fixture = (name: string) => fileURLToPath(new URL(`fixtures/archive-1/${name}`, import.meta.url));
+const jsonOf = (name: string) => JSON.parse(readFileSync(fixture(name), 'utf8'));
+const answer = jsonOf('sealed.json');
+
+test('an archive proof of format 1 verifies, with its record and votes', async () => {
+  const verifier = await openVerifier(jsonOf('genesis.json'));
+  expect(await verifier.verifyAnswer(answer, { id: answer.id })).toMatchObject({
+    decision: { decision: 'REJECTED' },
+    record: { key: 'loan-2' },
+    archived: { votes: [{ validator: 'validator-0', verdict: 'REJECT' }], segment: { first: 1, last: 20 } },
+  });
+});
+
+test('an archive of format 1 opens with all its decisions', () => {
+  const [kernels, folder] = [loadKernels(), temporaryDirectory()];
+  execFileSync('tar', ['-xzf', fixture('archive.tar.gz'), '-C', folder]);
+  const disk = new ArchiveDirectory(join(folder, 'archive'));
+  onTestFinished(() => disk.close());
+  const archive = new Archive({ kernels, disk, log: (line) => expect.fail(line.message), onDamage: () => undefined });
+  const sources = { kernels, committeeOf: () => undefined, bodiesUpToMs: () => 0 };
+  const reader = new ArchiveReader(archive, sources, () => archive.lastCommit);
+  const keys = Array.from(reader.after({ commit: 0, position: 0 }), (decision) => decision.record()?.key);
+  expect(keys).toEqual(Array.from({ length: 14 }, (_, i) => `loan-${i + 1}`));
+  const [found] = reader.byKey(recordKey(kernels, 'loan', 'loan-2'));
+  expect([toHex(found!.decided.id), found!.votes[0]!.model]).toEqual([answer.id, answer.votes[0].model]);
+  expect([reader.isComplete, archive.catalog.parts[0]!.isSealed, archive.openHead !== undefined]).toEqual([
+    true,
+    true,
+    true,
+  ]);
+});
