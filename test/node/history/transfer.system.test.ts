@@ -89,7 +89,7 @@ test('a newcomer joins with a file of epochs after the only key of genesis was r
     return makeUpgrade(kernels, committee, { [list]: [{ ...place, consent }] }, { expiryMs: Date.now() + 25_000 })
       .bytes;
   };
-  await order(0, 'kept');
+  const kept = await order(0, 'kept');
   await client.submit([await change('rotations', 0, 1, { author: 0 })])[0].certified;
   await (await start(1, [0])).ready();
   const epochs = join(folder, 'epochs.bin');
@@ -108,5 +108,5 @@ test('a newcomer joins with a file of epochs after the only key of genesis was r
   expect(said(2, 'SNAPSHOT_INSTALLED')).toBeDefined();
   // Each of the two members is needed for a quorum now.
   await expect.poll(() => order(2), POLL).toMatchObject({ accepted: true });
-  await expect(order(2, 'kept')).rejects.toMatchObject({ code: 'KEY_TAKEN' });
+  expect(await order(2, 'kept')).toMatchObject({ id: kept.id, accepted: true });
 }, 180_000);

@@ -44,6 +44,7 @@ class CrashingStore {
 function started(options: LearningOptions = {}, openMs = 2000, store = new CrashingStore()) {
   const clock = new ManualClock();
   const model = new SharedModel(kernels, SPEC);
+  const models = [model];
   const sent: Uint8Array[] = [];
   const logged = [];
   const learner = new Learner({
@@ -51,7 +52,7 @@ function started(options: LearningOptions = {}, openMs = 2000, store = new Crash
     log: ({ code }) => logged.push(code),
     kernels,
     chainId: new Uint8Array(32),
-    models: () => [model],
+    models: () => models,
     author: () => 0,
     parameters: () => ({ openMs, maxExpiryMs: 60_000 }),
     sign: async () => new Uint8Array(SIGNATURE_BYTES),
@@ -86,7 +87,7 @@ function started(options: LearningOptions = {}, openMs = 2000, store = new Crash
     model.takeGradient(1, model.head.hash, code);
     model.endRound(clock.now(), 0);
   };
-  return { clock, model, learner, said, sent, endRound, report, logged };
+  return { models, clock, model, learner, said, sent, endRound, report, logged };
 }
 
 test('a member with labels begins to learn in an idle network, and repeats its gradient while the round does not end', async () => {
@@ -303,4 +304,11 @@ test('no gradient leaves, and none is repeated, before its budget is on the disk
   expect(await said()).not.toEqual([]);
   store.crash();
   expect(new TextDecoder().decode(store.getMeta('privacy/origins'))).toBe('1');
+});
+
+test('the labels stay when a snapshot from peers replaces the models', async () => {
+  const { learner, models, said } = started();
+  models[0] = new SharedModel(kernels, { ...SPEC });
+  learner.wake();
+  expect(await said()).toHaveLength(1);
 });
