@@ -1,12 +1,12 @@
 /**
- * Disk and network of one validator under a steady load, for docs/history.md: `node bench/history/sizing.ts`. Whole nodes run in the
+ * Disk and network of one validator under a steady load, for docs/history.md: `node bench/sizing.ts`. Whole nodes run in the
  * simulator, which counts commits and bytes. So the figures are the same on every machine.
  */
-import { table } from '../../src/cli/ui/table.ts';
-import { loadKernels } from '../../src/kernels/load.ts';
-import { DEFAULT_HISTORY } from '../../src/node/history/history.ts';
-import { CALM } from '../../src/sim/settings.ts';
-import { Simulation } from '../../src/sim/simulation.ts';
+import { table } from '../src/cli/ui/table.ts';
+import { loadKernels } from '../src/kernels/load.ts';
+import { DEFAULT_HISTORY } from '../src/node/history/history.ts';
+import { CALM } from '../src/sim/settings.ts';
+import { Simulation } from '../src/sim/simulation.ts';
 
 const DAY_SECONDS = 86_400;
 /** Validators, records a second, and the round delay in milliseconds. */
