@@ -10,13 +10,31 @@ import { AnswerVerifier } from './library/answer-verifier.ts';
 import { Connection } from './library/connection.ts';
 import type { Genesis } from './protocol/committee/genesis.ts';
 
-export type { NetworkStatus, Outcome, OutcomeDecision, OutcomeState, OutcomeVote } from './api/outcome.ts';
+export type {
+  DecisionFilter,
+  DecisionQuery,
+  Details,
+  FinalOutcome,
+  NetworkStatus,
+  Outcome,
+  OutcomeDecision,
+  OutcomeState,
+  OutcomeVote,
+  RecordName,
+} from './api/outcome.ts';
 export type { Json, JsonObject, JsonRecord } from './app/record-format.ts';
 export type { NodeEvent } from './client/events.ts';
 export type { NodeProblem, Topic } from './client/messages.ts';
 export { isPqError, PqError } from './errors.ts';
 export type { Connection } from './library/connection.ts';
-export type { Decisions, GetOptions, ProposeOptions, SubmitOptions } from './library/decisions.ts';
+export type {
+  Decisions,
+  FollowOptions,
+  GetOptions,
+  ListOptions,
+  ProposeOptions,
+  SubmitOptions,
+} from './library/decisions.ts';
 export type { ProvenMemory, SyncOptions } from './library/hallucinations.ts';
 export type { Hallucination } from './protocol/proofs/model-state.ts';
 

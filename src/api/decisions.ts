@@ -7,7 +7,7 @@ import type { NodeService, RecordResult, WaitOptions } from '../node/service/ser
 import type { Caller } from './access/access.ts';
 import { requireRole } from './access/rules.ts';
 import { escapeControls } from './escape.ts';
-import { eventFeed, topicsOf } from './event-feed.ts';
+import { eventFeed, feedRequestOf } from './event-feed.ts';
 import {
   type EpochsRequest,
   type EpochsResponseSchema,
@@ -15,9 +15,9 @@ import {
   type ExplainRequest,
   type ExplainResponseSchema,
   type GetRequest,
+  type ListRequest,
+  type ListResponseSchema,
   type MemberVotesSchema,
-  Proposal_Decision,
-  Proposal_State,
   type ProposalSchema,
   type ProposeManyRequest,
   type ProposeManyResponse_ResultSchema,
@@ -34,6 +34,7 @@ import {
   Vote_Verdict,
   type WatchRequest,
 } from './gen/pq/v1/pq_pb.ts';
+import { proposalOf, queryOf } from './messages.ts';
 import type { Outcome } from './outcome.ts';
 
 const VERDICTS = { approve: Vote_Verdict.APPROVE, reject: Vote_Verdict.REJECT, abstain: Vote_Verdict.ABSTAIN } as const;
@@ -68,31 +69,44 @@ export class DecisionsService {
         'There is no record: send {"record": {"kind": "loan", "data": {"amount": 5000}}}.',
       );
     }
-    return proposalOf(await this.#service().propose(recordOf(request.record), options, caller));
+    return proposalFor(caller, await this.#service().propose(recordOf(request.record), options, caller));
   }
 
   async proposeMany(
     request: ProposeManyRequest,
-    { caller }: CallContext,
+    { signal, caller }: CallContext,
   ): Promise<MessageInitShape<typeof ProposeManyResponseSchema>> {
     const options = { salts: request.salts, expiryMs: expiryOf(request.expireTime) };
-    const results = await this.#service().submitMany(request.records.map(recordOf), options, caller);
-    return { results: results.map(resultOf) };
+    const service = this.#service();
+    const results = await service.submitMany(request.records.map(recordOf), options, caller);
+    const outcomes = request.wait && (await service.outcomesOf(results, this.#waitOf(request.wait, signal)));
+    return { results: results.map((result, i) => resultOf(result, outcomes?.[i] && proposalFor(caller, outcomes[i]))) };
   }
 
   async get(request: GetRequest, { signal, caller }: CallContext): Promise<MessageInitShape<typeof ProposalSchema>> {
-    const { id, votes, proof, wait } = request;
+    const { id, kind, key, votes, proof, wait } = request;
+    const isByKey = kind !== '' || key !== '';
+    if (isByKey) requireRole(caller, 'Get by key');
+    if (isByKey && id !== '') throw new PqError('PROPOSAL_ID', 'Give either "id", or "kind" and "key".');
     if (votes) requireRole(caller, 'Get with votes');
-    return proposalOf(await this.#service().get(id, { votes, proof, ...this.#waitOf(wait, signal) }));
+    const options = { votes, proof, ...this.#waitOf(wait, signal) };
+    return proposalFor(caller, await this.#service().get(isByKey ? { kind, key } : id, options));
   }
 
-  async *watch(
-    { topics }: WatchRequest,
-    { signal }: CallContext,
-  ): AsyncGenerator<MessageInitShape<typeof EventSchema>> {
+  async list(request: ListRequest): Promise<MessageInitShape<typeof ListResponseSchema>> {
+    const { pageSize, pageToken } = request;
+    const { outcomes, nextPageToken } = this.#service().finder.page(queryOf(request), pageSize, pageToken);
+    return { proposals: outcomes.map(proposalOf), nextPageToken };
+  }
+
+  async *watch(request: WatchRequest, { signal }: CallContext): AsyncGenerator<MessageInitShape<typeof EventSchema>> {
     const until = AbortSignal.any([signal, this.#stopping]);
-    for await (const { type, ...data } of eventFeed(this.#service(), topicsOf(topics), until)) {
-      yield { type, data: data as unknown as JsonObject };
+    const { topics, decisions } = feedRequestOf(request);
+    for await (const event of eventFeed(this.#service(), topics, until, decisions)) {
+      const { type, ...data } = event;
+      yield event.type === 'decision'
+        ? { type, proposal: proposalOf(event.outcome) }
+        : { type, data: data as unknown as JsonObject };
     }
   }
 
@@ -146,6 +160,12 @@ export class DecisionsService {
   }
 }
 
+/** Only the role `read` learns the names of other clients. */
+function proposalFor(caller: Caller, outcome: Outcome): MessageInitShape<typeof ProposalSchema> {
+  const isHidden = outcome.client !== caller.client && !caller.roles.includes('read');
+  return { ...proposalOf(outcome), ...(isHidden && { client: '' }) };
+}
+
 function memberVotesOf({ validator, brier, ...counts }: MemberVotes): MessageInitShape<typeof MemberVotesSchema> {
   return {
     validator,
@@ -166,23 +186,13 @@ function expiryOf(time: Timestamp | undefined): number | undefined {
   return time && Math.max(0, timestampMs(time));
 }
 
-function resultOf(result: RecordResult): MessageInitShape<typeof ProposeManyResponse_ResultSchema> {
+function resultOf(
+  result: RecordResult,
+  proposal: MessageInitShape<typeof ProposalSchema> | undefined,
+): MessageInitShape<typeof ProposeManyResponse_ResultSchema> {
   if (result.taken) {
     const { id, earlier } = result;
-    return { id, ...(earlier && { salt: earlier.salt, expireTime: timestampFromMs(earlier.expiryMs) }) };
+    return { id, proposal, ...(earlier && { salt: earlier.salt, expireTime: timestampFromMs(earlier.expiryMs) }) };
   }
   return { code: result.code, message: escapeControls(result.message), winner: result.winner ?? '' };
-}
-
-function proposalOf(outcome: Outcome): MessageInitShape<typeof ProposalSchema> {
-  const { state, decision, commit, votes, record, expiryMs, ...rest } = outcome;
-  return {
-    ...rest,
-    state: Proposal_State[state],
-    ...(decision && { decision: Proposal_Decision[decision] }),
-    ...(commit !== undefined && { commit: BigInt(commit) }),
-    ...(votes && { votes: votes.map((vote) => ({ ...vote, verdict: Vote_Verdict[vote.verdict] })) }),
-    ...(record && { record: { ...record, data: record.data as JsonObject } }),
-    ...(expiryMs !== undefined && { expireTime: timestampFromMs(expiryMs) }),
-  };
 }

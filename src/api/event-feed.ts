@@ -1,35 +1,69 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { NodeEvent } from '../client/events.ts';
-import { TOPICS, type Topic } from '../client/messages.ts';
+import { type NodeProblem, TOPICS, type Topic } from '../client/messages.ts';
 import { PqError } from '../errors.ts';
 import type { NodeService } from '../node/service/service.ts';
+import type { WatchRequest } from './gen/pq/v1/pq_pb.ts';
 import { HEARTBEAT_MS, MAX_UNREAD_EVENTS } from './limits.ts';
+import { queryOf } from './messages.ts';
+import type { DecisionQuery, FinalOutcome } from './outcome.ts';
 
 /** Decisions, certificates, and warnings. */
 const DEFAULT_TOPICS: readonly Topic[] = ['prism', 'horizon', 'alarm'];
+/** The topic whose events come from the archive. */
+const DECISION = 'decision';
 
-export type FeedEvent = NodeEvent | { readonly type: 'heartbeat'; readonly atMs: number };
+export interface Heartbeat {
+  readonly type: 'heartbeat';
+  readonly atMs: number;
+  /** All decisions up to here were sent. */
+  readonly cursor?: string;
+  readonly problem?: NodeProblem;
+}
 
-/** Throws `CLIENT_TOPIC`. */
-export function topicsOf(names: readonly string[]): readonly Topic[] {
-  if (names.length === 0) return DEFAULT_TOPICS;
-  return names.map((name) => {
+export interface DecisionEvent {
+  readonly type: typeof DECISION;
+  readonly outcome: FinalOutcome;
+}
+
+export type FeedEvent = NodeEvent | Heartbeat | DecisionEvent;
+
+/** The arguments of {@link eventFeed}. Throws `CLIENT_TOPIC`. */
+export function feedRequestOf(request: WatchRequest): { topics: readonly Topic[]; decisions?: DecisionQuery } {
+  const names = request.topics.filter((name) => name !== DECISION);
+  const topics = names.map((name) => {
     const topic = TOPICS.find((known) => known === name);
     if (topic !== undefined) return topic;
-    throw new PqError('CLIENT_TOPIC', `There is no topic ${JSON.stringify(name)}: choose from ${TOPICS.join(', ')}.`);
+    const known = [DECISION, ...TOPICS].join(', ');
+    throw new PqError('CLIENT_TOPIC', `There is no topic ${JSON.stringify(name)}: choose from ${known}.`);
   });
+  const decisions = queryOf(request);
+  if (names.length < request.topics.length) return { topics, decisions };
+  if (Object.values(decisions).some(Boolean)) {
+    throw new PqError('CLIENT_TOPIC', `Only the topic "${DECISION}" takes a cursor or a filter: add it to the topics.`);
+  }
+  return { topics: topics.length === 0 ? DEFAULT_TOPICS : topics };
 }
 
 /**
  * Events until `signal` aborts. A heartbeat comes at once, because some clients wait for a first message, and whenever nothing else came
- * for a while. Throws `READER_SLOW` when too many events are unread, because the node does not wait for slow readers.
+ * for a while. Throws `READER_SLOW` when too many events of `topics` are unread, because the node does not wait for slow readers.
+ *
+ * `decisions` adds the final decisions that match. They are read from the archive at the reader's speed. A query that cannot be
+ * answered throws before the first heartbeat: see `DecisionFinder.read`.
  */
 export async function* eventFeed(
   service: NodeService,
   topics: readonly Topic[],
   signal: AbortSignal,
+  decisions?: DecisionQuery,
 ): AsyncGenerator<FeedEvent> {
+  if (signal.aborted) return;
+  let cursor = decisions && service.finder.startOf(decisions);
+  let batch = decisions && service.finder.read(decisions, cursor!);
   let unread: NodeEvent[] = [];
   let isSlow = false;
+  let isArchiveUnread = false;
   let wake = (): void => {};
   const unsubscribe = service.subscribe(topics, (event) => {
     if (unread.length >= MAX_UNREAD_EVENTS) {
@@ -39,31 +73,46 @@ export async function* eventFeed(
     } else unread.push(event);
     wake();
   });
+  const unfollow =
+    decisions &&
+    service.archive.onFinal(() => {
+      isArchiveUnread = true;
+      wake();
+    });
   const onAbort = (): void => wake();
   signal.addEventListener('abort', onAbort);
   try {
-    yield heartbeat();
-    while (!signal.aborted) {
+    for (let dueMs = 0; !signal.aborted; ) {
       if (isSlow)
         throw new PqError('READER_SLOW', `More than ${MAX_UNREAD_EVENTS} events were unread: take fewer topics.`);
-      if (unread.length === 0) {
+      const events: FeedEvent[] = performance.now() >= dueMs ? [heartbeat(service, cursor)] : [];
+      events.push(...unread, ...(batch?.outcomes.map((outcome) => ({ type: DECISION, outcome }) as const) ?? []));
+      unread = [];
+      if (events.length > 0) dueMs = performance.now() + HEARTBEAT_MS;
+      for (const event of events) if (!signal.aborted) yield event;
+      cursor = batch?.cursor ?? cursor;
+      isArchiveUnread ||= batch?.hasMore === true;
+      if (!isArchiveUnread && unread.length === 0 && !isSlow && !signal.aborted) {
         const { promise, resolve } = Promise.withResolvers<void>();
         wake = resolve;
-        const timer = setTimeout(resolve, HEARTBEAT_MS);
+        const timer = setTimeout(resolve, dueMs - performance.now());
         await promise;
         clearTimeout(timer);
-        if (unread.length === 0 && !isSlow && !signal.aborted) yield heartbeat();
       }
-      const events = unread;
-      unread = [];
-      yield* events;
+      // A long history must not keep the node from its other work.
+      if (isArchiveUnread) await nextTurn();
+      batch = isArchiveUnread && !signal.aborted ? service.finder.read(decisions!, cursor!) : undefined;
+      isArchiveUnread = false;
     }
   } finally {
     signal.removeEventListener('abort', onAbort);
     unsubscribe();
+    unfollow?.();
   }
 }
 
-function heartbeat(): FeedEvent {
-  return { type: 'heartbeat', atMs: Date.now() };
+function heartbeat(service: NodeService, cursor: string | undefined): Heartbeat {
+  const isBehind = cursor !== undefined && service.finder.isAhead(cursor);
+  const problem = service.status().problem ?? (isBehind ? 'NODE_BEHIND' : null);
+  return { type: 'heartbeat', atMs: Date.now(), ...(cursor && { cursor }), ...(problem && { problem }) };
 }

@@ -11,6 +11,18 @@ export const MAX_WAITING = 10_000;
 /** Keys whose last record is remembered, so that a client may repeat itself. */
 export const MAX_REMEMBERED_KEYS = 100_000;
 
+// Lists of decisions
+
+/** Decisions in a page of `List` if the client does not say, and at most. */
+export const DEFAULT_PAGE_SIZE = 100;
+export const MAX_PAGE_SIZE = 1000;
+/** The bytes of one page. gRPC clients take 4 MiB by default. */
+export const MAX_PAGE_BYTES = 3 * 1024 * 1024;
+/** Proofs in one page. Each needs the Merkle tree of its commit, and the node does nothing else meanwhile. */
+export const MAX_PAGE_PROOFS = 20;
+/** Decisions that one call tests against its filter. */
+export const MAX_SCANNED_DECISIONS = 10_000;
+
 // Connections
 
 /** Sockets open at once, those of event streams included. */
@@ -36,3 +48,5 @@ export const STOP_GRACE_MS = 1000;
 export const MAX_UNREAD_EVENTS = 1024;
 /** Maximum time between two events. A heartbeat fills the gap. */
 export const HEARTBEAT_MS = 15_000;
+/** Time after which a browser opens an ended stream again. */
+export const RECONNECT_MS = 1000;

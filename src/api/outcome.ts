@@ -44,12 +44,24 @@ export interface Outcome {
   readonly execution?: string;
   /** The proposal that has the key, after `CONFLICT` or `KEY_EXISTS`. */
   readonly winner?: string;
+  /** The kind of a decided record. Absent for other proposals, such as payments. */
+  readonly kind?: string;
+  /** The key of a decided record, while the node has its body. */
+  readonly key?: string;
+  /** The agreed time of the commit, in milliseconds since 1970. */
+  readonly decidedMs?: number;
+  /** The place of the decision in the order of all decisions. It is the same at every node, and later cursors sort later as text. */
+  readonly cursor?: string;
+  /** The member whose block carried the proposal. */
+  readonly proposer?: string;
+  /** The named client that submitted it. Only the node that took it knows this. */
+  readonly client?: string;
   /**
    * From `connect` with a genesis document: true if the proof was checked. It is false until the state is `FINAL`, and for an expired
    * proposal that no commit holds. Without a proof, the outcome has no other decision than this expiry.
    */
   readonly verified?: boolean;
-  /** With `verified`: the fields of this outcome that no proof covers, `votes` and `winner`. They are only the word of the node. */
+  /** With `verified`: the fields of this outcome that no proof covers, such as `winner`. They are only the word of the node. */
   readonly unchecked?: readonly string[];
   /** With the option `votes`: the votes that led to the decision. */
   readonly votes?: readonly OutcomeVote[];
@@ -59,6 +71,49 @@ export interface Outcome {
   readonly expiryMs?: number;
   /** For `Verifier.verifyProof` and `pq verify`. Absent until the decision is certified. */
   readonly proof?: Uint8Array;
+}
+
+/** A final decision that a commit holds. */
+export interface FinalOutcome extends Outcome {
+  readonly state: 'FINAL';
+  readonly decision: OutcomeDecision;
+  readonly commit: number;
+  readonly decidedMs: number;
+  readonly cursor: string;
+}
+
+/** The name that a client has given to a record. */
+export interface RecordName {
+  readonly kind: string;
+  readonly key: string;
+}
+
+/** Optional parts of an outcome. */
+export interface Details {
+  /** Adds each validator's vote, and the record. */
+  readonly votes?: boolean | undefined;
+  /** Adds the proof, for `Verifier.verifyProof` and `pq verify`. */
+  readonly proof?: boolean | undefined;
+}
+
+/** Selects the decisions that match all given fields. */
+export interface DecisionFilter {
+  readonly kind?: string | undefined;
+  /** With `kind`, an index finds a key at once. Without it, all decisions are read. */
+  readonly key?: string | undefined;
+  readonly decision?: OutcomeDecision | undefined;
+  /** The name of a member. */
+  readonly proposer?: string | undefined;
+  /** Decided at this time or later, in milliseconds since 1970. */
+  readonly startMs?: number | undefined;
+  /** Decided before this time. */
+  readonly endMs?: number | undefined;
+}
+
+/** Asks for final decisions. */
+export interface DecisionQuery extends DecisionFilter, Details {
+  /** Only the decisions after this cursor, the oldest first. `'0'` is the beginning. */
+  readonly after?: string | undefined;
 }
 
 /** The state of a network, as one node sees it. */

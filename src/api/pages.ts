@@ -2,13 +2,14 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { NodeProblem, NodeStatus } from '../client/messages.ts';
 import type { NodeService } from '../node/service/service.ts';
-import { eventFeed, topicsOf } from './event-feed.ts';
 import { PAGE_ANSWERS } from './page/answers.ts';
+import { serveEvents } from './server-sent-events.ts';
 
 export const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 export interface PageContext {
-  readonly service: NodeService;
+  /** Throws `NODE_STARTING` and `NODE_STOPPED`. */
+  readonly serviceNow: () => NodeService;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   /** Aborts when the node stops. */
@@ -29,7 +30,7 @@ const PROBLEMS: Readonly<Record<NodeProblem, (status?: NodeStatus) => string>> =
     `only ${(status?.peers.length ?? 0) + 1} of ${status?.validators} validators are connected`,
   NODE_NOT_SIGNING: () => 'this node only follows: propose at another one',
   NODE_BEHIND: () => 'the node is catching up with the network',
-  HISTORY_PRUNED: () => 'the node cannot catch up: connect it to an archive',
+  HISTORY_PRUNED: () => 'the node cannot catch up, and gets no snapshot from its peers: see its log',
   SIGNER_UNREACHABLE: () => 'the signer of this validator does not answer',
   OWN_EQUIVOCATION: () => 'the key of this validator signed two blocks of one round: give it new keys',
   CLOCK_SKEW: () => 'the clock of this machine differs from those of the other validators',
@@ -48,24 +49,7 @@ export function probe(
   return { code: 503, text: `${problem}: ${PROBLEMS[problem](status)}\n` };
 }
 
-async function serveMetrics({ service, response }: PageContext): Promise<void> {
-  const text = await service.metrics.text();
+async function serveMetrics({ serviceNow, response }: PageContext): Promise<void> {
+  const text = await serviceNow().metrics.text();
   response.writeHead(200, { 'content-type': METRICS_TYPE }).end(text);
-}
-
-/** Server-sent events, for `curl -N` and `EventSource`: `/events?topics=prism,horizon`. */
-async function serveEvents({ service, request, response, stopping }: PageContext): Promise<void> {
-  const gone = new AbortController();
-  response.once('close', () => gone.abort());
-  const asked = new URL(request.url ?? '/', 'http://localhost').searchParams.get('topics') ?? '';
-  const feed = eventFeed(service, topicsOf(asked.split(',').filter(Boolean)), AbortSignal.any([gone.signal, stopping]));
-  response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
-  for await (const event of feed) {
-    if (response.write(`event: ${event.type}\ndata: ${JSON.stringify(event)}\n\n`)) continue;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    response.once('drain', resolve).once('close', resolve);
-    await promise;
-    response.removeListener('drain', resolve).removeListener('close', resolve);
-  }
-  response.end();
 }

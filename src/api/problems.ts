@@ -16,11 +16,13 @@ const CODES: Readonly<Record<string, Code>> = {
   MODEL_UNKNOWN: Code.NotFound,
   RECORD_GONE: Code.NotFound,
   API_PATH: Code.NotFound,
+  CURSOR_PRUNED: Code.OutOfRange,
   KEY_TAKEN: Code.AlreadyExists,
   NODE_NOT_SIGNING: Code.Unavailable,
   CLOCK_SKEW: Code.Unavailable,
   NODE_STARTING: Code.Unavailable,
   NODE_STOPPED: Code.Unavailable,
+  ARCHIVE_DAMAGED: Code.Unavailable,
   NODE_FAILED: Code.Internal,
   API_TOKEN: Code.Unauthenticated,
   CLIENT_DENIED: Code.PermissionDenied,
@@ -48,6 +50,7 @@ export function toConnectError(error: unknown, log: Log): ConnectError {
   return new ConnectError(`${name}: ${escapeControls(message)}`, code, {
     'pq-code': name,
     ...(code === Code.ResourceExhausted && { 'retry-after': RETRY_SECONDS }),
+    ...(name === 'CURSOR_PRUNED' && { 'pq-oldest': String(data.oldest) }),
     ...(typeof data.winner === 'string' && { 'pq-winner': data.winner }),
   });
 }

@@ -2,6 +2,8 @@ import { PqError } from '../errors.ts';
 
 /** Milliseconds that a node may take beyond the time that the request lets it wait. After that, the request fails. */
 const GRACE_MS = 5_000;
+/** A stream counts as lost after so many milliseconds without a byte. A node sends a heartbeat every 15 s. */
+export const SILENCE_MS = 45_000;
 /** The code at the beginning of an error message. */
 const CODE = /^([A-Z][A-Z0-9_]+): (.*)$/s;
 /** The codes with which Node.js reports a failed TLS handshake. */
@@ -36,21 +38,27 @@ export class HttpNode {
     return (await this.#read(response, signal)) as Answer;
   }
 
-  /** The events of `/events` as text: each chunk is what has arrived. Throws as {@link call}. */
-  async *events(topics: readonly string[], signal?: AbortSignal): AsyncGenerator<string, void> {
-    const url = `${this.url}/events?topics=${topics.join(',')}`;
-    const init = { headers: this.#headers, ...(signal && { signal }) };
-    const response = await fetch(url, init).catch((cause: unknown) => this.#gone(cause, signal));
-    if (!response.ok || response.body === null) await this.#read(response, signal);
-    const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+  /** The events of `/events` as text: each chunk is what has arrived. Throws as {@link call}, also when the node falls silent. */
+  async *events(query: Readonly<Record<string, string>>, signal?: AbortSignal): AsyncGenerator<string, void> {
+    const ended = new AbortController();
+    // Only the time that is spent waiting for the node counts, because the caller may be slow.
+    const heard = <Result>(waiting: Promise<Result>): Promise<Result> => {
+      const timer = setTimeout(() => ended.abort(), SILENCE_MS);
+      return waiting.finally(() => clearTimeout(timer));
+    };
+    const gone = (cause: unknown): never => this.#gone(cause, signal);
+    const init = { headers: this.#headers, signal: AbortSignal.any([ended.signal, ...(signal ? [signal] : [])]) };
     try {
+      const response = await heard(fetch(`${this.url}/events?${new URLSearchParams(query)}`, init)).catch(gone);
+      if (!response.ok || response.body === null) await heard(this.#read(response, signal));
+      const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
       for (;;) {
-        const { done, value } = await reader.read().catch((cause: unknown) => this.#gone(cause, signal));
+        const { done, value } = await heard(reader.read()).catch(gone);
         if (done) return;
         yield value;
       }
     } finally {
-      await reader.cancel().catch(() => undefined);
+      ended.abort();
     }
   }
 
@@ -61,7 +69,8 @@ export class HttpNode {
     const [, code, message] = CODE.exec(String(body?.message ?? '')) ?? [];
     const named = response.headers.get('pq-code') ?? code;
     const winner = response.headers.get('pq-winner');
-    const data = { url: this.url, status: response.status, ...(winner && { winner }) };
+    const oldest = response.headers.get('pq-oldest');
+    const data = { url: this.url, status: response.status, ...(winner && { winner }), ...(oldest && { oldest }) };
     if (named) throw new PqError(named, message ?? String(body?.message), data);
     const what = `${this.url} answered with HTTP ${response.status}, which no node does: check the address.`;
     throw new PqError('API_ANSWER', what, data);

@@ -1,13 +1,14 @@
 /** Holds a node's answer against its proof. `pq verify`, both clients and the page use this one check. It runs in a browser too. */
 import type { Outcome } from '../api/outcome.ts';
 import { RECEIPT, receiptName } from '../app/application.ts';
-import { type JsonRecord, recordProposal, recordText } from '../app/record-format.ts';
+import { type JsonRecord, recordKey, recordProposal, recordText } from '../app/record-format.ts';
 import { toHex } from '../bytes.ts';
 import { isPqError, PqError } from '../errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { encodeProposal, identifyProposal } from '../protocol/blocks/proposal.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { CONFIDENCE_MAX } from '../protocol/constants.ts';
+import { cursorText } from '../protocol/cursor.ts';
 import { type VerifiedDecision, type VerifiedEntry, Verifier } from '../protocol/proofs/verifier.ts';
 import type { DecisionRules } from '../protocol/types.ts';
 import { fromBase64 } from './json-outcome.ts';
@@ -43,13 +44,14 @@ type Fields = Readonly<Record<string, unknown>>;
 const SUBMISSION_FIELDS = ['record', 'salt', 'expiryMs', 'expireTime'];
 /** The fields of an answer that speak of a decision. */
 export const DECISION_FIELDS = ['id', 'state', 'accepted', 'decision', 'reason', 'confidence', 'execution', 'record'];
+/** The fields by which a decision is found. A proof covers some of them. */
+const INDEX_FIELDS = ['kind', 'key', 'decideTime', 'decidedMs', 'cursor', 'proposer'];
 /** The fields of a vote that an archive proof covers. */
 const VOTE_FIELDS = ['validator', 'verdict'];
 const CHECKED_NAMES = new Map(
-  [...DECISION_FIELDS, ...SUBMISSION_FIELDS, ...VOTE_FIELDS, 'commit', 'verified', 'proof', 'votes'].map((name) => [
-    folded(name),
-    name,
-  ]),
+  [DECISION_FIELDS, SUBMISSION_FIELDS, INDEX_FIELDS, VOTE_FIELDS, ['commit', 'verified', 'proof', 'votes']]
+    .flat()
+    .map((name) => [folded(name), name]),
 );
 
 /** The id of a record's proposal in a chain with these rules. Throws `RECORD_…` for a record that no node takes. */
@@ -87,14 +89,13 @@ export class AnswerVerifier extends Verifier {
     }
     const shown = await this.verifyProof(proof, expected.id);
     const outcome = provedOutcome(shown);
-    const proved: Fields = { execution: undefined, ...outcome };
+    const record = this.recordOf(outcome.id, said, expected.record);
+    const proved: Fields = { execution: undefined, ...outcome, ...this.#indexFields(shown, record, said) };
     for (const [field, value] of Object.entries(proved)) {
       // JSON has 64-bit numbers as text.
       if (!(field in said) || said[field] === value || (field === 'commit' && said[field] === String(value))) continue;
-      const message = `The field "${field}" of the answer is not what the proof shows, which is ${value ?? 'none'}: do not use this answer.`;
-      throw new PqError('PROOF_MISMATCH', message, { field, proved: value });
+      throw mismatch(field, value);
     }
-    const record = this.recordOf(outcome.id, said, expected.record);
     const checked = ['proof', ...Object.keys(proved), ...(record === undefined ? [] : SUBMISSION_FIELDS)];
     const unchecked = Object.keys(said).flatMap((field) => {
       if (field === 'votes' && shown.archived !== undefined) return uncheckedOfVotes(said.votes, shown.archived.votes);
@@ -126,6 +127,29 @@ export class AnswerVerifier extends Verifier {
     return record && (JSON.parse(recordText(record)) as JsonRecord);
   }
 
+  /** The proved values of {@link INDEX_FIELDS}, in the answer's form where that is the same value. Throws `PROOF_MISMATCH`. */
+  #indexFields({ commit, archived }: VerifiedDecision, record: JsonRecord | undefined, said: Fields): Fields {
+    const { kind, key, decideTime, cursor } = said;
+    const isTime = typeof decideTime === 'string' && Date.parse(decideTime) === commit.timestampMs;
+    const start = cursorText({ commit: commit.index, position: 0 }).replace(/\d+$/, '');
+    if (cursor !== undefined && !String(cursor).startsWith(start))
+      throw mismatch('cursor', `in commit ${commit.index}`);
+    const isHashed =
+      record === undefined && archived !== undefined && typeof kind === 'string' && typeof key === 'string';
+    if (isHashed && toHex(recordKey(this.#kernels, kind, key)) !== archived.keyHash) {
+      throw mismatch('key', undefined);
+    }
+    return {
+      decideTime: isTime ? decideTime : new Date(commit.timestampMs).toISOString(),
+      ...(record && { kind: record.kind, key: record.key }),
+      ...(isHashed && { kind, key }),
+      ...(archived && {
+        proposer: archived.proposer,
+        cursor: cursorText({ commit: commit.index, position: archived.position }),
+      }),
+    };
+  }
+
   #hashesTo(id: string, record: JsonRecord, said: Fields): boolean {
     const salt = bytesOf(said.salt);
     const timeMs = typeof said.expireTime === 'string' ? Date.parse(said.expireTime) : said.expireTime;
@@ -139,6 +163,11 @@ export class AnswerVerifier extends Verifier {
       throw error;
     }
   }
+}
+
+function mismatch(field: string, proved: unknown): PqError {
+  const message = `The field "${field}" of the answer is not what the proof shows, which is ${field === 'key' ? 'another one' : (proved ?? 'none')}: do not use this answer.`;
+  return new PqError('PROOF_MISMATCH', message, { field, proved });
 }
 
 /** The fields of an answer's votes that an archive proof does not cover. Throws `PROOF_MISMATCH` unless voters and verdicts are the proved ones. */
@@ -166,6 +195,7 @@ export function provedOutcome({ decision: decided, commit }: VerifiedDecision): 
     reason,
     confidence: confidence / CONFIDENCE_MAX,
     commit: commit.index,
+    decidedMs: commit.timestampMs,
     ...(isApproved && { execution: receiptName(receipt) }),
     verified: true,
   };

@@ -1,4 +1,4 @@
-import type { NetworkStatus, Outcome } from '../api/outcome.ts';
+import type { Details, FinalOutcome, NetworkStatus, Outcome, RecordName } from '../api/outcome.ts';
 import { type JsonRecord, SALT_BYTES } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { HttpNode } from '../client/http-node.ts';
@@ -8,11 +8,14 @@ import type { Kernels } from '../kernels/kernels.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import type { DecisionRules } from '../protocol/types.ts';
 import { type AnswerVerifier, idOf } from './answer-verifier.ts';
+import { followNodes, requestOf, streamOf } from './decision-stream.ts';
 import {
   DEFAULT_TIMEOUT_MS,
   DEFAULT_TOPICS,
   type Decisions,
+  type FollowOptions,
   type GetOptions,
+  type ListOptions,
   type ProposeOptions,
   requireTimeout,
   type SubmitOptions,
@@ -20,16 +23,18 @@ import {
 import { eventsIn } from './event-stream.ts';
 import { type ProvenMemory, type SyncOptions, syncMemory } from './hallucinations.ts';
 import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from './json-outcome.ts';
-import { epochsOf, OutcomeChecker, requireAbout } from './outcome-checker.ts';
+import { epochsOf, OutcomeChecker, requireAbout, requireUnder } from './outcome-checker.ts';
 import { isOverload, pause, TRY_MS } from './overload.ts';
 
 /** Nodes take an expiry of up to 30 s ahead of their clock. The rest is for clocks that differ. Milliseconds. */
 const EXPIRY_MS = 25_000;
 /** How long one node is asked to wait for a decision. One that has none by then may be cut off from the others. Milliseconds. */
 const WAIT_MS = 10_000;
+/** Decisions that `list` asks for at once. */
+const PAGE_SIZE = 500;
 /** Codes after which another node, or the same one later, may take the call. */
 export const PASSING =
-  /^(?:API_UNREACHABLE|NODE_STARTING|NODE_STOPPED|NODE_NOT_SIGNING|CLOCK_SKEW|NODE_BUSY|RATE_LIMITED|MEMPOOL_FULL|PROPOSAL_UNKNOWN)$/;
+  /^(?:API_UNREACHABLE|NODE_STARTING|NODE_STOPPED|NODE_NOT_SIGNING|CLOCK_SKEW|NODE_BUSY|RATE_LIMITED|MEMPOOL_FULL|PROPOSAL_UNKNOWN|ARCHIVE_DAMAGED)$/;
 /** Codes of an invalid proof. Another node may have a valid one. */
 export const UNPROVEN = /^(?:PROOF_|CERTIFICATE_|CLOSING_|SSZ_|LEAF_|MODEL_STATE$)/;
 
@@ -42,6 +47,11 @@ interface JsonStatus {
   readonly commit?: string;
   readonly certified?: string;
   readonly pooledKinds?: readonly string[];
+}
+
+interface JsonPage {
+  readonly proposals?: readonly JsonProposal[];
+  readonly nextPageToken?: string;
 }
 
 /** The part of a genesis state that names the shared models. */
@@ -87,7 +97,9 @@ export class Connection implements Decisions {
     return this.#submit(record, options);
   }
 
-  get(id: string, options: GetOptions = {}): Promise<Outcome> {
+  get(which: string | RecordName, options: GetOptions = {}): Promise<Outcome> {
+    if (typeof which === 'object' && which !== null) return this.#getByKey(which, options);
+    const id = String(which).toLowerCase();
     const { timeout = 0, votes = false, proof = false, signal } = options;
     return this.#ask(timeout, signal, async (node, waitMs) => {
       const request = { id, wait: durationOf(waitMs), votes, proof };
@@ -97,9 +109,71 @@ export class Connection implements Decisions {
     });
   }
 
+  #getByKey({ kind, key }: RecordName, options: GetOptions): Promise<Outcome> {
+    const { timeout = 0, signal } = options;
+    return this.#ask(timeout, signal, async (node, waitMs) => {
+      const request = { kind, key, wait: durationOf(waitMs), ...this.#detailsFor(options) };
+      const outcome = await this.#checked(node, await node.call<JsonProposal>('Get', request, waitMs, signal), options);
+      requireUnder({ kind, key }, outcome);
+      return outcome;
+    });
+  }
+
+  /** See {@link Decisions.list}. A proof shows that a decision was made, and not that the node has left none out. */
+  async *list(options: ListOptions = {}): AsyncGenerator<FinalOutcome, void> {
+    const request = { ...requestOf({ ...options, ...this.#detailsFor(options) }), pageSize: PAGE_SIZE };
+    let pageToken = '';
+    do {
+      const patience = { untilMs: 0, patientUntilMs: performance.now() + TRY_MS };
+      const page = await this.#try(patience, options.signal, async (node) => {
+        const answer = await node.call<JsonPage>('List', { ...request, pageToken }, 0, options.signal);
+        const outcomes: FinalOutcome[] = [];
+        for (const proposal of answer.proposals ?? []) outcomes.push(await this.#final(node, proposal, options));
+        return { outcomes, next: answer.nextPageToken ?? '' };
+      });
+      yield* page.outcomes;
+      pageToken = page.next;
+    } while (pageToken !== '');
+  }
+
+  /** See {@link Decisions.follow}. A node counts as lost after 45 silent seconds, and when it reports a problem while it has nothing to send. */
+  follow(options: FollowOptions = {}): AsyncGenerator<FinalOutcome, void> {
+    const nodes = [...this.#nodes.slice(this.#current), ...this.#nodes.slice(0, this.#current)];
+    const query = { ...options, ...this.#detailsFor(options) };
+    const sources = nodes.map((node) => streamOf(node, query, (answer) => this.#final(node, answer, options)));
+    return followNodes(sources, options);
+  }
+
+  /** The checker needs the proof, and the record for kind and key. */
+  #detailsFor({ votes = false, proof = false }: Details): Details {
+    return this.#checker === null ? { votes, proof } : { votes: true, proof: true };
+  }
+
+  /** The outcome of an answer with {@link #detailsFor}. It has only the details that the caller asked for. */
+  async #checked(node: HttpNode, answer: JsonProposal, options: ListOptions): Promise<Outcome> {
+    if (this.#checker === null) return outcomeOf(answer);
+    const { votes: _, ...withoutVotes } = answer;
+    const checked = await this.#checker.check(node, options.votes ? answer : withoutVotes, answer.id, options.signal);
+    const unwanted = [...(options.votes ? [] : ['record', 'salt', 'expiryMs']), ...(options.proof ? [] : ['proof'])];
+    return Object.fromEntries(
+      Object.entries(checked).filter(([field]) => !unwanted.includes(field)),
+    ) as unknown as Outcome;
+  }
+
+  /** Throws `PROOF_MISMATCH` for an answer that is no final decision, or that the caller's filter excludes. */
+  async #final(node: HttpNode, answer: JsonProposal, options: ListOptions): Promise<FinalOutcome> {
+    const outcome = await this.#checked(node, answer, options);
+    const { state, cursor, verified = true } = outcome;
+    const fits = (['kind', 'key', 'decision'] as const).every(
+      (field) => options[field] === undefined || (outcome[field] ?? options[field]) === options[field],
+    );
+    if (state === 'FINAL' && cursor !== undefined && verified && fits) return outcome as FinalOutcome;
+    throw new PqError('PROOF_MISMATCH', `${node.url} has sent a decision that was not asked for: use another node.`);
+  }
+
   /**
    * See {@link Decisions.watch}. Events have no proofs: confirm a decision with {@link get}. Throws `API_UNREACHABLE` when the connection to
-   * the node breaks. Call it again to watch at another node.
+   * the node breaks, or is silent for 45 s. Call it again to watch at another node.
    */
   async *watch(
     topics: readonly Topic[] = DEFAULT_TOPICS,
@@ -107,7 +181,8 @@ export class Connection implements Decisions {
   ): AsyncGenerator<NodeEvent, void> {
     await this.status();
     try {
-      yield* eventsIn(this.#nodes[this.#current]!.events(topics, signal));
+      const chunks = this.#nodes[this.#current]!.events({ topics: topics.join() }, signal);
+      for await (const { type, data } of eventsIn(chunks)) if (type !== 'heartbeat') yield data as NodeEvent;
     } catch (error) {
       if (!signal?.aborted) throw error;
     }

@@ -3,7 +3,7 @@
  * other one but `src/cli`, `src/sim` and `src/consensus`. The package's entry points and `src/cli` import it.
  */
 import type { FeedbackRecord, Label } from '../agent/training/labelled-records.ts';
-import type { NetworkStatus, Outcome } from '../api/outcome.ts';
+import type { DecisionQuery, FinalOutcome, NetworkStatus, Outcome, RecordName } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { LearnedState } from '../client/learning.ts';
@@ -45,6 +45,17 @@ export interface GetOptions {
   readonly signal?: AbortSignal;
 }
 
+/** Options of {@link Decisions.list}. */
+export interface ListOptions extends DecisionQuery {
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Options of {@link Decisions.follow}. */
+export interface FollowOptions extends Omit<ListOptions, 'endMs'> {
+  /** Is told why a node was lost, before the next one is tried. */
+  readonly onRetry?: ((error: PqError) => void) | undefined;
+}
+
 /**
  * The calls of a program to a network. A node in the program's own process (`startNode`), a client of nodes elsewhere (`connect`), and a
  * network for tests (`startTestNetwork`) all have it, so a program can use one in place of another.
@@ -62,8 +73,18 @@ export interface Decisions {
    * ask again with {@link get}. Throws the codes of {@link submit}.
    */
   propose(record: JsonRecord, options?: ProposeOptions): Promise<Outcome>;
-  /** The outcome of a proposal. Throws `PROPOSAL_ID`, and `PROPOSAL_UNKNOWN` if the node does not know it: another node may have accepted it. */
-  get(id: string, options?: GetOptions): Promise<Outcome>;
+  /**
+   * The outcome of a proposal, by its id. By kind and key, it is the approved proposal, or else the newest. Throws `PROPOSAL_ID`, and
+   * `PROPOSAL_UNKNOWN` if the node does not know it: another node may have accepted it.
+   */
+  get(id: string | RecordName, options?: GetOptions): Promise<Outcome>;
+  /** The final decisions that match, the newest first, or with `after` the oldest. Throws `CURSOR_INVALID`, `CURSOR_PRUNED`, `LIST_FILTER`. */
+  list(options?: ListOptions): AsyncIterable<FinalOutcome>;
+  /**
+   * The final decisions that match, each once and in order, until `signal` aborts. It begins with the next decision, unless `after` or
+   * `startMs` is given. When a node is lost, it continues at another one, and waits if all are down. Throws as {@link list}.
+   */
+  follow(options?: FollowOptions): AsyncIterable<FinalOutcome>;
   /** Events of these topics as they happen; default: decisions (`prism`), certificates (`horizon`) and alarms. */
   watch(topics?: readonly Topic[], options?: { readonly signal?: AbortSignal }): AsyncIterable<NodeEvent>;
   /** Tells whether the network can decide on records now, and why not. */

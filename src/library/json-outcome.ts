@@ -18,6 +18,12 @@ export interface JsonProposal {
   readonly record?: JsonRecord;
   readonly salt?: string;
   readonly expireTime?: string;
+  readonly kind?: string;
+  readonly key?: string;
+  readonly decideTime?: string;
+  readonly cursor?: string;
+  readonly proposer?: string;
+  readonly client?: string;
 }
 
 export function outcomeOf(proposal: JsonProposal): Outcome {
@@ -36,6 +42,12 @@ export function outcomeOf(proposal: JsonProposal): Outcome {
     }),
     ...(proposal.execution && { execution: proposal.execution }),
     ...(proposal.winner && { winner: proposal.winner }),
+    ...(proposal.kind && { kind: proposal.kind }),
+    ...(proposal.key && { key: proposal.key }),
+    ...(proposal.decideTime && { decidedMs: Date.parse(proposal.decideTime) }),
+    ...(proposal.cursor && { cursor: proposal.cursor }),
+    ...(proposal.proposer && { proposer: proposal.proposer }),
+    ...(proposal.client && { client: proposal.client }),
     ...(votes && { votes: votes.map(voteOf) }),
     ...(proof && { proof: fromBase64(proof) }),
     ...(record && { record }),

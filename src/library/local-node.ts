@@ -1,7 +1,8 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
 import { type FeedbackRecord, isReject, type Label, shouldReject } from '../agent/training/labelled-records.ts';
 import { eventFeed } from '../api/event-feed.ts';
-import type { NetworkStatus, Outcome } from '../api/outcome.ts';
+import { MAX_PAGE_SIZE } from '../api/limits.ts';
+import type { FinalOutcome, NetworkStatus, Outcome, RecordName } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { LearnedState } from '../client/learning.ts';
@@ -12,10 +13,13 @@ import type { Reported } from '../node/learning/private-labels.ts';
 import type { NodeService } from '../node/service/service.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { Verifier } from '../protocol/proofs/verifier.ts';
+import { followNodes, type StreamSource } from './decision-stream.ts';
 import {
   DEFAULT_TIMEOUT_MS,
   DEFAULT_TOPICS,
+  type FollowOptions,
   type GetOptions,
+  type ListOptions,
   type OwnNode,
   type ProposeOptions,
   requireTimeout,
@@ -66,8 +70,38 @@ export class LocalNode implements OwnNode {
     );
   }
 
-  async get(id: string, options: GetOptions = {}): Promise<Outcome> {
+  async get(id: string | RecordName, options: GetOptions = {}): Promise<Outcome> {
     return this.#service.get(id, { ...options, timeout: requireTimeout(options.timeout ?? 0) });
+  }
+
+  async *list(options: ListOptions = {}): AsyncGenerator<FinalOutcome, void> {
+    let pageToken = '';
+    do {
+      await nextTurn();
+      options.signal?.throwIfAborted();
+      if (this.#stopping.signal.aborted) throw stopped();
+      const page = this.#service.finder.page(options, MAX_PAGE_SIZE, pageToken);
+      yield* page.outcomes;
+      pageToken = page.nextPageToken;
+    } while (pageToken !== '');
+  }
+
+  /** See {@link OwnNode.follow}. It ends when this node stops. */
+  follow(options: FollowOptions = {}): AsyncGenerator<FinalOutcome, void> {
+    const signal = AbortSignal.any([this.#stopping.signal, ...(options.signal ? [options.signal] : [])]);
+    return followNodes([this.decisionSource(options)], { ...options, signal });
+  }
+
+  /** This node as one of several sources of decisions. @internal */
+  decisionSource(options: FollowOptions): StreamSource {
+    const service = this.#service;
+    const signal = AbortSignal.any([this.#stopping.signal, ...(options.signal ? [options.signal] : [])]);
+    return async function* (after) {
+      for await (const event of eventFeed(service, [], signal, { ...options, after })) {
+        if (event.type === 'decision' || event.type === 'heartbeat') yield event;
+      }
+      throw stopped();
+    };
   }
 
   async *watch(
@@ -75,7 +109,9 @@ export class LocalNode implements OwnNode {
     { signal }: { readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<NodeEvent, void> {
     const until = AbortSignal.any(signal === undefined ? [this.#stopping.signal] : [this.#stopping.signal, signal]);
-    for await (const event of eventFeed(this.#service, topics, until)) if (event.type !== 'heartbeat') yield event;
+    for await (const event of eventFeed(this.#service, topics, until)) {
+      if (event.type !== 'heartbeat' && event.type !== 'decision') yield event;
+    }
   }
 
   async status(): Promise<NetworkStatus> {
@@ -126,4 +162,8 @@ export class LocalNode implements OwnNode {
   stop(options?: { readonly drain?: boolean }): Promise<void> {
     return this.#validator.stop(options);
   }
+}
+
+function stopped(): PqError {
+  return new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
 }

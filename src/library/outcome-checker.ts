@@ -1,4 +1,4 @@
-import type { Outcome } from '../api/outcome.ts';
+import type { Outcome, RecordName } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { HttpNode } from '../client/http-node.ts';
 import { PqError } from '../errors.ts';
@@ -8,6 +8,9 @@ import { fromBase64, type JsonProposal, outcomeOf } from './json-outcome.ts';
 
 /** How long a node may take to decide on an earlier proposal of the same record. Milliseconds. */
 const EARLIER_WAIT_MS = 10_000;
+
+/** The fields of an outcome that a proof may leave uncovered. */
+const UNPROVED = /^(?:votes(?:\.model|\.confidence)?|winner|kind|key|cursor|proposer|client)$/;
 
 /** Makes outcomes of the answers of a node's API. It trusts only the genesis document. */
 export class OutcomeChecker {
@@ -40,14 +43,19 @@ export class OutcomeChecker {
       (verifier) => verifier.verifyAnswer({ ...answer, proof }, { id }),
       epochsOf(node),
     );
-    const { votes, winner, salt, expiryMs, proof: bytes } = outcomeOf(answer);
-    const unchecked = shown.unchecked.filter((field) => /^(?:votes(?:\.model|\.confidence)?|winner)$/.test(field));
+    const { votes, winner, salt, expiryMs, proof: bytes, kind, key, cursor, proposer, client } = outcomeOf(answer);
+    const unchecked = shown.unchecked.filter((field) => UNPROVED.test(field));
     return {
       ...provedOutcome(shown),
       ...(shown.record && { record: shown.record, salt: salt!, expiryMs: expiryMs! }),
       ...(bytes && { proof: bytes }),
       ...(votes && { votes }),
       ...(winner && { winner }),
+      ...(kind && { kind }),
+      ...(key && { key }),
+      ...(cursor && { cursor }),
+      ...(proposer && { proposer }),
+      ...(client && { client }),
       ...(unchecked.length > 0 && { unchecked }),
     };
   }
@@ -72,6 +80,15 @@ export async function withSalt<Answer extends Pick<JsonProposal, 'id' | 'salt' |
   if (answer.salt !== undefined) return answer;
   const request = { id: answer.id, votes: true, wait: `${EARLIER_WAIT_MS / 1000}s` };
   return node.call<JsonProposal>('Get', request, EARLIER_WAIT_MS, signal);
+}
+
+/** Throws `PROOF_ID` unless a final outcome is about this kind and key. If it was verified, its proof must cover them. */
+export function requireUnder({ kind, key }: RecordName, outcome: Outcome): void {
+  const isNamed =
+    outcome.kind === kind && outcome.key === key && !outcome.unchecked?.some((field) => /^(?:kind|key)$/.test(field));
+  // A proposal that no commit holds has neither of them.
+  if (!isNamed && outcome.state === 'FINAL' && (outcome.commit !== 0 || outcome.decision !== 'EXPIRED'))
+    throw otherProposal(outcome.id);
 }
 
 /** Throws `PROOF_ID` for an answer with another id. */

@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ProposalData } from '../agent/proposals.ts';
-import type { NetworkStatus, Outcome } from '../api/outcome.ts';
+import type { FinalOutcome, NetworkStatus, Outcome, RecordName } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { Topic } from '../client/messages.ts';
@@ -12,7 +12,16 @@ import { type Log, stderrLog } from '../node/log.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import type { DecisionRules } from '../protocol/types.ts';
 import { Agent } from './agent.ts';
-import type { Decisions, GetOptions, OwnNode, ProposeOptions, SubmitOptions } from './decisions.ts';
+import { followNodes, type StreamSource } from './decision-stream.ts';
+import type {
+  Decisions,
+  FollowOptions,
+  GetOptions,
+  ListOptions,
+  OwnNode,
+  ProposeOptions,
+  SubmitOptions,
+} from './decisions.ts';
 import type { ProvenMemory, SyncOptions } from './hallucinations.ts';
 import type { LocalNode } from './local-node.ts';
 import { startLocalNode } from './start-node.ts';
@@ -52,6 +61,7 @@ export class TestNetwork implements Decisions {
   readonly #nodes: (LocalNode | null)[];
   /** Ports of the APIs. A restarted validator has the same port again. */
   readonly #ports: number[] = [];
+  readonly #gone = new AbortController();
 
   private constructor(options: TestNetworkOptions) {
     this.#options = options;
@@ -82,6 +92,10 @@ export class TestNetwork implements Decisions {
 
   /** Validator `index`, from 0. Throws `NODE_STOPPED` while it is down. */
   node(index: number): OwnNode {
+    return this.#running(index);
+  }
+
+  #running(index: number): LocalNode {
     const node = this.#nodes[index];
     if (node) return node;
     throw new PqError('NODE_STOPPED', `Validator ${index} of this test network does not run.`, { index });
@@ -94,6 +108,7 @@ export class TestNetwork implements Decisions {
 
   /** Stops validator `index`, or all of them: then the network is gone, and its files too. */
   async stop(index?: number): Promise<void> {
+    if (index === undefined) this.#gone.abort();
     const indexes = index === undefined ? this.#nodes.keys() : [index];
     const stopped = [...indexes].map((each) => {
       const node = this.#nodes[each];
@@ -119,8 +134,19 @@ export class TestNetwork implements Decisions {
     return this.#first.propose(record, options);
   }
 
-  get(id: string, options?: GetOptions): Promise<Outcome> {
+  get(id: string | RecordName, options?: GetOptions): Promise<Outcome> {
     return this.#first.get(id, options);
+  }
+
+  list(options?: ListOptions): AsyncIterable<FinalOutcome> {
+    return this.#first.list(options);
+  }
+
+  /** See {@link Decisions.follow}. It ends when the whole network is stopped. */
+  follow(options: FollowOptions = {}): AsyncIterable<FinalOutcome> {
+    const signal = AbortSignal.any([this.#gone.signal, ...(options.signal ? [options.signal] : [])]);
+    const first: StreamSource = (after) => this.#first.decisionSource(options)(after);
+    return followNodes([first], { ...options, signal });
   }
 
   watch(topics?: readonly Topic[], options?: { readonly signal?: AbortSignal }): AsyncIterable<NodeEvent> {
@@ -135,8 +161,8 @@ export class TestNetwork implements Decisions {
     return this.#first.syncSharedMemory(options);
   }
 
-  get #first(): OwnNode {
-    return this.node(
+  get #first(): LocalNode {
+    return this.#running(
       Math.max(
         0,
         this.#nodes.findIndex((node) => node !== null),

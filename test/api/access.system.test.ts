@@ -27,7 +27,7 @@ const OUTCOMES = ['Get', 'queryDecision', 'queryProof'];
 const ALLOWED = {
   propose: ['Propose', 'ProposeMany', 'submit', ...OUTCOMES],
   read: [
-    ...[...OUTCOMES, 'Watch', 'SharedModel', '/events'],
+    ...[...OUTCOMES, 'List', 'Watch', 'SharedModel', '/events'],
     ...['subscribe', 'queryHallucinations', 'queryCertificate', 'queryEvidence'],
     ...['/v1/session', '/v1/view', '/v1/genesis', '/v1/epochs', '/v1/learned', '/v1/proof', '/v1/record'],
   ],

@@ -13,7 +13,11 @@ function openFeed() {
     return () => void listeners.delete(listener);
   };
   const abort = new AbortController();
-  const feed = eventFeed({ subscribe } as unknown as NodeService, ['peer'], abort.signal);
+  const feed = eventFeed(
+    { subscribe, status: () => ({ problem: null }) } as unknown as NodeService,
+    ['peer'],
+    abort.signal,
+  );
   const emit = (): void => listeners.forEach((listener) => void listener(EVENT));
   return { feed, listeners, emit, abort };
 }

@@ -31,6 +31,8 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ['queryProof', OUTCOME],
 
   ['Get with votes', READ],
+  ['Get by key', READ],
+  ['List', READ],
   ['Watch', READ],
   ['/events', READ],
   ['subscribe', READ],

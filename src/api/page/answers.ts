@@ -1,45 +1,40 @@
 /** Answers to the GET requests of the page: see docs/api.md. */
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { NodeService } from '../../node/service/service.ts';
+import { RECONNECT_MS } from '../limits.ts';
+import type { PageContext } from '../pages.ts';
 import { viewOf } from './view.ts';
 
-interface Question {
-  readonly service: NodeService;
-  readonly request: IncomingMessage;
-  readonly response: ServerResponse;
-  readonly stopping: AbortSignal;
-}
-
-/** Time after which a browser reconnects. */
-const RETRY_MS = 1000;
-
-export const PAGE_ANSWERS: Readonly<Record<string, (question: Question) => void | Promise<void>>> = {
+export const PAGE_ANSWERS: Readonly<Record<string, (context: PageContext) => void | Promise<void>>> = {
   '/v1/view': serveView,
   /** Shows the page why it may not read the view. An event stream does not tell the reason. */
-  '/v1/session': ({ response }) => void response.writeHead(204).end(),
-  '/v1/genesis': ({ service, response }) => sendJson(response, service.genesis),
-  '/v1/learned': ({ service, response }) => sendJson(response, service.hallucinations()),
-  '/v1/proof': async ({ service, request, response }) => {
-    const { proof } = await service.get(parameterOf(request, 'id'), { proof: true });
+  '/v1/session': ({ serviceNow, response }) => {
+    serviceNow();
+    response.writeHead(204).end();
+  },
+  '/v1/genesis': ({ serviceNow, response }) => sendJson(response, serviceNow().genesis),
+  '/v1/learned': ({ serviceNow, response }) => sendJson(response, serviceNow().hallucinations()),
+  '/v1/proof': async ({ serviceNow, request, response }) => {
+    const { proof } = await serviceNow().get(parameterOf(request, 'id'), { proof: true });
     sendBytes(response, proof ?? new Uint8Array(0));
   },
-  '/v1/record': async ({ service, request, response }) => {
-    const { record } = await service.get(parameterOf(request, 'id'), { votes: true });
+  '/v1/record': async ({ serviceNow, request, response }) => {
+    const { record } = await serviceNow().get(parameterOf(request, 'id'), { votes: true });
     sendJson(response, record ?? null);
   },
-  '/v1/epochs': ({ service, request, response }) => {
-    sendBytes(response, service.epochsFrom(Number(parameterOf(request, 'from')) >>> 0));
+  '/v1/epochs': ({ serviceNow, request, response }) => {
+    sendBytes(response, serviceNow().epochsFrom(Number(parameterOf(request, 'from')) >>> 0));
   },
 };
 
-async function serveView({ service, request, response, stopping }: Question): Promise<void> {
+async function serveView({ serviceNow, request, response, stopping }: PageContext): Promise<void> {
+  const view = viewOf(serviceNow());
   const gone = new AbortController();
   response.once('close', () => gone.abort());
   response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
-  response.write(`retry: ${RETRY_MS}\n\n`);
+  response.write(`retry: ${RECONNECT_MS}\n\n`);
   const lastId = String(request.headers['last-event-id'] ?? '');
-  for await (const message of viewOf(service).read(lastId, AbortSignal.any([gone.signal, stopping]))) {
+  for await (const message of view.read(lastId, AbortSignal.any([gone.signal, stopping]))) {
     if (gone.signal.aborted) return;
     // A slow reader has no buffer of its own. It continues with the messages that the view still keeps.
     if (!response.write(message)) await once(response, 'drain', { signal: gone.signal }).catch(() => undefined);

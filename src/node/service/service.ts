@@ -2,16 +2,16 @@
  * The service of a node answers every call, whether it comes over HTTP, gRPC or QZMQ, or from the node's own process. This folder has the
  * service and its helpers. It knows no transport: `src/api` and `serve/client-service.ts` decode the calls.
  */
-import { DEFAULT_EXPIRY_MS, MAX_BATCH } from '../../api/limits.ts';
-import type { NetworkStatus, Outcome } from '../../api/outcome.ts';
-import { type QueryAnswer, RECEIPT, receiptName } from '../../app/application.ts';
+import type { Caller } from '../../api/access/access.ts';
+import { DEFAULT_EXPIRY_MS, MAX_BATCH, MAX_WAIT_MS } from '../../api/limits.ts';
+import type { NetworkStatus, Outcome, RecordName } from '../../api/outcome.ts';
+import type { QueryAnswer } from '../../app/application.ts';
 import type { SharedModel } from '../../app/learning/shared-model.ts';
-import { type JsonRecord, readRecord } from '../../app/record-format.ts';
+import type { JsonRecord } from '../../app/record-format.ts';
 import { equalBytes, fromHex, toHex } from '../../bytes.ts';
 import type { NodeEvent, NodeStats } from '../../client/events.ts';
 import type { LearnedState } from '../../client/learning.ts';
 import {
-  type DecidedProposal,
   type DecisionAnswer,
   ID_BYTES,
   type KeptEvidence,
@@ -25,7 +25,6 @@ import {
 import { PqError } from '../../errors.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
-import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
 import type { DecisionRules, Proposal, ProposalId } from '../../protocol/types.ts';
 import { type ClientName, LOCAL_CLIENT } from '../../qzmq/shares.ts';
@@ -49,8 +48,10 @@ import type { EventHub } from '../serve/event-hub.ts';
 import type { Follower } from '../serve/followers.ts';
 import type { DecidedVotes } from '../serve/votes.ts';
 import { checkExpired } from './expired.ts';
+import { DecisionFinder } from './finder.ts';
 import { type Freshness, MAY_BE_BEHIND } from './freshness.ts';
 import { labelledOf, type ReportedRecord } from './labelled.ts';
+import { decidedOutcome, finalOutcome, type OutcomeDetails } from './outcomes.ts';
 import { ReasonFinder, type Reasons } from './reasons.ts';
 import { type Made, RecordMaker, type RecordOptions, saltIn } from './record-maker.ts';
 import { CLOCK_SKEW, NOT_SIGNING, refuseAll, SubmitQueue, submitList } from './submit-queue.ts';
@@ -111,6 +112,8 @@ export class NodeService {
   /** Resolves when the node begins to stop. The service still answers queries in that turn of the event loop. */
   readonly stopping: Promise<void>;
   readonly metrics: NodeMetrics;
+  /** Lists and streams of decisions. */
+  readonly finder: DecisionFinder;
   readonly #parts: ServiceParts;
   readonly #maker: RecordMaker;
   readonly #reasons: ReasonFinder;
@@ -133,6 +136,11 @@ export class NodeService {
     };
     const { reader: archive, keys } = archivist;
     this.#maker = new RecordMaker({ kernels, service: this, archive, keys, requireCurrent, saltKey: identity.saltKey });
+    this.finder = new DecisionFinder({
+      ...{ kernels, archive, keys },
+      isPending: (id) => parts.admission.owes(id),
+      outcomeOf: (decision, details) => finalOutcome(parts, decision, details),
+    });
     void parts.stopping.then(() => this.#waiting.stop());
   }
 
@@ -208,6 +216,7 @@ export class NodeService {
     for (const [i, { at, proposal }] of made.entries()) {
       const answer = answers[i]!;
       if (!answer.taken) this.#maker.forget(proposal);
+      else if (proposal.sender.length > 0) this.finder.noteTaken(proposal.sender, answer.id);
       results[at] = answer.taken ? taken(at, answer.id, proposal) : answer;
     }
     return results as RecordResult[];
@@ -218,33 +227,63 @@ export class NodeService {
     const { id, earlier } = await this.#submitOne(record, options, caller);
     const bytes = fromHex(id) as ProposalId;
     await this.#waiting.wait(bytes, options.timeout ?? 0, options.signal);
-    return { ...(await this.#outcomeOf(id, this.answer(bytes))), ...earlier };
+    return { ...this.#outcomeOf(bytes, this.answer(bytes)), ...earlier };
+  }
+
+  /** Waits until the taken records of {@link submitMany} are final. Returns an outcome for each of them, at its place. */
+  async outcomesOf(results: readonly RecordResult[], options: WaitOptions): Promise<(Outcome | undefined)[]> {
+    const leftMs = countdown(options.timeout);
+    const ids = results.map((result) => (result.taken ? idOf(result.id) : undefined));
+    for (const id of ids) if (id !== undefined) await this.#waiting.wait(id, leftMs(), options.signal);
+    return ids.map((id) => id && this.#outcomeOf(id, this.answer(id)));
   }
 
   /**
-   * The outcome of a proposal, also if another node took it. `votes` adds the votes and the record, `proof` the proof. Throws `PROPOSAL_ID`,
-   * `NODE_BUSY` when too many calls wait, and `PROPOSAL_UNKNOWN` when nothing is known of it: that does not mean refused.
+   * The outcome of a proposal, also if another node took it. By kind and key, it is the approved proposal, or else the newest. Throws
+   * `PROPOSAL_ID`, `NODE_BUSY` when too many calls wait, and `PROPOSAL_UNKNOWN` when nothing is known of it: that does not mean refused.
    */
-  async get(
-    id: string,
-    options: WaitOptions & { readonly votes?: boolean; readonly proof?: boolean; readonly sealed?: boolean } = {},
-  ): Promise<Outcome> {
-    const bytes = idOf(id);
-    const { timeout = 0, signal, votes = false, sealed = false, proof = sealed } = options;
+  async get(which: string | RecordName, options: WaitOptions & OutcomeDetails = {}): Promise<Outcome> {
+    const { timeout = 0, signal } = options;
     if (timeout > 0 && this.#waiting.isFull) {
       throw new PqError('NODE_BUSY', 'Too many calls wait for decisions here: ask again without waiting.');
     }
-    await this.#waiting.wait(bytes, timeout, signal);
-    if (!this.#parts.freshness.isCurrent && this.answer(bytes).state === 'unknown')
-      await this.#parts.freshness.catchUp();
-    const answer = this.answer(bytes);
-    if (answer.state === 'unknown') this.#refuseUnknown(id);
-    const proved = proof && answer.state === 'certified' ? this.proof(bytes, sealed) : undefined;
-    return {
-      ...(await this.#outcomeOf(id, answer)),
-      ...(votes && this.#details(bytes)),
-      ...(proved && proved.length > 0 && { proof: proved }),
-    };
+    if (typeof which === 'object' && which !== null) return this.#getByKey(which, options);
+    const id = idOf(which);
+    await this.#waiting.wait(id, timeout, signal);
+    if (!this.#parts.freshness.isCurrent && this.answer(id).state === 'unknown') await this.#parts.freshness.catchUp();
+    const answer = this.answer(id);
+    if (answer.state === 'unknown') this.#refuseUnknown(toHex(id));
+    return this.#outcomeOf(id, answer, options);
+  }
+
+  /** Throws `KEY_TAKEN` if the key was approved, and this node no longer has the decision. */
+  async #getByKey(name: RecordName, options: WaitOptions & OutcomeDetails): Promise<Outcome> {
+    const { freshness } = this.#parts;
+    const leftMs = countdown(options.timeout);
+    if (this.finder.under(name)?.isApproved !== true && !freshness.isCurrent) await freshness.catchUp();
+    await this.#waiting.until(() => this.finder.under(name) !== undefined, leftMs(), options.signal);
+    const awaited = this.finder.under(name);
+    if (awaited !== undefined && this.answer(awaited.id).state !== 'unknown') {
+      await this.#waiting.wait(awaited.id, leftMs(), options.signal);
+    }
+    // Another record may have won the key meanwhile. One that expired outside any commit is no longer found by its key.
+    const found = this.finder.under(name) ?? awaited;
+    const answer = found && this.answer(found.id);
+    if (found?.isApproved !== true || answer?.state === 'unknown') this.archive.requireComplete();
+    if (found?.isApproved !== true) freshness.requireCurrent();
+    if (found === undefined || answer === undefined) {
+      const message =
+        'This node knows of no decision under this kind and key. That is no refusal: check both, and ask the node that took the record.';
+      throw new PqError('PROPOSAL_UNKNOWN', message, { ...name });
+    }
+    if (answer.state === 'unknown') {
+      const winner = toHex(found.id);
+      const message = `A record was approved under this key, as proposal ${winner}. This node no longer keeps the decision: ask another node.`;
+      throw new PqError('KEY_TAKEN', message, { winner });
+    }
+    // Without the body, only an archive proof shows the key.
+    const sealed = options.sealed || (options.proof === true && this.archive.byId(found.id)?.proposal() === undefined);
+    return { ...this.#outcomeOf(found.id, answer, { ...options, sealed }), kind: name.kind, key: name.key };
   }
 
   /** As {@link submitPayload}, for any number of encoded proposals. Returns one result for each, in order. */
@@ -259,6 +298,11 @@ export class NodeService {
   async submitPayload(payload: Uint8Array, caller = LOCAL_CLIENT): Promise<Submitted> {
     const submitted = await this.#admit(payload, caller);
     this.metrics.submitted(caller, submitted);
+    const { client } = caller as Partial<Caller>;
+    for (let at = 0; client !== undefined && at * ID_BYTES < submitted.ids.length; at++) {
+      const id = submitted.ids.subarray(at * ID_BYTES, (at + 1) * ID_BYTES);
+      if (!submitted.refusals.has(at)) this.#parts.archivist.noteClient(id, client);
+    }
     return submitted;
   }
 
@@ -415,47 +459,15 @@ export class NodeService {
     return this.#waiting.size;
   }
 
-  async #outcomeOf(id: string, answer: DecisionAnswer): Promise<Outcome> {
+  #outcomeOf(id: Uint8Array, answer: DecisionAnswer, details: OutcomeDetails = {}): Outcome {
     if (!('index' in answer)) {
       const { problem } = this.status();
-      return { id, state: 'PENDING', accepted: false, ...(problem && { problem }) };
+      return { id: toHex(id), state: 'PENDING', accepted: false, ...(problem && { problem }) };
     }
-    const { index, decided } = answer;
-    const { decision, reason, confidence, receipt } = decided;
-    const certain = isFinal(answer);
-    const winner = this.#winnerOver(decided);
-    return {
-      id,
-      state: certain ? 'FINAL' : 'DECIDED',
-      accepted: certain && decision === 'APPROVED' && receipt === RECEIPT.OK,
-      decision,
-      reason,
-      confidence: confidence / CONFIDENCE_MAX,
-      commit: index,
-      ...(decision === 'APPROVED' && { execution: receiptName(receipt) }),
-      ...(winner && { winner: toHex(winner) }),
-    };
-  }
-
-  /** The proposal that has the key of a record that was not carried out. Validators reject a record whose key only their archives remember. */
-  #winnerOver({ id, decision, receipt }: DecidedProposal): Uint8Array | undefined {
-    const { keys } = this.#parts.archivist;
-    const isLoser =
-      decision === 'CONFLICT' || receipt === RECEIPT.KEY_EXISTS || (decision === 'REJECTED' && keys.areGuarded);
-    const keyHash = isLoser ? this.archive.byId(id)?.entry.keyHash : undefined;
-    return keyHash && keys.winner(keyHash);
-  }
-
-  #details(id: ProposalId): Partial<Outcome> {
-    const decision = this.archive.byId(id);
-    if (decision === undefined) {
-      this.archive.requireComplete();
-      return {};
-    }
-    const { votes } = decision;
-    const proposal = decision.proposal()?.proposal;
-    const record = proposal && readRecord(this.#parts.kernels, proposal);
-    return record ? { votes, record, salt: saltIn(proposal), expiryMs: proposal.expiryMs } : { votes };
+    const { index: commit, decided } = answer;
+    const archived = commit === 0 ? undefined : this.archive.byId(id);
+    if (archived === undefined && commit > 0 && details.votes === true) this.archive.requireComplete();
+    return decidedOutcome(this.#parts, { decided, commit, isFinal: isFinal(answer), archived }, details);
   }
 
   /** Throws `NODE_STARTING` or `ARCHIVE_DAMAGED` if there may be a decision that this node cannot find now, or else `PROPOSAL_UNKNOWN`. */
@@ -470,8 +482,14 @@ export class NodeService {
 }
 
 function idOf(id: string): ProposalId {
-  if (/^[0-9a-f]{64}$/.test(id)) return fromHex(id) as ProposalId;
-  throw new PqError('PROPOSAL_ID', 'An id has 64 hex digits, in lower case.', { id });
+  if (/^[0-9a-f]{64}$/i.test(id)) return fromHex(id.toLowerCase()) as ProposalId;
+  throw new PqError('PROPOSAL_ID', 'An id has 64 hex digits.', { id });
+}
+
+/** Gives the milliseconds that are left of a call's time. */
+function countdown(timeoutMs = 0): () => number {
+  const endMs = performance.now() + Math.min(timeoutMs, MAX_WAIT_MS);
+  return () => endMs - performance.now();
 }
 
 function refused({ code, message, data }: PqError): RecordResult {

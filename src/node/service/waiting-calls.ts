@@ -4,6 +4,9 @@ import type { ProposalId } from '../../protocol/types.ts';
 import type { Follower } from '../serve/followers.ts';
 import type { NodeService } from './service.ts';
 
+/** Time between two tests of {@link WaitingCalls.until}. */
+const POLL_MS = 200;
+
 /** True when nothing can change any more. A proposal that expired in no commit has index 0 and gets no certificate. */
 export function isFinal(answer: DecisionAnswer): boolean {
   return answer.state === 'certified' || (answer.state === 'decided' && answer.index === 0);
@@ -54,6 +57,19 @@ export class WaitingCalls {
     signal?.removeEventListener('abort', wake);
     this.#wakes.delete(wake);
     this.#node.followers.drop(follower);
+  }
+
+  /** As {@link wait}, until `isDone` returns true. It is for calls that know no id to follow. */
+  async until(isDone: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<void> {
+    const endMs = performance.now() + Math.min(timeoutMs, MAX_WAIT_MS);
+    while (performance.now() < endMs && !signal?.aborted && !this.#stopped && !this.isFull && !isDone()) {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      const timer = setTimeout(resolve, Math.min(POLL_MS, endMs - performance.now()));
+      this.#wakes.add(resolve);
+      await promise;
+      clearTimeout(timer);
+      this.#wakes.delete(resolve);
+    }
   }
 
   /** Ends every wait, now and later. */

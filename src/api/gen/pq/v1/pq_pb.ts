@@ -17,7 +17,7 @@ import type { JsonObject, Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file pq/v1/pq.proto.
  */
 export const file_pq_v1_pq: GenFile = /*@__PURE__*/
-  fileDesc("Cg5wcS92MS9wcS5wcm90bxIFcHEudjEiSgoGUmVjb3JkEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEiUKBGRhdGEYAyABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0IpcBCg5Qcm9wb3NlUmVxdWVzdBIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtleHBpcmVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2FsdBgEIAEoDCJ0ChJQcm9wb3NlTWFueVJlcXVlc3QSHgoHcmVjb3JkcxgBIAMoCzINLnBxLnYxLlJlY29yZBIvCgtleHBpcmVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc2FsdHMYAyADKAwizgEKE1Byb3Bvc2VNYW55UmVzcG9uc2USMgoHcmVzdWx0cxgBIAMoCzIhLnBxLnYxLlByb3Bvc2VNYW55UmVzcG9uc2UuUmVzdWx0GoIBCgZSZXN1bHQSCgoCaWQYASABKAkSDAoEY29kZRgCIAEoCRIPCgdtZXNzYWdlGAMgASgJEg4KBndpbm5lchgEIAEoCRIMCgRzYWx0GAUgASgMEi8KC2V4cGlyZV90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJfCgpHZXRSZXF1ZXN0EgoKAmlkGAEgASgJEicKBHdhaXQYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFdm90ZXMYAyABKAgSDQoFcHJvb2YYBCABKAginwQKCFByb3Bvc2FsEgoKAmlkGAEgASgJEiQKBXN0YXRlGAIgASgOMhUucHEudjEuUHJvcG9zYWwuU3RhdGUSFQoIYWNjZXB0ZWQYAyABKAhIAIgBARIqCghkZWNpc2lvbhgEIAEoDjIYLnBxLnYxLlByb3Bvc2FsLkRlY2lzaW9uEg4KBnJlYXNvbhgFIAEoCRISCgpjb25maWRlbmNlGAYgASgBEhEKCWV4ZWN1dGlvbhgHIAEoCRIOCgZjb21taXQYCCABKAQSDgoGd2lubmVyGAkgASgJEhoKBXZvdGVzGAogAygLMgsucHEudjEuVm90ZRINCgVwcm9vZhgLIAEoDBIdCgZyZWNvcmQYDCABKAsyDS5wcS52MS5SZWNvcmQSDAoEc2FsdBgNIAEoDBIvCgtleHBpcmVfdGltZRgOIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHcHJvYmxlbRgPIAEoCSJDCgVTdGF0ZRIVChFTVEFURV9VTlNQRUNJRklFRBAAEgsKB1BFTkRJTkcQARILCgdERUNJREVEEAISCQoFRklOQUwQAyJbCghEZWNpc2lvbhIYChRERUNJU0lPTl9VTlNQRUNJRklFRBAAEgwKCEFQUFJPVkVEEAESDAoIUkVKRUNURUQQAhIMCghDT05GTElDVBADEgsKB0VYUElSRUQQBEILCglfYWNjZXB0ZWQirAEKBFZvdGUSEQoJdmFsaWRhdG9yGAEgASgJEg0KBW1vZGVsGAIgASgJEiQKB3ZlcmRpY3QYAyABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSEgoKY29uZmlkZW5jZRgEIAEoASJICgdWZXJkaWN0EhcKE1ZFUkRJQ1RfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAISCwoHQUJTVEFJThADIh4KDFdhdGNoUmVxdWVzdBIOCgZ0b3BpY3MYASADKAkiPAoFRXZlbnQSDAoEdHlwZRgBIAEoCRIlCgRkYXRhGAIgASgLMhcuZ29vZ2xlLnByb3RvYnVmLlN0cnVjdCIeCg1TdGF0dXNSZXF1ZXN0Eg0KBXZvdGVzGAEgASgIIogCCg5TdGF0dXNSZXNwb25zZRIQCghjaGFpbl9pZBgBIAEoCRIPCgd2ZXJzaW9uGAIgASgJEhIKBXJlYWR5GAMgASgISACIAQESDwoHcHJvYmxlbRgEIAEoCRIRCgljb25uZWN0ZWQYBSABKA0SEgoKdmFsaWRhdG9ycxgGIAEoDRITCgZjb21taXQYByABKARIAYgBARIWCgljZXJ0aWZpZWQYCCABKARIAogBARIUCgxwb29sZWRfa2luZHMYCSADKAkSIQoFdm90ZXMYCiADKAsyEi5wcS52MS5NZW1iZXJWb3Rlc0IICgZfcmVhZHlCCQoHX2NvbW1pdEIMCgpfY2VydGlmaWVkIoYBCgtNZW1iZXJWb3RlcxIRCgl2YWxpZGF0b3IYASABKAkSDgoGYWdyZWVkGAIgASgEEhEKCWRpc2FncmVlZBgDIAEoBBIRCglhYnN0YWluZWQYBCABKAQSEAoIbGFiZWxsZWQYBSABKAQSEgoFYnJpZXIYBiABKAFIAIgBAUIICgZfYnJpZXIikAEKDVJlcG9ydFJlcXVlc3QSCgoCaWQYASABKAkSKQoFbGFiZWwYAiABKA4yGi5wcS52MS5SZXBvcnRSZXF1ZXN0LkxhYmVsEg8KB3B1Ymxpc2gYAyABKAgiNwoFTGFiZWwSFQoRTEFCRUxfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAIiMwoOUmVwb3J0UmVzcG9uc2USDgoGbW9kZWxzGAEgAygJEhEKCXB1Ymxpc2hlZBgCIAMoCSIcCg5FeHBsYWluUmVxdWVzdBIKCgJpZBgBIAEoCSLIBAoPRXhwbGFpblJlc3BvbnNlEiQKB3ZlcmRpY3QYASABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSIQoEdm90ZRgCIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBIPCgdjaGFuZ2VkGAMgASgIEg4KAXAYBCABKAFIAIgBARIaCg1hcHByb3ZlX2JlbG93GAUgASgBSAGIAQESGQoMcmVqZWN0X2Fib3ZlGAYgASgBSAKIAQESLAoGbW9kZWxzGAcgAygLMhwucHEudjEuRXhwbGFpblJlc3BvbnNlLk1vZGVsEi4KB21vZHVsZXMYCCADKAsyHS5wcS52MS5FeHBsYWluUmVzcG9uc2UuTW9kdWxlEiwKBmZpZWxkcxgJIAMoCzIcLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5GaWVsZBINCgVub3RlcxgKIAMoCRo7CgVNb2RlbBIMCgRuYW1lGAEgASgJEg4KBnNoYTI1NhgCIAEoCRIOCgFwGAMgASgBSACIAQFCBAoCX3AaXAoGTW9kdWxlEgwKBG5hbWUYASABKAkSJAoHdmVyZGljdBgCIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBIOCgZ3ZWlnaHQYAyABKAESDgoGcmVhc29uGAQgASgJGjUKBUZpZWxkEg0KBWZpZWxkGAEgASgJEg0KBXZhbHVlGAIgASgJEg4KBmVmZmVjdBgDIAEoAUIECgJfcEIQCg5fYXBwcm92ZV9iZWxvd0IPCg1fcmVqZWN0X2Fib3ZlIjMKElNoYXJlZE1vZGVsUmVxdWVzdBINCgVtb2RlbBgBIAEoCRIOCgZjb21taXQYAiABKAQiJAoTU2hhcmVkTW9kZWxSZXNwb25zZRINCgVwcm9vZhgBIAEoDCIeCg1FcG9jaHNSZXF1ZXN0Eg0KBWVwb2NoGAEgASgNIh8KDkVwb2Noc1Jlc3BvbnNlEg0KBWNoYWluGAEgASgMMpsECglEZWNpc2lvbnMSMQoHUHJvcG9zZRIVLnBxLnYxLlByb3Bvc2VSZXF1ZXN0Gg8ucHEudjEuUHJvcG9zYWwSRAoLUHJvcG9zZU1hbnkSGS5wcS52MS5Qcm9wb3NlTWFueVJlcXVlc3QaGi5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlEi4KA0dldBIRLnBxLnYxLkdldFJlcXVlc3QaDy5wcS52MS5Qcm9wb3NhbCIDkAIBEiwKBVdhdGNoEhMucHEudjEuV2F0Y2hSZXF1ZXN0GgwucHEudjEuRXZlbnQwARI6CgZTdGF0dXMSFC5wcS52MS5TdGF0dXNSZXF1ZXN0GhUucHEudjEuU3RhdHVzUmVzcG9uc2UiA5ACARI1CgZSZXBvcnQSFC5wcS52MS5SZXBvcnRSZXF1ZXN0GhUucHEudjEuUmVwb3J0UmVzcG9uc2USPQoHRXhwbGFpbhIVLnBxLnYxLkV4cGxhaW5SZXF1ZXN0GhYucHEudjEuRXhwbGFpblJlc3BvbnNlIgOQAgESSQoLU2hhcmVkTW9kZWwSGS5wcS52MS5TaGFyZWRNb2RlbFJlcXVlc3QaGi5wcS52MS5TaGFyZWRNb2RlbFJlc3BvbnNlIgOQAgESOgoGRXBvY2hzEhQucHEudjEuRXBvY2hzUmVxdWVzdBoVLnBxLnYxLkVwb2Noc1Jlc3BvbnNlIgOQAgFCGloYcGhvdG9uLXF1YXNhci9wcS92MTtwcXYxYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_struct, file_google_protobuf_timestamp]);
+  fileDesc("Cg5wcS92MS9wcS5wcm90bxIFcHEudjEiSgoGUmVjb3JkEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEiUKBGRhdGEYAyABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0IpcBCg5Qcm9wb3NlUmVxdWVzdBIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtleHBpcmVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2FsdBgEIAEoDCKdAQoSUHJvcG9zZU1hbnlSZXF1ZXN0Eh4KB3JlY29yZHMYASADKAsyDS5wcS52MS5SZWNvcmQSLwoLZXhwaXJlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBXNhbHRzGAMgAygMEicKBHdhaXQYBSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24i8QEKE1Byb3Bvc2VNYW55UmVzcG9uc2USMgoHcmVzdWx0cxgBIAMoCzIhLnBxLnYxLlByb3Bvc2VNYW55UmVzcG9uc2UuUmVzdWx0GqUBCgZSZXN1bHQSCgoCaWQYASABKAkSDAoEY29kZRgCIAEoCRIPCgdtZXNzYWdlGAMgASgJEg4KBndpbm5lchgEIAEoCRIMCgRzYWx0GAUgASgMEi8KC2V4cGlyZV90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIhCghwcm9wb3NhbBgHIAEoCzIPLnBxLnYxLlByb3Bvc2FsInoKCkdldFJlcXVlc3QSCgoCaWQYASABKAkSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgV2b3RlcxgDIAEoCBINCgVwcm9vZhgEIAEoCBIMCgRraW5kGAYgASgJEgsKA2tleRgHIAEoCSKYAgoLTGlzdFJlcXVlc3QSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSKgoIZGVjaXNpb24YAyABKA4yGC5wcS52MS5Qcm9wb3NhbC5EZWNpc2lvbhIQCghwcm9wb3NlchgEIAEoCRIuCgpzdGFydF90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIsCghlbmRfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFYWZ0ZXIYByABKAkSEQoJcGFnZV9zaXplGAggASgFEhIKCnBhZ2VfdG9rZW4YCSABKAkSDQoFdm90ZXMYCiABKAgSDQoFcHJvb2YYCyABKAgiSwoMTGlzdFJlc3BvbnNlEiIKCXByb3Bvc2FscxgBIAMoCzIPLnBxLnYxLlByb3Bvc2FsEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSKdBQoIUHJvcG9zYWwSCgoCaWQYASABKAkSJAoFc3RhdGUYAiABKA4yFS5wcS52MS5Qcm9wb3NhbC5TdGF0ZRIVCghhY2NlcHRlZBgDIAEoCEgAiAEBEioKCGRlY2lzaW9uGAQgASgOMhgucHEudjEuUHJvcG9zYWwuRGVjaXNpb24SDgoGcmVhc29uGAUgASgJEhIKCmNvbmZpZGVuY2UYBiABKAESEQoJZXhlY3V0aW9uGAcgASgJEg4KBmNvbW1pdBgIIAEoBBIOCgZ3aW5uZXIYCSABKAkSGgoFdm90ZXMYCiADKAsyCy5wcS52MS5Wb3RlEg0KBXByb29mGAsgASgMEh0KBnJlY29yZBgMIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GA0gASgMEi8KC2V4cGlyZV90aW1lGA4gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdwcm9ibGVtGA8gASgJEgwKBGtpbmQYECABKAkSCwoDa2V5GBEgASgJEi8KC2RlY2lkZV90aW1lGBIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZjdXJzb3IYEyABKAkSEAoIcHJvcG9zZXIYFCABKAkSDgoGY2xpZW50GBUgASgJIkMKBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASCwoHUEVORElORxABEgsKB0RFQ0lERUQQAhIJCgVGSU5BTBADIlsKCERlY2lzaW9uEhgKFERFQ0lTSU9OX1VOU1BFQ0lGSUVEEAASDAoIQVBQUk9WRUQQARIMCghSRUpFQ1RFRBACEgwKCENPTkZMSUNUEAMSCwoHRVhQSVJFRBAEQgsKCV9hY2NlcHRlZCKsAQoEVm90ZRIRCgl2YWxpZGF0b3IYASABKAkSDQoFbW9kZWwYAiABKAkSJAoHdmVyZGljdBgDIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBISCgpjb25maWRlbmNlGAQgASgBIkgKB1ZlcmRpY3QSFwoTVkVSRElDVF9VTlNQRUNJRklFRBAAEgsKB0FQUFJPVkUQARIKCgZSRUpFQ1QQAhILCgdBQlNUQUlOEAMi1AEKDFdhdGNoUmVxdWVzdBIOCgZ0b3BpY3MYASADKAkSDQoFYWZ0ZXIYAiABKAkSDAoEa2luZBgDIAEoCRILCgNrZXkYBCABKAkSKgoIZGVjaXNpb24YBSABKA4yGC5wcS52MS5Qcm9wb3NhbC5EZWNpc2lvbhIQCghwcm9wb3NlchgGIAEoCRIuCgpzdGFydF90aW1lGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgV2b3RlcxgIIAEoCBINCgVwcm9vZhgJIAEoCCJfCgVFdmVudBIMCgR0eXBlGAEgASgJEiUKBGRhdGEYAiABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0EiEKCHByb3Bvc2FsGAMgASgLMg8ucHEudjEuUHJvcG9zYWwiHgoNU3RhdHVzUmVxdWVzdBINCgV2b3RlcxgBIAEoCCKIAgoOU3RhdHVzUmVzcG9uc2USEAoIY2hhaW5faWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRISCgVyZWFkeRgDIAEoCEgAiAEBEg8KB3Byb2JsZW0YBCABKAkSEQoJY29ubmVjdGVkGAUgASgNEhIKCnZhbGlkYXRvcnMYBiABKA0SEwoGY29tbWl0GAcgASgESAGIAQESFgoJY2VydGlmaWVkGAggASgESAKIAQESFAoMcG9vbGVkX2tpbmRzGAkgAygJEiEKBXZvdGVzGAogAygLMhIucHEudjEuTWVtYmVyVm90ZXNCCAoGX3JlYWR5QgkKB19jb21taXRCDAoKX2NlcnRpZmllZCKGAQoLTWVtYmVyVm90ZXMSEQoJdmFsaWRhdG9yGAEgASgJEg4KBmFncmVlZBgCIAEoBBIRCglkaXNhZ3JlZWQYAyABKAQSEQoJYWJzdGFpbmVkGAQgASgEEhAKCGxhYmVsbGVkGAUgASgEEhIKBWJyaWVyGAYgASgBSACIAQFCCAoGX2JyaWVyIpABCg1SZXBvcnRSZXF1ZXN0EgoKAmlkGAEgASgJEikKBWxhYmVsGAIgASgOMhoucHEudjEuUmVwb3J0UmVxdWVzdC5MYWJlbBIPCgdwdWJsaXNoGAMgASgIIjcKBUxhYmVsEhUKEUxBQkVMX1VOU1BFQ0lGSUVEEAASCwoHQVBQUk9WRRABEgoKBlJFSkVDVBACIjMKDlJlcG9ydFJlc3BvbnNlEg4KBm1vZGVscxgBIAMoCRIRCglwdWJsaXNoZWQYAiADKAkiHAoORXhwbGFpblJlcXVlc3QSCgoCaWQYASABKAkiyAQKD0V4cGxhaW5SZXNwb25zZRIkCgd2ZXJkaWN0GAEgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0EiEKBHZvdGUYAiABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSDwoHY2hhbmdlZBgDIAEoCBIOCgFwGAQgASgBSACIAQESGgoNYXBwcm92ZV9iZWxvdxgFIAEoAUgBiAEBEhkKDHJlamVjdF9hYm92ZRgGIAEoAUgCiAEBEiwKBm1vZGVscxgHIAMoCzIcLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Nb2RlbBIuCgdtb2R1bGVzGAggAygLMh0ucHEudjEuRXhwbGFpblJlc3BvbnNlLk1vZHVsZRIsCgZmaWVsZHMYCSADKAsyHC5wcS52MS5FeHBsYWluUmVzcG9uc2UuRmllbGQSDQoFbm90ZXMYCiADKAkaOwoFTW9kZWwSDAoEbmFtZRgBIAEoCRIOCgZzaGEyNTYYAiABKAkSDgoBcBgDIAEoAUgAiAEBQgQKAl9wGlwKBk1vZHVsZRIMCgRuYW1lGAEgASgJEiQKB3ZlcmRpY3QYAiABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSDgoGd2VpZ2h0GAMgASgBEg4KBnJlYXNvbhgEIAEoCRo1CgVGaWVsZBINCgVmaWVsZBgBIAEoCRINCgV2YWx1ZRgCIAEoCRIOCgZlZmZlY3QYAyABKAFCBAoCX3BCEAoOX2FwcHJvdmVfYmVsb3dCDwoNX3JlamVjdF9hYm92ZSIzChJTaGFyZWRNb2RlbFJlcXVlc3QSDQoFbW9kZWwYASABKAkSDgoGY29tbWl0GAIgASgEIiQKE1NoYXJlZE1vZGVsUmVzcG9uc2USDQoFcHJvb2YYASABKAwiHgoNRXBvY2hzUmVxdWVzdBINCgVlcG9jaBgBIAEoDSIfCg5FcG9jaHNSZXNwb25zZRINCgVjaGFpbhgBIAEoDDLRBAoJRGVjaXNpb25zEjEKB1Byb3Bvc2USFS5wcS52MS5Qcm9wb3NlUmVxdWVzdBoPLnBxLnYxLlByb3Bvc2FsEkQKC1Byb3Bvc2VNYW55EhkucHEudjEuUHJvcG9zZU1hbnlSZXF1ZXN0GhoucHEudjEuUHJvcG9zZU1hbnlSZXNwb25zZRIuCgNHZXQSES5wcS52MS5HZXRSZXF1ZXN0Gg8ucHEudjEuUHJvcG9zYWwiA5ACARI0CgRMaXN0EhIucHEudjEuTGlzdFJlcXVlc3QaEy5wcS52MS5MaXN0UmVzcG9uc2UiA5ACARIsCgVXYXRjaBITLnBxLnYxLldhdGNoUmVxdWVzdBoMLnBxLnYxLkV2ZW50MAESOgoGU3RhdHVzEhQucHEudjEuU3RhdHVzUmVxdWVzdBoVLnBxLnYxLlN0YXR1c1Jlc3BvbnNlIgOQAgESNQoGUmVwb3J0EhQucHEudjEuUmVwb3J0UmVxdWVzdBoVLnBxLnYxLlJlcG9ydFJlc3BvbnNlEj0KB0V4cGxhaW4SFS5wcS52MS5FeHBsYWluUmVxdWVzdBoWLnBxLnYxLkV4cGxhaW5SZXNwb25zZSIDkAIBEkkKC1NoYXJlZE1vZGVsEhkucHEudjEuU2hhcmVkTW9kZWxSZXF1ZXN0GhoucHEudjEuU2hhcmVkTW9kZWxSZXNwb25zZSIDkAIBEjoKBkVwb2NocxIULnBxLnYxLkVwb2Noc1JlcXVlc3QaFS5wcS52MS5FcG9jaHNSZXNwb25zZSIDkAIBQhpaGHBob3Rvbi1xdWFzYXIvcHEvdjE7cHF2MWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_struct, file_google_protobuf_timestamp]);
 
 /**
  * @generated from message pq.v1.Record
@@ -111,6 +111,13 @@ export type ProposeManyRequest = Message<"pq.v1.ProposeManyRequest"> & {
    * @generated from field: repeated bytes salts = 3;
    */
   salts: Uint8Array[];
+
+  /**
+   * How long to wait until all are final; at most 60 s. Adds `proposal` to each result.
+   *
+   * @generated from field: google.protobuf.Duration wait = 5;
+   */
+  wait?: Duration | undefined;
 };
 
 /**
@@ -178,6 +185,13 @@ export type ProposeManyResponse_Result = Message<"pq.v1.ProposeManyResponse.Resu
    * @generated from field: google.protobuf.Timestamp expire_time = 6;
    */
   expireTime?: Timestamp | undefined;
+
+  /**
+   * With `wait`, unless the record was refused.
+   *
+   * @generated from field: pq.v1.Proposal proposal = 7;
+   */
+  proposal?: Proposal | undefined;
 };
 
 /**
@@ -218,6 +232,18 @@ export type GetRequest = Message<"pq.v1.GetRequest"> & {
    * @generated from field: bool proof = 4;
    */
   proof: boolean;
+
+  /**
+   * With `key`, in place of `id`. The answer is the approved proposal under this key, or else the newest.
+   *
+   * @generated from field: string kind = 6;
+   */
+  kind: string;
+
+  /**
+   * @generated from field: string key = 7;
+   */
+  key: string;
 };
 
 /**
@@ -226,6 +252,111 @@ export type GetRequest = Message<"pq.v1.GetRequest"> & {
  */
 export const GetRequestSchema: GenMessage<GetRequest> = /*@__PURE__*/
   messageDesc(file_pq_v1_pq, 4);
+
+/**
+ * @generated from message pq.v1.ListRequest
+ */
+export type ListRequest = Message<"pq.v1.ListRequest"> & {
+  /**
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * With `kind`, an index finds it at once. Without, all decisions are read.
+   *
+   * @generated from field: string key = 2;
+   */
+  key: string;
+
+  /**
+   * @generated from field: pq.v1.Proposal.Decision decision = 3;
+   */
+  decision: Proposal_Decision;
+
+  /**
+   * @generated from field: string proposer = 4;
+   */
+  proposer: string;
+
+  /**
+   * Decided at this time or later.
+   *
+   * @generated from field: google.protobuf.Timestamp start_time = 5;
+   */
+  startTime?: Timestamp | undefined;
+
+  /**
+   * Decided before this time.
+   *
+   * @generated from field: google.protobuf.Timestamp end_time = 6;
+   */
+  endTime?: Timestamp | undefined;
+
+  /**
+   * A cursor, or "0" for the beginning: only later decisions, the oldest first.
+   *
+   * @generated from field: string after = 7;
+   */
+  after: string;
+
+  /**
+   * Default 100, at most 1000. A page may have fewer, or none, although more follow.
+   *
+   * @generated from field: int32 page_size = 8;
+   */
+  pageSize: number;
+
+  /**
+   * The `next_page_token` of the page before. Keep the other fields as they were.
+   *
+   * @generated from field: string page_token = 9;
+   */
+  pageToken: string;
+
+  /**
+   * As in GetRequest.
+   *
+   * @generated from field: bool votes = 10;
+   */
+  votes: boolean;
+
+  /**
+   * @generated from field: bool proof = 11;
+   */
+  proof: boolean;
+};
+
+/**
+ * Describes the message pq.v1.ListRequest.
+ * Use `create(ListRequestSchema)` to create a new message.
+ */
+export const ListRequestSchema: GenMessage<ListRequest> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 5);
+
+/**
+ * @generated from message pq.v1.ListResponse
+ */
+export type ListResponse = Message<"pq.v1.ListResponse"> & {
+  /**
+   * @generated from field: repeated pq.v1.Proposal proposals = 1;
+   */
+  proposals: Proposal[];
+
+  /**
+   * Empty only on the last page.
+   *
+   * @generated from field: string next_page_token = 2;
+   */
+  nextPageToken: string;
+};
+
+/**
+ * Describes the message pq.v1.ListResponse.
+ * Use `create(ListResponseSchema)` to create a new message.
+ */
+export const ListResponseSchema: GenMessage<ListResponse> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 6);
 
 /**
  * @generated from message pq.v1.Proposal
@@ -326,6 +457,48 @@ export type Proposal = Message<"pq.v1.Proposal"> & {
    * @generated from field: string problem = 15;
    */
   problem: string;
+
+  /**
+   * Of a decided record. Empty for other proposals, such as payments.
+   *
+   * @generated from field: string kind = 16;
+   */
+  kind: string;
+
+  /**
+   * Of a decided record, while the node has its body.
+   *
+   * @generated from field: string key = 17;
+   */
+  key: string;
+
+  /**
+   * The agreed time of the commit.
+   *
+   * @generated from field: google.protobuf.Timestamp decide_time = 18;
+   */
+  decideTime?: Timestamp | undefined;
+
+  /**
+   * The place of the decision in the order of all decisions. It is the same at every node, and later cursors sort later as text.
+   *
+   * @generated from field: string cursor = 19;
+   */
+  cursor: string;
+
+  /**
+   * The member whose block carried the proposal.
+   *
+   * @generated from field: string proposer = 20;
+   */
+  proposer: string;
+
+  /**
+   * The named client that handed it in. Only the node that took it knows this, and tells only the role `read`.
+   *
+   * @generated from field: string client = 21;
+   */
+  client: string;
 };
 
 /**
@@ -333,7 +506,7 @@ export type Proposal = Message<"pq.v1.Proposal"> & {
  * Use `create(ProposalSchema)` to create a new message.
  */
 export const ProposalSchema: GenMessage<Proposal> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 5);
+  messageDesc(file_pq_v1_pq, 7);
 
 /**
  * @generated from enum pq.v1.Proposal.State
@@ -375,7 +548,7 @@ export type Proposal_State = (typeof Proposal_State)[keyof typeof Proposal_State
  * Describes the enum pq.v1.Proposal.State.
  */
 export const Proposal_StateSchema: GenEnum<Proposal_State> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 5, 0);
+  enumDesc(file_pq_v1_pq, 7, 0);
 
 /**
  * @generated from enum pq.v1.Proposal.Decision
@@ -420,7 +593,7 @@ export type Proposal_Decision = (typeof Proposal_Decision)[keyof typeof Proposal
  * Describes the enum pq.v1.Proposal.Decision.
  */
 export const Proposal_DecisionSchema: GenEnum<Proposal_Decision> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 5, 1);
+  enumDesc(file_pq_v1_pq, 7, 1);
 
 /**
  * @generated from message pq.v1.Vote
@@ -458,7 +631,7 @@ export type Vote = Message<"pq.v1.Vote"> & {
  * Use `create(VoteSchema)` to create a new message.
  */
 export const VoteSchema: GenMessage<Vote> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 6);
+  messageDesc(file_pq_v1_pq, 8);
 
 /**
  * @generated from enum pq.v1.Vote.Verdict
@@ -494,18 +667,64 @@ export type Vote_Verdict = (typeof Vote_Verdict)[keyof typeof Vote_Verdict] | Un
  * Describes the enum pq.v1.Vote.Verdict.
  */
 export const Vote_VerdictSchema: GenEnum<Vote_Verdict> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 6, 0);
+  enumDesc(file_pq_v1_pq, 8, 0);
 
 /**
  * @generated from message pq.v1.WatchRequest
  */
 export type WatchRequest = Message<"pq.v1.WatchRequest"> & {
   /**
-   * photon, opinion, wave, dag, prism, horizon, peer, evidence, alarm, epoch. Default: prism (decisions), horizon (certificates), alarm.
+   * decision, photon, opinion, wave, dag, prism, horizon, peer, evidence, alarm, epoch. Default: prism (decisions), horizon (certificates), alarm.
    *
    * @generated from field: repeated string topics = 1;
    */
   topics: string[];
+
+  /**
+   * The other fields are for the topic `decision`, as in ListRequest. Without `after` and `start_time`, it begins with the next decision.
+   *
+   * @generated from field: string after = 2;
+   */
+  after: string;
+
+  /**
+   * @generated from field: string kind = 3;
+   */
+  kind: string;
+
+  /**
+   * With `kind`, an index finds it at once. Without, all decisions are read.
+   *
+   * @generated from field: string key = 4;
+   */
+  key: string;
+
+  /**
+   * @generated from field: pq.v1.Proposal.Decision decision = 5;
+   */
+  decision: Proposal_Decision;
+
+  /**
+   * @generated from field: string proposer = 6;
+   */
+  proposer: string;
+
+  /**
+   * Decided at this time or later.
+   *
+   * @generated from field: google.protobuf.Timestamp start_time = 7;
+   */
+  startTime?: Timestamp | undefined;
+
+  /**
+   * @generated from field: bool votes = 8;
+   */
+  votes: boolean;
+
+  /**
+   * @generated from field: bool proof = 9;
+   */
+  proof: boolean;
 };
 
 /**
@@ -513,7 +732,7 @@ export type WatchRequest = Message<"pq.v1.WatchRequest"> & {
  * Use `create(WatchRequestSchema)` to create a new message.
  */
 export const WatchRequestSchema: GenMessage<WatchRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 7);
+  messageDesc(file_pq_v1_pq, 9);
 
 /**
  * @generated from message pq.v1.Event
@@ -527,9 +746,18 @@ export type Event = Message<"pq.v1.Event"> & {
   type: string;
 
   /**
+   * A heartbeat has `problem` while the node is not ready, and with the topic `decision` the `cursor` that the stream has reached.
+   *
    * @generated from field: google.protobuf.Struct data = 2;
    */
   data?: JsonObject | undefined;
+
+  /**
+   * In place of `data` for the topic `decision`: one final decision.
+   *
+   * @generated from field: pq.v1.Proposal proposal = 3;
+   */
+  proposal?: Proposal | undefined;
 };
 
 /**
@@ -537,7 +765,7 @@ export type Event = Message<"pq.v1.Event"> & {
  * Use `create(EventSchema)` to create a new message.
  */
 export const EventSchema: GenMessage<Event> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 8);
+  messageDesc(file_pq_v1_pq, 10);
 
 /**
  * @generated from message pq.v1.StatusRequest
@@ -556,7 +784,7 @@ export type StatusRequest = Message<"pq.v1.StatusRequest"> & {
  * Use `create(StatusRequestSchema)` to create a new message.
  */
 export const StatusRequestSchema: GenMessage<StatusRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 9);
+  messageDesc(file_pq_v1_pq, 11);
 
 /**
  * @generated from message pq.v1.StatusResponse
@@ -630,7 +858,7 @@ export type StatusResponse = Message<"pq.v1.StatusResponse"> & {
  * Use `create(StatusResponseSchema)` to create a new message.
  */
 export const StatusResponseSchema: GenMessage<StatusResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 10);
+  messageDesc(file_pq_v1_pq, 12);
 
 /**
  * Votes of one member since this node started, on one proposal of each block.
@@ -682,7 +910,7 @@ export type MemberVotes = Message<"pq.v1.MemberVotes"> & {
  * Use `create(MemberVotesSchema)` to create a new message.
  */
 export const MemberVotesSchema: GenMessage<MemberVotes> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 11);
+  messageDesc(file_pq_v1_pq, 13);
 
 /**
  * @generated from message pq.v1.ReportRequest
@@ -713,7 +941,7 @@ export type ReportRequest = Message<"pq.v1.ReportRequest"> & {
  * Use `create(ReportRequestSchema)` to create a new message.
  */
 export const ReportRequestSchema: GenMessage<ReportRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 12);
+  messageDesc(file_pq_v1_pq, 14);
 
 /**
  * @generated from enum pq.v1.ReportRequest.Label
@@ -744,7 +972,7 @@ export type ReportRequest_Label = (typeof ReportRequest_Label)[keyof typeof Repo
  * Describes the enum pq.v1.ReportRequest.Label.
  */
 export const ReportRequest_LabelSchema: GenEnum<ReportRequest_Label> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 12, 0);
+  enumDesc(file_pq_v1_pq, 14, 0);
 
 /**
  * @generated from message pq.v1.ReportResponse
@@ -770,7 +998,7 @@ export type ReportResponse = Message<"pq.v1.ReportResponse"> & {
  * Use `create(ReportResponseSchema)` to create a new message.
  */
 export const ReportResponseSchema: GenMessage<ReportResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 13);
+  messageDesc(file_pq_v1_pq, 15);
 
 /**
  * @generated from message pq.v1.ExplainRequest
@@ -787,7 +1015,7 @@ export type ExplainRequest = Message<"pq.v1.ExplainRequest"> & {
  * Use `create(ExplainRequestSchema)` to create a new message.
  */
 export const ExplainRequestSchema: GenMessage<ExplainRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 14);
+  messageDesc(file_pq_v1_pq, 16);
 
 /**
  * @generated from message pq.v1.ExplainResponse
@@ -863,7 +1091,7 @@ export type ExplainResponse = Message<"pq.v1.ExplainResponse"> & {
  * Use `create(ExplainResponseSchema)` to create a new message.
  */
 export const ExplainResponseSchema: GenMessage<ExplainResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 15);
+  messageDesc(file_pq_v1_pq, 17);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Model
@@ -892,7 +1120,7 @@ export type ExplainResponse_Model = Message<"pq.v1.ExplainResponse.Model"> & {
  * Use `create(ExplainResponse_ModelSchema)` to create a new message.
  */
 export const ExplainResponse_ModelSchema: GenMessage<ExplainResponse_Model> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 15, 0);
+  messageDesc(file_pq_v1_pq, 17, 0);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Module
@@ -924,7 +1152,7 @@ export type ExplainResponse_Module = Message<"pq.v1.ExplainResponse.Module"> & {
  * Use `create(ExplainResponse_ModuleSchema)` to create a new message.
  */
 export const ExplainResponse_ModuleSchema: GenMessage<ExplainResponse_Module> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 15, 1);
+  messageDesc(file_pq_v1_pq, 17, 1);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Field
@@ -955,7 +1183,7 @@ export type ExplainResponse_Field = Message<"pq.v1.ExplainResponse.Field"> & {
  * Use `create(ExplainResponse_FieldSchema)` to create a new message.
  */
 export const ExplainResponse_FieldSchema: GenMessage<ExplainResponse_Field> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 15, 2);
+  messageDesc(file_pq_v1_pq, 17, 2);
 
 /**
  * @generated from message pq.v1.SharedModelRequest
@@ -981,7 +1209,7 @@ export type SharedModelRequest = Message<"pq.v1.SharedModelRequest"> & {
  * Use `create(SharedModelRequestSchema)` to create a new message.
  */
 export const SharedModelRequestSchema: GenMessage<SharedModelRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 16);
+  messageDesc(file_pq_v1_pq, 18);
 
 /**
  * @generated from message pq.v1.SharedModelResponse
@@ -1000,7 +1228,7 @@ export type SharedModelResponse = Message<"pq.v1.SharedModelResponse"> & {
  * Use `create(SharedModelResponseSchema)` to create a new message.
  */
 export const SharedModelResponseSchema: GenMessage<SharedModelResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 17);
+  messageDesc(file_pq_v1_pq, 19);
 
 /**
  * @generated from message pq.v1.EpochsRequest
@@ -1019,7 +1247,7 @@ export type EpochsRequest = Message<"pq.v1.EpochsRequest"> & {
  * Use `create(EpochsRequestSchema)` to create a new message.
  */
 export const EpochsRequestSchema: GenMessage<EpochsRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 18);
+  messageDesc(file_pq_v1_pq, 20);
 
 /**
  * @generated from message pq.v1.EpochsResponse
@@ -1038,7 +1266,7 @@ export type EpochsResponse = Message<"pq.v1.EpochsResponse"> & {
  * Use `create(EpochsResponseSchema)` to create a new message.
  */
 export const EpochsResponseSchema: GenMessage<EpochsResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 19);
+  messageDesc(file_pq_v1_pq, 21);
 
 /**
  * @generated from service pq.v1.Decisions
@@ -1055,7 +1283,7 @@ export const Decisions: GenService<{
     output: typeof ProposalSchema;
   },
   /**
-   * Hands in up to 1000 records. One result for each, in order. Never waits for decisions.
+   * Hands in up to 1000 records. One result for each, in order.
    *
    * @generated from rpc pq.v1.Decisions.ProposeMany
    */
@@ -1075,7 +1303,17 @@ export const Decisions: GenService<{
     output: typeof ProposalSchema;
   },
   /**
-   * Events as they happen, without proofs, until the client ends the call. A `heartbeat` comes at once and whenever nothing else came for 15 seconds.
+   * Gives one page of the final decisions that match all given fields. The newest comes first, or with `after` the oldest.
+   *
+   * @generated from rpc pq.v1.Decisions.List
+   */
+  list: {
+    methodKind: "unary";
+    input: typeof ListRequestSchema;
+    output: typeof ListResponseSchema;
+  },
+  /**
+   * Events as they happen, until the client ends the call. A `heartbeat` comes at once and whenever nothing else came for 15 seconds.
    *
    * @generated from rpc pq.v1.Decisions.Watch
    */

@@ -1,0 +1,126 @@
+/** Finds decisions for clients: by key, in pages, and in batches for streams. */
+import { DEFAULT_PAGE_SIZE, MAX_PAGE_SIZE, MAX_REMEMBERED_KEYS } from '../../api/limits.ts';
+import type { DecisionQuery, Details, FinalOutcome, RecordName } from '../../api/outcome.ts';
+import { recordKey, recordText } from '../../app/record-format.ts';
+import { BoundedMap } from '../../bounded-map.ts';
+import { toHex } from '../../bytes.ts';
+import { isPqError, PqError } from '../../errors.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
+import { BEGINNING, cursorText, parseCursor } from '../../protocol/cursor.ts';
+import type { ProposalId } from '../../protocol/types.ts';
+import type { ApprovedKeys } from '../archive/approved-keys.ts';
+import type { ArchivedDecision } from '../archive/archived-decision.ts';
+import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
+import type { Cursor } from '../archive/segment.ts';
+import { type Found, type Search, searchArchive } from './search.ts';
+
+const DECISIONS = ['APPROVED', 'REJECTED', 'CONFLICT', 'EXPIRED'];
+/** Decisions that a stream reads at once. They wait in memory for a slow reader. */
+const STREAM_BATCH = 100;
+
+export interface FinderParts {
+  readonly kernels: Kernels;
+  readonly archive: ArchiveReader;
+  readonly keys: Pick<ApprovedKeys, 'winner'>;
+  /** True if this node has taken a proposal that is not decided yet. */
+  readonly isPending: (id: Uint8Array) => boolean;
+  readonly outcomeOf: (decision: ArchivedDecision, details: Details) => FinalOutcome;
+}
+
+export interface Page {
+  readonly outcomes: FinalOutcome[];
+  /** Empty on the last page. */
+  readonly nextPageToken: string;
+}
+
+export class DecisionFinder {
+  readonly #parts: FinderParts;
+  /** The id of the last proposal that this node took under each key, by the key's hash. The archive has only decided ones. */
+  readonly #taken = new BoundedMap<string, Uint8Array>(MAX_REMEMBERED_KEYS);
+
+  constructor(parts: FinderParts) {
+    this.#parts = parts;
+  }
+
+  /** Call it when this node has taken a record with a key. */
+  noteTaken(keyHash: Uint8Array, id: Uint8Array): void {
+    this.#taken.set(toHex(keyHash), id);
+  }
+
+  /** The approved proposal under a key, or else the newest that this node knows. Throws `RECORD_KIND`, `RECORD_KEY`, `ARCHIVE_DAMAGED`. */
+  under({ kind, key }: RecordName): { readonly id: ProposalId; readonly isApproved: boolean } | undefined {
+    const { kernels, archive, keys, isPending } = this.#parts;
+    recordText({ kind, key: key ?? '', data: {} });
+    const keyHash = recordKey(kernels, kind, key);
+    const winner = keys.winner(keyHash);
+    const taken = this.#taken.get(toHex(keyHash));
+    const id = winner ?? (taken && isPending(taken) ? taken : archive.byKey(keyHash).next().value?.decided.id);
+    return id && { id: id as ProposalId, isApproved: winner !== undefined };
+  }
+
+  /** One page of `List`. `size` 0 is the default. Throws `LIST_PAGE`, and as {@link read}. */
+  page(query: DecisionQuery, size: number, token: string): Page {
+    const direction = query.after === undefined ? 'before' : 'after';
+    const [named, position = ''] = Buffer.from(token, 'base64url').toString().split(' ');
+    if (size < 0 || (token !== '' && (named !== direction || !/^\d{12}-\d{8}$/.test(position)))) {
+      const message =
+        'Give a pageSize from 1 on, and as pageToken the nextPageToken of the page before, with the same other fields.';
+      throw new PqError('LIST_PAGE', message);
+    }
+    const { outcomes, hasMore, reached } = this.#search(query, {
+      after: query.after === undefined ? undefined : parseCursor(query.after),
+      ...(token !== '' && { [direction]: parseCursor(position) }),
+      count: Math.min(size || DEFAULT_PAGE_SIZE, MAX_PAGE_SIZE),
+    });
+    const next = hasMore ? Buffer.from(`${direction} ${cursorText(reached)}`).toString('base64url') : '';
+    return { outcomes, nextPageToken: next };
+  }
+
+  /** The cursor after which a stream begins. */
+  startOf({ after, startMs }: DecisionQuery): string {
+    return after ?? (startMs === undefined ? cursorText(cursorBehind(this.#parts.archive.finalCommit)) : BEGINNING);
+  }
+
+  /**
+   * The next decisions of a stream, and the cursor to continue from. Throws `LIST_FILTER`, `CURSOR_INVALID`, `ARCHIVE_DAMAGED`,
+   * `NODE_STARTING` while the next decisions are still being fetched, and `CURSOR_PRUNED`, whose `oldest` is the cursor after the gap.
+   */
+  read(query: DecisionQuery, after: string): Omit<Found, 'reached'> & { readonly cursor: string } {
+    const { reached, ...found } = this.#search(query, { after: parseCursor(after), count: STREAM_BATCH });
+    return { ...found, cursor: cursorText(reached) };
+  }
+
+  /** True if a cursor names a commit that is not final at this node. */
+  isAhead(cursor: string): boolean {
+    return parseCursor(cursor).commit > this.#parts.archive.finalCommit;
+  }
+
+  #search(query: DecisionQuery, range: Pick<Search, 'after' | 'before' | 'count'>): Found {
+    requireFilter(query);
+    const { kernels, archive } = this.#parts;
+    const { key } = query;
+    const outcomeOf = (decision: ArchivedDecision): FinalOutcome => ({
+      ...this.#parts.outcomeOf(decision, query),
+      ...(key !== undefined && { key }),
+    });
+    try {
+      return searchArchive({ kernels, archive, outcomeOf }, { ...query, after: undefined, ...range });
+    } catch (error) {
+      if (!isPqError(error, 'CURSOR_PRUNED')) throw error;
+      const oldest = cursorText(error.data.oldest as Cursor);
+      const message = `This node no longer keeps the next decisions: ask another node, or leave them out and continue after ${oldest}.`;
+      throw new PqError('CURSOR_PRUNED', message, { oldest });
+    }
+  }
+}
+
+/** A filter that can match nothing is a mistake, and an empty list would hide it. */
+function requireFilter({ kind, key, decision, startMs = 0, endMs = Number.MAX_SAFE_INTEGER }: DecisionQuery): void {
+  recordText({ kind: kind ?? 'any', ...(key !== undefined && { key }), data: {} });
+  if (decision !== undefined && !DECISIONS.includes(decision)) {
+    throw new PqError('LIST_FILTER', `A decision is one of ${DECISIONS.join(', ')}.`, { decision });
+  }
+  if (!Number.isFinite(startMs) || !Number.isFinite(endMs) || startMs > endMs) {
+    throw new PqError('LIST_FILTER', 'Give a start that lies before the end; the library takes both in milliseconds.');
+  }
+}

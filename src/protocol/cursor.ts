@@ -1,0 +1,25 @@
+/** Cursors as text. A cursor is a commit and a position in it, so it is valid at every node of a network. Texts sort as their cursors do. */
+import { PqError } from '../errors.ts';
+
+interface Cursor {
+  readonly commit: number;
+  readonly position: number;
+}
+
+/** The cursor before the oldest decision that a node keeps. */
+export const BEGINNING = '0';
+
+const MAX_POSITION = 2 ** 24 - 1;
+
+export function cursorText({ commit, position }: Cursor): string {
+  return `${String(commit).padStart(12, '0')}-${String(position).padStart(8, '0')}`;
+}
+
+/** Throws `CURSOR_INVALID`. A text that has lost a digit is refused, because it would name another decision. */
+export function parseCursor(text: string): Cursor {
+  if (text === BEGINNING) return { commit: 0, position: 0 };
+  const [, commit, position] = (typeof text === 'string' && /^(\d{12})-(\d{8})$/.exec(text)) || [];
+  if (Number(position) <= MAX_POSITION) return { commit: Number(commit), position: Number(position) };
+  const message = `This is no cursor: give the "cursor" of a decision, such as "${cursorText({ commit: 17, position: 2 })}", or "0" for the beginning.`;
+  throw new PqError('CURSOR_INVALID', message);
+}

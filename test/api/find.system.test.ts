@@ -1,0 +1,167 @@
+import { createClient } from '@connectrpc/connect';
+import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
+import { EventSource } from 'eventsource';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { Decisions } from '../../src/api/gen/pq/v1/pq_pb.ts';
+import { connect } from '../../src/index.ts';
+import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
+import { ask, call, SOON, testApi } from './calls.ts';
+
+const ODD_KEY = 'Müller\u2028\u001b[2J';
+const loan = (key, verdict = 'approve') => ({ kind: 'loan', key, data: { verdict } });
+const keysOf = (decisions) => decisions.map(({ key }) => key);
+
+let network: TestNetwork;
+/** The first decisions of the network, in order. */
+const first = [];
+const at = (index) => ({ url: network.urls[index] });
+
+async function take(decisions, count) {
+  const taken = [];
+  for await (const decision of decisions) if (taken.push(decision) === count) break;
+  return taken;
+}
+
+beforeAll(async () => {
+  network = await startTestNetwork({ api: true, judge: ({ data }) => data.verdict, log: () => {} });
+  for (const record of [loan('a', 'reject'), loan('a'), loan('b', 'reject'), loan(ODD_KEY)]) {
+    first.push(await network.get((await network.propose(record)).id));
+  }
+  for (const index of [1, 2, 3]) await network.node(index).get(first[3].id, { timeout: 30_000 });
+}, 120_000);
+afterAll(() => network?.stop());
+
+describe('finding decisions', () => {
+  it('tells kind, key, time, cursor and proposer, the same at every node and for an id in upper case', async () => {
+    const { id, cursor, decidedMs } = first[1];
+    const { json } = await call(at(2), 'Get', { id: id.toUpperCase() });
+    expect(json).toMatchObject({ id, kind: 'loan', key: 'a', cursor, proposer: 'node-1' });
+    expect(Date.parse(json.decideTime)).toBe(decidedMs);
+    expect(first.map((each) => each.cursor)).toEqual(first.map((each) => each.cursor).sort());
+  });
+
+  it('gets the approved proposal under a key, or else the newest', async () => {
+    expect((await call(at(1), 'Get', { kind: 'loan', key: 'a' })).json).toMatchObject({
+      id: first[1].id,
+      accepted: true,
+    });
+    expect(await network.get({ kind: 'loan', key: 'b' })).toEqual(first[2]);
+    const codeOf = async (request) => (await call(at(1), 'Get', request)).headers['pq-code'];
+    expect(await codeOf({ kind: 'order', key: 'a' })).toBe('PROPOSAL_UNKNOWN');
+    expect(await codeOf({ key: 'a' })).toBe('RECORD_KIND');
+    expect(await codeOf({ kind: 'loan' })).toBe('RECORD_KEY');
+    expect(await codeOf({ id: first[0].id, kind: 'loan', key: 'a' })).toBe('PROPOSAL_ID');
+  });
+
+  it('lists in pages that may come from different nodes', async () => {
+    const { json: one } = await call(at(0), 'List', { pageSize: 3 });
+    const { json: two } = await call(at(1), 'List', { pageSize: 3, pageToken: one.nextPageToken });
+    expect([keysOf(one.proposals), keysOf(two.proposals), two.nextPageToken]).toEqual([
+      [ODD_KEY, 'b', 'a'],
+      ['a'],
+      undefined,
+    ]);
+    expect(keysOf((await call(at(2), 'List', { decision: 'REJECTED', after: '0' })).json.proposals)).toEqual([
+      'a',
+      'b',
+    ]);
+    const times = { startTime: new Date(first[1].decidedMs), endTime: new Date(first[3].decidedMs) };
+    expect(keysOf((await call(at(3), 'List', times)).json.proposals)).toEqual(['b', 'a']);
+  });
+
+  it.each([
+    [{ pageSize: -1 }, 'LIST_PAGE'],
+    [{ pageToken: 'nonsense' }, 'LIST_PAGE'],
+    [{ after: '17' }, 'CURSOR_INVALID'],
+    [{ decision: 9 }, 'LIST_FILTER'],
+    [{ kind: 'Loan' }, 'RECORD_KIND'],
+    [{ startTime: '2026-02-01T00:00:00Z', endTime: '2026-01-01T00:00:00Z' }, 'LIST_FILTER'],
+  ])('refuses to list %j with %s', async (request, code) => {
+    expect(await call(at(0), 'List', request)).toMatchObject({ status: 400, headers: { 'pq-code': code } });
+  });
+
+  it('proves what a client with the genesis document finds', async () => {
+    const client = await connect(network.urls, { genesis: network.genesis });
+    const proved = first.map((each) => ({ ...each, verified: true, unchecked: ['cursor', 'proposer'] }));
+    expect(await client.get({ kind: 'loan', key: 'a' })).toEqual(proved[1]);
+    expect(await Array.fromAsync(client.list({ key: 'a' }))).toEqual([proved[1], proved[0]]);
+    expect(await take(client.follow({ after: first[0].cursor }), 3)).toEqual(proved.slice(1));
+    const [{ record, proof }] = await take(client.list({ votes: true, proof: true }), 1);
+    expect([record, proof.length > 0]).toEqual([loan(ODD_KEY), true]);
+  });
+
+  it('waits for a key that another node has yet to take, and for all records of ProposeMany', async () => {
+    const waiting = call(at(3), 'Get', { kind: 'loan', key: 'c', wait: '30s' });
+    const records = [loan('c'), { ...loan('a'), data: { other: 1 } }, loan('d', 'reject')];
+    const { json } = await call(at(0), 'ProposeMany', { records, wait: '30s' });
+    expect(json.results).toMatchObject([
+      { proposal: { state: 'FINAL', accepted: true, key: 'c' } },
+      { code: 'KEY_TAKEN' },
+      { proposal: { state: 'FINAL', decision: 'REJECTED' } },
+    ]);
+    expect((await waiting).json).toEqual(json.results[0].proposal);
+  });
+});
+
+describe('following decisions', () => {
+  it('sends a heartbeat with the cursor, and then proposals, over gRPC', async () => {
+    const sessionManager = new Http2SessionManager(network.urls[1]);
+    onTestFinished(() => sessionManager.abort());
+    const grpc = createClient(Decisions, createGrpcTransport({ baseUrl: network.urls[1], sessionManager }));
+    expect(await take(grpc.watch({ topics: ['decision'], after: first[1].cursor }), 2)).toMatchObject([
+      { type: 'heartbeat', data: { cursor: first[1].cursor } },
+      { type: 'decision', proposal: { id: first[2].id, key: 'b' } },
+    ]);
+  });
+
+  it('refuses a wrong cursor or filter before the stream begins', async () => {
+    const codeOf = async (query) => (await ask(`${network.urls[0]}/events?${query}`)).headers['pq-code'];
+    expect(await codeOf('topics=decision&after=x')).toBe('CURSOR_INVALID');
+    expect(await codeOf('topics=decision&decision=maybe')).toBe('LIST_FILTER');
+    expect(await codeOf('topics=prism&after=0')).toBe('CLIENT_TOPIC');
+  });
+
+  it('lets EventSource try again at a node that is starting', async () => {
+    const { url } = await testApi();
+    expect(await ask(`${url}/events?topics=decision`)).toMatchObject({
+      status: 200,
+      text: ': NODE_STARTING\n\nretry: 1000\n\n',
+    });
+  });
+
+  it('gives EventSource and the library each decision once and in order, while their node is away', async () => {
+    const [last] = await take(network.list(), 1);
+    const seen = [];
+    const source = new EventSource(`${network.urls[0]}/events?topics=decision&after=${last.cursor}`);
+    onTestFinished(() => source.close());
+    source.addEventListener('decision', ({ data }) => seen.push(JSON.parse(data)));
+    const lost = [];
+    const options = { after: last.cursor, onRetry: ({ code }) => lost.push(code) };
+    const client = await connect(network.urls);
+    const followed = [take(client.follow(options), 20), take(network.follow({ after: last.cursor }), 20)];
+    const decide = (from, count) =>
+      Promise.all(Array.from({ length: count }, (_, i) => network.propose(loan(`k-${from + i}`))));
+    await decide(0, 5);
+    await network.stop(0);
+    await decide(5, 10);
+    await network.restart(0);
+    await decide(15, 5);
+    const all = keysOf(await Array.fromAsync(network.list({ after: last.cursor })));
+    expect(new Set(all).size).toBe(20);
+    await expect.poll(() => keysOf(seen), SOON).toEqual(all);
+    expect((await Promise.all(followed)).map(keysOf)).toEqual([all, all]);
+    expect(lost).toContain('API_UNREACHABLE');
+  });
+
+  it('says in heartbeats that there is no quorum, and still lists', async () => {
+    await Promise.all([network.stop(2), network.stop(3)]);
+    await expect.poll(async () => (await network.status()).problem, SOON).toBe('NODE_NO_QUORUM');
+    const source = new EventSource(`${network.urls[0]}/events`);
+    onTestFinished(() => source.close());
+    const { data } = await new Promise((resolve) => source.addEventListener('heartbeat', resolve));
+    expect(JSON.parse(data)).toMatchObject({ problem: 'NODE_NO_QUORUM' });
+    const id = await network.submit(loan('b'));
+    expect(await network.get({ kind: 'loan', key: 'b' })).toMatchObject({ id, state: 'PENDING' });
+    expect(await take(network.list({ after: '0' }), 4)).toEqual(first);
+  });
+});
