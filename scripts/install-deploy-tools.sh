@@ -1,21 +1,48 @@
 #!/usr/bin/env bash
 # Installs the programs that `npm run test:deploy` needs: scripts/install-deploy-tools.sh FOLDER [PROGRAM...]
 # Without a PROGRAM, it installs all of them. Run the tests with DEPLOY_TOOLS=FOLDER.
-# It needs Debian 12, cargo and micromamba. It needs root only if a Debian package is missing.
+# It needs Debian 12, cargo and micromamba. It needs root only if a Debian package is missing. It starts no service.
 set -euo pipefail
 
-PROGRAMS=(kryoptic softhsm openssl curl nginx grpcurl grpcio)
+PROGRAMS=(kryoptic softhsm openssl curl nginx grpcurl grpcio buildah kubernetes prometheus systemd)
 KRYOPTIC_VERSION=1.5.4
+APT_WAIT_SECONDS=600
 
 [ $# -ge 1 ] || { echo "usage: $0 FOLDER [PROGRAM...]; the programs are: ${PROGRAMS[*]}" >&2; exit 2; }
 mkdir -p "$1"
 folder=$(cd "$1" && pwd)
 shift
+rm -f "$folder/.apt-updated"
 
 debian() {
   dpkg -s "$@" > /dev/null 2>&1 && return
-  apt-get update -qq
-  apt-get install -y -qq --no-install-recommends "$@"
+  apt_get install -y --no-install-recommends "$@"
+}
+
+# Takes programs out of a server's package. Installing the package would start the server.
+# Usage: debian_programs PACKAGE PATH...
+debian_programs() {
+  local package=$1 root=/ path
+  shift
+  if [ ! -x "/$1" ]; then
+    root=$folder/debian/$package
+    mkdir -p "$root"
+    [ -x "$root/$1" ] || (cd "$root" && apt_get download "$package" && dpkg-deb -x ./*.deb . && rm ./*.deb)
+  fi
+  mkdir -p "$folder/bin"
+  for path in "$@"; do ln -sf "${root%/}/$path" "$folder/bin/"; done
+}
+
+# Runs apt-get with fresh lists, and waits while another apt-get runs.
+apt_get() {
+  local errors waited=0
+  # This command has no option to wait for its lock.
+  until [ -e "$folder/.apt-updated" ] || errors=$(LC_ALL=C apt-get update -qq 2>&1); do
+    [[ $errors == *'Could not get lock'* ]] && ((waited++ < APT_WAIT_SECONDS)) || { echo "$errors" >&2; return 1; }
+    sleep 1
+  done
+  touch "$folder/.apt-updated"
+  DEBIAN_FRONTEND=noninteractive apt-get -qq -o "DPkg::Lock::Timeout=$APT_WAIT_SECONDS" "$@"
 }
 
 conda_forge() {
@@ -63,9 +90,7 @@ install_curl() {
 }
 
 install_nginx() {
-  debian nginx-light
-  mkdir -p "$folder/bin"
-  ln -sf /usr/sbin/nginx "$folder/bin/"
+  debian_programs nginx usr/sbin/nginx
 }
 
 install_grpcurl() {
@@ -81,6 +106,23 @@ install_grpcio() {
   mkdir -p "$folder/bin"
   printf '#!/bin/sh\nexec "%s" "$@"\n' "$folder/python/bin/python" > "$folder/bin/python-grpcio"
   chmod +x "$folder/bin/python-grpcio"
+}
+
+install_buildah() {
+  debian buildah
+}
+
+install_kubernetes() {
+  conda_forge kubernetes-server kubernetes-client kubernetes-helm etcd docker-compose
+}
+
+install_prometheus() {
+  debian_programs prometheus usr/bin/prometheus usr/bin/promtool
+}
+
+# The tests use only systemd-analyze and systemd-sysusers.
+install_systemd() {
+  debian systemd
 }
 
 [ $# -gt 0 ] || set -- "${PROGRAMS[@]}"
