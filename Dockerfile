@@ -1,12 +1,28 @@
 # The image of a validator: docker build -t photon-quasar .
 FROM node:26-slim AS build
-WORKDIR /source
+WORKDIR /package
+COPY package.json package-lock.json .npmrc ./
+# The build needs only the two compilers. All versions come from the lock file.
+RUN node -e 'const all = require("./package.json"); \
+      const needed = ["assemblyscript", "typescript", "@types/node"]; \
+      all.devDependencies = Object.fromEntries(needed.map((name) => [name, all.devDependencies[name]])); \
+      fs.writeFileSync("package.json", JSON.stringify(all))' \
+  && npm ci --ignore-scripts
 COPY . .
-RUN npm ci && npm pack && npm install --global --prefix /package --ignore-scripts ./photon-quasar-*.tgz
+RUN npm run build:wasm && npm run build:ts -- --noCheck --declaration false \
+  && npm prune --omit=dev --ignore-scripts \
+  && chmod +x build/cli/pq.js \
+  && rm -r assembly scripts src build/core.debug.wasm *config*.json \
+  && find node_modules/onnxruntime-node/bin node_modules/zeromq/build -type f \
+    ! -path "*/linux/$(node -p process.arch)/*" ! -name manifest.json -delete
 
 FROM node:26-slim
-COPY --from=build /package /usr/local
-# Homes of validators. Mount a volume here: whoever loses a home needs new keys.
-RUN mkdir /homes && chown node /homes
-USER node
+COPY --from=build /package /usr/local/lib/node_modules/photon-quasar
+# /homes is for the homes of validators. Mount a volume there: whoever loses a home needs new keys.
+RUN ln -s ../lib/node_modules/photon-quasar/build/cli/pq.js /usr/local/bin/pq && mkdir /homes && chown 1000:1000 /homes
+# Kubernetes can check only a number for runAsNonRoot. This is the user "node".
+USER 1000:1000
+WORKDIR /homes
+# The check asks /healthz at the port in PQ_METRICS_LISTEN. Without this variable, it checks nothing.
+HEALTHCHECK --start-period=1m CMD ["node", "-e", "const port = process.env.PQ_METRICS_LISTEN?.split(':').at(-1); if (port) fetch('http://localhost:' + port + '/healthz').then(({ ok }) => process.exit(ok ? 0 : 1))"]
 ENTRYPOINT ["pq"]
