@@ -1,43 +1,58 @@
 # Four validators on one machine, to try a network of several organisations: docker compose up
-# Programs ask at localhost:8101 to 8104, each with its own token: docker compose exec alice cat /homes/alice.token
+# Programs ask at localhost:8101 to 8104, each with its own token: docker compose exec alice cat /homes/alice/trial.token
 # For real networks each organisation has its own home, and a password that nobody else knows: see docs/operate.md.
 x-validator: &validator
   image: photon-quasar
-  build: .
-  environment: { PQ_PASSWORD: only for trials }
-  volumes: [homes:/homes, ./examples/loan.json:/loan.json:ro]
+  pull_policy: never
+  environment: { PQ_PASSWORD: only for trials, PQ_METRICS_LISTEN: '9464' }
+  depends_on: { setup: { condition: service_completed_successfully } }
+  restart: on-failure
 
 services:
+  # Makes whatever is missing, so it can run again after an interruption.
   setup:
-    <<: *validator
+    image: photon-quasar
+    build: .
+    # New volumes belong to root.
+    user: root
+    environment: { PQ_PASSWORD: only for trials }
+    volumes: [alice:/homes/alice, bob:/homes/bob, carol:/homes/carol, dave:/homes/dave]
     entrypoint: [sh, -ec]
     command:
       - |
         umask 077
+        genesis=/homes/alice/genesis.json
         for at in alice:5001 bob:5002 carol:5003 dave:5004; do
-          name=$${at%:*}
-          [ -e /homes/$$name ] || pq init --home /homes/$$name --name $$name --address $$at
-          [ -e /homes/$$name.token ] || pq clients add trial --role propose,read --home /homes/$$name > /homes/$$name.token
+          home=/homes/$${at%:*}
+          [ -e $$home/keystore.json ] || pq init --home $$home --name $${at%:*} --address $$at
+          [ -e $$home/clients.json ] || pq clients add trial --role propose,read --home $$home > $$home/trial.token
+          [ ! -e $$home/genesis.json ] || genesis=$$home/genesis.json
         done
-        [ -e /homes/genesis.json ] || pq genesis create /homes/*/validator.json --chain trial --out /homes/genesis.json
+        [ -e $$genesis ] || pq genesis create /homes/*/validator.json --chain trial --out $$genesis
+        for home in /homes/*/; do
+          [ -e $$home/genesis.json ] || cp $$genesis $$home
+        done
+        chown -R 1000:1000 /homes
 
-  alice: &member
+  alice:
     <<: *validator
-    depends_on: { setup: { condition: service_completed_successfully } }
-    restart: on-failure
-    command: start --home /homes/alice --genesis /homes/genesis.json --models /loan.json --api 0.0.0.0:8101
+    command: start --home /homes/alice --models /loan.json --api 0.0.0.0:8101
+    volumes: [alice:/homes/alice, ./examples/loan.json:/loan.json:ro]
     ports: ['127.0.0.1:8101:8101']
   bob:
-    <<: *member
-    command: start --home /homes/bob --genesis /homes/genesis.json --models /loan.json --api 0.0.0.0:8102
+    <<: *validator
+    command: start --home /homes/bob --models /loan.json --api 0.0.0.0:8102
+    volumes: [bob:/homes/bob, ./examples/loan.json:/loan.json:ro]
     ports: ['127.0.0.1:8102:8102']
   carol:
-    <<: *member
-    command: start --home /homes/carol --genesis /homes/genesis.json --models /loan.json --api 0.0.0.0:8103
+    <<: *validator
+    command: start --home /homes/carol --models /loan.json --api 0.0.0.0:8103
+    volumes: [carol:/homes/carol, ./examples/loan.json:/loan.json:ro]
     ports: ['127.0.0.1:8103:8103']
   dave:
-    <<: *member
-    command: start --home /homes/dave --genesis /homes/genesis.json --models /loan.json --api 0.0.0.0:8104
+    <<: *validator
+    command: start --home /homes/dave --models /loan.json --api 0.0.0.0:8104
+    volumes: [dave:/homes/dave, ./examples/loan.json:/loan.json:ro]
     ports: ['127.0.0.1:8104:8104']
 
-volumes: { homes: {} }
+volumes: { alice: {}, bob: {}, carol: {}, dave: {} }

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -32,6 +32,7 @@ test(
     const here = (command: string): string =>
       command
         .replaceAll('$$', '$')
+        .replace('chown -R 1000:1000', 'test -d')
         .replaceAll('/homes', folder)
         .replaceAll('/loan.json', join(ROOT, 'examples/loan.json'))
         .replace('--address $at', '--address 127.0.0.1:$(echo $at | cut -d: -f2)')
@@ -40,11 +41,21 @@ test(
     process.env.PQ_PASSWORD = 'only for trials';
     writeFileSync(join(folder, 'pq'), `#!/bin/sh\nexec "${process.execPath}" "${mainFile()}" "$@"\n`, { mode: 0o755 });
     const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
-    await promisify(execFile)('sh', ['-ec', here(services.setup!.command[0]!)], { env });
+    const setUp = () => promisify(execFile)('sh', ['-ec', here(services.setup!.command[0]!)], { env });
+    const genesisOf = (name: string): string => join(folder, name, 'genesis.json');
+    await setUp();
+    // The setup completes when the homes exist and the genesis document does not.
+    for (const name of MEMBERS) rmSync(genesisOf(name));
+    await setUp();
+    // It never makes a second document.
+    const genesis = readFileSync(genesisOf('alice'), 'utf8');
+    rmSync(genesisOf('alice'));
+    await setUp();
+    expect(MEMBERS.map((name) => readFileSync(genesisOf(name), 'utf8'))).toEqual(MEMBERS.map(() => genesis));
     for (const name of MEMBERS) running.push(new Running(here(services[name]!.command as string).split(' '), folder));
     await Promise.all(running.map((node) => node.says(/"code":"QUORUM"/)));
 
-    const authorization = `Bearer ${readFileSync(join(folder, 'alice.token'), 'utf8').trim()}`;
+    const authorization = `Bearer ${readFileSync(join(folder, 'alice/trial.token'), 'utf8').trim()}`;
     const propose = async (key: string): Promise<unknown> => {
       const data = { amount: 5000, applicant: { risk: 0.1 }, secured: true };
       const body = JSON.stringify({ record: { kind: 'loan', key, data }, wait: '20s' });
