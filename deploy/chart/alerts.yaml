@@ -1,0 +1,101 @@
+# Alert rules for Prometheus. Scrape the port of the setting metricsListen in a job named photon-quasar.
+# An idle network makes no commits, so no rule waits for them.
+groups:
+  - name: photon-quasar
+    rules:
+      - alert: PqValidatorDown
+        # A deleted pod is no longer a target, so the rule remembers the targets of the last hour.
+        expr: >-
+          (max by (job, instance) (max_over_time(up{job="photon-quasar"}[1h])) unless on (job, instance) up == 1)
+          or absent_over_time(up{job="photon-quasar"}[1h])
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Prometheus gets no metrics from {{ or $labels.instance "any validator" }}.'
+          runbook_url: docs/operate.md#validator-down
+
+      - alert: PqValidatorNotReady
+        # The rule does not use pq_problem, because a changing code would restart the wait.
+        expr: pq_ready == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} cannot get records decided.'
+          runbook_url: docs/operate.md#validator-not-ready
+
+      - alert: PqNoSpareStake
+        # A member is missing, and the spare stake is less than that of an average member.
+        expr: >-
+          pq_stake_connected - pq_stake_needed < pq_stake_committee / pq_validators
+          and pq_stake_connected < pq_stake_committee
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} misses validators. One more failure can stop the network.'
+          runbook_url: docs/operate.md#no-spare-stake
+
+      - alert: PqRecordsUndecided
+        expr: pq_oldest_undecided_seconds > 60
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'A record at {{ $labels.instance }} has waited for over a minute.'
+          runbook_url: docs/operate.md#consensus-timeout
+
+      - alert: PqManyExpiries
+        # A start replays old decisions into this counter.
+        expr: >-
+          increase(pq_proposals_decided_total{decision="expired"}[10m]) >= 10
+          and ignoring (decision) (
+            rate(pq_proposals_decided_total{decision="expired"}[10m])
+            / ignoring (decision) sum without (decision) (rate(pq_proposals_decided_total[10m])) > 0.2
+          )
+          and ignoring (decision) pq_uptime_seconds > 600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} sees over a fifth of the records expire.'
+          runbook_url: docs/operate.md#low-confidence-scores
+
+      - alert: PqEquivocation
+        # The second part finds a case before the first scrape.
+        expr: increase(pq_equivocations_total[1h]) > 0 or (pq_equivocations_total > 0 and pq_uptime_seconds < 3600)
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} has seen a validator sign two blocks of one round.'
+          runbook_url: docs/operate.md#dag-conflicts
+
+      - alert: PqModelFailing
+        expr: >-
+          pq_model_problems > 0
+          or sum without (result) (rate(pq_opinions_total{result!="scored"}[5m]))
+          / sum without (result) (rate(pq_opinions_total[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A model of {{ $labels.instance }} fails or is late.'
+          runbook_url: docs/operate.md#failing-models
+
+      - alert: PqClockOffset
+        expr: abs(pq_peer_clock_offset_seconds) > 5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The clocks of {{ $labels.instance }} and {{ $labels.validator }} differ by over 5 seconds.'
+          runbook_url: docs/operate.md#clock-offset
+
+      - alert: PqSlowSigning
+        expr: histogram_quantile(0.9, rate(pq_signing_seconds_bucket[5m])) > 0.05
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A tenth of the signatures of {{ $labels.instance }} take over 50 ms.'
+          runbook_url: docs/operate.md#slow-signing
+
+      - alert: PqDiskAlmostFull
+        expr: pq_disk_free_bytes / pq_disk_size_bytes < 0.1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Less than a tenth of the disk of {{ $labels.instance }} is free.'
+          runbook_url: docs/operate.md#disk-almost-full

@@ -1,0 +1,107 @@
+{{/* The names of a trial network's validators, with spaces between them. */}}
+{{- define "pq.trialNames" }}alice bob carol dave{{ end }}
+
+{{/* The release's validators, as a JSON list. "id" begins the names of a validator's objects. */}}
+{{- define "pq.validators" }}
+{{- $validators := list }}
+{{- if .Values.trial }}
+  {{- if or .Values.name .Values.address .Values.signer.address }}{{ fail "A trial network takes no name, address or signer.address." }}{{ end }}
+  {{- range splitList " " (include "pq.trialNames" .) }}
+    {{- $validators = append $validators (dict "name" . "id" (printf "%s-%s" $.Release.Name .)) }}
+  {{- end }}
+{{- else }}
+  {{- $validators = list (dict "name" (.Values.name | default .Release.Name) "id" .Release.Name) }}
+{{- end }}
+{{- range $validators }}
+  {{- if gt (len .id) 52 }}{{ fail "The release's name is too long for the labels of its pods: choose a shorter one." }}{{ end }}
+  {{- $_ := set . "address" ($.Values.address | default (printf "%s-peer.%s.svc:5001" .id $.Release.Namespace)) }}
+{{- end }}
+{{- toJson $validators }}
+{{- end }}
+
+{{/* The labels of all pods of the release. */}}
+{{- define "pq.labels" -}}
+app.kubernetes.io/name: photon-quasar
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{/* The labels of one validator's pod. The argument is a list of the root and the validator. */}}
+{{- define "pq.selector" -}}
+{{ include "pq.labels" (first .) }}
+app.kubernetes.io/component: {{ (last .).id | quote }}
+{{- end }}
+
+{{/* The settings that follow from the chart's values, and the operator's other settings. */}}
+{{- define "pq.config" }}
+{{- $v := .Values }}
+{{- $fixed := dict "listen" (printf "%s:5001" $v.listenHost) "api" (printf "%s:8080" $v.listenHost) "metricsListen" (printf "%s:9464" $v.listenHost) }}
+{{- $_ := merge $fixed (dict "clientAuth" "required" "passwordFile" "/secrets/password/password") }}
+{{- with $v.address }}{{ $_ := set $fixed "advertise" . }}{{ end }}
+{{- if $v.tls.secret }}{{ $_ := merge $fixed (dict "apiCert" "/secrets/tls/tls.crt" "apiKey" "/secrets/tls/tls.key") }}{{ end }}
+{{- if $v.tls.clientCertificates }}
+  {{- $_ := required "tls.clientCertificates needs tls.secret." $v.tls.secret }}
+  {{- $_ := set $fixed "apiClientCa" "/secrets/tls/ca.crt" }}
+{{- end }}
+{{- $_ := merge $fixed (include "pq.signerSettings" . | fromYaml) }}
+{{- range keys $v.settings }}
+  {{- if hasKey $fixed . }}{{ fail (printf "The chart sets %s itself: remove settings.%s, and see values.yaml." . .) }}{{ end }}
+{{- end }}
+{{- $defaults := ternary (dict "models" (list "examples/loan.json") "retainBytes" "1G") dict $v.trial }}
+{{- toYaml (merge $fixed $v.settings $defaults) }}
+{{- end }}
+
+{{/* The validator's settings for its signer. */}}
+{{- define "pq.signerSettings" }}
+{{- with .Values.signer }}
+{{- if and .enabled .address }}{{ fail "Set signer.enabled or signer.address, not both." }}{{ end }}
+{{- if and (not .enabled) (or .secret .key .module) }}{{ fail "signer.secret, signer.key and signer.module need signer.enabled." }}{{ end }}
+{{- if .enabled }}
+signer: unix:/socket/signer.sock
+{{- else if .address }}
+signer: {{ .address | quote }}
+signerTls: /secrets/signer-tls
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The fields that all containers have. */}}
+{{- define "pq.container" -}}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+terminationMessagePolicy: FallbackToLogsOnError
+{{- end }}
+
+{{/* The Secrets of the validator, by their folders in /secrets. */}}
+{{- define "pq.secrets" }}
+{{- $v := .Values }}
+{{- if and $v.trial (not $v.passwordSecret) }}
+password: {{ .Release.Name }}-password
+{{- else }}
+password: {{ required "Set passwordSecret to the name of a Secret with the key password." $v.passwordSecret | quote }}
+{{- end }}
+{{- with $v.clientsSecret }}
+clients: {{ quote . }}
+{{- end }}
+{{- with $v.tls.secret }}
+tls: {{ quote . }}
+{{- end }}
+{{- if $v.signer.address }}
+signer-tls: {{ required "signer.address needs signer.tlsSecret." $v.signer.tlsSecret | quote }}
+{{- end }}
+{{- end }}
+
+{{/* The mounts that the containers "prepare" and "validator" share. */}}
+{{- define "pq.mounts" -}}
+- { name: home, mountPath: /homes }
+- { name: tmp, mountPath: /tmp }
+- { name: chart, mountPath: /chart, readOnly: true }
+- { name: genesis, mountPath: /genesis, readOnly: true }
+{{- range $folder, $_ := include "pq.secrets" . | fromYaml }}
+- { name: {{ $folder }}, mountPath: /secrets/{{ $folder }}, readOnly: true }
+{{- end }}
+{{- if .Values.signer.enabled }}
+- { name: socket, mountPath: /socket }
+{{- end }}
+{{- end }}

@@ -1,0 +1,134 @@
+{{- $v := .Values }}
+{{- $image := required "Set image to the image that you have built from the Dockerfile." $v.image }}
+{{- $home := printf "/homes/%s" $v.home }}
+{{- range $validator := include "pq.validators" . | fromJsonArray }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .id | quote }}
+  labels: {{- include "pq.labels" $ | nindent 4 }}
+spec:
+  replicas: 1
+  serviceName: {{ .id }}-peer
+  # A validator is not ready without its peers. With this policy, an update does not wait for readiness.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- include "pq.selector" (list $ .) | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "pq.selector" (list $ .) | nindent 8 }}
+      annotations:
+        checksum/config: {{ include "pq.config" $ | sha256sum | quote }}
+        kubectl.kubernetes.io/default-container: validator
+        {{- with $v.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      {{- if $v.trial }}
+      serviceAccountName: {{ $.Release.Name }}-trial
+      {{- end }}
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" }}
+      {{- with get $v $field }}
+      {{ $field }}: {{ toJson . }}
+      {{- end }}
+      {{- end }}
+      initContainers:
+        {{- if $v.signer.enabled }}
+        # A sidecar starts before the validator, and stops after it.
+        - name: signer
+          restartPolicy: Always
+          image: {{ $v.signer.image | default $image | quote }}
+          command: [sh, /chart/signer.sh]
+          {{- if or $v.signer.key $v.signer.module }}
+          args:
+            - --key={{ required "signer.module needs signer.key." $v.signer.key }}
+            - --module={{ required "signer.key needs signer.module." $v.signer.module }}
+            - --pin-file=/secrets/signer/pin
+          {{- else }}
+          args: [--password-file=/secrets/signer/password]
+          {{- end }}
+          startupProbe: { exec: { command: [test, -S, /socket/signer.sock] }, periodSeconds: 2, failureThreshold: 150 }
+          resources: {{ toJson $v.signer.resources }}
+          {{- include "pq.container" $ | nindent 10 }}
+          volumeMounts:
+            - { name: signer-home, mountPath: /signer }
+            - { name: signer-secret, mountPath: /secrets/signer, readOnly: true }
+            - { name: socket, mountPath: /socket }
+            - { name: chart, mountPath: /chart, readOnly: true }
+        {{- end }}
+        - name: prepare
+          image: {{ $image | quote }}
+          command: [sh, /chart/prepare.sh, {{ $home }}]
+          args:
+            - {{ printf "--name=%s" .name | quote }}
+            - {{ printf "--address=%s" .address | quote }}
+            - --stake={{ int64 $v.stake }}
+            - --password-file=/secrets/password/password
+            {{- range $setting, $value := include "pq.signerSettings" $ | fromYaml }}
+            - {{ printf "--%s=%s" (kebabcase $setting) $value | quote }}
+            {{- end }}
+          {{- if $v.trial }}
+          env:
+            - { name: TRIAL_NAMES, value: {{ include "pq.trialNames" $ }} }
+            - { name: TRIAL_CONFIG_MAP, value: /api/v1/namespaces/{{ $.Release.Namespace }}/configmaps/{{ $.Release.Name }}-genesis }
+            - { name: NODE_EXTRA_CA_CERTS, value: /account/ca.crt }
+          {{- end }}
+          resources: {{ toJson $v.resources }}
+          {{- include "pq.container" $ | nindent 10 }}
+          volumeMounts:
+            {{- include "pq.mounts" $ | nindent 12 }}
+            {{- if $v.trial }}
+            - { name: account, mountPath: /account, readOnly: true }
+            {{- end }}
+      containers:
+        - name: validator
+          image: {{ $image | quote }}
+          command: [sh, /chart/start.sh, {{ $home }}]
+          ports:
+            - { name: peer, containerPort: 5001 }
+            - { name: api, containerPort: 8080 }
+            - { name: metrics, containerPort: 9464 }
+          startupProbe: { httpGet: { path: /healthz, port: metrics }, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 360 }
+          livenessProbe: { httpGet: { path: /healthz, port: metrics }, periodSeconds: 20, timeoutSeconds: 10, failureThreshold: 6 }
+          readinessProbe: { httpGet: { path: /readyz, port: metrics }, periodSeconds: 5, timeoutSeconds: 5 }
+          resources: {{ toJson $v.resources }}
+          {{- include "pq.container" $ | nindent 10 }}
+          volumeMounts:
+            {{- include "pq.mounts" $ | nindent 12 }}
+            {{- if $v.modelsVolume }}
+            - { name: models, mountPath: /models, readOnly: true }
+            {{- end }}
+      volumes:
+        - { name: home, persistentVolumeClaim: { claimName: {{ .id }}-home } }
+        - { name: tmp, emptyDir: {} }
+        - { name: chart, configMap: { name: {{ $.Release.Name }}-chart } }
+        - name: genesis
+          configMap: { name: {{ ternary (printf "%s-genesis" $.Release.Name) $v.genesisConfigMap $v.trial | quote }}, optional: true }
+        {{- range $folder, $secret := include "pq.secrets" $ | fromYaml }}
+        - { name: {{ $folder }}, secret: { secretName: {{ quote $secret }}, defaultMode: 288 } } # mode 0440
+        {{- end }}
+        {{- with $v.modelsVolume }}
+        - {{ merge (dict "name" "models") . | toJson }}
+        {{- end }}
+        {{- if $v.signer.enabled }}
+        - { name: socket, emptyDir: {} }
+        - { name: signer-home, persistentVolumeClaim: { claimName: {{ .id }}-signer } }
+        - name: signer-secret
+          secret: { secretName: {{ required "signer.enabled needs signer.secret." $v.signer.secret | quote }}, defaultMode: 288 }
+        {{- end }}
+        {{- if $v.trial }}
+        - name: account
+          projected:
+            sources:
+              - serviceAccountToken: { path: token }
+              - configMap: { name: kube-root-ca.crt }
+        {{- end }}
+{{- end }}

@@ -1,0 +1,88 @@
+# One release is one validator: see docs/deploy.md. There is no value for replicas, because two copies of a validator would sign twice.
+
+# The image that you have built from the Dockerfile, such as registry.example/photon-quasar:1. Required.
+image: ''
+imagePullSecrets: []
+
+# true: four validators with an example model and a public password. Uninstalling deletes their volumes.
+trial: false
+
+# The validator's name and stake count only when its keys are made. Default name: that of the release.
+name: ''
+stake: 1
+# HOST:PORT at which the other validators reach this one. Default: the Service RELEASE-peer, inside the cluster.
+address: ''
+# The home's folder in /homes. For new keys, run `pq keys rotate --to /homes/NAME` in the pod. After the decision, set NAME here.
+home: validator
+
+# ConfigMap with genesis.json. A new validator waits for it.
+genesisConfigMap: genesis
+# Secret with the key "password", for the keystore. Required.
+passwordSecret: ''
+# Secret with clients.json, which `pq clients add NAME --role ROLES --home .` writes in any folder with a genesis.json.
+# Change clients only in this Secret; no restart is needed. Without it, run `pq clients` in the pod.
+clientsSecret: ''
+
+tls:
+  # Secret with tls.crt and tls.key. The API then speaks only TLS.
+  secret: ''
+  # true: clients need a certificate of an authority in the Secret's ca.crt, besides their token.
+  clientCertificates: false
+
+# The validator's config.yaml (docs/reference/settings.md), such as { models: [/models/fraud.onnx], retain: all }.
+settings: {}
+# The volume at /models, such as { configMap: { name: models } }.
+modelsVolume: {}
+
+# Uninstalling keeps the volume. Never restore it from a snapshot, and never clone it.
+storage:
+  # Leave more room than the setting retainBytes, which is 32 GiB by default.
+  size: 50Gi
+  className: ''
+  # Use ReadWriteOnce only if the storage driver lacks this mode.
+  accessMode: ReadWriteOncePod
+
+# Choose a signer before the first start. Later, a new signer means new keys: install another release, and run
+# `pq committee consent --rotate NAME` in its pod.
+signer:
+  # true: pq signer runs in the pod, with a volume and a Secret that the validator cannot read.
+  enabled: false
+  # Secret with the key "password" for the signer's keystore, or with "pin" for a token.
+  secret: ''
+  # For a token: the key's pkcs11: URI, and the path of the vendor's library in signer.image.
+  key: ''
+  module: ''
+  # Default: the validator's image.
+  image: ''
+  resources: { requests: { cpu: 100m, memory: 256Mi } }
+  # For a signer on another machine instead: tls:HOST:PORT, and a Secret with tls.crt, tls.key and ca.crt.
+  address: ''
+  tlsSecret: ''
+
+# The address of the pod's three ports. In a cluster with IPv6, write '[::]'.
+listenHost: 0.0.0.0
+# Use the type LoadBalancer if the other validators are outside the cluster.
+peerService: { type: ClusterIP, annotations: {} }
+apiService: { type: ClusterIP, annotations: {} }
+
+networkPolicy:
+  enabled: false
+  # The sources that may reach each port, as in "from" of a NetworkPolicy. An empty list closes the port.
+  peer: []
+  api: []
+  metrics: []
+
+# These objects need the Prometheus Operator.
+monitoring:
+  podMonitor: false
+  # The rules of alerts.yaml cover all validators, so one release for each Prometheus is enough.
+  rules: false
+  # The address of your copy of docs/operate.md, for the links in alerts.
+  guideUrl: docs/operate.md
+  labels: {}
+
+resources: { requests: { cpu: 500m, memory: 1Gi } }
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}

@@ -1,0 +1,61 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { PATIENCE, Running } from '../cli/running.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+import { POLL, ROOT, run } from './processes.ts';
+import { installed } from './programs.ts';
+
+const UNITS = ['pq.service', 'pq-signer.service'];
+/** The highest exposure that `systemd-analyze security` may find, of 100. */
+const MAX_EXPOSURE = 25;
+const unit = (name: string) => readFileSync(join(ROOT, 'deploy/systemd', name), 'utf8');
+
+test('systemd-analyze finds no fault in the units, and little exposure', async (context) => {
+  const analyze = installed(context, 'systemd-analyze', 'systemd');
+  const folder = temporaryDirectory();
+  const files = UNITS.map((name) => join(folder, name));
+  // The check wants the program to exist.
+  for (const [i, name] of UNITS.entries())
+    writeFileSync(files[i], unit(name).replace('ExecStart=pq', 'ExecStart=true'));
+  // A misspelled line is only a warning on standard error.
+  const verified = await run('sh', ['-c', '"$@" 2>&1', 'sh', analyze, 'verify', '--man=no', ...files]);
+  expect(verified).not.toContain('pq');
+  for (const file of files) await run(analyze, ['security', '--offline=true', `--threshold=${MAX_EXPOSURE}`, file]);
+});
+
+test('sysusers.conf puts the signer into the group of the validator', async (context) => {
+  const sysusers = installed(context, 'systemd-sysusers', 'systemd');
+  const root = temporaryDirectory();
+  mkdirSync(join(root, 'etc'));
+  await run(sysusers, [`--root=${root}`, '-'], unit('sysusers.conf'));
+  const users = readFileSync(join(root, 'etc/passwd'), 'utf8').trim().split('\n');
+  const [validator, signer] = users.map((line) => line.split(':'));
+  expect([validator[0], signer[0], signer[3]]).toEqual(['pq', 'pq-signer', validator[3]]);
+});
+
+test('the commands of the two units make a validator that is ready', PATIENCE, async () => {
+  const folder = temporaryDirectory();
+  for (const name of ['pq', 'pq-signer']) mkdirSync(join(folder, name));
+  for (const name of ['password', 'secret']) writeFileSync(join(folder, name), `a long ${name}\n`);
+  const pq = (command: string) => {
+    const running = new Running(command.replace(/%[SEdt]/g, '.').split(' '), folder);
+    onTestFinished(() => running.stop('SIGKILL'));
+    return running;
+  };
+  const succeeds = async (command: string) => {
+    const running = pq(command);
+    expect(await running.code(), running.output).toBe(0);
+  };
+  const commandOf = (name: string) => /^ExecStart=pq (.+)$/m.exec(unit(name))[1];
+  const [port, metrics] = await freePorts(2);
+  await succeeds('signer init --home pq-signer --password-file secret');
+  await pq(commandOf('pq-signer.service')).says(/STARTED/);
+  await succeeds(
+    `init --home pq --name a --address 127.0.0.1:${port} --password-file password --signer unix:pq-signer/signer.sock`,
+  );
+  await succeeds('genesis create pq/validator.json --chain one --out pq/genesis.json');
+  pq(`${commandOf('pq.service')} --listen 127.0.0.1:${port} --metrics-listen ${metrics}`);
+  await expect.poll(async () => (await fetch(`http://127.0.0.1:${metrics}/readyz`)).status, POLL).toBe(200);
+});
