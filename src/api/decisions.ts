@@ -62,7 +62,12 @@ export class DecisionsService {
     { signal, caller }: CallContext,
   ): Promise<MessageInitShape<typeof ProposalSchema>> {
     const salt = request.salt.length === 0 ? undefined : request.salt;
-    const options = { salt, expiryMs: expiryOf(request.expireTime), ...this.#waitOf(request.wait, signal) };
+    const options = {
+      salt,
+      reconsider: request.reconsider,
+      expiryMs: expiryOf(request.expireTime),
+      ...this.#waitOf(request.wait, signal),
+    };
     if (request.record === undefined) {
       throw new PqError(
         'RECORD_VALUE',
@@ -76,7 +81,7 @@ export class DecisionsService {
     request: ProposeManyRequest,
     { signal, caller }: CallContext,
   ): Promise<MessageInitShape<typeof ProposeManyResponseSchema>> {
-    const options = { salts: request.salts, expiryMs: expiryOf(request.expireTime) };
+    const options = { salts: request.salts, reconsider: request.reconsider, expiryMs: expiryOf(request.expireTime) };
     const service = this.#service();
     const results = await service.submitMany(request.records.map(recordOf), options, caller);
     const outcomes = request.wait && (await service.outcomesOf(results, this.#waitOf(request.wait, signal)));
@@ -84,12 +89,12 @@ export class DecisionsService {
   }
 
   async get(request: GetRequest, { signal, caller }: CallContext): Promise<MessageInitShape<typeof ProposalSchema>> {
-    const { id, kind, key, votes, proof, wait } = request;
+    const { id, kind, key, votes, proof, sealed, wait } = request;
     const isByKey = kind !== '' || key !== '';
     if (isByKey) requireRole(caller, 'Get by key');
     if (isByKey && id !== '') throw new PqError('PROPOSAL_ID', 'Give either "id", or "kind" and "key".');
     if (votes) requireRole(caller, 'Get with votes');
-    const options = { votes, proof, ...this.#waitOf(wait, signal) };
+    const options = { votes, sealed, proof: proof || sealed, ...this.#waitOf(wait, signal) };
     return proposalFor(caller, await this.#service().get(isByKey ? { kind, key } : id, options));
   }
 
@@ -123,11 +128,18 @@ export class DecisionsService {
     };
   }
 
-  async report({ id, label, publish }: ReportRequest): Promise<MessageInitShape<typeof ReportResponseSchema>> {
+  async report(request: ReportRequest): Promise<MessageInitShape<typeof ReportResponseSchema>> {
+    const { id, label, publish, record, salt, expireTime } = request;
+    const given = record && { record: recordOf(record), salt, expiryMs: expiryOf(expireTime) ?? 0 };
     if (label === ReportRequest_Label.LABEL_UNSPECIFIED) {
       throw new PqError('REPORT_LABEL', 'Say what should have become of the proposal: "label": "APPROVE" or "REJECT".');
     }
-    const { models, published } = await this.#service().report(id, label === ReportRequest_Label.REJECT, publish);
+    const { models, published } = await this.#service().report(
+      id,
+      label === ReportRequest_Label.REJECT,
+      publish,
+      given,
+    );
     return { models: [...models], published: [...published] };
   }
 

@@ -65,7 +65,7 @@ export interface Outcome {
   readonly unchecked?: readonly string[];
   /** With the option `votes`: the votes that led to the decision. */
   readonly votes?: readonly OutcomeVote[];
-  /** With `votes`, while the node still has it. The id is the hash of the record, the salt and the expiry. */
+  /** With `votes`, while the node still has it. The id is the hash of the record, the salt and the expiry. `propose` returns the last two. */
   readonly record?: JsonRecord;
   readonly salt?: Uint8Array;
   readonly expiryMs?: number;

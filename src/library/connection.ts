@@ -98,11 +98,12 @@ export class Connection implements Decisions {
   }
 
   get(which: string | RecordName, options: GetOptions = {}): Promise<Outcome> {
-    if (typeof which === 'object' && which !== null) return this.#getByKey(which, options);
+    if (typeof which === 'object' && which !== null)
+      return this.#getByKey(which, options.sealed ? { ...options, proof: true } : options);
     const id = String(which).toLowerCase();
-    const { timeout = 0, votes = false, proof = false, signal } = options;
+    const { timeout = 0, votes = false, proof = false, sealed, signal } = options;
     return this.#ask(timeout, signal, async (node, waitMs) => {
-      const request = { id, wait: durationOf(waitMs), votes, proof };
+      const request = { id, wait: durationOf(waitMs), votes, proof, ...(sealed && { sealed }) };
       const answer = await node.call<JsonProposal>('Get', request, waitMs, signal);
       requireAbout(id, answer);
       return this.#checker?.check(node, answer, id, signal) ?? outcomeOf(answer);
@@ -112,7 +113,13 @@ export class Connection implements Decisions {
   #getByKey({ kind, key }: RecordName, options: GetOptions): Promise<Outcome> {
     const { timeout = 0, signal } = options;
     return this.#ask(timeout, signal, async (node, waitMs) => {
-      const request = { kind, key, wait: durationOf(waitMs), ...this.#detailsFor(options) };
+      const request = {
+        kind,
+        key,
+        wait: durationOf(waitMs),
+        ...this.#detailsFor(options),
+        ...(options.sealed && { sealed: true }),
+      };
       const outcome = await this.#checked(node, await node.call<JsonProposal>('Get', request, waitMs, signal), options);
       requireUnder({ kind, key }, outcome);
       return outcome;
@@ -220,7 +227,7 @@ export class Connection implements Decisions {
   }
 
   async #submit(record: JsonRecord, options: ProposeOptions): Promise<Outcome> {
-    const { timeout = DEFAULT_TIMEOUT_MS, signal } = options;
+    const { timeout = DEFAULT_TIMEOUT_MS, reconsider, signal } = options;
     let { expiryMs = Date.now() + EXPIRY_MS } = options;
     const wasLate = Date.now() > expiryMs;
     const salt = options.salt ?? crypto.getRandomValues(new Uint8Array(SALT_BYTES));
@@ -236,15 +243,23 @@ export class Connection implements Decisions {
         }
         calls += 1;
         const expireTime = new Date(expiryMs).toISOString();
-        const request = { record, salt: toBase64(salt), expireTime, wait: durationOf(waitMs) };
+        const request = {
+          record,
+          salt: toBase64(salt),
+          expireTime,
+          wait: durationOf(waitMs),
+          ...(reconsider && { reconsider }),
+        };
         const answer = await node.call<JsonProposal>('Propose', request, waitMs, signal).catch((error: unknown) => {
           if (isOverload(error)) refusals += 1;
           throw error;
         });
-        if (this.#checker === null) return outcomeOf(answer);
+        const isChosen = options.salt !== undefined && options.expiryMs !== undefined;
+        const made = answer.id === id ? !isChosen && { salt, expiryMs } : madeOf(outcomeOf(answer));
+        if (this.#checker === null) return { ...outcomeOf(answer), ...made };
         // Also while it is pending: the caller may ask for this id later, and would get the proof of another record.
         if (answer.id !== id) await this.#checker.requireEarlier(node, answer, record, signal);
-        return this.#checker.check(node, answer, answer.id, signal);
+        return { ...(await this.#checker.check(node, answer, answer.id, signal)), ...made };
       });
     } catch (error) {
       // Refused as late, because earlier tries took too long. One of them may have reached a node.
@@ -290,6 +305,11 @@ export class Connection implements Decisions {
       }
     }
   }
+}
+
+/** The salt and the expiry of an earlier proposal. Nodes of release 5bab973 may leave them out. */
+function madeOf({ salt, expiryMs }: Outcome): Pick<Outcome, 'salt' | 'expiryMs'> {
+  return salt === undefined || expiryMs === undefined ? {} : { salt, expiryMs };
 }
 
 function durationOf(ms: number): string {

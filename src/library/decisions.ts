@@ -24,6 +24,8 @@ export interface SubmitOptions {
   readonly expiryMs?: number;
   /** 16 random bytes. The same record with the same salt and expiry is the same proposal, at every node. Default: made for you. */
   readonly salt?: Uint8Array;
+  /** Has a record judged anew that was rejected under its key. Otherwise it gets that rejection again. */
+  readonly reconsider?: boolean;
   /** Ends the call early. */
   readonly signal?: AbortSignal;
 }
@@ -42,6 +44,8 @@ export interface GetOptions {
   readonly votes?: boolean;
   /** Adds the proof, for `Verifier.verifyProof` and `pq verify`. */
   readonly proof?: boolean;
+  /** As `proof`, but prefers an archive proof, which covers the votes too. There is one once the decision's segment is sealed. */
+  readonly sealed?: boolean;
   readonly signal?: AbortSignal;
 }
 
@@ -103,6 +107,13 @@ export interface TrainingData {
   readonly label: Label;
 }
 
+/** Options of {@link OwnNode.report}. */
+export interface ReportOptions {
+  readonly publish?: boolean;
+  /** For a record whose content the node has deleted: the record, and the salt and the expiry that `propose` returned. */
+  readonly proposed?: { readonly record: JsonRecord; readonly salt: Uint8Array; readonly expiryMs: number };
+}
+
 /** A validator in this process. */
 export interface OwnNode extends Decisions {
   /**
@@ -114,7 +125,7 @@ export interface OwnNode extends Decisions {
    * Labels a decided proposal, by its id. This node learns from it, also after a restart. With `publish`, the node also signs the label as
    * evidence for all members. The network decides on this evidence too: `published` has the ids. Throws `PROPOSAL_UNKNOWN`, `REPORT_UNUSED`.
    */
-  report(id: string, label: Label, options?: { readonly publish?: boolean }): Promise<Reported>;
+  report(id: string, label: Label, options?: ReportOptions): Promise<Reported>;
   /** The models that the members of the network train together, by name, as this node holds them now. */
   sharedMemory(): ReadonlyMap<string, SharedMemory>;
   /** The states that these models have had, model by model, newest first. */

@@ -22,6 +22,7 @@ import {
   type ListOptions,
   type OwnNode,
   type ProposeOptions,
+  type ReportOptions,
   requireTimeout,
   type SubmitOptions,
   type TrainingData,
@@ -136,8 +137,8 @@ export class LocalNode implements OwnNode {
     return this.#service.teach({ kind, data, reject: shouldReject(record) }) > 0;
   }
 
-  async report(id: string, label: Label, { publish = false }: { readonly publish?: boolean } = {}): Promise<Reported> {
-    return this.#service.report(id, isReject(label), publish);
+  async report(id: string, label: Label, { publish = false, proposed }: ReportOptions = {}): Promise<Reported> {
+    return this.#service.report(id, isReject(label), publish, proposed);
   }
 
   syncSharedMemory(options: SyncOptions = {}): Promise<ProvenMemory> {

@@ -2,10 +2,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { toHex } from '../../src/bytes.ts';
 import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
+import { connect } from '../../src/connect.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { AnswerVerifier } from '../../src/library/answer-verifier.ts';
 import { isArchiveProof } from '../../src/protocol/proofs/seal.ts';
-import { SOON } from './calls.ts';
+import { call as post, SOON, testApi } from './calls.ts';
 import { judged, recordsNetwork } from './records-network.ts';
 
 const loan = (verdict: 'approve' | 'reject', key?: string) => ({
@@ -25,7 +26,17 @@ test('a repeated call gets the first result at any node, also at one that was do
   expect(rejected).toMatchObject({ state: 'FINAL', decision: 'REJECTED' });
   await second!.get(rejected.id, SOON);
   expect(await second!.propose(loan('reject', 'bad'), SOON)).toEqual(rejected);
-  const again = await second!.propose(loan('reject', 'bad'), { ...SOON, reconsider: true });
+  const api = await testApi();
+  api.attach(second!);
+  const client = await connect(api.url, { genesis: network.genesis });
+  const { id, salt, expiryMs } = rejected;
+  expect(await client.propose(loan('reject', 'bad'))).toMatchObject({ id, salt, expiryMs, verified: true });
+  const again = await client.propose(loan('reject', 'bad'), { reconsider: true });
+  const label = { id, label: 'APPROVE', record: loan('reject', 'bad'), expireTime: new Date(expiryMs!).toISOString() };
+  const codeOf = async (bytes: Uint8Array) =>
+    (await post(api, 'Report', { ...label, salt: Buffer.from(bytes).toString('base64') })).headers['pq-code'];
+  // This network has no shared model, so even the right record is of no use.
+  expect([await codeOf(salt!), await codeOf(again.salt!)]).toEqual(['REPORT_UNUSED', 'REPORT_RECORD']);
   expect([again.id === rejected.id, again.decision]).toEqual([false, 'REJECTED']);
 
   await nodes[3]!.node.stop();
@@ -44,7 +55,7 @@ test('a repeated call gets the first result at any node, also at one that was do
     }
   };
   const repeated = [patiently(loan('approve'), { ...call, ...SOON }), patiently(loan('reject', 'missed'), SOON)];
-  expect(await Promise.all(repeated)).toEqual([approved, missed]);
+  expect((await Promise.all(repeated)).map(({ id }) => id)).toEqual([approved.id, missed.id]);
   const late = patiently(loan('approve'), { expiryMs: Date.now() - 1 });
   await expect(late).rejects.toMatchObject({
     code: 'PROPOSAL_EXPIRED',
@@ -76,7 +87,15 @@ test('a decision keeps its record, votes and proof when its blocks are deleted',
 
   while (service.status().commitIndex < 200) await service.propose(loan('approve'), SOON);
   await expect.poll(async () => isArchiveProof((await service.get(id, { proof: true })).proof!), SOON).toBe(true);
+  const api = await testApi();
+  api.attach(service);
+  const client = await connect(api.url, { genesis: network.genesis });
   const sealed = await service.get(id, { votes: true, proof: true });
+  expect(await client.get(id, { votes: true, sealed: true })).toMatchObject({
+    verified: true,
+    proof: sealed.proof,
+    unchecked: ['votes.model', 'votes.confidence'],
+  });
   const fileOf = (fields: object) =>
     Buffer.from(
       JSON.stringify({

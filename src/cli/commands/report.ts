@@ -2,11 +2,13 @@
 import { Argument, type Command } from 'commander';
 import { toHex } from '../../bytes.ts';
 import { HttpNode } from '../../client/http-node.ts';
-import { readTextSync } from '../files.ts';
+import { UsageError } from '../exit.ts';
+import { readText, readTextSync } from '../files.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { proposalId } from './decision.ts';
 
 const DEFAULT_API = 'http://127.0.0.1:8101';
+const MAX_RECORD_FILE_BYTES = 1024 * 1024;
 const LABELS = ['approve', 'reject'] as const;
 type Label = (typeof LABELS)[number];
 
@@ -14,6 +16,7 @@ interface ReportOptions {
   readonly api: string;
   readonly apiTokenFile?: string;
   readonly publish?: boolean;
+  readonly record?: string;
   readonly json?: boolean;
 }
 
@@ -32,14 +35,29 @@ export function addReportCommand(program: Command): void {
     .option('--api <url>', 'API of your node', DEFAULT_API)
     .option('--api-token-file <file>', 'the token of the API, if it has one')
     .option('--publish', 'also sign the label as evidence for all members; it cannot be taken back')
+    .option('--record <file>', 'if the node has deleted the record: JSON with record, salt and expireTime')
     .option('--json', 'print one JSON object')
     .action(report);
+}
+
+/** The fields of a file that make a record's id. The node checks them. Throws `REPORT_FILE`. */
+async function proposedIn(file: string | undefined): Promise<object> {
+  if (file === undefined) return {};
+  const text = await readText(file, MAX_RECORD_FILE_BYTES);
+  try {
+    const { record, salt, expireTime } = JSON.parse(text) as Readonly<Record<string, unknown>>;
+    if (record && salt && expireTime) return { record, salt, expireTime };
+  } catch {
+    // The message below fits this case too.
+  }
+  const message = `${file} must be a JSON object with record, salt and expireTime. Propose returns the last two.`;
+  throw new UsageError('REPORT_FILE', message, { file });
 }
 
 async function report(id: Uint8Array, label: Label, options: ReportOptions): Promise<void> {
   const { api, apiTokenFile, publish = false, json = false } = options;
   const token = apiTokenFile === undefined ? undefined : readTextSync(apiTokenFile).trim();
-  const request = { id: toHex(id), label: label.toUpperCase(), publish };
+  const request = { id: toHex(id), label: label.toUpperCase(), publish, ...(await proposedIn(options.record)) };
   const url = api.includes('://') ? api : `http://${api}`;
   const answer = await new HttpNode(url, token).call<JsonReported>('Report', request, 0);
   const { models = [], published = [] } = answer;
