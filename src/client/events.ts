@@ -132,6 +132,17 @@ export type NodeEvent =
       readonly validators: readonly { readonly name: string; readonly stake: number }[];
       readonly self: number | null;
     }
+  /** The review of an undecided record has opened or ended. The fields are those of `review` in its outcome. */
+  | {
+      readonly type: 'review';
+      readonly atMs: number;
+      readonly id: string;
+      readonly kind: string;
+      readonly state: 'OPEN' | 'RULED' | 'CLOSED';
+      readonly deadlineMs?: number;
+      readonly answer?: 'APPROVE' | 'REJECT';
+      readonly ruling?: string;
+    }
   | {
       readonly type: 'alarm';
       readonly atMs: number;

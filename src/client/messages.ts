@@ -46,6 +46,7 @@ export const TOPICS = [
   'alarm',
   'epoch',
   'quorum',
+  'review',
 ] as const satisfies readonly NodeEvent['type'][];
 /** The type of an event, by which programs subscribe to it. */
 export type Topic = NodeEvent['type'];

@@ -10,7 +10,9 @@ import { isPqError, PqError } from '../errors.ts';
 import { requireLoopback } from '../node/devnet.ts';
 import { DEFAULT_HISTORY, type HistoryOptions, MIN_KEEP_DECISIONS_MS } from '../node/history/history.ts';
 import { parsePrivacy } from '../node/learning/privacy/accountant.ts';
+import { DEFAULT_CASES, MAX_CASES, MAX_WITHIN_MS } from '../node/review/limits.ts';
 import { signerSetting } from '../node/signer.ts';
+import { RECORD_KIND_NAME } from '../protocol/constants.ts';
 import { requireEndpoint } from '../qzmq/endpoint.ts';
 import * as read from './setting-values.ts';
 
@@ -140,6 +142,18 @@ export const SETTINGS = {
     what: `time for a model to judge a record, such as 500 or 5s; at most half of the voting window; default: ${DEFAULT_AGENT_CONFIG.timeoutPhase} (docs/voting.md)`,
     example: '5s',
     read: read.duration(1, MAX_TIMEOUT_PHASE_MS),
+  },
+  review: {
+    what: `kinds whose undecided records go to slow models and people; default of within: 24h; of limit, the open cases: ${DEFAULT_CASES} (docs/reviews.md)`,
+    example: '{loan: {models: [slow.json], within: 24h}}',
+    read: read.mapOf(
+      read.fieldsOf({
+        models: read.listOf(read.text),
+        within: read.duration(1000, MAX_WITHIN_MS),
+        limit: read.whole(1, MAX_CASES),
+      }),
+      read.scalar('a kind of records, such as loan', (kind) => (RECORD_KIND_NAME.test(kind) ? kind : undefined)),
+    ),
   },
 
   learn: {

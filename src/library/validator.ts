@@ -19,6 +19,7 @@ import { requireEndpoint } from '../qzmq/endpoint.ts';
 import { decodeText } from '../text.ts';
 import type { Agent } from './agent.ts';
 import { approvals } from './approvals.ts';
+import { openReviews } from './review-models.ts';
 import { historyOf, picked, requireLoopbackSettings, type Settings } from './settings.ts';
 
 const FREE_LOOPBACK_PORT = { host: '127.0.0.1', port: 0 } as const;
@@ -67,6 +68,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     const metrics = await openMetricsOf(config);
     closers.unshift(() => metrics?.close());
     await prepareAgent(config);
+    const review = await openReviews(settings, log, (models) => closers.unshift(() => models.close()));
     const identity = openIdentity({ seed, signerKey }, settings.signer, log, settings.signerTls);
     closers.unshift(() => identity.signing.close?.());
     await (config.waitsForSigner === true ? waitForSigner(identity.signing, log) : identity.signing.check?.());
@@ -77,7 +79,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     if (!isDevelopment(config)) access.openHomeToken();
 
     const node = await startNode({
-      ...{ home, genesis, identity, joining, history, agent, access, log },
+      ...{ home, genesis, identity, joining, history, agent, access, review, log },
       listen: settings.listen === undefined ? FREE_LOOPBACK_PORT : requireEndpoint(settings.listen),
       ...(settings.clientListen !== undefined && { clientListen: requireEndpoint(settings.clientListen) }),
       ...picked(settings, 'advertise', 'peers'),

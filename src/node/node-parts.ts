@@ -15,6 +15,7 @@ import type { HistoryOptions } from './history/history.ts';
 import type { SnapshotStore } from './history/snapshots.ts';
 import type { LearningOptions } from './learning/learner.ts';
 import type { Log } from './log.ts';
+import type { ReviewOptions } from './review/reviews.ts';
 
 /**
  * The parts of a running node, which owns them and closes them when it stops. The simulator replaces clock, disk, keys, models and
@@ -44,6 +45,7 @@ export interface NodeParts {
   /** Encoded closing certificates that lead to a later committee than the store knows. */
   readonly epochs?: Uint8Array | undefined;
   readonly learning?: LearningOptions;
+  readonly review?: ReviewOptions | undefined;
   /** Default: every client may make every call. */
   readonly access?: Access | undefined;
   readonly log: Log;

@@ -8,6 +8,8 @@ export interface ClientName {
 export const LOCAL_CLIENT: ClientName = { session: 0, host: '' };
 /** The node itself, when it proposes what it has learned: its programs cannot use up its share. */
 export const LEARNING_CLIENT: ClientName = { session: -2, host: 'learning' };
+/** The node itself, when it proposes rulings. */
+export const REVIEW_CLIENT: ClientName = { session: -3, host: 'review' };
 
 /** All sessions of one address together hold at most this many times the free places. */
 const HOST_FACTOR = 7;

@@ -1,5 +1,6 @@
 import type { LocalParameters } from '../consensus/options.ts';
 import type { HistoryOptions } from '../node/history/history.ts';
+import type { NodeParts } from '../node/node-parts.ts';
 import { MAX_LEADERS_PER_ROUND } from '../protocol/constants.ts';
 import type { Stage } from './stage.ts';
 
@@ -45,6 +46,8 @@ export interface Settings {
   readonly liars: number;
   /** Liars may make finality at most this many times slower than in the same run without them. Null: no limit. */
   readonly slowdownAtMost: number | null;
+  /** Replaces parts of a validator at each of its starts, such as its models. */
+  readonly partsOf?: (validator: number, parts: NodeParts) => Partial<NodeParts>;
   /** Additional events, such as exact faults at exact times. */
   readonly script?: (stage: Stage) => void;
   /** Set only if validators may be slow, but not faulty. Then no proposal may expire, and each must be final this soon after its submission. */

@@ -105,7 +105,7 @@ export class PhasePrinter {
     else if (event.type === 'wave') this.#wave(event);
     else if (event.type === 'prism') this.#prism(event);
     else if (event.type === 'horizon') this.#horizon(event);
-    else this.#notice(event);
+    else if (event.type !== 'review') this.#notice(event);
   }
 
   #photon(event: Extract<NodeEvent, { type: 'photon' }>): void {

@@ -6,6 +6,7 @@ import type { AgentStats } from '../../agent/agent.ts';
 import type { NodeStats } from '../../client/events.ts';
 import type { NodeStatus } from '../../client/messages.ts';
 import type { AuthorIndex } from '../../protocol/types.ts';
+import type { ReviewFigures } from '../review/reviews.ts';
 import { connectedStake } from '../serve/quorum-watch.ts';
 import type { DiskUse } from './disk-use.ts';
 
@@ -16,6 +17,7 @@ export interface Figures {
   readonly models: AgentStats['models'];
   readonly waitingCalls: number;
   readonly oldestUndecidedMs: number;
+  readonly reviews: ReviewFigures;
   /** By the index of the member. */
   readonly clockOffsetsMs: ReadonlyMap<number, number>;
   /** `NodeMetrics` adds it, if the disk can be read. */
@@ -126,6 +128,18 @@ export const METRICS = {
   ),
   signing_seconds: histogram("Time to sign one of this node's blocks."),
   disk_sync_seconds: histogram('Time to make a block durable before it is signed.'),
+
+  reviews_open: gauge('Undecided records that wait for their ruling.', ({ reviews }) => reviews.open),
+  reviews_unanswered: gauge('Open cases on which this node has no finding.', ({ reviews }) => reviews.unanswered),
+  reviews_overdue: gauge(
+    'Open cases past their deadline, or beyond their share of the queue.',
+    ({ reviews }) => reviews.overdue,
+  ),
+  reviews_missed_total: counter(
+    'Undecided records that were rejected for a deadline or an overflow, or were dropped without a case.',
+    ({ reviews }) => Object.entries(reviews.missed),
+    ['cause'],
+  ),
 
   model_seconds: histogram("Time for this node's models and modules to judge a list of proposals, waiting included."),
   model_info: gauge(

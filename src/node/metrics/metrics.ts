@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import type { Caller } from '../../api/access/access.ts';
 import { ID_BYTES, type Submitted } from '../../client/messages.ts';
-import { type ClientName, LEARNING_CLIENT, LOCAL_CLIENT } from '../../qzmq/shares.ts';
+import { type ClientName, LEARNING_CLIENT, LOCAL_CLIENT, REVIEW_CLIENT } from '../../qzmq/shares.ts';
 import type { Clock } from '../clock.ts';
 import { type Definition, type Figures, METRICS, type MetricName, PREFIX } from './definitions.ts';
 import { type DiskUse, diskUseOf } from './disk-use.ts';
@@ -157,5 +157,6 @@ export class NodeMetrics {
 function labelOf(caller: (ClientName & Pick<Caller, 'client'>) | undefined): string {
   if (caller?.client !== undefined) return caller.client;
   if (caller === LOCAL_CLIENT) return '(local)';
+  if (caller === REVIEW_CLIENT) return '(review)';
   return caller === LEARNING_CLIENT ? '(learning)' : '(unnamed)';
 }

@@ -1,0 +1,47 @@
+/** The setting `review`, and the slow models that it names. */
+import { basename } from 'node:path';
+import { ANY_KIND } from '../agent/proposals.ts';
+import { RULING_KIND } from '../app/ruling-format.ts';
+import { PqError } from '../errors.ts';
+import type { Log } from '../node/log.ts';
+import { DEFAULT_CASES, DEFAULT_WITHIN_MS, MODEL_TIMEOUT_MS } from '../node/review/limits.ts';
+import type { ReviewOptions } from '../node/review/reviews.ts';
+import { Agent } from './agent.ts';
+import type { Settings } from './settings.ts';
+
+/**
+ * Opens the slow models of each kind in an agent of their own, so that they share no queue and no process with the voting models.
+ * `onOpened` gets each agent, which the caller must close. Throws `CONFIG_VALUE` and the errors of opening a model.
+ */
+export async function openReviews(
+  settings: Settings,
+  log: Log,
+  onOpened: (agent: Agent) => void,
+): Promise<ReviewOptions> {
+  const options: Record<string, ReviewOptions[string]> = {};
+  for (const [kind, given] of Object.entries(settings.review ?? {})) {
+    if (kind === RULING_KIND) throw new PqError('CONFIG_VALUE', `review: rulings cannot be reviewed. Remove ${kind}.`);
+    const { models: files = [], within = DEFAULT_WITHIN_MS, limit = DEFAULT_CASES } = given;
+    const models = files.length === 0 ? undefined : new Agent();
+    options[kind] = { withinMs: within, limit, models };
+    if (models === undefined) continue;
+    onOpened(models);
+    const { confidenceThreshold } = settings;
+    models.configure({ timeoutPhase: MODEL_TIMEOUT_MS, ...(confidenceThreshold && { confidenceThreshold }) });
+    models.onProblem((message) =>
+      log({ level: 'warn', code: 'REVIEW_MODEL_PROBLEM', message: `In reviews: ${message}` }),
+    );
+    for (const path of files) {
+      const model = await models.loadModel(path, { allowOperators: settings.allowOperator ?? [] });
+      const file = basename(path);
+      if (model.kind !== kind && model.kind !== ANY_KIND) {
+        const message = `review: ${file} judges records of kind ${model.kind}, not ${kind}. Choose another model, or change its kind.`;
+        throw new PqError('CONFIG_VALUE', message, { file, kind });
+      }
+      const data = { file, kind, sha256: model.sha256 };
+      log({ level: 'info', code: 'REVIEW_MODEL', message: `${file} reviews undecided records of kind ${kind}.`, data });
+    }
+    void models.warmUp();
+  }
+  return options;
+}

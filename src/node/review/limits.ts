@@ -1,0 +1,36 @@
+/** All limits of reviews. Times are milliseconds. */
+
+export const DEFAULT_WITHIN_MS = 24 * 60 * 60_000;
+export const MAX_WITHIN_MS = 365 * DEFAULT_WITHIN_MS;
+/** Open cases of one kind. Each member of the committee gets an equal share for the records that it proposed. */
+export const DEFAULT_CASES = 10_000;
+export const MAX_CASES = 100_000;
+/** Cases beyond one share that wait for their rejection. Further records of this share get no case. */
+export const MAX_OVERFLOW_CASES = 16_384;
+/** Time after the opening of a case in which its proposer may have it rejected for its client's overflow. */
+export const CLIENT_OVERFLOW_MS = 60_000;
+/** Cases in one answer to a client. */
+export const DEFAULT_PAGE_CASES = 100;
+export const MAX_PAGE_CASES = 1000;
+
+/** Decisions that are read in one turn of the event loop. */
+export const DECISIONS_PER_TURN = 1000;
+/** Commits without a change of a case after which the position in the archive is stored all the same. */
+export const STORE_CURSOR_COMMITS = 1000;
+
+/** Least time between two looks at the open cases, and the proposals of one look. */
+export const LOOK_MS = 100;
+export const PROPOSALS_PER_LOOK = 256;
+/** Time from one member's turn to the next one's. */
+export const TURN_MS = 500;
+/** Longest pause between two attempts of one node: while findings differ, and when all honest members must agree. */
+export const MAX_PAUSE_MS = 30 * 60_000;
+export const MAX_AGREED_PAUSE_MS = 30_000;
+/** Least time between two alarms with one code. */
+export const ALARM_EVERY_MS = 60_000;
+
+/** Records that the slow models judge at once, their time for one record, and how often a failure is tried again. */
+export const MAX_MODEL_CALLS = 4;
+export const MODEL_TIMEOUT_MS = 60_000;
+export const MODEL_ATTEMPTS = 3;
+export const MODEL_PAUSE_MS = 10_000;

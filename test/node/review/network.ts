@@ -1,0 +1,134 @@
+/** Simulated validators that review loans. Validator 3 lies: it votes on rulings as the test says, and proposes anything. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { vi } from 'vitest';
+import { opinionOf } from '../../../src/agent/opinion.ts';
+import { recordProposal } from '../../../src/app/record-format.ts';
+import { RULING_KIND } from '../../../src/app/ruling-format.ts';
+import { fromHex, toHex } from '../../../src/bytes.ts';
+import { Reviews } from '../../../src/node/review/reviews.ts';
+import { encodeProposal } from '../../../src/protocol/blocks/proposal.ts';
+import { statedKind } from '../../../src/protocol/blocks/stated-kind.ts';
+import { CALM } from '../../../src/sim/settings.ts';
+import { simulate } from '../../sim/run.ts';
+
+export const LIAR = 3;
+export const HONEST = [0, 1, 2];
+export const WITHIN_MS = 600_000;
+const P = { a: 0, r: 1, '-': 0.5 };
+const { ruleOn, problemOf } = Reviews.prototype;
+
+/** A loan on which validator i votes `votes[i]`, and on which its slow model says `slow[i]`: a (approve), r (reject) or - (abstain). */
+export function loan(key, votes = '----', slow = '----') {
+  return { kind: 'loan', ...(key && { key }), data: { votes, slow } };
+}
+
+/** `terms(i)`: the terms of validator i at each start; null if it has no setting. */
+export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 1, begins = true } = {}) {
+  const net = { lie: '-', judged: [], logs: [[], [], [], []], events: [] };
+  const isLiar = (reviews) => reviews.waitingKinds.includes('lie');
+  vi.spyOn(Reviews.prototype, 'ruleOn').mockImplementation(function (identified, author) {
+    const isRuling = statedKind(identified.proposal.body) === RULING_KIND;
+    return isLiar(this) && isRuling ? P[net.lie] : ruleOn.call(this, identified, author);
+  });
+  vi.spyOn(Reviews.prototype, 'problemOf').mockImplementation(function (identified) {
+    return isLiar(this) ? null : problemOf.call(this, identified);
+  });
+  const partsOf = (index, { agent, application, clock, log }) => {
+    const models = (field, ms) => async (items) => {
+      net.judged.push(...items.map(({ kind }) => ({ index, field, kind })));
+      await new Promise((resolve) => clock.after(ms, resolve));
+      return opinionOf(
+        Float64Array.from(items, ({ data }) => P[data[field]?.[index] ?? 'a']),
+        0.7,
+      );
+    };
+    const slow = { config: agent.config, opine: models('slow', net.slowMs ?? 5_000) };
+    const own = terms(index) && { withinMs: WITHIN_MS, limit: 10_000, models: slow, ...terms(index) };
+    return {
+      agent: { ...agent, opine: models('votes', 2), noteLabel: (item, reject) => net.labels.push([index, reject]) },
+      review: own ? { [index === LIAR ? 'lie' : 'loan']: own } : {},
+      log: (line) => {
+        net.logs[index].push(line.code);
+        log(line);
+      },
+      ...(index === LIAR && { application: Object.create(null, lenient(application)) }),
+    };
+  };
+  const clients = { ...CALM.clients, proposals: 0 };
+  const network = { ...CALM.network, calmDelayMs: [20, 30] };
+  const simulation = simulate(seed, { ...CALM, hostileMs: 0, clients, network, ...settings, partsOf });
+  const { world, validators, invariants } = simulation;
+  let serial = 0;
+  Object.assign(net, {
+    world,
+    validators,
+    labels: [],
+    reviews: (index) => validators[index].node.reviews,
+    archive: (index = 0) => validators[index].node.service.archive,
+    async run(ms) {
+      const endMs = world.clock.nowMs + ms;
+      do {
+        await nextTurn();
+        invariants.raise();
+      } while (world.clock.step(endMs));
+    },
+    /** Lets time pass until the promise is settled. */
+    async wait(promise) {
+      let isSettled = false;
+      const settled = () => (isSettled = true);
+      promise.then(settled, settled);
+      while (!isSettled) await net.run(5);
+      return promise;
+    },
+    proposalOf(record, salt = new Uint8Array(new Float64Array([0, ++serial]).buffer)) {
+      const expiryMs = Math.floor(world.clock.nowMs) + 20_000 + (++serial % 1000);
+      return recordProposal(world.kernels, record, salt, expiryMs, world.genesis.application.decide);
+    },
+    /** Returns the id of each proposal, or the code of its refusal. */
+    async submit(index, proposals) {
+      const results = await net.wait(
+        validators[index].node.service.submitProposals(proposals.map((p) => encodeProposal(p))),
+      );
+      return results.map((result) => (result.taken ? toHex(result.id) : result.code));
+    },
+    /** Returns the id after the decision. */
+    async propose(index, record, ms = 3_500) {
+      const [id] = await net.submit(index, [record.body ? record : net.proposalOf(record)]);
+      await net.run(ms);
+      return id;
+    },
+    decided: (id, index = 0) => net.archive(index).byId(fromHex(id)).decided,
+    review: (id, index = 0) => net.reviews(index).of(net.archive(index).byId(fromHex(id)), true),
+    async answer(id, answer, indexes = HONEST) {
+      for (const index of indexes) await net.wait(net.reviews(index).answer(id, answer, 'desk'));
+    },
+    /** All rulings that were approved and carried out. */
+    rulings: () =>
+      [...net.archive().after({ commit: 0, position: 0 })]
+        .filter(({ kind, decided }) => kind === RULING_KIND && decided.decision === 'APPROVED' && decided.receipt === 0)
+        .map((decision) => decision.record().data)
+        .filter(({ of }) => of !== undefined),
+    async restart(index, downMs = 500) {
+      validators[index].crash('power');
+      await net.run(downMs);
+      await net.wait(validators[index].start());
+    },
+  });
+  await simulation.measure();
+  if (begins) await net.run(3_000);
+  validators[0].node.service.subscribe(['review', 'alarm'], (event) => net.events.push(event));
+  return net;
+}
+
+/** The members of an application whose check lets everything pass. */
+function lenient(application) {
+  const members = {};
+  for (let each = application; each !== Object.prototype; each = Object.getPrototypeOf(each)) {
+    for (const name of Object.getOwnPropertyNames(each)) {
+      const get = () =>
+        typeof application[name] === 'function' ? application[name].bind(application) : application[name];
+      members[name] = { get, enumerable: true };
+    }
+  }
+  return { ...members, check: { value: () => null, enumerable: true } };
+}

@@ -1,0 +1,270 @@
+import { afterEach, expect, test, vi } from 'vitest';
+import { recordKey } from '../../../src/app/record-format.ts';
+import { beginRecord, CLIENT_OVERFLOW, RULING_KIND, rulingRecord } from '../../../src/app/ruling-format.ts';
+import { fromHex, utf8 } from '../../../src/bytes.ts';
+import { Archivist } from '../../../src/node/archive/archivist.ts';
+import { HONEST, LIAR, loan, reviewNetwork, WITHIN_MS } from './network.ts';
+
+/** The number of records of the long run. */
+const RECORDS = Number(process.env.PQ_REVIEW_RECORDS ?? 40);
+
+afterEach(() => vi.restoreAllMocks());
+
+const ruling = (of, answer, attempt = 0) => rulingRecord({ of, answer, attempt });
+const codes = (net, index = 0) => net.logs[index].filter((code) => code.startsWith('REVIEW_'));
+const underKey = (net, key) => [...net.archive().byKey(recordKey(net.world.kernels, 'loan', key))];
+const saltFor = (net, id) => {
+  const { cursor, entry } = net.archive().byId(fromHex(id));
+  const text = `pq/ruling/1 ${id} ${cursor.commit} ${cursor.position} ${entry.timeMs}`;
+  return net.world.kernels.sha3_256(utf8(text)).subarray(0, 16);
+};
+
+test.each([false, true])(
+  'findings come from the first vote, slow models and people, and an approved record claims its key (pooled: %s)',
+  async (pooled) => {
+    const net = await reviewNetwork({ settings: { pooled } });
+    net.lie = 'r';
+    const id = await net.propose(0, loan('k', 'a---', '-a--'), 10_000);
+    expect(HONEST.map((i) => net.reviews(i).show(id).finding?.source)).toEqual(['VOTE', 'MODEL', undefined]);
+    expect(net.reviews(2).list({ unanswered: true })).toMatchObject({ open: 1, unanswered: 1, cases: [{ id }] });
+    await net.answer(id, 'APPROVE', [2]);
+    await net.run(5_000);
+    for (const i of HONEST) expect(net.review(id, i)).toMatchObject({ state: 'RULED', answer: 'APPROVE' });
+    expect(net.decided(id)).toMatchObject({ decision: 'EXPIRED', reason: 'SPLIT' });
+    const claims = underKey(net, 'k').filter(({ decided }) => decided.decision === 'APPROVED' && decided.receipt === 0);
+    expect(claims.map((claim) => claim.record())).toEqual([loan('k', 'a---', '-a--')]);
+    expect(net.labels).toEqual([[2, false]]);
+    expect(net.events.map(({ state }) => state)).toEqual(['OPEN', 'RULED']);
+    expect(net.judged.filter(({ kind }) => kind === RULING_KIND)).toEqual([]);
+    expect(net.reviews(0).list().open).toBe(0);
+  },
+);
+
+test('a rejected ruling is no veto if it is malformed, has other fields or another key, or is older than its case', async () => {
+  const net = await reviewNetwork();
+  net.lie = 'r';
+  const id = await net.propose(0, loan('k'));
+  const salt = saltFor(net, id);
+  const good = net.proposalOf(ruling(id, 'approve'), salt);
+  const spaced = utf8(new TextDecoder().decode(good.body.subarray(16)).replace('{"data":', '{ "data":'));
+  const bad = await net.submit(LIAR, [
+    { ...good, body: Uint8Array.of(...salt, ...spaced) },
+    { ...good, sender: new Uint8Array(32).fill(1) },
+    net.proposalOf({ ...ruling(id, 'approve'), data: { of: id, answer: 'approve', attempt: 0, more: 1 } }, salt),
+    net.proposalOf({ ...ruling(id, 'approve'), key: 'other' }, salt),
+    net.proposalOf(ruling(id, 'approve', CLIENT_OVERFLOW), salt),
+  ]);
+  await net.answer(id, 'REJECT', [1]);
+  // A ruling from before the case cannot have its salt.
+  bad.push(await net.propose(LIAR, ruling(id, 'approve')));
+  expect(bad.map((each) => net.decided(each).decision)).toEqual(bad.map(() => 'REJECTED'));
+  await net.answer(id, 'APPROVE', [1, 0, 2]);
+  await net.run(5_000);
+  expect(net.rulings()).toMatchObject([{ of: id, answer: 'approve' }]);
+});
+
+test('a well-formed approval that is rejected makes every finding a rejection', async () => {
+  const net = await reviewNetwork();
+  net.lie = 'r';
+  const id = await net.propose(0, loan('k'));
+  await net.answer(id, 'REJECT', [1]);
+  await net.answer(id, 'APPROVE', [0]);
+  await net.run(8_000);
+  expect(net.rulings()).toMatchObject([{ of: id, answer: 'reject' }]);
+  expect(underKey(net, 'k')).toHaveLength(1);
+  expect(codes(net)).toEqual([]);
+});
+
+test('a liar cannot end a case without findings, nor close it with a bad record under its key', async () => {
+  const net = await reviewNetwork();
+  net.lie = 'a';
+  const id = await net.propose(0, loan('k'));
+  const rulings = [ruling(id, 'approve'), ruling(id, 'reject'), ruling(id, 'reject', CLIENT_OVERFLOW)];
+  await net.submit(
+    LIAR,
+    [...rulings, loan('k', 'rrrr')].map((record) => net.proposalOf(record)),
+  );
+  const second = await net.propose(LIAR, loan('k', '---a'));
+  expect([net.review(id).state, net.review(second).state]).toEqual(['OPEN', 'CLOSED']);
+  expect(net.rulings()).toEqual([]);
+  await net.propose(0, loan('k', 'rrrr'));
+  const other = await net.propose(0, loan('m'));
+  await net.propose(1, loan('m', 'aaaa'));
+  expect([net.review(id).state, net.review(other).state]).toEqual(['CLOSED', 'CLOSED']);
+});
+
+test('reviews begin when every member has announced them, and no model of an unconfigured member judges a ruling', async () => {
+  let isConfigured = false;
+  const net = await reviewNetwork({ terms: (i) => (i !== 2 || isConfigured ? {} : null) });
+  net.lie = 'a';
+  const early = await net.propose(0, loan('early'));
+  await net.submit(LIAR, [net.proposalOf(beginRecord('loan')), net.proposalOf(ruling(early, 'approve'))]);
+  await net.run(4_000);
+  expect(net.reviews(0).list()).toMatchObject({ kinds: [], waitingKinds: ['loan'] });
+  expect(net.judged.filter(({ kind }) => kind === RULING_KIND)).toEqual([]);
+  const own = net.proposalOf({ kind: RULING_KIND, data: { of: 'a court' } });
+  expect(await net.submit(0, [own, net.proposalOf(ruling(early, 'approve'))])).toEqual([
+    'KIND_RESERVED',
+    'KIND_RESERVED',
+  ]);
+  expect(await net.submit(2, [own, net.proposalOf(ruling(early, 'approve'))])).toEqual([
+    expect.stringMatching(/^[0-9a-f]{64}$/),
+    'KIND_RESERVED',
+  ]);
+  isConfigured = true;
+  await net.restart(2);
+  await net.run(5_000);
+  for (const i of HONEST) expect(net.reviews(i).list()).toMatchObject({ kinds: ['loan'], open: 0 });
+  expect(net.review(early)).toBeUndefined();
+});
+
+test('members that remove the setting do not switch reviews off, and a finding survives a power cut', async () => {
+  let isRemoved = false;
+  const net = await reviewNetwork({ terms: (i) => (isRemoved && i >= 2 ? null : {}) });
+  const id = await net.propose(0, loan('k'));
+  await net.answer(id, 'APPROVE', [2]);
+  isRemoved = true;
+  for (const i of [2, LIAR]) await net.restart(i);
+  const later = await net.propose(0, loan(undefined));
+  await net.answer(id, 'APPROVE', [0, 1]);
+  await net.answer(later, 'REJECT');
+  await net.run(8_000);
+  expect([net.review(id).answer, net.review(later).answer]).toEqual(['APPROVE', 'REJECT']);
+});
+
+test('the first ruling freezes all findings, and an opposite one never counts', async () => {
+  const net = await reviewNetwork({ terms: () => ({ withinMs: 60_000 }) });
+  net.lie = 'a';
+  const id = await net.propose(0, loan(undefined));
+  await net.answer(id, 'APPROVE');
+  await net.run(70_000);
+  const first = net.review(id);
+  await net.propose(LIAR, ruling(id, 'reject'));
+  await expect(net.reviews(0).answer(id, 'REJECT')).rejects.toMatchObject({ code: 'REVIEW_ENDED' });
+  expect(net.review(id)).toMatchObject({ answer: 'APPROVE', ruling: first.ruling });
+  expect(codes(net)).toEqual([]);
+});
+
+test('a missed deadline ends in a ruling and an alarm, and a fast clock does not bring it forward', async () => {
+  const net = await reviewNetwork({ terms: () => ({ withinMs: 40_000 }) });
+  net.lie = 'a';
+  const id = await net.propose(0, loan('k', 'a---'));
+  net.validators[1].clockStepMs = 60_000;
+  await net.run(20_000);
+  expect(net.review(id).state).toBe('OPEN');
+  net.validators[1].clockStepMs = 0;
+  net.lie = 'r';
+  await net.run(30_000);
+  expect(net.review(id)).toMatchObject({ state: 'RULED', answer: 'REJECT' });
+  for (const i of HONEST) expect(codes(net, i)).toEqual(['REVIEW_OVERDUE']);
+  expect(net.events).toContainEqual(expect.objectContaining({ type: 'alarm', code: 'REVIEW_OVERDUE' }));
+});
+
+test('a deadline moves an idle network', async () => {
+  const net = await reviewNetwork();
+  const id = await net.propose(0, loan('k'));
+  net.validators[LIAR].crash('kill');
+  await net.run(WITHIN_MS - 60_000);
+  const { signatures } = net.world.counters;
+  await net.run(50_000);
+  expect([net.world.counters.signatures, net.review(id).state]).toEqual([signatures, 'OPEN']);
+  await net.run(20_000);
+  expect(net.review(id).answer).toBe('REJECT');
+});
+
+test('a full queue ends in rulings and an alarm, for the share of that member or client alone', async () => {
+  const net = await reviewNetwork({ terms: () => ({ limit: 16 }) });
+  net.lie = 'r';
+  const loans = (name, count) => Array.from({ length: count }, (_, i) => net.proposalOf(loan(`${name} ${i}`)));
+  const states = (ids) =>
+    ids
+      .map((id) => net.review(id, 1).answer ?? 'open')
+      .sort()
+      .join();
+  const flood = await net.submit(LIAR, loans('flood', 6));
+  const executed = vi.spyOn(Archivist.prototype, 'executed');
+  await net.run(8_000);
+  const archivist = executed.mock.contexts.find(({ reader }) => reader === net.archive(0));
+  const from = async (client, count) => {
+    const ids = await net.submit(0, loans(client, count));
+    for (const id of ids) archivist.noteClient(fromHex(id), client);
+    await net.run(8_000);
+    return ids;
+  };
+  const [greedy, modest] = [await from('greedy', 4), await from('modest', 1)];
+  expect([flood, greedy, modest].map(states)).toEqual([
+    'REJECT,REJECT,open,open,open,open',
+    'REJECT,REJECT,open,open',
+    'open',
+  ]);
+  for (const i of HONEST) expect(codes(net, i)).toEqual(['REVIEW_QUEUE_FULL']);
+});
+
+test('a member that returns by a snapshot has the cases that opened meanwhile, and not those that ended', async () => {
+  const net = await reviewNetwork({ settings: { history: { retain: 20, snapshotEvery: 20 } } });
+  const ended = await net.propose(0, loan('ended'));
+  net.validators[2].crash('kill');
+  net.lie = 'a';
+  await net.answer(ended, 'REJECT', [0, 1]);
+  const opened = await net.propose(0, loan('opened'));
+  for (let i = 0; i < 25; i++) await net.propose(0, loan(undefined, 'aaaa'), 500);
+  net.lie = 'r';
+  await net.wait(net.validators[2].start());
+  await net.propose(0, loan(undefined, 'aaaa'), 20_000);
+  expect(net.logs[2]).toContain('SNAPSHOT_INSTALLED');
+  expect(
+    net
+      .reviews(2)
+      .list()
+      .cases.map(({ id }) => id),
+  ).toEqual([opened]);
+  await net.answer(opened, 'APPROVE');
+  await net.run(5_000);
+  expect([net.review(ended, 2).answer, net.review(opened, 2).answer]).toEqual(['REJECT', 'APPROVE']);
+});
+
+test(`with a liar and restarts, ${RECORDS} split records get exactly one verified ruling each`, {
+  timeout: 600_000,
+}, async () => {
+  const net = await reviewNetwork({ terms: () => ({ withinMs: 60_000 }) });
+  net.slowMs = 200;
+  const random = net.world.streams.faults;
+  const ids = [];
+  for (let batch = 0; ids.length < RECORDS; batch++) {
+    net.lie = random.pick(['a', 'r', '-']);
+    const slow = () => random.pick(['aaa-', 'aaa-', 'rrr-', 'aar-', 'a---']);
+    const records = Array.from({ length: Math.ceil(RECORDS / 5) }, (_, i) =>
+      loan(i % 2 ? `${batch} ${i}` : undefined, '----', slow()),
+    );
+    const taken = await net.submit(
+      batch % 3,
+      records.map((record) => net.proposalOf(record)),
+    );
+    await net.run(3_500);
+    ids.push(...taken.filter((id) => id.length === 64));
+    const lies = taken.map((id) => net.proposalOf(ruling(id, random.pick(['approve', 'reject']))));
+    await net.submit(LIAR, lies);
+    await net.restart(batch % 3);
+    await net.run(1_000);
+  }
+  net.lie = 'r';
+  await net.run(100_000);
+  expect(
+    net
+      .rulings()
+      .map(({ of }) => of)
+      .sort(),
+  ).toEqual(ids.toSorted());
+  for (const i of HONEST) expect(net.reviews(i).list().open).toBe(0);
+  const answers = new Set();
+  for (const id of ids) {
+    const { answer, ruling } = net.review(id);
+    answers.add(answer);
+    for (const i of HONEST) expect(net.review(id, i)).toMatchObject({ answer, ruling });
+    const { key, data } = net.archive().byId(fromHex(id)).record();
+    if (!data.slow.includes('aa')) expect(answer).toBe('REJECT');
+    if (key)
+      expect(underKey(net, key).some(({ decided }) => decided.decision === 'APPROVED')).toBe(answer === 'APPROVE');
+  }
+  expect(answers.size).toBe(2);
+});
