@@ -56,6 +56,7 @@ export { createGenesis, type GenesisDetails, type ValidatorDetails, validatorEnt
 export type { Genesis, Parameters } from './protocol/committee/genesis.ts';
 export {
   type AnswerVerifier,
+  type Checkpoint,
   type CoreSource,
   type OpenOptions,
   openVerifier,
@@ -65,4 +66,5 @@ export {
   type VerifiedDecision,
   type VerifiedEquivocation,
   type Verifier,
+  type VerifierOptions,
 } from './verify.ts';

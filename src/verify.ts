@@ -8,6 +8,7 @@ import { AnswerVerifier } from './library/answer-verifier.ts';
 export { isPqError, PqError } from './errors.ts';
 export type { CoreSource, OpenOptions, WasmSource } from './kernels/open.ts';
 export type { AnswerVerifier, ExpectedAnswer, VerifiedAnswer } from './library/answer-verifier.ts';
+export type { Checkpoint } from './protocol/proofs/checkpoint.ts';
 export type {
   Signer,
   VerifiedCommit,
@@ -18,14 +19,20 @@ export type {
   Verifier,
 } from './protocol/proofs/verifier.ts';
 
+/** Options of {@link openVerifier}. */
+export interface VerifierOptions extends OpenOptions {
+  /** The parsed file of `pq checkpoint`, from a source that you trust. A decision up to its end is then accepted only if it covers the proof. */
+  readonly checkpoint?: unknown;
+}
+
 /**
  * A verifier for the network of `genesis`, the parsed document. `options` say where `core.wasm` is, if it is not with the
- * package's other files. Throws `GENESIS_…`, `JSON_…`, and the codes of `openKernels`.
+ * package's other files. Throws `GENESIS_…`, `JSON_…`, `CHECKPOINT_…`, and the codes of `openKernels`.
  *
  * @example
  * const verifier = await openVerifier(genesis);
  * const { decision, signers } = await verifier.verifyProof(proof, id);
  */
-export async function openVerifier(genesis: unknown, options: OpenOptions = {}): Promise<AnswerVerifier> {
-  return new AnswerVerifier(await openKernels(options), genesis);
+export async function openVerifier(genesis: unknown, options: VerifierOptions = {}): Promise<AnswerVerifier> {
+  return new AnswerVerifier(await openKernels(options), genesis, options.checkpoint);
 }

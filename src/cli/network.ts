@@ -3,6 +3,7 @@ import { loadKernels } from '../kernels/load.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis } from '../node/devnet.ts';
 import { type Committee, committeeOf } from '../protocol/committee/committee.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
+import { MAX_CHECKPOINT_BYTES, TrustedCheckpoint } from '../protocol/proofs/checkpoint.ts';
 import { decodeEpochChain } from '../protocol/proofs/epoch-chain.ts';
 import { parseGenesisToRead } from '../protocol/version-1.ts';
 import { committeesAlong, MAX_CHAIN_BYTES } from './epochs.ts';
@@ -46,6 +47,12 @@ export async function readGenesis(path: string): Promise<Genesis> {
 /** As {@link readGenesis}, for commands that only verify or export: protocol version 1 is accepted too. */
 export async function readGenesisToRead(path: string): Promise<Genesis> {
   return parseGenesisToRead(parseJson(await readText(path, MAX_GENESIS_BYTES), path));
+}
+
+/** Throws `FILE_JSON`, `CHECKPOINT_…`, and the system's errors. `chainId`: that of the network, in hex. */
+export async function readCheckpoint(path: string, chainId?: string): Promise<TrustedCheckpoint> {
+  const value = parseJson(await readText(path, MAX_CHECKPOINT_BYTES), path);
+  return new TrustedCheckpoint(loadKernels(), value, chainId);
 }
 
 function parseJson(text: string, path: string): unknown {

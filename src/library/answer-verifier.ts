@@ -65,8 +65,8 @@ export class AnswerVerifier extends Verifier {
   readonly #kernels: Kernels;
   readonly #rules: DecisionRules;
 
-  constructor(kernels: Kernels, genesis: unknown) {
-    super(kernels, genesis);
+  constructor(kernels: Kernels, genesis: unknown, checkpoint?: unknown) {
+    super(kernels, genesis, checkpoint);
     this.#kernels = kernels;
     this.#rules = (genesis as Genesis).application.decide ?? {};
   }

@@ -22,13 +22,21 @@ async function answerOf(id, withRecord) {
   return (await bytesAt(`pq.v1.Decisions/Get?${query}`)).json();
 }
 
+async function epochsFrom(epoch) {
+  return new Uint8Array(await (await bytesAt(`v1/epochs?from=${epoch}`)).arrayBuffer());
+}
+
 /** The verifier and the keys of all validators are loaded at the first use. */
 async function openVerifier() {
-  const [module, genesis] = await Promise.all([
+  const [module, genesis, chain] = await Promise.all([
     import(new URL('verifier/verify.js', document.baseURI).href),
     bytesAt('v1/genesis').then((response) => response.json()),
+    epochsFrom(0),
   ]);
-  return module.openVerifier(genesis);
+  const verifier = await module.openVerifier(genesis);
+  // Only the chain of epochs shows where an epoch has ended, and the verifier refuses later commits of its keys.
+  await verifier.follow(chain);
+  return verifier;
 }
 
 export class Proofs {
@@ -69,10 +77,7 @@ export class Proofs {
     const shown = await verify().catch(async (error) => {
       if (error.code !== 'CERTIFICATE_EPOCH') throw error;
       // The committee has changed since genesis. The chain of epochs proves the new one.
-      const follow = async () => {
-        const chain = await bytesAt(`v1/epochs?from=${verifier.epoch}`);
-        await verifier.follow(new Uint8Array(await chain.arrayBuffer()));
-      };
+      const follow = async () => verifier.follow(await epochsFrom(verifier.epoch));
       this.#following = this.#following.then(follow, follow);
       await this.#following;
       return verify();

@@ -21,7 +21,7 @@ import { MAX_CHAIN_BYTES } from '../epochs.ts';
 import { EXIT, type ExitCode } from '../exit.ts';
 import { readBounded } from '../files.ts';
 import { requireOneReading } from '../json-reading.ts';
-import { readGenesisToRead } from '../network.ts';
+import { readCheckpoint, readGenesisToRead } from '../network.ts';
 import { confidence as sure } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
@@ -60,6 +60,7 @@ export interface RefusedReport {
 interface VerifyOptions {
   readonly genesis: string;
   readonly epochs?: string;
+  readonly checkpoint?: string;
   readonly id?: string;
   readonly evidence?: boolean;
   readonly json?: boolean;
@@ -78,6 +79,10 @@ export function addVerifyCommand(program: Command): void {
     )
     .requiredOption('--genesis <file>', 'genesis document of the network that you trust')
     .option('--epochs <file>', 'chain of epochs from genesis to a later one: pq committee chain writes it')
+    .option(
+      '--checkpoint <file>',
+      'checkpoint that you trust; it must cover any decision up to its end: pq checkpoint writes it',
+    )
     .option('--id <hex>', 'id of the proposal that the file must prove')
     .option('--evidence', 'the file is evidence of an equivocation: pq committee evidence writes it')
     .option('--json', 'print one JSON object')
@@ -87,14 +92,16 @@ export function addVerifyCommand(program: Command): void {
 }
 
 /** Exit code 0: the file is valid; 1: it is not, and the report says why; 2: the genesis document or a file cannot be used. */
-async function runVerify(file: string, { genesis, epochs, id, evidence, json }: VerifyOptions): Promise<ExitCode> {
+async function runVerify(file: string, options: VerifyOptions): Promise<ExitCode> {
+  const { genesis, epochs, id, evidence, json } = options;
   const document = await readGenesisToRead(genesis);
+  const checkpoint = options.checkpoint === undefined ? undefined : (await readCheckpoint(options.checkpoint)).document;
   const chain = epochs === undefined ? undefined : await readBounded(epochs, MAX_CHAIN_BYTES);
   const bytes = await readBounded(file, MAX_CERTIFICATE_BYTES);
   const report =
     evidence === true
-      ? await verifyEvidenceWithGenesis(bytes, document, chain)
-      : await verifyWithGenesis(bytes, document, { id, chain });
+      ? await verifyEvidenceWithGenesis(bytes, document, chain, checkpoint)
+      : await verifyWithGenesis(bytes, document, { id, chain, checkpoint });
   const code = report.verified ? EXIT.OK : EXIT.NEGATIVE;
   // Set before the output begins, because the reader of the output may close it early.
   process.exitCode = code;
@@ -104,15 +111,19 @@ async function runVerify(file: string, { genesis, epochs, id, evidence, json }: 
 }
 
 /**
- * With `id` (hex), the file must be a proof of this proposal. `chain` leads to later epochs. Throws `GENESIS_…` for a genesis
+ * With `id` (hex), the file must be a proof of this proposal. `chain` leads to later epochs. Throws `GENESIS_…` and `CHECKPOINT_…` for a
  * document that cannot be used. For an invalid certificate, proof or chain it returns a report.
  */
 export async function verifyWithGenesis(
   file: Uint8Array,
   genesisJson: unknown,
-  { id, chain }: { readonly id?: string | undefined; readonly chain?: Uint8Array | undefined } = {},
+  {
+    id,
+    chain,
+    checkpoint,
+  }: { readonly id?: string | undefined; readonly chain?: Uint8Array | undefined; readonly checkpoint?: unknown } = {},
 ): Promise<VerifiedReport | RefusedReport> {
-  const verifier = new AnswerVerifier(loadKernels(), genesisJson);
+  const verifier = new AnswerVerifier(loadKernels(), genesisJson, checkpoint);
   try {
     if (chain !== undefined) await verifier.follow(requireChain(chain));
     const content = contentOf(file);
@@ -160,8 +171,9 @@ export async function verifyEvidenceWithGenesis(
   file: Uint8Array,
   genesisJson: unknown,
   chain?: Uint8Array,
+  checkpoint?: unknown,
 ): Promise<EquivocationReport | RefusedReport> {
-  const verifier = new Verifier(loadKernels(), genesisJson);
+  const verifier = new Verifier(loadKernels(), genesisJson, checkpoint);
   try {
     if (chain !== undefined) await verifier.follow(requireChain(chain));
     return { verified: true, ...(await verifier.verifyEvidence(contentOf(file).bytes)) };
@@ -251,6 +263,10 @@ export function printReport(terminal: Terminal, report: VerifiedReport | Equivoc
   }
   terminal.line(`  chain       ${harmless(report.chainName)}  ${report.chainId}`);
   if (report.epoch > 0) terminal.line(`  epoch       ${report.epoch}, followed from genesis`);
+  if (report.checkpoint !== undefined) {
+    const { digest, covers } = report.checkpoint;
+    terminal.line(`  checkpoint  ${digest}  ${covers ? 'covers this decision' : 'ends before this commit'}`);
+  }
   const time = new Date(report.commit.timestampMs).toISOString();
   const archived = 'archived' in report ? report.archived : undefined;
   if (archived === undefined) {

@@ -20,6 +20,9 @@ const SIGNED_BYTES = 2 + SIGNATURE_BYTES;
 /** The offsets of seal and entry, and two paths. It is the first number in an encoded archive proof, and distinguishes it from other proofs. */
 export const ARCHIVE_PROOF_FIXED_BYTES = 2 * OFFSET_BYTES + 2 * (4 + 4 + OFFSET_BYTES);
 
+/** The same for an archive proof that leads to a checkpoint: the offset of the plain proof, and two more paths. */
+const COVERED_PROOF_FIXED_BYTES = ARCHIVE_PROOF_FIXED_BYTES - OFFSET_BYTES;
+
 /** The part of a seal that is signed. */
 export interface SealHead {
   readonly chainId: Uint8Array;
@@ -43,13 +46,19 @@ export interface Seal {
   readonly signatures: readonly { readonly author: number; readonly signature: Uint8Array }[];
 }
 
-export interface ArchiveProof {
+/** The paths in a tree of pages: from a leaf to the root of its page, and from there to the root over all pages. */
+interface PagedPaths {
+  readonly inPage: MerklePath;
+  readonly ofPage: MerklePath;
+}
+
+/** Its paths lead from the entry to the root of the segment. */
+export interface ArchiveProof extends PagedPaths {
   readonly seal: Seal;
   /** The encoded entry. */
   readonly entry: Uint8Array;
-  /** From the entry to the root of its page, and from there to the root of the segment. */
-  readonly inPage: MerklePath;
-  readonly ofPage: MerklePath;
+  /** From the segment to the root of one checkpoint. */
+  readonly inCheckpoint?: PagedPaths;
 }
 
 /** The hash that members sign, with {@link SEAL_CONTEXT}. */
@@ -147,8 +156,38 @@ export function decodeSeal(bytes: Uint8Array): Seal {
 }
 
 /** Throws `SSZ_LIMIT`, `SSZ_LENGTH`, `SSZ_NUMBER`. */
-export function encodeArchiveProof({ seal, entry, inPage, ofPage }: ArchiveProof): Uint8Array {
-  const writer = new SszWriter(ARCHIVE_PROOF_FIXED_BYTES).variable(encodeSeal(seal)).variable(entry);
+export function encodeArchiveProof({ seal, entry, inCheckpoint, ...paths }: ArchiveProof): Uint8Array {
+  const plain = withPaths(new SszWriter(ARCHIVE_PROOF_FIXED_BYTES).variable(encodeSeal(seal)).variable(entry), paths);
+  return inCheckpoint ? withPaths(new SszWriter(COVERED_PROOF_FIXED_BYTES).variable(plain), inCheckpoint) : plain;
+}
+
+/** True if the encoding of a proof is that of an archive proof, with or without the paths to a checkpoint. */
+export function isArchiveProof(bytes: Uint8Array): boolean {
+  const isKind = bytes[0] === ARCHIVE_PROOF_FIXED_BYTES || bytes[0] === COVERED_PROOF_FIXED_BYTES;
+  return isKind && bytes[1] === 0 && bytes[2] === 0 && bytes[3] === 0;
+}
+
+/** Checks only the encoding. All parts are views of `bytes`. Throws the codes of {@link SszReader}. */
+export function decodeArchiveProof(bytes: Uint8Array): ArchiveProof {
+  if (bytes[0] !== COVERED_PROOF_FIXED_BYTES) return decodePlainProof(bytes);
+  const reader = new SszReader(bytes);
+  reader.enter(0, reader.length, COVERED_PROOF_FIXED_BYTES);
+  const plainAt = reader.offset();
+  const { start, ...inCheckpoint } = readPaths(reader);
+  return { ...decodePlainProof(reader.raw(plainAt, start)), inCheckpoint };
+}
+
+function decodePlainProof(bytes: Uint8Array): ArchiveProof {
+  const reader = new SszReader(bytes);
+  reader.enter(0, reader.length, ARCHIVE_PROOF_FIXED_BYTES);
+  const [sealAt, entryAt] = [reader.offset(), reader.offset()];
+  const { start, ...paths } = readPaths(reader);
+  const seal = decodeSeal(reader.raw(sealAt, entryAt));
+  return { seal, entry: reader.byteList(entryAt, start, entryBytes(MAX_VALIDATORS)), ...paths };
+}
+
+/** Finishes a container whose last fields are two paths. */
+function withPaths(writer: SszWriter, { inPage, ofPage }: PagedPaths): Uint8Array {
   for (const { position, count, siblings } of [inPage, ofPage]) {
     refuseAbove(siblings.length, MAX_PATH_SIBLINGS);
     const hashes = new SszWriter(siblings.length * DIGEST_BYTES);
@@ -158,28 +197,15 @@ export function encodeArchiveProof({ seal, entry, inPage, ofPage }: ArchiveProof
   return writer.finish();
 }
 
-/** True if the encoding of a proof is that of an archive proof. */
-export function isArchiveProof(bytes: Uint8Array): boolean {
-  return bytes[0] === ARCHIVE_PROOF_FIXED_BYTES && bytes[1] === 0 && bytes[2] === 0 && bytes[3] === 0;
-}
-
-/** Checks only the encoding. All parts are views of `bytes`. Throws the codes of {@link SszReader}. */
-export function decodeArchiveProof(bytes: Uint8Array): ArchiveProof {
-  const reader = new SszReader(bytes);
-  reader.enter(0, reader.length, ARCHIVE_PROOF_FIXED_BYTES);
-  const [sealAt, entryAt] = [reader.offset(), reader.offset()];
+/** Reads the two paths that end a container. `start`: the position of their siblings. */
+function readPaths(reader: SszReader): PagedPaths & { readonly start: number } {
   const pathHead = () => ({ position: reader.u32(), count: reader.u32(), start: reader.offset() });
   const [inPage, ofPage] = [pathHead(), pathHead()];
   const pathOf = ({ position, count, start }: typeof inPage, end: number): MerklePath => {
     const length = reader.enterList(start, end, DIGEST_BYTES, MAX_PATH_SIBLINGS);
     return { position, count, siblings: Array.from({ length }, () => reader.vector(DIGEST_BYTES)) };
   };
-  return {
-    seal: decodeSeal(reader.raw(sealAt, entryAt)),
-    entry: reader.byteList(entryAt, inPage.start, entryBytes(MAX_VALIDATORS)),
-    inPage: pathOf(inPage, ofPage.start),
-    ofPage: pathOf(ofPage, reader.length),
-  };
+  return { start: inPage.start, inPage: pathOf(inPage, ofPage.start), ofPage: pathOf(ofPage, reader.length) };
 }
 
 function writeHead(writer: SszWriter, head: SealHead): SszWriter {

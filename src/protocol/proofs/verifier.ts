@@ -5,19 +5,27 @@
 import { toHex } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
-import type { ExecutedDecision } from '../blocks/commit.ts';
+import { commitDigest, type ExecutedDecision } from '../blocks/commit.ts';
 import { type Committee, committeeOf } from '../committee/committee.ts';
 import { MAX_VALIDATORS } from '../constants.ts';
 import type { Certificate, DecisionName, ReasonName } from '../types.ts';
 import { parseGenesisToRead } from '../version-1.ts';
 import { type BallotVerdict, decodeEntry, verdictOfBallot } from './archive-entry.ts';
 import { type Certified, decodeCertificate, type VerifySignature, verifyCertificate } from './certificate.ts';
+import { hasCommit, TrustedCheckpoint } from './checkpoint.ts';
 import { decodeEpochChain, verifyEpochLink } from './epoch-chain.ts';
 import { decodeEvidence, verifyEvidence } from './evidence.ts';
 import { checkModelProof, decodeModelProof } from './model-proof.ts';
 import { type Hallucination, hallucinationOf, type ModelState, stateHash } from './model-state.ts';
 import { decodeProof, verifyProof } from './proof.ts';
-import { checkArchivePaths, decodeArchiveProof, isArchiveProof, type SealHead, verifySeal } from './seal.ts';
+import {
+  type ArchiveProof,
+  checkArchivePaths,
+  decodeArchiveProof,
+  isArchiveProof,
+  type SealHead,
+  verifySeal,
+} from './seal.ts';
 
 /** One member whose signature a certificate carries. */
 export interface Signer {
@@ -49,6 +57,8 @@ export interface VerifiedCommit {
   readonly stake: number;
   readonly quorum: number;
   readonly totalStake: number;
+  /** Present if the verifier has a checkpoint. `covers` is false for a commit after it, which only the signatures prove. */
+  readonly checkpoint?: { readonly digest: string; readonly range: string; readonly covers: boolean };
 }
 
 /** The result of a valid proof: the final decision on a proposal, and the commit that holds it. */
@@ -113,13 +123,18 @@ export class Verifier {
   readonly #committees: Committee[];
   readonly #chainName: string;
   readonly #check: VerifySignature;
+  readonly #checkpoint: TrustedCheckpoint | undefined;
 
-  /** `genesis`: the parsed document. Take it from a source that you trust, because every check relies on it. Throws `GENESIS_…`, `JSON_…`. */
-  constructor(kernels: Kernels, genesis: unknown) {
+  /**
+   * `genesis` and `checkpoint`: the parsed documents. Take them from a source that you trust, because every check relies on them. Throws
+   * `GENESIS_…`, `JSON_…`, `CHECKPOINT_…`.
+   */
+  constructor(kernels: Kernels, genesis: unknown, checkpoint?: unknown) {
     const document = parseGenesisToRead(genesis);
     this.#kernels = kernels;
     this.#committees = [committeeOf(kernels, document)];
     this.#chainName = document.chainName;
+    this.#checkpoint = checkpoint === undefined ? undefined : new TrustedCheckpoint(kernels, checkpoint, this.chainId);
     const verifier = kernels.createVerifier({ maxKeys: MAX_VALIDATORS });
     this.#check = (...args) => verifier.verify(...args);
   }
@@ -136,13 +151,16 @@ export class Verifier {
 
   /**
    * Follows an encoded chain of epochs. From then on, certificates of these epochs can be checked too. Links to known epochs are skipped.
-   * At a wrong link it throws `CLOSING_…`, `CERTIFICATE_…` or `SSZ_…`, and keeps the epochs that it has reached.
+   * At a wrong link it throws `CLOSING_…`, `CERTIFICATE_…`, `CHECKPOINT_CONFLICT` or `SSZ_…`, and keeps the epochs that it has reached.
    */
   async follow(bytes: Uint8Array): Promise<void> {
     for (const link of decodeEpochChain(bytes)) {
       const epoch = link.certificate.commits[0]?.epoch ?? this.epoch;
       if (epoch < this.epoch) continue;
-      this.#committees.push(await verifyEpochLink(this.#kernels, this.#newest, link, this.#check));
+      const next = await verifyEpochLink(this.#kernels, this.#newest, link, this.#check);
+      this.#checkpoint?.requireConsistent(link.certificate.commits[0]!, next.origin.digest);
+      // Another call may have followed the same link meanwhile.
+      if (next.epoch > this.epoch) this.#committees.push(next);
     }
   }
 
@@ -166,7 +184,7 @@ export class Verifier {
 
   /**
    * Checks an encoded certificate, which must not change meanwhile. Throws `SSZ_…` if `bytes` are no certificate, and `CERTIFICATE_…` if it
-   * proves nothing.
+   * proves nothing. Every check of a commit up to the checkpoint throws `PROOF_UNCOVERED`, unless the checkpoint covers the proof.
    */
   async verifyCertificate(bytes: Uint8Array): Promise<VerifiedCommit> {
     const certificate = decodeCertificate(bytes);
@@ -199,12 +217,14 @@ export class Verifier {
       proof.entry,
       validators.length,
     );
+    const decision = decisionOf(decided, id);
     this.#requireRange(head, commit);
     const votes = ballots.flatMap((ballot, author) => {
       return ballot === 0 ? [] : { validator: validators[author]!.name, verdict: verdictOfBallot(ballot) };
     });
     return {
-      decision: decisionOf(decided, id),
+      decision,
+      ...this.#againstCheckpoint(commit, proof),
       chainId: this.chainId,
       chainName: this.#chainName,
       epoch: head.epoch,
@@ -228,12 +248,37 @@ export class Verifier {
   }
 
   /** Throws `PROOF_SEAL_RANGE` unless the commit is in the segment, and the segment in its epoch as far as its end is known. */
-  #requireRange({ epoch, first, last }: SealHead, commit: number): void {
-    const start = this.#committees[epoch]!.origin.index;
-    const end = this.#committees[epoch + 1]?.origin.index ?? last;
-    if (start < first && first <= commit && commit <= last && last <= end) return;
+  #requireRange({ epoch, first, last, lastDigest }: SealHead, commit: number): void {
+    if (first <= commit && commit <= last && this.#isInEpoch(epoch, first, last, () => lastDigest)) return;
     const message = `The sealed commits ${first} to ${last} are not those of epoch ${epoch}, or do not have this decision.`;
     throw new PqError('PROOF_SEAL_RANGE', message, { epoch, first, last, commit });
+  }
+
+  /** True unless the known start or end of an epoch excludes commits `first` … `last`. */
+  #isInEpoch(epoch: number, first: number, last: number, lastDigest: () => Uint8Array): boolean {
+    if (first <= this.#committees[epoch]!.origin.index) return false;
+    const origin = this.#committees[epoch + 1]?.origin;
+    const end = origin
+      ? { lastCommit: origin.index, lastDigest: toHex(origin.digest) }
+      : this.#checkpoint?.document.epochs[epoch];
+    if (end === undefined || last < end.lastCommit) return true;
+    return last === end.lastCommit && toHex(lastDigest()) === end.lastDigest;
+  }
+
+  /** Throws `PROOF_UNCOVERED` for a commit up to the end of the checkpoint, unless `proof` leads to the checkpoint. */
+  #againstCheckpoint(commit: number, proof?: ArchiveProof): Pick<VerifiedCommit, 'checkpoint'> {
+    const checkpoint = this.#checkpoint;
+    if (checkpoint === undefined) return {};
+    const { range } = checkpoint.document;
+    const covers = commit <= checkpoint.lastCommit;
+    if (!covers || (proof && checkpoint.covers(proof))) {
+      return { checkpoint: { digest: checkpoint.digest, range, covers } };
+    }
+    const why = hasCommit(checkpoint.spans, commit)
+      ? 'this proof does not lead to the checkpoint'
+      : 'the checkpoint has no segment with this commit';
+    const message = `Old keys could have forged commit ${commit}, and ${why}. Fetch the archive proof of a decision with pq proof ID --checkpoint FILE, or call Get with "checkpoint": "${range}". For a certificate or a model, ask for a commit after ${checkpoint.lastCommit}.`;
+    throw new PqError('PROOF_UNCOVERED', message, { commit, range });
   }
 
   /**
@@ -251,9 +296,15 @@ export class Verifier {
     return { ...states, ...this.#report(committee, certificate, certified) };
   }
 
+  /** Every valid certificate ends here. Throws `CERTIFICATE_OUTSIDE_EPOCH` and `PROOF_UNCOVERED`. */
   #report(committee: Committee, certificate: Certificate, certified: Certified): VerifiedCommit {
-    const commit = certificate.commits[0]!;
+    const [commit, last, { epoch }] = [certificate.commits[0]!, certificate.commits.at(-1)!, committee];
+    if (!this.#isInEpoch(epoch, commit.index, last.index, () => commitDigest(this.#kernels, last))) {
+      const message = `Keys of epoch ${epoch} have signed commit ${last.index}, which is not part of that epoch. Do not use this proof: the keys may be stolen.`;
+      throw new PqError('CERTIFICATE_OUTSIDE_EPOCH', message, { epoch, commit: last.index });
+    }
     return {
+      ...this.#againstCheckpoint(commit.index),
       chainId: this.chainId,
       chainName: this.#chainName,
       epoch: committee.epoch,

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { toHex } from '../../../src/bytes.ts';
 import { verify } from '../../../src/crypto/verify.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { HEADER_CONTEXT } from '../../../src/protocol/blocks/block.ts';
@@ -121,6 +122,42 @@ describe('the verifier', () => {
     // Those of the first epoch as before.
     const early = await certify(genesis, makeCommit(genesis, 3), [0, 1, 2]);
     expect(await verifier.verifyCertificate(encodeCertificate(early))).toMatchObject({ epoch: 0, quorum: 3 });
+  });
+
+  it('refuses commits that the keys of an epoch have signed outside that epoch', async () => {
+    const verifier = new Verifier(kernels, signedGenesis);
+    await Promise.all([verifier.follow(chain), verifier.follow(chain)]);
+    expect(verifier.epoch).toBe(2);
+    const closing = first.link.certificate.commits[0]!;
+    const after = await certify(genesis, makeCommit(genesis, 6, first.next.origin.digest), [0, 1, 2]);
+    const forged = [
+      after,
+      { ...after, commits: [closing, ...after.commits] },
+      await certify(genesis, makeCommit(genesis, 5), [0, 1, 2]),
+      await certify(first.next, makeCommit(first.next, 5), [0, 1, 2], [1, 2, 3]),
+    ];
+    for (const certificate of forged) {
+      const checked = verifier.verifyCertificate(encodeCertificate(certificate));
+      await expect(checked).rejects.toMatchObject({ code: 'CERTIFICATE_OUTSIDE_EPOCH' });
+    }
+    await verifier.verifyCertificate(encodeCertificate(first.link.certificate));
+  });
+
+  it('follows only the chain that its checkpoint names', async () => {
+    const lastDigest = toHex(first.next.origin.digest);
+    const checkpoint = {
+      ...{ checkpoint: 1, chainId: toHex(genesis.chainId), range: '1-5', lastDigest, root: lastDigest },
+      ...{ epochs: [{ lastCommit: 5, lastDigest }], committee: toHex(first.next.hash) },
+    };
+    const verifier = new Verifier(kernels, signedGenesis, checkpoint);
+    const { certificate, members } = (await linkFrom(genesis, { leaves: [1] }, [0, 1, 2])).link;
+    for (const index of [4, 5, 6]) {
+      const other = await certify(genesis, { ...certificate.commits[0]!, index: index as never }, [0, 1, 2]);
+      const followed = verifier.follow(encodeEpochChain([encodeEpochLink({ certificate: other, members })]));
+      await expect(followed).rejects.toMatchObject({ code: 'CHECKPOINT_CONFLICT' });
+    }
+    await verifier.follow(chain);
+    expect(verifier.epoch).toBe(2);
   });
 
   it('keeps what was proven before a link that proves nothing', async () => {
