@@ -14,6 +14,7 @@ import type { PeerChannel } from '../peer-channel.ts';
 import { ApprovedKeys } from './approved-keys.ts';
 import { Archive } from './archive.ts';
 import { type Part, without } from './catalog.ts';
+import { Checkpoints } from './checkpoints.ts';
 import { type DecidedRows, endsSegment, writeRows } from './commit-rows.ts';
 import { type ArchiveContext, nextDecided, rowsFrom } from './context.ts';
 import { Exchange } from './exchange.ts';
@@ -59,6 +60,7 @@ export class Archivist {
   readonly reader: ArchiveReader;
   readonly keys: ApprovedKeys;
   readonly seals: Seals;
+  readonly checkpoints: Checkpoints;
   readonly #parts: ArchivistParts;
   readonly #context: ArchiveContext;
   readonly #archive: Archive;
@@ -92,6 +94,7 @@ export class Archivist {
     this.#context = { ...parts, ...sources, archive, reader: this.reader, jobs, kept, segmentCommits };
     this.keys = new ApprovedKeys(this.#context, parts.recordKeys);
     this.seals = new Seals(this.#context, parts, () => this.#wakeAll());
+    this.checkpoints = new Checkpoints(this.#context, this.seals);
     const server = new ArchiveServer(this.#context, this.seals);
     channel.offer(ARCHIVE_FEATURE, (peer, request) => jobs.track(() => server.answer(peer, request)));
     channel.onAnnounced(() => this.#wakeAll());

@@ -1,7 +1,8 @@
-import { toHex } from '../../bytes.ts';
+import { equalBytes, toHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { decodeCertificate, type VerifySignature, verifyCertificate } from '../../protocol/proofs/certificate.ts';
+import { leafOf } from '../../protocol/proofs/checkpoint.ts';
 import { decodeSeal, type Seal } from '../../protocol/proofs/seal.ts';
 import type { ApprovedKeys } from './approved-keys.ts';
 import { type Part, without } from './catalog.ts';
@@ -97,6 +98,7 @@ export class Exchange {
 
   async #seal(part: Part): Promise<boolean> {
     const { peers, seals } = this.#parts;
+    const { kernels } = this.#context;
     const own = await seals.signed(part);
     const signed: Seal[] = own === undefined ? [] : [own];
     const stakes = peers.committee.stakes;
@@ -109,7 +111,15 @@ export class Exchange {
     const { result } = await peers.askAll(request, decodeSeal, async (answers) => {
       const seal = answers.at(-1)!.value;
       if (seal.head.first !== part.first || seal.head.last !== part.last) return undefined;
-      if (await seals.isValid(seal)) return seals.store(part, seal);
+      if (await seals.isValid(seal)) {
+        // The keys of an ended epoch may be stolen, so their seal overrules this node's entries only if f + 1 stake sends it.
+        const senders = answers.filter(({ value }) =>
+          equalBytes(leafOf(kernels, value.head), leafOf(kernels, seal.head)),
+        );
+        const isBacked =
+          seal.head.signingEpoch === peers.committee.epoch || stakeOf(senders) >= peers.committee.validity;
+        return isBacked || seals.fits(part, seal) ? seals.store(part, seal) : undefined;
+      }
       signed.push(seal);
       return (await collect()) || undefined;
     });

@@ -26,6 +26,8 @@ import type { SegmentWriter } from './segment-writer.ts';
 const FETCH_MS = 10_000;
 const FETCH_MS_PER_ENTRY = 2;
 const MAX_DOUBLINGS = 6;
+/** Milliseconds that a peer may offer seals and deliver nothing, before a gap that only it could fill is given up. */
+const UNDELIVERED_MS = 10 * 60_000;
 /** Rows that are indexed between two pauses. */
 const STEP_ROWS = 4096;
 
@@ -36,6 +38,8 @@ interface Trusted {
   readonly holders: readonly PeerNumber[];
 }
 
+type Held = Answer<Extract<Offer, { readonly summary: Summary }>>;
+
 /** Fetches missing and damaged entries from peers, and joins the parts of a segment. */
 export class Fetcher {
   readonly #context: ArchiveContext;
@@ -43,6 +47,8 @@ export class Fetcher {
   readonly #seals: Seals;
   /** How often each peer has offered entries and not delivered them. */
   readonly #failures = new Map<PeerNumber, number>();
+  /** Since when each peer has held up a gap with the offer of a seal. A delivery ends this. */
+  readonly #awaitedSinceMs = new Map<PeerNumber, number>();
 
   constructor(context: ArchiveContext, peers: ArchivePeers, seals: Seals) {
     this.#context = context;
@@ -104,23 +110,44 @@ export class Fetcher {
       return (await this.#download(range, trusted, fresh)) || undefined;
     });
     if (result === true) return { isFetched: true, answers };
-    const trusted = await this.#trusted(range, answers);
+    const trusted = (await this.#trusted(range, answers)) ?? (await this.#uncontradicted(range, answers));
     const rest = trusted?.holders.filter((peer) => !tried.has(peer)) ?? [];
     rest.sort((a, b) => (this.#failures.get(a) ?? 0) - (this.#failures.get(b) ?? 0));
     return { isFetched: await this.#download(range, trusted, rest), answers };
   }
 
+  /** A seal of an ended epoch is not enough here, because one member may have stolen its keys. */
   async #trusted(range: Range, offers: readonly Answer<Offer>[]): Promise<Trusted | undefined> {
-    const held = offers.flatMap(({ value, ...from }) => (value.holding === HOLDING.HELD ? { ...from, value } : []));
-    const nameOf = ({ summary }: { readonly summary: Summary }): string => toHex(encodeSummary(summary));
-    for (const { seal } of held.map(({ value }) => value)) {
-      if (seal?.head.first !== range.first || seal.head.last !== range.last) continue;
-      if (!(await this.#seals.isValid(seal))) continue;
-      const holders = held.filter(({ value }) => nameOf(value) === nameOf({ summary: seal.head }));
-      return { summary: seal.head, seal, holders: holders.map(({ peer }) => peer) };
+    const { epoch, validity } = this.#peers.committee;
+    const held = heldIn(offers);
+    const group = matching(held, validity, ({ summary }) => nameOf(summary));
+    const agreed = group && nameOf(group[0]!.value.summary);
+    const isBacked = ({ head }: Seal): boolean => head.signingEpoch === epoch || nameOf(head) === agreed;
+    for (const seal of sealsIn(held, range).filter(isBacked)) {
+      if (await this.#seals.isValid(seal)) return trustedBy(held, seal.head, seal);
     }
-    const group = matching(held, this.#peers.committee.validity, nameOf);
-    return group && { summary: group[0]!.value.summary, seal: undefined, holders: group.map(({ peer }) => peer) };
+    return group && trustedBy(held, group[0]!.value.summary, undefined);
+  }
+
+  /**
+   * A segment that too few members keep is taken on a seal of an ended epoch. All but f stake must have answered, and no valid seal may
+   * differ. So it is never false while honest members with f + 1 stake keep the sealed segment.
+   */
+  async #uncontradicted(range: Range, offers: readonly Answer<Offer>[]): Promise<Trusted | undefined> {
+    if (stakeOf(offers) < this.#peers.otherStake - this.#peers.committee.faulty) return undefined;
+    const held = heldIn(offers);
+    const valid: Seal[] = [];
+    for (const seal of sealsIn(held, range)) if (await this.#seals.isValid(seal)) valid.push(seal);
+    if (new Set(valid.map(({ head }) => nameOf(head))).size !== 1) return undefined;
+    return trustedBy(held, valid[0]!.head, valid[0]);
+  }
+
+  /** True while a peer that offers a seal may still deliver. */
+  #awaitsDelivery(offers: readonly Answer<Offer>[]): boolean {
+    const nowMs = this.#context.clock.now();
+    const peers = heldIn(offers).flatMap(({ peer, value }) => (value.seal === undefined ? [] : peer));
+    for (const peer of peers) if (!this.#awaitedSinceMs.has(peer)) this.#awaitedSinceMs.set(peer, nowMs);
+    return peers.some((peer) => nowMs < this.#awaitedSinceMs.get(peer)! + UNDELIVERED_MS);
   }
 
   /** The last commit from `range.first` on that too few peers have. Less than `range.first` while enough of them may have that one. */
@@ -133,8 +160,7 @@ export class Fetcher {
     let possible = otherStake - refusals.reduce((sum, { stake }) => sum + stake, 0);
     // A peer that lacks the entries may get them later, but not if all are in that state.
     if (possible === lacking) possible = 0;
-    const isSealed = offers.some(({ value }) => value.holding === HOLDING.HELD && value.seal !== undefined);
-    if (possible >= committee.validity || isSealed) return 0;
+    if (possible >= committee.validity || this.#awaitsDelivery(offers)) return 0;
     // One peer is enough for a sealed segment, so no segment is passed over that one of them may have.
     const furthest = Math.max(range.last, (refusals[0]?.next ?? 0) - 1);
     for (const { stake, next } of refusals) {
@@ -165,6 +191,7 @@ export class Fetcher {
         await this.#index(new Segment(this.#context.disk, writer.file, head, footer, () => undefined), footer);
         const part = await archive.publish(writer, head);
         if (seal !== undefined) await this.#seals.store(part, seal);
+        this.#awaitedSinceMs.delete(peer);
         return true;
       } finally {
         archive.discard(writer);
@@ -225,4 +252,22 @@ export class Fetcher {
       await jobs.pause();
     }
   }
+}
+
+function nameOf(summary: Summary): string {
+  return toHex(encodeSummary(summary));
+}
+
+function heldIn(offers: readonly Answer<Offer>[]): Held[] {
+  return offers.flatMap(({ value, ...from }) => (value.holding === HOLDING.HELD ? { ...from, value } : []));
+}
+
+/** The offered seals of exactly this range, unchecked. */
+function sealsIn(held: readonly Held[], { first, last }: Range): Seal[] {
+  return held.flatMap(({ value: { seal } }) => (seal?.head.first === first && seal.head.last === last ? seal : []));
+}
+
+function trustedBy(held: readonly Held[], summary: Summary, seal: Seal | undefined): Trusted {
+  const holders = held.filter(({ value }) => nameOf(value.summary) === nameOf(summary));
+  return { summary, seal, holders: holders.map(({ peer }) => peer) };
 }

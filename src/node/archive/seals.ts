@@ -20,6 +20,7 @@ import {
   verifySeal,
 } from '../../protocol/proofs/seal.ts';
 import { type Part, without } from './catalog.ts';
+import { listSegment } from './checkpoints.ts';
 import { type ArchiveContext, segmentOf } from './context.ts';
 import { type Cursor, fileOf } from './segment.ts';
 
@@ -114,12 +115,17 @@ export class Seals {
     return this.store(part, { head, signatures: sorted.sort((a, b) => a.author - b.author) });
   }
 
+  /** True if a seal is about the entries that this node has in the part. */
+  fits(part: Part, { head }: Seal): boolean {
+    const { kernels } = this.#context;
+    return equalBytes(sealDigest(kernels, this.#headOf(part, head.signingEpoch)), sealDigest(kernels, head));
+  }
+
   /** Stores a valid seal of a part's commits. If it is about other entries, marks the part as damaged and returns false. */
   async store(part: Part, seal: Seal): Promise<boolean> {
     const { kernels, archive, disk, kept } = this.#context;
     if (archive.catalog.partAt(part.first) !== part) return false;
-    const own = this.#headOf(part, seal.head.signingEpoch);
-    if (!equalBytes(sealDigest(kernels, own), sealDigest(kernels, seal.head))) {
+    if (!this.fits(part, seal)) {
       archive.catalog.markDamaged(part);
       return false;
     }
@@ -127,6 +133,7 @@ export class Seals {
     bytes.writeUInt32LE(crc32(bytes.subarray(4)), 0);
     disk.remove(fileOf(part.first, 'seal'));
     disk.write(fileOf(part.first, 'seal'), 0, bytes);
+    listSegment(kernels, disk, seal.head);
     // The block log and the kept certificates give up their proofs only for a durable seal.
     await archive.sync();
     part.isSealed = true;

@@ -1,0 +1,206 @@
+import { crc32 } from 'node:zlib';
+import { BoundedMap } from '../../bounded-map.ts';
+import { toHex } from '../../bytes.ts';
+import { PqError } from '../../errors.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
+import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
+import {
+  CHECKPOINT_PAGE_SEGMENTS,
+  CHECKPOINT_VERSION,
+  type Checkpoint,
+  hasCommit,
+  leafOf,
+  MAX_RANGE_SPANS,
+  rangeOf,
+  spansOf,
+} from '../../protocol/proofs/checkpoint.ts';
+import { merklePath } from '../../protocol/proofs/merkle-path.ts';
+import { decodeArchiveProof, encodeArchiveProof, isArchiveProof, type SealHead } from '../../protocol/proofs/seal.ts';
+import type { ArchiveDisk } from '../../store/archive-disk.ts';
+import { joined } from './catalog.ts';
+import type { ArchiveContext } from './context.ts';
+import type { Seals } from './seals.ts';
+import type { Range } from './segment.ts';
+
+/**
+ * This file has a record for each sealed segment, in any order: first u48 ‖ last u48 ‖ last digest ‖ leaf ‖ crc32 u32. It outlives deleted
+ * segments, because the proofs of later ones need their leaves.
+ */
+const LEAVES_FILE = 'leaves';
+const AT = { first: 0, last: 6, lastDigest: 12, leaf: 44, crc: 76 } as const;
+const RECORD_BYTES = 80;
+/** Records that are read or hashed between two pauses, and seals that are read. */
+const STEP_RECORDS = 4096;
+const STEP_SEALS = 64;
+const CACHED_TREES = 4;
+
+/** A sealed segment. `record`: the position of its record in the file. */
+interface Listed extends Range {
+  readonly record: number;
+}
+
+interface Tree {
+  readonly checkpoint: Checkpoint;
+  /** The first commit of each segment, and the leaves one after the other. */
+  readonly firsts: Float64Array;
+  readonly leaves: Uint8Array;
+  readonly pageRoots: readonly Uint8Array[];
+}
+
+/** Appends the record of a sealed segment. It replaces a record that a crash has cut off. */
+export function listSegment(kernels: Kernels, disk: ArchiveDisk, head: SealHead): void {
+  const record = Buffer.alloc(RECORD_BYTES);
+  record.writeUIntLE(head.first, AT.first, 6);
+  record.writeUIntLE(head.last, AT.last, 6);
+  record.set(head.lastDigest, AT.lastDigest);
+  record.set(leafOf(kernels, head), AT.leaf);
+  record.writeUInt32LE(crc32(record.subarray(0, AT.crc)), AT.crc);
+  disk.write(LEAVES_FILE, wholeBytes(disk), record);
+}
+
+/** Makes checkpoints of the sealed segments, and the proofs that lead to them. The same range gives the same checkpoint at every node. */
+export class Checkpoints {
+  readonly #context: ArchiveContext;
+  readonly #seals: Pick<Seals, 'of'>;
+  readonly #trees = new BoundedMap<string, Tree>(CACHED_TREES);
+  /** One tree is built at a time. */
+  #building: { readonly range: string; readonly tree: Promise<Tree> } | undefined;
+
+  constructor(context: ArchiveContext, seals: Pick<Seals, 'of'>) {
+    this.#context = context;
+    this.#seals = seals;
+  }
+
+  /** The checkpoint of a range; if it is empty, of all sealed segments. Throws `CHECKPOINT_INVALID`, `…_NONE`, `…_RANGE`, `NODE_STARTING`, `NODE_BUSY`. */
+  async of(range: string): Promise<Checkpoint> {
+    if (range === '') this.#context.reader.requireComplete();
+    else spansOf(range);
+    return (await this.#tree(range)).checkpoint;
+  }
+
+  /**
+   * Adds the paths to the checkpoint of a range to the archive proof of a decision in `commit`. A proof of a later commit needs none. Throws
+   * `PROOF_UNCOVERED`, and as {@link of}.
+   */
+  async cover(proof: Uint8Array, commit: number, range: string): Promise<Uint8Array> {
+    const { kernels } = this.#context;
+    const spans = spansOf(range);
+    if (commit > spans.at(-1)!.last) return proof;
+    if (!hasCommit(spans, commit)) {
+      const message = `The decision is in commit ${commit}, which the range ${range} leaves out. No proof of it passes this checkpoint.`;
+      throw new PqError('PROOF_UNCOVERED', message, { commit, range });
+    }
+    const { firsts, leaves, pageRoots } = await this.#tree(range);
+    if (!isArchiveProof(proof)) throw lacking(range);
+    const archived = decodeArchiveProof(proof);
+    const position = firsts.indexOf(archived.seal.head.first);
+    const page = Math.floor(position / CHECKPOINT_PAGE_SEGMENTS);
+    const inPage = merklePath(kernels, pageOf(leaves, page), position % CHECKPOINT_PAGE_SEGMENTS);
+    return encodeArchiveProof({ ...archived, inCheckpoint: { inPage, ofPage: merklePath(kernels, pageRoots, page) } });
+  }
+
+  async #tree(range: string): Promise<Tree> {
+    const cached = this.#trees.get(range);
+    if (cached !== undefined) return cached;
+    this.#building ??= {
+      range,
+      tree: this.#context.jobs
+        .track(() => this.#build(range))
+        .finally(() => {
+          this.#building = undefined;
+        }),
+    };
+    if (this.#building.range === range) return this.#building.tree;
+    throw new PqError('NODE_BUSY', 'This node is computing another checkpoint: ask again in some seconds.');
+  }
+
+  async #build(asked: string): Promise<Tree> {
+    const { kernels, jobs } = this.#context;
+    const { records, segments: all } = await this.#sealedSegments();
+    if (asked === '' && all.length === 0) {
+      const message =
+        'This node has no sealed segment yet. One is sealed every 5 000 commits, and at the end of an epoch: try again then.';
+      throw new PqError('CHECKPOINT_NONE', message);
+    }
+    const spans = asked === '' ? joined(all).slice(-MAX_RANGE_SPANS) : spansOf(asked);
+    const range = rangeOf(spans);
+    const segments = all.filter(({ first }) => hasCommit(spans, first));
+    if (rangeOf(joined(segments)) !== range) throw lacking(range);
+    const leaves = new Uint8Array(segments.length * DIGEST_BYTES);
+    for (const [i, { record }] of segments.entries()) {
+      records.copy(leaves, i * DIGEST_BYTES, record + AT.leaf, record + AT.crc);
+    }
+    const pageRoots: Uint8Array[] = [];
+    for (let done = 0; done < segments.length; done += CHECKPOINT_PAGE_SEGMENTS) {
+      if (done % STEP_RECORDS === 0) await jobs.pause();
+      pageRoots.push(kernels.merkleRoot(pageOf(leaves, pageRoots.length)));
+    }
+    const { last, record } = segments.at(-1)!;
+    const lastDigest = records.toString('hex', record + AT.lastDigest, record + AT.leaf);
+    const root = toHex(kernels.merkleRoot(pageRoots));
+    const { chainId, epochs, committee } = this.#epochsUpTo(last);
+    const checkpoint = { checkpoint: CHECKPOINT_VERSION, chainId, range, lastDigest, root, epochs, committee };
+    const tree = { checkpoint, firsts: Float64Array.from(segments, ({ first }) => first), leaves, pageRoots };
+    this.#trees.set(range, tree);
+    return tree;
+  }
+
+  #epochsUpTo(commit: number): Pick<Checkpoint, 'chainId' | 'epochs' | 'committee'> {
+    const { committeeOf } = this.#context;
+    const epochs: Checkpoint['epochs'][number][] = [];
+    let committee = committeeOf(0)!;
+    for (let next = committeeOf(1); next && next.origin.index <= commit; next = committeeOf(next.epoch + 1)) {
+      epochs.push({ lastCommit: next.origin.index, lastDigest: toHex(next.origin.digest) });
+      committee = next;
+    }
+    return { chainId: toHex(committee.chainId), epochs, committee: toHex(committee.hash) };
+  }
+
+  /** All sealed segments in the order of their commits, and the bytes of the file. A lost or damaged record is made again from its seal. */
+  async #sealedSegments(): Promise<{ readonly records: Buffer; readonly segments: readonly Listed[] }> {
+    const { kernels, archive, disk, jobs } = this.#context;
+    let { records, byFirst } = await this.#read();
+    const unlisted = archive.catalog.parts.filter(({ isSealed, first }) => isSealed && !byFirst.has(first));
+    for (const [i, part] of unlisted.entries()) {
+      if (i % STEP_SEALS === 0) await jobs.pause();
+      const seal = this.#seals.of(part);
+      if (seal !== undefined) listSegment(kernels, disk, seal.head);
+    }
+    if (unlisted.length > 0) ({ records, byFirst } = await this.#read());
+    return { records, segments: [...byFirst.values()].sort((a, b) => a.first - b.first) };
+  }
+
+  /** The newest valid record of each segment. */
+  async #read(): Promise<{ readonly records: Buffer; readonly byFirst: ReadonlyMap<number, Listed> }> {
+    const { disk, jobs } = this.#context;
+    const records = Buffer.alloc(wholeBytes(disk));
+    const byFirst = new Map<number, Listed>();
+    const stepBytes = STEP_RECORDS * RECORD_BYTES;
+    for (let record = 0; record < records.length; record += RECORD_BYTES) {
+      if (record % stepBytes === 0) {
+        await jobs.pause();
+        disk.read(LEAVES_FILE, record, records.subarray(record, record + stepBytes));
+      }
+      if (crc32(records.subarray(record, record + AT.crc)) !== records.readUInt32LE(record + AT.crc)) continue;
+      const first = records.readUIntLE(record + AT.first, 6);
+      byFirst.set(first, { first, last: records.readUIntLE(record + AT.last, 6), record });
+    }
+    return { records, byFirst };
+  }
+}
+
+function wholeBytes(disk: ArchiveDisk): number {
+  const size = disk.size(LEAVES_FILE);
+  return size - (size % RECORD_BYTES);
+}
+
+function pageOf(leaves: Uint8Array, page: number): Uint8Array[] {
+  const first = page * CHECKPOINT_PAGE_SEGMENTS;
+  const length = Math.min(CHECKPOINT_PAGE_SEGMENTS, leaves.length / DIGEST_BYTES - first);
+  return Array.from({ length }, (_, i) => leaves.subarray((first + i) * DIGEST_BYTES, (first + i + 1) * DIGEST_BYTES));
+}
+
+function lacking(range: string): PqError {
+  const message = `This node does not have sealed segments for exactly the commits ${range}: check the range, or ask the node that made the checkpoint.`;
+  return new PqError('CHECKPOINT_RANGE', message, { range });
+}
