@@ -4,7 +4,7 @@
 # It needs Debian 12, cargo and micromamba. It needs root only if a Debian package is missing. It starts no service.
 set -euo pipefail
 
-PROGRAMS=(kryoptic softhsm openssl curl nginx grpcurl grpcio buildah kubernetes prometheus systemd)
+PROGRAMS=(kryoptic softhsm openssl curl nginx grpcurl grpcio buildah kubernetes prometheus systemd postgresql)
 KRYOPTIC_VERSION=1.5.4
 APT_WAIT_SECONDS=600
 
@@ -91,6 +91,12 @@ install_curl() {
 
 install_nginx() {
   debian_programs nginx usr/sbin/nginx
+}
+
+install_postgresql() {
+  debian postgresql-15
+  mkdir -p "$folder/bin"
+  ln -sf /usr/lib/postgresql/15/bin/{initdb,postgres} "$folder/bin/"
 }
 
 install_grpcurl() {

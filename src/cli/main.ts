@@ -27,6 +27,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<AddCommand>>> = {
   propose: async () => (await import('./commands/propose.ts')).addProposeCommand,
   client: async () => (await import('./commands/client.ts')).addClientCommand,
   decision: async () => (await import('./commands/decision.ts')).addDecisionCommand,
+  decisions: async () => (await import('./commands/decisions.ts')).addDecisionsCommand,
   report: async () => (await import('./commands/report.ts')).addReportCommand,
   explain: async () => (await import('./commands/explain.ts')).addExplainCommand,
   hallucinations: async () => (await import('./commands/hallucinations.ts')).addHallucinationsCommand,

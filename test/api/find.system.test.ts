@@ -1,13 +1,16 @@
 import { createClient } from '@connectrpc/connect';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
+import { Command } from 'commander';
+import { parse } from 'csv-parse/sync';
 import { EventSource } from 'eventsource';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Decisions } from '../../src/api/gen/pq/v1/pq_pb.ts';
+import { addDecisionsCommand } from '../../src/cli/commands/decisions.ts';
 import { connect } from '../../src/index.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
 import { ask, call, SOON, testApi } from './calls.ts';
 
-const ODD_KEY = 'Müller\u2028\u001b[2J';
+const ODD_KEY = '=Müller\u2028\u001b[2J';
 const loan = (key, verdict = 'approve') => ({ kind: 'loan', key, data: { verdict } });
 const keysOf = (decisions) => decisions.map(({ key }) => key);
 
@@ -88,6 +91,57 @@ describe('finding decisions', () => {
     expect(await take(client.follow({ after: first[0].cursor }), 3)).toEqual(proved.slice(1));
     const [{ record, proof }] = await take(client.list({ votes: true, proof: true }), 1);
     expect([record, proof.length > 0]).toEqual([loan(ODD_KEY), true]);
+  });
+
+  it('refuses a proved answer about another key, or with another time', async () => {
+    const client = await connect(network.urls[0], { genesis: network.genesis });
+    const { json } = await call(at(0), 'Get', { id: first[1].id, votes: true, proof: true });
+    const { record: _, ...withoutRecord } = json;
+    const lie = vi.spyOn(globalThis, 'fetch');
+    onTestFinished(() => lie.mockRestore());
+    for (const [answer, code] of [
+      [json, 'PROOF_ID'],
+      [{ ...json, key: 'b' }, 'PROOF_MISMATCH'],
+      [{ ...withoutRecord, key: 'b' }, 'PROOF_ID'],
+      [{ ...json, decideTime: '2026-01-01T00:00:00Z' }, 'PROOF_MISMATCH'],
+      [{ ...json, cursor: first[2].cursor }, 'PROOF_MISMATCH'],
+    ]) {
+      lie.mockImplementation(async () => Response.json(answer));
+      await expect(client.get({ kind: 'loan', key: 'b' })).rejects.toMatchObject({ code });
+    }
+  });
+
+  it('prints them with pq decisions, and keeps a key text', async () => {
+    const pq = async (...args) => {
+      const program = new Command().exitOverride();
+      addDecisionsCommand(program);
+      const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+      try {
+        await program.parseAsync(['decisions', '--api', network.urls[1], ...args], { from: 'user' });
+        return write.mock.calls.map(([text]) => text).join('');
+      } finally {
+        write.mockRestore();
+      }
+    };
+    const rows = async (...args) => parse(await pq(...args), { columns: true });
+    expect(keysOf(await rows())).toEqual(['a', 'a', 'b', "'=Müller\\u2028\\u001b[2J"]);
+    expect(
+      await rows('--decision', 'rejected', '--since', '1d', '--after', first[0].cursor, '--records'),
+    ).toMatchObject([
+      {
+        id: first[2].id,
+        accepted: 'false',
+        time: new Date(first[2].decidedMs).toISOString(),
+        data: '{"verdict":"reject"}',
+      },
+    ]);
+    expect(await pq('--until', '2020-01-01')).toMatch(/^time,kind,key,[a-z,]+\n$/);
+    const line = await pq('--last', '1', '--json');
+    expect([JSON.parse(line).key, /^[ -~ü]+\n$/.test(line)]).toEqual([ODD_KEY, true]);
+    for (const time of ['yesterday', '2026-02-30', '2026-01-31T12:00', '7']) {
+      await expect(pq('--since', time)).rejects.toMatchObject({ code: 'USAGE_TIME' });
+    }
+    await expect(pq('--key', '')).rejects.toMatchObject({ code: 'LIST_FILTER' });
   });
 
   it('waits for a key that another node has yet to take, and for all records of ProposeMany', async () => {

@@ -16,8 +16,8 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { CsvError, parse } from 'csv-parse';
-import { stringify } from 'csv-stringify/sync';
 import { isRunning } from '../../library/temporary-home.ts';
+import { csvText } from '../csv.ts';
 import { UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
 import type { TableRecords } from './records.ts';
@@ -53,15 +53,10 @@ export interface Output {
   close(isWhole: boolean): void;
 }
 
-function textOf(rows: readonly Cells[]): string {
-  // Spreadsheets may split at semicolons and tabs too, and the rest of a key must not begin a cell then.
-  return stringify([...rows], { columns: [...COLUMNS], escape_formulas: true, quoted_match: /[;\t\r]|^ / });
-}
-
 /** `print` gets the text. */
 export function printedOutput(print: (text: string) => void): Output {
   print(HEADER);
-  return { write: (rows) => print(textOf(rows)), close: () => {} };
+  return { write: (rows) => print(csvText(rows, COLUMNS)), close: () => {} };
 }
 
 /** The file of `--out`. The rows of an earlier run stay in it until the new ones are complete. */
@@ -178,7 +173,7 @@ export class OutputFile {
         // Rows behind a gap would not fit the rows of the table.
         if (hasFailed) return;
         hasFailed = true;
-        writeFileSync(file, textOf(rows));
+        writeFileSync(file, csvText(rows, COLUMNS));
         hasFailed = false;
       },
       close: (isWhole) => {

@@ -1,0 +1,37 @@
+/**
+ * Copies every final decision into PostgreSQL exactly once. Each row and the cursor are written in one transaction, so the program may be
+ * killed at any time.
+ *
+ * npm install pg; PGHOST=… PGDATABASE=… PQ_TOKEN=… node postgres.ts http://localhost:8101 http://localhost:8102
+ */
+import pg from 'pg';
+import { connect } from 'photon-quasar/connect';
+
+const token = process.env.PQ_TOKEN;
+const network = await connect(process.argv.slice(2), token === undefined ? {} : { token });
+const { chainId } = await network.status();
+const database = new pg.Client();
+await database.connect();
+
+// Only one copy of this program works. Another one waits here, also for the last transaction of a killed one.
+await database.query(`SELECT pg_advisory_lock(hashtext('pq_decisions'))`);
+await database.query(`
+  CREATE TABLE IF NOT EXISTS pq_cursors (chain text PRIMARY KEY, cursor text NOT NULL);
+  CREATE TABLE IF NOT EXISTS pq_decisions (
+    number bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, id text NOT NULL, decided timestamptz NOT NULL,
+    kind text, key text, decision text NOT NULL, accepted boolean NOT NULL, data json)`);
+await database.query(`INSERT INTO pq_cursors VALUES ($1, '0') ON CONFLICT DO NOTHING`, [chainId]);
+const { rows } = await database.query('SELECT cursor FROM pq_cursors WHERE chain = $1', [chainId]);
+
+const onRetry = ({ message }: Error): void => console.error(message);
+for await (const outcome of network.follow({ after: rows[0].cursor, votes: true, onRetry })) {
+  const { id, decidedMs, kind, key, decision, accepted, record, cursor } = outcome;
+  await database.query('BEGIN');
+  // The types text and jsonb cannot hold the character 0. One record with it would stop the copy for ever.
+  await database.query(
+    'INSERT INTO pq_decisions (id, decided, kind, key, decision, accepted, data) VALUES ($1, $2, $3, $4, $5, $6, $7)',
+    [id, new Date(decidedMs), kind, key?.replaceAll('\0', '\\u0000'), decision, accepted, JSON.stringify(record?.data)],
+  );
+  await database.query('UPDATE pq_cursors SET cursor = $2 WHERE chain = $1', [chainId, cursor]);
+  await database.query('COMMIT');
+}

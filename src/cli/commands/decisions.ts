@@ -1,0 +1,151 @@
+/** `pq decisions`: the final decisions of a network, as CSV or JSON lines. */
+import { once } from 'node:events';
+import { type Command, Option } from 'commander';
+import { escapeControls } from '../../api/escape.ts';
+import type { FinalOutcome, OutcomeDecision } from '../../api/outcome.ts';
+import { loadKernels } from '../../kernels/load.ts';
+import { Connection } from '../../library/connection.ts';
+import { duration } from '../../library/setting-values.ts';
+import { BEGINNING, parseCursor } from '../../protocol/cursor.ts';
+import { csvText } from '../csv.ts';
+import { UsageError } from '../exit.ts';
+import { collect, integer } from '../options.ts';
+import { findTarget, reachTarget, type TargetOptions } from '../propose/target.ts';
+
+const DECISIONS = ['approved', 'rejected', 'conflict', 'expired'];
+const COLUMNS = [
+  ...['time', 'kind', 'key', 'decision', 'accepted', 'reason', 'confidence', 'execution'],
+  ...['proposer', 'client', 'id', 'winner', 'cursor', 'verified'],
+];
+/** `--last` holds its decisions in memory. */
+const MAX_LAST = 10_000;
+const MAX_AGO_MS = 100 * 365 * 86_400_000;
+/** A day, or a time with its zone. A time without a zone would mean something else on each machine. */
+const MOMENT = /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/;
+
+interface DecisionsOptions extends TargetOptions {
+  readonly kind?: string;
+  readonly key?: string;
+  readonly decision?: OutcomeDecision;
+  readonly proposer?: string;
+  readonly since?: number;
+  readonly until?: number;
+  readonly after?: string;
+  readonly last?: number;
+  readonly follow?: boolean;
+  readonly records?: boolean;
+  readonly json?: boolean;
+}
+
+export function addDecisionsCommand(program: Command): void {
+  const last = new Option('--last <n>', 'only the newest n').argParser(integer('last', 1, MAX_LAST));
+  const follow = new Option('--follow', 'wait for further decisions; alone, it begins with the next one');
+  program
+    .command('decisions')
+    .description('list or follow the final decisions, the oldest first, as CSV or JSON lines')
+    .option('--kind <kind>', 'only records of this kind')
+    .option('--key <key>', 'only records with this key; with --kind, it is found at once')
+    .option('--decision <decision>', `only ${DECISIONS.join(', ')}`, decisionOf)
+    .option('--proposer <name>', "only proposals from this member's blocks")
+    .option(
+      '--since <time>',
+      'from this time on: 90min, 1d, 2026-01-31 (UTC) or 2026-01-31T12:00+01:00',
+      timeOf('since'),
+    )
+    .option('--until <time>', 'before this time', timeOf('until'))
+    .option('--after <cursor>', 'continue after the decision with this cursor; 0 is the beginning', cursorOf)
+    .addOption(last.conflicts(['after', 'follow']))
+    .addOption(follow.conflicts('until'))
+    .option('--records', "add each record's data; with --json also the votes")
+    .option('--json', 'print one JSON object on each line')
+    .option(
+      '--api <url>',
+      'API of a node; may be given several times; default: pq testnet in this folder',
+      collect(String),
+      [],
+    )
+    .option('--api-token-file <file>', 'the token of a client with the role read')
+    .option('--home <folder>', 'home of a validator that runs on this machine, in place of --api and --genesis')
+    .option('--genesis <file>', 'genesis document of the network, to check the proof of every decision')
+    .action(printDecisions);
+}
+
+async function printDecisions(options: DecisionsOptions): Promise<void> {
+  const target = await findTarget(options);
+  // A proof for each decision makes a long list slow, so only --genesis asks for it.
+  const { nodes, verifier } = await reachTarget({ ...target, genesis: options.genesis });
+  const columns = options.records === true ? [...COLUMNS, 'data'] : COLUMNS;
+  let header = options.json === true ? '' : `${columns.join(',')}\n`;
+  if (options.follow === true) {
+    await print(header);
+    header = '';
+  }
+  // The header waits for the first row, so that a refused call prints nothing.
+  for await (const outcome of await select(new Connection(nodes, loadKernels(), verifier), options)) {
+    await print(header + (options.json === true ? jsonLine(outcome) : csvText([cellsOf(outcome)], columns)));
+    header = '';
+  }
+  await print(header);
+}
+
+async function select(
+  network: Connection,
+  options: DecisionsOptions,
+): Promise<AsyncIterable<FinalOutcome> | Iterable<FinalOutcome>> {
+  const { kind, key, decision, proposer, since: startMs, until: endMs, after, last, records: votes } = options;
+  const query = { kind, key, decision, proposer, startMs, endMs, votes };
+  if (options.follow === true) {
+    const onRetry = ({ code, message }: { readonly code: string; readonly message: string }): void =>
+      void process.stderr.write(`${escapeControls(`${code}: ${message}`)} Trying again.\n`);
+    return network.follow({ ...query, after, onRetry });
+  }
+  if (last === undefined) return network.list({ ...query, after: after ?? BEGINNING });
+  const newest: FinalOutcome[] = [];
+  for await (const outcome of network.list(query)) if (newest.push(outcome) === last) break;
+  return newest.reverse();
+}
+
+async function print(text: string): Promise<void> {
+  if (!process.stdout.write(text)) await once(process.stdout, 'drain');
+}
+
+/** The fields have the names of the API. */
+function jsonLine({ decidedMs, expiryMs, salt, ...outcome }: FinalOutcome): string {
+  const decideTime = new Date(decidedMs).toISOString();
+  const made = salt && { salt: Buffer.from(salt).toString('base64'), expireTime: new Date(expiryMs!).toISOString() };
+  return `${escapeControls(JSON.stringify({ ...outcome, decideTime, ...made }))}\n`;
+}
+
+/** Control characters are written as in JSON, because a file or a pipe may end at a terminal too. */
+function cellsOf(outcome: FinalOutcome): Record<string, string> {
+  const { decidedMs, record, verified = false, votes: _, ...fields } = outcome;
+  const cells = { ...fields, time: new Date(decidedMs).toISOString(), verified, data: JSON.stringify(record?.data) };
+  return Object.fromEntries(Object.entries(cells).map(([name, value]) => [name, escapeControls(String(value ?? ''))]));
+}
+
+function decisionOf(text: string): OutcomeDecision {
+  if (DECISIONS.includes(text.toLowerCase())) return text.toUpperCase() as OutcomeDecision;
+  throw new UsageError('LIST_FILTER', `--decision takes one of ${DECISIONS.join(', ')}, not ${JSON.stringify(text)}.`);
+}
+
+function cursorOf(text: string): string {
+  try {
+    parseCursor(text);
+    return text;
+  } catch (error) {
+    throw new UsageError('CURSOR_INVALID', (error as Error).message);
+  }
+}
+
+/** A parser of a moment, or of a time before now. It gives milliseconds since 1970, and throws `USAGE_TIME`. */
+function timeOf(name: string): (text: string) => number {
+  return (text) => {
+    if (/^[\d.]+ ?[a-z]+$/.test(text)) return Date.now() - duration(1, MAX_AGO_MS)(text, `--${name}`);
+    const [, day] = MOMENT.exec(text) ?? [];
+    const ms = Date.parse(text.replace(' ', 'T'));
+    // Date.parse reads 30 February as a day in March.
+    if (day !== undefined && !Number.isNaN(ms) && new Date(day).toISOString().startsWith(day)) return ms;
+    const message = `--${name} takes a time before now (90min, 1d), a day (2026-01-31), or a time with its zone (2026-01-31T12:00Z), not ${JSON.stringify(text)}.`;
+    throw new UsageError('USAGE_TIME', message, { name });
+  };
+}

@@ -1,0 +1,81 @@
+import { beforeAll, describe, expect, it, vi } from 'vitest';
+import { toHex } from '../../../src/bytes.ts';
+import { DecisionFinder } from '../../../src/node/service/finder.ts';
+import { cursorText } from '../../../src/protocol/cursor.ts';
+import { Archives, COMMIT_MS, idsOf, kernels, type Member, proposalOf } from './archives.ts';
+
+vi.mock('../../../src/api/limits.ts', async (actual) => ({
+  ...(await actual()),
+  MAX_SCANNED_DECISIONS: 7,
+  MAX_PAGE_BYTES: 20_000,
+}));
+
+const LAST = 34;
+let member: Member;
+
+function finderOf({ reader, archivist }, record = undefined) {
+  const outcomeOf = ({ decided, cursor }) => ({ id: toHex(decided.id), cursor: cursorText(cursor), record });
+  return new DecisionFinder({ kernels, archive: reader, keys: archivist.keys, isPending: () => false, outcomeOf });
+}
+
+function pagesOf(finder, query, size = 0) {
+  const pages = [finder.page(query, size, '')];
+  while (pages.at(-1).nextPageToken !== '') pages.push(finder.page(query, size, pages.at(-1).nextPageToken));
+  return pages.map(({ outcomes }) => outcomes.map(({ id }) => id));
+}
+
+beforeAll(async () => {
+  [member] = (await new Archives().run([0, 1, 2, 3], LAST)).members;
+});
+
+describe('a search of the archive', () => {
+  it.each([1, 2, 5, 100])('gives every decision once in pages of %i, in both directions', (size) => {
+    expect(pagesOf(finderOf(member), { after: '0' }, size).flat()).toEqual(idsOf(1, LAST));
+    expect(pagesOf(finderOf(member), {}, size).flat()).toEqual(idsOf(1, LAST).reverse());
+  });
+
+  it('reads a bounded number of decisions in each call when its filter matches little', () => {
+    const pages = pagesOf(finderOf(member), { key: 'r-2' });
+    expect([pages.length, pages.flat()]).toEqual([idsOf(1, LAST).length / 7, [toHex(proposalOf('r-2').id)]]);
+  });
+
+  it('finds a kind and key in one call', () => {
+    for (const after of [undefined, '0']) {
+      expect(pagesOf(finderOf(member), { kind: 'loan', key: 'r-2', after })).toEqual([[toHex(proposalOf('r-2').id)]]);
+    }
+  });
+
+  it('includes the start time and excludes the end time', () => {
+    for (let first = 1; first <= LAST; first += 3) {
+      const times = { startMs: first * COMMIT_MS, endMs: (first + 7) * COMMIT_MS };
+      const ids = idsOf(first, Math.min(LAST, first + 6));
+      expect(pagesOf(finderOf(member), { ...times, after: '0' }, 3).flat()).toEqual(ids);
+      expect(pagesOf(finderOf(member), times, 3).flat()).toEqual(ids.reverse());
+    }
+  });
+
+  it('ends a page of large records early', () => {
+    const pages = pagesOf(finderOf(member, { kind: 'loan', data: { text: 'x'.repeat(8000) } }), { after: '0' });
+    expect([pages[0].length, pages.flat()]).toEqual([2, idsOf(1, LAST)]);
+  });
+
+  it('keeps a cursor that lies ahead of this node', () => {
+    const ahead = cursorText({ commit: LAST + 5, position: 0 });
+    expect(finderOf(member).read({}, ahead)).toEqual({ outcomes: [], hasMore: false, cursor: ahead });
+  });
+
+  it('refuses a cursor in deleted commits, and names the one to continue after', async () => {
+    const archives = new Archives();
+    for (const each of archives.members) each.options = { keepDecisions: 1 };
+    const [pruned] = (await archives.run([0, 1, 2, 3], LAST)).members;
+    await archives.wait(600_000);
+    const oldest = cursorText(pruned.reader.oldest);
+    const finder = finderOf(pruned);
+    for (const query of [{}, { kind: 'loan', key: 'r-2' }]) {
+      expect(() => finder.read(query, cursorText({ commit: 1, position: 0 }))).toThrow(
+        expect.objectContaining({ code: 'CURSOR_PRUNED', data: { oldest } }),
+      );
+    }
+    expect(finder.read({}, '0')).toEqual(finder.read({}, oldest));
+  });
+});
