@@ -67,6 +67,11 @@ export const SETTINGS = {
     example: 'epochs.bin',
     read: read.text,
   },
+  checkpoint: {
+    what: 'file from pq checkpoint; the validator then refuses snapshots of earlier committees, and any history that differs from it',
+    example: 'checkpoint.json',
+    read: read.text,
+  },
   roundDelay: {
     what: `least milliseconds between two blocks, up to ${MAX_ROUND_DELAY_MS}; more saves processor time and delays decisions; default: 0`,
     example: '20',

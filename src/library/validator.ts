@@ -14,6 +14,7 @@ import type { Log } from '../node/log.ts';
 import { type Node, type NodeOptions, startNode } from '../node/node.ts';
 import { openIdentity, waitForSigner } from '../node/signer.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
+import { MAX_CHECKPOINT_BYTES } from '../protocol/proofs/checkpoint.ts';
 import { MAX_CHAIN_BYTES } from '../protocol/proofs/epoch-chain.ts';
 import { requireEndpoint } from '../qzmq/endpoint.ts';
 import { decodeText } from '../text.ts';
@@ -84,6 +85,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
       ...(settings.clientListen !== undefined && { clientListen: requireEndpoint(settings.clientListen) }),
       ...picked(settings, 'advertise', 'peers'),
       ...(settings.epochs !== undefined && { epochs: readEpochs(settings.epochs) }),
+      ...(settings.checkpoint !== undefined && { checkpoint: readCheckpoint(settings.checkpoint) }),
       local: { ...(settings.roundDelay !== undefined && { minRoundDelayMs: settings.roundDelay }) },
       ...config.trial,
       learning: { ...config.trial?.learning, privacy: settings.privacy },
@@ -119,6 +121,19 @@ function readEpochs(path: string): Uint8Array {
   if (file?.isFile() && file.size <= MAX_CHAIN_BYTES) return readFileSync(path);
   const message = `${path} is no file with a chain of epochs: write one with pq committee chain.`;
   throw new PqError('CONFIG_EPOCHS', message, { path });
+}
+
+/** The parsed JSON. Throws `CONFIG_CHECKPOINT`. */
+function readCheckpoint(path: string): unknown {
+  const file = statSync(path, { throwIfNoEntry: false });
+  try {
+    if (file?.isFile() && file.size <= MAX_CHECKPOINT_BYTES) return JSON.parse(decodeText(readFileSync(path), path));
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+  }
+  throw new PqError('CONFIG_CHECKPOINT', `${path} is no file with a checkpoint: write one with pq checkpoint.`, {
+    path,
+  });
 }
 
 /** Throws the errors of reading the token's file. `token` counts before this file. */

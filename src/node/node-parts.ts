@@ -6,6 +6,7 @@ import type { Identity } from '../crypto/identity.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import type { Committee } from '../protocol/committee/committee.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
+import type { TrustedCheckpoint } from '../protocol/proofs/checkpoint.ts';
 import type { ArchiveDisk } from '../store/archive-disk.ts';
 import type { LastSigned } from '../store/last-signed.ts';
 import type { Store } from '../store/store.ts';
@@ -44,6 +45,7 @@ export interface NodeParts {
   readonly history: HistoryOptions;
   /** Encoded closing certificates that lead to a later committee than the store knows. */
   readonly epochs?: Uint8Array | undefined;
+  readonly checkpoint?: TrustedCheckpoint | undefined;
   readonly learning?: LearningOptions;
   readonly review?: ReviewOptions | undefined;
   /** Default: every client may make every call. */

@@ -101,9 +101,9 @@ export class TrustedCheckpoint {
     return this.spans.at(-1)!.last;
   }
 
-  /** Throws `CHECKPOINT_CONFLICT` if the checkpoint shows that this commit is not part of the network's history. */
+  /** Throws `CHECKPOINT_CONFLICT` unless the commit {@link isConsistent}. */
   requireConsistent(commit: Commit, digest: Uint8Array): void {
-    if (this.#isConsistent(commit, digest)) return;
+    if (this.isConsistent(commit, digest)) return;
     const { epoch, index } = commit;
     const message = `Commit ${index} of epoch ${epoch} contradicts the checkpoint: do not use its source, which may have stolen old keys.`;
     throw new PqError('CHECKPOINT_CONFLICT', message, { epoch, commit: index });
@@ -116,7 +116,8 @@ export class TrustedCheckpoint {
     return equalBytes(rootOfPath(this.#kernels, page, inCheckpoint.ofPage), fromHex(this.document.root));
   }
 
-  #isConsistent({ epoch, index, committeeHash, nextCommitteeHash }: Commit, digest: Uint8Array): boolean {
+  /** False if the checkpoint shows that this commit is not part of the network's history. */
+  isConsistent({ epoch, index, committeeHash, nextCommitteeHash }: Commit, digest: Uint8Array): boolean {
     const { epochs, lastDigest, committee } = this.document;
     if (epoch > this.epoch) return index > this.lastCommit;
     const end = epochs[epoch] ?? { lastCommit: this.lastCommit, lastDigest };

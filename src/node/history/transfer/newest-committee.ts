@@ -1,6 +1,7 @@
 import type { Kernels } from '../../../kernels/kernels.ts';
 import type { Committee } from '../../../protocol/committee/committee.ts';
 import type { VerifySignature } from '../../../protocol/proofs/certificate.ts';
+import type { TrustedCheckpoint } from '../../../protocol/proofs/checkpoint.ts';
 import { decodeEpochChain, verifyEpochLink } from '../../../protocol/proofs/epoch-chain.ts';
 import type { Epochs } from '../epochs.ts';
 
@@ -11,6 +12,7 @@ export interface NewestCommitteeParts {
   readonly current: () => Committee;
   readonly committeeOf: (epoch: number) => Committee | undefined;
   readonly verifySignature: VerifySignature;
+  readonly checkpoint?: TrustedCheckpoint | undefined;
   /** Called with a committee that is later than the current one. */
   readonly onLater: (committee: Committee) => void;
 }
@@ -40,17 +42,18 @@ export class NewestCommittee {
   }
 
   /**
-   * Verifies and stores the links of an encoded chain that lead beyond the newest committee. Returns true if there were any. Throws the
-   * codes of {@link decodeEpochChain} and {@link verifyEpochLink}; the links before the wrong one are kept.
+   * Verifies and stores the links of an encoded chain that lead beyond the newest committee. Returns true if there were any. Throws
+   * `CHECKPOINT_CONFLICT` and the codes of {@link decodeEpochChain} and {@link verifyEpochLink}; the links before the wrong one are kept.
    */
   async follow(chain: Uint8Array): Promise<boolean> {
-    const { kernels, epochs, verifySignature, onLater } = this.#parts;
+    const { kernels, epochs, verifySignature, checkpoint, onLater } = this.#parts;
     const before = this.committee.epoch;
     try {
       for (const link of decodeEpochChain(chain)) {
         const { committee } = this;
         if ((link.certificate.commits[0]?.epoch ?? committee.epoch) < committee.epoch) continue;
         const next = await verifyEpochLink(kernels, committee, link, verifySignature);
+        checkpoint?.requireConsistent(link.certificate.commits[0]!, next.origin.digest);
         if (next.epoch <= this.committee.epoch) continue;
         epochs.close(link);
         this.#later = next;

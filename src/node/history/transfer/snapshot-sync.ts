@@ -11,6 +11,7 @@ import { isPqError, PqError } from '../../../errors.ts';
 import type { Committee } from '../../../protocol/committee/committee.ts';
 import { MAX_VALIDATORS } from '../../../protocol/constants.ts';
 import type { VerifySignature } from '../../../protocol/proofs/certificate.ts';
+import type { TrustedCheckpoint } from '../../../protocol/proofs/checkpoint.ts';
 import type { Certificate, PeerNumber } from '../../../protocol/types.ts';
 import type { Log } from '../../log.ts';
 import type { PeerChannel } from '../../peer-channel.ts';
@@ -40,8 +41,8 @@ export interface SnapshotSyncParts extends InstallParts, Omit<DownloadParts, 've
   readonly channel: Pick<PeerChannel, 'request' | 'peersWith' | 'onAnnounced'>;
   readonly consensus: Pick<Consensus, 'status' | 'committee' | 'roster' | 'authorsOf'>;
   readonly epochs: Pick<Epochs, 'close' | 'link'>;
-  /** False for a committee whose offers must not count, such as one from before a checkpoint. Default: every proven committee counts. */
-  readonly trusts?: (committee: Committee) => boolean;
+  /** Offers of committees before it do not count. */
+  readonly checkpoint?: TrustedCheckpoint | undefined;
   /** True while the archive copies decisions from the old commits, which an install would remove. */
   readonly isLogNeeded: () => boolean;
   /** Makes the members of a later committee reachable. */
@@ -204,9 +205,9 @@ export class SnapshotSync {
 
   /** The newest offer beyond this node's commits that f + 1 stake of the newest committee shares. */
   async #sharedOffer(): Promise<SharedOffer | undefined> {
-    const { channel, consensus, trusts } = this.#parts;
+    const { channel, consensus, checkpoint } = this.#parts;
     const { committee } = this.#newest;
-    if (trusts?.(committee) === false) return undefined;
+    if (committee.epoch < (checkpoint?.epoch ?? 0)) return undefined;
     const connected = channel.peersWith(SNAPSHOTS_FEATURE);
     const entries = consensus.roster().filter(({ number }) => connected.includes(number));
     const asked = committee.validators.flatMap(({ publicKey, stake }): Promise<MemberOffers>[] => {
