@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { toHex } from '../../src/bytes.ts';
@@ -125,6 +126,16 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     expect(await both('proof', encodeProof(weak))).toEqual({ code: 'CERTIFICATE_STAKE' });
     const other = { ...proof, decided: { ...proof.decided, decision: 'REJECTED' as const } };
     expect(await both('proof', encodeProof(other))).toEqual({ code: 'PROOF_ROOT' });
+
+    const fixture = (name: string) =>
+      JSON.parse(readFileSync(new URL(`../compatibility/fixtures/archive-1/${name}`, import.meta.url), 'utf8'));
+    const sealed = Uint8Array.from(Buffer.from(fixture('sealed.json').proof, 'base64'));
+    expect(await both('proof', sealed, fixture('genesis.json'))).toMatchObject({
+      archived: { votes: [{ verdict: 'REJECT' }] },
+    });
+    expect(await both('proof', flipped(sealed, 500), fixture('genesis.json'))).toEqual({
+      code: 'PROOF_SEAL_SIGNATURE',
+    });
 
     expect(urls.length).toBeGreaterThan(5);
     expect(urls.filter((url) => !url.startsWith(`${web.origin}/`))).toEqual([]);
