@@ -4,6 +4,7 @@ import { Minute } from './drawn/minute.js';
 import { Network } from './known/network.js';
 import { SILENT_MS } from './known/status.js';
 import { byId, html, put } from './markup.js';
+import { searchAddress, showRoute } from './pages/routes.js';
 import { Decisions } from './panels/decisions.js';
 import { drawHeadline } from './panels/headline.js';
 import { drawLearning } from './panels/learning.js';
@@ -23,6 +24,8 @@ const DRAW_MS = 480;
 const SLOW = 2;
 /** With a shorter pause between them, messages belong together and are drawn at once. */
 const PAUSE_MS = 60;
+/** The chain names of development networks begin with this. */
+const DEVELOPMENT = 'photon-quasar-devnet-';
 
 const still = matchMedia('(prefers-reduced-motion: reduce)');
 const dark = matchMedia('(prefers-color-scheme: dark)');
@@ -43,6 +46,7 @@ const lens = new Lens(
 const minute = new Minute(byId('minute'), () => network !== null && minute.draw(network));
 
 function begin(hello) {
+  const isOtherChain = hello.chainId !== network?.hello.chainId;
   network = new Network(hello);
   const { size, self } = network;
   const { style } = document.documentElement;
@@ -54,11 +58,11 @@ function begin(hello) {
   byId('door').hidden = true;
   document.body.classList.add('open');
   put(byId('where'), html`${hello.chainName}, seen from ${self}`);
-  document.title = `${self} · photon-quasar`;
   proofs.reset();
   decisions.reset();
   lens.reset(network);
   minute.resize();
+  if (isOtherChain) navigate();
   // Learning is slow, so the messages of the last minute do not contain its history.
   const asked = network;
   fetch('v1/learned').then(
@@ -67,10 +71,27 @@ function begin(hello) {
   );
 }
 
+function navigate() {
+  if (network === null) return;
+  const isDevelopment = network.hello.chainName.startsWith(DEVELOPMENT);
+  byId('try').hidden = !isDevelopment;
+  const title = showRoute({ proofs, isDevelopment });
+  document.title = `${title === undefined ? '' : `${title} · `}${network.self} · photon-quasar`;
+  sheet.close();
+  if (title === undefined) drawSoon();
+}
+addEventListener('hashchange', navigate);
+byId('search').addEventListener('submit', (event) => {
+  event.preventDefault();
+  location.hash = searchAddress(event.target[0].value.trim());
+  event.target.reset();
+});
+
 /** After a new start, the messages of a whole minute come at once. They are drawn together, after a short pause. */
 function drawSoon() {
   clearTimeout(due);
-  if (!document.hidden) due = setTimeout(draw, Math.max(PAUSE_MS, drawnMs + DRAW_MS - performance.now()));
+  if (!document.hidden && !byId('live').hidden)
+    due = setTimeout(draw, Math.max(PAUSE_MS, drawnMs + DRAW_MS - performance.now()));
 }
 
 function draw() {
@@ -139,7 +160,7 @@ byId('minute').addEventListener('click', ({ offsetX }) => {
   if (network !== null) sheet.second(network, minute.secondAt(offsetX, network));
 });
 document.addEventListener('keydown', (event) => {
-  const isTyping = event.target instanceof HTMLInputElement;
+  const isTyping = event.target instanceof HTMLInputElement || byId('live').hidden;
   if (network === null || sheet.isOpen || isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
   if (event.key === ' ' && event.target === document.body) {
     event.preventDefault();

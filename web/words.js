@@ -7,6 +7,8 @@ export const DECISIONS = {
   C: ['⇄', 'Conflict'],
   E: ['–', 'No answer'],
 };
+/** The names of the decisions in the API. */
+export const DECISION_NAMES = { A: 'APPROVED', R: 'REJECTED', C: 'CONFLICT', E: 'EXPIRED' };
 export const DECISION_COLOURS = { A: 'approve', R: 'reject', C: 'conflict', E: 'expired' };
 export const VERDICTS = { A: ['✓', 'approve'], R: ['✕', 'reject'], '-': ['–', 'unsure'] };
 export const REASONS = {

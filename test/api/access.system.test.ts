@@ -29,7 +29,7 @@ const ALLOWED = {
   read: [
     ...[...OUTCOMES, 'List', 'Watch', 'SharedModel', '/events'],
     ...['subscribe', 'queryHallucinations', 'queryCertificate', 'queryEvidence'],
-    ...['/v1/session', '/v1/view', '/v1/genesis', '/v1/epochs', '/v1/learned', '/v1/proof', '/v1/record'],
+    ...['/v1/session', '/v1/view', '/v1/genesis', '/v1/epochs', '/v1/kinds', '/v1/learned', '/v1/proof', '/v1/record'],
   ],
   report: ['Report'],
   review: ['Explain'],

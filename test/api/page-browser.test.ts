@@ -1,5 +1,7 @@
+import { readFileSync } from 'node:fs';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
 import { findChromium } from '../verify/chromium.ts';
 
@@ -65,6 +67,9 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await page.click('#stream button');
     await expect.poll(() => text(page, '#proved'), SOON).toContain('refused: PROOF_MISMATCH');
     expect(await text(page, '#record')).toBe('');
+    await page.getByText('Open its page').click();
+    await expect.poll(() => text(page, '#route'), SOON).toContain('PROOF_MISMATCH');
+    expect(await text(page, '#route')).not.toMatch(/loan-1|Rejected/);
     await page.close();
   });
 
@@ -85,6 +90,69 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await network.propose({ kind: 'order', data: { verdict: 'approve' } });
     await expect.poll(() => text(page, '#subject'), SOON).toMatch(/Order [0-9a-f]{8}\s+✓ Approved/);
     expect(await page.locator('.step.on').count()).toBe(5);
+  });
+
+  it.each([1440, 390])('lets an analyst find a decision and download its proof, %i pixels wide', async (width) => {
+    const kind = `loan-${width}`;
+    const keys = Array.from({ length: 13 }, (_, i) => (i === 0 ? `<img src=x> #&?${'w'.repeat(100)}` : `K-${i}`));
+    const outcomes = [];
+    for (const [i, key] of keys.entries()) {
+      outcomes.push(await network.propose({ kind, key, data: { verdict: i % 4 === 0 ? 'reject' : 'approve' } }));
+    }
+    const page = await open({ width });
+    const shownKeys = () => page.locator('.rows a').allInnerTexts();
+    const overflow = () => page.evaluate(`document.documentElement.scrollWidth - ${width}`);
+    await page.getByRole('link', { name: 'Decisions' }).click();
+    await page.getByLabel('Kind').fill(kind);
+    await page.getByRole('button', { name: 'Show' }).click();
+    await expect.poll(shownKeys, SOON).toEqual(keys.toReversed());
+    expect(await overflow()).toBe(0);
+    await page.getByLabel('Filters').getByRole('combobox', { name: 'Decision' }).selectOption('rejected');
+    await page.getByRole('button', { name: 'Show' }).click();
+    expect(page.url()).toContain(`#/decisions?kind=${kind}&decision=rejected`);
+    await page.reload();
+    await expect.poll(shownKeys, SOON).toEqual(['K-12', 'K-8', 'K-4', keys[0]]);
+
+    const search = async (words: string) => {
+      await page.getByRole('searchbox').fill(words);
+      await page.keyboard.press('Enter');
+    };
+    await search(keys[0]);
+    await expect.poll(async () => new Set(await shownKeys()), SOON).toEqual(new Set([keys[0]]));
+    await page.locator('.rows a').first().click();
+    await expect.poll(() => text(page, '#route'), SOON).toContain('Your browser has checked');
+    expect(page.url()).toContain(`#/decisions/${outcomes[0].id}`);
+    expect(await text(page, '#route')).toMatch(
+      /Rejected[\s\S]*Record\s+verdict\s+"reject"\s+Votes\s+node-\d\s+✕ reject/,
+    );
+    expect(await overflow()).toBe(0);
+
+    await search(outcomes[1].id.toUpperCase());
+    await expect.poll(() => text(page, '#route'), SOON).toContain('K-1 ✓ Approved');
+    const [download] = await Promise.all([page.waitForEvent('download'), page.getByText('Download proof').click()]);
+    const report = await verifyWithGenesis(readFileSync(await download.path()), network.genesis, {});
+    expect(report).toMatchObject({ verified: true, accepted: true, record: { kind, key: 'K-1' } });
+    await search('ab'.repeat(32));
+    await expect.poll(() => text(page, '#route'), SOON).toContain('This id is not known here');
+    await page.close();
+  });
+
+  it('tries a record, and says what is wrong with a bad one', async () => {
+    const page = await open();
+    await page.getByRole('link', { name: 'Try a record' }).click();
+    for (const [data, shown] of [
+      ['{"verdict": ', 'The data is no JSON'],
+      ['[1]', 'is a JSON object'],
+      ['{"verdict": "approve"}', '✓ Approved'],
+    ]) {
+      await page.getByLabel('Data').fill(data);
+      await page.getByRole('button', { name: 'Decide' }).click();
+      await expect.poll(() => text(page, '#route'), SOON).toContain(shown);
+    }
+    await page.getByRole('link', { name: 'Live' }).click();
+    await expect.poll(() => text(page, '#proof'), SOON).toContain('is proved');
+    expect(await text(page, '#models-title')).toBe('Do the models agree?');
+    await page.close();
   });
 
   it('says who is away, that there is no quorum, and that its node is gone', async () => {

@@ -204,7 +204,9 @@ export class Graph {
     canvas.box(0, HEAD - 3, edge, canvas.height, 'approve', 0.07);
     canvas.line(edge, HEAD - 3, edge, canvas.height, 'approve', 2);
     if (part <= 0.62) return;
-    const y = step < 60 ? canvas.height - 7 : HEAD + 5;
+    // Narrow columns have no room beside the leader, so the word goes to the other half.
+    const isLeaderLow = story.leader !== null && story.leader.author >= this.lanes / 2;
+    const y = step < 60 && !isLeaderLow ? canvas.height - 7 : HEAD + 5;
     canvas.text('final', edge - 6, y, { colour: 'approve', size: 12, weight: 600, align: 'right' });
   }
 }

@@ -2,6 +2,7 @@
 import { ENOUGH } from '../known/scores.js';
 import { html } from '../markup.js';
 import { duration, percent } from '../words.js';
+import { modelsTitle } from './models.js';
 
 export const EXPLANATIONS = {
   network: [
@@ -72,7 +73,7 @@ export const EXPLANATIONS = {
       <p>A red band: too few validators were here, and nothing could be decided.</p>`,
   ],
   models: [
-    'Are the models right?',
+    ({ scores }) => modelsTitle(scores),
     ({ scores, names }) => {
       const measure = scores.hasLabels
         ? 'For some proposals the truth came out later: a member published it as a label. The models are compared with these labels.'

@@ -124,10 +124,10 @@ export class Lens {
   }
 
   #title() {
-    const { beginMs, ends } = this.#story;
-    const isOld = this.#network.slots.recent(3).perSecond === 0;
+    const { beginMs, ends, proposal } = this.#story;
+    const isLast = this.#network.slots.recent(3).perSecond === 0 && proposal === this.#network.final.at(-1);
     const times = Math.max(1, Math.round(TOTAL_MS / (ends[4] - beginMs)));
-    put(byId('lens-what'), html`${isOld ? 'The last decision' : 'One decision'}, slowed down ${times} times`);
+    put(byId('lens-what'), html`${isLast ? 'The last decision' : 'One decision'}, slowed down ${times} times`);
   }
 
   #play(isPlaying) {

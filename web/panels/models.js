@@ -9,7 +9,11 @@ const MAX_WORST = 5;
 /** The lowest value of the scale. */
 const LEAST = 0.5;
 
+/** Without labels, nobody knows who is right. */
+export const modelsTitle = ({ hasLabels }) => (hasLabels ? 'Are the models right?' : 'Do the models agree?');
+
 export function drawModels({ scores, names }) {
+  put(byId('models-what'), html`${modelsTitle(scores)}`);
   if (isInUse(byId('models'))) return;
   const { judged, unanimous, hasLabels, tallies } = scores;
   const agreed = html`All said the same on <b>${percent(unanimous / judged)}</b> of proposals.`;
@@ -20,6 +24,7 @@ export function drawModels({ scores, names }) {
     sure: sure / count,
     right: right / count,
   }));
+  const measure = hasLabels ? 'right' : 'as decided';
   const isMany = rows.length > MAX_ROWS;
   const shown = isMany
     ? rows
@@ -29,22 +34,19 @@ export function drawModels({ scores, names }) {
     : rows;
   put(
     byId('models'),
-    html`${shown.map(rowOf)}${isMany && html`<li class="note">${rows.length - shown.length} more are right more often</li>`}`,
+    html`${shown.map((row) => rowOf(row, measure))}${isMany && html`<li class="note">${rows.length - shown.length} more vote ${measure} more often</li>`}`,
   );
-  put(
-    byId('models-key'),
-    html`<i class="o"></i> how sure <i class="d"></i> ${hasLabels ? 'how often right' : 'how often as decided'}`,
-  );
+  put(byId('models-key'), html`<i class="o"></i> how sure <i class="d"></i> how often ${measure}`);
 }
 
-function rowOf({ name, count, sure, right }) {
+function rowOf({ name, count, sure, right }, measure) {
   if (count < ENOUGH) {
     const text = count === 0 ? 'no votes yet' : 'too few votes yet';
     return html`<li><button type="button" data-explain="models"><span>${name}</span><span class="few-votes">${text}</span></button></li>`;
   }
   const at = (share) => 100 * Math.max(0, Math.min(1, (share - LEAST) / (1 - LEAST)));
   const [from, to] = [at(sure), at(right)].sort((a, b) => a - b);
-  return html`<li><button type="button" data-explain="models" aria-label="${name}: sure ${percent(sure)}, right ${percent(right)}">
+  return html`<li><button type="button" data-explain="models" aria-label="${name}: sure ${percent(sure)}, ${measure} ${percent(right)}">
     <span>${name}</span>
     <span class="gauge"><i class="between" data-css="left:${from}%;width:${to - from}%"></i><i class="o" data-css="left:${at(sure)}%"></i><i class="d" data-css="left:${at(right)}%"></i></span>
     <span class="share">${percent(right)}</span></button></li>`;

@@ -1,36 +1,20 @@
 // Checks the proofs of decisions in the browser, with the verifier of the package. So nobody needs to trust the node.
+import { ask, fromNode } from '../api.js';
 import { byId, html, put } from '../markup.js';
-import { DECISIONS, duration } from '../words.js';
+import { DECISION_NAMES, DECISIONS, duration } from '../words.js';
 
 /** For a larger committee, a bar replaces the names. */
 const MAX_NAMES = 8;
-/** The decisions of the API, by their letters in the view. */
-const NAMES = { A: 'APPROVED', R: 'REJECTED', C: 'CONFLICT', E: 'EXPIRED' };
-
-async function bytesAt(url) {
-  const response = await fetch(url).catch(() => {
-    throw new Error('The node does not answer.');
-  });
-  if (!response.ok) throw new Error(`The node answered ${response.status}.`);
-  return response;
-}
-
-/** The node's answer about a proposal, with its proof. The cookie of the page admits only GET requests. */
-async function answerOf(id, withRecord) {
-  const message = JSON.stringify({ id, proof: true, votes: withRecord });
-  const query = new URLSearchParams({ connect: 'v1', encoding: 'json', message });
-  return (await bytesAt(`pq.v1.Decisions/Get?${query}`)).json();
-}
 
 async function epochsFrom(epoch) {
-  return new Uint8Array(await (await bytesAt(`v1/epochs?from=${epoch}`)).arrayBuffer());
+  return new Uint8Array(await (await fromNode(`v1/epochs?from=${epoch}`)).arrayBuffer());
 }
 
 /** The verifier and the keys of all validators are loaded at the first use. */
 async function openVerifier() {
   const [module, genesis, chain] = await Promise.all([
     import(new URL('verifier/verify.js', document.baseURI).href),
-    bytesAt('v1/genesis').then((response) => response.json()),
+    fromNode('v1/genesis').then((response) => response.json()),
     epochsFrom(0),
   ]);
   const verifier = await module.openVerifier(genesis);
@@ -62,16 +46,20 @@ export class Proofs {
 
   /** Checks the decision that the page shows. Returns the verified answer and the duration of the check. Throws the error of the verifier. */
   async check({ id, decision }, { isForged = false, withRecord = false } = {}) {
+    const answer = await ask('Get', { id, proof: true, votes: withRecord });
+    const said = { decision: DECISION_NAMES[decision.decision], reason: decision.reason, commit: decision.index };
+    return this.verify(id, { ...answer, ...said }, isForged);
+  }
+
+  /** Checks an answer of `Get` about proposal `id`. Returns and throws as {@link check}. */
+  async verify(id, answer, isForged = false) {
     this.#verifier ??= openVerifier();
     // The next check tries again.
     this.#verifier.catch(() => this.reset());
-    // A node may be too busy to search for an old record.
-    const asked = answerOf(id, withRecord).catch((error) => (withRecord ? answerOf(id, false) : Promise.reject(error)));
-    const [verifier, answer] = await Promise.all([this.#verifier, asked]);
+    const verifier = await this.#verifier;
     if (answer.state !== 'FINAL') throw new Error('The decision is not final yet.');
     const proof = Uint8Array.from(atob(answer.proof ?? ''), (character) => character.charCodeAt(0));
-    const said = { decision: NAMES[decision.decision], reason: decision.reason, commit: decision.index };
-    const verify = () => verifier.verifyAnswer({ ...answer, ...said, proof }, { id });
+    const verify = () => verifier.verifyAnswer({ ...answer, proof }, { id });
     if (isForged) proof[proof.length >> 1] ^= 1;
     const beginMs = performance.now();
     const shown = await verify().catch(async (error) => {

@@ -21,7 +21,7 @@ export class Sheet {
 
   explain(name, network) {
     const [title, text] = EXPLANATIONS[name];
-    this.#open(title, text(network));
+    this.#open(typeof title === 'function' ? title(network) : title, text(network));
   }
 
   async proposal(network, proposal) {
@@ -41,7 +41,7 @@ export class Sheet {
       html`<p>${tag(decision.decision)} ${REASONS[decision.reason]}.</p><table>${voteRows}</table>
       <table>${facts.filter(Boolean).map(([name, value]) => html`<tr><th>${name}</th><td>${value}</td></tr>`)}</table>
       <div id="record"></div>
-      ${canReplay && html`<div class="actions"><button type="button" data-replay="${proposal.number}">Watch it, slowed down</button></div>`}`,
+      <div class="actions"><a href="#/decisions/${id}">Open its page</a>${canReplay && html`<button type="button" data-replay="${proposal.number}">Watch it, slowed down</button>`}</div>`,
     );
     // Meanwhile the sheet may show something else.
     const [proved, held] = [byId('proved'), byId('record')];

@@ -44,6 +44,7 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ['/v1/view', READ],
   ['/v1/genesis', READ],
   ['/v1/epochs', READ],
+  ['/v1/kinds', READ],
   ['/v1/learned', READ],
   ['/v1/proof', READ],
   ['/v1/record', READ],

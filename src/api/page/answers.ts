@@ -13,6 +13,7 @@ export const PAGE_ANSWERS: Readonly<Record<string, (context: PageContext) => voi
     response.writeHead(204).end();
   },
   '/v1/genesis': ({ serviceNow, response }) => sendJson(response, serviceNow().genesis),
+  '/v1/kinds': ({ serviceNow, response }) => sendJson(response, serviceNow().kinds()),
   '/v1/learned': ({ serviceNow, response }) => sendJson(response, serviceNow().hallucinations()),
   '/v1/proof': async ({ serviceNow, request, response }) => {
     const { proof } = await serviceNow().get(parameterOf(request, 'id'), { proof: true });

@@ -2,6 +2,7 @@
  * The service of a node answers every call, whether it comes over HTTP, gRPC or QZMQ, or from the node's own process. This folder has the
  * service and its helpers. It knows no transport: `src/api` and `serve/client-service.ts` decode the calls.
  */
+import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import type { Caller } from '../../api/access/access.ts';
 import { DEFAULT_EXPIRY_MS, MAX_BATCH, MAX_WAIT_MS } from '../../api/limits.ts';
 import type { NetworkStatus, Outcome, RecordName } from '../../api/outcome.ts';
@@ -380,6 +381,15 @@ export class NodeService {
   /** Null if a model or module of this node can judge the record. Otherwise the reason why not, as a message for the record's author. */
   unjudged(record: JsonRecord): string | null {
     return this.#parts.agent.unjudged(recordData(record));
+  }
+
+  /** The kinds that this node's models judge, each with the fields that they read. */
+  kinds(): { readonly kind: string; readonly fields: readonly Field[] }[] {
+    const byKind = Map.groupBy(this.#parts.agent.models?.() ?? [], ({ kind }) => kind);
+    return Array.from(byKind, ([kind, models]) => ({
+      kind,
+      fields: models.flatMap(({ reader }) => reader?.fields ?? []).filter(({ path }) => path !== WHOLE_RECORD),
+    }));
   }
 
   /** The encoded chain of closing certificates, which proves the committees after that of `epoch`. It has no links if `epoch` is the newest. */

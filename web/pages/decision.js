@@ -1,0 +1,158 @@
+// @ts-check
+// The page of one decision. It shows an answer of the node only after the browser has held it against its proof.
+import { ask, NodeError } from '../api.js';
+import { html, put } from '../markup.js';
+import { percent, REASONS, VERDICTS } from '../words.js';
+import { decisionTag, one, timeText, visible } from './parts.js';
+
+/**
+ * The arguments of a section. `proof` is the verifier's result, or the reason why there is none.
+ * @typedef {object} Shown
+ * @property {import('../api.js').Proposal} answer
+ * @property {{ commit: { index: number }, signers: { name: string }[], chainId: string, unchecked: string[] } | Error} proof
+ * @property {AbortSignal} signal
+ */
+
+/**
+ * The sections, in order. Each fills its own element, and may ask the node first. A section that leaves it empty is not shown.
+ * @type {{ name: string, title: string, draw: (body: HTMLElement, shown: Shown) => void | Promise<void> }[]}
+ */
+const SECTIONS = [
+  { name: 'record', title: 'Record', draw: drawRecord },
+  { name: 'votes', title: 'Votes', draw: drawVotes },
+  { name: 'proof', title: 'Proof', draw: drawProof },
+];
+/** Milliseconds between two questions about a proposal that is not final. */
+const POLL_MS = 500;
+const BACK = html`<a class="back" href="#/decisions">← All decisions</a>`;
+
+/** @param {import('./routes.js').Visit} visit */
+export async function drawDecision({ root, parts: [given = ''], signal, proofs }) {
+  const id = given.toLowerCase();
+  const answer = await finalAnswer(root, id, signal);
+  if (answer === undefined) return;
+  const unproved = answer.decision === 'EXPIRED' && answer.commit === undefined;
+  const proof = unproved
+    ? new Error('It expired before any commit held it, so there is no proof.')
+    : await proofs.verify(id, answer).catch((/** @type {Error} */ error) => error);
+  // Only errors of the verifier have a code.
+  if (proof instanceof Error && 'code' in proof) {
+    const advice = html`${proof.message} <code>${proof.code}</code>`;
+    return put(root, notice('✕ Refused: the answer of this node does not fit its proof', advice));
+  }
+  const cards = SECTIONS.map(
+    ({ name, title }) => html`<section class="card part" data-section="${name}"><h2>${title}</h2><div></div></section>`,
+  );
+  put(root, html`${headOf(answer, proof instanceof Error)}${cards}`);
+  await Promise.all(
+    SECTIONS.map(async ({ name, draw }) => {
+      const body = one(root, `[data-section="${name}"] > div`);
+      try {
+        await draw(body, { answer, proof, signal });
+      } catch (error) {
+        put(body, html`<p>${/** @type {Error} */ (error).message}</p>`);
+      }
+    }),
+  );
+}
+
+/**
+ * Asks until the proposal is final. Undefined if the node does not know it.
+ * @param {HTMLElement} root @param {string} id @param {AbortSignal} signal
+ * @returns {Promise<import('../api.js').Proposal | undefined>}
+ */
+async function finalAnswer(root, id, signal) {
+  try {
+    for (;;) {
+      const answer = await ask('Get', { id, votes: true, proof: true }, signal);
+      if (answer.state === 'FINAL') return answer;
+      const why = answer.problem && html`Nothing can be decided now: <code>${answer.problem}</code>`;
+      put(root, notice('Waiting for the decision…', why || 'The validators are judging it.'));
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    }
+  } catch (error) {
+    if (!(error instanceof NodeError) || error.refusal !== 'PROPOSAL_UNKNOWN') throw error;
+    const asKey = html`<a href="#/decisions?key=${id}">Search for it as a key.</a>`;
+    put(root, notice('This id is not known here', html`${error.message} ${asKey}`));
+    return undefined;
+  }
+}
+
+/** @param {string} title @param {unknown} text */
+const notice = (title, text) =>
+  html`<header class="head" role="status">${BACK}<h1>${title}</h1><p>${text}</p></header>`;
+
+/** @param {import('../api.js').Proposal} answer @param {boolean} isUnchecked */
+function headOf(answer, isUnchecked) {
+  const { id, key, kind, reason = '', execution = 'OK', winner, decideTime, proposer, client } = answer;
+  const why = /** @type {Record<string, string>} */ (REASONS)[reason] ?? reason;
+  const facts = [
+    ['Kind', kind],
+    ['Decided', decideTime && `${timeText(decideTime)} UTC`],
+    ['Proposer', proposer],
+    ['Client', client],
+    ['Not carried out', execution !== 'OK' && execution],
+    ['Key held by', winner && html`<a href="#/decisions/${winner}">${winner.slice(0, 12)}…</a>`],
+    ['Id', html`<span class="id">${id}</span>`],
+  ].filter(([, value]) => value);
+  return html`<header class="head">${BACK}
+    <h1><bdi>${key === undefined ? `Proposal ${id.slice(0, 12)}…` : visible(key)}</bdi> ${decisionTag(answer)}</h1>
+    <p>${why.replace(/^./, (first) => first.toUpperCase())}. ${isUnchecked && html`<b>This is only the word of the node.</b>`}</p>
+    <dl class="facts">${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl></header>`;
+}
+
+/** @param {HTMLElement} body @param {Shown} shown */
+function drawRecord(body, { answer: { record, kind } }) {
+  if (record === undefined) {
+    const text = kind
+      ? 'This node has deleted the content of the record.'
+      : 'This node has no record for this proposal.';
+    return put(body, html`<p>${text}</p>`);
+  }
+  const rows = fieldsIn(record.data, '').map(
+    ([path, value]) => html`<tr><th><bdi>${visible(path)}</bdi></th><td><bdi>${visible(value)}</bdi></td></tr>`,
+  );
+  put(body, rows.length === 0 ? html`<p>The record has no fields.</p>` : html`<table class="pairs">${rows}</table>`);
+}
+
+/** The values of a record by path. They stay JSON, because the text "5" is not the number 5. @param {object} data @param {string} prefix @returns {[string, string][]} */
+function fieldsIn(data, prefix) {
+  return Object.entries(data).flatMap(([name, value]) => {
+    const path = prefix + (name.includes('.') ? JSON.stringify(name) : name);
+    const isGroup =
+      typeof value === 'object' && value !== null && !Array.isArray(value) && Object.keys(value).length > 0;
+    return isGroup ? fieldsIn(value, `${path}.`) : [[path, JSON.stringify(value)]];
+  });
+}
+
+/** @param {HTMLElement} body @param {Shown} shown */
+function drawVotes(body, { answer: { votes = [] } }) {
+  const rows = votes.map(({ validator, model, verdict, confidence = 0 }) => {
+    const letter = verdict === 'APPROVE' ? 'A' : verdict === 'REJECT' ? 'R' : '-';
+    const sure = letter !== '-' && `, ${percent(confidence)} sure`;
+    return html`<tr><th>${validator}</th><td><b class="v-${letter}">${VERDICTS[letter].join(' ')}</b>${sure}</td>
+      <td class="id">${model && `models ${model.slice(0, 8)}`}</td></tr>`;
+  });
+  const table = html`<table class="pairs">${rows}</table><p>Votes that came after the decision are not counted.</p>`;
+  put(body, rows.length === 0 ? html`<p>No vote was counted.</p>` : table);
+}
+
+/** @param {HTMLElement} body @param {Shown} shown */
+function drawProof(body, { answer, proof, signal }) {
+  const file = `${answer.id}.json`;
+  const url = URL.createObjectURL(new Blob([`${JSON.stringify(answer)}\n`], { type: 'application/json' }));
+  signal.addEventListener('abort', () => URL.revokeObjectURL(url));
+  const download =
+    answer.proof !== undefined &&
+    html`<div class="actions"><a class="primary" href="${url}" download="${file}">Download proof</a></div>
+    <p>Check the file anywhere, with your own genesis document: <code>pq verify FILE --genesis genesis.json</code></p>`;
+  if (proof instanceof Error) return put(body, html`<p><b>Not checked.</b> ${proof.message}</p>${download}`);
+  const { commit, signers, chainId, unchecked } = proof;
+  const words = unchecked.filter((field) => field !== 'cursor').map((field) => field.replace('votes.', "each vote's "));
+  put(
+    body,
+    html`<p><b>✓ Your browser has checked the decision, its time${answer.record && ' and the record'}.</b></p>
+    <p>Commit ${commit.index} is signed by ${signers.map(({ name }) => name).join(', ')}, in the network ${chainId.slice(0, 8)}…
+    ${words.length > 0 && `The proof does not cover: ${words.join(', ')}.`}</p>${download}`,
+  );
+}

@@ -1,0 +1,118 @@
+// @ts-check
+// The table of all final decisions. Its filters are in the address, so a link shows the same table to a colleague.
+import { ask, kindsOfNode } from '../api.js';
+import { html, put } from '../markup.js';
+import { DECISION_NAMES, DECISIONS } from '../words.js';
+import { decisionTag, filledIn, one, timeText, visible } from './parts.js';
+
+/** @typedef {import('../api.js').Proposal} Proposal */
+
+const PAGE_ROWS = 50;
+/** Calls for one click. A filter that matches little gives empty pages, and the node must not be kept busy for ever. */
+const MAX_CALLS = 50;
+const DAY_MS = 86_400_000;
+
+/** @param {import('./routes.js').Visit} visit */
+export async function drawTable({ root, query, signal }) {
+  const kinds = (await kindsOfNode()).map(({ kind }) => kind).filter((kind) => kind !== '*');
+  put(
+    root,
+    html`<header class="head"><h1>Decisions</h1><p>Every final decision that this node keeps, the newest first.</p></header>
+    <section class="card">${filters(query, kinds)}
+      <table class="rows" hidden><thead><tr><th>Time (UTC)</th><th>Key</th><th>Kind</th><th>Decision</th><th>Proposer</th></tr></thead><tbody></tbody></table>
+      <footer class="actions"><p role="status"></p><button type="button" hidden></button></footer>
+    </section>`,
+  );
+  const [form, status, more] = [one(root, 'form'), one(root, '[role=status]'), one(root, 'footer button')];
+  form.addEventListener('submit', (event) => {
+    event.preventDefault();
+    const hash = `#/decisions?${new URLSearchParams(filledIn(form))}`.replace(/\?$/, '');
+    // The same filters again fetch the newest decisions.
+    if (location.hash === hash) dispatchEvent(new HashChangeEvent('hashchange'));
+    else location.hash = hash;
+  });
+
+  /** Rows by cursor. @type {Map<string, Proposal>} */
+  const rows = new Map();
+  /** @param {object} request @returns {Promise<string>} The token of the next page. */
+  const addPage = async (request) => {
+    const { proposals = [], nextPageToken = '' } = await ask('List', { ...request, pageSize: PAGE_ROWS }, signal);
+    for (const proposal of proposals) rows.set(proposal.cursor, proposal);
+    const sorted = [...rows].sort(([a], [b]) => (a < b ? 1 : -1));
+    put(one(root, 'tbody'), html`${sorted.map(([, proposal]) => rowOf(proposal))}`);
+    one(root, 'table').hidden = rows.size === 0;
+    return nextPageToken;
+  };
+  let pageToken = '';
+  const load = async () => {
+    more.hidden = true;
+    status.textContent = 'Searching…';
+    const wanted = rows.size + PAGE_ROWS;
+    try {
+      const filter = filterOf(query);
+      // Only kind and key together have an index. It gives the likely rows at once, while the search of all kinds goes on.
+      if (query.get('key') && !query.get('kind') && pageToken === '') {
+        for (const kind of kinds) await addPage({ ...filter, kind });
+      }
+      let calls = 0;
+      do pageToken = await addPage({ ...filter, pageToken });
+      while (pageToken !== '' && rows.size < wanted && ++calls < MAX_CALLS);
+      status.textContent = countText(rows.size, pageToken === '', query.size > 0);
+      more.textContent = rows.size < wanted ? 'Search older decisions' : 'Show older decisions';
+      more.hidden = pageToken === '';
+    } catch (error) {
+      status.textContent = /** @type {Error} */ (error).message;
+      more.textContent = 'Try again';
+      more.hidden = false;
+    }
+  };
+  more.addEventListener('click', load);
+  await load();
+}
+
+/** @param {URLSearchParams} query @param {string[]} kinds */
+function filters(query, kinds) {
+  const chosen = query.get('decision')?.toUpperCase();
+  const decisions = /** @type {(keyof typeof DECISIONS)[]} */ (Object.keys(DECISIONS)).map((letter) => {
+    const name = DECISION_NAMES[letter];
+    return html`<option value="${name.toLowerCase()}" ${name === chosen && 'selected'}>${DECISIONS[letter][1]}</option>`;
+  });
+  return html`<form class="fields filters" aria-label="Filters">
+    <label class="wide">Key<input name="key" value="${query.get('key')}" autocapitalize="off" spellcheck="false"></label>
+    <label>Kind<input name="kind" value="${query.get('kind')}" list="kinds" autocapitalize="off"></label>
+    <label>Decision<select name="decision"><option value="">Any</option>${decisions}</select></label>
+    <label>Proposer<input name="proposer" value="${query.get('proposer')}" autocapitalize="off"></label>
+    <label>First day<input type="date" name="from" value="${query.get('from')}"></label>
+    <label>Last day<input type="date" name="to" value="${query.get('to')}"></label>
+    <button type="submit" class="primary">Show</button>
+    <datalist id="kinds">${kinds.map((kind) => html`<option value="${kind}"></option>`)}</datalist></form>`;
+}
+
+/** The fields of `List` for the filters of an address. @param {URLSearchParams} query */
+function filterOf(query) {
+  const { key, kind, decision, proposer, from, to } = Object.fromEntries(query);
+  /** @param {string | undefined} day @param {number} laterMs */
+  const timeOf = (day, laterMs) => {
+    if (!day) return undefined;
+    const ms = Date.parse(`${day}T00:00:00Z`);
+    if (Number.isNaN(ms)) throw new Error('A day in the address is not like 2026-01-31: choose it again.');
+    return new Date(ms + laterMs);
+  };
+  const times = { startTime: timeOf(from, 0), endTime: timeOf(to, DAY_MS) };
+  return { key, kind, proposer, decision: decision?.toUpperCase() || undefined, ...times };
+}
+
+/** @param {Proposal} proposal */
+function rowOf(proposal) {
+  const { id, key, kind, decideTime, proposer } = proposal;
+  const name = key === undefined ? html`<span class="id">${id.slice(0, 12)}…</span>` : visible(key);
+  return html`<tr><td>${timeText(decideTime)}</td><td><a href="#/decisions/${id}"><bdi>${name}</bdi></a></td>
+    <td>${kind ?? '–'}</td><td>${decisionTag(proposal)}</td><td>${proposer ?? '–'}</td></tr>`;
+}
+
+/** @param {number} count @param {boolean} isComplete @param {boolean} isFiltered */
+function countText(count, isComplete, isFiltered) {
+  if (count === 0 && !isComplete) return 'No match among the newest decisions.';
+  if (count === 0) return isFiltered ? 'No final decision at this node matches.' : 'Nothing has been decided yet.';
+  return `${count} ${count === 1 ? 'decision' : 'decisions'}${isComplete ? '' : ' so far'}`;
+}
