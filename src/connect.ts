@@ -22,6 +22,16 @@ export type {
   OutcomeVote,
   RecordName,
 } from './api/outcome.ts';
+export type {
+  FindingSource,
+  ListReviewsOptions,
+  Review,
+  ReviewAnswer,
+  ReviewCase,
+  Reviewing,
+  ReviewPage,
+  RulingEvidence,
+} from './api/review.ts';
 export type { Json, JsonObject, JsonRecord } from './app/record-format.ts';
 export type { NodeEvent } from './client/events.ts';
 export type { NodeProblem, Topic } from './client/messages.ts';

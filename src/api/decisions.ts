@@ -9,14 +9,19 @@ import { requireRole } from './access/rules.ts';
 import { escapeControls } from './escape.ts';
 import { eventFeed, feedRequestOf } from './event-feed.ts';
 import {
+  type AnswerReviewRequest,
+  type CaseSchema,
   type EpochsRequest,
   type EpochsResponseSchema,
   type EventSchema,
   type ExplainRequest,
   type ExplainResponseSchema,
   type GetRequest,
+  type GetReviewRequest,
   type ListRequest,
   type ListResponseSchema,
+  type ListReviewsRequest,
+  type ListReviewsResponseSchema,
   type MemberVotesSchema,
   type ProposalSchema,
   type ProposeManyRequest,
@@ -27,6 +32,7 @@ import {
   type ReportRequest,
   ReportRequest_Label,
   type ReportResponseSchema,
+  Review_Answer,
   type SharedModelRequest,
   type SharedModelResponseSchema,
   type StatusRequest,
@@ -36,6 +42,8 @@ import {
 } from './gen/pq/v1/pq_pb.ts';
 import { proposalOf, queryOf } from './messages.ts';
 import type { Outcome } from './outcome.ts';
+import type { ReviewAnswer } from './review.ts';
+import { caseMessageOf } from './review-messages.ts';
 
 const VERDICTS = { approve: Vote_Verdict.APPROVE, reject: Vote_Verdict.REJECT, abstain: Vote_Verdict.ABSTAIN } as const;
 
@@ -152,6 +160,29 @@ export class DecisionsService {
       models: models.map(({ p, ...model }) => ({ ...model, ...(p !== null && { p }) })),
       modules: modules.map((module) => ({ ...module, verdict: VERDICTS[module.verdict] })),
     };
+  }
+
+  async listReviews({
+    unanswered,
+    limit,
+    after,
+  }: ListReviewsRequest): Promise<MessageInitShape<typeof ListReviewsResponseSchema>> {
+    const query = { unanswered, limit: limit || undefined, after: after || undefined };
+    const { cases, kinds, waitingKinds, ...page } = this.#service().reviews.list(query);
+    return { ...page, cases: cases.map(caseMessageOf), kinds: [...kinds], waitingKinds: [...waitingKinds] };
+  }
+
+  async getReview({ id }: GetReviewRequest): Promise<MessageInitShape<typeof CaseSchema>> {
+    return caseMessageOf(this.#service().reviews.show(id, true));
+  }
+
+  async answerReview(
+    { id, answer }: AnswerReviewRequest,
+    { caller }: CallContext,
+  ): Promise<MessageInitShape<typeof CaseSchema>> {
+    // The queue refuses any other answer than these two.
+    const name = Object.entries(Review_Answer).find(([, value]) => value === answer)?.[0] as ReviewAnswer;
+    return caseMessageOf(await this.#service().reviews.answer(id, name, caller.client));
   }
 
   async sharedModel({

@@ -7,13 +7,17 @@ import {
   Proposal_DecisionSchema,
   Proposal_State,
   type ProposalSchema,
+  Review_Answer,
+  Review_State,
+  type ReviewSchema,
   Vote_Verdict,
   type WatchRequest,
 } from './gen/pq/v1/pq_pb.ts';
 import type { DecisionQuery, Outcome, OutcomeDecision } from './outcome.ts';
+import type { Review } from './review.ts';
 
 export function proposalOf(outcome: Outcome): MessageInitShape<typeof ProposalSchema> {
-  const { state, decision, commit, votes, record, expiryMs, decidedMs, ...rest } = outcome;
+  const { state, decision, commit, votes, record, expiryMs, decidedMs, review, ...rest } = outcome;
   return {
     ...rest,
     state: Proposal_State[state],
@@ -23,6 +27,17 @@ export function proposalOf(outcome: Outcome): MessageInitShape<typeof ProposalSc
     ...(record && { record: { ...record, data: record.data as JsonObject } }),
     ...(expiryMs !== undefined && { expireTime: timestampFromMs(expiryMs) }),
     ...(decidedMs !== undefined && { decideTime: timestampFromMs(decidedMs) }),
+    ...(review && { review: reviewOf(review) }),
+  };
+}
+
+function reviewOf({ state, answer, deadlineMs, ruling = '', evidence }: Review): MessageInitShape<typeof ReviewSchema> {
+  return {
+    state: Review_State[state],
+    ruling,
+    ...(answer && { answer: Review_Answer[answer] }),
+    ...(deadlineMs !== undefined && { deadline: timestampFromMs(deadlineMs) }),
+    ...(evidence && { evidence: { ...evidence, expireTime: timestampFromMs(evidence.expiryMs) } }),
   };
 }
 

@@ -2,6 +2,7 @@
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeProblem } from '../client/messages.ts';
 import type { ReasonName } from '../protocol/types.ts';
+import type { Review } from './review.ts';
 
 /** FINAL: nothing can change the decision any more. */
 export type OutcomeState = 'PENDING' | 'DECIDED' | 'FINAL';
@@ -44,6 +45,8 @@ export interface Outcome {
   readonly execution?: string;
   /** The proposal that has the key, after `CONFLICT` or `KEY_EXISTS`. */
   readonly winner?: string;
+  /** The review of an undecided record, if its kind is reviewed. */
+  readonly review?: Review;
   /** The kind of a decided record. Absent for other proposals, such as payments. */
   readonly kind?: string;
   /** The key of a decided record, while the node has its body. */

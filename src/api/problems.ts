@@ -14,6 +14,8 @@ const CODES: Readonly<Record<string, Code>> = {
   READER_SLOW: Code.ResourceExhausted,
   PROPOSAL_UNKNOWN: Code.NotFound,
   MODEL_UNKNOWN: Code.NotFound,
+  REVIEW_UNKNOWN: Code.NotFound,
+  REVIEW_ENDED: Code.FailedPrecondition,
   RECORD_GONE: Code.NotFound,
   API_PATH: Code.NotFound,
   CHECKPOINT_NONE: Code.NotFound,

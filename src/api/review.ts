@@ -1,6 +1,5 @@
 /** Reviews as clients see them. They have the same form in the node's own process and over the network. */
-import type { JsonRecord } from '../app/record-format.ts';
-import type { OutcomeVote } from './outcome.ts';
+import type { Outcome } from './outcome.ts';
 
 export type ReviewAnswer = 'APPROVE' | 'REJECT';
 
@@ -14,7 +13,7 @@ export interface Review {
   readonly answer?: ReviewAnswer;
   /** The id of the ruling. */
   readonly ruling?: string;
-  /** With the option `proof`: the ruling's proof, and the values that make its id. See `Verifier.verifyRuling`. */
+  /** With the option `proof`: the ruling's proof, and the values that make its id. `verifyAnswer` checks them. */
   readonly evidence?: RulingEvidence;
   /** From `connect` with a genesis document: true if the proof of the ruling was checked. */
   readonly verified?: boolean;
@@ -30,18 +29,8 @@ export interface RulingEvidence {
 /** `VOTE`: the first vote. `MODEL`: the slow models. The last three make every finding a rejection. */
 export type FindingSource = 'VOTE' | 'MODEL' | 'PERSON' | 'VETO' | 'DEADLINE' | 'OVERFLOW';
 
-/** A case at one node, as its reviewers see it. */
-export interface ReviewCase {
-  /** The id of the undecided record. */
-  readonly id: string;
-  /** Absent once the body is deleted. */
-  readonly record?: JsonRecord;
-  readonly votes: readonly OutcomeVote[];
-  readonly proposer: string;
-  /** The client that handed the record to this node; empty if there was none. */
-  readonly client: string;
-  /** Commit time of the record's decision, in milliseconds since 1970. */
-  readonly openedMs: number;
+/** A case at one node: the outcome of the undecided record, with its votes and its content. */
+export interface ReviewCase extends Outcome {
   readonly review: Review;
   /** This node's finding while the case is open. `by`: the name of the client that gave it. */
   readonly finding?: { readonly answer: ReviewAnswer; readonly source: FindingSource; readonly by: string };
@@ -67,4 +56,14 @@ export interface ReviewPage {
   /** The kinds that are reviewed, and those that wait until every member has the setting. */
   readonly kinds: readonly string[];
   readonly waitingKinds: readonly string[];
+}
+
+/** The calls of a reviewer to its own validator. Over the network they need the role `review`. */
+export interface Reviewing {
+  /** Throws `REVIEW_QUERY`. */
+  listReviews(options?: ListReviewsOptions): Promise<ReviewPage>;
+  /** The case of a record with its proofs, also after its end. Throws `PROPOSAL_ID`, `REVIEW_UNKNOWN`. */
+  getReview(id: string): Promise<ReviewCase>;
+  /** Gives a person's finding in place of any earlier one, and keeps it as a label. Throws `REVIEW_ANSWER` and `REVIEW_ENDED` too. */
+  answerReview(id: string, answer: ReviewAnswer): Promise<ReviewCase>;
 }

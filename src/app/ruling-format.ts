@@ -5,6 +5,7 @@ import type { JsonRecord } from './record-format.ts';
 export const RULING_KIND = 'pq.ruling';
 /** The attempt of a rejection by the record's proposer, whose client has more cases than its share. Other attempts count from 0. */
 export const CLIENT_OVERFLOW = -1;
+const MAX_ATTEMPT = 2 ** 31 - 1;
 
 export type Answer = 'approve' | 'reject';
 
@@ -25,7 +26,7 @@ export function readRuling({ kind, key, data }: JsonRecord): Ruling | undefined 
   if (kind !== RULING_KIND || Object.keys(others).length > 0) return undefined;
   if (typeof of !== 'string' || !/^[0-9a-f]{64}$/.test(of) || key !== of) return undefined;
   if (answer !== 'approve' && answer !== 'reject') return undefined;
-  if (typeof attempt !== 'number' || !Number.isSafeInteger(attempt)) return undefined;
+  if (typeof attempt !== 'number' || !Number.isInteger(attempt) || attempt > MAX_ATTEMPT) return undefined;
   return attempt >= (answer === 'reject' ? CLIENT_OVERFLOW : 0) ? { of, answer, attempt } : undefined;
 }
 

@@ -1,7 +1,9 @@
 /** Holds a node's answer against its proof. `pq verify`, both clients and the page use this one check. It runs in a browser too. */
 import type { Outcome } from '../api/outcome.ts';
+import type { ReviewAnswer } from '../api/review.ts';
 import { RECEIPT, receiptName } from '../app/application.ts';
 import { type JsonRecord, recordKey, recordProposal, recordText } from '../app/record-format.ts';
+import { readRuling, rulingRecord } from '../app/ruling-format.ts';
 import { toHex } from '../bytes.ts';
 import { isPqError, PqError } from '../errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
@@ -34,6 +36,8 @@ export interface VerifiedAnswer extends VerifiedDecision {
   readonly accepted: boolean;
   /** The record whose hash is the id. Absent if neither the answer nor the caller has named one. */
   readonly record?: JsonRecord;
+  /** The ruling on an undecided record, if the answer has one. Its own proof was checked too. */
+  readonly ruling?: { readonly id: string; readonly answer: ReviewAnswer; readonly commit: number };
   /** The fields of the answer that no proof covers, such as `winner`, and `votes` without an archive proof. They are only the word of the node. */
   readonly unchecked: readonly string[];
 }
@@ -48,8 +52,17 @@ export const DECISION_FIELDS = ['id', 'state', 'accepted', 'decision', 'reason',
 const INDEX_FIELDS = ['kind', 'key', 'decideTime', 'decidedMs', 'cursor', 'proposer'];
 /** The fields of a vote that an archive proof covers. */
 const VOTE_FIELDS = ['validator', 'verdict'];
+/** The fields of a review that the proof of its ruling covers. */
+const RULING_FIELDS = ['state', 'answer', 'ruling', 'evidence', 'verified'];
 const CHECKED_NAMES = new Map(
-  [DECISION_FIELDS, SUBMISSION_FIELDS, INDEX_FIELDS, VOTE_FIELDS, ['commit', 'verified', 'proof', 'votes']]
+  [
+    DECISION_FIELDS,
+    SUBMISSION_FIELDS,
+    INDEX_FIELDS,
+    VOTE_FIELDS,
+    RULING_FIELDS,
+    ['review', 'commit', 'verified', 'proof', 'votes'],
+  ]
     .flat()
     .map((name) => [folded(name), name]),
 );
@@ -96,12 +109,42 @@ export class AnswerVerifier extends Verifier {
       if (!(field in said) || said[field] === value || (field === 'commit' && said[field] === String(value))) continue;
       throw mismatch(field, value);
     }
+    const review = fieldsOf(said.review ?? {});
+    const ruling = await this.#rulingOf(shown, review);
     const checked = ['proof', ...Object.keys(proved), ...(record === undefined ? [] : SUBMISSION_FIELDS)];
     const unchecked = Object.keys(said).flatMap((field) => {
       if (field === 'votes' && shown.archived !== undefined) return uncheckedOfVotes(said.votes, shown.archived.votes);
+      if (field === 'review' && ruling !== undefined)
+        return Object.keys(review).flatMap((name) => (RULING_FIELDS.includes(name) ? [] : `review.${name}`));
       return checked.includes(field) ? [] : field;
     });
-    return { ...shown, accepted: outcome.accepted, ...(record && { record }), unchecked };
+    return { ...shown, accepted: outcome.accepted, ...(record && { record }), ...(ruling && { ruling }), unchecked };
+  }
+
+  /** The ruling of a review that states an answer. It must be about this undecided record, follow it, and have been carried out. */
+  async #rulingOf(undecided: VerifiedDecision, review: Fields): Promise<VerifiedAnswer['ruling']> {
+    if (review.answer === undefined && review.evidence === undefined) return undefined;
+    const refuse = (why: string): never => {
+      throw new PqError('PROOF_MISMATCH', `The ruling of the answer ${why}: do not use this answer.`, {
+        field: 'review',
+      });
+    };
+    const evidence = fieldsOf(review.evidence ?? {});
+    const shown = await this.verifyProof(bytesOf(evidence.proof) ?? refuse('has no proof'));
+    const answer = review.answer === 'APPROVE' || review.answer === 'REJECT' ? review.answer : refuse('has no answer');
+    const { id: of, decision, reason } = undecided.decision;
+    const record = rulingRecord({
+      of,
+      answer: answer === 'APPROVE' ? 'approve' : 'reject',
+      attempt: Number(evidence.attempt ?? 0),
+    });
+    const { id, accepted } = provedOutcome(shown);
+    if (!readRuling(record) || !this.#hashesTo(id, record, evidence) || (review.ruling ?? id) !== id)
+      refuse('is about another record, or says something else');
+    if (!accepted || review.state !== 'RULED') refuse('was not carried out');
+    if (decision !== 'EXPIRED' || reason !== 'SPLIT' || shown.commit.index <= undecided.commit.index)
+      refuse('does not follow an undecided record');
+    return { id, answer, commit: shown.commit.index };
   }
 
   /**

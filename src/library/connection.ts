@@ -1,4 +1,5 @@
 import type { Details, FinalOutcome, NetworkStatus, Outcome, RecordName } from '../api/outcome.ts';
+import type { ListReviewsOptions, ReviewAnswer, ReviewCase, Reviewing, ReviewPage } from '../api/review.ts';
 import { type JsonRecord, SALT_BYTES } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { HttpNode } from '../client/http-node.ts';
@@ -23,6 +24,7 @@ import {
 import { eventsIn } from './event-stream.ts';
 import { type ProvenMemory, type SyncOptions, syncMemory } from './hallucinations.ts';
 import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from './json-outcome.ts';
+import { caseOf, type JsonCase, type JsonReviewPage, reviewPageOf } from './json-review.ts';
 import { epochsOf, OutcomeChecker, requireAbout, requireUnder } from './outcome-checker.ts';
 import { isOverload, pause, TRY_MS } from './overload.ts';
 
@@ -69,7 +71,7 @@ interface Patience {
 type Ask = (node: HttpNode, waitMs: number) => Promise<Outcome>;
 
 /** A client of one network, which reaches its nodes over HTTP. `connect` makes it. */
-export class Connection implements Decisions {
+export class Connection implements Decisions, Reviewing {
   readonly #nodes: readonly HttpNode[];
   readonly #kernels: Kernels;
   readonly #checker: OutcomeChecker | null;
@@ -193,6 +195,23 @@ export class Connection implements Decisions {
     } catch (error) {
       if (!signal?.aborted) throw error;
     }
+  }
+
+  /** See {@link Reviewing.listReviews}. Findings belong to one member, so the calls about reviews go only to the first URL. */
+  async listReviews(options: ListReviewsOptions = {}): Promise<ReviewPage> {
+    return reviewPageOf(await this.#nodes[0]!.call<JsonReviewPage>('ListReviews', options, 0));
+  }
+
+  async getReview(id: string): Promise<ReviewCase> {
+    const node = this.#nodes[0]!;
+    const said = await node.call<JsonCase>('GetReview', { id }, 0);
+    return caseOf(said, await this.#checker?.check(node, said.proposal, id));
+  }
+
+  async answerReview(id: string, answer: ReviewAnswer): Promise<ReviewCase> {
+    // The schema's reader would refuse another text with an error that has no code.
+    const known = answer === 'APPROVE' || answer === 'REJECT' ? answer : undefined;
+    return caseOf(await this.#nodes[0]!.call<JsonCase>('AnswerReview', { id, answer: known }, 0));
   }
 
   async status(): Promise<NetworkStatus> {

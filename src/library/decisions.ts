@@ -4,6 +4,7 @@
  */
 import type { FeedbackRecord, Label } from '../agent/training/labelled-records.ts';
 import type { DecisionQuery, FinalOutcome, NetworkStatus, Outcome, RecordName } from '../api/outcome.ts';
+import type { Reviewing } from '../api/review.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { LearnedState } from '../client/learning.ts';
@@ -115,7 +116,7 @@ export interface ReportOptions {
 }
 
 /** A validator in this process. */
-export interface OwnNode extends Decisions {
+export interface OwnNode extends Decisions, Reviewing {
   /**
    * Gives this member a labelled record to learn from. The node keeps it in memory until it stops. It sends gradients, which can reveal the
    * record and its label to the other members. Returns false if no shared model of the network reads such records.

@@ -1,4 +1,5 @@
 import type { Outcome, OutcomeVote } from '../api/outcome.ts';
+import type { Review } from '../api/review.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 
 /** `Proposal` of the API's schema in its JSON form, which leaves out zeros and empty texts. */
@@ -24,6 +25,17 @@ export interface JsonProposal {
   readonly cursor?: string;
   readonly proposer?: string;
   readonly client?: string;
+  readonly review?: JsonReview;
+}
+
+interface JsonReview extends Pick<Review, 'state' | 'answer' | 'ruling'> {
+  readonly deadline?: string;
+  readonly evidence?: {
+    readonly proof: string;
+    readonly attempt?: number;
+    readonly salt: string;
+    readonly expireTime: string;
+  };
 }
 
 export function outcomeOf(proposal: JsonProposal): Outcome {
@@ -48,11 +60,29 @@ export function outcomeOf(proposal: JsonProposal): Outcome {
     ...(proposal.cursor && { cursor: proposal.cursor }),
     ...(proposal.proposer && { proposer: proposal.proposer }),
     ...(proposal.client && { client: proposal.client }),
+    ...(proposal.review && { review: reviewOf(proposal.review) }),
     ...(votes && { votes: votes.map(voteOf) }),
     ...(proof && { proof: fromBase64(proof) }),
     ...(record && { record }),
     ...(salt && { salt: fromBase64(salt) }),
     ...(expireTime && { expiryMs: Date.parse(expireTime) }),
+  };
+}
+
+function reviewOf({ state, answer, ruling, deadline, evidence }: JsonReview): Review {
+  return {
+    state,
+    ...(deadline && { deadlineMs: Date.parse(deadline) }),
+    ...(ruling && { ruling }),
+    ...(answer && { answer }),
+    ...(evidence && {
+      evidence: {
+        proof: fromBase64(evidence.proof),
+        attempt: evidence.attempt ?? 0,
+        salt: fromBase64(evidence.salt),
+        expiryMs: Date.parse(evidence.expireTime),
+      },
+    }),
   };
 }
 

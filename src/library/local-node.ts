@@ -3,6 +3,7 @@ import { type FeedbackRecord, isReject, type Label, shouldReject } from '../agen
 import { eventFeed } from '../api/event-feed.ts';
 import { MAX_PAGE_SIZE } from '../api/limits.ts';
 import type { FinalOutcome, NetworkStatus, Outcome, RecordName } from '../api/outcome.ts';
+import type { ListReviewsOptions, ReviewAnswer, ReviewCase, ReviewPage } from '../api/review.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { LearnedState } from '../client/learning.ts';
@@ -139,6 +140,18 @@ export class LocalNode implements OwnNode {
 
   async report(id: string, label: Label, { publish = false, proposed }: ReportOptions = {}): Promise<Reported> {
     return this.#service.report(id, isReject(label), publish, proposed);
+  }
+
+  async listReviews(options?: ListReviewsOptions): Promise<ReviewPage> {
+    return this.#service.reviews.list(options);
+  }
+
+  async getReview(id: string): Promise<ReviewCase> {
+    return this.#service.reviews.show(id, true);
+  }
+
+  answerReview(id: string, answer: ReviewAnswer): Promise<ReviewCase> {
+    return this.#service.reviews.answer(id, answer);
   }
 
   syncSharedMemory(options: SyncOptions = {}): Promise<ProvenMemory> {

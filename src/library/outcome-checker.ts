@@ -10,7 +10,7 @@ import { fromBase64, type JsonProposal, outcomeOf } from './json-outcome.ts';
 const EARLIER_WAIT_MS = 10_000;
 
 /** The fields of an outcome that a proof may leave uncovered. */
-const UNPROVED = /^(?:votes(?:\.model|\.confidence)?|winner|kind|key|cursor|proposer|client)$/;
+const UNPROVED = /^(?:votes(?:\.model|\.confidence)?|winner|kind|key|cursor|proposer|client|review)$/;
 
 /** Makes outcomes of the answers of a node's API. It trusts only the genesis document. */
 export class OutcomeChecker {
@@ -38,9 +38,10 @@ export class OutcomeChecker {
       const expired = { decision: 'EXPIRED', reason: 'TIMEOUT', confidence: 0, commit: 0 } as const;
       return { id, state: 'FINAL', accepted: false, ...expired, verified: false };
     }
-    const proof = answer.proof ?? (await node.call<JsonProposal>('Get', { id, proof: true }, 0, signal)).proof;
+    const proving = answer.proof ? answer : await node.call<JsonProposal>('Get', { id, proof: true }, 0, signal);
+    const { proof, review } = proving;
     const shown = await this.following.check(
-      (verifier) => verifier.verifyAnswer({ ...answer, proof }, { id }),
+      (verifier) => verifier.verifyAnswer({ ...answer, proof, review }, { id }),
       epochsOf(node),
     );
     const { votes, winner, salt, expiryMs, proof: bytes, kind, key, cursor, proposer, client } = outcomeOf(answer);
@@ -51,6 +52,7 @@ export class OutcomeChecker {
       ...(bytes && { proof: bytes }),
       ...(votes && { votes }),
       ...(winner && { winner }),
+      ...(review && { review: { ...outcomeOf(proving).review!, verified: shown.ruling !== undefined } }),
       ...(kind && { kind }),
       ...(key && { key }),
       ...(cursor && { cursor }),

@@ -1,13 +1,26 @@
 /** The setting `review`, and the slow models that it names. */
 import { basename } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { ANY_KIND } from '../agent/proposals.ts';
-import { RULING_KIND } from '../app/ruling-format.ts';
+import type { ReviewPage } from '../api/review.ts';
 import { PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
 import { DEFAULT_CASES, DEFAULT_WITHIN_MS, MODEL_TIMEOUT_MS } from '../node/review/limits.ts';
 import type { ReviewOptions } from '../node/review/reviews.ts';
 import { Agent } from './agent.ts';
 import type { Settings } from './settings.ts';
+
+/** Milliseconds that a new test network may take to begin its reviews, and between two looks at it. */
+const BEGIN_MS = 60_000;
+const POLL_MS = 50;
+
+/** Resolves when a validator reviews all kinds of its setting. Throws `REVIEWS_WAITING` after a minute. */
+export async function untilReviewing(list: () => Promise<Partial<Pick<ReviewPage, 'waitingKinds'>>>): Promise<void> {
+  for (const endMs = performance.now() + BEGIN_MS; (await list()).waitingKinds?.length; await delay(POLL_MS)) {
+    if (performance.now() > endMs)
+      throw new PqError('REVIEWS_WAITING', 'Reviews have not begun: every member must run with the setting review.');
+  }
+}
 
 /**
  * Opens the slow models of each kind in an agent of their own, so that they share no queue and no process with the voting models.
@@ -20,7 +33,6 @@ export async function openReviews(
 ): Promise<ReviewOptions> {
   const options: Record<string, ReviewOptions[string]> = {};
   for (const [kind, given] of Object.entries(settings.review ?? {})) {
-    if (kind === RULING_KIND) throw new PqError('CONFIG_VALUE', `review: rulings cannot be reviewed. Remove ${kind}.`);
     const { models: files = [], within = DEFAULT_WITHIN_MS, limit = DEFAULT_CASES } = given;
     const models = files.length === 0 ? undefined : new Agent();
     options[kind] = { withinMs: within, limit, models };

@@ -6,6 +6,7 @@ import { CONFIG_LIMITS, DEFAULT_AGENT_CONFIG } from '../agent/agent.ts';
 import { MAX_TIMEOUT_PHASE_MS } from '../agent/limits.ts';
 import { parseThresholdsByKind } from '../agent/thresholds.ts';
 import { CLIENT_AUTHS } from '../api/access/access.ts';
+import { RULING_KIND } from '../app/ruling-format.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { requireLoopback } from '../node/devnet.ts';
 import { DEFAULT_HISTORY, type HistoryOptions, MIN_KEEP_DECISIONS_MS } from '../node/history/history.ts';
@@ -157,7 +158,9 @@ export const SETTINGS = {
         within: read.duration(1000, MAX_WITHIN_MS),
         limit: read.whole(1, MAX_CASES),
       }),
-      read.scalar('a kind of records, such as loan', (kind) => (RECORD_KIND_NAME.test(kind) ? kind : undefined)),
+      read.scalar('a kind of records, such as loan', (kind) =>
+        RECORD_KIND_NAME.test(kind) && kind !== RULING_KIND ? kind : undefined,
+      ),
     ),
   },
 

@@ -24,6 +24,8 @@ import type {
 } from './decisions.ts';
 import type { ProvenMemory, SyncOptions } from './hallucinations.ts';
 import type { LocalNode } from './local-node.ts';
+import { untilReviewing } from './review-models.ts';
+import type { SettingOptions } from './settings.ts';
 import { startLocalNode } from './start-node.ts';
 import { temporaryHome } from './temporary-home.ts';
 
@@ -47,6 +49,8 @@ export interface TestNetworkOptions {
   readonly decide?: DecisionRules;
   /** The voting window in milliseconds. The `timeoutPhase` of the agents may be half of it at most. Default: 2000. */
   readonly openMs?: number;
+  /** The setting `review` of every validator, such as `{ loan: { within: '1h' } }`. The start waits until the reviews have begun. */
+  readonly review?: SettingOptions['review'];
   /** Gives each validator an API, for tests of programs that use `connect` or HTTP: see `urls`. Default: false. */
   readonly api?: boolean;
   /** Default: warnings and errors on stderr. */
@@ -83,6 +87,7 @@ export class TestNetwork implements Decisions {
         await network.#startNode(index);
       }
       await Promise.all(network.#nodes.map((node) => node?.ready()));
+      for (const node of network.#nodes) await untilReviewing(() => node!.listReviews());
       return network;
     } catch (error) {
       await network.stop();
@@ -181,6 +186,7 @@ export class TestNetwork implements Decisions {
       home: this.#homeOf(index),
       seed: devnetSeed(index),
       signer: 'wasm',
+      ...(this.#options.review && { review: this.#options.review }),
       peers: this.#nodes.flatMap((other) => (other === null ? [] : [other.address])),
       ...(this.#options.api === true && { api: this.#ports[index] ?? 0 }),
       log,

@@ -32,7 +32,7 @@ const ALLOWED = {
     ...['/v1/session', '/v1/view', '/v1/genesis', '/v1/epochs', '/v1/kinds', '/v1/learned', '/v1/proof', '/v1/record'],
   ],
   report: ['Report'],
-  review: ['Explain'],
+  review: ['ListReviews', 'GetReview', 'AnswerReview', 'Explain'],
   metrics: ['/metrics', 'queryStats'],
 };
 

@@ -8,6 +8,7 @@ export type Role = (typeof ROLES)[number];
 export type Rule = readonly Role[] | 'anybody';
 
 const PROPOSE: Rule = ['propose'];
+const REVIEW: Rule = ['review'];
 const READ: Rule = ['read'];
 /** A client that proposes must be able to learn the decision, and to check it. */
 const OUTCOME: Rule = ['propose', 'read'];
@@ -51,7 +52,10 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
 
   ['Report', ['report']],
 
-  ['Explain', ['review']],
+  ['Explain', REVIEW],
+  ['ListReviews', REVIEW],
+  ['GetReview', REVIEW],
+  ['AnswerReview', REVIEW],
 
   ['/metrics', ['metrics']],
   ['queryStats', ['metrics']],

@@ -6,11 +6,13 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/agent.ts';
 import { Client } from '../../client/client.ts';
+import { HttpNode } from '../../client/http-node.ts';
 import type { NodeStatus } from '../../client/messages.ts';
 import { linkTo } from '../../client/qzmq-link.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { historyOf, type RetentionSettings } from '../../library/settings.ts';
+import { untilReviewing } from '../../library/review-models.ts';
+import { historyOf, parseSettings, type RetentionSettings } from '../../library/settings.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS, withOpenMs } from '../../node/devnet.ts';
 import { checkTimeoutPhase, longestTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
@@ -35,6 +37,9 @@ const GENESIS_FILE = join(FOLDER, 'genesis.json');
 const API_PORT_BASE = 8100;
 const READY_TIMEOUT_MS = 60_000;
 const POLL_MS = 200;
+/** The kind of the sample records, and one on which the shipped models are in doubt. */
+const SAMPLE_KIND = 'order';
+const DOUBTFUL = '{"origin":"bank.example","amount":50}';
 
 /** The network as `init` created it. */
 interface Layout {
@@ -53,6 +58,8 @@ interface Layout {
   readonly openMs?: number;
   /** Kinds that are decided by pooled score, sorted; absent if there is none. */
   readonly pooled?: readonly string[];
+  /** The kind whose undecided records are reviewed. */
+  readonly review?: string;
 }
 
 interface InitOptions extends RetentionSettings {
@@ -66,6 +73,7 @@ interface InitOptions extends RetentionSettings {
 
 interface StartOptions extends InitOptions {
   readonly model: readonly string[];
+  readonly review?: string | true;
 }
 
 interface Member {
@@ -98,6 +106,7 @@ export function addTestnetCommand(program: Command): void {
     .description('start every node that does not run; makes the network if there is none')
     .option(...validators)
     .option('--model <file>', 'a model of your own, for every node; may be repeated', collect(String), [])
+    .option('--review [kind]', `review undecided records of this kind (docs/reviews.md); default: ${SAMPLE_KIND}`)
     .option(...OPEN_MS_OPTION)
     .option(...POOLED_OPTION)
     // It is the default command, so it also gets the names of commands that do not exist.
@@ -183,6 +192,7 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   requireSame(options);
   if (options.timeoutPhase !== undefined) chooseTimeoutPhase(options.timeoutPhase);
   if (options.model.length > 0) await chooseModels(options.model);
+  if (options.review !== undefined) chooseReview(options.review === true ? SAMPLE_KIND : options.review);
   await chooseApiPorts();
   const all = members();
   const started: string[] = [];
@@ -217,10 +227,44 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   const record = `{"record":{"kind":"order","data":{"origin":"app.uniswap.org","amount":50}},"wait":"${wait}"}`;
   const url = `localhost:${all[0]!.launch.api}/pq.v1.Decisions/Propose`;
   terminal.line(`Watch it in a browser: http://localhost:${all[0]!.launch.api}`);
+  const { review } = readLayout();
+  if (review !== undefined) return showReviewSteps(terminal, all, review, wait);
   terminal.line('Let it decide on a record of your own (docs/api.md), or on ten sample payments; or stop it:');
   terminal.command(`curl -s ${url} -H 'Content-Type: application/json' -d '${record}'`);
   terminal.command(`npx pq client --endpoint ${all[0]!.endpoint}`);
   terminal.command('npx pq testnet stop');
+}
+
+/** Waits until the reviews have begun, so that the first undecided record gets its case. */
+async function showReviewSteps(terminal: Terminal, all: readonly Member[], kind: string, wait: string): Promise<void> {
+  const api = `localhost:${all[0]!.launch.api}`;
+  const node = new HttpNode(`http://127.0.0.1:${all[0]!.launch.api}`, undefined);
+  if (all.every(({ process: running }) => running.state === 'running'))
+    await untilReviewing(() => node.call('ListReviews', {}, 0));
+  const record = `{"record":{"kind":"${kind}","data":${DOUBTFUL}},"wait":"${wait}"}`;
+  terminal.line(
+    `Undecided records of the kind ${kind} are reviewed (docs/reviews.md). Propose one, and find its case:`,
+  );
+  terminal.command(`curl -s ${api}/pq.v1.Decisions/Propose -H 'Content-Type: application/json' -d '${record}'`);
+  terminal.command('npx pq review list');
+  terminal.line(
+    `Answer it for all members, and see the ruling. Each member's queue is in its page too: http://${api}/#/reviews`,
+  );
+  terminal.command('npx pq review approve ID');
+  terminal.command('npx pq review show ID');
+  terminal.command('npx pq testnet stop');
+}
+
+/** Makes all nodes review this kind from the next start on. Throws `TESTNET_RUNNING`, `CONFIG_VALUE`. */
+function chooseReview(review: string): void {
+  const layout = readLayout();
+  if (review === layout.review) return;
+  parseSettings([{ name: 'review', values: [{ [review]: {} }], source: '--review' }]);
+  if (members().some(({ process: running }) => running.state !== 'stopped')) {
+    const message = 'The nodes run without these reviews: stop them first (pq testnet stop).';
+    throw new UsageError('TESTNET_RUNNING', message);
+  }
+  writeFileSync(layoutFile(), `${JSON.stringify({ ...layout, review }, null, 2)}\n`);
 }
 
 /** Gives the models of all nodes this time from the next start on. Throws `CONFIG_TIMEOUT_PHASE`, `TESTNET_RUNNING`. */
@@ -396,6 +440,7 @@ function members(): Member[] {
     timeoutPhase,
     openMs,
     pooled,
+    review,
   } = readLayout();
   const times = { ...(timeoutPhase && { timeoutPhase }), ...((openMs || pooled) && { genesis: GENESIS_FILE }) };
   const endpoints = ports.map((port) => `localhost:${port}`);
@@ -419,6 +464,7 @@ function members(): Member[] {
       signer,
       api,
       ...times,
+      ...(review && { review: { [review]: {} } }),
     };
     return { launch, process: new NodeProcess(join(FOLDER, `node-${node}.pid`), home), endpoint: endpoints[i]! };
   });

@@ -287,7 +287,7 @@ export function printReport(terminal: Terminal, report: VerifiedReport | Equivoc
   terminal.line(`  ${terminal.paint('yellow', 'not checked')} ${fields}: no proof covers these fields of the file`);
 }
 
-function printDecision(terminal: Terminal, { decision: decided, record, archived }: VerifiedAnswer): void {
+function printDecision(terminal: Terminal, { decision: decided, record, archived, ruling }: VerifiedAnswer): void {
   const { id, decision, reason, confidence, receipt } = decided;
   terminal.line(`  proposal    ${id}`);
   const execution = decision === 'APPROVED' ? `, execution ${receiptName(receipt)}` : '';
@@ -297,6 +297,8 @@ function printDecision(terminal: Terminal, { decision: decided, record, archived
       ? 'not in the file: compare the id with that of your record'
       : escapeControls(recordText(record));
   terminal.line(`  record      ${text}`);
+  if (ruling !== undefined)
+    terminal.line(`  ruling      ${ruling.answer}, final in commit ${ruling.commit}: ${ruling.id}`);
   const votes = archived?.votes.map(({ validator, verdict }) => `${validator} ${verdict}`);
   if (votes !== undefined) terminal.line(`  votes       ${harmless(votes.join(', ')) || 'none'}`);
 }

@@ -1,4 +1,5 @@
 /** Answers the calls of clients about reviews. */
+import type { Outcome } from '../../api/outcome.ts';
 import type { ListReviewsOptions, Review, ReviewAnswer, ReviewCase, ReviewPage } from '../../api/review.ts';
 import { type JsonRecord, SALT_BYTES } from '../../app/record-format.ts';
 import { type Answer, readRuling } from '../../app/ruling-format.ts';
@@ -23,6 +24,8 @@ export interface ReviewQueueParts {
   readonly reviews: Reviews;
   readonly archive: ArchiveReader;
   readonly proofAt: (cursor: Cursor) => Uint8Array | undefined;
+  /** The outcome of a decision with its votes, its record and its review. */
+  readonly outcomeOf: (decision: ArchivedDecision, withProofs: boolean) => Outcome;
   /** Keeps a person's finding as a label to learn from. */
   readonly label: (id: string, record: JsonRecord, reject: boolean) => Promise<void>;
 }
@@ -58,6 +61,11 @@ export class ReviewQueue {
     return { state: isUnread || book.get(id) !== undefined ? 'OPEN' : 'CLOSED', ...deadline };
   }
 
+  /** True if a repeated record gets this decision again: its case is open, or has a ruling. */
+  stands(decision: ArchivedDecision): boolean {
+    return (this.of(decision)?.state ?? 'CLOSED') !== 'CLOSED';
+  }
+
   /** Throws `REVIEW_QUERY`. */
   list({ unanswered = false, limit = DEFAULT_PAGE_CASES, after }: ListReviewsOptions = {}): ReviewPage {
     const { reviews, archive } = this.#parts;
@@ -81,12 +89,12 @@ export class ReviewQueue {
   }
 
   /** The case of a record, also after its end. Throws `PROPOSAL_ID`, `REVIEW_UNKNOWN` and the codes of the archive. */
-  show(id: string): ReviewCase {
+  show(id: string, withProofs = false): ReviewCase {
     const { archive } = this.#parts;
     if (!/^[0-9a-f]{64}$/.test(id)) throw new PqError('PROPOSAL_ID', 'An id has 64 hex digits, in lower case.', { id });
     const decision = archive.byId(fromHex(id));
     if (decision === undefined) archive.requireComplete();
-    if (decision !== undefined && this.of(decision) !== undefined) return this.#caseOf(decision);
+    if (decision !== undefined && this.of(decision) !== undefined) return this.#caseOf(decision, withProofs);
     const message =
       'This node has no case with this id. Only undecided records of a reviewed kind get one: pq review list shows them.';
     throw new PqError('REVIEW_UNKNOWN', message, { id });
@@ -117,15 +125,13 @@ export class ReviewQueue {
     return this.show(id);
   }
 
-  #caseOf(decision: ArchivedDecision): ReviewCase {
-    const { reviews } = this.#parts;
-    const { votes, proposer, client, entry } = decision;
-    const [id, record, review] = [toHex(entry.decided.id), decision.record(), this.of(decision)!];
-    const open = review.state === 'OPEN' ? reviews.book.get(id) : undefined;
+  #caseOf(decision: ArchivedDecision, withProofs = false): ReviewCase {
+    const { reviews, outcomeOf } = this.#parts;
+    const outcome = outcomeOf(decision, withProofs) as ReviewCase;
+    const open = outcome.review.state === 'OPEN' ? reviews.book.get(outcome.id) : undefined;
     const finding = open && reviews.findingOn(open);
     return {
-      ...{ id, votes, proposer, client, review, openedMs: entry.timeMs },
-      ...(record && { record }),
+      ...outcome,
       ...(finding && { finding: { answer: ANSWERS[finding.answer], source: finding.source, by: finding.by ?? '' } }),
     };
   }

@@ -30,6 +30,7 @@ export function decidedOutcome(parts: ServiceParts, known: Known, details: Outco
   const { decision, reason, confidence, receipt } = decided;
   const { votes = false, sealed = false, proof = sealed } = details;
   const winner = archived && winnerOver(parts, archived);
+  const review = archived && parts.reviews.of(archived, proof);
   const proved = proof && isFinal && archived ? proofAt(parts, archived.cursor, sealed) : undefined;
   return {
     id: toHex(decided.id),
@@ -41,6 +42,7 @@ export function decidedOutcome(parts: ServiceParts, known: Known, details: Outco
     commit,
     ...(decision === 'APPROVED' && { execution: receiptName(receipt) }),
     ...(winner && { winner: toHex(winner) }),
+    ...(review && { review }),
     ...(archived && archivedFields(parts, archived, votes)),
     ...(proved && proved.length > 0 && { proof: proved }),
   };

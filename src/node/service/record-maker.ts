@@ -43,7 +43,7 @@ export interface MadeProposal {
 
 export interface RecordMakerParts {
   readonly kernels: Kernels;
-  readonly service: Pick<NodeService, 'rules' | 'unjudged' | 'answer'>;
+  readonly service: Pick<NodeService, 'rules' | 'unjudged' | 'answer' | 'reviews'>;
   readonly archive: Pick<ArchiveReader, 'byId' | 'byKey' | 'requireComplete'>;
   readonly keys: Pick<ApprovedKeys, 'winner'>;
   /** Throws `NODE_STARTING` if there may be decisions under keys that this node does not know. */
@@ -126,10 +126,12 @@ export class RecordMaker {
     return undefined;
   }
 
-  /** The newest rejection of the same record under its key. */
+  /** The newest rejection of the same record under its key, or its case. */
   #rejected(proposal: Proposal): MadeProposal | undefined {
     for (const earlier of this.#parts.archive.byKey(proposal.sender).take(MAX_COMPARED_DECISIONS)) {
-      const same = earlier.decided.decision === 'REJECTED' ? this.#same(earlier, proposal) : undefined;
+      const { decision } = earlier.decided;
+      const stands = decision === 'REJECTED' || (decision === 'EXPIRED' && this.#parts.service.reviews.stands(earlier));
+      const same = stands ? this.#same(earlier, proposal) : undefined;
       if (same !== undefined) return same;
     }
     return undefined;

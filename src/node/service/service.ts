@@ -29,6 +29,7 @@ import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
 import type { DecisionRules, Proposal, ProposalId } from '../../protocol/types.ts';
 import { type ClientName, LOCAL_CLIENT } from '../../qzmq/shares.ts';
+import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Archivist } from '../archive/archivist.ts';
 import { type ArchivedProposals, CLIENTS } from '../archive/proposals.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
@@ -42,6 +43,7 @@ import type { NodeLearning } from '../learning/node-learning.ts';
 import type { Reported, TrainingItem } from '../learning/private-labels.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { NodeParts } from '../node-parts.ts';
+import type { ReviewQueue } from '../review/review-queue.ts';
 import type { Admission } from '../serve/admission.ts';
 import type { ClockWatch } from '../serve/clock-watch.ts';
 import type { Decisions } from '../serve/decisions.ts';
@@ -69,6 +71,7 @@ export interface ServiceParts extends Pick<NodeParts, 'kernels' | 'genesis' | 'i
   readonly hub: EventHub;
   readonly metrics: NodeMetrics;
   readonly learning: NodeLearning;
+  readonly reviews: ReviewQueue;
   readonly archivist: Archivist;
   readonly proposals: ArchivedProposals;
   readonly freshness: Freshness;
@@ -421,6 +424,24 @@ export class NodeService {
   /** This validator's reasons for its vote on a decided record: see {@link ReasonFinder.explain}. Throws `PROPOSAL_ID` too. */
   async explain(id: string): Promise<Reasons> {
     return this.#reasons.explain(idOf(id));
+  }
+
+  /** The cases of undecided records. */
+  get reviews(): ReviewQueue {
+    return this.#parts.reviews;
+  }
+
+  /** The outcome of a decision of the archive. */
+  archivedOutcome(archived: ArchivedDecision, details: OutcomeDetails): Outcome {
+    const {
+      decided,
+      cursor: { commit },
+    } = archived;
+    return decidedOutcome(
+      this.#parts,
+      { decided, commit, isFinal: commit <= this.archive.finalCommit, archived },
+      details,
+    );
   }
 
   /** The newest approved records of a kind, to compare a record with. */

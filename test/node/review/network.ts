@@ -5,6 +5,7 @@ import { opinionOf } from '../../../src/agent/opinion.ts';
 import { recordProposal } from '../../../src/app/record-format.ts';
 import { RULING_KIND } from '../../../src/app/ruling-format.ts';
 import { fromHex, toHex } from '../../../src/bytes.ts';
+import { AnswerVerifier } from '../../../src/library/answer-verifier.ts';
 import { Reviews } from '../../../src/node/review/reviews.ts';
 import { encodeProposal } from '../../../src/protocol/blocks/proposal.ts';
 import { statedKind } from '../../../src/protocol/blocks/stated-kind.ts';
@@ -28,7 +29,7 @@ export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 
   const isLiar = (reviews) => reviews.waitingKinds.includes('lie');
   vi.spyOn(Reviews.prototype, 'ruleOn').mockImplementation(function (identified, author) {
     const isRuling = statedKind(identified.proposal.body) === RULING_KIND;
-    return isLiar(this) && isRuling ? P[net.lie] : ruleOn.call(this, identified, author);
+    return (isLiar(this) || net.doAllLie) && isRuling ? P[net.lie] : ruleOn.call(this, identified, author);
   });
   vi.spyOn(Reviews.prototype, 'problemOf').mockImplementation(function (identified) {
     return isLiar(this) ? null : problemOf.call(this, identified);
@@ -45,7 +46,7 @@ export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 
     const slow = { config: agent.config, opine: models('slow', net.slowMs ?? 5_000) };
     const own = terms(index) && { withinMs: WITHIN_MS, limit: 10_000, models: slow, ...terms(index) };
     return {
-      agent: { ...agent, opine: models('votes', 2), noteLabel: (item, reject) => net.labels.push([index, reject]) },
+      agent: { ...agent, opine: models('votes', 2), noteLabel: (_item, reject) => net.labels.push([index, reject]) },
       review: own ? { [index === LIAR ? 'lie' : 'loan']: own } : {},
       log: (line) => {
         net.logs[index].push(line.code);
@@ -58,12 +59,13 @@ export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 
   const network = { ...CALM.network, calmDelayMs: [20, 30] };
   const simulation = simulate(seed, { ...CALM, hostileMs: 0, clients, network, ...settings, partsOf });
   const { world, validators, invariants } = simulation;
+  const verifier = new AnswerVerifier(world.kernels, world.genesis);
   let serial = 0;
   Object.assign(net, {
     world,
     validators,
     labels: [],
-    reviews: (index) => validators[index].node.reviews,
+    reviews: (index) => validators[index].node.service.reviews,
     archive: (index = 0) => validators[index].node.service.archive,
     async run(ms) {
       const endMs = world.clock.nowMs + ms;
@@ -99,6 +101,11 @@ export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 
     },
     decided: (id, index = 0) => net.archive(index).byId(fromHex(id)).decided,
     review: (id, index = 0) => net.reviews(index).of(net.archive(index).byId(fromHex(id)), true),
+    /** Checks the answer of validator 0 about a record as a client does. `review` replaces that of the answer. */
+    async verify(id, review?) {
+      const outcome = await net.wait(validators[0].node.service.get(id, { proof: true }));
+      return verifier.verifyAnswer({ ...outcome, ...(review && { review }) }, { id });
+    },
     async answer(id, answer, indexes = HONEST) {
       for (const index of indexes) await net.wait(net.reviews(index).answer(id, answer, 'desk'));
     },

@@ -1,4 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
+import { RECEIPT } from '../../../src/app/application.ts';
 import { recordKey } from '../../../src/app/record-format.ts';
 import { beginRecord, CLIENT_OVERFLOW, RULING_KIND, rulingRecord } from '../../../src/app/ruling-format.ts';
 import { fromHex, utf8 } from '../../../src/bytes.ts';
@@ -139,7 +140,16 @@ test('the first ruling freezes all findings, and an opposite one never counts', 
   await net.answer(id, 'APPROVE');
   await net.run(70_000);
   const first = net.review(id);
-  await net.propose(LIAR, ruling(id, 'reject'));
+  const refused = await net.propose(LIAR, ruling(id, 'reject'));
+  expect(net.decided(refused).decision).toBe('EXPIRED');
+  // Members that have not seen the first ruling may vote for the opposite one.
+  net.doAllLie = true;
+  const opposite = net.proposalOf(ruling(id, 'reject'));
+  const late = await net.propose(LIAR, opposite);
+  expect(net.decided(late)).toMatchObject({ decision: 'APPROVED', receipt: RECEIPT.KEY_EXISTS });
+  const proof = net.validators[0].node.service.proof(fromHex(late));
+  const evidence = { proof, attempt: 0, salt: opposite.body.slice(0, 16), expiryMs: opposite.expiryMs };
+  await expect(net.verify(id, { state: 'RULED', answer: 'REJECT', evidence })).rejects.toThrow('was not carried out');
   await expect(net.reviews(0).answer(id, 'REJECT')).rejects.toMatchObject({ code: 'REVIEW_ENDED' });
   expect(net.review(id)).toMatchObject({ answer: 'APPROVE', ruling: first.ruling });
   expect(codes(net)).toEqual([]);
@@ -260,6 +270,7 @@ test(`with a liar and restarts, ${RECORDS} split records get exactly one verifie
   for (const id of ids) {
     const { answer, ruling } = net.review(id);
     answers.add(answer);
+    expect((await net.verify(id)).ruling).toMatchObject({ id: ruling, answer });
     for (const i of HONEST) expect(net.review(id, i)).toMatchObject({ answer, ruling });
     const { key, data } = net.archive().byId(fromHex(id)).record();
     if (!data.slow.includes('aa')) expect(answer).toBe('REJECT');

@@ -17,7 +17,7 @@ import type { JsonObject, Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file pq/v1/pq.proto.
  */
 export const file_pq_v1_pq: GenFile = /*@__PURE__*/
-  fileDesc("Cg5wcS92MS9wcS5wcm90bxIFcHEudjEiSgoGUmVjb3JkEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEiUKBGRhdGEYAyABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0IqsBCg5Qcm9wb3NlUmVxdWVzdBIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtleHBpcmVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2FsdBgEIAEoDBISCgpyZWNvbnNpZGVyGAUgASgIIrEBChJQcm9wb3NlTWFueVJlcXVlc3QSHgoHcmVjb3JkcxgBIAMoCzINLnBxLnYxLlJlY29yZBIvCgtleHBpcmVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc2FsdHMYAyADKAwSEgoKcmVjb25zaWRlchgEIAEoCBInCgR3YWl0GAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIvEBChNQcm9wb3NlTWFueVJlc3BvbnNlEjIKB3Jlc3VsdHMYASADKAsyIS5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlLlJlc3VsdBqlAQoGUmVzdWx0EgoKAmlkGAEgASgJEgwKBGNvZGUYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIOCgZ3aW5uZXIYBCABKAkSDAoEc2FsdBgFIAEoDBIvCgtleHBpcmVfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoIcHJvcG9zYWwYByABKAsyDy5wcS52MS5Qcm9wb3NhbCKKAQoKR2V0UmVxdWVzdBIKCgJpZBgBIAEoCRInCgR3YWl0GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBXZvdGVzGAMgASgIEg0KBXByb29mGAQgASgIEg4KBnNlYWxlZBgFIAEoCBIMCgRraW5kGAYgASgJEgsKA2tleRgHIAEoCSKYAgoLTGlzdFJlcXVlc3QSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSKgoIZGVjaXNpb24YAyABKA4yGC5wcS52MS5Qcm9wb3NhbC5EZWNpc2lvbhIQCghwcm9wb3NlchgEIAEoCRIuCgpzdGFydF90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIsCghlbmRfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFYWZ0ZXIYByABKAkSEQoJcGFnZV9zaXplGAggASgFEhIKCnBhZ2VfdG9rZW4YCSABKAkSDQoFdm90ZXMYCiABKAgSDQoFcHJvb2YYCyABKAgiSwoMTGlzdFJlc3BvbnNlEiIKCXByb3Bvc2FscxgBIAMoCzIPLnBxLnYxLlByb3Bvc2FsEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSKdBQoIUHJvcG9zYWwSCgoCaWQYASABKAkSJAoFc3RhdGUYAiABKA4yFS5wcS52MS5Qcm9wb3NhbC5TdGF0ZRIVCghhY2NlcHRlZBgDIAEoCEgAiAEBEioKCGRlY2lzaW9uGAQgASgOMhgucHEudjEuUHJvcG9zYWwuRGVjaXNpb24SDgoGcmVhc29uGAUgASgJEhIKCmNvbmZpZGVuY2UYBiABKAESEQoJZXhlY3V0aW9uGAcgASgJEg4KBmNvbW1pdBgIIAEoBBIOCgZ3aW5uZXIYCSABKAkSGgoFdm90ZXMYCiADKAsyCy5wcS52MS5Wb3RlEg0KBXByb29mGAsgASgMEh0KBnJlY29yZBgMIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GA0gASgMEi8KC2V4cGlyZV90aW1lGA4gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdwcm9ibGVtGA8gASgJEgwKBGtpbmQYECABKAkSCwoDa2V5GBEgASgJEi8KC2RlY2lkZV90aW1lGBIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZjdXJzb3IYEyABKAkSEAoIcHJvcG9zZXIYFCABKAkSDgoGY2xpZW50GBUgASgJIkMKBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASCwoHUEVORElORxABEgsKB0RFQ0lERUQQAhIJCgVGSU5BTBADIlsKCERlY2lzaW9uEhgKFERFQ0lTSU9OX1VOU1BFQ0lGSUVEEAASDAoIQVBQUk9WRUQQARIMCghSRUpFQ1RFRBACEgwKCENPTkZMSUNUEAMSCwoHRVhQSVJFRBAEQgsKCV9hY2NlcHRlZCKsAQoEVm90ZRIRCgl2YWxpZGF0b3IYASABKAkSDQoFbW9kZWwYAiABKAkSJAoHdmVyZGljdBgDIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBISCgpjb25maWRlbmNlGAQgASgBIkgKB1ZlcmRpY3QSFwoTVkVSRElDVF9VTlNQRUNJRklFRBAAEgsKB0FQUFJPVkUQARIKCgZSRUpFQ1QQAhILCgdBQlNUQUlOEAMi1AEKDFdhdGNoUmVxdWVzdBIOCgZ0b3BpY3MYASADKAkSDQoFYWZ0ZXIYAiABKAkSDAoEa2luZBgDIAEoCRILCgNrZXkYBCABKAkSKgoIZGVjaXNpb24YBSABKA4yGC5wcS52MS5Qcm9wb3NhbC5EZWNpc2lvbhIQCghwcm9wb3NlchgGIAEoCRIuCgpzdGFydF90aW1lGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgV2b3RlcxgIIAEoCBINCgVwcm9vZhgJIAEoCCJfCgVFdmVudBIMCgR0eXBlGAEgASgJEiUKBGRhdGEYAiABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0EiEKCHByb3Bvc2FsGAMgASgLMg8ucHEudjEuUHJvcG9zYWwiHgoNU3RhdHVzUmVxdWVzdBINCgV2b3RlcxgBIAEoCCKIAgoOU3RhdHVzUmVzcG9uc2USEAoIY2hhaW5faWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRISCgVyZWFkeRgDIAEoCEgAiAEBEg8KB3Byb2JsZW0YBCABKAkSEQoJY29ubmVjdGVkGAUgASgNEhIKCnZhbGlkYXRvcnMYBiABKA0SEwoGY29tbWl0GAcgASgESAGIAQESFgoJY2VydGlmaWVkGAggASgESAKIAQESFAoMcG9vbGVkX2tpbmRzGAkgAygJEiEKBXZvdGVzGAogAygLMhIucHEudjEuTWVtYmVyVm90ZXNCCAoGX3JlYWR5QgkKB19jb21taXRCDAoKX2NlcnRpZmllZCKGAQoLTWVtYmVyVm90ZXMSEQoJdmFsaWRhdG9yGAEgASgJEg4KBmFncmVlZBgCIAEoBBIRCglkaXNhZ3JlZWQYAyABKAQSEQoJYWJzdGFpbmVkGAQgASgEEhAKCGxhYmVsbGVkGAUgASgEEhIKBWJyaWVyGAYgASgBSACIAQFCCAoGX2JyaWVyIu4BCg1SZXBvcnRSZXF1ZXN0EgoKAmlkGAEgASgJEikKBWxhYmVsGAIgASgOMhoucHEudjEuUmVwb3J0UmVxdWVzdC5MYWJlbBIPCgdwdWJsaXNoGAMgASgIEh0KBnJlY29yZBgEIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GAUgASgMEi8KC2V4cGlyZV90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCI3CgVMYWJlbBIVChFMQUJFTF9VTlNQRUNJRklFRBAAEgsKB0FQUFJPVkUQARIKCgZSRUpFQ1QQAiIzCg5SZXBvcnRSZXNwb25zZRIOCgZtb2RlbHMYASADKAkSEQoJcHVibGlzaGVkGAIgAygJIhwKDkV4cGxhaW5SZXF1ZXN0EgoKAmlkGAEgASgJIsgECg9FeHBsYWluUmVzcG9uc2USJAoHdmVyZGljdBgBIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBIhCgR2b3RlGAIgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0Eg8KB2NoYW5nZWQYAyABKAgSDgoBcBgEIAEoAUgAiAEBEhoKDWFwcHJvdmVfYmVsb3cYBSABKAFIAYgBARIZCgxyZWplY3RfYWJvdmUYBiABKAFIAogBARIsCgZtb2RlbHMYByADKAsyHC5wcS52MS5FeHBsYWluUmVzcG9uc2UuTW9kZWwSLgoHbW9kdWxlcxgIIAMoCzIdLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Nb2R1bGUSLAoGZmllbGRzGAkgAygLMhwucHEudjEuRXhwbGFpblJlc3BvbnNlLkZpZWxkEg0KBW5vdGVzGAogAygJGjsKBU1vZGVsEgwKBG5hbWUYASABKAkSDgoGc2hhMjU2GAIgASgJEg4KAXAYAyABKAFIAIgBAUIECgJfcBpcCgZNb2R1bGUSDAoEbmFtZRgBIAEoCRIkCgd2ZXJkaWN0GAIgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0Eg4KBndlaWdodBgDIAEoARIOCgZyZWFzb24YBCABKAkaNQoFRmllbGQSDQoFZmllbGQYASABKAkSDQoFdmFsdWUYAiABKAkSDgoGZWZmZWN0GAMgASgBQgQKAl9wQhAKDl9hcHByb3ZlX2JlbG93Qg8KDV9yZWplY3RfYWJvdmUiMwoSU2hhcmVkTW9kZWxSZXF1ZXN0Eg0KBW1vZGVsGAEgASgJEg4KBmNvbW1pdBgCIAEoBCIkChNTaGFyZWRNb2RlbFJlc3BvbnNlEg0KBXByb29mGAEgASgMIh4KDUVwb2Noc1JlcXVlc3QSDQoFZXBvY2gYASABKA0iHwoORXBvY2hzUmVzcG9uc2USDQoFY2hhaW4YASABKAwy0QQKCURlY2lzaW9ucxIxCgdQcm9wb3NlEhUucHEudjEuUHJvcG9zZVJlcXVlc3QaDy5wcS52MS5Qcm9wb3NhbBJECgtQcm9wb3NlTWFueRIZLnBxLnYxLlByb3Bvc2VNYW55UmVxdWVzdBoaLnBxLnYxLlByb3Bvc2VNYW55UmVzcG9uc2USLgoDR2V0EhEucHEudjEuR2V0UmVxdWVzdBoPLnBxLnYxLlByb3Bvc2FsIgOQAgESNAoETGlzdBISLnBxLnYxLkxpc3RSZXF1ZXN0GhMucHEudjEuTGlzdFJlc3BvbnNlIgOQAgESLAoFV2F0Y2gSEy5wcS52MS5XYXRjaFJlcXVlc3QaDC5wcS52MS5FdmVudDABEjoKBlN0YXR1cxIULnBxLnYxLlN0YXR1c1JlcXVlc3QaFS5wcS52MS5TdGF0dXNSZXNwb25zZSIDkAIBEjUKBlJlcG9ydBIULnBxLnYxLlJlcG9ydFJlcXVlc3QaFS5wcS52MS5SZXBvcnRSZXNwb25zZRI9CgdFeHBsYWluEhUucHEudjEuRXhwbGFpblJlcXVlc3QaFi5wcS52MS5FeHBsYWluUmVzcG9uc2UiA5ACARJJCgtTaGFyZWRNb2RlbBIZLnBxLnYxLlNoYXJlZE1vZGVsUmVxdWVzdBoaLnBxLnYxLlNoYXJlZE1vZGVsUmVzcG9uc2UiA5ACARI6CgZFcG9jaHMSFC5wcS52MS5FcG9jaHNSZXF1ZXN0GhUucHEudjEuRXBvY2hzUmVzcG9uc2UiA5ACAUIaWhhwaG90b24tcXVhc2FyL3BxL3YxO3BxdjFiBnByb3RvMw", [file_google_protobuf_duration, file_google_protobuf_struct, file_google_protobuf_timestamp]);
+  fileDesc("Cg5wcS92MS9wcS5wcm90bxIFcHEudjEiSgoGUmVjb3JkEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEiUKBGRhdGEYAyABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0IqsBCg5Qcm9wb3NlUmVxdWVzdBIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtleHBpcmVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2FsdBgEIAEoDBISCgpyZWNvbnNpZGVyGAUgASgIIrEBChJQcm9wb3NlTWFueVJlcXVlc3QSHgoHcmVjb3JkcxgBIAMoCzINLnBxLnYxLlJlY29yZBIvCgtleHBpcmVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc2FsdHMYAyADKAwSEgoKcmVjb25zaWRlchgEIAEoCBInCgR3YWl0GAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIvEBChNQcm9wb3NlTWFueVJlc3BvbnNlEjIKB3Jlc3VsdHMYASADKAsyIS5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlLlJlc3VsdBqlAQoGUmVzdWx0EgoKAmlkGAEgASgJEgwKBGNvZGUYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIOCgZ3aW5uZXIYBCABKAkSDAoEc2FsdBgFIAEoDBIvCgtleHBpcmVfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoIcHJvcG9zYWwYByABKAsyDy5wcS52MS5Qcm9wb3NhbCKKAQoKR2V0UmVxdWVzdBIKCgJpZBgBIAEoCRInCgR3YWl0GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBXZvdGVzGAMgASgIEg0KBXByb29mGAQgASgIEg4KBnNlYWxlZBgFIAEoCBIMCgRraW5kGAYgASgJEgsKA2tleRgHIAEoCSKYAgoLTGlzdFJlcXVlc3QSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSKgoIZGVjaXNpb24YAyABKA4yGC5wcS52MS5Qcm9wb3NhbC5EZWNpc2lvbhIQCghwcm9wb3NlchgEIAEoCRIuCgpzdGFydF90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIsCghlbmRfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFYWZ0ZXIYByABKAkSEQoJcGFnZV9zaXplGAggASgFEhIKCnBhZ2VfdG9rZW4YCSABKAkSDQoFdm90ZXMYCiABKAgSDQoFcHJvb2YYCyABKAgiSwoMTGlzdFJlc3BvbnNlEiIKCXByb3Bvc2FscxgBIAMoCzIPLnBxLnYxLlByb3Bvc2FsEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSK8BQoIUHJvcG9zYWwSCgoCaWQYASABKAkSJAoFc3RhdGUYAiABKA4yFS5wcS52MS5Qcm9wb3NhbC5TdGF0ZRIVCghhY2NlcHRlZBgDIAEoCEgAiAEBEioKCGRlY2lzaW9uGAQgASgOMhgucHEudjEuUHJvcG9zYWwuRGVjaXNpb24SDgoGcmVhc29uGAUgASgJEhIKCmNvbmZpZGVuY2UYBiABKAESEQoJZXhlY3V0aW9uGAcgASgJEg4KBmNvbW1pdBgIIAEoBBIOCgZ3aW5uZXIYCSABKAkSGgoFdm90ZXMYCiADKAsyCy5wcS52MS5Wb3RlEg0KBXByb29mGAsgASgMEh0KBnJlY29yZBgMIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GA0gASgMEi8KC2V4cGlyZV90aW1lGA4gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdwcm9ibGVtGA8gASgJEgwKBGtpbmQYECABKAkSCwoDa2V5GBEgASgJEi8KC2RlY2lkZV90aW1lGBIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZjdXJzb3IYEyABKAkSEAoIcHJvcG9zZXIYFCABKAkSDgoGY2xpZW50GBUgASgJEh0KBnJldmlldxgWIAEoCzINLnBxLnYxLlJldmlldyJDCgVTdGF0ZRIVChFTVEFURV9VTlNQRUNJRklFRBAAEgsKB1BFTkRJTkcQARILCgdERUNJREVEEAISCQoFRklOQUwQAyJbCghEZWNpc2lvbhIYChRERUNJU0lPTl9VTlNQRUNJRklFRBAAEgwKCEFQUFJPVkVEEAESDAoIUkVKRUNURUQQAhIMCghDT05GTElDVBADEgsKB0VYUElSRUQQBEILCglfYWNjZXB0ZWQioQMKBlJldmlldxIiCgVzdGF0ZRgBIAEoDjITLnBxLnYxLlJldmlldy5TdGF0ZRIkCgZhbnN3ZXIYAiABKA4yFC5wcS52MS5SZXZpZXcuQW5zd2VyEiwKCGRlYWRsaW5lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZydWxpbmcYBCABKAkSKAoIZXZpZGVuY2UYBSABKAsyFi5wcS52MS5SZXZpZXcuRXZpZGVuY2UaaQoIRXZpZGVuY2USDQoFcHJvb2YYASABKAwSDwoHYXR0ZW1wdBgCIAEoBRIMCgRzYWx0GAMgASgMEi8KC2V4cGlyZV90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCI/CgVTdGF0ZRIVChFTVEFURV9VTlNQRUNJRklFRBAAEggKBE9QRU4QARIJCgVSVUxFRBACEgoKBkNMT1NFRBADIjkKBkFuc3dlchIWChJBTlNXRVJfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAIimQIKBENhc2USIQoIcHJvcG9zYWwYASABKAsyDy5wcS52MS5Qcm9wb3NhbBIkCgdmaW5kaW5nGAIgASgLMhMucHEudjEuQ2FzZS5GaW5kaW5nGl8KB0ZpbmRpbmcSJAoGYW5zd2VyGAEgASgOMhQucHEudjEuUmV2aWV3LkFuc3dlchIiCgZzb3VyY2UYAiABKA4yEi5wcS52MS5DYXNlLlNvdXJjZRIKCgJieRgDIAEoCSJnCgZTb3VyY2USFgoSU09VUkNFX1VOU1BFQ0lGSUVEEAASCAoEVk9URRABEgkKBU1PREVMEAISCgoGUEVSU09OEAMSCAoEVkVUTxAEEgwKCERFQURMSU5FEAUSDAoIT1ZFUkZMT1cQBiJGChJMaXN0UmV2aWV3c1JlcXVlc3QSEgoKdW5hbnN3ZXJlZBgBIAEoCBINCgVsaW1pdBgCIAEoDRINCgVhZnRlchgDIAEoCSKHAQoTTGlzdFJldmlld3NSZXNwb25zZRIaCgVjYXNlcxgBIAMoCzILLnBxLnYxLkNhc2USDAoEbmV4dBgCIAEoCRIMCgRvcGVuGAMgASgNEhIKCnVuYW5zd2VyZWQYBCABKA0SDQoFa2luZHMYBSADKAkSFQoNd2FpdGluZ19raW5kcxgGIAMoCSIeChBHZXRSZXZpZXdSZXF1ZXN0EgoKAmlkGAEgASgJIkcKE0Fuc3dlclJldmlld1JlcXVlc3QSCgoCaWQYASABKAkSJAoGYW5zd2VyGAIgASgOMhQucHEudjEuUmV2aWV3LkFuc3dlciKsAQoEVm90ZRIRCgl2YWxpZGF0b3IYASABKAkSDQoFbW9kZWwYAiABKAkSJAoHdmVyZGljdBgDIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBISCgpjb25maWRlbmNlGAQgASgBIkgKB1ZlcmRpY3QSFwoTVkVSRElDVF9VTlNQRUNJRklFRBAAEgsKB0FQUFJPVkUQARIKCgZSRUpFQ1QQAhILCgdBQlNUQUlOEAMi1AEKDFdhdGNoUmVxdWVzdBIOCgZ0b3BpY3MYASADKAkSDQoFYWZ0ZXIYAiABKAkSDAoEa2luZBgDIAEoCRILCgNrZXkYBCABKAkSKgoIZGVjaXNpb24YBSABKA4yGC5wcS52MS5Qcm9wb3NhbC5EZWNpc2lvbhIQCghwcm9wb3NlchgGIAEoCRIuCgpzdGFydF90aW1lGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgV2b3RlcxgIIAEoCBINCgVwcm9vZhgJIAEoCCJfCgVFdmVudBIMCgR0eXBlGAEgASgJEiUKBGRhdGEYAiABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0EiEKCHByb3Bvc2FsGAMgASgLMg8ucHEudjEuUHJvcG9zYWwiHgoNU3RhdHVzUmVxdWVzdBINCgV2b3RlcxgBIAEoCCKIAgoOU3RhdHVzUmVzcG9uc2USEAoIY2hhaW5faWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRISCgVyZWFkeRgDIAEoCEgAiAEBEg8KB3Byb2JsZW0YBCABKAkSEQoJY29ubmVjdGVkGAUgASgNEhIKCnZhbGlkYXRvcnMYBiABKA0SEwoGY29tbWl0GAcgASgESAGIAQESFgoJY2VydGlmaWVkGAggASgESAKIAQESFAoMcG9vbGVkX2tpbmRzGAkgAygJEiEKBXZvdGVzGAogAygLMhIucHEudjEuTWVtYmVyVm90ZXNCCAoGX3JlYWR5QgkKB19jb21taXRCDAoKX2NlcnRpZmllZCKGAQoLTWVtYmVyVm90ZXMSEQoJdmFsaWRhdG9yGAEgASgJEg4KBmFncmVlZBgCIAEoBBIRCglkaXNhZ3JlZWQYAyABKAQSEQoJYWJzdGFpbmVkGAQgASgEEhAKCGxhYmVsbGVkGAUgASgEEhIKBWJyaWVyGAYgASgBSACIAQFCCAoGX2JyaWVyIu4BCg1SZXBvcnRSZXF1ZXN0EgoKAmlkGAEgASgJEikKBWxhYmVsGAIgASgOMhoucHEudjEuUmVwb3J0UmVxdWVzdC5MYWJlbBIPCgdwdWJsaXNoGAMgASgIEh0KBnJlY29yZBgEIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GAUgASgMEi8KC2V4cGlyZV90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCI3CgVMYWJlbBIVChFMQUJFTF9VTlNQRUNJRklFRBAAEgsKB0FQUFJPVkUQARIKCgZSRUpFQ1QQAiIzCg5SZXBvcnRSZXNwb25zZRIOCgZtb2RlbHMYASADKAkSEQoJcHVibGlzaGVkGAIgAygJIhwKDkV4cGxhaW5SZXF1ZXN0EgoKAmlkGAEgASgJIsgECg9FeHBsYWluUmVzcG9uc2USJAoHdmVyZGljdBgBIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBIhCgR2b3RlGAIgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0Eg8KB2NoYW5nZWQYAyABKAgSDgoBcBgEIAEoAUgAiAEBEhoKDWFwcHJvdmVfYmVsb3cYBSABKAFIAYgBARIZCgxyZWplY3RfYWJvdmUYBiABKAFIAogBARIsCgZtb2RlbHMYByADKAsyHC5wcS52MS5FeHBsYWluUmVzcG9uc2UuTW9kZWwSLgoHbW9kdWxlcxgIIAMoCzIdLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Nb2R1bGUSLAoGZmllbGRzGAkgAygLMhwucHEudjEuRXhwbGFpblJlc3BvbnNlLkZpZWxkEg0KBW5vdGVzGAogAygJGjsKBU1vZGVsEgwKBG5hbWUYASABKAkSDgoGc2hhMjU2GAIgASgJEg4KAXAYAyABKAFIAIgBAUIECgJfcBpcCgZNb2R1bGUSDAoEbmFtZRgBIAEoCRIkCgd2ZXJkaWN0GAIgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0Eg4KBndlaWdodBgDIAEoARIOCgZyZWFzb24YBCABKAkaNQoFRmllbGQSDQoFZmllbGQYASABKAkSDQoFdmFsdWUYAiABKAkSDgoGZWZmZWN0GAMgASgBQgQKAl9wQhAKDl9hcHByb3ZlX2JlbG93Qg8KDV9yZWplY3RfYWJvdmUiMwoSU2hhcmVkTW9kZWxSZXF1ZXN0Eg0KBW1vZGVsGAEgASgJEg4KBmNvbW1pdBgCIAEoBCIkChNTaGFyZWRNb2RlbFJlc3BvbnNlEg0KBXByb29mGAEgASgMIh4KDUVwb2Noc1JlcXVlc3QSDQoFZXBvY2gYASABKA0iHwoORXBvY2hzUmVzcG9uc2USDQoFY2hhaW4YASABKAwyjQYKCURlY2lzaW9ucxIxCgdQcm9wb3NlEhUucHEudjEuUHJvcG9zZVJlcXVlc3QaDy5wcS52MS5Qcm9wb3NhbBJECgtQcm9wb3NlTWFueRIZLnBxLnYxLlByb3Bvc2VNYW55UmVxdWVzdBoaLnBxLnYxLlByb3Bvc2VNYW55UmVzcG9uc2USLgoDR2V0EhEucHEudjEuR2V0UmVxdWVzdBoPLnBxLnYxLlByb3Bvc2FsIgOQAgESNAoETGlzdBISLnBxLnYxLkxpc3RSZXF1ZXN0GhMucHEudjEuTGlzdFJlc3BvbnNlIgOQAgESLAoFV2F0Y2gSEy5wcS52MS5XYXRjaFJlcXVlc3QaDC5wcS52MS5FdmVudDABEjoKBlN0YXR1cxIULnBxLnYxLlN0YXR1c1JlcXVlc3QaFS5wcS52MS5TdGF0dXNSZXNwb25zZSIDkAIBEjUKBlJlcG9ydBIULnBxLnYxLlJlcG9ydFJlcXVlc3QaFS5wcS52MS5SZXBvcnRSZXNwb25zZRI9CgdFeHBsYWluEhUucHEudjEuRXhwbGFpblJlcXVlc3QaFi5wcS52MS5FeHBsYWluUmVzcG9uc2UiA5ACARJJCgtMaXN0UmV2aWV3cxIZLnBxLnYxLkxpc3RSZXZpZXdzUmVxdWVzdBoaLnBxLnYxLkxpc3RSZXZpZXdzUmVzcG9uc2UiA5ACARI2CglHZXRSZXZpZXcSFy5wcS52MS5HZXRSZXZpZXdSZXF1ZXN0GgsucHEudjEuQ2FzZSIDkAIBEjcKDEFuc3dlclJldmlldxIaLnBxLnYxLkFuc3dlclJldmlld1JlcXVlc3QaCy5wcS52MS5DYXNlEkkKC1NoYXJlZE1vZGVsEhkucHEudjEuU2hhcmVkTW9kZWxSZXF1ZXN0GhoucHEudjEuU2hhcmVkTW9kZWxSZXNwb25zZSIDkAIBEjoKBkVwb2NocxIULnBxLnYxLkVwb2Noc1JlcXVlc3QaFS5wcS52MS5FcG9jaHNSZXNwb25zZSIDkAIBQhpaGHBob3Rvbi1xdWFzYXIvcHEvdjE7cHF2MWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_struct, file_google_protobuf_timestamp]);
 
 /**
  * @generated from message pq.v1.Record
@@ -520,6 +520,13 @@ export type Proposal = Message<"pq.v1.Proposal"> & {
    * @generated from field: string client = 21;
    */
   client: string;
+
+  /**
+   * Of an undecided record whose kind is reviewed. It never changes `decision` and `accepted`.
+   *
+   * @generated from field: pq.v1.Review review = 22;
+   */
+  review?: Review | undefined;
 };
 
 /**
@@ -617,6 +624,400 @@ export const Proposal_DecisionSchema: GenEnum<Proposal_Decision> = /*@__PURE__*/
   enumDesc(file_pq_v1_pq, 7, 1);
 
 /**
+ * @generated from message pq.v1.Review
+ */
+export type Review = Message<"pq.v1.Review"> & {
+  /**
+   * @generated from field: pq.v1.Review.State state = 1;
+   */
+  state: Review_State;
+
+  /**
+   * The answer of the ruling, while the node has the ruling's body.
+   *
+   * @generated from field: pq.v1.Review.Answer answer = 2;
+   */
+  answer: Review_Answer;
+
+  /**
+   * The commit time at which this node's finding becomes a rejection.
+   *
+   * @generated from field: google.protobuf.Timestamp deadline = 3;
+   */
+  deadline?: Timestamp | undefined;
+
+  /**
+   * The id of the ruling.
+   *
+   * @generated from field: string ruling = 4;
+   */
+  ruling: string;
+
+  /**
+   * With `proof`.
+   *
+   * @generated from field: pq.v1.Review.Evidence evidence = 5;
+   */
+  evidence?: Review_Evidence | undefined;
+};
+
+/**
+ * Describes the message pq.v1.Review.
+ * Use `create(ReviewSchema)` to create a new message.
+ */
+export const ReviewSchema: GenMessage<Review> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 8);
+
+/**
+ * The proof of a ruling, and the values that make its id.
+ *
+ * @generated from message pq.v1.Review.Evidence
+ */
+export type Review_Evidence = Message<"pq.v1.Review.Evidence"> & {
+  /**
+   * @generated from field: bytes proof = 1;
+   */
+  proof: Uint8Array;
+
+  /**
+   * @generated from field: int32 attempt = 2;
+   */
+  attempt: number;
+
+  /**
+   * @generated from field: bytes salt = 3;
+   */
+  salt: Uint8Array;
+
+  /**
+   * @generated from field: google.protobuf.Timestamp expire_time = 4;
+   */
+  expireTime?: Timestamp | undefined;
+};
+
+/**
+ * Describes the message pq.v1.Review.Evidence.
+ * Use `create(Review_EvidenceSchema)` to create a new message.
+ */
+export const Review_EvidenceSchema: GenMessage<Review_Evidence> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 8, 0);
+
+/**
+ * @generated from enum pq.v1.Review.State
+ */
+export const Review_State = {
+  /**
+   * @generated from enum value: STATE_UNSPECIFIED = 0;
+   */
+  STATE_UNSPECIFIED: 0,
+
+  /**
+   * It waits for its ruling.
+   *
+   * @generated from enum value: OPEN = 1;
+   */
+  OPEN: 1,
+
+  /**
+   * A certified ruling has ended it.
+   *
+   * @generated from enum value: RULED = 2;
+   */
+  RULED: 2,
+
+  /**
+   * It has no case of its own any more, mostly because of another record under its key.
+   *
+   * @generated from enum value: CLOSED = 3;
+   */
+  CLOSED: 3,
+} as const;
+
+/**
+ * @generated from enum pq.v1.Review.State
+ */
+export type Review_State = (typeof Review_State)[keyof typeof Review_State] | UnknownEnum;
+
+/**
+ * Describes the enum pq.v1.Review.State.
+ */
+export const Review_StateSchema: GenEnum<Review_State> = /*@__PURE__*/
+  enumDesc(file_pq_v1_pq, 8, 0);
+
+/**
+ * @generated from enum pq.v1.Review.Answer
+ */
+export const Review_Answer = {
+  /**
+   * @generated from enum value: ANSWER_UNSPECIFIED = 0;
+   */
+  ANSWER_UNSPECIFIED: 0,
+
+  /**
+   * @generated from enum value: APPROVE = 1;
+   */
+  APPROVE: 1,
+
+  /**
+   * @generated from enum value: REJECT = 2;
+   */
+  REJECT: 2,
+} as const;
+
+/**
+ * @generated from enum pq.v1.Review.Answer
+ */
+export type Review_Answer = (typeof Review_Answer)[keyof typeof Review_Answer] | UnknownEnum;
+
+/**
+ * Describes the enum pq.v1.Review.Answer.
+ */
+export const Review_AnswerSchema: GenEnum<Review_Answer> = /*@__PURE__*/
+  enumDesc(file_pq_v1_pq, 8, 1);
+
+/**
+ * @generated from message pq.v1.Case
+ */
+export type Case = Message<"pq.v1.Case"> & {
+  /**
+   * The undecided record, with its votes and its review.
+   *
+   * @generated from field: pq.v1.Proposal proposal = 1;
+   */
+  proposal?: Proposal | undefined;
+
+  /**
+   * This validator's finding, while the case is open.
+   *
+   * @generated from field: pq.v1.Case.Finding finding = 2;
+   */
+  finding?: Case_Finding | undefined;
+};
+
+/**
+ * Describes the message pq.v1.Case.
+ * Use `create(CaseSchema)` to create a new message.
+ */
+export const CaseSchema: GenMessage<Case> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 9);
+
+/**
+ * @generated from message pq.v1.Case.Finding
+ */
+export type Case_Finding = Message<"pq.v1.Case.Finding"> & {
+  /**
+   * @generated from field: pq.v1.Review.Answer answer = 1;
+   */
+  answer: Review_Answer;
+
+  /**
+   * @generated from field: pq.v1.Case.Source source = 2;
+   */
+  source: Case_Source;
+
+  /**
+   * The named client that gave it.
+   *
+   * @generated from field: string by = 3;
+   */
+  by: string;
+};
+
+/**
+ * Describes the message pq.v1.Case.Finding.
+ * Use `create(Case_FindingSchema)` to create a new message.
+ */
+export const Case_FindingSchema: GenMessage<Case_Finding> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 9, 0);
+
+/**
+ * @generated from enum pq.v1.Case.Source
+ */
+export const Case_Source = {
+  /**
+   * @generated from enum value: SOURCE_UNSPECIFIED = 0;
+   */
+  SOURCE_UNSPECIFIED: 0,
+
+  /**
+   * The first vote.
+   *
+   * @generated from enum value: VOTE = 1;
+   */
+  VOTE: 1,
+
+  /**
+   * The slow models.
+   *
+   * @generated from enum value: MODEL = 2;
+   */
+  MODEL: 2,
+
+  /**
+   * @generated from enum value: PERSON = 3;
+   */
+  PERSON: 3,
+
+  /**
+   * An approving ruling was rejected.
+   *
+   * @generated from enum value: VETO = 4;
+   */
+  VETO: 4,
+
+  /**
+   * @generated from enum value: DEADLINE = 5;
+   */
+  DEADLINE: 5,
+
+  /**
+   * The queue had no room.
+   *
+   * @generated from enum value: OVERFLOW = 6;
+   */
+  OVERFLOW: 6,
+} as const;
+
+/**
+ * @generated from enum pq.v1.Case.Source
+ */
+export type Case_Source = (typeof Case_Source)[keyof typeof Case_Source] | UnknownEnum;
+
+/**
+ * Describes the enum pq.v1.Case.Source.
+ */
+export const Case_SourceSchema: GenEnum<Case_Source> = /*@__PURE__*/
+  enumDesc(file_pq_v1_pq, 9, 0);
+
+/**
+ * @generated from message pq.v1.ListReviewsRequest
+ */
+export type ListReviewsRequest = Message<"pq.v1.ListReviewsRequest"> & {
+  /**
+   * Only the cases on which this validator has no finding.
+   *
+   * @generated from field: bool unanswered = 1;
+   */
+  unanswered: boolean;
+
+  /**
+   * At most 1000. Default: 100.
+   *
+   * @generated from field: uint32 limit = 2;
+   */
+  limit: number;
+
+  /**
+   * The `next` of the previous page.
+   *
+   * @generated from field: string after = 3;
+   */
+  after: string;
+};
+
+/**
+ * Describes the message pq.v1.ListReviewsRequest.
+ * Use `create(ListReviewsRequestSchema)` to create a new message.
+ */
+export const ListReviewsRequestSchema: GenMessage<ListReviewsRequest> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 10);
+
+/**
+ * @generated from message pq.v1.ListReviewsResponse
+ */
+export type ListReviewsResponse = Message<"pq.v1.ListReviewsResponse"> & {
+  /**
+   * @generated from field: repeated pq.v1.Case cases = 1;
+   */
+  cases: Case[];
+
+  /**
+   * Empty on the last page.
+   *
+   * @generated from field: string next = 2;
+   */
+  next: string;
+
+  /**
+   * The number of all open cases.
+   *
+   * @generated from field: uint32 open = 3;
+   */
+  open: number;
+
+  /**
+   * The number of those without a finding of this validator.
+   *
+   * @generated from field: uint32 unanswered = 4;
+   */
+  unanswered: number;
+
+  /**
+   * The kinds that are reviewed.
+   *
+   * @generated from field: repeated string kinds = 5;
+   */
+  kinds: string[];
+
+  /**
+   * The kinds that wait until every member has the setting `review`.
+   *
+   * @generated from field: repeated string waiting_kinds = 6;
+   */
+  waitingKinds: string[];
+};
+
+/**
+ * Describes the message pq.v1.ListReviewsResponse.
+ * Use `create(ListReviewsResponseSchema)` to create a new message.
+ */
+export const ListReviewsResponseSchema: GenMessage<ListReviewsResponse> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 11);
+
+/**
+ * @generated from message pq.v1.GetReviewRequest
+ */
+export type GetReviewRequest = Message<"pq.v1.GetReviewRequest"> & {
+  /**
+   * The id of the undecided record.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+};
+
+/**
+ * Describes the message pq.v1.GetReviewRequest.
+ * Use `create(GetReviewRequestSchema)` to create a new message.
+ */
+export const GetReviewRequestSchema: GenMessage<GetReviewRequest> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 12);
+
+/**
+ * @generated from message pq.v1.AnswerReviewRequest
+ */
+export type AnswerReviewRequest = Message<"pq.v1.AnswerReviewRequest"> & {
+  /**
+   * The id of the undecided record.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * @generated from field: pq.v1.Review.Answer answer = 2;
+   */
+  answer: Review_Answer;
+};
+
+/**
+ * Describes the message pq.v1.AnswerReviewRequest.
+ * Use `create(AnswerReviewRequestSchema)` to create a new message.
+ */
+export const AnswerReviewRequestSchema: GenMessage<AnswerReviewRequest> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 13);
+
+/**
  * @generated from message pq.v1.Vote
  */
 export type Vote = Message<"pq.v1.Vote"> & {
@@ -652,7 +1053,7 @@ export type Vote = Message<"pq.v1.Vote"> & {
  * Use `create(VoteSchema)` to create a new message.
  */
 export const VoteSchema: GenMessage<Vote> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 8);
+  messageDesc(file_pq_v1_pq, 14);
 
 /**
  * @generated from enum pq.v1.Vote.Verdict
@@ -688,14 +1089,14 @@ export type Vote_Verdict = (typeof Vote_Verdict)[keyof typeof Vote_Verdict] | Un
  * Describes the enum pq.v1.Vote.Verdict.
  */
 export const Vote_VerdictSchema: GenEnum<Vote_Verdict> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 8, 0);
+  enumDesc(file_pq_v1_pq, 14, 0);
 
 /**
  * @generated from message pq.v1.WatchRequest
  */
 export type WatchRequest = Message<"pq.v1.WatchRequest"> & {
   /**
-   * decision, photon, opinion, wave, dag, prism, horizon, peer, evidence, alarm, epoch. Default: prism (decisions), horizon (certificates), alarm.
+   * decision, photon, opinion, wave, dag, prism, horizon, peer, evidence, alarm, epoch, review. Default: prism (decisions), horizon (certificates), alarm.
    *
    * @generated from field: repeated string topics = 1;
    */
@@ -753,7 +1154,7 @@ export type WatchRequest = Message<"pq.v1.WatchRequest"> & {
  * Use `create(WatchRequestSchema)` to create a new message.
  */
 export const WatchRequestSchema: GenMessage<WatchRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 9);
+  messageDesc(file_pq_v1_pq, 15);
 
 /**
  * @generated from message pq.v1.Event
@@ -786,7 +1187,7 @@ export type Event = Message<"pq.v1.Event"> & {
  * Use `create(EventSchema)` to create a new message.
  */
 export const EventSchema: GenMessage<Event> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 10);
+  messageDesc(file_pq_v1_pq, 16);
 
 /**
  * @generated from message pq.v1.StatusRequest
@@ -805,7 +1206,7 @@ export type StatusRequest = Message<"pq.v1.StatusRequest"> & {
  * Use `create(StatusRequestSchema)` to create a new message.
  */
 export const StatusRequestSchema: GenMessage<StatusRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 11);
+  messageDesc(file_pq_v1_pq, 17);
 
 /**
  * @generated from message pq.v1.StatusResponse
@@ -879,7 +1280,7 @@ export type StatusResponse = Message<"pq.v1.StatusResponse"> & {
  * Use `create(StatusResponseSchema)` to create a new message.
  */
 export const StatusResponseSchema: GenMessage<StatusResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 12);
+  messageDesc(file_pq_v1_pq, 18);
 
 /**
  * Votes of one member since this node started, on one proposal of each block.
@@ -931,7 +1332,7 @@ export type MemberVotes = Message<"pq.v1.MemberVotes"> & {
  * Use `create(MemberVotesSchema)` to create a new message.
  */
 export const MemberVotesSchema: GenMessage<MemberVotes> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 13);
+  messageDesc(file_pq_v1_pq, 19);
 
 /**
  * @generated from message pq.v1.ReportRequest
@@ -979,7 +1380,7 @@ export type ReportRequest = Message<"pq.v1.ReportRequest"> & {
  * Use `create(ReportRequestSchema)` to create a new message.
  */
 export const ReportRequestSchema: GenMessage<ReportRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 14);
+  messageDesc(file_pq_v1_pq, 20);
 
 /**
  * @generated from enum pq.v1.ReportRequest.Label
@@ -1010,7 +1411,7 @@ export type ReportRequest_Label = (typeof ReportRequest_Label)[keyof typeof Repo
  * Describes the enum pq.v1.ReportRequest.Label.
  */
 export const ReportRequest_LabelSchema: GenEnum<ReportRequest_Label> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 14, 0);
+  enumDesc(file_pq_v1_pq, 20, 0);
 
 /**
  * @generated from message pq.v1.ReportResponse
@@ -1036,7 +1437,7 @@ export type ReportResponse = Message<"pq.v1.ReportResponse"> & {
  * Use `create(ReportResponseSchema)` to create a new message.
  */
 export const ReportResponseSchema: GenMessage<ReportResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 15);
+  messageDesc(file_pq_v1_pq, 21);
 
 /**
  * @generated from message pq.v1.ExplainRequest
@@ -1053,7 +1454,7 @@ export type ExplainRequest = Message<"pq.v1.ExplainRequest"> & {
  * Use `create(ExplainRequestSchema)` to create a new message.
  */
 export const ExplainRequestSchema: GenMessage<ExplainRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 16);
+  messageDesc(file_pq_v1_pq, 22);
 
 /**
  * @generated from message pq.v1.ExplainResponse
@@ -1129,7 +1530,7 @@ export type ExplainResponse = Message<"pq.v1.ExplainResponse"> & {
  * Use `create(ExplainResponseSchema)` to create a new message.
  */
 export const ExplainResponseSchema: GenMessage<ExplainResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 17);
+  messageDesc(file_pq_v1_pq, 23);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Model
@@ -1158,7 +1559,7 @@ export type ExplainResponse_Model = Message<"pq.v1.ExplainResponse.Model"> & {
  * Use `create(ExplainResponse_ModelSchema)` to create a new message.
  */
 export const ExplainResponse_ModelSchema: GenMessage<ExplainResponse_Model> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 17, 0);
+  messageDesc(file_pq_v1_pq, 23, 0);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Module
@@ -1190,7 +1591,7 @@ export type ExplainResponse_Module = Message<"pq.v1.ExplainResponse.Module"> & {
  * Use `create(ExplainResponse_ModuleSchema)` to create a new message.
  */
 export const ExplainResponse_ModuleSchema: GenMessage<ExplainResponse_Module> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 17, 1);
+  messageDesc(file_pq_v1_pq, 23, 1);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Field
@@ -1221,7 +1622,7 @@ export type ExplainResponse_Field = Message<"pq.v1.ExplainResponse.Field"> & {
  * Use `create(ExplainResponse_FieldSchema)` to create a new message.
  */
 export const ExplainResponse_FieldSchema: GenMessage<ExplainResponse_Field> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 17, 2);
+  messageDesc(file_pq_v1_pq, 23, 2);
 
 /**
  * @generated from message pq.v1.SharedModelRequest
@@ -1247,7 +1648,7 @@ export type SharedModelRequest = Message<"pq.v1.SharedModelRequest"> & {
  * Use `create(SharedModelRequestSchema)` to create a new message.
  */
 export const SharedModelRequestSchema: GenMessage<SharedModelRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 18);
+  messageDesc(file_pq_v1_pq, 24);
 
 /**
  * @generated from message pq.v1.SharedModelResponse
@@ -1266,7 +1667,7 @@ export type SharedModelResponse = Message<"pq.v1.SharedModelResponse"> & {
  * Use `create(SharedModelResponseSchema)` to create a new message.
  */
 export const SharedModelResponseSchema: GenMessage<SharedModelResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 19);
+  messageDesc(file_pq_v1_pq, 25);
 
 /**
  * @generated from message pq.v1.EpochsRequest
@@ -1285,7 +1686,7 @@ export type EpochsRequest = Message<"pq.v1.EpochsRequest"> & {
  * Use `create(EpochsRequestSchema)` to create a new message.
  */
 export const EpochsRequestSchema: GenMessage<EpochsRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 20);
+  messageDesc(file_pq_v1_pq, 26);
 
 /**
  * @generated from message pq.v1.EpochsResponse
@@ -1304,7 +1705,7 @@ export type EpochsResponse = Message<"pq.v1.EpochsResponse"> & {
  * Use `create(EpochsResponseSchema)` to create a new message.
  */
 export const EpochsResponseSchema: GenMessage<EpochsResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 21);
+  messageDesc(file_pq_v1_pq, 27);
 
 /**
  * @generated from service pq.v1.Decisions
@@ -1389,6 +1790,36 @@ export const Decisions: GenService<{
     methodKind: "unary";
     input: typeof ExplainRequestSchema;
     output: typeof ExplainResponseSchema;
+  },
+  /**
+   * Lists the open cases of undecided records, the oldest first.
+   *
+   * @generated from rpc pq.v1.Decisions.ListReviews
+   */
+  listReviews: {
+    methodKind: "unary";
+    input: typeof ListReviewsRequestSchema;
+    output: typeof ListReviewsResponseSchema;
+  },
+  /**
+   * Gives one case with its proofs, also after its end.
+   *
+   * @generated from rpc pq.v1.Decisions.GetReview
+   */
+  getReview: {
+    methodKind: "unary";
+    input: typeof GetReviewRequestSchema;
+    output: typeof CaseSchema;
+  },
+  /**
+   * Gives this validator a person's finding on an open case, in place of any earlier one. The node keeps it as a label too, as in Report.
+   *
+   * @generated from rpc pq.v1.Decisions.AnswerReview
+   */
+  answerReview: {
+    methodKind: "unary";
+    input: typeof AnswerReviewRequestSchema;
+    output: typeof CaseSchema;
   },
   /**
    * Gives the states of a model that the members train together, with their proof.

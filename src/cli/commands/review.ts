@@ -1,0 +1,117 @@
+/** `pq review`: the cases of undecided records at one's own validator, and a person's findings on them. */
+import type { Command } from 'commander';
+import { EXPLANATION_MS } from '../../agent/explanation.ts';
+import type { ReviewAnswer, ReviewCase } from '../../api/review.ts';
+import { toHex } from '../../bytes.ts';
+import type { HttpNode } from '../../client/http-node.ts';
+import { isPqError } from '../../errors.ts';
+import { caseOf, type JsonCase, type JsonReviewPage, reviewPageOf } from '../../library/json-review.ts';
+import { OutcomeChecker } from '../../library/outcome-checker.ts';
+import { DEFAULT_PAGE_CASES, MAX_PAGE_CASES } from '../../node/review/limits.ts';
+import { UsageError } from '../exit.ts';
+import { integer } from '../options.ts';
+import { findTarget, reachTarget, type Target } from '../propose/target.ts';
+import { showCase, showQueue } from '../ui/cases.ts';
+import { type JsonReasons, showReasons } from '../ui/reasons.ts';
+import { harmless, Terminal } from '../ui/terminal.ts';
+import { proposalId } from './decision.ts';
+
+interface ReviewOptions {
+  readonly api?: string;
+  readonly apiTokenFile?: string;
+  readonly home?: string;
+  readonly genesis?: string;
+  readonly node?: number;
+  readonly json?: boolean;
+}
+
+export function addReviewCommand(program: Command): void {
+  const review = program.command('review').description('list, show and answer the cases of undecided records');
+  const terminal = new Terminal(process.stdout, process.env);
+  const add = (name: string, description: string): Command =>
+    review
+      .command(name)
+      .description(description)
+      .option('--api <url>', 'API of your node; default: pq testnet in this folder')
+      .option('--api-token-file <file>', 'the token of a client with the role review')
+      .option('--home <folder>', 'home of a validator that runs on this machine, in place of --api')
+      .option(
+        '--node <n>',
+        'which running node of pq testnet, from 1; default: the first, and all for an answer',
+        integer('node', 1, 1000),
+      )
+      .option('--json', 'print JSON');
+  const id = ['<id>', 'id of the undecided record, 64 hex digits', proposalId] as const;
+
+  add('list', 'the open cases, the oldest first')
+    .option('--unanswered', 'only those on which this validator has no finding')
+    .option('--limit <n>', `cases to show; default: ${DEFAULT_PAGE_CASES}`, integer('limit', 1, MAX_PAGE_CASES))
+    .option('--after <place>', 'continue an earlier list')
+    .action(async (options: ReviewOptions & { unanswered?: boolean; limit?: number; after?: string }) => {
+      const { unanswered, limit, after } = options;
+      const [node] = (await targetOf(options)).nodes;
+      const page = await node!.call<JsonReviewPage>('ListReviews', { unanswered, limit, after }, 0);
+      if (options.json === true) printJson(page);
+      else showQueue(terminal, reviewPageOf(page));
+    });
+  add('show', "a case: its record, the votes, this validator's reasons and finding, and the ruling")
+    .argument(...id)
+    .option('--genesis <file>', 'genesis document, to verify the ruling; default: that of --home or pq testnet')
+    .action((bytes: Uint8Array, options: ReviewOptions) => show(terminal, toHex(bytes), options));
+  for (const answer of ['APPROVE', 'REJECT'] as const) {
+    add(answer.toLowerCase(), `give this validator the finding "${answer.toLowerCase()}", in place of any earlier one`)
+      .argument(...id)
+      .action(async (bytes: Uint8Array, options: ReviewOptions) => {
+        for (const [i, node] of (await targetOf(options)).nodes.entries()) {
+          const given = await give(node, toHex(bytes), answer, i > 0);
+          if (given === undefined) continue;
+          if (options.json === true) process.stdout.write(`${JSON.stringify(given)}\n`);
+          else terminal.line(`${node.url} has the finding ${answer}.`);
+        }
+        if (options.json === true) return;
+        terminal.line('A ruling follows when enough members agree. See it with the same options:');
+        terminal.command(`npx pq review show ${toHex(bytes)}`);
+      });
+  }
+}
+
+/** Throws `NODE_INDEX` and the codes of {@link findTarget}. */
+async function targetOf({ api, node, ...options }: ReviewOptions): Promise<Target> {
+  const target = await findTarget({ ...options, api: api === undefined ? [] : [api] });
+  if (node === undefined) return target;
+  const chosen = target.nodes[node - 1];
+  if (chosen !== undefined) return { ...target, nodes: [chosen] };
+  throw new UsageError('NODE_INDEX', `There is no node ${node}: choose from 1 to ${target.nodes.length}.`, { node });
+}
+
+/** Undefined if the findings at earlier nodes of a test network have ended the case already. */
+function give(node: HttpNode, id: string, answer: ReviewAnswer, isLater: boolean): Promise<JsonCase | undefined> {
+  return node.call<JsonCase>('AnswerReview', { id, answer }, 0).catch((error: unknown) => {
+    if (isLater && isPqError(error, 'REVIEW_ENDED')) return undefined;
+    throw error;
+  });
+}
+
+async function show(terminal: Terminal, id: string, options: ReviewOptions): Promise<void> {
+  const target = await targetOf(options);
+  const node = target.nodes[0]!;
+  const said = await node.call<JsonCase>('GetReview', { id }, 0);
+  const { verifier } = await reachTarget({ ...target, nodes: [node] });
+  const shown: ReviewCase = caseOf(
+    said,
+    verifier ? await new OutcomeChecker(verifier).check(node, said.proposal, id) : undefined,
+  );
+  if (options.json === true) return printJson({ ...said.proposal, finding: said.finding });
+  showCase(terminal, shown);
+  terminal.line('');
+  try {
+    showReasons(terminal, await node.call<JsonReasons>('Explain', { id }, EXPLANATION_MS));
+  } catch (error) {
+    if (!isPqError(error)) throw error;
+    terminal.line(harmless(`There are no reasons (${error.code}): ${error.message}`));
+  }
+}
+
+function printJson(value: object): void {
+  process.stdout.write(`${JSON.stringify(value, null, 2)}\n`);
+}
