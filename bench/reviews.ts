@@ -1,0 +1,77 @@
+/**
+ * Finality while slow models review other records: `node bench/reviews.ts [--quick]`. Four validators run in this process. Both runs get
+ * the same records, of which every tenth ends undecided. In one run, an endpoint that sleeps five seconds reviews these.
+ */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { table } from '../src/cli/ui/table.ts';
+import { startTestNetwork, type TestJudge } from '../src/testing.ts';
+
+const { values: options } = parseArgs({ options: { quick: { type: 'boolean', default: false } } });
+
+const SLEEP_MS = 5000;
+const PERIOD_MS = 100;
+const UNDECIDED_EVERY = 10;
+const WARM_UP = options.quick ? 10 : 50;
+const RECORDS = options.quick ? 80 : 180;
+
+const server = createServer((request, response) => {
+  request.resume();
+  const answer = JSON.stringify({ choices: [{ message: { content: 'No' } }] });
+  setTimeout(() => response.writeHead(200, { 'content-type': 'application/json' }).end(answer), SLEEP_MS).unref();
+});
+await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+const folder = mkdtempSync(join(tmpdir(), 'pq-reviews-'));
+try {
+  const file = join(folder, 'slow.json');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`;
+  writeFileSync(
+    file,
+    JSON.stringify({ type: 'llm', url, model: 'any', kind: 'loan', question: 'Fraud?', answer: 'text' }),
+  );
+  const [plain, reviewed] = [await measure(), await measure(file)];
+  const rows = Object.entries({ 'without reviews': plain, 'with reviews': reviewed }).map(
+    ([name, { medianMs, p90Ms, rulings }]) => [name, medianMs.toFixed(1), p90Ms.toFixed(1), String(rulings)],
+  );
+  console.log(table(['run', 'median ms', '90 % ms', 'rulings'], rows).join('\n'));
+  console.log(`The median with reviews is ${(reviewed.medianMs / plain.medianMs).toFixed(2)} times that without.`);
+} finally {
+  server.closeAllConnections();
+  server.close();
+  rmSync(folder, { recursive: true });
+}
+
+async function measure(model?: string): Promise<{ medianMs: number; p90Ms: number; rulings: number }> {
+  const judge: TestJudge = ({ data }) => (data.isDoubtful === true ? 'abstain' : 'approve');
+  const network = await startTestNetwork({
+    judge,
+    log: () => undefined,
+    ...(model && { review: { loan: { models: [model] } } }),
+  });
+  try {
+    const proposed: Promise<{ id: string; ms: number; isDoubtful: boolean }>[] = [];
+    for (let i = 0; i < WARM_UP + RECORDS; i++) {
+      const [isDoubtful, startMs] = [i % UNDECIDED_EVERY === 0, performance.now()];
+      const outcome = network.node(i % 4).propose({ kind: 'loan', data: { i, isDoubtful } });
+      proposed.push(outcome.then(({ id }) => ({ id, ms: performance.now() - startMs, isDoubtful })));
+      await delay(PERIOD_MS);
+    }
+    const all = await Promise.all(proposed);
+    const times = all
+      .slice(WARM_UP)
+      .flatMap(({ ms, isDoubtful }) => (isDoubtful ? [] : ms))
+      .sort((a, b) => a - b);
+    const undecided = await Promise.all(
+      all.flatMap(({ id, isDoubtful }) => (isDoubtful ? network.get(id, { timeout: 5000 }) : [])),
+    );
+    const rulings = undecided.filter(({ review }) => review?.state === 'RULED').length;
+    return { medianMs: times[times.length >> 1]!, p90Ms: times[Math.floor(0.9 * times.length)]!, rulings };
+  } finally {
+    await network.stop();
+  }
+}
