@@ -31,8 +31,8 @@ export default defineConfig({
           ...EVERY_TEST,
           name: 'system',
           include: SYSTEM_TESTS,
-          // Each file starts several processes, and their validators must vote in time.
-          maxWorkers: Math.max(1, Math.floor(availableParallelism() / 2)),
+          // Each file starts several processes, and their validators must vote in time. They also wait a lot, so two files fit on two cores.
+          maxWorkers: Math.max(2, Math.floor(availableParallelism() / 2)),
           sequence: { groupOrder: 1 },
         },
       },
