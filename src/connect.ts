@@ -57,6 +57,8 @@ export interface ConnectOptions extends OpenOptions {
    * before it is reported, and `accepted` is true only if `verified` is.
    */
   readonly genesis?: unknown;
+  /** The parsed file of `pq checkpoint`; it needs `genesis`. A decision up to its end is then reported only if it covers the proof. */
+  readonly checkpoint?: unknown;
 }
 
 /**
@@ -73,8 +75,15 @@ export interface ConnectOptions extends OpenOptions {
 export async function connect(urls: string | readonly string[], options: ConnectOptions = {}): Promise<Connection> {
   const nodes = [urls].flat().map((url) => new HttpNode(url, options.token));
   if (nodes.length === 0) throw new PqError('API_URL', 'Name the URL of at least one node.');
+  if (options.checkpoint !== undefined && options.genesis === undefined) {
+    throw new PqError(
+      'CLIENT_NO_GENESIS',
+      'A checkpoint needs the genesis document: connect(urls, { genesis, checkpoint }).',
+    );
+  }
   const kernels = await openKernels(options);
-  const verifier = options.genesis === undefined ? null : new AnswerVerifier(kernels, options.genesis);
+  const verifier =
+    options.genesis === undefined ? null : new AnswerVerifier(kernels, options.genesis, options.checkpoint);
   const connection = new Connection(nodes, kernels, verifier, options.genesis as Genesis | undefined);
   const { chainId } = await connection.status();
   if (verifier !== null && verifier.chainId !== chainId) {

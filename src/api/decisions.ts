@@ -11,6 +11,8 @@ import { eventFeed, feedRequestOf } from './event-feed.ts';
 import {
   type AnswerReviewRequest,
   type CaseSchema,
+  type CheckpointRequest,
+  type CheckpointResponseSchema,
   type EpochsRequest,
   type EpochsResponseSchema,
   type EventSchema,
@@ -102,7 +104,13 @@ export class DecisionsService {
     if (isByKey) requireRole(caller, 'Get by key');
     if (isByKey && id !== '') throw new PqError('PROPOSAL_ID', 'Give either "id", or "kind" and "key".');
     if (votes) requireRole(caller, 'Get with votes');
-    const options = { votes, sealed, proof: proof || sealed, ...this.#waitOf(wait, signal) };
+    const options = {
+      votes,
+      sealed,
+      proof: proof || sealed,
+      checkpoint: request.checkpoint || undefined,
+      ...this.#waitOf(wait, signal),
+    };
     return proposalFor(caller, await this.#service().get(isByKey ? { kind, key } : id, options));
   }
 
@@ -194,6 +202,11 @@ export class DecisionsService {
 
   async epochs({ epoch }: EpochsRequest): Promise<MessageInitShape<typeof EpochsResponseSchema>> {
     return { chain: this.#service().epochsFrom(epoch) };
+  }
+
+  async checkpoint({ range }: CheckpointRequest): Promise<MessageInitShape<typeof CheckpointResponseSchema>> {
+    const service = this.#service();
+    return { checkpoint: (await service.checkpoint(range)) as unknown as JsonObject, epoch: service.status().epoch };
   }
 
   #waitOf(wait: Duration | undefined, gone: AbortSignal): WaitOptions {

@@ -38,6 +38,8 @@ const COMMANDS: Readonly<Record<string, () => Promise<AddCommand>>> = {
   rehearse: async () => (await import('./commands/rehearse.ts')).addRehearseCommand,
   sim: async () => (await import('./commands/sim.ts')).addSimCommand,
   store: async () => (await import('./commands/store.ts')).addStoreCommand,
+  checkpoint: async () => (await import('./commands/checkpoint.ts')).addCheckpointCommand,
+  proof: async () => (await import('./commands/checkpoint.ts')).addProofCommand,
   verify: async () => (await import('./commands/verify.ts')).addVerifyCommand,
   bench: async () => (await import('./commands/bench.ts')).addBenchCommand,
   completion: async () => (await import('./commands/completion.ts')).addCompletionCommand,

@@ -38,7 +38,7 @@ const PAGE_SIZE = 500;
 export const PASSING =
   /^(?:API_UNREACHABLE|NODE_STARTING|NODE_STOPPED|NODE_NOT_SIGNING|CLOCK_SKEW|NODE_BUSY|RATE_LIMITED|MEMPOOL_FULL|PROPOSAL_UNKNOWN|ARCHIVE_DAMAGED)$/;
 /** Codes of an invalid proof. Another node may have a valid one. */
-export const UNPROVEN = /^(?:PROOF_|CERTIFICATE_|CLOSING_|SSZ_|LEAF_|MODEL_STATE$)/;
+export const UNPROVEN = /^(?:PROOF_|CERTIFICATE_|CLOSING_|SSZ_|LEAF_|MODEL_STATE$|CHECKPOINT_(?:RANGE|CONFLICT)$)/;
 
 interface JsonStatus {
   readonly chainId: string;
@@ -101,11 +101,11 @@ export class Connection implements Decisions, Reviewing {
 
   get(which: string | RecordName, options: GetOptions = {}): Promise<Outcome> {
     if (typeof which === 'object' && which !== null)
-      return this.#getByKey(which, options.sealed ? { ...options, proof: true } : options);
+      return this.#getByKey(which, options.sealed || options.checkpoint ? { ...options, proof: true } : options);
     const id = String(which).toLowerCase();
-    const { timeout = 0, votes = false, proof = false, sealed, signal } = options;
+    const { timeout = 0, votes = false, proof = false, sealed, checkpoint, signal } = options;
     return this.#ask(timeout, signal, async (node, waitMs) => {
-      const request = { id, wait: durationOf(waitMs), votes, proof, ...(sealed && { sealed }) };
+      const request = { id, wait: durationOf(waitMs), votes, proof, ...(sealed && { sealed }), checkpoint };
       const answer = await node.call<JsonProposal>('Get', request, waitMs, signal);
       requireAbout(id, answer);
       return this.#checker?.check(node, answer, id, signal) ?? outcomeOf(answer);
@@ -121,6 +121,7 @@ export class Connection implements Decisions, Reviewing {
         wait: durationOf(waitMs),
         ...this.#detailsFor(options),
         ...(options.sealed && { sealed: true }),
+        checkpoint: options.checkpoint,
       };
       const outcome = await this.#checked(node, await node.call<JsonProposal>('Get', request, waitMs, signal), options);
       requireUnder({ kind, key }, outcome);

@@ -1,7 +1,8 @@
+import { MAX_WAIT_MS } from '../api/limits.ts';
 import type { Outcome, RecordName } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { HttpNode } from '../client/http-node.ts';
-import { PqError } from '../errors.ts';
+import { isPqError, PqError } from '../errors.ts';
 import { type AnswerVerifier, provedOutcome } from './answer-verifier.ts';
 import { type EpochsFrom, FollowingVerifier } from './following-verifier.ts';
 import { fromBase64, type JsonProposal, outcomeOf } from './json-outcome.ts';
@@ -38,21 +39,24 @@ export class OutcomeChecker {
       const expired = { decision: 'EXPIRED', reason: 'TIMEOUT', confidence: 0, commit: 0 } as const;
       return { id, state: 'FINAL', accepted: false, ...expired, verified: false };
     }
-    const proving = answer.proof ? answer : await node.call<JsonProposal>('Get', { id, proof: true }, 0, signal);
-    const { proof, review } = proving;
-    const shown = await this.following.check(
-      (verifier) => verifier.verifyAnswer({ ...answer, proof, review }, { id }),
-      epochsOf(node),
-    );
-    const { votes, winner, salt, expiryMs, proof: bytes, kind, key, cursor, proposer, client } = outcomeOf(answer);
+    let proving = answer.proof ? answer : await node.call<JsonProposal>('Get', { id, proof: true }, 0, signal);
+    const verify = ({ proof, review }: JsonProposal) =>
+      this.following.check((verifier) => verifier.verifyAnswer({ ...answer, proof, review }, { id }), epochsOf(node));
+    const shown = await verify(proving).catch(async (error: unknown) => {
+      if (!isPqError(error, 'PROOF_UNCOVERED')) throw error;
+      proving = await node.call<JsonProposal>('Get', { id, checkpoint: error.data.range }, MAX_WAIT_MS, signal);
+      return verify(proving);
+    });
+    const { proof, review } = outcomeOf(proving);
+    const { votes, winner, salt, expiryMs, kind, key, cursor, proposer, client } = outcomeOf(answer);
     const unchecked = shown.unchecked.filter((field) => UNPROVED.test(field));
     return {
       ...provedOutcome(shown),
       ...(shown.record && { record: shown.record, salt: salt!, expiryMs: expiryMs! }),
-      ...(bytes && { proof: bytes }),
+      ...(answer.proof && proof && { proof }),
       ...(votes && { votes }),
       ...(winner && { winner }),
-      ...(review && { review: { ...outcomeOf(proving).review!, verified: shown.ruling !== undefined } }),
+      ...(review && { review: { ...review, verified: shown.ruling !== undefined } }),
       ...(kind && { kind }),
       ...(key && { key }),
       ...(cursor && { cursor }),

@@ -30,6 +30,7 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ['Get', OUTCOME],
   ['queryDecision', OUTCOME],
   ['queryProof', OUTCOME],
+  ['Checkpoint', OUTCOME],
 
   ['Get with votes', READ],
   ['Get by key', READ],

@@ -27,6 +27,7 @@ import { PqError } from '../../errors.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
+import { type Checkpoint, spansOf } from '../../protocol/proofs/checkpoint.ts';
 import type { DecisionRules, Proposal, ProposalId } from '../../protocol/types.ts';
 import { type ClientName, LOCAL_CLIENT } from '../../qzmq/shares.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
@@ -245,8 +246,29 @@ export class NodeService {
   /**
    * The outcome of a proposal, also if another node took it. By kind and key, it is the approved proposal, or else the newest. Throws
    * `PROPOSAL_ID`, `NODE_BUSY` when too many calls wait, and `PROPOSAL_UNKNOWN` when nothing is known of it: that does not mean refused.
+   * `checkpoint`: the range of a checkpoint, to which the proofs then lead.
    */
-  async get(which: string | RecordName, options: WaitOptions & OutcomeDetails = {}): Promise<Outcome> {
+  async get(
+    which: string | RecordName,
+    { checkpoint, ...options }: WaitOptions & OutcomeDetails & { readonly checkpoint?: string | undefined } = {},
+  ): Promise<Outcome> {
+    if (checkpoint === undefined) return this.#get(which, options);
+    spansOf(checkpoint);
+    const outcome = await this.#get(which, { ...options, proof: true, sealed: true });
+    if (outcome.proof === undefined) return outcome;
+    const proof = await this.#parts.archivist.checkpoints.cover(outcome.proof, outcome.commit!, checkpoint);
+    const { review } = outcome;
+    if (review?.evidence === undefined) return { ...outcome, proof };
+    const evidence = { ...review.evidence, proof: (await this.get(review.ruling!, { checkpoint })).proof! };
+    return { ...outcome, proof, review: { ...review, evidence } };
+  }
+
+  /** The checkpoint of a range, or of all sealed segments. Throws `CHECKPOINT_…`, `NODE_STARTING` and `NODE_BUSY`. */
+  checkpoint(range = ''): Promise<Checkpoint> {
+    return this.#parts.archivist.checkpoints.of(range);
+  }
+
+  async #get(which: string | RecordName, options: WaitOptions & OutcomeDetails): Promise<Outcome> {
     const { timeout = 0, signal } = options;
     if (timeout > 0 && this.#waiting.isFull) {
       throw new PqError('NODE_BUSY', 'Too many calls wait for decisions here: ask again without waiting.');

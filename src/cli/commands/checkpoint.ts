@@ -1,0 +1,109 @@
+/** `pq checkpoint` writes the checkpoint of a node's history, and `pq proof` fetches the proofs that it covers. */
+import { writeFileSync } from 'node:fs';
+import type { Command } from 'commander';
+import { MAX_WAIT_MS } from '../../api/limits.ts';
+import { toHex } from '../../bytes.ts';
+import type { HttpNode } from '../../client/http-node.ts';
+import { PqError } from '../../errors.ts';
+import { loadKernels } from '../../kernels/load.ts';
+import { fromBase64, type JsonProposal } from '../../library/json-outcome.ts';
+import { spansOf, TrustedCheckpoint } from '../../protocol/proofs/checkpoint.ts';
+import { decodeArchiveProof, isArchiveProof } from '../../protocol/proofs/seal.ts';
+import { requireFolderOf } from '../files.ts';
+import { readCheckpoint } from '../network.ts';
+import { findTarget } from '../propose/target.ts';
+import { Terminal } from '../ui/terminal.ts';
+import { proposalId } from './decision.ts';
+
+interface ApiOptions {
+  readonly api?: string;
+  readonly apiTokenFile?: string;
+  readonly home?: string;
+  readonly out: string;
+}
+
+export function addCheckpointCommand(program: Command): void {
+  withApi(program.command('checkpoint'))
+    .description('write a small file that fixes all sealed decisions, so that stolen old keys cannot rewrite them')
+    .option(
+      '--range <commits>',
+      "the range of another member's checkpoint, such as 1-15000; default: all sealed segments",
+    )
+    .option('--json', 'print one JSON object')
+    .action(writeCheckpoint);
+}
+
+export function addProofCommand(program: Command): void {
+  withApi(program.command('proof'))
+    .description('write a decision with its archive proof, for pq verify; before its seal, the proof has a certificate')
+    .argument('<id>', 'id of the proposal, 64 hex digits', proposalId)
+    .option('--checkpoint <file>', 'the checkpoint that the proof must lead to')
+    .option('--votes', 'add the record and the votes; a client needs the role read')
+    .action(writeProof);
+}
+
+function withApi(command: Command): Command {
+  return command
+    .requiredOption('--out <file>', 'file to write')
+    .option('--api <url>', 'API of a node; default: pq testnet in this folder')
+    .option('--api-token-file <file>', 'the token of a client with the role read or propose')
+    .option('--home <folder>', 'home of a validator that runs on this machine, in place of --api');
+}
+
+async function nodeOf({ api, out, ...options }: ApiOptions): Promise<HttpNode> {
+  requireFolderOf(out);
+  return (await findTarget({ ...options, api: api === undefined ? [] : [api] })).nodes[0]!;
+}
+
+async function writeCheckpoint(
+  options: ApiOptions & { readonly range?: string; readonly json?: boolean },
+): Promise<void> {
+  const { out, range: asked } = options;
+  if (asked !== undefined) spansOf(asked);
+  const node = await nodeOf(options);
+  const answer = await node.call<{ readonly checkpoint?: unknown; readonly epoch?: number }>(
+    'Checkpoint',
+    { range: asked },
+    MAX_WAIT_MS,
+  );
+  const { document, digest, epoch, spans } = new TrustedCheckpoint(loadKernels(), answer.checkpoint);
+  const { range } = document;
+  writeFileSync(out, `${JSON.stringify(document, null, 2)}\n`);
+  const terminal = new Terminal(process.stdout, process.env);
+  const warnings = new Terminal(process.stderr, process.env);
+  if (options.json === true) terminal.line(JSON.stringify({ file: out, range, epoch, digest }, null, 2));
+  else {
+    terminal.line(`${out}: commits ${range}, and the committee of epoch ${epoch}`);
+    terminal.line(`digest  ${digest}`);
+    terminal.line(`Compare the digest with other members. They get it with pq checkpoint --range ${range}.`);
+  }
+  if (spans.length > 1 || spans[0]!.first > 1) {
+    warnings.line('The range leaves out earlier commits. With this checkpoint, no decision of these commits verifies.');
+  }
+  if (epoch < (answer.epoch ?? 0)) {
+    warnings.line(`The network is in a later epoch. This checkpoint still trusts the keys of epoch ${epoch}.`);
+  }
+}
+
+async function writeProof(
+  bytes: Uint8Array,
+  options: ApiOptions & { readonly checkpoint?: string; readonly votes?: boolean },
+): Promise<void> {
+  const { out, votes } = options;
+  const checkpoint = options.checkpoint === undefined ? undefined : await readCheckpoint(options.checkpoint);
+  const request = { id: toHex(bytes), sealed: true, votes, checkpoint: checkpoint?.document.range };
+  const answer = await (await nodeOf(options)).call<JsonProposal>('Get', request, MAX_WAIT_MS);
+  if (answer.proof === undefined) {
+    throw new PqError('PROOF_NONE', 'There is no proof: the decision is not final yet, or no commit holds it.');
+  }
+  const [proof, commit] = [fromBase64(answer.proof), Number(answer.commit)];
+  if (checkpoint !== undefined && commit <= checkpoint.lastCommit) {
+    if (!isArchiveProof(proof) || !checkpoint.covers(decodeArchiveProof(proof))) {
+      const message =
+        'The history of this node differs from the checkpoint: ask another node, and compare the digest with other members.';
+      throw new PqError('CHECKPOINT_CONFLICT', message, { commit });
+    }
+  }
+  writeFileSync(out, `${JSON.stringify(answer, null, 2)}\n`);
+  new Terminal(process.stdout, process.env).line(`${out}: a decision of commit ${commit}. Check it with pq verify.`);
+}
