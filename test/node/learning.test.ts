@@ -73,14 +73,14 @@ test('programs that use up what the node takes of them do not keep it from propo
   const agent = new Agent();
   agent.configure({ maxProposalsPerSec: 0.5 });
   agent.addModule('all', () => ({ verdict: 'approve', weight: 1 }));
-  const node = await startNode({ agent, home: join(temporaryDirectory(), 'home') });
+  const node = await startNode({ agent, home: join(temporaryDirectory(), 'home'), api: 0 });
   onTestFinished(() => node.stop());
   const record = { kind: 'order', data: { origin: 'one.example' } };
   const { id } = await node.propose(record);
-  const untilRefused = async (): Promise<never> => {
-    for (;;) await node.submit(record);
-  };
-  await expect(untilRefused()).rejects.toMatchObject({ code: 'RATE_LIMITED' });
+  // The library would wait and repeat a refused call.
+  const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ record }) };
+  const refusal = async () => (await fetch(`${node.api}/pq.v1.Decisions/Propose`, request)).headers.get('pq-code');
+  await expect.poll(refusal, { timeout: 30_000, interval: 1 }).toBe('RATE_LIMITED');
   expect(await node.report(id, 'approve', { publish: true })).toMatchObject({ published: [expect.any(String)] });
 });
 

@@ -10,11 +10,11 @@ import { modelFile } from '../../node/learning/learned-model.ts';
 import { PRIVATE_ROUNDS, parsePrivacy } from '../../node/learning/privacy/accountant.ts';
 import { fieldsOf } from '../../node/learning/source-reader.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
-import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
 import { interruptible } from '../devnet/interruptible.ts';
 import { Testbed } from '../devnet/testbed.ts';
 import { UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
+import { kindNamed } from '../kind-options.ts';
 import { tryBudget } from '../learning/budgets.ts';
 import { curveSvg } from '../learning/curve-svg.ts';
 import { Evaluation } from '../learning/evaluation.ts';
@@ -75,14 +75,6 @@ export function addLearnCommand(program: Command): void {
 }
 
 /** Throws `USAGE_RECORD_KIND`. */
-function kindNamed(text: string): string {
-  if (RECORD_KIND_NAME.test(text)) return text;
-  throw new UsageError(
-    'USAGE_RECORD_KIND',
-    `A kind is a name such as loan or fraud.alert, not ${JSON.stringify(text)}.`,
-  );
-}
-
 async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2> {
   const { members, liars, svg, json, out, epsilon } = options;
   const { rounds = epsilon === undefined ? DEFAULT_ROUNDS : PRIVATE_ROUNDS } = options;
