@@ -20,6 +20,7 @@
  * @property {string} [proposer]
  * @property {string} [client]
  * @property {string} [proof]
+ * @property {{ state: 'OPEN' | 'RULED' | 'CLOSED', deadline?: string }} [review]
  * @property {{ kind: string, key?: string, data: object }} [record]
  * @property {{ validator: string, model?: string, verdict: string, confidence?: number }[]} [votes]
  */

@@ -4,12 +4,13 @@ import { ask, NodeError } from '../api.js';
 import { html, put } from '../markup.js';
 import { percent, REASONS, VERDICTS } from '../words.js';
 import { decisionTag, one, timeText, visible } from './parts.js';
+import { drawReasons, drawReview } from './review.js';
 
 /**
  * The arguments of a section. `proof` is the verifier's result, or the reason why there is none.
  * @typedef {object} Shown
  * @property {import('../api.js').Proposal} answer
- * @property {{ commit: { index: number }, signers: { name: string }[], chainId: string, unchecked: string[] } | Error} proof
+ * @property {{ commit: { index: number }, signers: { name: string }[], chainId: string, unchecked: string[], ruling?: { id: string, answer: string, commit: number } } | Error} proof
  * @property {AbortSignal} signal
  */
 
@@ -18,7 +19,9 @@ import { decisionTag, one, timeText, visible } from './parts.js';
  * @type {{ name: string, title: string, draw: (body: HTMLElement, shown: Shown) => void | Promise<void> }[]}
  */
 const SECTIONS = [
+  { name: 'review', title: 'Review', draw: drawReview },
   { name: 'record', title: 'Record', draw: drawRecord },
+  { name: 'reasons', title: 'Reasons', draw: drawReasons },
   { name: 'votes', title: 'Votes', draw: drawVotes },
   { name: 'proof', title: 'Proof', draw: drawProof },
 ];
@@ -97,7 +100,7 @@ function headOf(answer, isUnchecked) {
   ].filter(([, value]) => value);
   return html`<header class="head">${BACK}
     <h1><bdi>${key === undefined ? `Proposal ${id.slice(0, 12)}…` : visible(key)}</bdi> ${decisionTag(answer)}</h1>
-    <p>${why.replace(/^./, (first) => first.toUpperCase())}. ${isUnchecked && html`<b>This is only the word of the node.</b>`}</p>
+    <p>${why.replace(/^./, (first) => first.toUpperCase())}. ${answer.review?.state === 'RULED' && 'A review has answered it since.'} ${isUnchecked && html`<b>This is only the word of the node.</b>`}</p>
     <dl class="facts">${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl></header>`;
 }
 

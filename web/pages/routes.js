@@ -3,6 +3,7 @@
 import { html, put } from '../markup.js';
 import { drawDecision } from './decision.js';
 import { one } from './parts.js';
+import { drawQueue } from './queue.js';
 import { drawTable } from './table.js';
 import { drawTry } from './try.js';
 
@@ -21,6 +22,7 @@ import { drawTry } from './try.js';
 const ROUTES = [
   { path: /^#\/decisions\/?$/, title: 'Decisions', draw: drawTable },
   { path: /^#\/decisions\/([^/]+)$/, title: 'Decision', draw: drawDecision },
+  { path: /^#\/reviews$/, title: 'Reviews', draw: drawQueue },
   { path: /^#\/try$/, title: 'Try a record', draw: drawTry },
 ];
 

@@ -1,0 +1,108 @@
+import { join } from 'node:path';
+import { chromium } from 'playwright-core';
+import { expect, onTestFinished, test } from 'vitest';
+import { addClient } from '../../src/api/access/clients-file.ts';
+import { Agent, SimpleModel, startNode } from '../../src/index.ts';
+import { startTestNetwork } from '../../src/testing.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+import { findChromium } from '../verify/chromium.ts';
+
+const CHROMIUM = findChromium();
+const ARGS = process.getuid?.() === 0 ? ['--no-sandbox'] : [];
+const SOON = { timeout: 60_000 };
+/** A folder for screenshots. */
+const SHOTS = process.env.PQ_SCREENSHOTS;
+const REVIEW = { loan: {} };
+
+/** It approves an amount of 10, and is in doubt about 1000. */
+function agent() {
+  const made = new Agent();
+  made.addModel(SimpleModel.of({ kind: 'loan', input: ['log1p(amount)'], weights: [1], bias: -7 }));
+  return made;
+}
+
+async function browse(skip) {
+  if (CHROMIUM === undefined) skip('No Chromium was found: set CHROMIUM to its path.');
+  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ARGS });
+  onTestFinished(() => browser.close());
+  return browser.newPage({ viewport: { width: 1280, height: 900 } });
+}
+
+const reads = (page, selector, text) =>
+  expect.poll(() => page.locator(selector).allInnerTexts().then(String), SOON).toContain(text);
+
+async function fits(page, name) {
+  for (const width of [390, 1280]) {
+    await page.setViewportSize({ width, height: 900 });
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width);
+    if (SHOTS) await page.screenshot({ path: join(SHOTS, `${name}-${width}.png`), fullPage: true });
+  }
+}
+
+test('an undecided record is found in the queue with its reasons, answered at three members, and its ruling is verified', async ({
+  skip,
+}) => {
+  const page = await browse(skip);
+  const problems = [];
+  page.on('pageerror', ({ message }) => problems.push(message));
+  const network = await startTestNetwork({ api: true, agent, review: REVIEW, log: () => {} });
+  onTestFinished(() => network.stop());
+  await network.propose({ kind: 'loan', data: { amount: 10 } });
+  await network.propose({ kind: 'loan', key: '<b>loan-7', data: { amount: 1000 } });
+  for (const [i, url] of network.urls.slice(0, 3).entries()) {
+    await page.goto(`${url}/#/reviews`);
+    await reads(page, '#route', '<b>loan-7');
+    if (i === 0) await fits(page, 'queue');
+    await page.click('.rows a');
+    await reads(page, '[data-section="reasons"]', '1000 speaks for rejecting');
+    await page.click('button[value="APPROVE"]');
+    if (i < 2) await reads(page, '.finding', 'Approve by a person');
+    if (i === 0) await fits(page, 'case');
+  }
+  await reads(page, '[data-section="review"]', 'Your browser has checked the ruling');
+  await fits(page, 'ruled');
+  await page.route('**/pq.v1.Decisions/Get?*', async (route) => {
+    const json = await (await route.fetch()).json();
+    await route.fulfill({ json: { ...json, review: { ...json.review, answer: 'REJECT' } } });
+  });
+  await page.reload();
+  await reads(page, '#route', 'Refused');
+  expect(problems).toEqual([]);
+});
+
+test('a finding needs the token of a reviewer: the cookie of the page gives none, and a reader sees no reasons', async ({
+  skip,
+}) => {
+  const page = await browse(skip);
+  const home = temporaryDirectory();
+  const node = await startNode({ agent: agent(), home, api: 0, review: REVIEW, log: () => {} });
+  onTestFinished(() => node.stop());
+  const [reader, reviewer] = [addClient(home, 'reader', ['read']), addClient(home, 'desk', ['read', 'review'])];
+  await expect.poll(() => node.listReviews(), SOON).toMatchObject({ kinds: ['loan'] });
+  const { id } = await node.propose({ kind: 'loan', data: { amount: 1000 } });
+  const signIn = async (token) => {
+    await page.context().clearCookies();
+    await page.goto('about:blank');
+    await page.goto(`${node.api}/#/decisions/${id}`);
+    await page.fill('#token', token);
+    await page.press('#token', 'Enter');
+    await reads(page, '[data-section="review"]', 'The case is open');
+  };
+  await signIn(reader);
+  expect(
+    await page.locator('[data-section="review"] form, [data-section="reasons"]').filter({ visible: true }).count(),
+  ).toBe(0);
+  await page.click('nav a[href="#/reviews"]');
+  await reads(page, '#route', 'role review');
+
+  await signIn(reviewer);
+  await page.click('button[value="REJECT"]');
+  await reads(page, '#route [role="alert"]', 'Not saved');
+  const message = JSON.stringify({ id, answer: 'APPROVE' });
+  const query = new URLSearchParams({ connect: 'v1', encoding: 'json', message });
+  expect((await page.request.get(`${node.api}/pq.v1.Decisions/AnswerReview?${query}`)).ok()).toBe(false);
+  expect((await node.getReview(id)).finding).toBeUndefined();
+  await page.fill('input[name="token"]', reviewer);
+  await page.click('button[value="REJECT"]');
+  await reads(page, '[data-section="review"]', 'Your browser has checked the ruling');
+});

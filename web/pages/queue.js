@@ -1,0 +1,54 @@
+// @ts-check
+// The queue of reviews: the open cases at this node, the oldest first.
+import { ask } from '../api.js';
+import { html, put } from '../markup.js';
+import { timeText, visible } from './parts.js';
+import { findingText } from './review.js';
+
+/**
+ * `ListReviewsResponse` of the API's schema as JSON.
+ * @typedef {object} Queue
+ * @property {import('./review.js').Case[]} [cases]
+ * @property {string} [next]
+ * @property {number} [open]
+ * @property {number} [unanswered]
+ * @property {string[]} [kinds]
+ * @property {string[]} [waitingKinds]
+ */
+
+const PAGE_ROWS = 50;
+/** Milliseconds between two questions to the node. */
+const POLL_MS = 3000;
+
+/** @param {import('./routes.js').Visit} visit */
+export async function drawQueue({ root, query, signal }) {
+  const unanswered = !query.has('all');
+  while (!signal.aborted) {
+    const queue = await ask('ListReviews', { unanswered, limit: PAGE_ROWS, after: query.get('after') ?? '' }, signal);
+    put(root, queueOf(queue, unanswered));
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  }
+}
+
+/** @param {Queue} queue @param {boolean} isUnanswered */
+function queueOf({ cases = [], next, open = 0, unanswered = 0, kinds = [], waitingKinds = [] }, isUnanswered) {
+  if (kinds.length + waitingKinds.length === 0) {
+    return html`<header class="head"><h1>Reviews</h1>
+      <p>This validator reviews nothing. Give it the setting <code>review</code>, or run <code>pq testnet start --review</code>.</p></header>`;
+  }
+  const rows = cases.map(
+    ({ proposal: { id, key, kind, review }, finding }) => html`<tr><td>due ${timeText(review?.deadline)}</td>
+      <td><a href="#/decisions/${id}"><bdi>${key === undefined ? `${id.slice(0, 12)}…` : visible(key)}</bdi></a></td>
+      <td>${kind}</td><td>${findingText(finding, false)}</td></tr>`,
+  );
+  const table = html`<table class="rows"><thead><tr><th>Deadline (UTC)</th><th>Key or id</th><th>Kind</th><th>Finding here</th></tr></thead>
+    <tbody>${rows}</tbody></table>`;
+  const all = isUnanswered ? '' : 'all&';
+  return html`<header class="head"><h1>Reviews</h1>
+    <p>Undecided records wait here for a ruling. Open: ${open}. Without a finding of this validator: ${unanswered}.
+    ${waitingKinds.length > 0 && `Reviews of ${waitingKinds.join(', ')} begin when every member has the setting and is connected.`}</p></header>
+    <section class="card queue">${rows.length === 0 ? html`<p>No case waits for you.</p>` : table}
+    <footer class="actions">
+      ${isUnanswered ? html`<a href="#/reviews?all">Show all open cases</a>` : html`<a href="#/reviews">Show only the unanswered</a>`}
+      ${next && html`<a href="#/reviews?${all}after=${next}">Later cases</a>`}</footer></section>`;
+}

@@ -1,0 +1,148 @@
+// @ts-check
+// The sections of a decision's page for reviews: the ruling for everybody, the finding and the reasons for reviewers.
+import { ask, fromNode, NodeError } from '../api.js';
+import { html, put } from '../markup.js';
+import { filledIn, one, timeText, visible } from './parts.js';
+
+/**
+ * `Case` of the API's schema as JSON.
+ * @typedef {object} Case
+ * @property {import('../api.js').Proposal} proposal
+ * @property {{ answer: string, source: string, by?: string }} [finding]
+ */
+
+/** @type {Record<string, string>} */
+const SOURCES = {
+  VOTE: 'by its first vote',
+  MODEL: 'by its slow models',
+  PERSON: 'by a person',
+  VETO: 'because an approval was rejected',
+  DEADLINE: 'because the deadline has passed',
+  OVERFLOW: 'because the queue was full',
+};
+/** Milliseconds between two questions about an open case. */
+const POLL_MS = 1000;
+
+/** The reviewer's token, until the page is closed. A finding needs it: a cookie would also come with requests of other sites. */
+let token = '';
+
+/** @param {string} answer */
+const answerTag = (answer) =>
+  answer === 'APPROVE' ? html`<b class="v-A">✓ Approve</b>` : html`<b class="v-R">✕ Reject</b>`;
+
+/** @param {Case['finding']} finding @param {boolean} withSource */
+export function findingText(finding, withSource) {
+  if (finding === undefined) return html`none yet`;
+  const source = html` ${SOURCES[finding.source]}${finding.by && ` (${visible(finding.by)})`}`;
+  return html`${answerTag(finding.answer)}${withSource && source}`;
+}
+
+/** Undefined for a reader without the role `review`. @param {string} method @param {string} id @param {AbortSignal} signal */
+function askAsReviewer(method, id, signal) {
+  return ask(method, { id }, signal).catch((error) => {
+    if (error instanceof NodeError && error.refusal === 'CLIENT_DENIED') return undefined;
+    throw error;
+  });
+}
+
+/** @param {HTMLElement} body @param {import('./decision.js').Shown} shown */
+export async function drawReview(body, { answer: { id, review }, proof, signal }) {
+  if (review === undefined) return;
+  if (review.state === 'CLOSED') return put(body, html`<p>It has no ruling. See the other records under its key.</p>`);
+  if (review.state === 'RULED') {
+    const ruling = proof instanceof Error ? undefined : proof.ruling;
+    if (ruling === undefined) return put(body, html`<p><b>Not checked.</b> This node says that there is a ruling.</p>`);
+    return put(
+      body,
+      html`<p>Ruling: ${answerTag(ruling.answer)}</p>
+      <p><b>✓ Your browser has checked the ruling, and that it is about this record.</b>
+      <a href="#/decisions/${ruling.id}">The ruling</a> is final in commit ${ruling.commit}.</p>`,
+    );
+  }
+  put(
+    body,
+    html`<p>The case is open. Without a ruling by ${timeText(review.deadline)} UTC, the record is rejected.</p>
+    <p class="finding" role="status"></p>
+    <form class="fields" hidden>
+      <label hidden>Your token, to confirm the finding<input type="password" name="token" autocomplete="current-password"></label>
+      <div class="actions"><button class="primary" value="APPROVE">✓ Approve</button><button class="primary reject" value="REJECT">✕ Reject</button></div>
+      <p role="alert"></p>
+    </form>`,
+  );
+  const form = one(body, 'form');
+  /** @param {Case} open */
+  const showFinding = ({ finding }) => {
+    put(
+      one(body, '.finding'),
+      html`This validator's finding: ${findingText(finding, true)}. A ruling needs enough members that agree.`,
+    );
+    form.hidden = ['VETO', 'DEADLINE', 'OVERFLOW'].includes(finding?.source ?? '');
+  };
+  form.addEventListener('submit', (event) => {
+    event.preventDefault();
+    const { value } = /** @type {HTMLButtonElement} */ (/** @type {SubmitEvent} */ (event).submitter);
+    void give(form, id, value).then((given) => given && showFinding(given));
+  });
+  // The Enter key in a field would press the first button, and so approve.
+  one(form, 'input').addEventListener('keydown', (event) => event.key === 'Enter' && event.preventDefault());
+  for (let isReviewer = true; ; await new Promise((resolve) => setTimeout(resolve, POLL_MS))) {
+    /** @type {Case | undefined} */
+    const open = isReviewer ? await askAsReviewer('GetReview', id, signal) : undefined;
+    isReviewer = open !== undefined;
+    const { review: now } = open?.proposal ?? (await ask('Get', { id }, signal));
+    // The route is drawn again, so that the ruling is checked.
+    if (now.state !== 'OPEN') return void dispatchEvent(new Event('hashchange'));
+    if (open !== undefined) showFinding(open);
+  }
+}
+
+/** Returns the case, or undefined after it has shown the refusal. @param {HTMLElement} form @param {string} id @param {string} answer @returns {Promise<Case | undefined>} */
+async function give(form, id, answer) {
+  token = filledIn(form).token?.trim() ?? token;
+  const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
+  const [field, alert] = [one(form, 'label'), one(form, '[role="alert"]')];
+  try {
+    const response = await fromNode('pq.v1.Decisions/AnswerReview', {
+      method: 'POST',
+      headers,
+      body: JSON.stringify({ id, answer }),
+    });
+    field.hidden = true;
+    put(alert, html``);
+    return await response.json();
+  } catch (error) {
+    const { refusal, message } = /** @type {NodeError} */ (error);
+    const needsToken = refusal === 'API_TOKEN' || refusal === 'CLIENT_DENIED';
+    field.hidden &&= !needsToken;
+    put(alert, html`Not saved. ${needsToken ? 'Enter a token with the role review, and choose again.' : message}`);
+    return undefined;
+  }
+}
+
+/** @param {HTMLElement} body @param {import('./decision.js').Shown} shown */
+export async function drawReasons(body, { answer: { id, record }, signal }) {
+  /** @type {{ p?: number, approveBelow: number, rejectAbove: number, changed?: boolean, notes?: string[], models?: { name: string, p?: number }[], modules?: { name: string, verdict: string, reason?: string }[], fields?: { field: string, value: string, effect: number }[] } | undefined} */
+  const reasons = record && (await askAsReviewer('Explain', id, signal));
+  if (reasons === undefined) return;
+  const { p, approveBelow, rejectAbove, changed, models = [], modules = [], fields = [], notes = [] } = reasons;
+  const score = (/** @type {number | undefined} */ value) =>
+    value === undefined ? 'no score' : `P(reject) = ${value.toPrecision(3)}`;
+  const rows = [
+    ...models.map((model) => [`model ${model.name}`, score(model.p)]),
+    ...modules.map(({ name, verdict, reason }) => [
+      `module ${name}`,
+      `${verdict.toLowerCase()}${reason ? `: ${reason}` : ''}`,
+    ]),
+    ...fields.map(({ field, value, effect }) => [
+      `field ${field}`,
+      `${value} speaks for ${effect > 0 ? 'rejecting' : 'approving'} (log-odds ${Math.abs(effect).toFixed(2)})`,
+    ]),
+  ];
+  put(
+    body,
+    html`<p>This validator has ${score(p)}. It approves below ${approveBelow}, and rejects above ${rejectAbove}.
+    ${changed && html`<b>Its models or rules have changed since the vote.</b>`}</p>
+    <table class="pairs">${rows.map(([name = '', text = '']) => html`<tr><th><bdi>${visible(name)}</bdi></th><td><bdi>${visible(text)}</bdi></td></tr>`)}</table>
+    <p>${notes.map(visible).join(' ')} These reasons are computed now by this validator alone. They are not certified.</p>`,
+  );
+}
