@@ -4,6 +4,7 @@ import { recordKey } from '../../../src/app/record-format.ts';
 import { beginRecord, CLIENT_OVERFLOW, RULING_KIND, rulingRecord } from '../../../src/app/ruling-format.ts';
 import { fromHex, utf8 } from '../../../src/bytes.ts';
 import { Archivist } from '../../../src/node/archive/archivist.ts';
+import { sampleOf } from '../metrics/figures.ts';
 import { HONEST, LIAR, loan, reviewNetwork, WITHIN_MS } from './network.ts';
 
 /** The number of records of the long run. */
@@ -13,6 +14,8 @@ afterEach(() => vi.restoreAllMocks());
 
 const ruling = (of, answer, attempt = 0) => rulingRecord({ of, answer, attempt });
 const codes = (net, index = 0) => net.logs[index].filter((code) => code.startsWith('REVIEW_'));
+const metric = async (net, index, name) =>
+  sampleOf(await net.validators[index].node.service.metrics.text(), `pq_reviews_${name}`);
 const underKey = (net, key) => [...net.archive().byKey(recordKey(net.world.kernels, 'loan', key))];
 const saltFor = (net, id) => {
   const { cursor, entry } = net.archive().byId(fromHex(id));
@@ -162,11 +165,14 @@ test('a missed deadline ends in a ruling and an alarm, and a fast clock does not
   net.validators[1].clockStepMs = 60_000;
   await net.run(20_000);
   expect(net.review(id).state).toBe('OPEN');
+  expect(await metric(net, 0, 'open')).toBe(1);
+  expect([await metric(net, 0, 'overdue'), await metric(net, 1, 'overdue')]).toEqual([0, 1]);
   net.validators[1].clockStepMs = 0;
   net.lie = 'r';
   await net.run(30_000);
   expect(net.review(id)).toMatchObject({ state: 'RULED', answer: 'REJECT' });
   for (const i of HONEST) expect(codes(net, i)).toEqual(['REVIEW_OVERDUE']);
+  expect(await metric(net, 0, 'missed_total{cause="deadline"}')).toBe(1);
   expect(net.events).toContainEqual(expect.objectContaining({ type: 'alarm', code: 'REVIEW_OVERDUE' }));
 });
 
