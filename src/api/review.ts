@@ -1,6 +1,7 @@
 /** Reviews as clients see them. They have the same form in the node's own process and over the network. */
 import type { Outcome } from './outcome.ts';
 
+/** The answer of a finding or a ruling. */
 export type ReviewAnswer = 'APPROVE' | 'REJECT';
 
 /** The review of a record that ended undecided. The record's `decision` and `accepted` never change. */
@@ -19,6 +20,7 @@ export interface Review {
   readonly verified?: boolean;
 }
 
+/** The proof of a ruling, and the values that make its id. */
 export interface RulingEvidence {
   readonly proof: Uint8Array;
   readonly attempt: number;
@@ -36,6 +38,7 @@ export interface ReviewCase extends Outcome {
   readonly finding?: { readonly answer: ReviewAnswer; readonly source: FindingSource; readonly by: string };
 }
 
+/** Options of {@link Reviewing.listReviews}. */
 export interface ListReviewsOptions {
   /** Only the cases on which this node has no finding. */
   readonly unanswered?: boolean | undefined;
