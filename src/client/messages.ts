@@ -210,7 +210,6 @@ export interface ShadowStatus {
   readonly votingBrier: number | null;
 }
 
-/** The state of the node that answers. Validators are numbered by their places in {@link members}. */
 /** The history that a node keeps. */
 export interface KeptHistory {
   /** The oldest commit whose blocks it has, and the oldest whose decisions it has or fetches. */
@@ -230,6 +229,7 @@ export interface SnapshotProgress {
   readonly totalBytes: number;
 }
 
+/** The state of the node that answers. Validators are numbered by their places in {@link members}. */
 export interface NodeStatus {
   /** Hex. */
   readonly chainId: string;

@@ -46,7 +46,7 @@ describe('the door of the API', () => {
   it('is no image, script or frame of another page, and follows links', async () => {
     const api = await testApi();
     const load = (site: string, dest: string) =>
-      ask(`${api.url}/events`, { headers: { 'sec-fetch-site': site, 'sec-fetch-dest': dest } });
+      ask(`${api.url}/v1/view`, { headers: { 'sec-fetch-site': site, 'sec-fetch-dest': dest } });
     for (const site of ['cross-site', 'same-site'])
       expect(await load(site, 'image')).toMatchObject({ status: 403, headers: { 'pq-code': 'API_ORIGIN' } });
     expect(await load('cross-site', 'document')).toMatchObject(LET_IN);

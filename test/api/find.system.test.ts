@@ -4,10 +4,12 @@ import { Command } from 'commander';
 import { parse } from 'csv-parse/sync';
 import { EventSource } from 'eventsource';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { addClient } from '../../src/api/access/clients-file.ts';
 import { Decisions } from '../../src/api/gen/pq/v1/pq_pb.ts';
 import { addDecisionsCommand } from '../../src/cli/commands/decisions.ts';
-import { connect } from '../../src/index.ts';
+import { Agent, connect, startNode } from '../../src/index.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
 import { ask, call, SOON, testApi } from './calls.ts';
 
 const ODD_KEY = '=Müller\u2028\u001b[2J';
@@ -138,7 +140,7 @@ describe('finding decisions', () => {
     expect(await pq('--until', '2020-01-01')).toMatch(/^time,kind,key,[a-z,]+\n$/);
     const line = await pq('--last', '1', '--json');
     expect([JSON.parse(line).key, /^[ -~ü]+\n$/.test(line)]).toEqual([ODD_KEY, true]);
-    for (const time of ['yesterday', '2026-02-30', '2026-01-31T12:00', '7']) {
+    for (const time of ['yesterday', '1w', '2026-02-30', '2026-01-31T12:00', '7']) {
       await expect(pq('--since', time)).rejects.toMatchObject({ code: 'USAGE_TIME' });
     }
     await expect(pq('--key', '')).rejects.toMatchObject({ code: 'LIST_FILTER' });
@@ -154,6 +156,22 @@ describe('finding decisions', () => {
       { proposal: { state: 'FINAL', decision: 'REJECTED' } },
     ]);
     expect((await waiting).json).toEqual(json.results[0].proposal);
+  });
+});
+
+describe('a node with named clients', () => {
+  it('tells only readers who has submitted a record, and what is under a key', async () => {
+    const [home, agent] = [temporaryDirectory(), new Agent()];
+    agent.addModule('yes', () => ({ verdict: 'approve', weight: 1 }), ['loan']);
+    const node = await startNode({ agent, home, api: 0, log: () => {} });
+    onTestFinished(() => node.stop());
+    const clientOf = (name, role) => connect(node.api, { token: addClient(home, name, [role]) });
+    const { id, client } = await (await clientOf('shop', 'propose')).propose(loan('a'));
+    const [other, reader] = [await clientOf('other', 'propose'), await clientOf('audit', 'read')];
+    expect([client, (await other.get(id)).client]).toEqual(['shop', undefined]);
+    await expect(other.get({ kind: 'loan', key: 'a' })).rejects.toMatchObject({ code: 'CLIENT_DENIED' });
+    await expect(take(other.follow(), 1)).rejects.toMatchObject({ code: 'CLIENT_DENIED' });
+    expect(await take(reader.list(), 1)).toMatchObject([{ id, client: 'shop' }]);
   });
 });
 

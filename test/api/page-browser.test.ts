@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { type Browser, chromium, type Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
 import { findChromium } from '../verify/chromium.ts';
@@ -36,6 +36,8 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     network = await startTestNetwork({ api: true, judge });
     browser = await chromium.launch({ executablePath: CHROMIUM!, args: ARGS });
   }, 120_000);
+  // An open page goes on drawing, and slows the later tests down.
+  afterEach(() => Promise.all(browser.contexts().map((context) => context.close())));
   afterAll(async () => {
     await browser?.close();
     await network?.stop();
@@ -70,7 +72,6 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await page.getByText('Open its page').click();
     await expect.poll(() => text(page, '#route'), SOON).toContain('PROOF_MISMATCH');
     expect(await text(page, '#route')).not.toMatch(/loan-1|Rejected/);
-    await page.close();
   });
 
   it('fits a desktop screen and the width of a phone', async () => {
@@ -134,7 +135,6 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     expect(report).toMatchObject({ verified: true, accepted: true, record: { kind, key: 'K-1' } });
     await search('ab'.repeat(32));
     await expect.poll(() => text(page, '#route'), SOON).toContain('This id is not known here');
-    await page.close();
   });
 
   it('tries a record, and says what is wrong with a bad one', async () => {
@@ -152,7 +152,6 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await page.getByRole('link', { name: 'Live' }).click();
     await expect.poll(() => text(page, '#proof'), SOON).toContain('is proved');
     expect(await text(page, '#models-title')).toBe('Do the models agree?');
-    await page.close();
   });
 
   it('says who is away, that there is no quorum, and that its node is gone', async () => {

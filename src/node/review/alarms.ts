@@ -19,7 +19,7 @@ const ALARMS: Readonly<Record<MissedCause, { readonly code: string; readonly mes
   dropped: {
     code: 'REVIEW_DROPPED',
     message:
-      'Undecided records of one member come faster than rulings reject them, so some get no case. Find their source with pq list.',
+      'Undecided records of one member come faster than rulings reject them, so some get no case. Find their source with pq decisions.',
   },
 };
 
