@@ -9,7 +9,7 @@ import { CLIENT_AUTHS } from '../api/access/access.ts';
 import { RULING_KIND } from '../app/ruling-format.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { requireLoopback } from '../node/devnet.ts';
-import { DEFAULT_HISTORY, type HistoryOptions, MIN_KEEP_DECISIONS_MS } from '../node/history/history.ts';
+import { DEFAULT_HISTORY, MIN_KEEP_DECISIONS_MS } from '../node/history/history.ts';
 import { parsePrivacy } from '../node/learning/privacy/accountant.ts';
 import { DEFAULT_CASES, MAX_CASES, MAX_WITHIN_MS } from '../node/review/limits.ts';
 import { signerSetting } from '../node/signer.ts';
@@ -270,7 +270,7 @@ export function requireLoopbackSettings(settings: Settings): void {
 export type RetentionSettings = Pick<Settings, 'retain' | 'retainBytes' | 'snapshotEvery' | 'keepDecisions'>;
 
 /** Throws `CONFIG_RETENTION` if old commits are to be removed without snapshots, because a node then needs a snapshot to start. */
-export function historyOf(settings: RetentionSettings): Partial<HistoryOptions> {
+export function historyOf(settings: RetentionSettings): RetentionSettings {
   const { retain, retainBytes, snapshotEvery } = settings;
   if ((typeof retain === 'number' || typeof retainBytes === 'number') && snapshotEvery === 0) {
     const message = 'Old commits cannot be removed without snapshots: set snapshotEvery above 0, or retain to all.';

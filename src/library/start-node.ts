@@ -84,12 +84,7 @@ export interface StartNodeOptions extends Omit<SettingOptions, 'api'> {
  * const { accepted, decision } = await node.propose({ kind: 'order', data: { amount: 50 } });
  * await node.stop();
  */
-export function startNode(options: StartNodeOptions): Promise<OwnNode> {
-  return startLocalNode(options);
-}
-
-/** As {@link startNode}, for the test network, which stops its nodes without draining them. */
-export async function startLocalNode(options: StartNodeOptions): Promise<LocalNode> {
+export async function startNode(options: StartNodeOptions): Promise<OwnNode> {
   // An older version fails later, with an error that does not name the cause.
   if (!('withResolvers' in Promise)) {
     const message = `photon-quasar needs Node.js 22.12 or newer, and this is ${process.versions.node}: install a newer one.`;

@@ -26,7 +26,7 @@ import type { ProvenMemory, SyncOptions } from './hallucinations.ts';
 import type { LocalNode } from './local-node.ts';
 import { untilReviewing } from './review-models.ts';
 import type { SettingOptions } from './settings.ts';
-import { startLocalNode } from './start-node.ts';
+import { startNode } from './start-node.ts';
 import { temporaryHome } from './temporary-home.ts';
 
 /** The verdict of a {@link TestJudge}. */
@@ -181,7 +181,7 @@ export class TestNetwork implements Decisions {
 
   async #startNode(index: number): Promise<OwnNode> {
     const { log = stderrLog } = this.#options;
-    const node = await startLocalNode({
+    const started = await startNode({
       agent: this.#agentOf(index, log),
       home: this.#homeOf(index),
       seed: devnetSeed(index),
@@ -191,6 +191,8 @@ export class TestNetwork implements Decisions {
       ...(this.#options.api === true && { api: this.#ports[index] ?? 0 }),
       log,
     });
+    // The declared type is the public one. This network also needs the methods that programs do not get.
+    const node = started as LocalNode;
     if (node.api !== null) this.#ports[index] = Number(new URL(node.api).port);
     this.#nodes[index] = node;
     return node;

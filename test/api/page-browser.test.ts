@@ -110,7 +110,7 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     expect(await overflow()).toBe(0);
     await page.getByLabel('Filters').getByRole('combobox', { name: 'Decision' }).selectOption('rejected');
     await page.getByRole('button', { name: 'Show' }).click();
-    expect(page.url()).toContain(`#/decisions?kind=${kind}&decision=rejected`);
+    await expect.poll(() => page.url(), SOON).toContain(`#/decisions?kind=${kind}&decision=rejected`);
     await page.reload();
     await expect.poll(shownKeys, SOON).toEqual(['K-12', 'K-8', 'K-4', keys[0]]);
 

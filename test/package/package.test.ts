@@ -28,7 +28,7 @@ const SHIPPED = [
   /^models\/origin-\d\.onnx(?:\.json)?$/,
   /^web\/(?:index\.html|(?:[a-z]+\/)?[a-z]+\.(?:js|css))$/,
   /^assembly\/[\w-]+\.ts$/,
-  /^proto\/pq\/v1\/pq\.proto$/,
+  /^proto\/(?:pq\/v1\/pq|grpc\/health\/v1\/health)\.proto$/,
 ];
 const PACKAGE_IMPORTS = /(?:\bfrom\s*|\bimport\s*\(?\s*)['"]([@\w][\w@/.:-]*)['"]/g;
 
