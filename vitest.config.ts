@@ -1,6 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
-import { SYSTEM_TESTS } from './test/tiers.ts';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { SWEEPS, SYSTEM_TESTS } from './test/tiers.ts';
 
 /** The files of `npm run test:deploy`: checks that need other programs. */
 const DEPLOY_TESTS = ['test/deploy/*.deploy.test.ts'];
@@ -12,9 +13,18 @@ const EVERY_TEST = {
   hookTimeout: 60_000,
 };
 
+class SweepsLast extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ project, moduleId }: TestSpecification): number =>
+      Number(project.name === 'system' && SWEEPS.test(moduleId));
+    return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b));
+  }
+}
+
 export default defineConfig({
   test: {
     globalSetup: ['test/kernels/global-setup.ts'],
+    sequence: { sequencer: SweepsLast },
     projects: [
       {
         test: {
@@ -31,6 +41,7 @@ export default defineConfig({
           ...EVERY_TEST,
           name: 'system',
           include: SYSTEM_TESTS,
+          setupFiles: ['test/support/deadline.ts'],
           // Each file starts several processes, and their validators must vote in time. They also wait a lot, so two files fit on two cores.
           maxWorkers: Math.max(2, Math.floor(availableParallelism() / 2)),
           sequence: { groupOrder: 1 },

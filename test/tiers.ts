@@ -25,3 +25,7 @@ export const SYSTEM_TESTS = [
   'test/bench/wasm.test.ts',
   'test/store/store.test.ts',
 ];
+
+/** Long sweeps among the system tests. They run last, so they are the first to be skipped if CI runs out of time. */
+export const SWEEPS =
+  /\/test\/(?:sim\/|crash\/|faults\/|bench\/|store\/|cli\/commands\/bench|cli\/table\/size|docs\/formal-model)/;
