@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { HttpNode } from '../../src/client/http-node.ts';
+import { connect } from '../../src/connect.ts';
 import { Agent, type OwnNode, startNode } from '../../src/index.ts';
 import { homePaths } from '../../src/node/home.ts';
 import { openStore } from '../../src/store/store.ts';
@@ -76,7 +77,7 @@ test('programs that use up what the node takes of them do not keep it from propo
   const node = await startNode({ agent, home: join(temporaryDirectory(), 'home'), api: 0 });
   onTestFinished(() => node.stop());
   const record = { kind: 'order', data: { origin: 'one.example' } };
-  const { id } = await node.propose(record);
+  const { id } = await (await connect(node.api!)).propose(record);
   // The library would wait and repeat a refused call.
   const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ record }) };
   const refusal = async () => (await fetch(`${node.api}/pq.v1.Decisions/Propose`, request)).headers.get('pq-code');
