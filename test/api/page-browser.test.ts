@@ -124,7 +124,7 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await expect.poll(() => text(page, '#route'), SOON).toContain('Your browser has checked');
     expect(page.url()).toContain(`#/decisions/${outcomes[0].id}`);
     expect(await text(page, '#route')).toMatch(
-      /Rejected[\s\S]*Record\s+verdict\s+"reject"\s+Votes\s+node-\d\s+✕ reject/,
+      /Rejected[\s\S]*Record\s+verdict\s+"reject"\s+(?:Reasons[\s\S]*)?Votes\s+node-\d\s+✕ reject/,
     );
     expect(await overflow()).toBe(0);
 

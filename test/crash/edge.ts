@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { seeded } from '../support/random.ts';
 import { Journal } from './journal.ts';
@@ -100,11 +100,14 @@ export class Edge {
         this.#paths.has(fd)
           ? this.#writeRecord(fd, ...rest)
           : (writeSync as (...args: unknown[]) => number)(fd, ...rest),
-      renameSync: (from: string, to: string) =>
+      renameSync: (from: string, to: string) => {
+        // The archive has no planned deaths here. test/node/archive crashes it on the simulator's disk.
+        if (basename(dirname(to)) === 'archive') return renameSync(from, to);
         this.#around(renamePoint(from, to), () => {
           this.journal.write({ kind: 'rename', from, to });
           renameSync(from, to);
-        }),
+        });
+      },
       linkSync: (from: string, to: string) =>
         this.#around(basename(to).startsWith('LOCK') ? 'lock' : undefined, () => linkSync(from, to)),
       rmSync: (path: string, options?: fs.RmOptions) =>

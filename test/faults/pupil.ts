@@ -59,9 +59,9 @@ if (!lies) {
     const isBad = random.below(2) === 1;
     const data = { origin: `${isBad ? 'wallet-' : ''}${random.below(1_000_000)}.example` };
     node.addTrainingData({ input: { kind: 'transaction', data }, label: isBad ? 'reject' : 1 });
-    // Four of five labels of loans are wrong. The fifth is held out.
-    const amount = random.below(2) * 100;
-    const isRejected = amount > 0 === (i % 5 === 0);
+    // Four of five labels of loans are wrong. The fifth of each label is held out.
+    const isRejected = i % 2 === 0;
+    const amount = isRejected === (Math.ceil(i / 2) % 5 === 0) ? 100 : 0;
     node.addTrainingData({ input: { kind: 'loan', data: { amount } }, label: isRejected ? 'reject' : 1 });
   }
 }
