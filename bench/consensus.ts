@@ -1,5 +1,5 @@
 /**
- * What the whole network does on this machine: `npm run bench:consensus -- [--json F] [--markdown F] [--svg F] [--filter TEXT,…] [--quick]`. Real
+ * Measures a whole network on this machine: `npm run bench:consensus -- [--json F] [--markdown F] [--svg F] [--filter TEXT,…] [--quick]`. Real
  * processes over the loopback, durable logs, real signatures; the load rises until the network takes no more. The client
  * is a process of its own and counted apart. `--soak MINUTES`: half of what n = 4 sustains, and the memory each minute.
  * docs/performance.md explains the workload `records` and its options.

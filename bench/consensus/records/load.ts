@@ -34,7 +34,7 @@ export interface RecordsLoad extends Outcome {
 export class RecordsClient {
   readonly #network: RecordsNetwork;
   readonly #agent = new Agent({ keepAlive: true, maxFreeSockets: 1024, timeout: 4000 });
-  /** By id. A decision can come before the answer with its id. */
+  /** The awaited decisions, keyed by id. A decision can come before the answer with its id. */
   readonly #awaited = new Map<string, (decision: string) => void>();
   readonly #early = new Map<string, string>();
   #made = 0;

@@ -115,7 +115,7 @@ export class ModelPool {
   readonly #size: number;
   readonly #loadMs: number;
   readonly #runs: RunBounds | undefined;
-  /** By model. */
+  /** The pace of each model. */
   readonly #paces = new Map<string, Pace>();
 
   private constructor(size: number, { loadMs = MODEL_LOAD_MS, runs }: PoolOptions) {

@@ -67,7 +67,7 @@ export interface UnvotedBlock {
 
 export class Lanes {
   readonly #lanes = new Map<string, Lane>();
-  /** By round. */
+  /** The blocks that lack votes, keyed by round. */
   readonly #blocks = new Map<number, UnvotedBlock>();
   #conditions: Conditions = { nowMs: 0, openMs: 2000, validators: 1 };
   #wasLastPrompt = false;

@@ -32,7 +32,7 @@ export class Mempool {
   readonly #confidences: number[] = [];
   /** The number of commits that held a proposal without opening it, for each place. */
   readonly #retries: number[] = [];
-  /** The lane of each place, and the own block that carries it. */
+  /** The lane of each place, and this node's block that carries it. */
   readonly #lanes: Lane[] = [];
   readonly #blocks: (UnvotedBlock | undefined)[] = [];
   readonly #waiting = new ClientTurns<Lane>();
@@ -73,7 +73,7 @@ export class Mempool {
     }
   }
 
-  /** Takes the proposals for the own block of `round`, of at most `maxBytes` when they are encoded. They are kept as emitted until {@link settle}. */
+  /** Takes the proposals for this node's block of `round`, of at most `maxBytes` when they are encoded. They are kept as emitted until {@link settle}. */
   take(maxBytes: number, round: number): Taken {
     const taken: Taken = { payloads: [], positions: [], confidences: [] };
     const rooms = this.lanes.choose();

@@ -51,7 +51,7 @@ interface Described {
 
 export class SnapshotServer {
   readonly #parts: SnapshotServerParts;
-  /** By commit. A snapshot is hashed once, when it is first offered. Undefined for one that cannot be read. */
+  /** Descriptions of snapshots, keyed by commit. A snapshot is hashed once, when it is first offered. Undefined for one that cannot be read. */
   readonly #described = new Map<number, Promise<Described | undefined>>();
 
   constructor(parts: SnapshotServerParts) {
