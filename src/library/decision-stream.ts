@@ -41,10 +41,10 @@ export async function* followNodes(
           continue;
         }
         const { outcome } = event;
-        if (outcome.commit !== last.commit) last = { commit: outcome.commit, ids: new Set() };
         if (outcome.cursor <= (cursor ?? '') || last.ids.has(outcome.id)) {
           throw new PqError('PROOF_MISMATCH', 'A node has sent a decision twice, or out of order: use another node.');
         }
+        if (outcome.commit !== last.commit) last = { commit: outcome.commit, ids: new Set() };
         last.ids.add(outcome.id);
         [cursor, failures, refusals] = [outcome.cursor, 0, 0];
         yield outcome;

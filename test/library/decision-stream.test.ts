@@ -54,6 +54,12 @@ describe('a stream of decisions', () => {
     expect(next.mock.calls).toEqual([[cursorText({ commit: 1, position: 0 })]]);
   });
 
+  it('gives no decision twice after a node has gone back to an earlier commit', async () => {
+    const back = source('API_UNREACHABLE', decision('a', 2), decision('x', 1));
+    const again = source('API_UNREACHABLE', decision('a', 2, 1));
+    expect(await idsFrom([back, again, source('API_UNREACHABLE', decision('b', 3))], 2)).toEqual(['a', 'b']);
+  });
+
   it('throws CURSOR_PRUNED only when no node has the decisions', async () => {
     const pruned = source('CURSOR_PRUNED');
     expect(await idsFrom([pruned, source('API_UNREACHABLE', decision('a', 1))], 1)).toEqual(['a']);
