@@ -63,6 +63,8 @@ export class Archive {
   readonly indexes: Indexes;
   /** See {@link ArchiveState}. */
   lacksKeys: boolean;
+  /** Counts the calls of {@link loseKeys}. A search for keys that began before the last one may have missed some. */
+  keyLosses = 0;
   readonly #parts: ArchiveParts;
   #open: OpenSegment | undefined;
   #lastCommit: number;
@@ -76,6 +78,7 @@ export class Archive {
   readonly #closed: Part[] = [];
   #syncing: Promise<void> = Promise.resolve();
   #nextSync: Promise<void> | undefined;
+  #failure: { readonly error: unknown } | undefined;
 
   /** Opens the files, and drops what a crash left unfinished. Throws `STORE_FORMAT` and the codes of the disk. */
   constructor(parts: ArchiveParts) {
@@ -202,6 +205,17 @@ export class Archive {
     this.#findGaps();
   }
 
+  /** Notes that approved keys may be missing. They are taken from the application's state and from peers again. */
+  loseKeys(): void {
+    this.lacksKeys = true;
+    this.keyLosses += 1;
+  }
+
+  /** Call it when a change has failed halfway. No later sync succeeds, so the next start continues from the last whole state. */
+  fail(error: unknown): void {
+    this.#failure ??= { error };
+  }
+
   /** Notes that the entries of these commits are to be copied from the block log. */
   copyLater(range: Range): void {
     if (range.first <= range.last) this.#copying = joined([...this.#copying, range]);
@@ -261,7 +275,7 @@ export class Archive {
       this.#warnOfDamage(String(error.data.file));
       if (index === this.indexes.approved) {
         index.clear();
-        this.lacksKeys = true;
+        this.loseKeys();
       } else {
         this.indexes.ids.clear();
         this.indexes.keys.clear();
@@ -296,13 +310,14 @@ export class Archive {
 
   async close(): Promise<void> {
     try {
-      await this.sync();
+      await (this.#failure === undefined ? this.sync() : this.#syncing.catch(() => undefined));
     } finally {
       this.#parts.disk.close();
     }
   }
 
   async #sync(): Promise<void> {
+    if (this.#failure !== undefined) throw this.#failure.error;
     const { disk } = this.#parts;
     const closed = this.#closed.splice(0);
     const replaced = this.indexes.all.flatMap((index) => index.takeReplaced());

@@ -13,7 +13,7 @@ import type { DecisionEntry, Store } from '../../store/store.ts';
 import type { PeerChannel } from '../peer-channel.ts';
 import { ApprovedKeys } from './approved-keys.ts';
 import { Archive } from './archive.ts';
-import { type Part, without } from './catalog.ts';
+import { without } from './catalog.ts';
 import { Checkpoints } from './checkpoints.ts';
 import { type DecidedRows, endsSegment, writeRows } from './commit-rows.ts';
 import { type ArchiveContext, nextDecided, rowsFrom } from './context.ts';
@@ -89,7 +89,10 @@ export class Archivist {
       bodiesUpToMs: () => this.#nowMs - keepBodiesMs,
     };
     this.reader = new ArchiveReader(archive, sources, () => certificates.newestIndex);
-    const jobs = new Jobs(clock, parts.onFailed);
+    const jobs = new Jobs(clock, (error) => {
+      archive.fail(error);
+      parts.onFailed(error);
+    });
     const kept = new KeptCertificates(disk, segmentCommits);
     this.#context = { ...parts, ...sources, archive, reader: this.reader, jobs, kept, segmentCommits };
     this.keys = new ApprovedKeys(this.#context, parts.recordKeys);
@@ -105,7 +108,7 @@ export class Archivist {
   reached(index: number): void {
     const stored = this.#parts.store.commit(index);
     if (stored !== undefined) this.#nowMs = decodeCommit(stored.commit).timestampMs;
-    this.#jumpTo(index);
+    this.#change(() => this.#jumpTo(index));
     this.#isStarted = true;
     this.#wakeAll();
     this.#wake.sync();
@@ -117,12 +120,14 @@ export class Archivist {
     const archive = this.#archive;
     this.#nowMs = commit.timestampMs;
     if (commit.index <= archive.lastCommit) return;
-    this.#jumpTo(commit.index - 1);
     const isEnd = endsSegment(commit, this.#context.segmentCommits);
     const clientOf = (i: number): string => (this.#clients.size === 0 ? '' : this.#takeClient(rows, i));
     const runs = archive.indexes.ids.runs;
-    archive.append({ ...commit, digest }, votes.validators, isEnd, (writer) => {
-      writeRows(writer, archive.indexes, rows, clientOf);
+    this.#change(() => {
+      this.#jumpTo(commit.index - 1);
+      archive.append({ ...commit, digest }, votes.validators, isEnd, (writer) => {
+        writeRows(writer, archive.indexes, rows, clientOf);
+      });
     });
     if (isEnd) this.#uncertified = commit.index;
     if (!this.#isStarted) return;
@@ -197,12 +202,11 @@ export class Archivist {
     const { archive, store, kept, jobs } = this.#context;
     return jobs.track(async () => {
       const range = { first: store.firstCommitIndex, last: end - 1 };
-      const isDone = (part: Part): boolean => part.isSealed || archive.catalog.damaged.has(part);
-      const held = [...archive.catalog.within(range).filter((part) => !isDone(part)), archive.openHead];
+      const held = [...archive.catalog.within(range).filter(({ isSealed }) => !isSealed), archive.openHead];
       for (const head of held) {
         const last = Math.min(range.last, head?.last ?? 0);
         for (let commit = Math.max(range.first, head?.first ?? 1); ; await jobs.pause()) {
-          const first = nextDecided(archive, commit, last);
+          const first = this.#nextToProve(commit, last);
           if (first === undefined) break;
           const known = kept.of(first);
           const certificate = known ?? this.#longCertificateOf(first);
@@ -254,6 +258,7 @@ export class Archivist {
       look: jobs.scheduled(async () => {
         await upkeep.deleteBodies();
         while (keepDecisions !== 'all' && (await upkeep.deleteSegments(this.#nowMs - keepDecisions))) onChanged();
+        if (archive.lacksKeys) this.#wake.fetch();
         upkeep.checkSome(this.seals);
       }),
       copy: jobs.scheduled(() => copyFromLog(this.#context, onChanged)),
@@ -272,12 +277,31 @@ export class Archivist {
     const archive = this.#archive;
     if (index <= archive.lastCommit) return;
     const gap = archive.jumpTo(index);
-    this.keys.copyState();
     if (store.getMeta(HAS_ARCHIVE) === undefined && !this.#isStarted) {
+      this.keys.copyState();
       archive.skip({ first: gap.first, last: Math.min(index, store.firstCommitIndex - 1) });
       archive.copyLater({ first: Math.max(gap.first, store.firstCommitIndex), last: index });
-    } else archive.lacksKeys ||= this.keys.hasForgotten;
+    }
     this.#wakeAll();
+  }
+
+  #change(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.#archive.fail(error);
+      throw error;
+    }
+  }
+
+  /** The first commit of `first` … `last` that has a decision. In a damaged file, any commit may have one. */
+  #nextToProve(first: number, last: number): number | undefined {
+    try {
+      return nextDecided(this.#archive, first, last);
+    } catch (error) {
+      if (isPqError(error, 'ARCHIVE_DAMAGED')) return first;
+      throw error;
+    }
   }
 
   /** A certificate of a stored commit that also proves many later ones. The nearest stored certificate may prove only a few. */

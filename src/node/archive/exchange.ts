@@ -42,8 +42,8 @@ export class Exchange {
   #sealBefore = Number.POSITIVE_INFINITY;
   /** Parts whose decisions all have a certificate. */
   readonly #proven = new WeakSet<Part>();
-  /** The prefixes of keys that are asked for next. */
-  #keys = { first: 0, count: PREFIXES };
+  /** The prefixes of keys that are asked for next, and `Archive.keyLosses` at the start of this search. */
+  #keys = { first: 0, count: PREFIXES, losses: -1 };
 
   constructor(context: ArchiveContext, parts: ExchangeParts) {
     this.#context = context;
@@ -152,11 +152,15 @@ export class Exchange {
 
   /** Fetches the approved keys of the commits whose entries this node goes without. */
   async #fetchKeys(): Promise<void> {
-    const { archive, jobs } = this.#context;
+    const { archive, jobs, log } = this.#context;
     const { peers, keys } = this.#parts;
     const copied = archive.catalog.parts.findLast(({ isTallied }) => !isTallied);
     const upTo = Math.max(archive.skipped.at(-1)?.last ?? 0, copied?.last ?? 0);
-    if (this.#keys.first === 0 && archive.indexes.approved.runs.length === 0) keys.copyState();
+    const losses = archive.keyLosses;
+    if (this.#keys.losses !== losses) {
+      this.#keys = { first: 0, count: PREFIXES, losses };
+      if (upTo > 0) keys.copyState();
+    }
     while (upTo > 0 && keys.hasForgotten && this.#keys.first < PREFIXES) {
       const { first, count } = this.#keys;
       const request = { type: 'keys', first, last: Math.min(PREFIXES, first + count) - 1, extra: upTo } as const;
@@ -166,16 +170,18 @@ export class Exchange {
       if (result !== undefined) {
         for (const key of result) archive.indexes.approved.add(Buffer.from(key, 'hex'));
         archive.flushFullIndexes();
-        this.#keys = { first: first + count, count };
+        this.#keys = { first: first + count, count, losses };
       } else if (having(HOLDING.REFUSED) >= peers.committee.validity && count > 1) {
-        this.#keys = { first, count: count / 2 };
-      } else if (having(HOLDING.LACKING) === peers.otherStake) break;
-      else return;
+        this.#keys = { first, count: count / 2, losses };
+      } else if (having(HOLDING.LACKING) === peers.otherStake) {
+        const message = `This node may lack approved keys up to commit ${upTo}, and no other member can supply them. Such a key could be approved again: check old keys in your own records.`;
+        log({ level: 'warn', code: 'ARCHIVE_KEYS_LOST', message, data: { last: upTo } });
+        break;
+      } else return;
       await jobs.pause();
     }
     archive.flushIndexes();
-    archive.lacksKeys = false;
-    this.#keys = { first: 0, count: PREFIXES };
+    archive.lacksKeys = archive.keyLosses !== losses;
     this.#parts.onChanged();
   }
 

@@ -66,6 +66,7 @@ export class Fetcher {
     const { archive, store, log } = this.#context;
     const lost = { first: gap.first, last: Math.min(last, store.firstCommitIndex - 1) };
     archive.skip(lost);
+    archive.loseKeys();
     archive.copyLater({ first: Math.max(gap.first, store.firstCommitIndex), last });
     const message = `The peers do not have the decisions of commits ${lost.first} to ${lost.last}, so this node's archive goes without them.`;
     if (lost.first <= lost.last) log({ level: 'info', code: 'ARCHIVE_SKIPPED', message, data: lost });

@@ -20,7 +20,7 @@ export interface ArchiveState {
   /** The runs have all entries up to this commit. */
   readonly indexed: number;
   readonly runs: IndexRuns;
-  /** True if the application's state may have forgotten keys in commits that this node did not execute. */
+  /** True if approved keys of commits without entries may be missing from the index. */
   readonly lacksKeys: boolean;
 }
 

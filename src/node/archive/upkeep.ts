@@ -1,4 +1,5 @@
 import { concatBytes } from '../../bytes.ts';
+import { isPqError } from '../../errors.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { ARCHIVE_PAGE_ENTRIES } from '../../protocol/constants.ts';
 import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
@@ -67,16 +68,11 @@ export class Upkeep {
       .filter(({ lastTimeMs, last, temporary }) => lastTimeMs < beforeMs && last < end && temporary === undefined);
     const last = old.at(-1)?.last;
     if (last === undefined) return false;
-    for (const part of old) {
-      await forEachRow(this.#context, part, (_, row) => {
-        if (!tookKey(row)) return;
-        const keyHash = row.subarray(ENTRY_AT.keyHash, ENTRY_AT.keyHash + DIGEST_BYTES);
-        archive.indexes.approved.add(concatBytes(keyHash, row.subarray(0, DIGEST_BYTES)));
-      });
-      archive.flushFullIndexes();
-    }
+    let hasAllKeys = true;
+    for (const part of old) hasAllKeys = (await this.#keepKeys(part)) && hasAllKeys;
     archive.flushIndexes();
     archive.skip({ first: 1, last });
+    if (!hasAllKeys) archive.loseKeys();
     await archive.sync();
     for (const part of archive.catalog.within({ first: 1, last })) {
       archive.catalog.delete(part);
@@ -100,6 +96,23 @@ export class Upkeep {
     segment.rows(row, end);
     if (end < segment.footer.rows) this.#checked = { part: part % parts.length, row: end };
     else segment.pageRoots(kernels, ARCHIVE_PAGE_ENTRIES);
+  }
+
+  /** Copies the approved keys of a part into their index. Returns false if it is damaged: a repair may never come, because peers delete it too. */
+  async #keepKeys(part: Part): Promise<boolean> {
+    const { archive } = this.#context;
+    try {
+      await forEachRow(this.#context, part, (_, row) => {
+        if (!tookKey(row)) return;
+        const keyHash = row.subarray(ENTRY_AT.keyHash, ENTRY_AT.keyHash + DIGEST_BYTES);
+        archive.indexes.approved.add(concatBytes(keyHash, row.subarray(0, DIGEST_BYTES)));
+      });
+    } catch (error) {
+      if (isPqError(error, 'ARCHIVE_DAMAGED')) return false;
+      throw error;
+    }
+    archive.flushFullIndexes();
+    return true;
   }
 
   /** Overwrites some old bodies of one file. Returns false if there are none. */
