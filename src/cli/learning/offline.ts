@@ -38,8 +38,9 @@ export async function learnOffline(kernels: Kernels, task: OfflineTask, options:
     model.endRound(round * spec.intervalMs, rule === 'robust' ? faulty : 0);
     const { candidate, inForce } = model;
     if (candidate?.state.round === round) {
-      const against = all.filter(
-        (member) => member.isNoWorse(candidate.state.weights, inForce.state.weights) === false,
+      // Liars approve every state.
+      const against = honest.filter(
+        (member) => member.isAdoptable(candidate.state.weights, inForce.state.weights) === false,
       );
       if (against.length <= faulty) model.adopt(candidate.hash);
     }

@@ -24,6 +24,8 @@ import { keysOfHome, passwordFrom, settingsOfHome, unlock } from './password.ts'
 import { configTemplate } from './settings.ts';
 
 const PASSWORD = ['--password-file <file>', 'file with the password; default: PQ_PASSWORD, or you type it'] as const;
+const BUDGETS_STAY =
+  'The new home does not know the privacy budgets that the old one has spent. Give it only records that the old one never had: check the setting learn.';
 
 interface HomeOptions {
   readonly home: string;
@@ -137,6 +139,7 @@ async function rotate(options: RotateOptions): Promise<void> {
   const node = options.endpoint === undefined ? '--home HOME' : sameNode(options);
   terminal.command(`npx pq committee propose --rotate ${change} --dry-run ${node}`);
   terminal.line(`Without a token for a running node, send ${consent} to a member, who runs this command with --home.`);
+  if (settings.privacy !== undefined) terminal.line(terminal.paint('yellow', BUDGETS_STAY));
   terminal.line('After the decision, stop the old validator, and start the new one:');
   terminal.command(`npx pq start --home ${shellWord(to)}`);
 }

@@ -52,6 +52,8 @@ const STAGGER_MS = 100;
 const MAX_REPEATS = 8;
 /** Rounds that a member learns after its newest label, at least. It goes on to the next state that can be adopted. */
 const ROUNDS_AFTER_LABEL = 3 * ADOPTION_ROUNDS;
+/** A member that begins within so many rounds has only started a little later than the others. */
+const LATE_START_ROUNDS = 10;
 /** A member that lies multiplies its gradients by this: it pulls the model away from what it has learned. */
 export const LIE = -10;
 
@@ -61,7 +63,7 @@ export interface LearningOptions {
   readonly privacy?: Privacy | undefined;
   /** The member sends gradients until this round. Default: some hundred rounds from its newest label on. */
   readonly lastRound?: number;
-  /** The member sends −10 times its gradients, to show that the network learns all the same. Default: false. */
+  /** The member sends −10 times its gradients and approves every state, to show that the network learns all the same. Default: false. */
   readonly lies?: boolean;
 }
 
@@ -110,8 +112,10 @@ interface Pupil {
   adoptedMs: number;
   /** True if the operator was told that the member has too few rows with a privacy budget. */
   isPaused: boolean;
-  /** The last judgement, and the states that it compares. */
-  judged: { readonly states: string; readonly isGood: boolean | null } | null;
+  /** True if the operator was told that spent privacy budgets may be missing. */
+  isLossTold: boolean;
+  /** The last judgement, and the states and labels that it comes from. */
+  judged: { readonly basis: string; readonly isGood: boolean | null } | null;
 }
 
 export class Learner {
@@ -148,6 +152,7 @@ export class Learner {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const [index, model] of this.#parts.models().entries()) {
       const pupil = this.#pupilOf(model);
+      this.#checkBudget(model, pupil, author);
       nextMs = Math.min(nextMs, this.#adopt(index, model, pupil, author));
       if (this.#isLearning(model, pupil)) nextMs = Math.min(nextMs, this.#answer(index, model, pupil, author));
     }
@@ -224,15 +229,14 @@ export class Learner {
     return this.#pupilOf(model).gradients.right(weights);
   }
 
-  /**
-   * Compares a learned state with the state in force, by this member's held-out labels. True if the learned state is no worse, false if it
-   * is, null with too few labels.
-   */
+  /** Compares a learned state with the state in force: see {@link PrivateGradients.isAdoptable}. */
   judge(model: SharedModel, learned: NamedState): boolean | null {
+    if (this.#parts.options.lies === true) return true;
     const pupil = this.#pupilOf(model);
-    const states = toHex(model.inForce.hash) + toHex(learned.hash);
-    if (pupil.judged?.states !== states)
-      pupil.judged = { states, isGood: pupil.gradients.isNoWorse(learned.state.weights, model.inForce.state.weights) };
+    const { gradients } = pupil;
+    const basis = `${toHex(model.inForce.hash)} ${toHex(learned.hash)} ${gradients.labels.changes}`;
+    if (pupil.judged?.basis !== basis)
+      pupil.judged = { basis, isGood: gradients.isAdoptable(learned.state.weights, model.inForce.state.weights) };
     return pupil.judged.isGood;
   }
 
@@ -259,7 +263,7 @@ export class Learner {
       const privacy = options.privacy && { ...options.privacy, store };
       const gradients = new PrivateGradients(kernels, model.spec, { privacy });
       const nothing = { head: '', code: new Uint8Array(0), repeatAtMs: 0, pauseMs: 0, proposed: 0, adoptedMs: 0 };
-      pupil = { gradients, ...nothing, changes: 0, lastRound: 0, isPaused: false, judged: null };
+      pupil = { gradients, ...nothing, changes: 0, lastRound: 0, isPaused: false, isLossTold: false, judged: null };
       this.#pupils.set(model.spec.name, pupil);
     }
     return pupil;
@@ -299,6 +303,7 @@ export class Learner {
     if (isNew) {
       this.#warnOfGradients();
       pupil.code = pupil.gradients.next(head.state.weights, options.lies === true ? LIE : 1);
+      if (pupil.gradients.budget !== undefined) pupil.gradients.budget.round = head.state.round;
       pupil.head = name;
       pupil.proposed = 0;
       pupil.pauseMs = Math.max(REPEAT_MS, spec.intervalMs);
@@ -308,6 +313,21 @@ export class Learner {
     pupil.pauseMs = Math.min(2 * pupil.pauseMs, EXPIRY_MS);
     this.#propose({ kind: GRADIENT_KIND, model: index, state: head.hash, code: pupil.code }, author);
     return pupil.repeatAtMs;
+  }
+
+  /**
+   * Tells the operator if the store may lack spent budgets: it knows of no gradient although the model has learned for a while, or the chain
+   * has a gradient of this member that is newer than the store's. A new disk, a new home and an old copy of `data/` all look like this.
+   */
+  #checkBudget({ spec, head: { state } }: SharedModel, pupil: Pupil, author: number): void {
+    const { budget, labels } = pupil.gradients;
+    if (budget === undefined || pupil.isLossTold || labels.changes === 0) return;
+    const { round } = budget;
+    const hasUnknown = state.contributors.includes(author) && state.round > (round ?? -1) + 1;
+    if (!hasUnknown && (round !== undefined || state.round < LATE_START_ROUNDS)) return;
+    pupil.isLossTold = true;
+    const message = `The model ${spec.name} has learned for ${state.round} rounds, and data/ does not show all privacy budgets that this member may have spent. If it has sent gradients from another or a newer data/, stop it and take away the records that it had then: they would be revealed further than epsilon allows.`;
+    this.#parts.log({ level: 'warn', code: 'PRIVACY_BUDGET_UNKNOWN', message });
   }
 
   /** Tells the operator once, before the first gradient without privacy. */

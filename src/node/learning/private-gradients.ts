@@ -14,7 +14,7 @@ export const MOMENTUM = 0.9;
 export const MIN_PRIVATE_ROWS = 100;
 /** With fewer rows than this, a gradient with privacy is shortened. Then its noise is no larger than with this many. */
 const STEADY_ROWS = 2000;
-/** Held-out rows of each label that a judgement needs. */
+/** With fewer held-out rows of a label, the rows to learn from help to judge a learned state. */
 const MIN_JUDGES = 5;
 /** Most rows of each label that judge a learned state. The judgement blocks this thread, and other members choose when it happens. */
 const MAX_JUDGES = 512;
@@ -23,11 +23,10 @@ const MAX_JUDGES = 512;
  * common bad rows are. A fixed amount would excuse any model where they are rare.
  */
 const TOLERATED_LOSS = 0.015;
-/**
- * How far the AUC of a learned state may be below that of the state in force. Where bad rows are rare, a state that ranks them lowest
- * still has a lower loss than zero weights, if it has learned that they are rare.
- */
+/** How far the AUC of a learned state may be below that of the state in force. Where bad rows are rare, the loss says little about it. */
 const TOLERATED_AUC = 0.1;
+/** A higher AUC counts as better than guessing, however few the rows are. */
+const CONVINCING_AUC = 0.9;
 
 export interface GradientOptions {
   /** With this, gradients are differentially private, and `store` keeps the spent budgets. */
@@ -62,6 +61,11 @@ export class PrivateGradients {
     return this.#usableRows().length > 0;
   }
 
+  /** The record of the privacy budgets; undefined without privacy. */
+  get budget(): PrivacyBudget | undefined {
+    return this.#privacy?.budget;
+  }
+
   /**
    * Adds the gradient of a random batch at `weights` to the member's momentum. Returns the momentum times `factor`, encoded for a proposal.
    * With privacy, this spends a round of the budget. Call it only if {@link isReady}.
@@ -79,7 +83,7 @@ export class PrivateGradients {
    * its probability is above the share of bad rows. Null with too few labels.
    */
   right(weights: Float32Array): number | null {
-    const judges = this.#judges(BATCH);
+    const judges = judgesAmong(this.labels.judge, BATCH, MIN_JUDGES);
     if (judges === null) return null;
     const cut = Math.log(judges[0]!.share / judges[1]!.share);
     const shares = judges.map(({ rows }) => {
@@ -90,12 +94,17 @@ export class PrivateGradients {
   }
 
   /**
-   * True if the `learned` weights are no worse than those `inForce`; null with too few labels. It compares the loss that training
-   * minimises, and the AUC, on the held-out rows.
+   * True if the `learned` weights rank better than guessing, and are no worse than those `inForce`. It compares the loss that training
+   * minimises, and the AUC. Null if the member has too few rows to send gradients or to judge.
+   *
+   * A state comes into force unless enough members reject it, so an abstention helps it. Therefore no member that can send gradients
+   * abstains: it judges by all its rows if too few are held out, and rejects if it lacks a label.
    */
-  isNoWorse(learned: Float32Array, inForce: Float32Array): boolean | null {
-    const judges = this.#judges(MAX_JUDGES);
-    if (judges === null) return null;
+  isAdoptable(learned: Float32Array, inForce: Float32Array): boolean | null {
+    const { judge, learn } = this.labels;
+    const heldOut = judgesAmong(judge, MAX_JUDGES, MIN_JUDGES);
+    const judges = heldOut ?? judgesAmong([...learn, ...judge], MAX_JUDGES, 1);
+    if (judges === null) return this.#privacy !== undefined && learn.length >= MIN_PRIVATE_ROWS ? false : null;
     const { network } = this.#kernels;
     let [excess, entropy] = [0, 0];
     const logits = [learned, inForce].map((): [bad: number[], good: number[]] => [[], []]);
@@ -109,15 +118,11 @@ export class PrivateGradients {
           logits[i]![label]!.push(...network.logits(weights, batch.inputs));
       }
     }
-    return excess <= TOLERATED_LOSS * entropy && aucOf(...logits[0]!) >= aucOf(...logits[1]!) - TOLERATED_AUC;
-  }
-
-  /** The newest held-out rows to reject, then those to approve, each with the share of its label among all. Null with too few of one. */
-  #judges(most: number): { readonly rows: readonly LabelledRow[]; readonly share: number }[] | null {
-    const { judge } = this.labels;
-    const byLabel = [true, false].map((reject) => judge.filter((row) => row.reject === reject));
-    if (byLabel.some(({ length }) => length < MIN_JUDGES)) return null;
-    return byLabel.map((rows) => ({ rows: rows.slice(-most), share: rows.length / judge.length }));
+    const auc = aucOf(...logits[0]!);
+    const isNoWorse = excess <= TOLERATED_LOSS * entropy && auc >= aucOf(...logits[1]!) - TOLERATED_AUC;
+    // Rows that a state was trained on flatter it.
+    const luck = (heldOut === null ? 2 : 1) * guessingError(judges[0]!.rows.length, judges[1]!.rows.length);
+    return isNoWorse && auc > Math.min(0.5 + luck, CONVINCING_AUC);
   }
 
   #plainGradient(weights: Float32Array): Float32Array {
@@ -149,6 +154,22 @@ export class PrivateGradients {
     this.#usable = { changes, rows: isEnough ? rows : [] };
     return this.#usable.rows;
   }
+}
+
+/** The newest `most` rows to reject, then those to approve, each with the share of its label. Null with fewer than `least` of one. */
+function judgesAmong(
+  all: readonly LabelledRow[],
+  most: number,
+  least: number,
+): { readonly rows: readonly LabelledRow[]; readonly share: number }[] | null {
+  const byLabel = [true, false].map((reject) => all.filter((row) => row.reject === reject));
+  if (byLabel.some(({ length }) => length < least)) return null;
+  return byLabel.map((rows) => ({ rows: rows.slice(-most), share: rows.length / all.length }));
+}
+
+/** The standard error of the AUC of guessing on so many rows. */
+function guessingError(bad: number, good: number): number {
+  return Math.sqrt((bad + good + 1) / (12 * bad * good));
 }
 
 /** The share of pairs in which the bad row has the higher logit. Ties count half. */

@@ -83,10 +83,19 @@ test('with 1 % bad records and a liar, a good model comes into force, and one th
   expect(new Evaluation(kernels, task.spec, draw()).auc(weights)).toBeGreaterThan(0.95);
   const member = offlineMember(kernels, task, members[0]);
   const blind = new Float32Array(weights.length).fill(Math.log(0.01), -1);
-  expect([member.isNoWorse(blind, weights), member.right(blind)]).toEqual([false, 0.5]);
+  expect([member.isAdoptable(blind, weights), member.right(blind)]).toEqual([false, 0.5]);
   // This state knows that bad records are rare, so its loss is below that of zero weights. But it ranks them lowest.
   const inverted = weights.map((weight) => -0.1 * weight).fill(Math.log(0.01), -1);
   const zeros = new Float32Array(weights.length);
-  expect([blind, inverted].map((learned) => member.isNoWorse(learned, zeros))).toEqual([true, false]);
+  expect([blind, inverted].map((learned) => member.isAdoptable(learned, zeros))).toEqual([false, false]);
   expect(member.right(weights)).toBeGreaterThan(0.8);
+  // An abstention would help a state into force, so every member that can send gradients has a verdict.
+  const verdictsWith = (bad, privacy) => {
+    const items = members[0].filter(({ reject }, i) => !reject || i < 100 * bad);
+    const small = offlineMember(kernels, { ...task, privacy }, items);
+    return [small.isReady, ...[weights, inverted].map((learned) => small.isAdoptable(learned, zeros))];
+  };
+  for (const privacy of [undefined, { epsilon: 8 }]) expect(verdictsWith(4, privacy)).toEqual([true, true, false]);
+  expect(verdictsWith(0, { epsilon: 8 })).toEqual([true, false, false]);
+  expect(verdictsWith(0)).toEqual([false, null, null]);
 });

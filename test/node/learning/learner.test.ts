@@ -36,6 +36,11 @@ class CrashingStore {
     if (this.isFull) throw new Error('The disk is full.');
     this.#synced = new Map(this.#values);
   }
+  copy() {
+    const copy = new CrashingStore();
+    copy.#values = new Map(this.#values);
+    return copy;
+  }
   crash() {
     this.#values = new Map(this.#synced);
   }
@@ -137,10 +142,12 @@ test('a member that lies sends ten times the opposite', async () => {
 });
 
 test('a member votes against the adoption of a state that it does not know, as silence would bring it into force', async () => {
-  const { clock, model, learner, said, endRound } = started();
+  const { clock, model, learner, said } = started();
   for (let round = 0; round < ADOPTION_ROUNDS; round++) {
+    learner.wake();
     clock.advance(200);
-    endRound();
+    model.takeGradient(0, model.head.hash, (await said()).at(-1).code);
+    model.endRound(clock.now(), 0);
   }
   const ruleOn = (state: Uint8Array) => {
     const proposal = learningProposal({ kind: ADOPTION_KIND, model: 0, state }, 1, clock.now());
@@ -290,6 +297,52 @@ test('a privacy budget lasts 200 gradients, in spite of a crash, another order a
   expect(await gradientsIn(5, restarted(origins(150)))).toBe(0);
   expect(await gradientsIn(5, restarted([...origins(150), ...origins(30, 'new')]))).toBe(0);
   expect(await gradientsIn(5, restarted([...origins(150), ...origins(150, 'new')]))).toBe(5);
+});
+
+test('a member is told if its store is new or an old copy, and not after a restart or a pause', async () => {
+  const store = new CrashingStore();
+  const first = started({ privacy: { epsilon: 8 } }, 2000, store);
+  const { model, clock } = first;
+  const learn = async ({ learner, said, clock: own, models }, rounds) => {
+    models[0] = model;
+    for (const item of origins(150)) learner.teach(item);
+    own.advance(clock.now() - own.now());
+    for (let round = 0; round < rounds; round++) {
+      learner.wake();
+      for (const each of new Set([own, clock])) each.advance(200);
+      model.takeGradient(0, model.head.hash, (await said()).at(-1).code);
+      model.endRound(clock.now(), 0);
+    }
+    learner.stop();
+  };
+  const logOf = async (kept) => {
+    const member = started({ privacy: { epsilon: 8 } }, 2000, kept);
+    await learn(member, 2);
+    return member.logged;
+  };
+  await learn(first, 12);
+  const copy = store.copy();
+  expect([first.logged, await logOf(store)]).toEqual([[], []]);
+  expect(await logOf(copy)).toEqual(['PRIVACY_BUDGET_UNKNOWN']);
+  clock.advance(200);
+  first.endRound();
+  expect(await logOf(store)).toEqual([]);
+  clock.advance(200);
+  first.endRound();
+  expect(await logOf(new CrashingStore())).toEqual(['PRIVACY_BUDGET_UNKNOWN']);
+});
+
+test('a member judges a state again when it gets labels', async () => {
+  const { clock, model, learner, said } = started();
+  for (let round = 0; round < ADOPTION_ROUNDS; round++) {
+    learner.wake();
+    clock.advance(200);
+    model.takeGradient(0, model.head.hash, (await said()).at(-1).code);
+    model.endRound(clock.now(), 0);
+  }
+  expect(learner.judge(model, model.candidate)).toBe(true);
+  for (let i = 0; i < 100; i++) learner.teach({ kind: 'transaction', data: { origin: 'bad.example' }, reject: false });
+  expect(learner.judge(model, model.candidate)).toBe(false);
 });
 
 test('no gradient leaves, and none is repeated, before its budget is on the disk', async () => {

@@ -64,6 +64,15 @@ export class PrivacyBudget {
     this.#gradients = this.#write(this.#prefix, this.#gradients + 1);
   }
 
+  /** The round of the head for which the newest gradient was made; undefined if the store knows of none. */
+  get round(): number | undefined {
+    return this.#read(`${this.#prefix}/round`);
+  }
+
+  set round(round: number) {
+    this.#write(`${this.#prefix}/round`, round);
+  }
+
   #read(key: string): number | undefined {
     const bytes = this.#store.getMeta(key);
     return bytes && Number(new TextDecoder().decode(bytes));
