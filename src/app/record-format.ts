@@ -16,6 +16,14 @@ export const MAX_RECORD_BYTES = MAX_BODY_BYTES - SALT_BYTES;
 export const MAX_RECORD_DEPTH = 16;
 export const MAX_RECORD_KEY_BYTES = 128;
 const KEY_PREFIX = utf8('pq/record/key/1');
+/** The kind of the records that end reviews: see `ruling-format.ts`. */
+export const RULING_KIND = 'pq.ruling';
+const RULING_KEY = /^(?:[0-9a-f]{64}$|begin\/)/;
+/**
+ * The keys of rulings have a hash of their own. A validator that knows no reviews finds such a record malformed, so none of its models can
+ * approve it. A record that it does approve has another id and another key, and is never taken for a ruling.
+ */
+const RULING_KEY_PREFIX = utf8('pq/ruling/key/1');
 const RECORD_FIELDS = ['kind', 'key', 'data'];
 const DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Text that JSON writes as it is. Surrogates are left out, because they may be unpaired. */
@@ -170,10 +178,16 @@ export function recordProposal(
 
 /** Hash of kind and key, 32 bytes. It is the `sender` field of a proposal, and the key in the state. */
 export function recordKey(kernels: Kernels, kind: string, key: string): Uint8Array {
+  if (isRulingKey(kind, key)) return kernels.sha3_256(RULING_KEY_PREFIX, utf8(key));
   const name = `${kind}\0${key}`;
   const { read, written } = ENCODER.encodeInto(name, KEY_ROOM);
   if (read < name.length) return kernels.sha3_256(KEY_PREFIX, utf8(name));
   return kernels.sha3_256(KEY_INPUT.subarray(0, KEY_PREFIX.length + written));
+}
+
+/** True for the keys that only validators use, in every network. */
+export function isRulingKey(kind: string, key: string | undefined): boolean {
+  return kind === RULING_KIND && key !== undefined && RULING_KEY.test(key);
 }
 
 /** Decodes the record of a proposal. Returns null unless the body is its canonical encoding and the `sender` field fits it. */
@@ -196,6 +210,7 @@ function hasRecordHead({ version, kind, body, signature }: Proposal): boolean {
 /** The kind of a record whose bytes show that it is valid. Undefined for all invalid records, and for a few valid ones. */
 function quickKindOf(kernels: Kernels, { sender, body }: Proposal): string | undefined {
   const kind = statedKind(body);
+  if (kind === RULING_KIND) return undefined;
   const dataStart = wordEnd(body, SALT_BYTES, '{"data":{');
   if (kind === undefined || dataStart === UNKNOWN || body.length > MAX_BODY_BYTES) return undefined;
   const dataEnd = valueEnd(body, dataStart - 1, MAX_RECORD_DEPTH);

@@ -1,8 +1,7 @@
 /** Rulings: the records that end the review of an undecided record. Validators and verifiers read them in the same way. */
 import { RECORD_KIND_NAME } from '../protocol/constants.ts';
-import type { JsonRecord } from './record-format.ts';
+import { type JsonRecord, RULING_KIND } from './record-format.ts';
 
-export const RULING_KIND = 'pq.ruling';
 /** The attempt of a rejection by the record's proposer, whose client has more cases than its share. Other attempts count from 0. */
 export const CLIENT_OVERFLOW = -1;
 const MAX_ATTEMPT = 2 ** 31 - 1;

@@ -6,7 +6,7 @@ import { CONFIG_LIMITS, DEFAULT_AGENT_CONFIG } from '../agent/agent.ts';
 import { MAX_TIMEOUT_PHASE_MS } from '../agent/limits.ts';
 import { parseThresholdsByKind } from '../agent/thresholds.ts';
 import { CLIENT_AUTHS } from '../api/access/access.ts';
-import { RULING_KIND } from '../app/ruling-format.ts';
+import { RULING_KIND } from '../app/record-format.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { requireLoopback } from '../node/devnet.ts';
 import { DEFAULT_HISTORY, MIN_KEEP_DECISIONS_MS } from '../node/history/history.ts';

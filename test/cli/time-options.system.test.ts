@@ -6,7 +6,7 @@ import { holdTestnetPorts } from '../support/testnet-ports.ts';
 import { PATIENCE, Running } from './running.ts';
 
 test(
-  'a test network takes --timeout-phase and --pooled into its genesis, and its client finds it',
+  'a test network takes --timeout-phase and --pooled into its genesis, its client finds it, and --review leads to a ruling',
   PATIENCE,
   async () => {
     await holdTestnetPorts();
@@ -18,13 +18,20 @@ test(
     const refused = { code: 2, output: expect.stringContaining('CONFIG_TIMEOUT_PHASE') };
     expect(await pq('testnet', 'start', '--timeout-phase', '5s', '--open-ms', '4000')).toEqual(refused);
     onTestFinished(async () => void (await pq('testnet', 'stop')), PATIENCE.timeout);
-    expect(
-      await pq('testnet', 'start', '--validators', '1', '--timeout-phase', '5s', '--pooled', 'loan'),
-    ).toMatchObject({ code: 0 });
+    const started = await pq(...'testnet start --validators 1 --timeout-phase 5s --pooled loan --review'.split(' '));
+    expect(started.code).toBe(0);
     expect((await pq('genesis', 'show', '.pq/testnet/genesis.json')).output).toContain('by pooled score: loan');
     expect((await pq('testnet', 'start', '--pooled', 'order')).output).toContain('TESTNET_EXISTS');
     const genesis = JSON.parse(readFileSync(join(folder, '.pq', 'testnet', 'genesis.json'), 'utf8'));
     expect(genesis.parameters.openMs).toBe(20_000);
     expect(await pq('client')).toEqual({ code: 0, output: expect.stringContaining('APPROVED') });
+    const [, url, body] = /curl -s (\S+) .* -d '(.*)'/.exec(started.output);
+    const headers = { 'content-type': 'application/json' };
+    const { id, review } = await (await fetch(`http://${url}`, { method: 'POST', headers, body })).json();
+    expect(review.state).toBe('OPEN');
+    expect((await pq('review', 'approve', id)).code).toBe(0);
+    await expect
+      .poll(async () => (await pq('review', 'show', id)).output, PATIENCE)
+      .toMatch(/ruling +APPROVE, verified/);
   },
 );

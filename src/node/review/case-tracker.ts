@@ -1,8 +1,8 @@
 /** Opens and ends cases by the final decisions of the archive. So all members have the same cases, also after a snapshot. */
 import { RECEIPT } from '../../app/application.ts';
 import { recordKindOf } from '../../app/decision-rules.ts';
-import { type JsonRecord, recordKey, SALT_BYTES } from '../../app/record-format.ts';
-import { beginRecord, CLIENT_OVERFLOW, RULING_KIND, readRuling } from '../../app/ruling-format.ts';
+import { type JsonRecord, RULING_KIND, recordKey, SALT_BYTES } from '../../app/record-format.ts';
+import { beginRecord, CLIENT_OVERFLOW, readRuling } from '../../app/ruling-format.ts';
 import { equalBytes, toHex, utf8 } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';

@@ -23,9 +23,13 @@ export const LOOK_MS = 100;
 export const PROPOSALS_PER_LOOK = 256;
 /** Time from one member's turn to the next one's. */
 export const TURN_MS = 500;
-/** Longest pause between two attempts of one node: while findings differ, and when all honest members must agree. */
-export const MAX_PAUSE_MS = 30 * 60_000;
-export const MAX_AGREED_PAUSE_MS = 30_000;
+/**
+ * Growth and limit of the pauses between the attempts of one node. While findings differ, each attempt leaves an expired record in the
+ * archive, and seldom helps: a member that gets a finding, or starts again, makes attempts of its own.
+ */
+export const PAUSES = { factor: 8, mostMs: 6 * 60 * 60_000 };
+/** The same when all honest members must agree. */
+export const AGREED_PAUSES = { factor: 2, mostMs: 30_000 };
 /** Least time between two alarms with one code. */
 export const ALARM_EVERY_MS = 60_000;
 

@@ -4,12 +4,18 @@
  */
 import { DEFAULT_EXPIRY_MS } from '../../api/limits.ts';
 import type { FindingSource, Review } from '../../api/review.ts';
-import { type JsonRecord, readRecord, recordProposal, SALT_BYTES } from '../../app/record-format.ts';
+import {
+  isRulingKey,
+  type JsonRecord,
+  RULING_KIND,
+  readRecord,
+  recordProposal,
+  SALT_BYTES,
+} from '../../app/record-format.ts';
 import {
   type Answer,
   beginRecord,
   CLIENT_OVERFLOW,
-  RULING_KIND,
   readBegin,
   readRuling,
   rulingRecord,
@@ -33,14 +39,7 @@ import { connectedStake } from '../serve/quorum-watch.ts';
 import { type Alarm, type MissedCause, ReviewAlarms } from './alarms.ts';
 import { type Case, CaseBook, type Finding, type Terms } from './case-book.ts';
 import { CaseTracker, type TrackerParts } from './case-tracker.ts';
-import {
-  CLIENT_OVERFLOW_MS,
-  LOOK_MS,
-  MAX_AGREED_PAUSE_MS,
-  MAX_PAUSE_MS,
-  PROPOSALS_PER_LOOK,
-  TURN_MS,
-} from './limits.ts';
+import { AGREED_PAUSES, CLIENT_OVERFLOW_MS, LOOK_MS, PAUSES, PROPOSALS_PER_LOOK, TURN_MS } from './limits.ts';
 import { ModelFindings, type Models } from './model-findings.ts';
 import { rulingFields } from './review-queue.ts';
 import { Timers } from './timers.ts';
@@ -114,7 +113,9 @@ export class Reviews {
     this.#alarms = new ReviewAlarms(clock, parts.onAlarm);
     this.tracker = new CaseTracker({ ...parts, name: () => this.#nameOf(OWN) }, this.book, {
       opened: (open) => {
-        this.#schedule(open);
+        // By quorum, the counted votes would end a ruling as they ended the record. A member with a new finding proposes it.
+        const isSettled = open.finding !== undefined && !open.overflow && parts.rules[open.kind] !== 'pooled';
+        this.#schedule(open, isSettled ? Number.POSITIVE_INFINITY : undefined);
         this.#models.add(open);
         if (open.overflow !== undefined) this.#alarm(open, 'overflow');
         parts.onCase(open, { state: 'OPEN', deadlineMs: this.deadlineOf(open) });
@@ -247,14 +248,14 @@ export class Reviews {
 
   /**
    * The record of a proposal that no model may judge; null if it cannot be read. Undefined for all other proposals. A node without reviews
-   * leaves the kind to its clients, except for records that have exactly the form of those in this folder.
+   * leaves the kind to its clients, except for the keys of rulings.
    */
   #reserved(proposal: Proposal): JsonRecord | null | undefined {
     const { kind, body } = proposal;
     if (body[body.length - 3] !== LAST_LETTER || !isRecordKind(kind) || statedKind(body) !== RULING_KIND)
       return undefined;
     const record = readRecord(this.#parts.kernels, proposal);
-    return this.#isOn || (record !== null && (readRuling(record) ?? readBegin(record))) ? record : undefined;
+    return this.#isOn || (record !== null && isRulingKey(record.kind, record.key)) ? record : undefined;
   }
 
   #isClaim(proposal: Proposal): boolean {
@@ -349,7 +350,7 @@ export class Reviews {
         this.#look();
       } catch (error) {
         this.#warn(error);
-        this.#lookIn(MAX_AGREED_PAUSE_MS);
+        this.#lookIn(AGREED_PAUSES.mostMs);
       }
     });
     this.#nextLook = { atMs, cancel };
@@ -362,10 +363,10 @@ export class Reviews {
     const [nowMs, systemMs] = [this.#clock.now(), Math.max(this.#clock.systemMs(), this.#commitMs)];
     const canPropose = this.#stakeOf(channel.peersWith(REVIEWS_FEATURE)) >= consensus.committee.quorum;
     const proposals: Proposal[] = [];
-    let waitMs = MAX_AGREED_PAUSE_MS;
+    let waitMs = AGREED_PAUSES.mostMs;
     this.#models.run();
     for (const [kind, { number, atMs }] of this.#haveAllAnnounced ? this.#waiting : []) {
-      const pauseMs = this.#pauseAfter(number, MAX_AGREED_PAUSE_MS);
+      const pauseMs = this.#pauseAfter(number, AGREED_PAUSES);
       waitMs = Math.min(waitMs, atMs > nowMs ? atMs - nowMs : pauseMs);
       if (atMs > nowMs) continue;
       this.#waiting.set(kind, { number: number + 1, atMs: nowMs + pauseMs });
@@ -383,7 +384,7 @@ export class Reviews {
       if (!canPropose || (finding === undefined && leftMs > 0 && !open.isClaiming)) continue;
       const { number, atMs } = this.#attempts.get(open)!;
       const isAgreed = leftMs <= 0 || open.isClaiming || open.isVetoed || open.overflow === 'proposer';
-      const pauseMs = this.#pauseAfter(number, isAgreed ? MAX_AGREED_PAUSE_MS : MAX_PAUSE_MS);
+      const pauseMs = this.#pauseAfter(number, isAgreed ? AGREED_PAUSES : PAUSES);
       const isNow = atMs <= nowMs && proposals.length < PROPOSALS_PER_LOOK;
       waitMs = Math.min(waitMs, isNow ? pauseMs : atMs - nowMs);
       if (!isNow) continue;
@@ -397,8 +398,8 @@ export class Reviews {
     if (this.book.size + this.#waiting.size > 0) this.#lookIn(Math.max(LOOK_MS, waitMs));
   }
 
-  #pauseAfter(attempt: number, mostMs: number): number {
-    return Math.min(mostMs, this.#parts.consensus.committee.size * TURN_MS * 2 ** attempt);
+  #pauseAfter(attempt: number, { factor, mostMs }: typeof PAUSES): number {
+    return Math.min(mostMs, this.#parts.consensus.committee.size * TURN_MS * factor ** attempt);
   }
 
   #rulingOn(open: Case, answer: Answer, number: number): Proposal {

@@ -2,8 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { vi } from 'vitest';
 import { opinionOf } from '../../../src/agent/opinion.ts';
-import { recordProposal } from '../../../src/app/record-format.ts';
-import { RULING_KIND } from '../../../src/app/ruling-format.ts';
+import { RULING_KIND, recordProposal } from '../../../src/app/record-format.ts';
 import { fromHex, toHex } from '../../../src/bytes.ts';
 import { AnswerVerifier } from '../../../src/library/answer-verifier.ts';
 import { Reviews } from '../../../src/node/review/reviews.ts';

@@ -1,9 +1,12 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { RECEIPT } from '../../../src/app/application.ts';
-import { recordKey } from '../../../src/app/record-format.ts';
-import { beginRecord, CLIENT_OVERFLOW, RULING_KIND, rulingRecord } from '../../../src/app/ruling-format.ts';
+import { RULING_KIND, recordKey } from '../../../src/app/record-format.ts';
+import { Records } from '../../../src/app/records.ts';
+import { beginRecord, CLIENT_OVERFLOW, rulingRecord } from '../../../src/app/ruling-format.ts';
 import { fromHex, utf8 } from '../../../src/bytes.ts';
 import { Archivist } from '../../../src/node/archive/archivist.ts';
+import { CaseBook } from '../../../src/node/review/case-book.ts';
+import { MAX_OVERFLOW_CASES } from '../../../src/node/review/limits.ts';
 import { sampleOf } from '../metrics/figures.ts';
 import { HONEST, LIAR, loan, reviewNetwork, WITHIN_MS } from './network.ts';
 
@@ -122,6 +125,48 @@ test('reviews begin when every member has announced them, and no model of an unc
   expect(net.review(early)).toBeUndefined();
 });
 
+test('a record that validators without reviews approve is no ruling, and begins no reviews', async () => {
+  let isConfigured = false;
+  const net = await reviewNetwork({ terms: (i) => (isConfigured && i !== 2 ? {} : null) });
+  const { kernels } = net.world;
+  // Release 0.1.0 takes a record only with this hash of its key. Its model for every kind may approve such a record.
+  const ofRelease = (record) => ({
+    ...net.proposalOf(record),
+    sender: kernels.sha3_256(utf8(`pq/record/key/1${record.kind}\0${record.key}`)),
+  });
+  const id = await net.propose(0, loan('k'));
+  const forged = [ruling(id, 'approve'), beginRecord('loan')].map(ofRelease);
+  expect(net.proposalOf(ruling(id, 'approve')).sender).not.toEqual(forged[0].sender);
+  const checked = vi.spyOn(Records.prototype, 'checkTx').mockReturnValue({ ok: true });
+  net.lie = 'a';
+  net.doAllLie = true;
+  const ids = await net.submit(0, forged);
+  await net.run(3_500);
+  checked.mockRestore();
+  net.doAllLie = false;
+  for (const each of ids) expect(net.decided(each)).toMatchObject({ decision: 'APPROVED', receipt: 0 });
+  const proof = net.validators[0].node.service.proof(fromHex(ids[0]));
+  const evidence = { proof, attempt: 0, salt: forged[0].body.slice(0, 16), expiryMs: forged[0].expiryMs };
+  await expect(net.verify(id, { state: 'RULED', answer: 'APPROVE', evidence })).rejects.toThrow('another record');
+  isConfigured = true;
+  await net.restart(0);
+  await net.run(3_000);
+  expect(net.reviews(0).list()).toMatchObject({ kinds: [], waitingKinds: ['loan'] });
+});
+
+test('a case that waits for people adds few records to the archive', async () => {
+  const net = await reviewNetwork();
+  const id = await net.propose(0, loan('k', 'a-r-'), 60_000);
+  const attempts = () => [...net.archive().byKey(recordKey(net.world.kernels, RULING_KIND, id))].length;
+  expect([net.archive().byId(fromHex(id)).votes.length, attempts()]).toEqual([4, 0]);
+  await net.answer(id, 'APPROVE', [1]);
+  await net.run(WITHIN_MS / 2);
+  expect(attempts()).toBe(4);
+  await net.answer(id, 'APPROVE', [2]);
+  await net.run(2_000);
+  expect(net.review(id).answer).toBe('APPROVE');
+});
+
 test('members that remove the setting do not switch reviews off, and a finding survives a power cut', async () => {
   let isRemoved = false;
   const net = await reviewNetwork({ terms: (i) => (isRemoved && i >= 2 ? null : {}) });
@@ -214,6 +259,27 @@ test('a full queue ends in rulings and an alarm, for the share of that member or
     'open',
   ]);
   for (const i of HONEST) expect(codes(net, i)).toEqual(['REVIEW_QUEUE_FULL']);
+});
+
+test('records beyond the overflow of a share get no case and an alarm, and may be proposed again', async () => {
+  const { countsOf } = CaseBook.prototype;
+  vi.spyOn(CaseBook.prototype, 'countsOf').mockImplementation(function (share) {
+    const counts = countsOf.call(this, share);
+    return { ...counts, beyond: counts.beyond + MAX_OVERFLOW_CASES - 1 };
+  });
+  const net = await reviewNetwork({ terms: () => ({ limit: 4 }) });
+  const ids = await net.submit(
+    0,
+    ['a', 'b', 'c'].map((key) => net.proposalOf(loan(key))),
+  );
+  await net.run(8_000);
+  for (const i of HONEST) {
+    expect(ids.map((id) => net.review(id, i).state).sort()).toEqual(['CLOSED', 'OPEN', 'RULED']);
+    expect(codes(net, i)).toEqual(['REVIEW_QUEUE_FULL', 'REVIEW_DROPPED']);
+  }
+  expect(await metric(net, 0, 'missed_total{cause="dropped"}')).toBe(1);
+  const dropped = net.archive().byId(fromHex(ids.find((id) => net.review(id).state === 'CLOSED')));
+  expect(net.review(await net.propose(1, dropped.record())).state).toBe('OPEN');
 });
 
 test('a member that returns by a snapshot has the cases that opened meanwhile, and not those that ended', async () => {
