@@ -11,14 +11,11 @@ import { spansOf, TrustedCheckpoint } from '../../protocol/proofs/checkpoint.ts'
 import { decodeArchiveProof, isArchiveProof } from '../../protocol/proofs/seal.ts';
 import { requireFolderOf } from '../files.ts';
 import { readCheckpoint } from '../network.ts';
-import { findTarget } from '../propose/target.ts';
+import { addTargetOptions, findTarget, type TargetOptions } from '../propose/target.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { proposalId } from './decision.ts';
 
-interface ApiOptions {
-  readonly api?: string;
-  readonly apiTokenFile?: string;
-  readonly home?: string;
+interface ApiOptions extends TargetOptions {
   readonly out: string;
 }
 
@@ -43,16 +40,12 @@ export function addProofCommand(program: Command): void {
 }
 
 function withApi(command: Command): Command {
-  return command
-    .requiredOption('--out <file>', 'file to write')
-    .option('--api <url>', 'API of a node; default: pq testnet in this folder')
-    .option('--api-token-file <file>', 'the token of a client with the role read or propose')
-    .option('--home <folder>', 'home of a validator that runs on this machine, in place of --api');
+  return addTargetOptions(command.requiredOption('--out <file>', 'file to write'), 'read or propose');
 }
 
-async function nodeOf({ api, out, ...options }: ApiOptions): Promise<HttpNode> {
+async function nodeOf({ out, ...options }: ApiOptions): Promise<HttpNode> {
   requireFolderOf(out);
-  return (await findTarget({ ...options, api: api === undefined ? [] : [api] })).nodes[0]!;
+  return (await findTarget(options)).nodes[0]!;
 }
 
 async function writeCheckpoint(

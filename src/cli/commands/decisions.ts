@@ -9,8 +9,8 @@ import { duration } from '../../library/setting-values.ts';
 import { BEGINNING, parseCursor } from '../../protocol/cursor.ts';
 import { csvText } from '../csv.ts';
 import { UsageError } from '../exit.ts';
-import { collect, integer } from '../options.ts';
-import { findTarget, reachTarget, type TargetOptions } from '../propose/target.ts';
+import { integer } from '../options.ts';
+import { addTargetOptions, findTarget, reachTarget, type TargetOptions } from '../propose/target.ts';
 
 const DECISIONS = ['approved', 'rejected', 'conflict', 'expired'];
 const COLUMNS = [
@@ -40,8 +40,7 @@ interface DecisionsOptions extends TargetOptions {
 export function addDecisionsCommand(program: Command): void {
   const last = new Option('--last <n>', 'only the newest n').argParser(integer('last', 1, MAX_LAST));
   const follow = new Option('--follow', 'wait for further decisions; alone, it begins with the next one');
-  program
-    .command('decisions')
+  addTargetOptions(program.command('decisions'), 'read', 'several')
     .description('list or follow the final decisions, the oldest first, as CSV or JSON lines')
     .option('--kind <kind>', 'only records of this kind')
     .option('--key <key>', 'only records with this key; with --kind, it is found at once')
@@ -58,14 +57,6 @@ export function addDecisionsCommand(program: Command): void {
     .addOption(follow.conflicts('until'))
     .option('--records', "add each record's data; with --json also the votes")
     .option('--json', 'print one JSON object on each line')
-    .option(
-      '--api <url>',
-      'API of a node; may be given several times; default: pq testnet in this folder',
-      collect(String),
-      [],
-    )
-    .option('--api-token-file <file>', 'the token of a client with the role read')
-    .option('--home <folder>', 'home of a validator that runs on this machine, in place of --api and --genesis')
     .option('--genesis <file>', 'genesis document of the network, to check the proof of every decision')
     .action(printDecisions);
 }

@@ -8,11 +8,11 @@ import { isPqError, PqError } from '../../errors.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
 import { DEFAULT_LABEL, readingFor } from '../model/records.ts';
-import { collect, integer } from '../options.ts';
+import { integer } from '../options.ts';
 import { OutputFile, printedOutput } from '../propose/output.ts';
 import { MAX_ROWS, TableRecords } from '../propose/records.ts';
 import { proposeAll, type RunOptions, type RunReport } from '../propose/run.ts';
-import { findTarget, type Network, reachTarget, type TargetOptions } from '../propose/target.ts';
+import { addTargetOptions, findTarget, type Network, reachTarget, type TargetOptions } from '../propose/target.ts';
 import { STREAMED } from '../table/limits.ts';
 import { addTableOptions, TABLE_HELP, type TableFlags } from '../table/options.ts';
 import { openTable } from '../table/table.ts';
@@ -49,14 +49,9 @@ export function addProposeCommand(program: Command): void {
     .option('--out <file>', 'write the decisions here, and continue an earlier run; default: standard output')
     .option('--proofs <folder>', 'write the answer on each row to ID.json in this folder, for pq verify')
     .option(
-      '--api <url>',
-      'API of a node; may be given several times; default: pq testnet in this folder',
-      collect(String),
-      [],
+      '--genesis <file>',
+      'genesis document of the network, to check the proof of every decision; default: that of --home',
     )
-    .option('--api-token-file <file>', 'the token of the API, if it has one')
-    .option('--home <folder>', 'home of a validator that runs on this machine, in place of --api and --genesis')
-    .option('--genesis <file>', 'genesis document of the network, to check the proof of every decision')
     .option(
       '--model <file>',
       'read the columns as this model expects them; default: the models of the test network or home',
@@ -64,7 +59,7 @@ export function addProposeCommand(program: Command): void {
     .option('--label <column>', `column with known answers, which is not sent; default: ${DEFAULT_LABEL}`)
     .option('--no-label', 'send all columns')
     .option('--wait <s>', 'stop when no row has got a decision for so many seconds', integer('wait', 1, 86_400), 120);
-  addTableOptions(command)
+  addTableOptions(addTargetOptions(command, 'propose', 'several'))
     .addHelpText('after', '\nExit codes: 0 every row has a final decision; 1 not so; 2 wrong usage or a bad table.')
     .action(async (file: string, options: ProposeOptions) => {
       const abort = new AbortController();

@@ -1,20 +1,17 @@
 /** `pq report`: tells a node whether a proposal should have been approved or rejected. */
 import { Argument, type Command } from 'commander';
 import { toHex } from '../../bytes.ts';
-import { HttpNode } from '../../client/http-node.ts';
 import { UsageError } from '../exit.ts';
-import { readText, readTextSync } from '../files.ts';
+import { readText } from '../files.ts';
+import { addTargetOptions, findTarget, type TargetOptions } from '../propose/target.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { proposalId } from './decision.ts';
 
-const DEFAULT_API = 'http://127.0.0.1:8101';
 const MAX_RECORD_FILE_BYTES = 1024 * 1024;
 const LABELS = ['approve', 'reject'] as const;
 type Label = (typeof LABELS)[number];
 
-interface ReportOptions {
-  readonly api: string;
-  readonly apiTokenFile?: string;
+interface ReportOptions extends TargetOptions {
   readonly publish?: boolean;
   readonly record?: string;
   readonly json?: boolean;
@@ -27,13 +24,10 @@ interface JsonReported {
 }
 
 export function addReportCommand(program: Command): void {
-  program
-    .command('report')
+  addTargetOptions(program.command('report'), 'report')
     .description('tell a node the correct decision on a decided proposal: the node learns from it (docs/learning.md)')
     .argument('<id>', 'id of the proposal, 64 hex digits', proposalId)
     .addArgument(new Argument('<label>', 'the correct decision').choices(LABELS))
-    .option('--api <url>', 'API of your node', DEFAULT_API)
-    .option('--api-token-file <file>', 'the token of the API, if it has one')
     .option('--publish', 'also sign the label as evidence for all members; it cannot be taken back')
     .option('--record <file>', 'if the node has deleted the record: JSON with record, salt and expireTime')
     .option('--json', 'print one JSON object')
@@ -55,11 +49,10 @@ async function proposedIn(file: string | undefined): Promise<object> {
 }
 
 async function report(id: Uint8Array, label: Label, options: ReportOptions): Promise<void> {
-  const { api, apiTokenFile, publish = false, json = false } = options;
-  const token = apiTokenFile === undefined ? undefined : readTextSync(apiTokenFile).trim();
+  const { publish = false, json = false } = options;
   const request = { id: toHex(id), label: label.toUpperCase(), publish, ...(await proposedIn(options.record)) };
-  const url = api.includes('://') ? api : `http://${api}`;
-  const answer = await new HttpNode(url, token).call<JsonReported>('Report', request, 0);
+  const [node] = (await findTarget(options)).nodes;
+  const answer = await node!.call<JsonReported>('Report', request, 0);
   const { models = [], published = [] } = answer;
   const terminal = new Terminal(process.stdout, process.env);
   if (json) return terminal.line(JSON.stringify({ models, published }, null, 2));

@@ -10,17 +10,13 @@ import { OutcomeChecker } from '../../library/outcome-checker.ts';
 import { DEFAULT_PAGE_CASES, MAX_PAGE_CASES } from '../../node/review/limits.ts';
 import { UsageError } from '../exit.ts';
 import { integer } from '../options.ts';
-import { findTarget, reachTarget, type Target } from '../propose/target.ts';
+import { addTargetOptions, findTarget, reachTarget, type Target, type TargetOptions } from '../propose/target.ts';
 import { showCase, showQueue } from '../ui/cases.ts';
 import { type JsonReasons, showReasons } from '../ui/reasons.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { proposalId } from './decision.ts';
 
-interface ReviewOptions {
-  readonly api?: string;
-  readonly apiTokenFile?: string;
-  readonly home?: string;
-  readonly genesis?: string;
+interface ReviewOptions extends TargetOptions {
   readonly node?: number;
   readonly json?: boolean;
 }
@@ -29,12 +25,8 @@ export function addReviewCommand(program: Command): void {
   const review = program.command('review').description('list, show and answer the cases of undecided records');
   const terminal = new Terminal(process.stdout, process.env);
   const add = (name: string, description: string): Command =>
-    review
-      .command(name)
+    addTargetOptions(review.command(name), 'review')
       .description(description)
-      .option('--api <url>', 'API of your node; default: pq testnet in this folder')
-      .option('--api-token-file <file>', 'the token of a client with the role review')
-      .option('--home <folder>', 'home of a validator that runs on this machine, in place of --api')
       .option(
         '--node <n>',
         'which running node of pq testnet, from 1; default: the first, and all for an answer',
@@ -76,8 +68,8 @@ export function addReviewCommand(program: Command): void {
 }
 
 /** Throws `NODE_INDEX` and the codes of {@link findTarget}. */
-async function targetOf({ api, node, ...options }: ReviewOptions): Promise<Target> {
-  const target = await findTarget({ ...options, api: api === undefined ? [] : [api] });
+async function targetOf({ node, ...options }: ReviewOptions): Promise<Target> {
+  const target = await findTarget(options);
   if (node === undefined) return target;
   const chosen = target.nodes[node - 1];
   if (chosen !== undefined) return { ...target, nodes: [chosen] };

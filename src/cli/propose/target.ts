@@ -1,6 +1,7 @@
-/** The nodes that `pq propose` sends to, and what this machine knows about their network. */
+/** The nodes whose API a command calls, and what this machine knows about their network. */
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
+import { type Command, Option } from 'commander';
 import { HttpNode } from '../../client/http-node.ts';
 import { PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -12,6 +13,7 @@ import { formatEndpoint, isWildcard } from '../../qzmq/endpoint.ts';
 import { UsageError } from '../exit.ts';
 import { readToken } from '../files.ts';
 import { readGenesis } from '../network.ts';
+import { collect } from '../options.ts';
 import { ownTokenFile, runningSettings } from '../own/running.ts';
 import { givenSettings } from '../own/settings.ts';
 
@@ -46,6 +48,18 @@ export interface Network {
   readonly idOf: (submission: Submission) => string;
   /** Null without a genesis document. */
   readonly verifier: AnswerVerifier | null;
+}
+
+/** Adds the options for {@link findTarget}, except `--genesis`. `role`: the role that the token needs. `nodes`: how many `--api` count. */
+export function addTargetOptions(command: Command, role: string, nodes: 'one' | 'several' = 'one'): Command {
+  const api =
+    nodes === 'one'
+      ? new Option('--api <url>', 'API of your node').argParser((url) => [url])
+      : new Option('--api <url>', 'API of a node; may be given several times').argParser(collect(String));
+  return command
+    .addOption(api.default([], 'pq testnet in this folder'))
+    .option('--api-token-file <file>', `the token of a client with the role ${role}`)
+    .option('--home <folder>', 'home of a validator that runs on this machine, in place of --api');
 }
 
 /** The options come first, then the home, then a test network in this folder. Throws `USAGE_API`, `API_URL`, and the errors of the files. */
