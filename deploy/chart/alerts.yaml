@@ -76,6 +76,16 @@ groups:
           summary: 'A model of {{ $labels.instance }} fails or is late.'
           runbook_url: docs/operate.md#failing-models
 
+      - alert: PqReviewsMissed
+        # The cause is deadline, overflow (a full queue) or dropped. The second part finds cases before the first scrape.
+        expr: >-
+          increase(pq_reviews_missed_total[1h]) > 0
+          or (pq_reviews_missed_total > 0 and ignoring (cause) pq_uptime_seconds < 3600)
+        labels: { severity: warning }
+        annotations:
+          summary: 'Undecided records at {{ $labels.instance }} got no review ({{ $labels.cause }}).'
+          runbook_url: docs/operate.md#missed-reviews
+
       - alert: PqClockOffset
         expr: abs(pq_peer_clock_offset_seconds) > 5
         for: 10m

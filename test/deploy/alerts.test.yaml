@@ -180,6 +180,28 @@ tests:
               summary: a has seen a validator sign two blocks of one round.
               runbook_url: docs/operate.md#dag-conflicts
 
+  - name: cases miss their deadline, and the queue was full before the first scrape
+    interval: 1m
+    input_series:
+      - { series: 'pq_reviews_missed_total{instance="a",cause="deadline"}', values: 0x5 3x90 }
+      - { series: 'pq_uptime_seconds{instance="a"}', values: 9000+60x96 }
+      - { series: 'pq_reviews_missed_total{instance="b",cause="overflow"}', values: _x6 1x90 }
+      - { series: 'pq_uptime_seconds{instance="b"}', values: _x6 30+60x90 }
+    alert_rule_test:
+      - { alertname: PqReviewsMissed, eval_time: 5m }
+      - { alertname: PqReviewsMissed, eval_time: 80m }
+      - alertname: PqReviewsMissed
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { instance: a, cause: deadline, severity: warning }
+            exp_annotations:
+              summary: Undecided records at a got no review (deadline).
+              runbook_url: docs/operate.md#missed-reviews
+          - exp_labels: { instance: b, cause: overflow, severity: warning }
+            exp_annotations:
+              summary: Undecided records at b got no review (overflow).
+              runbook_url: docs/operate.md#missed-reviews
+
   - name: a model has a problem
     interval: 1m
     input_series:
