@@ -85,9 +85,12 @@ test('init, genesis, start and status make a network that decides on a record, a
   expect(await pq(...create, 'loan.json')).toMatchObject({ code: 2, stderr: expect.stringContaining('MODEL_SHARED') });
   const features = { type: 'bins', fields: [{ name: 'amount', edges: [0, 10, 100] }] };
   const shared = { name: 'loans', kind: 'loan', features, intervalMs: 100, ratePerMille: 1000, rejectPercent: 50 };
-  writeFileSync(join(folder, 'learned.json'), JSON.stringify(shared));
+  const thresholds = { approveBelow: 0.01, rejectAbove: 0.2 };
+  writeFileSync(join(folder, 'learned.json'), JSON.stringify({ ...shared, thresholds }));
   const { stdout } = await pq(...create, 'learned.json');
   expect(stdout).toMatch(/^Chain [0-9a-f]{64} {2}\(loans\)/);
+  expect(stdout).toContain('\n  thresholds: {"loan": {approveBelow: 0.01, rejectAbove: 0.2}}\n');
+  expect(readFileSync(join(folder, 'genesis.json'), 'utf8')).not.toContain('approveBelow');
   const summary = JSON.parse((await pq('genesis', 'show', 'genesis.json', '--json')).stdout);
   expect(summary).toMatchObject({ chainName: 'loans', quorum: 1, sharedModels: ['loans'] });
   expect((await pq('start', '--home', 'alice')).stderr).toContain('GENESIS_MISSING');

@@ -61,6 +61,7 @@ test('a budget that lets most bad records through gets a warning, and names stay
   const { stdout } = rehearse('--svg', 'out.svg');
   expect(stdout).toMatch(/lets most bad records through.* With --false-alarms \d+ --reviews \d+, it is/);
   expect(read('out.svg')).toContain('member 1: 0&lt;&amp;.json');
+  expect(rehearse('--keep-thresholds').stdout).toContain('These thresholds let most bad records through');
 });
 
 test('pq model score and --keep-thresholds follow the thresholds in the files', () => {

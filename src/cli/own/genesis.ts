@@ -1,6 +1,6 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
-import { parseSpecs, type SharedModelSpec } from '../../app/learning/model-spec.ts';
+import { parseSpecs } from '../../app/learning/model-spec.ts';
 import { KEEP_BODIES_MS } from '../../app/records.ts';
 import { toHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
@@ -18,6 +18,7 @@ import { POOLED_OPTION, withPooled } from '../kind-options.ts';
 import { readGenesis } from '../network.ts';
 import { collect, integer } from '../options.ts';
 import { OPEN_MS_OPTION } from '../time-options.ts';
+import { printThresholds } from '../ui/budgets.ts';
 import { table } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { readEntry } from './entry.ts';
@@ -80,7 +81,8 @@ async function create(files: readonly string[], options: CreateOptions): Promise
   const { chain, out, leaders, openMs, sharedModel } = options;
   const validators = await Promise.all(files.map(readEntry));
   const parameters = { ...(leaders && { leadersPerRound: leaders }), ...(openMs && { openMs }) };
-  const models = await Promise.all(sharedModel.map(readSharedModel));
+  const modelFiles = await Promise.all(sharedModel.map(readSharedModel));
+  const models = modelFiles.map(({ spec }) => spec);
   const learning = models.length === 0 ? {} : { learning: { models } };
   // One by one they are valid, but two may have the same name.
   if (models.length > 0) parseSpecs(learning.learning);
@@ -93,16 +95,23 @@ async function create(files: readonly string[], options: CreateOptions): Promise
   writeFileSync(out, `${JSON.stringify(genesis, null, 2)}\n`);
   show(genesis);
   const terminal = new Terminal(process.stdout, process.env);
+  const chosen = modelFiles.flatMap(({ spec, thresholds }) => (thresholds ? [[spec.kind, thresholds] as const] : []));
+  if (chosen.length > 0) {
+    terminal.line(
+      "Thresholds stay out of the document. A member without the model's file adds them to its config.yaml:",
+    );
+    printThresholds(Object.fromEntries(chosen));
+  }
   terminal.line(
     `Send ${out} to every validator. Compare the id of the chain by telephone: it stands for the whole document.`,
   );
 }
 
 /** Throws `MODEL_SHARED` for a file that `pq learn --out` has not written, and the errors of reading it. */
-async function readSharedModel(file: string): Promise<SharedModelSpec> {
+async function readSharedModel(file: string): Promise<ReturnType<typeof parseModelFile>> {
   const text = await readText(file, MAX_MODEL_BYTES);
   try {
-    return parseModelFile(JSON.parse(text)).spec;
+    return parseModelFile(JSON.parse(text));
   } catch (error) {
     if (!isPqError(error) && !(error instanceof SyntaxError)) throw error;
     const message = `${file} is not a model that members can train together: pq learn --out writes such a file.`;

@@ -1,7 +1,7 @@
 /** A rehearsal as tables for the terminal, and as a picture. */
 import { ANY_KIND } from '../../agent/proposals.ts';
-import type { Outcomes } from '../../agent/training/alarm-budget.ts';
-import { type NamedOutcomes, showBudgets, showOutcomes } from '../ui/budgets.ts';
+import { letsMostThrough, type Outcomes } from '../../agent/training/alarm-budget.ts';
+import { type NamedOutcomes, printThresholds, showBudgets, showOutcomes, warnOfBadApproved } from '../ui/budgets.ts';
 import { percent, plural } from '../ui/format.ts';
 import { escaped } from '../ui/svg.ts';
 import { harmless, shorten, type Terminal } from '../ui/terminal.ts';
@@ -38,16 +38,19 @@ export function showRehearsal(terminal: Terminal, figures: Rehearsal): void {
     terminal.line(
       `Bad records that one member alone rejects, and that the network approves: ${quorum.overruled} by quorum, ${pooled.overruled} by pooled score.`,
     );
-  if (budgets.length === 0) return;
+  if (budgets.length === 0) {
+    const advice = 'Leave out --keep-thresholds to see budgets that stop more.';
+    if (letsMostThrough(figures[rule])) warnOfBadApproved(terminal, 'These thresholds let', figures[rule], advice);
+    return;
+  }
   terminal.line(`\nThe network by ${RULE_NAMES[rule]}, for each member's budget:`);
   showBudgets(terminal, budgets);
   terminal.line(
     "\nThe thresholds fit this table, so expect slightly worse figures on new records. For each member's config.yaml:",
   );
   for (const { name, thresholds } of members) {
-    const { approveBelow, rejectAbove } = thresholds!;
     terminal.line(`  # ${harmless(name)}`);
-    process.stdout.write(`  thresholds: {"${kind}": {approveBelow: ${approveBelow}, rejectAbove: ${rejectAbove}}}\n`);
+    printThresholds({ [kind]: thresholds! });
   }
 }
 

@@ -1,4 +1,5 @@
 /** Tables of what thresholds do to good and bad records. */
+import type { ThresholdsByKind } from '../../agent/thresholds.ts';
 import { type AlarmBudget, letsMostThrough, type Outcomes } from '../../agent/training/alarm-budget.ts';
 import { percent } from './format.ts';
 import { fittingTable } from './table.ts';
@@ -30,6 +31,20 @@ export function showBudgets(terminal: Terminal, budgets: readonly BudgetOutcomes
     enough === undefined
       ? 'None of these budgets stops half of them: you need better models.'
       : `With --false-alarms ${enough.falseAlarms} --reviews ${enough.reviews}, it is ${percent(enough.badApproved)}.`;
-  const warning = `This budget lets most bad records through: ${percent(chosen.badApproved)} are approved.`;
+  warnOfBadApproved(terminal, 'This budget lets', chosen, advice);
+}
+
+/** `subject`: the beginning of the sentence, with its verb. */
+export function warnOfBadApproved(terminal: Terminal, subject: string, outcomes: Outcomes, advice: string): void {
+  const warning = `${subject} most bad records through: ${percent(outcomes.badApproved)} are approved.`;
   terminal.line(terminal.paint('yellow', `${warning} ${advice}`));
+}
+
+/** Prints the line for `config.yaml`. It is not wrapped, so that it can be copied. */
+export function printThresholds(byKind: ThresholdsByKind): void {
+  const kinds = Object.entries(byKind).map(
+    ([kind, { approveBelow, rejectAbove }]) =>
+      `"${kind}": {approveBelow: ${approveBelow}, rejectAbove: ${rejectAbove}}`,
+  );
+  process.stdout.write(`  thresholds: {${kinds.join(', ')}}\n`);
 }
