@@ -2,7 +2,8 @@
  * `photon-quasar`: a validator with your own models inside your program, and a client of nodes that run elsewhere. For Node.js.
  * docs/library.md has a program for each of them.
  */
-export type { AgentConfig, AgentStats, OwnVerdict } from './agent/agent.ts';
+export type { AgentStats, OwnVerdict } from './agent/agent.ts';
+export type { AgentConfig } from './agent/config.ts';
 export type { Explanation, FieldEffect } from './agent/explanation.ts';
 export type { LLMModelConfig } from './agent/llm/config.ts';
 export { type CalibrationCounts, LLMModel } from './agent/llm/llm-model.ts';

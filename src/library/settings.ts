@@ -2,7 +2,7 @@
  * The settings of a validator. An entry `apiTokenFile` of the table gives the flag `--api-token-file`, the variable `PQ_API_TOKEN_FILE`, a
  * line of `config.yaml` and an option of `startNode`. `startValidator` puts the settings to use.
  */
-import { CONFIG_LIMITS, DEFAULT_AGENT_CONFIG } from '../agent/agent.ts';
+import { CONFIG_LIMITS, DEFAULT_AGENT_CONFIG } from '../agent/config.ts';
 import { MAX_TIMEOUT_PHASE_MS } from '../agent/limits.ts';
 import { parseThresholdsByKind } from '../agent/thresholds.ts';
 import { CLIENT_AUTHS } from '../api/access/access.ts';

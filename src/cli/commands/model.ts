@@ -1,6 +1,6 @@
 /** `pq model`: checks a model before it votes, tries it on your own records, and prints the numbers for training it. */
 import type { Command } from 'commander';
-import { DEFAULT_AGENT_CONFIG } from '../../agent/agent.ts';
+import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { TRANSFORMATION_TEXTS } from '../../agent/features/transformations.ts';
 import { UsageError } from '../exit.ts';
 import { calibrateModel } from '../model/calibrate.ts';

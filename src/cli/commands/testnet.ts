@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
-import { DEFAULT_AGENT_CONFIG } from '../../agent/agent.ts';
+import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { Client } from '../../client/client.ts';
 import { HttpNode } from '../../client/http-node.ts';
 import type { NodeStatus } from '../../client/messages.ts';

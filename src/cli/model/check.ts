@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import { DEFAULT_AGENT_CONFIG } from '../../agent/agent.ts';
+import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { exampleOr } from '../../agent/example-file.ts';
 import { type Field, fieldText, unreadText, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import type { Model } from '../../agent/model.ts';

@@ -1,5 +1,5 @@
 /** `pq model score`: the verdict of a model on each row of a table. */
-import { DEFAULT_AGENT_CONFIG } from '../../agent/agent.ts';
+import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import type { Model } from '../../agent/model.ts';

@@ -1,4 +1,5 @@
-import { type Agent, DEFAULT_AGENT_CONFIG } from '../../agent/agent.ts';
+import type { Agent } from '../../agent/agent.ts';
+import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { opinionOf } from '../../agent/opinion.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
 import { PqError } from '../../errors.ts';

@@ -1,0 +1,60 @@
+/** The settings of an agent, and their limits. */
+import { PqError } from '../errors.ts';
+import { MAX_TIMEOUT_PHASE_MS } from './limits.ts';
+import { parseThresholdsByKind, type ThresholdsByKind } from './thresholds.ts';
+
+/** Settings of one agent. Other validators may use other values. */
+export interface AgentConfig {
+  /** Threshold t for p, the probability that a proposal should be rejected: p ≤ 1 − t approves, p ≥ t rejects. Above 0.5, below 1. */
+  readonly confidenceThreshold: number;
+  /** Thresholds by kind, in place of `confidenceThreshold` and of the thresholds in the models' files. `pq rehearse` finds them. */
+  readonly thresholds?: ThresholdsByKind;
+  /** Time for a model or module to judge one proposal, milliseconds, 1 … 60 000. At most half of the network's voting window, `openMs`. */
+  readonly timeoutPhase: number;
+  /** Maximum number of proposals per second that this node takes from its clients. Other nodes may use another value. */
+  readonly maxProposalsPerSec: number;
+}
+
+export const DEFAULT_AGENT_CONFIG: AgentConfig = {
+  confidenceThreshold: 0.7,
+  timeoutPhase: 500,
+  maxProposalsPerSec: 10_000,
+};
+
+export const CONFIG_LIMITS = {
+  confidenceThreshold: { above: 0.5, below: 1 },
+  timeoutPhase: { above: 0, below: MAX_TIMEOUT_PHASE_MS + 1 },
+  maxProposalsPerSec: { above: 0, below: 1_000_001 },
+} as const;
+
+/** The settings with these changes. Throws `CONFIG_AGREED`, `CONFIG_UNKNOWN`, `CONFIG_RANGE`, `THRESHOLDS_INVALID`. */
+export function changedConfig(config: AgentConfig, changes: Partial<AgentConfig>): AgentConfig {
+  const next: Record<string, unknown> = { ...config };
+  for (const [key, value] of Object.entries(changes)) {
+    if (key === 'requiredVotes') {
+      throw new PqError(
+        'CONFIG_AGREED',
+        'requiredVotes is agreed by all validators in genesis: change it there, or by an upgrade proposal.',
+        { key },
+      );
+    }
+    if (key === 'thresholds') {
+      next[key] = parseThresholdsByKind(value);
+      continue;
+    }
+    const known = Object.keys(CONFIG_LIMITS).find((name) => name === key) as keyof typeof CONFIG_LIMITS | undefined;
+    if (known === undefined) {
+      throw new PqError(
+        'CONFIG_UNKNOWN',
+        `An agent has no setting "${key}": it has ${Object.keys(CONFIG_LIMITS).join(', ')}, thresholds.`,
+        { key },
+      );
+    }
+    const { above, below } = CONFIG_LIMITS[known];
+    if (typeof value !== 'number' || !(value > above && value < below)) {
+      throw new PqError('CONFIG_RANGE', `${key} must be a number above ${above} and below ${below}.`, { key, value });
+    }
+    next[known] = value;
+  }
+  return next as unknown as AgentConfig;
+}
