@@ -1,16 +1,26 @@
-/** Measures what years of history cost. It needs 3 GB of disk. `--quick`: small sizes, to see that it runs. */
+/**
+ * Measures what years of history cost. It needs 3 GB of disk. `--quick`: small sizes, to see that it runs. `--folder FOLDER`: keeps the
+ * archives there for the next run. `--only archive` or `--only newcomer`: one of the two parts.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { archiveRows } from './history/archive.ts';
-import { newcomerRow } from './history/newcomer.ts';
+import { newcomerRows } from './history/newcomer.ts';
+import type { Row } from './history/rows.ts';
 
-const isQuick = process.argv.includes('--quick');
-const rows = await archiveRows(isQuick);
-const newcomer = await newcomerRow(isQuick);
-rows.push({
-  what: `time until a newcomer makes blocks, after ${newcomer.commits.join(' and ')} commits`,
-  measured: `${newcomer.ms.map(Math.round).join(' and ')} ms`,
-  goal: 'at most twice',
-  isMet: newcomer.ratio <= 2,
+const { values } = parseArgs({
+  options: { quick: { type: 'boolean', default: false }, folder: { type: 'string' }, only: { type: 'string' } },
 });
+const folder = values.folder ?? mkdtempSync(join(tmpdir(), 'pq-history-'));
+const rows: Row[] = [];
+try {
+  if (values.only !== 'newcomer') rows.push(...(await archiveRows(folder, values.quick)));
+  if (values.only !== 'archive') rows.push(...(await newcomerRows(folder, values.quick)));
+} finally {
+  if (values.folder === undefined) rmSync(folder, { recursive: true });
+}
 console.log('| what | measured | goal |\n|---|---|---|');
 for (const { what, measured, goal, isMet } of rows)
   console.log(`| ${what} | ${measured} | ${goal}${isMet ? '' : ': missed'} |`);

@@ -1,17 +1,17 @@
 /**
  * The time from the start of a new member until it makes its first block, with a short history and with ten times as much. One real
- * validator decides records one after the other, keeps its whole history, and goes on meanwhile. Alone: `node bench/history/newcomer.ts [--quick]`.
+ * validator has decided records one after the other, keeps its whole history, and goes on meanwhile.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Agent } from '../../src/agent/agent.ts';
 import { PROTOCOL_DATA } from '../../src/agent/proposals.ts';
 import { recordProposal, SALT_BYTES } from '../../src/app/record-format.ts';
+import { percentiles } from '../../src/cli/statistics.ts';
 import { type Identity, identityFromSeed } from '../../src/crypto/identity.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { initHome } from '../../src/node/home.ts';
+import { initHome, readGenesis } from '../../src/node/home.ts';
 import { createGenesis, validatorEntry } from '../../src/node/new-genesis.ts';
 import { type Node, startNode } from '../../src/node/node.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
@@ -26,62 +26,77 @@ import {
 } from '../../src/protocol/committee/upgrade.ts';
 import { encodeUpgrade } from '../../src/protocol/committee/upgrade-codec.ts';
 import type { Proposal, ProposalId } from '../../src/protocol/types.ts';
+import { made, type Row } from './rows.ts';
 
 const EXPIRY_MS = 25_000;
+/** Starts of a newcomer with each history. The time is the median of them. */
+const RUNS = 5;
+const [FIRST, NEWCOMER] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)];
 const kernels = loadKernels();
 
-export interface NewcomerFigures {
-  /** Commits of the short and of the long history. */
-  readonly commits: readonly [number, number];
-  /** Milliseconds until the first block, for each of them. */
-  readonly ms: readonly [number, number];
-  /** The goal is at most 2. */
-  readonly ratio: number;
-}
-
-export async function newcomerRow(isQuick: boolean): Promise<NewcomerFigures> {
-  const short = isQuick ? 200 : 2_000;
+/** `folder` holds the homes. Those of an earlier run are used again. */
+export async function newcomerRows(folder: string, isQuick: boolean): Promise<Row[]> {
+  const sizes = isQuick ? [200, 2_000] : [2_000, 20_000];
+  const snapshotEvery = sizes[0]! / 4;
+  const histories: { readonly home: string; readonly ms: number[] }[] = [];
+  for (const commits of sizes) {
+    const home = await made(join(folder, `commits-${commits}`), (path) => makeHistory(path, commits, snapshotEvery));
+    histories.push({ home, ms: [] });
+  }
   // The first run warms the process up.
-  await timeToFirstBlock(200, 50);
-  const ms = [await timeToFirstBlock(short, short / 4), await timeToFirstBlock(10 * short, short / 4)] as const;
-  return { commits: [short, 10 * short], ms, ratio: ms[1] / ms[0] };
+  await timeToFirstBlock(histories[0]!.home, snapshotEvery);
+  for (let run = 0; run < RUNS; run++) {
+    for (const { home, ms } of histories) ms.push(await timeToFirstBlock(home, snapshotEvery));
+  }
+  const [short = 0, long = 0] = histories.map(({ ms }) => Math.round(percentiles(ms).p50));
+  const what = `time until a newcomer makes blocks, after ${sizes.map((size) => size.toLocaleString('en')).join(' and ')} commits`;
+  return [{ what, measured: `${short} and ${long} ms`, goal: 'at most twice', isMet: long <= 2 * short }];
 }
 
-/** The newcomer starts half an interval after a snapshot, as it would on average. */
-async function timeToFirstBlock(commits: number, snapshotEvery: number): Promise<number> {
-  const folder = mkdtempSync(join(tmpdir(), 'pq-newcomer-'));
-  const seeds = [1, 2].map(() => crypto.getRandomValues(new Uint8Array(32))) as [Uint8Array, Uint8Array];
-  const validators = [validatorEntry(seeds[0], { name: 'first', stake: 10 })];
-  const genesis = createGenesis({ chainName: 'newcomer', validators });
-  const nodes: Node[] = [];
-  const start = async (seed: Uint8Array): Promise<Node> => {
-    const home = join(folder, `${nodes.length}`);
-    await initHome(home, { genesis, seed, joining: true });
-    const agent = new Agent();
-    agent.addModule('approve', { verdict: 'approve', weight: 1 }, ['order', PROTOCOL_DATA.UPGRADE]);
-    const place = { listen: { host: '127.0.0.1', port: 0 }, peers: nodes.map(({ address }) => address) };
-    const identity = identityFromSeed(seed);
-    nodes.push(
-      await startNode({ home, genesis, identity, agent, joining: true, history: { snapshotEvery }, ...place }),
-    );
-    return nodes.at(-1)!;
+/** The history ends half an interval after a snapshot, as it would on average. The newcomer was admitted before that snapshot. */
+async function makeHistory(home: string, commits: number, snapshotEvery: number): Promise<void> {
+  const genesis = createGenesis({
+    chainName: 'new',
+    validators: [validatorEntry(FIRST, { name: 'first', stake: 10 })],
+  });
+  await initHome(home, { genesis, seed: FIRST });
+  const first = await start(home, FIRST, snapshotEvery);
+  const workUntil = async (commit: number): Promise<void> => {
+    while (first.status().commitIndex < commit) await decide(first, order());
   };
+  await workUntil(commits - snapshotEvery / 2);
+  await decide(first, await joinOf(genesis, identityFromSeed(NEWCOMER)));
+  await workUntil(commits + snapshotEvery / 2);
+  await first.stop();
+}
+
+/** Works on a copy of the history, because the newcomer's key can begin only once in it. */
+async function timeToFirstBlock(history: string, snapshotEvery: number): Promise<number> {
+  const folder = mkdtempSync(`${history}.copy-`);
+  const [old, young] = [join(folder, 'first'), join(folder, 'newcomer')];
+  const nodes: Node[] = [];
   try {
-    const first = await start(seeds[0]);
-    const workUntil = async (isDone: () => boolean): Promise<void> => {
-      while (!isDone()) await decide(first, order());
-    };
-    await workUntil(() => first.status().commitIndex >= commits - snapshotEvery / 2);
-    await decide(first, await joinOf(genesis, identityFromSeed(seeds[1])));
-    await workUntil(() => first.status().commitIndex >= commits + snapshotEvery / 2);
+    cpSync(history, old, { recursive: true });
+    await initHome(young, { genesis: await readGenesis(old), seed: NEWCOMER, joining: true });
+    const first = await start(old, FIRST, snapshotEvery);
+    nodes.push(first);
+    await decide(first, order());
     const startedMs = performance.now();
-    const newcomer = await start(seeds[1]);
+    const newcomer = await start(young, NEWCOMER, snapshotEvery, [first.address]);
+    nodes.push(newcomer);
     while (newcomer.stats().blocksEmitted === 0) await Promise.all([decide(first, order()), delay(20)]);
-    return Math.round(performance.now() - startedMs);
+    return performance.now() - startedMs;
   } finally {
     for (const node of nodes.reverse()) await node.stop();
     rmSync(folder, { recursive: true });
   }
+}
+
+async function start(home: string, seed: Uint8Array, snapshotEvery: number, peers: string[] = []): Promise<Node> {
+  const agent = new Agent();
+  agent.addModule('approve', { verdict: 'approve', weight: 1 }, ['order', PROTOCOL_DATA.UPGRADE]);
+  const [genesis, identity, listen] = [await readGenesis(home), identityFromSeed(seed), { host: '127.0.0.1', port: 0 }];
+  return startNode({ home, genesis, identity, agent, joining: true, history: { snapshotEvery }, listen, peers });
 }
 
 function order(): Proposal {
@@ -112,5 +127,3 @@ async function decide({ service }: Node, proposal: Proposal): Promise<void> {
     service.follow(result.id as ProposalId, { decided: () => undefined, certified: () => resolve() });
   });
 }
-
-if (import.meta.main) console.log(await newcomerRow(process.argv.includes('--quick')));

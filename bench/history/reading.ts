@@ -1,91 +1,63 @@
-/** A process that starts a validator on a filled archive, then searches the archive. It prints its figures as JSON. */
-import { Agent } from '../../src/agent/agent.ts';
-import { MAX_RECORD_KEYS, Records } from '../../src/app/records.ts';
-import { identityFromSeed } from '../../src/crypto/identity.ts';
-import { loadKernels } from '../../src/kernels/load.ts';
-import { ArchiveReader } from '../../src/node/archive/reader.ts';
-import { homePaths, readGenesis } from '../../src/node/home.ts';
-import { startNode } from '../../src/node/node.ts';
-import type { IdentifiedProposal } from '../../src/protocol/types.ts';
-import { HASH, hashOf, openArchive, PER_COMMIT } from './filled.ts';
+/** A process that restarts the validator of an old home, and calls its service. It prints its figures as JSON. */
+import { randomInt } from 'node:crypto';
+import { toHex } from '../../src/bytes.ts';
+import { isPqError } from '../../src/errors.ts';
+import { cursorText } from '../../src/protocol/cursor.ts';
+import { commitOf, HASH, hashOf, KIND, NAMED_EVERY, PER_SEGMENT } from './filled.ts';
+import { decideOne, decideUntilSnapshot, startHome } from './old-home.ts';
 
 export interface ReadingFigures {
-  /** From the start of the process until the validator runs, and the archive's share of that. */
+  /** From the start of the process until a new record is final. */
   readonly restartMs: number;
-  readonly openMs: number;
-  /** Microseconds for one search. */
-  readonly searches: Readonly<Record<string, number>>;
+  /** Microseconds for one call. */
+  readonly calls: Readonly<Record<string, number>>;
+  /** The most memory of the whole run, in which the validator also writes a snapshot. */
   readonly rssBytes: number;
 }
 
 const PAGE = 100;
 const [home = '', ...numbers] = process.argv.slice(2);
-const [count = 0, searches = 0, keys = MAX_RECORD_KEYS] = numbers.map(Number);
-const kernels = loadKernels();
-const identity = identityFromSeed(new Uint8Array(32).fill(1));
-const genesis = await readGenesis(home);
-const node = await startNode({
-  home,
-  genesis,
-  identity,
-  listen: { host: '127.0.0.1', port: 0 },
-  agent: new Agent(),
-  log: () => undefined,
-});
+const [count = 0, repetitions = 0] = numbers.map(Number);
+const node = await startHome(home);
+await decideOne(node);
 const restartMs = performance.now();
+const { service } = node;
 
-// The key table stands beside the running validator, whose own table is empty.
-const records = new Records({ kernels, chainId: new Uint8Array(32) });
-for (let first = 0; first < keys; first += 1024) {
-  const approved = Array.from({ length: 1024 }, (_, i) => {
-    return { id: hashOf(HASH.id, first + i), proposal: { sender: hashOf(HASH.key, first + i) } } as IdentifiedProposal;
-  });
-  records.finalizeBlock({ index: first + 1, timestampMs: 0, approved });
-  records.commit();
+/** `call` gets the number of a random decision, and says whether its answer is right. The first half of the calls warms the code up. */
+async function microseconds(times: number, call: (number: number) => Promise<boolean> | boolean): Promise<number> {
+  let beginMs = 0;
+  for (let i = -times; i < times; i++) {
+    if (i === 0) beginMs = performance.now();
+    if (!(await call(randomInt(count - 2 * PAGE)))) throw new Error('A call gave a wrong answer.');
+  }
+  return (1000 * (performance.now() - beginMs)) / times;
 }
+
+const idOf = (number: number, kind: number = HASH.id): string => toHex(hashOf(kind, number));
+const isUnknown = (outcome: Promise<unknown>): Promise<boolean> =>
+  outcome.then(
+    () => false,
+    (error: unknown) => isPqError(error, 'PROPOSAL_UNKNOWN'),
+  );
+const calls = {
+  '`Get` by id': await microseconds(repetitions, async (number) => (await service.get(idOf(number))).accepted),
+  '`Get` with a proof': await microseconds(repetitions / 10, async (number) => {
+    return (await service.get(idOf(number), { proof: true })).proof !== undefined;
+  }),
+  '`Get` by key': await microseconds(repetitions, async (number) => {
+    const named = number - (number % NAMED_EVERY);
+    return (await service.get({ kind: KIND, key: `${named}` })).id === idOf(named);
+  }),
+  '`Get` by an unknown id': await microseconds(repetitions, (n) => isUnknown(service.get(idOf(n, HASH.unknown)))),
+  '`Get` by an unknown key': await microseconds(repetitions, (n) =>
+    isUnknown(service.get({ kind: KIND, key: `-${n}` })),
+  ),
+  'a page of 100 of `List`': await microseconds(repetitions / 10, (number) => {
+    const after = cursorText({ commit: commitOf(number, PER_SEGMENT[50]), position: 0 });
+    return service.finder.page({ after }, PAGE, '').outcomes.length === PAGE;
+  }),
+};
+await decideUntilSnapshot(node, home);
 await node.stop();
-
-const openedMs = performance.now();
-const { archive } = openArchive(homePaths(home).archive);
-const openMs = performance.now() - openedMs;
-const sources = { kernels, committeeOf: () => undefined, bodiesUpToMs: () => 0 };
-const reader = new ArchiveReader(archive, sources, () => archive.lastCommit);
-
-/** Throws unless every search gives the expected number of decisions. */
-function microseconds(expected: number, search: (number: number) => number): number {
-  const run = (): void => {
-    for (let i = 0; i < searches; i++) {
-      if (search(Math.floor(Math.random() * (count - 2 * PAGE))) !== expected)
-        throw new Error('A search gave a wrong result.');
-    }
-  };
-  run();
-  const beginMs = performance.now();
-  run();
-  return (1000 * (performance.now() - beginMs)) / searches;
-}
-
-const byId = (kind: number) => (number: number) => (reader.byId(hashOf(kind, number))?.votes ? 1 : 0);
-const byKey = (kind: number) => (number: number) => [...reader.byKey(hashOf(kind, number))].length;
-const page = (number: number): number => {
-  const cursor = { commit: 1 + Math.floor(number / PER_COMMIT), position: 0 };
-  return reader
-    .after(cursor)
-    .take(PAGE)
-    .map(({ proposer }) => proposer)
-    .toArray().length;
-};
-const figures: ReadingFigures = {
-  restartMs,
-  openMs,
-  searches: {
-    'by id': microseconds(1, byId(HASH.id)),
-    'by an unknown id': microseconds(0, byId(HASH.unknown)),
-    'by key': microseconds(1, byKey(HASH.key)),
-    'by an unknown key': microseconds(0, byKey(HASH.unknown)),
-    'a page of 100': microseconds(PAGE, page),
-  },
-  rssBytes: 1024 * process.resourceUsage().maxRSS,
-};
-if (records.approved < keys) throw new Error('The key table is not full.');
+const figures: ReadingFigures = { restartMs, calls, rssBytes: 1024 * process.resourceUsage().maxRSS };
 console.log(JSON.stringify(figures));
