@@ -25,6 +25,11 @@ export interface Run {
   readonly records: number;
 }
 
+interface Prefixes {
+  readonly from: number;
+  readonly to: number;
+}
+
 /** The first four bytes of a hash, by which the records are sorted. */
 export function prefixOf(bytes: Uint8Array, at = 0): number {
   return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
@@ -35,7 +40,7 @@ export class HashIndex {
   readonly #name: string;
   readonly #recordBytes: number;
   readonly #block: Buffer;
-  #runs: Run[];
+  #runs: readonly Run[];
   #nextNumber: number;
   #waiting = new Uint8Array(0);
   #count = 0;
@@ -44,6 +49,8 @@ export class HashIndex {
   #links = new Int32Array(0);
   #merge: Generator<void> | undefined;
   #replaced: string[] = [];
+  /** The last search in the runs. One call of a client often repeats it. */
+  #searched: (Prefixes & { readonly runs: readonly Run[]; readonly found: readonly Uint8Array[] }) | undefined;
 
   /** `recordBytes`: a multiple of 4. `runs`: those that were durable last. */
   constructor(disk: ArchiveDisk, name: string, recordBytes: number, runs: readonly Run[]) {
@@ -78,11 +85,20 @@ export class HashIndex {
     this.#heads[chain] = ++this.#count;
   }
 
-  /** Copies of the records whose prefixes are `from` … `to`, in any order. Throws `ARCHIVE_DAMAGED`. */
+  /** The records whose prefixes are `from` … `to`, in any order. Do not change their bytes. Throws `ARCHIVE_DAMAGED`. */
   find(from: number, to = from): Uint8Array[] {
-    const found = this.findWaiting(from, to);
-    for (const run of this.#runs) this.#findIn(run, from, to, found);
-    return found;
+    const runs = this.#runs;
+    if (this.#searched?.runs !== runs || this.#searched.from !== from || this.#searched.to !== to) {
+      const found: Uint8Array[] = [];
+      for (const run of runs) this.#findIn(run, from, to, found);
+      this.#searched = { runs, from, to, found };
+    }
+    return this.findWaiting(from, to).concat(this.#searched.found);
+  }
+
+  /** Reads every block of a run. Throws `ARCHIVE_DAMAGED`. */
+  check(run: Run): void {
+    for (let number = 0; number * BLOCK_RECORDS < run.records; number++) this.#read(run, number, this.#block);
   }
 
   /** As {@link find}, but only among the records in memory. */
@@ -217,8 +233,8 @@ export class HashIndex {
       if (left > STEP_BLOCKS * BLOCK_RECORDS) yield;
     }
     const merged = writer.finish();
-    this.#runs = this.#runs.filter((run) => run !== first && run !== second);
-    if (merged.records > 0) this.#runs.push(merged);
+    const others = this.#runs.filter((run) => run !== first && run !== second);
+    this.#runs = merged.records > 0 ? [...others, merged] : others;
     this.#replaced.push(this.#fileOf(first), this.#fileOf(second));
   }
 

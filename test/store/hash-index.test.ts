@@ -54,6 +54,16 @@ test('a search without a result reads few blocks, however many records there are
   expect(reads / 100).toBeLessThan(3 * index.runs.length);
 });
 
+test('a repeated search finds the records that were added or dropped since the last one', () => {
+  const index = indexOf([7], 1);
+  const steps = [() => index.add(recordOf(7, 1)), () => index.flush(), () => index.mergeStep(() => false)];
+  const found = [() => undefined, ...steps].map((step) => {
+    step();
+    return valuesOf(index.find(7));
+  });
+  expect(found).toEqual([[0], [0, 1], [0, 1], []]);
+});
+
 test('a merge leaves out the records that are not needed any more', () => {
   const index = new HashIndex(new SimArchiveDisk(), 'test', 8, []);
   for (let i = 0; i < 400; i++) {

@@ -4,6 +4,7 @@ import { isPqError } from '../../errors.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
+import type { ArchivedDecision } from './archived-decision.ts';
 import { without } from './catalog.ts';
 import type { ArchiveContext } from './context.ts';
 import { APPROVED_KEY_BYTES } from './indexes.ts';
@@ -57,6 +58,14 @@ export class ApprovedKeys {
   /** The id of the record that was approved under a key. Throws `ARCHIVE_DAMAGED`. */
   winner(keyHash: Uint8Array): Uint8Array | undefined {
     return this.#state?.idOf(keyHash) ?? (this.hasForgotten ? this.#context.reader.approvedUnder(keyHash) : undefined);
+  }
+
+  /** The decision on the record of {@link winner}, if the archive has it. Throws `ARCHIVE_DAMAGED`. */
+  approval(keyHash: Uint8Array): ArchivedDecision | undefined {
+    const { reader } = this.#context;
+    const id = this.#state?.idOf(keyHash);
+    if (id !== undefined) return reader.byId(id);
+    return this.hasForgotten ? reader.approvalUnder(keyHash) : undefined;
   }
 
   /** The reason why this validator must not approve a proposal, whatever its models say. */

@@ -76,11 +76,13 @@ export class ArchiveReader {
 
   /** The id of the first record that was approved and carried out under a key. It is known even if its entry is deleted. */
   approvedUnder(keyHash: Uint8Array): Uint8Array | undefined {
-    const { indexes } = this.#archive;
-    const old = this.#archive.using(indexes.approved, () => indexes.approvedUnder(keyHash));
-    if (old !== undefined) return old;
-    const places = this.#places(indexes.keys, keyHash).filter(({ tookKey }) => tookKey);
-    return this.#withKey(places.reverse(), keyHash).next().value?.decided.id;
+    return this.#oldApprovedUnder(keyHash) ?? this.#firstTakerOf(keyHash)?.decided.id;
+  }
+
+  /** The decision on the record of {@link approvedUnder}. */
+  approvalUnder(keyHash: Uint8Array): ArchivedDecision | undefined {
+    const old = this.#oldApprovedUnder(keyHash);
+    return old === undefined ? this.#firstTakerOf(keyHash) : this.byId(old);
   }
 
   /** The decision at a cursor; undefined if this node has none there. */
@@ -144,6 +146,16 @@ export class ArchiveReader {
   /** Calls the listeners of {@link onFinal}. */
   notify(): void {
     for (const listener of this.#listeners) listener();
+  }
+
+  #oldApprovedUnder(keyHash: Uint8Array): Uint8Array | undefined {
+    const { indexes } = this.#archive;
+    return this.#archive.using(indexes.approved, () => indexes.approvedUnder(keyHash));
+  }
+
+  #firstTakerOf(keyHash: Uint8Array): ArchivedDecision | undefined {
+    const places = this.#places(this.#archive.indexes.keys, keyHash).filter(({ tookKey }) => tookKey);
+    return this.#withKey(places.reverse(), keyHash).next().value;
   }
 
   #places(index: HashIndex, hash: Uint8Array): Place[] {

@@ -21,7 +21,7 @@ const STREAM_BATCH = 100;
 export interface FinderParts {
   readonly kernels: Kernels;
   readonly archive: ArchiveReader;
-  readonly keys: Pick<ApprovedKeys, 'winner'>;
+  readonly keys: Pick<ApprovedKeys, 'winner' | 'approval'>;
   /** True if this node has taken a proposal that is not decided yet. */
   readonly isPending: (id: Uint8Array) => boolean;
   readonly outcomeOf: (decision: ArchivedDecision, details: Details) => FinalOutcome;
@@ -48,14 +48,20 @@ export class DecisionFinder {
   }
 
   /** The approved proposal under a key, or else the newest that this node knows. Throws `RECORD_KIND`, `RECORD_KEY`, `ARCHIVE_DAMAGED`. */
-  under({ kind, key }: RecordName): { readonly id: ProposalId; readonly isApproved: boolean } | undefined {
-    const { kernels, archive, keys, isPending } = this.#parts;
-    recordText({ kind, key: key ?? '', data: {} });
-    const keyHash = recordKey(kernels, kind, key);
+  under(name: RecordName): { readonly id: ProposalId; readonly isApproved: boolean } | undefined {
+    const { archive, keys, isPending } = this.#parts;
+    const keyHash = this.#hashOf(name);
     const winner = keys.winner(keyHash);
     const taken = this.#taken.get(toHex(keyHash));
     const id = winner ?? (taken && isPending(taken) ? taken : archive.byKey(keyHash).next().value?.decided.id);
     return id && { id: id as ProposalId, isApproved: winner !== undefined };
+  }
+
+  /** The decision on an id, or the approval under a key, if it is final. Throws as {@link under}. */
+  final(which: Uint8Array | RecordName): ArchivedDecision | undefined {
+    const { archive, keys } = this.#parts;
+    const found = which instanceof Uint8Array ? archive.byId(which) : keys.approval(this.#hashOf(which));
+    return found !== undefined && found.entry.commit <= archive.finalCommit ? found : undefined;
   }
 
   /** One page of `List`. `size` 0 is the default. Throws `LIST_PAGE`, and as {@link read}. */
@@ -93,6 +99,11 @@ export class DecisionFinder {
   /** True if a cursor names a commit that is not final at this node. */
   isAhead(cursor: string): boolean {
     return parseCursor(cursor).commit > this.#parts.archive.finalCommit;
+  }
+
+  #hashOf({ kind, key }: RecordName): Uint8Array {
+    recordText({ kind, key: key ?? '', data: {} });
+    return recordKey(this.#parts.kernels, kind, key);
   }
 
   #search(query: DecisionQuery, range: Pick<Search, 'after' | 'before' | 'count'>): Found {

@@ -275,6 +275,8 @@ export class NodeService {
     }
     if (typeof which === 'object' && which !== null) return this.#getByKey(which, options);
     const id = idOf(which);
+    const final = this.finder.final(id);
+    if (final !== undefined) return finalOutcome(this.#parts, final, options);
     await this.#waiting.wait(id, timeout, signal);
     if (!this.#parts.freshness.isCurrent && this.answer(id).state === 'unknown') await this.#parts.freshness.catchUp();
     const answer = this.answer(id);
@@ -285,6 +287,9 @@ export class NodeService {
   /** Throws `KEY_TAKEN` if the key was approved, and this node no longer has the decision. */
   async #getByKey(name: RecordName, options: WaitOptions & OutcomeDetails): Promise<Outcome> {
     const { freshness } = this.#parts;
+    const { kind, key } = name;
+    const final = this.finder.final(name);
+    if (final !== undefined) return { ...finalOutcome(this.#parts, final, showingKey(options, final)), kind, key };
     const leftMs = countdown(options.timeout);
     if (this.finder.under(name)?.isApproved !== true && !freshness.isCurrent) await freshness.catchUp();
     await this.#waiting.until(() => this.finder.under(name) !== undefined, leftMs(), options.signal);
@@ -307,9 +312,7 @@ export class NodeService {
       const message = `A record was approved under this key, as proposal ${winner}. This node no longer keeps the decision: ask another node.`;
       throw new PqError('KEY_TAKEN', message, { winner });
     }
-    // Without the body, only an archive proof shows the key.
-    const sealed = options.sealed || (options.proof === true && this.archive.byId(found.id)?.proposal() === undefined);
-    return { ...this.#outcomeOf(found.id, answer, { ...options, sealed }), kind: name.kind, key: name.key };
+    return { ...this.#outcomeOf(found.id, answer, showingKey(options, this.archive.byId(found.id))), kind, key };
   }
 
   /** As {@link submitPayload}, for any number of encoded proposals. Returns one result for each, in order. */
@@ -537,6 +540,11 @@ export class NodeService {
 function idOf(id: string): ProposalId {
   if (/^[0-9a-f]{64}$/i.test(id)) return fromHex(id.toLowerCase()) as ProposalId;
   throw new PqError('PROPOSAL_ID', 'An id has 64 hex digits.', { id });
+}
+
+/** Details whose proof shows the key of a record. Without the body, only an archive proof does. */
+function showingKey(details: OutcomeDetails, archived: ArchivedDecision | undefined): OutcomeDetails {
+  return { ...details, sealed: details.sealed || (details.proof === true && archived?.proposal() === undefined) };
 }
 
 /** Gives the milliseconds that are left of a call's time. */
