@@ -10,7 +10,7 @@ import { fileOf } from '../../src/node/archive/segment.ts';
 import { DecisionList } from '../../src/protocol/blocks/decisions.ts';
 import { ARCHIVE_SEGMENT_COMMITS, RECORD_KIND } from '../../src/protocol/constants.ts';
 import { encodeSeal } from '../../src/protocol/proofs/seal.ts';
-import type { Commit, IdentifiedProposal } from '../../src/protocol/types.ts';
+import type { Commit, CommitIndex, IdentifiedProposal } from '../../src/protocol/types.ts';
 import { ArchiveDirectory } from '../../src/store/archive-disk.ts';
 
 /** Decisions in a segment of 5 000 commits, at one record a second and at fifty. */
@@ -55,7 +55,7 @@ export async function fill(
   count: number,
   perSegment: number,
   execute?: (execution: Execution) => void,
-): Promise<number> {
+): Promise<CommitIndex> {
   const disk = new ArchiveDirectory(directory);
   const archive = new Archive({ kernels, disk, log: () => undefined, onDamage: () => undefined });
   const each = (value: number) => new Array<number>(PER_COMMIT * VALIDATORS).fill(value);
@@ -73,7 +73,7 @@ export async function fill(
       if ((first + i) % NAMED_EVERY === 0) proposal.sender.set(recordKey(kernels, KIND, `${first + i}`));
       else hashOf(HASH.key, first + i, proposal.sender);
     }
-    const index = commitOf(first, perSegment);
+    const index = commitOf(first, perSegment) as CommitIndex;
     const commit = { index, epoch: 0, timestampMs: 5 * index, digest: ZEROS };
     execute?.({ ...commit, decisions, proposals, members: [] });
     const isEnd = index % ARCHIVE_SEGMENT_COMMITS === 0;
@@ -84,7 +84,7 @@ export async function fill(
     if (index % (SEGMENTS_PER_SYNC * ARCHIVE_SEGMENT_COMMITS) === 0) await archive.sync();
   }
   await archive.close();
-  return archive.lastCommit;
+  return archive.lastCommit as CommitIndex;
 }
 
 function sealNewest({ catalog }: Archive, disk: ArchiveDirectory): void {

@@ -19,6 +19,9 @@ const CHAIN_BITS = 15;
 /** The most records that may wait in memory. A record's number and four bytes of its hash must fit into a safe integer. */
 const MAX_WAITING = 2 ** 21;
 const PREFIXES = 2 ** 32;
+/** A filter has this many bits for each record, so one of sixteen searches without a result reads its run. Longer runs get no filter. */
+const FILTER_BITS = 16;
+const MAX_FILTERED_RECORDS = 2 ** 22;
 
 export interface Run {
   readonly number: number;
@@ -40,6 +43,8 @@ export class HashIndex {
   readonly #name: string;
   readonly #recordBytes: number;
   readonly #block: Buffer;
+  readonly #hasFilters: boolean;
+  readonly #filters = new WeakMap<Run, PrefixFilter>();
   #runs: readonly Run[];
   #nextNumber: number;
   #waiting = new Uint8Array(0);
@@ -52,8 +57,12 @@ export class HashIndex {
   /** The last search in the runs. One call of a client often repeats it. */
   #searched: (Prefixes & { readonly runs: readonly Run[]; readonly found: readonly Uint8Array[] }) | undefined;
 
-  /** `recordBytes`: a multiple of 4. `runs`: those that were durable last. */
-  constructor(disk: ArchiveDisk, name: string, recordBytes: number, runs: readonly Run[]) {
+  /**
+   * `recordBytes`: a multiple of 4. `runs`: those that were durable last. `hasFilters`: keeps a filter in memory for each run that this
+   * process writes. That pays where most searches have no result.
+   */
+  constructor(disk: ArchiveDisk, name: string, recordBytes: number, runs: readonly Run[], hasFilters = false) {
+    this.#hasFilters = hasFilters;
     this.#disk = disk;
     this.#name = name;
     this.#recordBytes = recordBytes;
@@ -90,10 +99,20 @@ export class HashIndex {
     const runs = this.#runs;
     if (this.#searched?.runs !== runs || this.#searched.from !== from || this.#searched.to !== to) {
       const found: Uint8Array[] = [];
-      for (const run of runs) this.#findIn(run, from, to, found);
+      for (const run of runs) if (from < to || this.#mayHold(run, from)) this.#findIn(run, from, to, found);
       this.#searched = { runs, from, to, found };
     }
     return this.findWaiting(from, to).concat(this.#searched.found);
+  }
+
+  /** False if no record has this prefix. It reads no file, and allocates nothing. */
+  mayHave(prefix: number): boolean {
+    for (const run of this.#runs) if (this.#mayHold(run, prefix)) return true;
+    if (this.#count === 0) return false;
+    for (let next = this.#heads[prefix >>> (32 - CHAIN_BITS)]!; next > 0; next = this.#links[next - 1]!) {
+      if (prefixOf(this.#waiting, (next - 1) * this.#recordBytes) === prefix) return true;
+    }
+    return false;
   }
 
   /** Reads every block of a run. Throws `ARCHIVE_DAMAGED`. */
@@ -120,10 +139,13 @@ export class HashIndex {
     const order = new Float64Array(this.#count);
     for (let i = 0; i < order.length; i++) order[i] = prefixOf(this.#waiting, i * this.#recordBytes) * MAX_WAITING + i;
     order.sort();
-    const writer = this.#newRun();
+    const writer = this.#newRun(this.#count);
     const words = new Uint32Array(this.#waiting.buffer);
-    for (const each of order) writer.add(words, ((each % MAX_WAITING) * this.#recordBytes) / 4);
-    this.#runs = [...this.#runs, writer.finish()];
+    for (const each of order) {
+      const prefix = Math.floor(each / MAX_WAITING);
+      writer.add(words, ((each - prefix * MAX_WAITING) * this.#recordBytes) / 4, prefix);
+    }
+    this.#runs = [...this.#runs, this.#finish(writer)];
     this.#dropWaiting();
   }
 
@@ -169,6 +191,10 @@ export class HashIndex {
     if (this.#count === 0) this.#heads = new Int32Array(2 ** CHAIN_BITS);
   }
 
+  #mayHold(run: Run, prefix: number): boolean {
+    return this.#filters.get(run)?.mayHave(prefix) ?? true;
+  }
+
   #findIn(run: Run, from: number, to: number, found: Uint8Array[]): void {
     const [size, block] = [this.#recordBytes, this.#block];
     const blocks = Math.ceil(run.records / BLOCK_RECORDS);
@@ -205,7 +231,7 @@ export class HashIndex {
   }
 
   *#merged(first: Run, second: Run, keeps: (bytes: Uint8Array, at: number) => boolean): Generator<void> {
-    const writer = this.#newRun();
+    const writer = this.#newRun(first.records + second.records);
     const [a, b] = [first, second].map((run) => {
       const bytes = Buffer.alloc(this.#block.length);
       return { run, bytes, words: new Uint32Array(bytes.buffer), block: -1, at: 0, end: 0, prefix: 0 };
@@ -224,7 +250,7 @@ export class HashIndex {
     const step = (count: number): void => {
       for (let i = 0; i < count; i++) {
         const side = a!.prefix <= b!.prefix ? a! : b!;
-        if (keeps(side.bytes, side.at)) writer.add(side.words, side.at / 4);
+        if (keeps(side.bytes, side.at)) writer.add(side.words, side.at / 4, side.prefix);
         advance(side);
       }
     };
@@ -232,15 +258,23 @@ export class HashIndex {
       step(Math.min(left, STEP_BLOCKS * BLOCK_RECORDS));
       if (left > STEP_BLOCKS * BLOCK_RECORDS) yield;
     }
-    const merged = writer.finish();
+    const merged = this.#finish(writer);
     const others = this.#runs.filter((run) => run !== first && run !== second);
     this.#runs = merged.records > 0 ? [...others, merged] : others;
     this.#replaced.push(this.#fileOf(first), this.#fileOf(second));
   }
 
-  #newRun(): RunWriter {
+  /** `records`: the most that the run will have. */
+  #newRun(records: number): RunWriter {
     const number = this.#nextNumber++;
-    return new RunWriter(this.#disk, this.#fileOf({ number }), number, this.#recordBytes);
+    const filter = this.#hasFilters && records <= MAX_FILTERED_RECORDS ? new PrefixFilter(records) : undefined;
+    return new RunWriter(this.#disk, this.#fileOf({ number }), number, this.#recordBytes, filter);
+  }
+
+  #finish(writer: RunWriter): Run {
+    const run = writer.finish();
+    if (writer.filter !== undefined) this.#filters.set(run, writer.filter);
+    return run;
   }
 
   #fileOf({ number }: Pick<Run, 'number'>): string {
@@ -248,10 +282,32 @@ export class HashIndex {
   }
 }
 
+/** A Bloom filter with one hash: each bit stands for an equal range of prefixes. */
+class PrefixFilter {
+  readonly #bytes: Uint8Array;
+  readonly #bitsPerPrefix: number;
+
+  constructor(records: number) {
+    this.#bytes = new Uint8Array((records * FILTER_BITS) / 8);
+    this.#bitsPerPrefix = (records * FILTER_BITS) / PREFIXES;
+  }
+
+  add(prefix: number): void {
+    const bit = Math.floor(prefix * this.#bitsPerPrefix);
+    this.#bytes[bit >>> 3]! |= 1 << (bit & 7);
+  }
+
+  mayHave(prefix: number): boolean {
+    const bit = Math.floor(prefix * this.#bitsPerPrefix);
+    return (this.#bytes[bit >>> 3]! & (1 << (bit & 7))) !== 0;
+  }
+}
+
 /** Blocks that are written to a file at once. */
 const WRITE_BLOCKS = 32;
 
 class RunWriter {
+  readonly filter: PrefixFilter | undefined;
   readonly #disk: ArchiveDisk;
   readonly #file: string;
   readonly #number: number;
@@ -264,7 +320,8 @@ class RunWriter {
   #blockStart = 0;
   #written = 0;
 
-  constructor(disk: ArchiveDisk, file: string, number: number, recordBytes: number) {
+  constructor(disk: ArchiveDisk, file: string, number: number, recordBytes: number, filter: PrefixFilter | undefined) {
+    this.filter = filter;
     this.#disk = disk;
     this.#file = file;
     this.#number = number;
@@ -273,7 +330,8 @@ class RunWriter {
     this.#words = new Uint32Array(this.#bytes.buffer);
   }
 
-  add(words: Uint32Array, at: number): void {
+  add(words: Uint32Array, at: number, prefix: number): void {
+    this.filter?.add(prefix);
     for (let i = 0; i < this.#recordWords; i++) this.#words[this.#end++] = words[at + i]!;
     if (++this.#records % BLOCK_RECORDS > 0) return;
     this.#endBlock();

@@ -13,8 +13,8 @@ function recordOf(prefix: number, value: number): Uint8Array {
 const valuesOf = (records: Uint8Array[]) => records.map((record) => prefixOf(record, 4)).sort((a, b) => a - b);
 
 /** An index whose record `i` has `prefixes[i]`, written in runs of `perRun` records. */
-function indexOf(prefixes: readonly number[], perRun: number, disk = new SimArchiveDisk()): HashIndex {
-  const index = new HashIndex(disk, 'test', 8, []);
+function indexOf(prefixes: readonly number[], perRun: number, disk = new SimArchiveDisk(), hasFilters = false) {
+  const index = new HashIndex(disk, 'test', 8, [], hasFilters);
   for (const [i, prefix] of prefixes.entries()) {
     index.add(recordOf(prefix, i));
     if (index.waiting < perRun) continue;
@@ -34,7 +34,8 @@ test.each([
   ['mostly equal', () => (random.below(10) === 0 ? even() : 2 ** 31)],
 ])('an index finds every record whose hashes are %s', (_, draw) => {
   const prefixes = Array.from({ length: 5000 }, draw);
-  const index = indexOf(prefixes, 300);
+  const index = indexOf(prefixes, 300, undefined, true);
+  expect(prefixes.filter((prefix) => !index.mayHave(prefix))).toEqual([]);
   for (const wanted of [0, 2 ** 32 - 1, ...prefixes.slice(0, 40), ...Array.from({ length: 40 }, draw)]) {
     for (const to of [wanted, Math.min(2 ** 32 - 1, wanted + 2 ** 24)]) {
       const expected = [...prefixes.keys()].filter((i) => prefixes[i]! >= wanted && prefixes[i]! <= to);
@@ -52,6 +53,25 @@ test('a search without a result reads few blocks, however many records there are
   for (let i = 0; i < 100; i++) index.find(even());
   expect(index.runs.length).toBeLessThanOrEqual(Math.log2(100_000 / 500) + 1);
   expect(reads / 100).toBeLessThan(3 * index.runs.length);
+});
+
+test('with filters, most searches without a result read nothing, and a run from before a restart is still searched', () => {
+  const disk = new SimArchiveDisk();
+  const prefixes = [0, 2 ** 32 - 1, ...Array.from({ length: 9998 }, even)];
+  const index = indexOf(prefixes, 500, disk, true);
+  const read = disk.read.bind(disk);
+  let reads = 0;
+  disk.read = (...args) => ++reads > 0 && read(...args);
+  for (let i = 0; i < 1000; i++) index.find(even());
+  expect(reads / 1000).toBeLessThan(0.2 * index.runs.length);
+  const restarted = new HashIndex(disk, 'test', 8, structuredClone(index.runs), true);
+  for (const each of [index, restarted]) {
+    expect(prefixes.slice(0, 3).map((prefix) => each.mayHave(prefix) && valuesOf(each.find(prefix)))).toEqual([
+      [0],
+      [1],
+      [2],
+    ]);
+  }
 });
 
 test('a repeated search finds the records that were added or dropped since the last one', () => {

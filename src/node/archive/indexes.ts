@@ -42,8 +42,9 @@ export class Indexes {
 
   constructor(disk: ArchiveDisk, runs: IndexRuns | undefined) {
     this.ids = new HashIndex(disk, 'ids', PLACE_BYTES, runs?.ids ?? []);
-    this.keys = new HashIndex(disk, 'keys', PLACE_BYTES, runs?.keys ?? []);
-    this.approved = new HashIndex(disk, 'approved', APPROVED_KEY_BYTES, runs?.approved ?? []);
+    // Each new record is a search without a result in these two.
+    this.keys = new HashIndex(disk, 'keys', PLACE_BYTES, runs?.keys ?? [], true);
+    this.approved = new HashIndex(disk, 'approved', APPROVED_KEY_BYTES, runs?.approved ?? [], true);
     this.all = [this.ids, this.keys, this.approved];
   }
 

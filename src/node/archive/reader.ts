@@ -9,6 +9,7 @@ import { type Cursor, cursorIn, type Segment } from './segment.ts';
 
 /** A position behind all decisions of a commit. */
 const LAST_POSITION = 2 ** 24 - 1;
+const NO_DECISIONS = ([] as ArchivedDecision[]).values();
 
 /** The cursor between a commit and the next one. */
 export function cursorBehind(commit: number): Cursor {
@@ -70,8 +71,9 @@ export class ArchiveReader {
   }
 
   /** The decisions on the records with a key, final or not, the newest first. `keyHash`: see `recordKey`. */
-  byKey(keyHash: Uint8Array): Generator<ArchivedDecision> {
-    return this.#withKey(this.#places(this.#archive.indexes.keys, keyHash), keyHash);
+  byKey(keyHash: Uint8Array): IteratorObject<ArchivedDecision, undefined> {
+    const { keys } = this.#archive.indexes;
+    return keys.mayHave(prefixOf(keyHash)) ? this.#withKey(this.#places(keys, keyHash), keyHash) : NO_DECISIONS;
   }
 
   /** The id of the first record that was approved and carried out under a key. It is known even if its entry is deleted. */
@@ -150,11 +152,14 @@ export class ArchiveReader {
 
   #oldApprovedUnder(keyHash: Uint8Array): Uint8Array | undefined {
     const { indexes } = this.#archive;
+    if (!indexes.approved.mayHave(prefixOf(keyHash))) return undefined;
     return this.#archive.using(indexes.approved, () => indexes.approvedUnder(keyHash));
   }
 
   #firstTakerOf(keyHash: Uint8Array): ArchivedDecision | undefined {
-    const places = this.#places(this.#archive.indexes.keys, keyHash).filter(({ tookKey }) => tookKey);
+    const { keys } = this.#archive.indexes;
+    if (!keys.mayHave(prefixOf(keyHash))) return undefined;
+    const places = this.#places(keys, keyHash).filter(({ tookKey }) => tookKey);
     return this.#withKey(places.reverse(), keyHash).next().value;
   }
 

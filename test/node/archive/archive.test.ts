@@ -110,7 +110,8 @@ test('a validator objects to a key that the state has forgotten or is about to f
 test('a damaged index is built again, and no keyed record is approved meanwhile', async () => {
   const { network, member } = await alone(29, { keepDecisions: 18 * COMMIT_MS });
   member.damage(/^keys-/, 5);
-  expect(member.archivist.keys.problemOf(proposalOf('new'))).toBe('unknown');
+  // Only a search that passes the filter reads the file.
+  for (const key of ['r-11', 'new']) expect(member.archivist.keys.problemOf(proposalOf(key))).toBe('unknown');
   expect(() => member.reader.requireComplete()).toThrow(code('NODE_STARTING'));
   await network.wait(1000);
   expect(member.codes).toContain('ARCHIVE_DAMAGED');
