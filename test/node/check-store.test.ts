@@ -1,8 +1,10 @@
 import { hash } from 'node:crypto';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { crc32 } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { rowBytes } from '../../src/node/archive/segment.ts';
 import { checkStore } from '../../src/node/check/check-store.ts';
 import { homePaths } from '../../src/node/home.ts';
 import { decodeCommit, encodeCommit } from '../../src/protocol/blocks/commit.ts';
@@ -13,16 +15,16 @@ import { decodeSegmentHeader, paddedFrameBytes, readFrames, sealFrame } from '..
 import { openStore } from '../../src/store/store.ts';
 import { certified, submit } from './network.ts';
 import { settingOf, testGenesis } from './test-validator.ts';
-import { copyOf, genesis, newHome, startHome, work, workedHome } from './worked-home.ts';
+import { copyOf, genesis, newHome, sealedHome, startHome, work, workedHome } from './worked-home.ts';
 
 const PROPOSALS = 12;
-const HISTORY = { retain: 'all', snapshotEvery: 5 } as const;
+const HISTORY = { retain: 'all', snapshotEvery: 5, segmentCommits: 10 } as const;
 
 /** Written once, by a real node; every test damages a copy. */
 let whole: string;
 
 beforeAll(async () => {
-  whole = await workedHome(PROPOSALS, HISTORY, mkdtempSync(join(tmpdir(), 'pq-store-')));
+  whole = await sealedHome(PROPOSALS, HISTORY, mkdtempSync(join(tmpdir(), 'pq-store-')));
 });
 afterAll(() => rmSync(whole, { recursive: true }));
 
@@ -295,6 +297,53 @@ describe('what is damaged', () => {
     expect(report.findings).toEqual([{ code: 'REPLAY', message: expect.stringContaining('SNAPSHOT') }]);
     // A node would start all the same.
     expect(report.replayedFrom).toHaveLength(2);
+  });
+});
+
+describe('the archive', () => {
+  const fileIn = (home: string, name: RegExp) => {
+    const { archive } = homePaths(home);
+    return join(
+      archive,
+      readdirSync(archive)
+        .sort()
+        .find((each) => name.test(each))!,
+    );
+  };
+
+  test('is counted with its decisions and seals', async () => {
+    const { archive, commits } = await check(whole);
+    expect(archive).toMatchObject({ first: 1, last: commits.last, decisions: PROPOSALS, missingCommits: 0 });
+    expect(archive?.sealed).toBeGreaterThan(0);
+  });
+
+  test.each([
+    ['a row', /\.segment$/, 50],
+    ['a footer', /\.segment$/, -20],
+    ['a seal', /\.seal$/, 200],
+    ['the state', /^state$/, 20],
+  ])('has a finding that names the file if one bit of %s has changed', async (_, name, at) => {
+    const home = copyOf(whole);
+    flipFile(fileIn(home, name), at);
+    const message = expect.stringContaining(basename(fileIn(home, name)));
+    expect(await check(home)).toMatchObject({ ok: false, findings: [{ code: 'ARCHIVE_DAMAGED', message }] });
+  });
+
+  test('has a finding if a decision was changed together with its checksum', async () => {
+    const home = copyOf(whole);
+    const bytes = flip(readFileSync(fileIn(home, /\.segment$/)), 0);
+    bytes.writeUInt32LE(crc32(bytes.subarray(0, rowBytes(1) - 4), 0), rowBytes(1) - 4);
+    writeFileSync(fileIn(home, /\.segment$/), bytes);
+    expect(await codesOf(home)).toEqual(['ARCHIVE_DAMAGED']);
+  });
+
+  test('has a finding if a sealed segment is lost', async () => {
+    const home = copyOf(whole);
+    rmSync(fileIn(home, /\.segment$/));
+    expect(await check(home)).toMatchObject({
+      archive: { missingCommits: 10 },
+      findings: [{ code: 'ARCHIVE_DAMAGED' }],
+    });
   });
 });
 

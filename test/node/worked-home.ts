@@ -1,5 +1,6 @@
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { vi } from 'vitest';
 import type { HistoryOptions } from '../../src/node/history/history.ts';
 import { homePaths, initHome } from '../../src/node/home.ts';
 import type { Node } from '../../src/node/node.ts';
@@ -43,6 +44,16 @@ export async function workedHome(
   const home = await newHome(directory);
   const node = await startHome(home, history);
   await work(node, count);
+  await node.stop();
+  return home;
+}
+
+/** As {@link workedHome}, with a seal on the first segment of its archive. `history` must make segments short. */
+export async function sealedHome(count: number, history: Partial<HistoryOptions>, directory?: string): Promise<string> {
+  const home = await newHome(directory);
+  const node = await startHome(home, history);
+  await work(node, count);
+  await vi.waitFor(() => node.service.checkpoint(`1-${history.segmentCommits}`), { timeout: 30_000 });
   await node.stop();
   return home;
 }

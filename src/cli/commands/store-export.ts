@@ -59,15 +59,7 @@ export async function exportStore(options: ExportOptions): Promise<void> {
   try {
     (isOld ? requireChain : requireMark)(disk.store, chainIdOf(kernels, options.genesis));
     const source = { kernels, store: disk.store, decodeBlock: isOld ? decodeVersion1Block : decodeStoredBlock };
-    const lines = linesOf(source, rangeOf(disk.store, options), new Set(options.only));
-    if (options.out === undefined) await write(process.stdout, lines);
-    else {
-      const file = createWriteStream(options.out);
-      await once(file, 'open');
-      await write(file, lines);
-      file.end();
-      await finished(file);
-    }
+    await writeLines(options.out, linesOf(source, rangeOf(disk.store, options), new Set(options.only)));
   } finally {
     await disk.close();
   }
@@ -88,8 +80,18 @@ function rangeOf({ firstCommitIndex, lastCommitIndex }: Store, options: Pick<Exp
   throw new UsageError('STORE_RANGE', message, { from, to, first: firstCommitIndex, last: lastCommitIndex });
 }
 
+/** Writes NDJSON to a file, or to standard output. */
+export async function writeLines(out: string | undefined, lines: Iterable<object>): Promise<void> {
+  if (out === undefined) return write(process.stdout, lines);
+  const file = createWriteStream(out);
+  await once(file, 'open');
+  await write(file, lines);
+  file.end();
+  await finished(file);
+}
+
 /** Writes only as fast as the reader reads. */
-async function write(stream: NodeJS.WritableStream, lines: Iterable<Line>): Promise<void> {
+async function write(stream: NodeJS.WritableStream, lines: Iterable<object>): Promise<void> {
   for (const line of lines) {
     if (!stream.write(`${JSON.stringify(line)}\n`)) await once(stream, 'drain');
   }
@@ -113,7 +115,7 @@ function* commitsOf(store: Store, from: number): Generator<CommitEntry> {
 }
 
 /** Throws `STORE_DAMAGED` if `read` fails. */
-function whole<Value>(what: string, read: () => Value): Value {
+export function whole<Value>(what: string, read: () => Value): Value {
   try {
     return read();
   } catch (cause) {

@@ -1,5 +1,5 @@
 /** `pq store`: checks or exports the store of a stopped validator, and changes nothing in it. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { checkStore } from '../../node/check/check-store.ts';
 import type { StoreReport } from '../../node/check/store-report.ts';
 import { readGenesis as genesisOfHome, version1Genesis } from '../../node/home.ts';
@@ -9,6 +9,7 @@ import { readGenesis, readGenesisToRead } from '../network.ts';
 import { integer } from '../options.ts';
 import { reportLines } from '../ui/store-report.ts';
 import { Terminal } from '../ui/terminal.ts';
+import { exportArchive } from './archive-export.ts';
 import { EXPORT_KINDS, type ExportKind, exportStore } from './store-export.ts';
 
 interface HomeOptions {
@@ -24,6 +25,7 @@ interface ExportOptions extends HomeOptions {
   readonly from?: number;
   readonly to?: number;
   readonly only: readonly ExportKind[];
+  readonly archive?: boolean;
   readonly out?: string;
 }
 
@@ -35,7 +37,7 @@ export function addStoreCommand(program: Command): void {
   store
     .command('check')
     .description(
-      'check the whole store: checksums, log against index, every digest and signature, and the history executed again',
+      'check the whole store: checksums, log against index, every digest and signature, the history executed again, and the archive',
     )
     .requiredOption(...HOME)
     .option(...GENESIS)
@@ -52,8 +54,16 @@ export function addStoreCommand(program: Command): void {
     .option('--from <commit>', 'first commit; default: the first that is kept', index('from'))
     .option('--to <commit>', 'last commit; default: the last', index('to'))
     .option('--only <kinds>', `some of ${EXPORT_KINDS.join(',')}, separated by commas`, kinds, [...EXPORT_KINDS])
+    .addOption(
+      new Option(
+        '--archive',
+        'write the decisions of the archive with their proofs instead; also reads a backup',
+      ).conflicts('only'),
+    )
     .option('--out <file>', 'file to write; default: standard output')
     .action(async (options: ExportOptions) => {
+      if (options.archive === true)
+        return exportArchive(options, (text) => new Terminal(process.stderr, process.env).line(text));
       const file = options.genesis ?? version1Genesis(options.home);
       const genesis = await (file === undefined ? genesisOfHome(options.home) : readGenesisToRead(file));
       await exportStore({ ...options, genesis });

@@ -4,32 +4,40 @@ import type { Command } from 'commander';
 import { clientsFile } from '../../api/access/clients-file.ts';
 import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { approvalsFile } from '../../library/approvals.ts';
+import { copyArchive } from '../../node/archive/stored-archive.ts';
 import { homePaths } from '../../node/home.ts';
 import { requireNewFolder } from '../files.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { entryFile, entryOfHome } from './entry.ts';
 
+/** The folder of a backup that has the decisions. It is outside `data/`, so no validator starts from it. */
+export const BACKUP_ARCHIVE = 'archive';
+
 interface BackupOptions {
   readonly home: string;
   readonly out: string;
+  readonly archive: boolean;
 }
 
 export function addBackupCommand(program: Command): void {
   program
     .command('backup')
-    .description('copy the keys and settings of a validator, but not data/, which must never be restored')
+    .description(
+      'copy the keys, settings and decisions of a validator, but not the rest of data/, which must never be restored',
+    )
     .requiredOption('--home <folder>', 'home that pq init made')
     .requiredOption('--out <folder>', 'a folder that does not exist yet')
+    .option('--no-archive', 'leave out the decisions')
     .action(backup);
 }
 
 /**
- * Leaves out `data/`: it has the last-signed record, and a validator with an old record signs twice. The copy is a home that follows and
+ * Leaves out the rest of `data/`: it has the last-signed record, and a validator with an old record signs twice. The copy is a home that follows and
  * does not sign.
  */
-async function backup({ home, out }: BackupOptions): Promise<void> {
+async function backup({ home, out, archive: wantsArchive }: BackupOptions): Promise<void> {
   requireNewFolder(out);
-  const { keystore, config, genesis } = homePaths(home);
+  const { keystore, config, genesis, archive } = homePaths(home);
   // A damaged file is noticed now, and not when the copy is needed.
   await entryOfHome(home);
   parseKeystore(readFileSync(keystore, 'utf8'), keystore);
@@ -38,6 +46,10 @@ async function backup({ home, out }: BackupOptions): Promise<void> {
     existsSync(file),
   );
   for (const file of files) copyFileSync(file, join(out, basename(file)));
-  const terminal = new Terminal(process.stdout, process.env);
-  terminal.line(`${out} has ${files.map((file) => basename(file)).join(', ')}. Keep the password elsewhere.`);
+  const names = files.map((file) => basename(file));
+  if (wantsArchive && existsSync(archive)) {
+    copyArchive(archive, join(out, BACKUP_ARCHIVE));
+    names.push(`${BACKUP_ARCHIVE}/`);
+  }
+  new Terminal(process.stdout, process.env).line(`${out} has ${names.join(', ')}. Keep the password elsewhere.`);
 }

@@ -36,10 +36,11 @@ export function reportLines(terminal: Terminal, report: StoreReport): string[] {
         ? 'none'
         : snapshots.map((one) => `of commit ${one.index} (${bytes(one.bytes)})`).join(', '),
     ],
+    ['archive', archiveText(report)],
     ['last signed', lastSigned === null ? 'no record' : lastSignedText(lastSigned)],
     [
       'on disk',
-      `log ${bytes(report.bytes.log)}, index ${bytes(report.bytes.index)}, snapshots ${bytes(report.bytes.snapshots)}`,
+      `log ${bytes(report.bytes.log)}, index ${bytes(report.bytes.index)}, snapshots ${bytes(report.bytes.snapshots)}, archive ${bytes(report.bytes.archive)}`,
     ],
   ];
   const width = Math.max(...rows.map(([name]) => name.length));
@@ -58,6 +59,13 @@ function executedText({ replayedFrom, findingCount, commits }: StoreReport): str
   if (replayedFrom.length === 0) return findingCount > 0 ? 'not tried: see below' : 'nothing';
   const from = replayedFrom.map((start) => (start === 0 ? 'the first commit' : `the snapshot of commit ${start}`));
   return `again from ${from.join(', from ')}: every digest is the recorded one`;
+}
+
+function archiveText({ archive }: StoreReport): string {
+  if (archive === null || archive.segments === 0) return 'empty';
+  const { first, last, decisions, segments, sealed, missingCommits } = archive;
+  const missing = missingCommits === 0 ? '' : `; ${plural(missingCommits, 'commit')} still missing`;
+  return `${plural(decisions, 'decision')} of commits ${first} to ${last}, in ${plural(segments, 'segment')}, ${sealed} sealed${missing}`;
 }
 
 function lastSignedText({ epoch, round, votedIndex, damaged }: NonNullable<StoreReport['lastSigned']>): string {

@@ -61,6 +61,11 @@ export class KeptCertificates {
     return Math.min(this.windowOf(first).last, first + certificate.commits.length - 1);
   }
 
+  /** False if a certificate in a file has changed. Half a record at the end is no damage. */
+  isWhole(file: string): boolean {
+    return this.#records(file).every((held) => this.#read(file, held) !== undefined);
+  }
+
   /** Deletes the file that has this commit. */
   delete(commit: number): void {
     this.#disk.remove(this.#fileOf(commit));

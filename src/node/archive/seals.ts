@@ -3,6 +3,7 @@ import { BoundedMap } from '../../bounded-map.ts';
 import { equalBytes, fromHex, toHex } from '../../bytes.ts';
 import type { Signer } from '../../crypto/identity.ts';
 import { isPqError } from '../../errors.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { ARCHIVE_PAGE_ENTRIES } from '../../protocol/constants.ts';
@@ -19,10 +20,11 @@ import {
   signedStake,
   verifySeal,
 } from '../../protocol/proofs/seal.ts';
+import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import { type Part, without } from './catalog.ts';
 import { listSegment } from './checkpoints.ts';
 import { type ArchiveContext, segmentOf } from './context.ts';
-import { type Cursor, fileOf } from './segment.ts';
+import { type Cursor, fileOf, type Segment } from './segment.ts';
 
 /** This node's signatures that are kept, so that it need not sign again for each peer. */
 const CACHED_SIGNATURES = 256;
@@ -53,13 +55,10 @@ export class Seals {
   /** The seal of a part. If its file is damaged, the part has none until the peers are asked again. */
   of(part: Part): Seal | undefined {
     if (!part.isSealed) return undefined;
-    const { disk } = this.#context;
-    const file = fileOf(part.first, 'seal');
-    const bytes = Buffer.alloc(disk.size(file));
-    part.isSealed = bytes.length > 4 && disk.read(file, 0, bytes) && bytes.readUInt32LE(0) === crc32(bytes.subarray(4));
-    if (part.isSealed) return decodeSeal(bytes.subarray(4));
-    this.#onLost();
-    return undefined;
+    const seal = readSeal(this.#context.disk, part.first);
+    part.isSealed = seal !== undefined;
+    if (!part.isSealed) this.#onLost();
+    return seal;
   }
 
   /** True if a part is a whole certified segment that waits for its seal. */
@@ -150,28 +149,43 @@ export class Seals {
     const seal = part && this.of(part);
     if (seal === undefined) return undefined;
     const segment = archive.catalog.open(part!);
-    const number = segment.countBefore(cursor);
-    const page = Math.floor(number / ARCHIVE_PAGE_ENTRIES);
-    const start = page * ARCHIVE_PAGE_ENTRIES;
-    const rows = segment.rows(start, Math.min(segment.footer.rows, start + ARCHIVE_PAGE_ENTRIES));
-    const entries = rows.map((row) => segment.entryOf(row));
-    const all = segment.pageRoots(kernels, ARCHIVE_PAGE_ENTRIES);
-    const roots = Array.from({ length: all.length / DIGEST_BYTES }, (_, i) => {
-      return all.subarray(i * DIGEST_BYTES, (i + 1) * DIGEST_BYTES);
-    });
-    const isSealed = toHex(seal.head.root) === segment.footer.root;
-    if (!isSealed || !equalBytes(kernels.merkleRoot(entries), roots[page]!)) segment.damaged();
-    const inPage = merklePath(kernels, entries, number - start);
-    return { seal, entry: entries[number - start]!, inPage, ofPage: merklePath(kernels, roots, page) };
+    return archiveProofIn(kernels, segment, seal, segment.countBefore(cursor));
   }
 
   #headOf(part: Part, signingEpoch: number): SealHead {
-    const { rows, lastDigest, root } = this.#context.archive.catalog.open(part).footer;
-    const { epoch, first, last, lastTimeMs } = part;
-    const { chainId } = this.#parts.committee();
-    const hashes = { lastDigest: fromHex(lastDigest), root: fromHex(root) };
-    return { chainId, signingEpoch, epoch, first, last, lastTimeMs, entries: rows, ...hashes };
+    return sealHeadOf(this.#context.archive.catalog.open(part), this.#parts.committee().chainId, signingEpoch);
   }
+}
+
+/** The seal of the segment that begins with a commit; undefined if its file is missing or damaged. */
+export function readSeal(disk: ArchiveDisk, first: number): Seal | undefined {
+  const file = fileOf(first, 'seal');
+  const bytes = Buffer.alloc(disk.size(file));
+  const isWhole = bytes.length > 4 && disk.read(file, 0, bytes) && bytes.readUInt32LE(0) === crc32(bytes.subarray(4));
+  return isWhole ? decodeSeal(bytes.subarray(4)) : undefined;
+}
+
+/** The head that a seal of a closed segment has. */
+export function sealHeadOf({ head, footer }: Segment, chainId: Uint8Array, signingEpoch: number): SealHead {
+  const { epoch, first, last, lastTimeMs } = head;
+  const hashes = { lastDigest: fromHex(footer.lastDigest), root: fromHex(footer.root) };
+  return { chainId, signingEpoch, epoch, first, last, lastTimeMs, entries: footer.rows, ...hashes };
+}
+
+/** The archive proof of row `number` of a sealed segment. Throws `ARCHIVE_DAMAGED`. */
+export function archiveProofIn(kernels: Kernels, segment: Segment, seal: Seal, number: number): ArchiveProof {
+  const page = Math.floor(number / ARCHIVE_PAGE_ENTRIES);
+  const start = page * ARCHIVE_PAGE_ENTRIES;
+  const rows = segment.rows(start, Math.min(segment.footer.rows, start + ARCHIVE_PAGE_ENTRIES));
+  const entries = rows.map((row) => segment.entryOf(row));
+  const all = segment.pageRoots(kernels, ARCHIVE_PAGE_ENTRIES);
+  const roots = Array.from({ length: all.length / DIGEST_BYTES }, (_, i) => {
+    return all.subarray(i * DIGEST_BYTES, (i + 1) * DIGEST_BYTES);
+  });
+  const isSealed = toHex(seal.head.root) === segment.footer.root;
+  if (!isSealed || !equalBytes(kernels.merkleRoot(entries), roots[page]!)) segment.damaged();
+  const inPage = merklePath(kernels, entries, number - start);
+  return { seal, entry: entries[number - start]!, inPage, ofPage: merklePath(kernels, roots, page) };
 }
 
 /** True if a check passes, and false if it throws a coded error. */

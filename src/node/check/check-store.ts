@@ -1,10 +1,11 @@
 /**
- * Checks the store of a stopped validator: checksums, the agreement of log and index, every digest and signature, and the result of executing
- * the history again. This folder reads a home and changes nothing in it but its lock.
+ * Checks the store of a stopped validator: checksums, the agreement of log and index, every digest and signature, the result of executing
+ * the history again, and the archive. This folder reads a home and changes nothing in it but its lock.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { toHex } from '../../bytes.ts';
+import { BODIES_GONE_EARLY_MS } from '../../consensus/limits.ts';
 import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { Payload } from '../../protocol/blocks/payload.ts';
@@ -12,7 +13,9 @@ import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
 import { openStoreToRead, type StoreOnDisk } from '../../store/read-only.ts';
 import { SnapshotFiles } from '../../store/snapshot-files.ts';
 import { requireMark } from '../chain-mark.ts';
+import { keepBodiesMsIn } from '../drive/applications.ts';
 import { homePaths } from '../home.ts';
+import { checkArchive } from './archive.ts';
 import { checkBlocks } from './blocks.ts';
 import { checkCertificates, committeesOf } from './certificates.ts';
 import { type CheckedStore, signatureCheck } from './checked-store.ts';
@@ -64,6 +67,11 @@ async function checkDisk(disk: StoreOnDisk, { home, genesis, onProgress }: Check
   const onCommit = (index: number) => tell(`executing commit ${index} of ${disk.store.lastCommitIndex}`);
   // Executing a damaged store would fail because of the same damage, and find nothing new.
   const replayedFrom = findings.count > 0 ? [] : await checkReplay(checked, { genesis, snapshots, onCommit });
+  const archive = await checkArchive(checked, {
+    directory: paths.archive,
+    bodiesUpToMs: Date.now() + BODIES_GONE_EARLY_MS - (keepBodiesMsIn(genesis) ?? Number.POSITIVE_INFINITY),
+    onCommit: (index) => tell(`checking the archive from commit ${index}`),
+  });
   const { log, flushedSequence } = disk;
   return {
     ok: findings.count === 0,
@@ -80,6 +88,7 @@ async function checkDisk(disk: StoreOnDisk, { home, genesis, onProgress }: Check
     blocks: blocks ?? { signed: 0, unsigned: 0, stripped: 0, bytes: 0, lastRound: 0 },
     certificates: certificates ?? { count: 0, last: 0 },
     pendingProposals,
+    archive,
     log: {
       segments: log.segments.length,
       frames: log.frames,
@@ -94,6 +103,7 @@ async function checkDisk(disk: StoreOnDisk, { home, genesis, onProgress }: Check
       log: bytesIn(join(paths.data, 'log')),
       index: bytesIn(join(paths.data, 'lmdb')),
       snapshots: bytesIn(paths.snapshots),
+      archive: bytesIn(paths.archive),
     },
     findings: findings.found,
     findingCount: findings.count,

@@ -1,4 +1,5 @@
 import type { BrokenFrame } from '../../store/log-reader.ts';
+import type { ArchiveCounts } from './archive.ts';
 import type { BlockCounts } from './blocks.ts';
 import type { CertificateCounts } from './certificates.ts';
 import type { Finding } from './findings.ts';
@@ -22,6 +23,8 @@ export interface StoreReport {
   readonly certificates: CertificateCounts;
   /** Acknowledged proposals without a decision. */
   readonly pendingProposals: number;
+  /** Null for a home that only older releases have used. */
+  readonly archive: ArchiveCounts | null;
   readonly log: {
     readonly segments: number;
     readonly frames: number;
@@ -36,7 +39,7 @@ export interface StoreReport {
   /** Commits from which history was executed again; 0: from the first. Empty if that was not tried, or failed. */
   readonly replayedFrom: readonly number[];
   /** Sizes on disk. */
-  readonly bytes: { readonly log: number; readonly index: number; readonly snapshots: number };
+  readonly bytes: Readonly<Record<'log' | 'index' | 'snapshots' | 'archive', number>>;
   /** The first findings. */
   readonly findings: readonly Finding[];
   /** The number of all findings. */

@@ -50,7 +50,8 @@ export function createApplication(genesis: Genesis, kernels: Kernels): NodeAppli
   };
 }
 
-function keepBodiesMsIn({ application: { name, state } }: Genesis): number | undefined {
+/** Commit time after which the bodies of records are deleted, in milliseconds; undefined: never. */
+export function keepBodiesMsIn({ application: { name, state } }: Genesis): number | undefined {
   const { records } = (name === 'modules' ? state : {}) as { readonly records?: unknown };
   return records === undefined ? undefined : keepBodiesMsOf(records);
 }

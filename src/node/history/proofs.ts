@@ -24,14 +24,11 @@ export interface ProofSources {
  */
 export function proofAt(sources: ProofSources, cursor: Cursor, prefersSeal = false): Uint8Array | undefined {
   const { kernels, store, certificates, archivist } = sources;
-  const certified = (certificate: Certificate | undefined, leaves: readonly Uint8Array[]): Uint8Array | undefined => {
-    if (certificate === undefined) return undefined;
-    const path = merklePath(kernels, leaves, cursor.position);
-    return encodeProof({ certificate, decided: decodeDecisionLeaf(leaves[cursor.position]!), path });
-  };
   const fromLog = (): Uint8Array | undefined => {
     const stored = store.commit(cursor.commit);
-    return stored && certified(certificates.of(cursor.commit), splitLeaves(stored.leaves));
+    return (
+      stored && certifiedProof(kernels, certificates.of(cursor.commit), splitLeaves(stored.leaves), cursor.position)
+    );
   };
   const fromSeal = (): Uint8Array | undefined => {
     const proof = archivist.seals.proofOf(cursor);
@@ -39,5 +36,17 @@ export function proofAt(sources: ProofSources, cursor: Cursor, prefersSeal = fal
   };
   const proof = prefersSeal ? (fromSeal() ?? fromLog()) : (fromLog() ?? fromSeal());
   const kept = proof === undefined ? archivist.kept(cursor.commit) : undefined;
-  return kept === undefined ? proof : certified(kept.certificate, kept.leaves);
+  return kept === undefined ? proof : certifiedProof(kernels, kept.certificate, kept.leaves, cursor.position);
+}
+
+/** The encoded proof of one of a commit's decision leaves; undefined without a certificate. */
+export function certifiedProof(
+  kernels: Kernels,
+  certificate: Certificate | undefined,
+  leaves: readonly Uint8Array[],
+  position: number,
+): Uint8Array | undefined {
+  if (certificate === undefined) return undefined;
+  const path = merklePath(kernels, leaves, position);
+  return encodeProof({ certificate, decided: decodeDecisionLeaf(leaves[position]!), path });
 }

@@ -5,11 +5,13 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { verifyWithGenesis } from '../../../src/cli/commands/verify.ts';
+import { copyArchive } from '../../../src/node/archive/stored-archive.ts';
 import { homePaths } from '../../../src/node/home.ts';
 import { Database } from '../../../src/store/database.ts';
 import * as keys from '../../../src/store/keys.ts';
+import { temporaryDirectory } from '../../node/temporary.ts';
 import { testGenesis } from '../../node/test-validator.ts';
-import { copyOf, genesis, newHome, startHome, work, workedHome } from '../../node/worked-home.ts';
+import { copyOf, genesis, newHome, sealedHome, startHome, work } from '../../node/worked-home.ts';
 
 const MAIN = fileURLToPath(new URL('../../../src/cli/main.ts', import.meta.url));
 const PROPOSALS = 10;
@@ -27,7 +29,7 @@ let home: string;
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'pq-store-cli-'));
-  home = await workedHome(PROPOSALS, { snapshotEvery: 5 }, join(folder, 'home'));
+  home = await sealedHome(PROPOSALS, { snapshotEvery: 5, segmentCommits: 10 }, join(folder, 'home'));
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
@@ -127,6 +129,24 @@ test('export writes the chain, its blocks, decisions and certificates, one objec
     verified: true,
     commit: { index: certificate!.commit, digest: commits[Number(certificate!.commit) - 1]!.digest },
   });
+});
+
+test('export writes the archive of a home and of its copy in a backup, with proofs that verify', async () => {
+  const backup = temporaryDirectory();
+  copyArchive(homePaths(home).archive, join(backup, 'archive'));
+  const [ofHome, ofBackup] = await Promise.all(
+    [home, backup].map((each) => store('export', '--archive', '--home', each)),
+  );
+  expect(ofBackup).toEqual({ code: 0, stderr: '', stdout: ofHome.stdout });
+  const lines = linesOf(ofHome.stdout);
+  expect(lines).toHaveLength(PROPOSALS);
+  expect(await verifyWithGenesis(Buffer.from(JSON.stringify(lines[0])), genesis)).toMatchObject({
+    verified: true,
+    unchecked: [],
+    archived: { segment: { first: 1, last: 10 } },
+  });
+  const range = ['--from', `${lines[1].commit}`, '--to', `${lines[6].commit}`];
+  expect(linesOf((await store('export', '--archive', '--home', backup, ...range)).stdout)).toEqual(lines.slice(1, 7));
 });
 
 test('export takes a range, some kinds, and a file', async () => {

@@ -1,0 +1,88 @@
+/** Exports the decision archive of a stopped validator or of a backup as NDJSON. `pq verify` checks each line that has a proof. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { RECEIPT, receiptName } from '../../app/application.ts';
+import { toHex } from '../../bytes.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
+import { loadKernels } from '../../kernels/load.ts';
+import { toBase64 } from '../../library/json-outcome.ts';
+import { KeptCertificates } from '../../node/archive/kept-certificates.ts';
+import { archiveProofIn, readSeal } from '../../node/archive/seals.ts';
+import { cursorIn, type Range, type Segment } from '../../node/archive/segment.ts';
+import { StoredArchive } from '../../node/archive/stored-archive.ts';
+import { certifiedProof } from '../../node/history/proofs.ts';
+import { homePaths } from '../../node/home.ts';
+import { DECISION_LEAF_BYTES } from '../../protocol/blocks/commit.ts';
+import { ARCHIVE_SEGMENT_COMMITS, CONFIDENCE_MAX } from '../../protocol/constants.ts';
+import { cursorText } from '../../protocol/cursor.ts';
+import { decodeEntry } from '../../protocol/proofs/archive-entry.ts';
+import { encodeArchiveProof } from '../../protocol/proofs/seal.ts';
+import { DirectoryLock } from '../../store/directory-lock.ts';
+import { UsageError } from '../exit.ts';
+import { BACKUP_ARCHIVE } from '../own/backup.ts';
+import { type ExportOptions, whole, writeLines } from './store-export.ts';
+
+type Options = Pick<ExportOptions, 'home' | 'from' | 'to' | 'out'>;
+
+/** Warns of commits that the archive lacks. Throws `ARCHIVE_MISSING`, `STORE_DAMAGED`, `STORE_LOCKED`, `STORE_FORMAT` and the codes of the disk. */
+export async function exportArchive(options: Options, warn: (text: string) => void): Promise<void> {
+  const { home, from = 1, to = Number.MAX_SAFE_INTEGER, out } = options;
+  const paths = homePaths(home);
+  const isBackup = existsSync(join(home, BACKUP_ARCHIVE));
+  const lock = isBackup || !existsSync(paths.archive) ? undefined : DirectoryLock.acquire(paths.data);
+  let archive: StoredArchive | undefined;
+  try {
+    archive = StoredArchive.open(isBackup ? join(home, BACKUP_ARCHIVE) : paths.archive);
+    if (archive === undefined) {
+      const message = `${home} has no decision archive: name a backup, or the home of a validator that has run this release.`;
+      throw new UsageError('ARCHIVE_MISSING', message, { home });
+    }
+    for (const { first, last } of [...archive.gaps, ...(archive.state?.skipped ?? [])]) {
+      if (first <= to && last >= from) warn(`This archive lacks the decisions of commits ${first} to ${last}.`);
+    }
+    await writeLines(out, linesOf(loadKernels(), archive, { first: from, last: to }));
+  } finally {
+    archive?.disk.close();
+    lock?.release();
+  }
+}
+
+function* linesOf(kernels: Kernels, { disk, files }: StoredArchive, { first, last }: Range): Generator<object> {
+  const kept = new KeptCertificates(disk, ARCHIVE_SEGMENT_COMMITS);
+  for (const { name, open, part } of files.filter(({ head }) => head.first <= last && head.last >= first)) {
+    const segment = whole(name, open);
+    const seal = part && readSeal(disk, part.first);
+    const startOf = (commit: number): number => whole(name, () => segment.countBefore({ commit, position: 0 }));
+    for (let start = startOf(first), end = startOf(last + 1); start < end; ) {
+      const { commit } = whole(name, () => cursorIn(segment.rows(start, start + 1)[0]!));
+      const rows = whole(name, () => segment.rows(start, startOf(commit + 1)));
+      const certificate = seal ? undefined : kept.of(commit);
+      const leaves = rows.map((row) => row.subarray(0, DECISION_LEAF_BYTES));
+      for (const [position, row] of rows.entries()) {
+        const sealed = seal && whole(name, () => archiveProofIn(kernels, segment, seal, start + position));
+        const proof = sealed ? encodeArchiveProof(sealed) : certifiedProof(kernels, certificate, leaves, position);
+        yield { ...fieldsOf(segment, row), ...(proof && { proof: toBase64(proof) }) };
+      }
+      start += rows.length;
+    }
+  }
+}
+
+/** The fields have the names and values that they have in an answer of `Get`. */
+function fieldsOf(segment: Segment, row: Buffer): object {
+  const entry = decodeEntry(segment.entryOf(row), segment.footer.validators);
+  const { id, decision, reason, confidence, receipt } = entry.decided;
+  const { kind } = segment.noteOf(row);
+  return {
+    id: toHex(id),
+    accepted: decision === 'APPROVED' && receipt === RECEIPT.OK,
+    decision,
+    reason,
+    confidence: confidence / CONFIDENCE_MAX,
+    ...(decision === 'APPROVED' && { execution: receiptName(receipt) }),
+    commit: entry.commit,
+    cursor: cursorText(entry),
+    decideTime: new Date(entry.timeMs).toISOString(),
+    ...(kind !== '' && { kind }),
+  };
+}

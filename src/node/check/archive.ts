@@ -1,0 +1,151 @@
+/** Checks the decision archive: checksums, Merkle roots, seals, bodies, kept certificates and indexes. */
+import { equalBytes, toHex } from '../../bytes.ts';
+import { kernelCheck, verify } from '../../crypto/verify.ts';
+import { isPqError } from '../../errors.ts';
+import { ARCHIVE_PAGE_ENTRIES, ARCHIVE_SEGMENT_COMMITS, MAX_VALIDATORS } from '../../protocol/constants.ts';
+import { decodeEntry } from '../../protocol/proofs/archive-entry.ts';
+import type { VerifySignature } from '../../protocol/proofs/certificate.ts';
+import { sealDigest, verifySeal } from '../../protocol/proofs/seal.ts';
+import { proposalWith } from '../archive/archived-decision.ts';
+import { Indexes } from '../archive/indexes.ts';
+import { KeptCertificates } from '../archive/kept-certificates.ts';
+import { orFalse, readSeal, sealHeadOf } from '../archive/seals.ts';
+import { fileOf, type Segment } from '../archive/segment.ts';
+import { PageRoots } from '../archive/segment-writer.ts';
+import { STATE_FILE } from '../archive/state-file.ts';
+import { StoredArchive, type StoredFile } from '../archive/stored-archive.ts';
+import type { CheckedStore } from './checked-store.ts';
+
+const REPAIRED = 'A running validator builds or fetches it again when it reads it.';
+
+export interface ArchiveCounts {
+  /** The oldest and the newest commit in its files; 0 without any. */
+  readonly first: number;
+  readonly last: number;
+  readonly decisions: number;
+  readonly segments: number;
+  readonly sealed: number;
+  /** Commits whose decisions the validator has yet to fetch or copy. */
+  readonly missingCommits: number;
+}
+
+export interface ArchiveOptions {
+  readonly directory: string;
+  /** The bodies of records that were decided up to this commit time may be deleted. */
+  readonly bodiesUpToMs: number;
+  /** Called for each file with entries. */
+  readonly onCommit: (index: number) => void;
+}
+
+/** Null for a home that only older releases have used. Throws `STORE_FORMAT` and the codes of the disk. */
+export async function checkArchive(checked: CheckedStore, options: ArchiveOptions): Promise<ArchiveCounts | null> {
+  const archive = StoredArchive.open(options.directory);
+  if (archive === undefined) return null;
+  try {
+    return await new ArchiveCheck(checked, archive, options).run();
+  } finally {
+    archive.disk.close();
+  }
+}
+
+class ArchiveCheck {
+  readonly #checked: CheckedStore;
+  readonly #archive: StoredArchive;
+  readonly #options: ArchiveOptions;
+  readonly #verify: VerifySignature;
+  #decisions = 0;
+  #sealed = 0;
+
+  constructor(checked: CheckedStore, archive: StoredArchive, options: ArchiveOptions) {
+    this.#checked = checked;
+    this.#archive = archive;
+    this.#options = options;
+    this.#verify = kernelCheck(checked.kernels, MAX_VALIDATORS) ?? verify;
+  }
+
+  async run(): Promise<ArchiveCounts> {
+    const { disk, names, state, files, gaps } = this.#archive;
+    if (state === undefined && (names.has(STATE_FILE) || files.length > 0)) this.#damaged(STATE_FILE);
+    for (const file of files) {
+      this.#options.onCommit(file.head.first);
+      await this.#reading(() => this.#checkFile(file));
+    }
+    for (const index of new Indexes(disk, state?.runs).all) {
+      for (const run of index.runs) await this.#reading(() => index.check(run));
+    }
+    const kept = new KeptCertificates(disk, ARCHIVE_SEGMENT_COMMITS);
+    for (const name of names) {
+      if (name.endsWith('.certificates') && !kept.isWhole(name))
+        this.#damaged(name, 'Other nodes may have its proofs.');
+    }
+    // A gap is normal after a snapshot from peers. But a seal is written only after its segment.
+    for (const { first } of gaps) {
+      const message = () => `The archive's segment from commit ${first} is lost. The next start asks the peers for it.`;
+      this.#checked.findings.require(!names.has(fileOf(first, 'seal')), 'ARCHIVE_DAMAGED', message);
+    }
+    return {
+      first: files[0]?.head.first ?? 0,
+      last: files.at(-1)?.head.last ?? 0,
+      decisions: this.#decisions,
+      segments: files.length,
+      sealed: this.#sealed,
+      missingCommits: gaps.reduce((sum, { first, last }) => sum + last - first + 1, 0),
+    };
+  }
+
+  async #checkFile({ open, part }: StoredFile): Promise<void> {
+    const { kernels, findings } = this.#checked;
+    const segment = open();
+    const pages = new PageRoots(kernels, segment.footer.validators);
+    let hasBodies = true;
+    for (const row of segment.walk(0)) {
+      await findings.pause();
+      pages.add(segment.entryOf(row));
+      hasBodies &&= this.#hasBody(segment, row);
+    }
+    this.#decisions += segment.footer.rows;
+    if (!hasBodies) this.#damaged(fileOf(segment.head.first, 'bodies'), 'Other nodes may have its records.');
+    if (part === undefined) return;
+    segment.pageRoots(kernels, ARCHIVE_PAGE_ENTRIES);
+    if (toHex(pages.finish().root) !== segment.footer.root) segment.damaged();
+    // A crash may have left the file of a seal empty.
+    if (this.#archive.disk.size(fileOf(part.first, 'seal')) > 0) await this.#checkSeal(segment);
+  }
+
+  /** True unless a body that must still be there is missing or changed. The entry of a malformed record does not lead to its id. */
+  #hasBody(segment: Segment, row: Buffer): boolean {
+    if (segment.bodyPlace(row).length === 0) return true;
+    const entry = decodeEntry(segment.entryOf(row), segment.footer.validators);
+    if (entry.timeMs <= this.#options.bodiesUpToMs || entry.decided.reason === 'MALFORMED') return true;
+    const body = segment.bodyOf(row);
+    return body !== undefined && proposalWith(this.#checked.kernels, entry, body) !== undefined;
+  }
+
+  async #checkSeal(segment: Segment): Promise<void> {
+    const { kernels, committees } = this.#checked;
+    const seal = readSeal(this.#archive.disk, segment.head.first);
+    const committee = seal && committees[seal.head.signingEpoch];
+    if (!seal || !committee || !(await orFalse(verifySeal(kernels, committee, seal, this.#verify)))) {
+      return this.#damaged(fileOf(segment.head.first, 'seal'));
+    }
+    const head = sealHeadOf(segment, committee.chainId, committee.epoch);
+    if (!equalBytes(sealDigest(kernels, head), sealDigest(kernels, seal.head))) segment.damaged();
+    this.#sealed += 1;
+  }
+
+  async #reading(read: () => void | Promise<void>): Promise<void> {
+    try {
+      await read();
+    } catch (error) {
+      if (!isPqError(error, 'ARCHIVE_DAMAGED')) throw error;
+      this.#damaged(String(error.data.file));
+    }
+  }
+
+  #damaged(file: string, remedy = REPAIRED): void {
+    this.#checked.findings.add(
+      'ARCHIVE_DAMAGED',
+      `The file ${file} of the archive is damaged: check the disk. ${remedy}`,
+    );
+  }
+}
