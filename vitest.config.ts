@@ -1,22 +1,42 @@
+import { globSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { defineConfig } from 'vitest/config';
+import { join } from 'node:path';
+import { defineConfig, type TestUserConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { HEAP_GROWTH_FLAG } from './src/cli/heap.ts';
 import { SWEEPS, SYSTEM_TESTS } from './test/tiers.ts';
 
 /** The files of `npm run test:deploy`: checks that need other programs. */
 const DEPLOY_TESTS = ['test/deploy/*.deploy.test.ts'];
+/** Matches the source of a test that replaces or reloads a module, or spies on an export. */
+const CHANGES_MODULES = /\bvi\.(?:mock|doMock|resetModules)\(|import \* as (\w+).*\bspyOn\(\s*\1\b/s;
 
 const EVERY_TEST = {
   // Native addons (zeromq, lmdb, onnxruntime) do not survive worker threads being torn down.
   pool: 'forks',
+  execArgv: ['--min-semi-space-size=16', HEAP_GROWTH_FLAG],
   testTimeout: 60_000,
   hookTimeout: 60_000,
 };
 
+/**
+ * The two projects of a tier. Node.js loads most files itself, which saves a third of the CPU time: Vite's runner turns each use of an
+ * import into a call. Only the files that change modules need that runner.
+ */
+function tier(name: string, include: string[], exclude: string[], options: TestUserConfig) {
+  const files = globSync(include, { cwd: import.meta.dirname, exclude });
+  const mocking = files.filter((file) => CHANGES_MODULES.test(readFileSync(join(import.meta.dirname, file), 'utf8')));
+  const experimental = { viteModuleRunner: false, nodeLoader: false };
+  return [
+    { test: { ...EVERY_TEST, ...options, name, include, exclude: [...exclude, ...mocking], experimental } },
+    { test: { ...EVERY_TEST, ...options, name: `${name}-mocks`, include: mocking } },
+  ];
+}
+
 class SweepsLast extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ project, moduleId }: TestSpecification): number =>
-      Number(project.name === 'system' && SWEEPS.test(moduleId));
+      project.name === 'system' ? SWEEPS.findIndex((path) => moduleId.includes(`/${path}`)) : -1;
     return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b));
   }
 }
@@ -26,28 +46,17 @@ export default defineConfig({
     globalSetup: ['test/kernels/global-setup.ts'],
     sequence: { sequencer: SweepsLast },
     projects: [
-      {
-        test: {
-          ...EVERY_TEST,
-          name: 'quick',
-          include: ['test/**/*.test.ts'],
-          exclude: [...SYSTEM_TESTS, ...DEPLOY_TESTS],
-          // Vitest's default leaves one core free, which is half of a small machine.
-          maxWorkers: availableParallelism(),
-        },
-      },
-      {
-        test: {
-          ...EVERY_TEST,
-          name: 'system',
-          include: SYSTEM_TESTS,
-          setupFiles: ['test/support/deadline.ts'],
-          // Each file starts several processes, and their validators must vote in time. They also wait a lot, so two files fit on two cores.
-          maxWorkers: Math.max(2, Math.floor(availableParallelism() / 2)),
-          sequence: { groupOrder: 1 },
-        },
-      },
-      { test: { ...EVERY_TEST, name: 'deploy', include: DEPLOY_TESTS, maxWorkers: 1, sequence: { groupOrder: 2 } } },
+      // Vitest's default leaves one core free, which is half of a small machine.
+      ...tier('quick', ['test/**/*.test.ts'], [...SYSTEM_TESTS, ...DEPLOY_TESTS], {
+        maxWorkers: availableParallelism(),
+      }),
+      ...tier('system', SYSTEM_TESTS, [], {
+        setupFiles: ['test/support/deadline.ts'],
+        // Each file starts several processes, and their validators must vote in time. They also wait a lot, so two files fit on two cores.
+        maxWorkers: Math.max(2, Math.floor(availableParallelism() / 2)),
+        sequence: { groupOrder: 1 },
+      }),
+      ...tier('deploy', DEPLOY_TESTS, [], { maxWorkers: 1, sequence: { groupOrder: 2 } }),
     ],
   },
 });

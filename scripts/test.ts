@@ -23,7 +23,7 @@ async function run(): Promise<number> {
     const output = join(folder, 'totals.json');
     const [tier = 'quick', ...given] = process.argv.slice(2).filter((word) => word !== NAME_SKIPPED);
     const namesFiles = given.some((word) => /^(?:\.\/)?test\//.test(word));
-    const args = [VITEST, 'run', ...REPORTERS, ...(namesFiles ? [] : [`--project=${tier}`]), ...given];
+    const args = [VITEST, 'run', ...REPORTERS, ...(namesFiles ? [] : [`--project=${tier}*`]), ...given];
     const vitest = spawn(process.execPath, args, {
       cwd: ROOT,
       stdio: 'inherit',

@@ -26,6 +26,17 @@ export const SYSTEM_TESTS = [
   'test/store/store.test.ts',
 ];
 
-/** Long sweeps among the system tests. They run last, so they are the first to be skipped if CI runs out of time. */
-export const SWEEPS =
-  /\/test\/(?:sim\/|crash\/|faults\/|bench\/|store\/|cli\/commands\/bench|cli\/table\/size|docs\/formal-model)/;
+/**
+ * Long sweeps among the system tests, as beginnings of paths. They run last, so they are the first to be skipped if CI runs out of time.
+ * They run in this order, the longest first, so that all workers end at about the same time.
+ */
+export const SWEEPS = [
+  'test/sim/',
+  'test/crash/',
+  'test/faults/',
+  'test/store/',
+  'test/docs/formal-model',
+  'test/bench/',
+  'test/cli/commands/bench',
+  'test/cli/table/size',
+];
