@@ -1,6 +1,5 @@
 /** The validator's side of `pq signer`. */
-import * as http from 'node:http';
-import * as https from 'node:https';
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { equalBytes } from '../bytes.ts';
 import type { Signer } from '../crypto/identity.ts';
 import { ML_DSA_PUBLIC_KEY_BYTES, ML_DSA_SIGNATURE_BYTES, signingContext } from '../crypto/mldsa.ts';
@@ -62,14 +61,16 @@ export async function unusedKeyOf(
   throw new PqError('SIGNER_KEY_USED', message, { address });
 }
 
-function connect(address: SignerAddress, tls: string | undefined, headers: http.OutgoingHttpHeaders) {
+function connect(address: SignerAddress, tls: string | undefined, headers: OutgoingHttpHeaders) {
   const place = parseAddress(address);
+  // Many commands import this file and call no signer. An import of node:http would add a tenth of a second to their start.
+  const [http, https] = [process.getBuiltinModule('node:http'), process.getBuiltinModule('node:https')];
   const [request, agent, target] =
     'path' in place
       ? [http.request, new http.Agent({ keepAlive: true }), { socketPath: place.path }]
       : [https.request, new https.Agent({ keepAlive: true, ...tlsOptions(tls), rejectUnauthorized: true }), place];
 
-  const post = (name: CallName, body: Uint8Array): Promise<http.IncomingMessage> =>
+  const post = (name: CallName, body: Uint8Array): Promise<IncomingMessage> =>
     new Promise((resolve, reject) => {
       const signal = AbortSignal.timeout(ANSWER_MS);
       const sent = request({ ...target, agent, headers, signal, method: 'POST', path: `/v1/${name}` }, resolve);

@@ -17,7 +17,7 @@ const WORKER = fileURLToPath(new URL(import.meta.url.endsWith('.ts') ? './worker
 const TICK_MS = 10;
 
 /** Environment variables that the runtime needs. The others may hold the operator's secrets, and this child runs files from strangers. */
-const PASSED_ON = ['PATH', 'LD_LIBRARY_PATH', 'SystemRoot', 'TMPDIR', 'TEMP', 'LANG'];
+const PASSED_ON = ['PATH', 'LD_LIBRARY_PATH', 'SystemRoot', 'TMPDIR', 'TEMP', 'LANG', 'NODE_COMPILE_CACHE'];
 
 /** ONNX Runtime sends usage data to its vendor by default. Nothing about a validator's models may leave the validator. */
 const NO_TELEMETRY = { ORT_DISABLE_TELEMETRY: '1' };
