@@ -1,7 +1,7 @@
 /**
  * Compiles assembly/ to build/core.wasm (SIMD), build/core.scalar.wasm and build/core.debug.wasm, as asconfig.json says.
- * Does nothing when they are newer than everything that they come from; `--force` builds anyway; `--check` builds twice
- * elsewhere and fails unless both times, and what is in build/, are the same bytes.
+ * Does nothing when they are newer than everything that they come from; `--force` builds anyway; `--check` builds
+ * elsewhere, and fails unless the bytes are the same as in build/. If build/ is out of date, it compares with a second build.
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -51,23 +51,18 @@ function hashes(folder: string): string[] {
   );
 }
 
-/** Builds twice from nothing and compares. */
+/** Builds from nothing, and compares with another build of the same sources. */
 function check(): void {
   const folder = mkdtempSync(join(tmpdir(), 'pq-wasm-'));
   try {
     build(join(folder, 'first'));
-    build(join(folder, 'second'));
-    const first = hashes(join(folder, 'first'));
-    const others = [hashes(join(folder, 'second'))];
-    if (isFresh()) others.push(hashes(join(ROOT, 'build')));
-    for (const other of others) {
-      if (other.join() !== first.join()) {
-        console.error(`The core is not reproducible:\n${first.join('\n')}\nis not\n${other.join('\n')}`);
-        process.exitCode = 1;
-        return;
-      }
-    }
-    console.log(first.join('\n'));
+    const isBuilt = isFresh();
+    if (!isBuilt) build(join(folder, 'second'));
+    const first = hashes(join(folder, 'first')).join('\n');
+    const second = hashes(isBuilt ? join(ROOT, 'build') : join(folder, 'second')).join('\n');
+    if (first === second) return console.log(first);
+    console.error(`The core is not reproducible:\n${first}\nis not\n${second}`);
+    process.exitCode = 1;
   } finally {
     rmSync(folder, { recursive: true });
   }

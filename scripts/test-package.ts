@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { freePorts } from '../src/cli/devnet/launch.ts';
+import { copyOfSources } from '../test/package/packed.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const VALIDATORS = 4;
@@ -50,8 +51,9 @@ function oldestNode(): string {
   return join(home, 'node_modules/.bin/node');
 }
 
+/** Packs a copy, because `npm pack` deletes build/, which other steps of CI use at the same time. */
 function tarball(): string {
-  npm(ROOT, ['pack', '--silent', '--pack-destination', folder]);
+  npm(copyOfSources(folder), ['pack', '--silent', '--pack-destination', folder]);
   const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string };
   return join(folder, `photon-quasar-${version}.tgz`);
 }

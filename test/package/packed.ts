@@ -36,6 +36,14 @@ interface PackReport {
   readonly files: readonly { readonly path: string }[];
 }
 
+/** Copies the repository into `folder`, without its build, and returns the path of the copy. It shares the installed packages. */
+export function copyOfSources(folder: string): string {
+  const copy = join(folder, 'copy');
+  cpSync(ROOT, copy, { recursive: true, filter: (path) => !NOT_COPIED.has(relative(ROOT, path)) });
+  symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
+  return copy;
+}
+
 /**
  * No network: `npm install` of a tarball asks a registry for its dependencies, even with `--offline` where they are not in
  * npm's cache. So the tarball is unpacked where `npm install` would put it, and the dependencies that it declares,
@@ -43,9 +51,7 @@ interface PackReport {
  */
 export function packPackage(): Packed {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'pq-package-')));
-  const copy = join(folder, 'copy');
-  cpSync(ROOT, copy, { recursive: true, filter: (path) => !NOT_COPIED.has(relative(ROOT, path)) });
-  symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
+  const copy = copyOfSources(folder);
   // The core takes long to compile, and scripts/test-package.ts builds it from nothing. Copies are newer than the sources, so they stay.
   cpSync(join(ROOT, 'build'), join(copy, 'build'), {
     recursive: true,
