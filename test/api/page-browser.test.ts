@@ -133,6 +133,10 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     const [download] = await Promise.all([page.waitForEvent('download'), page.getByText('Download proof').click()]);
     const report = await verifyWithGenesis(readFileSync(await download.path()), network.genesis, {});
     expect(report).toMatchObject({ verified: true, accepted: true, record: { kind, key: 'K-1' } });
+    await search(outcomes[1].id.slice(0, 12));
+    await expect.poll(() => text(page, '#route'), SOON).toContain('an id needs all its 64 digits');
+    await search((await network.propose({ kind, key: ' K\u00a0 1  2 ', data: { verdict: 'reject' } })).id);
+    await expect.poll(() => text(page, '#route h1'), SOON).toContain('\\u0020K\\u00a0 1 \\u00202\\u0020');
     await search('ab'.repeat(32));
     await expect.poll(() => text(page, '#route'), SOON).toContain('This id is not known here');
   });

@@ -3,7 +3,7 @@
 import { ask, NodeError } from '../api.js';
 import { html, put } from '../markup.js';
 import { percent, REASONS, VERDICTS } from '../words.js';
-import { decisionTag, one, timeText, visible } from './parts.js';
+import { decisionTag, keyText, one, timeText, visible } from './parts.js';
 import { drawReasons, drawReview } from './review.js';
 
 /**
@@ -99,7 +99,7 @@ function headOf(answer, isUnchecked) {
     ['Id', html`<span class="id">${id}</span>`],
   ].filter(([, value]) => value);
   return html`<header class="head">${BACK}
-    <h1><bdi>${key === undefined ? `Proposal ${id.slice(0, 12)}…` : visible(key)}</bdi> ${decisionTag(answer)}</h1>
+    <h1><bdi>${key === undefined ? `Proposal ${id.slice(0, 12)}…` : keyText(key)}</bdi> ${decisionTag(answer)}</h1>
     <p>${why.replace(/^./, (first) => first.toUpperCase())}. ${answer.review?.state === 'RULED' && 'A review has answered it since.'} ${isUnchecked && html`<b>This is only the word of the node.</b>`}</p>
     <dl class="facts">${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl></header>`;
 }

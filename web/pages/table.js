@@ -3,7 +3,7 @@
 import { ask, kindsOfNode } from '../api.js';
 import { html, put } from '../markup.js';
 import { DECISION_NAMES, DECISIONS } from '../words.js';
-import { decisionTag, filledIn, one, timeText, visible } from './parts.js';
+import { decisionTag, filledIn, keyText, one, timeText } from './parts.js';
 
 /** @typedef {import('../api.js').Proposal} Proposal */
 
@@ -11,6 +11,7 @@ const PAGE_ROWS = 50;
 /** Calls for one click. A filter that matches little gives empty pages, and the node must not be kept busy for ever. */
 const MAX_CALLS = 50;
 const DAY_MS = 86_400_000;
+const EXACT_KEY = 'A key must match exactly, and an id needs all its 64 digits.';
 
 /** @param {import('./routes.js').Visit} visit */
 export async function drawTable({ root, query, signal }) {
@@ -34,9 +35,12 @@ export async function drawTable({ root, query, signal }) {
 
   /** Rows by cursor. @type {Map<string, Proposal>} */
   const rows = new Map();
+  let warning = '';
   /** @param {object} request @returns {Promise<string>} The token of the next page. */
   const addPage = async (request) => {
-    const { proposals = [], nextPageToken = '' } = await ask('List', { ...request, pageSize: PAGE_ROWS }, signal);
+    const page = await ask('List', { ...request, pageSize: PAGE_ROWS }, signal);
+    const { proposals = [], nextPageToken = '' } = page;
+    warning = page.warning ?? '';
     for (const proposal of proposals) rows.set(proposal.cursor, proposal);
     const sorted = [...rows].sort(([a], [b]) => (a < b ? 1 : -1));
     put(one(root, 'tbody'), html`${sorted.map(([, proposal]) => rowOf(proposal))}`);
@@ -57,7 +61,9 @@ export async function drawTable({ root, query, signal }) {
       let calls = 0;
       do pageToken = await addPage({ ...filter, pageToken });
       while (pageToken !== '' && rows.size < wanted && ++calls < MAX_CALLS);
-      status.textContent = countText(rows.size, pageToken === '', query.size > 0);
+      const count = countText(rows.size, pageToken === '', query.size > 0);
+      const note = warning || (rows.size === 0 && query.get('key') ? EXACT_KEY : '');
+      status.textContent = note === '' ? count : `${count.replace(/\.$/, '')}. ${note}`;
       more.textContent = rows.size < wanted ? 'Search older decisions' : 'Show older decisions';
       more.hidden = pageToken === '';
     } catch (error) {
@@ -82,8 +88,8 @@ function filters(query, kinds) {
     <label>Kind<input name="kind" value="${query.get('kind')}" list="kinds" autocapitalize="off"></label>
     <label>Decision<select name="decision"><option value="">Any</option>${decisions}</select></label>
     <label>Proposer<input name="proposer" value="${query.get('proposer')}" autocapitalize="off"></label>
-    <label>First day<input type="date" name="from" value="${query.get('from')}"></label>
-    <label>Last day<input type="date" name="to" value="${query.get('to')}"></label>
+    <label>First day (UTC)<input type="date" name="from" value="${query.get('from')}"></label>
+    <label>Last day (UTC)<input type="date" name="to" value="${query.get('to')}"></label>
     <button type="submit" class="primary">Show</button>
     <datalist id="kinds">${kinds.map((kind) => html`<option value="${kind}"></option>`)}</datalist></form>`;
 }
@@ -95,7 +101,9 @@ function filterOf(query) {
   const timeOf = (day, laterMs) => {
     if (!day) return undefined;
     const ms = Date.parse(`${day}T00:00:00Z`);
-    if (Number.isNaN(ms)) throw new Error('A day in the address is not like 2026-01-31: choose it again.');
+    // Date.parse reads 30 February as a day in March.
+    if (Number.isNaN(ms) || !new Date(ms).toISOString().startsWith(day))
+      throw new Error('A day in the address is not like 2026-01-31: choose it again.');
     return new Date(ms + laterMs);
   };
   const times = { startTime: timeOf(from, 0), endTime: timeOf(to, DAY_MS) };
@@ -105,7 +113,7 @@ function filterOf(query) {
 /** @param {Proposal} proposal */
 function rowOf(proposal) {
   const { id, key, kind, decideTime, proposer } = proposal;
-  const name = key === undefined ? html`<span class="id">${id.slice(0, 12)}…</span>` : visible(key);
+  const name = key === undefined ? html`<span class="id">${id.slice(0, 12)}…</span>` : keyText(key);
   return html`<tr><td>${timeText(decideTime)}</td><td><a href="#/decisions/${id}"><bdi>${name}</bdi></a></td>
     <td>${kind ?? '–'}</td><td>${decisionTag(proposal)}</td><td>${proposer ?? '–'}</td></tr>`;
 }
