@@ -125,7 +125,7 @@ export async function verifyWithGenesis(
 ): Promise<VerifiedReport | RefusedReport> {
   const verifier = new AnswerVerifier(loadKernels(), genesisJson, checkpoint);
   try {
-    if (chain !== undefined) await verifier.follow(requireChain(chain));
+    if (chain !== undefined) await follow(verifier, chain);
     const content = contentOf(file);
     // Every kind of proof covers the commit.
     const unchecked = Object.keys(content.fields).filter((field) => field !== 'commit');
@@ -175,7 +175,7 @@ export async function verifyEvidenceWithGenesis(
 ): Promise<EquivocationReport | RefusedReport> {
   const verifier = new Verifier(loadKernels(), genesisJson, checkpoint);
   try {
-    if (chain !== undefined) await verifier.follow(requireChain(chain));
+    if (chain !== undefined) await follow(verifier, chain);
     return { verified: true, ...(await verifier.verifyEvidence(contentOf(file).bytes)) };
   } catch (error) {
     return refusal(error, chain);
@@ -185,7 +185,11 @@ export async function verifyEvidenceWithGenesis(
 /** The report on an invalid file. Throws errors that have another cause. */
 function refusal(error: unknown, chain: Uint8Array | undefined): RefusedReport {
   if (!isPqError(error)) throw error;
-  const { code, message } = error;
+  const { code, message, data } = error;
+  if (code.startsWith('SSZ_') && data.isChain !== true) {
+    const reason = `The file is cut off, or is no proof: give a node's JSON answer, or the proof as bytes or hex. ${message}`;
+    return { verified: false, code, reason };
+  }
   if (!OTHER_EPOCH.has(code)) return { verified: false, code, reason: message };
   const file = chain === undefined ? 'the chain of epochs' : 'a newer chain of epochs';
   const remedy = `Give ${file} with --epochs FILE: pq committee chain writes it.`;
@@ -197,10 +201,15 @@ function firstOffset(bytes: Uint8Array): number {
   return bytes.length < 4 ? 0 : new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true);
 }
 
-/** Throws `CHAIN_FILE`. */
-function requireChain(bytes: Uint8Array): Uint8Array {
-  if (firstOffset(bytes) === EPOCH_CHAIN_FIXED_BYTES) return bytes;
-  throw new PqError('CHAIN_FILE', 'This is no chain of epochs: get one with `pq committee chain`.');
+/** Throws `CHAIN_FILE`, and as `Verifier.follow`. The messages name the chain, so that nobody blames the proof. */
+async function follow(verifier: Verifier, chain: Uint8Array): Promise<void> {
+  if (firstOffset(chain) !== EPOCH_CHAIN_FIXED_BYTES) {
+    throw new PqError('CHAIN_FILE', 'This is no chain of epochs: get one with `pq committee chain`.');
+  }
+  await verifier.follow(chain).catch((error: unknown) => {
+    if (!isPqError(error)) throw error;
+    throw new PqError(error.code, `The chain of epochs is not valid. ${error.message}`, { isChain: true }, error);
+  });
 }
 
 /** The certificate or proof in a file: binary, hex, or a field of JSON. Throws `CERTIFICATE_FILE`. */

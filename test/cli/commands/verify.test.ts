@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { toHex } from '../../../src/bytes.ts';
 import { verifyWithGenesis } from '../../../src/cli/commands/verify.ts';
@@ -98,6 +99,14 @@ describe('pq verify', () => {
     expect(await codeFor(new Uint8Array(0))).toMatch(/^SSZ_/);
     expect(await codeFor(new Uint8Array(1000).fill(0xff))).toMatch(/^SSZ_/);
     expect(await codeFor(Buffer.from('hello'))).toMatch(/^SSZ_/);
+  });
+
+  it('says whether the proof or the chain of epochs cannot be read', async () => {
+    const text = Buffer.from('```json\n{}\n```');
+    expect((await verifyWithGenesis(text, genesis)).reason).toMatch(/^The file is cut off, or is no proof/);
+    const chain = readFileSync(new URL('../../compatibility/fixtures/checkpoint-1/epochs.bin', import.meta.url));
+    const { reason } = await verifyWithGenesis(text, genesis, { chain: chain.subarray(0, 3000) });
+    expect(reason).toMatch(/^The chain of epochs is not valid/);
   });
 
   it('says which protocol version a certificate or a genesis document is of', async () => {
