@@ -1,15 +1,16 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { reach } from '../../../src/cli/reach.ts';
 import { connectQzmq } from '../../../src/client.ts';
 import { identityFromSeed } from '../../../src/crypto/identity.ts';
-import { Agent, createGenesis, initHome, startNode, validatorEntry } from '../../../src/index.ts';
+import { Agent, createGenesis, initHome, openVerifier, startNode, validatorEntry } from '../../../src/index.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { checkStore } from '../../../src/node/check/check-store.ts';
 import { devnetGenesis, devnetSeed } from '../../../src/node/devnet.ts';
 import { committeeOf } from '../../../src/protocol/committee/committee.ts';
 import { consentDigest, UPGRADE_CONTEXT } from '../../../src/protocol/committee/upgrade.ts';
+import { call } from '../../api/calls.ts';
 import { makeUpgrade } from '../../support/upgrades.ts';
 import { temporaryDirectory } from '../temporary.ts';
 import { seedOf } from '../test-validator.ts';
@@ -75,7 +76,7 @@ test('a validator that was away for longer than anybody keeps history fetches a 
   expect(await order(3)).toMatchObject({ accepted: true });
 }, 180_000);
 
-test('a newcomer joins with a file of epochs after the only key of genesis was replaced', async () => {
+test('a newcomer joins with a file of epochs and a checkpoint after the only key of genesis was replaced', async () => {
   const genesis = createGenesis({ chainName: 'keys', validators: [validatorEntry(seedOf(0), { name: 'first' })] });
   const { folder, nodes, homeOf, start, said, order } = forgetful(genesis, seedOf);
   const first = await start(0, []);
@@ -91,10 +92,14 @@ test('a newcomer joins with a file of epochs after the only key of genesis was r
   };
   const kept = await order(0, 'kept');
   await client.submit([await change('rotations', 0, 1, { author: 0 })])[0].certified;
-  await (await start(1, [0])).ready();
+  await (await start(1, [0], { api: 0 })).ready();
   const epochs = join(folder, 'epochs.bin');
   writeFileSync(epochs, await client.epochs(0));
   await first.stop();
+  const checkpoint = join(folder, 'checkpoint.json');
+  const made = async () => (await call({ url: nodes[1].api }, 'Checkpoint', {})).json.checkpoint;
+  const trusted = await vi.waitUntil(made, POLL);
+  writeFileSync(checkpoint, JSON.stringify(trusted));
   const later = await reach({ endpoint: nodes[1].address, genesis: join(homeOf(1), 'genesis.json'), epochs });
   onTestFinished(() => later.client.close());
   await later.client.submit([await change('joins', 1, 2, { name: 'second', stake: 1 })])[0].certified;
@@ -104,9 +109,13 @@ test('a newcomer joins with a file of epochs after the only key of genesis was r
   for (const file of [damaged, join(folder, 'missing'), folder]) {
     await expect(start(2, [1], { epochs: file })).rejects.toMatchObject({ code: 'CONFIG_EPOCHS' });
   }
-  await (await start(2, [1], { epochs })).ready();
+  await (await start(2, [1], { epochs, checkpoint })).ready();
   expect(said(2, 'SNAPSHOT_INSTALLED')).toBeDefined();
   // Each of the two members is needed for a quorum now.
   await expect.poll(() => order(2), POLL).toMatchObject({ accepted: true });
   expect(await order(2, 'kept')).toMatchObject({ id: kept.id, accepted: true });
+  const verifier = await openVerifier(genesis, { checkpoint: trusted });
+  await verifier.follow(await later.client.epochs(0));
+  const { proof } = await nodes[2].get(kept.id, { checkpoint: trusted.range });
+  expect(await verifier.verifyProof(proof, kept.id)).toMatchObject({ checkpoint: { covers: true } });
 }, 180_000);
