@@ -116,8 +116,8 @@ export class DecisionsService {
 
   async list(request: ListRequest): Promise<MessageInitShape<typeof ListResponseSchema>> {
     const { pageSize, pageToken } = request;
-    const { outcomes, nextPageToken } = this.#service().finder.page(queryOf(request), pageSize, pageToken);
-    return { proposals: outcomes.map(proposalOf), nextPageToken };
+    const { outcomes, ...page } = await this.#service().list(queryOf(request), pageSize, pageToken);
+    return { proposals: outcomes.map(proposalOf), ...page };
   }
 
   async *watch(request: WatchRequest, { signal }: CallContext): AsyncGenerator<MessageInitShape<typeof EventSchema>> {

@@ -54,6 +54,7 @@ interface JsonStatus {
 interface JsonPage {
   readonly proposals?: readonly JsonProposal[];
   readonly nextPageToken?: string;
+  readonly warning?: string;
 }
 
 /** The part of a genesis state that names the shared models. */
@@ -139,8 +140,9 @@ export class Connection implements Decisions, Reviewing {
         const answer = await node.call<JsonPage>('List', { ...request, pageToken }, 0, options.signal);
         const outcomes: FinalOutcome[] = [];
         for (const proposal of answer.proposals ?? []) outcomes.push(await this.#final(node, proposal, options));
-        return { outcomes, next: answer.nextPageToken ?? '' };
+        return { outcomes, next: answer.nextPageToken ?? '', warning: answer.warning };
       });
+      if (page.warning) options.onWarning?.(String(page.warning));
       yield* page.outcomes;
       pageToken = page.next;
     } while (pageToken !== '');

@@ -54,11 +54,13 @@ export interface GetOptions {
 
 /** Options of {@link Decisions.list}. */
 export interface ListOptions extends DecisionQuery {
+  /** Is told, for each page, if decisions may be missing: the node has deleted them, or is cut off from the others. */
+  readonly onWarning?: ((message: string) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 /** Options of {@link Decisions.follow}. */
-export interface FollowOptions extends Omit<ListOptions, 'endMs'> {
+export interface FollowOptions extends Omit<ListOptions, 'endMs' | 'onWarning'> {
   /** Is told why a node was lost, before the next one is tried. */
   readonly onRetry?: ((error: PqError) => void) | undefined;
 }

@@ -82,7 +82,8 @@ export class LocalNode implements OwnNode {
       await nextTurn();
       options.signal?.throwIfAborted();
       if (this.#stopping.signal.aborted) throw stopped();
-      const page = this.#service.finder.page(options, MAX_PAGE_SIZE, pageToken);
+      const page = await this.#service.list(options, MAX_PAGE_SIZE, pageToken);
+      if (page.warning !== undefined) options.onWarning?.(page.warning);
       yield* page.outcomes;
       pageToken = page.nextPageToken;
     } while (pageToken !== '');

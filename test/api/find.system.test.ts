@@ -127,6 +127,8 @@ describe('finding decisions', () => {
     };
     const rows = async (...args) => parse(await pq(...args), { columns: true });
     expect(keysOf(await rows())).toEqual(['a', 'a', 'b', "'=Müller\\u2028\\u001b[2J"]);
+    const inDelhi = new Date(first[3].decidedMs + 330 * 60_000).toISOString();
+    for (const zone of ['+05:30', '+0530']) expect(await rows('--until', inDelhi.replace('Z', zone))).toHaveLength(3);
     expect(
       await rows('--decision', 'rejected', '--since', '1d', '--after', first[0].cursor, '--records'),
     ).toMatchObject([
@@ -191,6 +193,8 @@ describe('following decisions', () => {
     expect(await codeOf('topics=decision&after=x')).toBe('CURSOR_INVALID');
     expect(await codeOf('topics=decision&decision=maybe')).toBe('LIST_FILTER');
     expect(await codeOf('topics=prism&after=0')).toBe('CLIENT_TOPIC');
+    // Only the cursor is wrong here: the plus of a time zone needs no escape.
+    expect(await codeOf('topics=decision&startTime=2026-01-31T12:00:00+01:00&after=x')).toBe('CURSOR_INVALID');
   });
 
   it('lets EventSource try again at a node that is starting', async () => {

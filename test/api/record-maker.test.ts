@@ -16,7 +16,8 @@ function makerOf(secret: number, requireCurrent = () => undefined): RecordMaker 
     unjudged: ({ kind }: JsonRecord) => (kind === 'loan' ? null : 'Nobody judges this.'),
     rules: {},
   };
-  return new RecordMaker({ kernels, service, archive, keys, requireCurrent, saltKey: new Uint8Array(32).fill(secret) });
+  const saltKey = new Uint8Array(32).fill(secret);
+  return new RecordMaker({ kernels, service, archive, keys, requireCurrent, requireNewest: requireCurrent, saltKey });
 }
 
 describe('the proposal of a record', () => {
@@ -78,12 +79,13 @@ describe('the proposal of a record', () => {
     expect(makerOf(1).make(decided(key), { salt: new Uint8Array(16) }).decidedId).toEqual(proposalOf(key).id);
   });
 
-  it('is not made under a key while the node may be behind, but a known decision is returned', () => {
+  it('is not made under a key while the node may be behind, and only an approval is returned then', () => {
     const maker = makerOf(1, () => {
       throw new Error('behind');
     });
     expect(() => maker.make(loan)).toThrow('behind');
-    expect(maker.make(decided('r-4')).decidedId).toBeDefined();
+    expect(() => maker.make(decided('r-4'))).toThrow('behind');
+    expect(maker.make(decided('a-4')).decidedId).toBeDefined();
   });
 
   it('is not made when no model of the node judges the kind', () => {

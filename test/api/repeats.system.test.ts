@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { toHex } from '../../src/bytes.ts';
 import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
 import { connect } from '../../src/connect.ts';
@@ -39,6 +39,10 @@ test('a repeated call gets the first result at any node, also at one that was do
   expect([await codeOf(salt!), await codeOf(again.salt!)]).toEqual(['REPORT_UNUSED', 'REPORT_RECORD']);
   expect([again.id === rejected.id, again.decision]).toEqual([false, 'REJECTED']);
 
+  const atOnce = await Promise.all([first, second].map((each) => each!.propose(loan('approve', 'twice'), SOON)));
+  expect(atOnce[0]).toMatchObject({ accepted: true });
+  expect(atOnce[1]).toEqual(atOnce[0]);
+
   await nodes[3]!.node.stop();
   const call = { salt: new Uint8Array(16).fill(7), expiryMs: Date.now() + 3000 };
   const approved = await first!.propose(loan('approve'), { ...call, ...SOON });
@@ -61,6 +65,20 @@ test('a repeated call gets the first result at any node, also at one that was do
     code: 'PROPOSAL_EXPIRED',
     message: expect.stringContaining('a later one'),
   });
+
+  // The three others could approve a rejected key now, and this node would not know.
+  expect((await service.list({}, 1, '')).warning).toBeUndefined();
+  await Promise.all(nodes.slice(0, 3).map(({ node }) => node.stop()));
+  await expect.poll(() => service.networkStatus().connected, SOON).toBe(1);
+  const behind = { code: 'NODE_STARTING' };
+  await expect(service.propose(loan('reject', 'missed'))).rejects.toMatchObject(behind);
+  await expect(service.get({ kind: 'loan', key: 'missed' })).rejects.toMatchObject(behind);
+  expect(await service.propose(loan('approve', 'twice'))).toEqual(atOnce[0]);
+  const lone = await testApi();
+  lone.attach(service);
+  const onWarning = vi.fn();
+  expect(await Array.fromAsync((await connect(lone.url)).list({ key: 'missed', onWarning }))).toHaveLength(1);
+  expect(onWarning.mock.calls).toEqual([[expect.stringContaining('may lack the newest')]]);
 });
 
 test('a decision keeps its record, votes and proof when its blocks are deleted', { timeout: 120_000 }, async () => {

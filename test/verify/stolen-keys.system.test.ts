@@ -206,6 +206,16 @@ test(
   },
 );
 
+test('a validator tells no decision before it has reached its checkpoint', PATIENCE, async () => {
+  // A thief can stop a false history before the commit that would give it away.
+  writeFileSync(path('later.json'), JSON.stringify({ ...checkpoint, range: '1-1000000' }));
+  await alice.stop();
+  alice = await start('alice-2', 1, 'reject', { checkpoint: path('later.json') });
+  for (const call of [() => alice.get(id), () => alice.propose(LOAN), () => Array.fromAsync(alice.list())]) {
+    await expect(call()).rejects.toMatchObject({ code: 'NODE_STARTING', message: expect.stringMatching(/checkpoint/) });
+  }
+});
+
 test(
   "a validator with the checkpoint stops when it replays the copy's commits, and does not start again",
   PATIENCE,

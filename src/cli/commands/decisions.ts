@@ -21,7 +21,7 @@ const COLUMNS = [
 const MAX_LAST = 10_000;
 const MAX_AGO_MS = 100 * 365 * 86_400_000;
 /** A day, or a time with its zone. A time without a zone would mean something else on each machine. */
-const MOMENT = /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/;
+const MOMENT = /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d))?$/;
 
 interface DecisionsOptions extends TargetOptions {
   readonly kind?: string;
@@ -90,9 +90,14 @@ async function select(
       void process.stderr.write(`${escapeControls(`${code}: ${message}`)} Trying again.\n`);
     return network.follow({ ...query, after, onRetry });
   }
-  if (last === undefined) return network.list({ ...query, after: after ?? BEGINNING });
+  let warning = '';
+  const onWarning = (message: string): void => {
+    if (message !== warning) process.stderr.write(`${escapeControls(message)}\n`);
+    warning = message;
+  };
+  if (last === undefined) return network.list({ ...query, after: after ?? BEGINNING, onWarning });
   const newest: FinalOutcome[] = [];
-  for await (const outcome of network.list(query)) if (newest.push(outcome) === last) break;
+  for await (const outcome of network.list({ ...query, onWarning })) if (newest.push(outcome) === last) break;
   return newest.reverse();
 }
 

@@ -55,7 +55,7 @@ export class ArchiveReader {
   /** True unless decisions since this commit time may have been deleted or skipped. Throws as {@link cursorAt}. */
   keepsAllSince(timeMs: number): boolean {
     const last = this.#archive.skipped.at(-1)?.last;
-    return last === undefined || this.cursorAt(timeMs).commit > last;
+    return last === undefined || (timeMs > 0 && this.cursorAt(timeMs).commit > last);
   }
 
   /** The decision on a proposal. It is final if its commit is at most {@link finalCommit}. */

@@ -17,6 +17,8 @@ import { type Found, type Search, searchArchive } from './search.ts';
 const DECISIONS = ['APPROVED', 'REJECTED', 'CONFLICT', 'EXPIRED'];
 /** Decisions that a stream reads at once. They wait in memory for a slow reader. */
 const STREAM_BATCH = 100;
+const AHEAD = 'This node has not reached the cursor: it is behind, or the cursor belongs to another network.';
+const DELETED = 'This node does not keep all earlier decisions, so the list may lack some: ask another node for those.';
 
 export interface FinderParts {
   readonly kernels: Kernels;
@@ -24,6 +26,8 @@ export interface FinderParts {
   readonly keys: Pick<ApprovedKeys, 'winner' | 'approval'>;
   /** True if this node has taken a proposal that is not decided yet. */
   readonly isPending: (id: Uint8Array) => boolean;
+  /** Throws `NODE_STARTING` while the archive may have forged decisions. */
+  readonly requireCheckpoint?: () => void;
   readonly outcomeOf: (decision: ArchivedDecision, details: Details) => FinalOutcome;
 }
 
@@ -31,6 +35,8 @@ export interface Page {
   readonly outcomes: FinalOutcome[];
   /** Empty on the last page. */
   readonly nextPageToken: string;
+  /** Present if decisions that match may be missing. It says why. */
+  readonly warning?: string;
 }
 
 export class DecisionFinder {
@@ -73,13 +79,24 @@ export class DecisionFinder {
         'Give a pageSize from 1 on, and as pageToken the nextPageToken of the page before, with the same other fields.';
       throw new PqError('LIST_PAGE', message);
     }
+    if (token !== '' && direction === 'before' && this.isAhead(position)) {
+      const message = 'This node is behind the node of the previous page: ask another node, or try later.';
+      throw new PqError('NODE_STARTING', message);
+    }
     const { outcomes, hasMore, reached } = this.#search(query, {
       after: query.after === undefined ? undefined : parseCursor(query.after),
       ...(token !== '' && { [direction]: parseCursor(position) }),
       count: Math.min(size || DEFAULT_PAGE_SIZE, MAX_PAGE_SIZE),
     });
     const next = hasMore ? Buffer.from(`${direction} ${cursorText(reached)}`).toString('base64url') : '';
-    return { outcomes, nextPageToken: next };
+    const warning = this.#warningFor(query);
+    return { outcomes, nextPageToken: next, ...(warning && { warning }) };
+  }
+
+  /** A list after a cursor needs no warning of deleted decisions, because it fails with `CURSOR_PRUNED`. */
+  #warningFor({ after = BEGINNING, startMs = 0 }: DecisionQuery): string | undefined {
+    if (parseCursor(after).commit > 0) return this.isAhead(after) ? AHEAD : undefined;
+    return this.#parts.archive.keepsAllSince(startMs) ? undefined : DELETED;
   }
 
   /** The cursor after which a stream begins. */
@@ -108,6 +125,7 @@ export class DecisionFinder {
 
   #search(query: DecisionQuery, range: Pick<Search, 'after' | 'before' | 'count'>): Found {
     requireFilter(query);
+    this.#parts.requireCheckpoint?.();
     const { kernels, archive } = this.#parts;
     const { key } = query;
     const outcomeOf = (decision: ArchivedDecision): FinalOutcome => ({
@@ -131,7 +149,8 @@ function requireFilter({ kind, key, decision, startMs = 0, endMs = Number.MAX_SA
   if (decision !== undefined && !DECISIONS.includes(decision)) {
     throw new PqError('LIST_FILTER', `A decision is one of ${DECISIONS.join(', ')}.`, { decision });
   }
-  if (!Number.isFinite(startMs) || !Number.isFinite(endMs) || startMs > endMs) {
-    throw new PqError('LIST_FILTER', 'Give a start that lies before the end; the library takes both in milliseconds.');
+  if (!Number.isFinite(startMs) || !Number.isFinite(endMs)) {
+    throw new PqError('LIST_FILTER', 'A time is a number of milliseconds since 1970, such as Date.now().');
   }
+  if (startMs > endMs) throw new PqError('LIST_FILTER', 'Give a start time that lies before the end time.');
 }

@@ -14,6 +14,10 @@ export interface FreshnessParts {
   readonly clock: Clock;
   readonly store: Pick<Store, 'commit' | 'lastCommitIndex'>;
   readonly consensus: () => Pick<ConsensusStatus, 'behind' | 'syncing' | 'stranded'>;
+  /** The stake of this node with its connected peers, of a quorum, and of all members. */
+  readonly stake: () => { readonly connected: number; readonly quorum: number; readonly total: number };
+  /** True while this node has a checkpoint, and has not executed its last commit. */
+  readonly isBeforeCheckpoint: () => boolean;
   readonly isServing: () => boolean;
   /** Lets an idle network make a few commits. */
   readonly makeRounds: () => void;
@@ -49,6 +53,29 @@ export class Freshness {
   /** Throws `NODE_STARTING` unless the node {@link isCurrent}. */
   requireCurrent(): void {
     if (!this.isCurrent) throw new PqError('NODE_STARTING', MAY_BE_BEHIND.message);
+  }
+
+  /** True if the node {@link isCurrent}, and the members that it cannot reach are too few to decide without it. */
+  get knowsNewest(): boolean {
+    const { connected, quorum, total } = this.#parts.stake();
+    return total - connected < quorum && this.isCurrent;
+  }
+
+  /** Throws `NODE_STARTING` unless the node {@link knowsNewest}. Call it before an answer that a later approval would make wrong. */
+  requireNewest(): void {
+    if (!this.knowsNewest) throw new PqError('NODE_STARTING', MAY_BE_BEHIND.message);
+  }
+
+  /** True if the node is not current, and has the quorum to change that. */
+  get isCatchingUp(): boolean {
+    const { connected, quorum } = this.#parts.stake();
+    return connected >= quorum && !this.isCurrent;
+  }
+
+  /** Throws `NODE_STARTING` before the checkpoint. Until it is reached, old keys may have forged every commit of this node. */
+  requireCheckpoint(): void {
+    if (!this.#parts.isBeforeCheckpoint()) return;
+    throw new PqError('NODE_STARTING', 'This node has not reached its checkpoint: ask another node, or try later.');
   }
 
   /** Waits a little until the node {@link isCurrent}. */

@@ -48,6 +48,8 @@ export interface RecordMakerParts {
   readonly keys: Pick<ApprovedKeys, 'winner'>;
   /** Throws `NODE_STARTING` if there may be decisions under keys that this node does not know. */
   readonly requireCurrent: () => void;
+  /** Throws `NODE_STARTING` if there may be an approval that this node does not know. */
+  readonly requireNewest: () => void;
   /** See `Identity`. */
   readonly saltKey: Uint8Array;
 }
@@ -69,7 +71,7 @@ export class RecordMaker {
 
   /** Throws the codes of `recordProposal` and of the archive, `KIND_UNJUDGED`, and `KEY_TAKEN`, which names the `winner` in its data. */
   make(record: JsonRecord, options: RecordOptions = {}): MadeProposal {
-    const { kernels, service, keys, requireCurrent } = this.#parts;
+    const { kernels, service, keys, requireCurrent, requireNewest } = this.#parts;
     // Without a key and an expiry, nothing marks a call as a repetition: equal records are separate proposals.
     const isRepeatable = record?.key !== undefined || options.expiryMs !== undefined;
     const { expiryMs = Date.now() + DEFAULT_EXPIRY_MS, salt = isRepeatable ? this.#saltOf : randomBytes(SALT_BYTES) } =
@@ -82,7 +84,10 @@ export class RecordMaker {
     const open = this.#undecided(proposal, name);
     if (open !== undefined) return { proposal: open };
     const rejected = options.reconsider === true ? undefined : this.#rejected(proposal);
-    if (rejected !== undefined) return rejected;
+    if (rejected !== undefined) {
+      requireNewest();
+      return rejected;
+    }
     requireCurrent();
     this.#judged(record, proposal);
     this.#made.set(name, { salt: saltIn(proposal), expiryMs });
@@ -100,6 +105,13 @@ export class RecordMaker {
     const hash = recordKey(kernels, kind, key);
     if (1000 * (this.#recentKeys?.[placeOf(hash)] ?? 0) > Date.now()) return false;
     return keys.winner(hash) === undefined && archive.byKey(hash).next().done === true;
+  }
+
+  /** The proposal `winner`, if it has the same record as the decided proposal `loser`. Two nodes have taken that record at the same time then. */
+  sameAs(loser: Uint8Array, winner: Uint8Array): Proposal | undefined {
+    const { archive } = this.#parts;
+    const [lost, won] = [archive.byId(loser)?.proposal(), archive.byId(winner)];
+    return lost && won && this.#same(won, lost.proposal)?.proposal;
   }
 
   /** Call it when the node did not take a proposal. */

@@ -5,7 +5,7 @@
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import type { Caller } from '../../api/access/access.ts';
 import { DEFAULT_EXPIRY_MS, MAX_BATCH, MAX_WAIT_MS } from '../../api/limits.ts';
-import type { NetworkStatus, Outcome, RecordName } from '../../api/outcome.ts';
+import type { DecisionQuery, NetworkStatus, Outcome, RecordName } from '../../api/outcome.ts';
 import type { QueryAnswer } from '../../app/application.ts';
 import type { SharedModel } from '../../app/learning/shared-model.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
@@ -52,7 +52,7 @@ import type { EventHub } from '../serve/event-hub.ts';
 import type { Follower } from '../serve/followers.ts';
 import type { DecidedVotes } from '../serve/votes.ts';
 import { checkExpired } from './expired.ts';
-import { DecisionFinder } from './finder.ts';
+import { DecisionFinder, type Page } from './finder.ts';
 import { type Freshness, MAY_BE_BEHIND } from './freshness.ts';
 import { labelledOf, type ReportedRecord } from './labelled.ts';
 import { decidedOutcome, finalOutcome, type OutcomeDetails } from './outcomes.ts';
@@ -140,10 +140,15 @@ export class NodeService {
       if (!freshness.isCurrent || !archivist.knowsKeys) throw new PqError('NODE_STARTING', MAY_BE_BEHIND.message);
     };
     const { reader: archive, keys } = archivist;
-    this.#maker = new RecordMaker({ kernels, service: this, archive, keys, requireCurrent, saltKey: identity.saltKey });
+    const requireNewest = (): void => {
+      if (!freshness.knowsNewest || !keys.areComplete) throw new PqError('NODE_STARTING', MAY_BE_BEHIND.message);
+    };
+    const { saltKey } = identity;
+    this.#maker = new RecordMaker({ kernels, service: this, archive, keys, requireCurrent, requireNewest, saltKey });
     this.finder = new DecisionFinder({
       ...{ kernels, archive, keys },
       isPending: (id) => parts.admission.owes(id),
+      requireCheckpoint: () => freshness.requireCheckpoint(),
       outcomeOf: (decision, details) => finalOutcome(parts, decision, details),
     });
     void parts.stopping.then(() => this.#waiting.stop());
@@ -181,6 +186,7 @@ export class NodeService {
       throw new PqError('BATCH_SALTS', 'Send one salt for each record, or none.', { salts: salts.length });
     }
     const { freshness } = this.#parts;
+    freshness.requireCheckpoint();
     if (!freshness.isCurrent && records.some((record) => record?.key !== undefined)) await freshness.catchUp();
     const results: (RecordResult | undefined)[] = [];
     const made: { readonly at: number; readonly proposal: Proposal }[] = [];
@@ -232,7 +238,11 @@ export class NodeService {
     const { id, earlier } = await this.#submitOne(record, options, caller);
     const bytes = fromHex(id) as ProposalId;
     await this.#waiting.wait(bytes, options.timeout ?? 0, options.signal);
-    return { ...this.#outcomeOf(bytes, this.answer(bytes)), ...earlier };
+    const outcome = this.#outcomeOf(bytes, this.answer(bytes));
+    const winner = outcome.winner === undefined ? undefined : idOf(outcome.winner);
+    const same = winner && this.#maker.sameAs(bytes, winner);
+    if (winner === undefined || same === undefined) return { ...outcome, ...earlier };
+    return { ...this.#outcomeOf(winner, this.answer(winner)), salt: saltIn(same), expiryMs: same.expiryMs };
   }
 
   /** Waits until the taken records of {@link submitMany} are final. Returns an outcome for each of them, at its place. */
@@ -263,6 +273,19 @@ export class NodeService {
     return { ...outcome, proof, review: { ...review, evidence } };
   }
 
+  /** One page of `List`: see {@link DecisionFinder.page}. Throws `NODE_STARTING` while this node catches up. Without a quorum, it only warns. */
+  async list(query: DecisionQuery, size: number, token: string): Promise<Page> {
+    const { freshness } = this.#parts;
+    if (token === '' || freshness.isCatchingUp) await freshness.catchUp();
+    if (freshness.isCatchingUp) {
+      throw new PqError('NODE_STARTING', 'This node is behind the others: ask another node, or try later.');
+    }
+    const page = this.finder.page(query, size, token);
+    if (freshness.knowsNewest) return page;
+    const warning = 'This node is cut off from the others, so the list may lack the newest decisions.';
+    return { ...page, warning: page.warning === undefined ? warning : `${warning} ${page.warning}` };
+  }
+
   /** The checkpoint of a range, or of all sealed segments. Throws `CHECKPOINT_…`, `NODE_STARTING` and `NODE_BUSY`. */
   checkpoint(range = ''): Promise<Checkpoint> {
     return this.#parts.archivist.checkpoints.of(range);
@@ -270,6 +293,7 @@ export class NodeService {
 
   async #get(which: string | RecordName, options: WaitOptions & OutcomeDetails): Promise<Outcome> {
     const { timeout = 0, signal } = options;
+    this.#parts.freshness.requireCheckpoint();
     if (timeout > 0 && this.#waiting.isFull) {
       throw new PqError('NODE_BUSY', 'Too many calls wait for decisions here: ask again without waiting.');
     }
@@ -301,7 +325,10 @@ export class NodeService {
     const found = this.finder.under(name) ?? awaited;
     const answer = found && this.answer(found.id);
     if (found?.isApproved !== true || answer?.state === 'unknown') this.archive.requireComplete();
-    if (found?.isApproved !== true) freshness.requireCurrent();
+    if (found?.isApproved !== true) {
+      if (answer !== undefined && 'index' in answer) freshness.requireNewest();
+      else freshness.requireCurrent();
+    }
     if (found === undefined || answer === undefined) {
       const message =
         'This node knows of no decision under this kind and key. That is no refusal: check both, and ask the node that took the record.';

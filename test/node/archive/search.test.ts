@@ -62,6 +62,15 @@ describe('a search of the archive', () => {
   it('keeps a cursor that lies ahead of this node', () => {
     const ahead = cursorText({ commit: LAST + 5, position: 0 });
     expect(finderOf(member).read({}, ahead)).toEqual({ outcomes: [], hasMore: false, cursor: ahead });
+    expect(finderOf(member).page({ after: ahead }, 0, '').warning).toContain('has not reached the cursor');
+  });
+
+  it('refuses the page token of a node that is ahead, and so leaves out no decision', async () => {
+    const [behind] = (await new Archives().run([0], 20)).members;
+    const { nextPageToken } = finderOf(member).page({}, 2, '');
+    expect(() => finderOf(behind).page({}, 2, nextPageToken)).toThrow(
+      expect.objectContaining({ code: 'NODE_STARTING' }),
+    );
   });
 
   it('refuses a cursor in deleted commits, and names the one to continue after', async () => {
@@ -77,5 +86,9 @@ describe('a search of the archive', () => {
       );
     }
     expect(finder.read({}, '0')).toEqual(finder.read({}, oldest));
+    const warns = (query) => 'warning' in finder.page(query, 0, '');
+    expect([{}, { after: '0' }, { startMs: 5 * COMMIT_MS }].map(warns)).toEqual([true, true, true]);
+    expect([{ after: oldest }, { startMs: 33 * COMMIT_MS }].map(warns)).toEqual([false, false]);
+    expect(finderOf(member).page({}, 0, '').warning).toBeUndefined();
   });
 });
