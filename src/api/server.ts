@@ -21,6 +21,7 @@ import { PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
 import type { NodeService } from '../node/service/service.ts';
 import { Access, type Caller } from './access/access.ts';
+import { batchText, readBatch } from './batch-json.ts';
 import { type CallContext, DecisionsService } from './decisions.ts';
 import { Door, type DoorOptions } from './door.ts';
 import { Decisions } from './gen/pq/v1/pq_pb.ts';
@@ -203,8 +204,11 @@ async function serveJson(
   // Refused while it was received.
   if (response.headersSent) return;
   const call = callOf<Promise<Answer>>(decisions, localName);
-  const result = await call(readJson(input, jsonText(body)), { signal: gone.signal, caller });
-  const answer = `${JSON.stringify(toJson(output, create(output, result)))}\n`;
+  const [text, isBatch] = [jsonText(body), localName === 'proposeMany'];
+  const message = (isBatch ? readBatch(body, text) : undefined) ?? readJson(input, text);
+  const result = await call(message, { signal: gone.signal, caller });
+  const written = isBatch ? batchText(result as Parameters<typeof batchText>[0]) : undefined;
+  const answer = `${written ?? JSON.stringify(toJson(output, create(output, result)))}\n`;
   response.writeHead(200, { 'content-type': 'application/json', 'content-length': Buffer.byteLength(answer) });
   response.end(answer);
 }

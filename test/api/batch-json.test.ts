@@ -1,0 +1,79 @@
+import { create, fromJsonString, toJson } from '@bufbuild/protobuf';
+import { timestampFromMs } from '@bufbuild/protobuf/wkt';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { batchText, readBatch } from '../../src/api/batch-json.ts';
+import { ProposeManyRequestSchema, ProposeManyResponseSchema } from '../../src/api/gen/pq/v1/pq_pb.ts';
+
+const RUNS = { seed: 32, numRuns: 1500 };
+const read = (text) => readBatch(Buffer.from(text), text);
+
+const ODD = [
+  '1e999',
+  '-0',
+  '"\\ud800"',
+  '"a\\":{"',
+  '"\\\\"',
+  '"é:["',
+  'null',
+  '{"a":1,"\\u0061":2}',
+  '{"__proto__":1}',
+];
+const value = fc.oneof(fc.json({ maxDepth: 2 }), fc.constantFrom(...ODD));
+const objectOf = (members) => members.map((list) => `{${list.map(([name, text]) => `"${name}": ${text}`)}}`);
+const data = objectOf(fc.array(fc.tuple(fc.constantFrom(...'abcdefghij:'), value), { maxLength: 3 }));
+const withOthers = (usual, others) =>
+  objectOf(fc.tuple(usual, fc.oneof(fc.constant([]), fc.array(others, { maxLength: 1 }))).map((all) => all.flat()));
+const record = withOthers(
+  data.map((text) => [
+    ['kind', '"loan"'],
+    ['data', text],
+  ]),
+  fc.tuple(fc.constantFrom('key', 'key', 'kind', 'other'), fc.oneof(fc.constant('"k"'), value)),
+);
+const request = withOthers(
+  fc.array(record, { maxLength: 2 }).map((list) => [['records', `[${list}]`]]),
+  fc.constantFrom(
+    ['wait', '"2s"'],
+    ['wait', '2'],
+    ['expire_time', '"2026-01-01T00:00:00Z"'],
+    ['records', '[]'],
+    ['x', '1'],
+  ),
+);
+
+test('a batch that is read directly is the message that the library reads', () => {
+  let direct = 0;
+  fc.assert(
+    fc.property(request, (text) => {
+      const message = read(text);
+      if (message === undefined) return;
+      direct += 1;
+      expect(message).toEqual(fromJsonString(ProposeManyRequestSchema, text));
+    }),
+    RUNS,
+  );
+  expect(direct).toBeGreaterThan(RUNS.numRuns / 4);
+});
+
+test.each([
+  ['a name twice', '{"records":[{"kind":"a","data":{"amount":1,"amount":9}}]}'],
+  ['data that is nested too deeply', `{"records":[{"kind":"a","data":{"a":${'['.repeat(1e5)}${']'.repeat(1e5)}}}]}`],
+  ['a text that does not end', '{"records":[{"kind":"a\\'],
+  ['no object', 'null'],
+])('a batch with %s is left to the library', (_, text) => {
+  expect(read(text)).toBeUndefined();
+});
+
+test('the results of a batch are written as the library writes them', () => {
+  const text = fc.string({ unit: 'grapheme', maxLength: 3 });
+  const expireTime = fc.constantFrom(0, 1_800_000_000_000, 1_800_000_000_120, 1_800_000_001_120).map(timestampFromMs);
+  const fields = { id: text, code: text, message: text, winner: text, salt: fc.uint8Array(), expireTime };
+  fc.assert(
+    fc.property(fc.array(fc.record(fields, { requiredKeys: [] }), { minLength: 1 }), (results) => {
+      const message = create(ProposeManyResponseSchema, { results });
+      expect(batchText({ results })).toBe(JSON.stringify(toJson(ProposeManyResponseSchema, message)));
+    }),
+    { ...RUNS, numRuns: 200 },
+  );
+});
