@@ -237,6 +237,7 @@ export class Engine {
       case 'sealed':
         return this.#sealed(input.digest, input.signature);
       case 'opinion':
+        this.#mempool.lanes.judged(input.digest);
         return this.#wave.formed(input.digest, input.opinion);
       case 'executed':
         return this.#pipeline.executed(input);

@@ -2,6 +2,7 @@ import {
   EMISSION_FORGOTTEN_MS,
   EMISSION_GROWTH_MAX,
   EMISSION_GROWTH_PROMPT,
+  EMISSION_SLOW_GROWTH,
   MAX_EMISSION_WINDOW,
   VOTE_DELAYS_PER_WINDOW,
 } from '../limits.ts';
@@ -16,12 +17,15 @@ export interface Conditions {
 
 /** How long the votes on one own block took. */
 export interface VoteTime {
-  /** The proposals of this window that lacked votes when the block was made, its own included. */
+  /** The proposals of this window in the block, and all that lacked votes when the block was made. */
+  readonly count: number;
   readonly unvoted: number;
   /** Milliseconds from the block to the quorum of votes. */
   readonly totalMs: number;
   /** The part of that time that the models of the last voter caused. Distance and slow rounds say nothing about them. */
   readonly delayMs: number;
+  /** Milliseconds that this node's models took for the block, as far as they have come. */
+  readonly ownMs: number;
 }
 
 /** The longest delay of votes that an author should cause. Milliseconds. */
@@ -51,7 +55,8 @@ export class EmissionWindow {
     return nowMs - this.#measuredMs > openMs ? Math.max(1, shareOf(this.#limit, validators)) : this.#limit;
   }
 
-  measured({ unvoted, totalMs, delayMs }: VoteTime, conditions: Conditions): void {
+  measured(time: VoteTime, conditions: Conditions): void {
+    const { unvoted, totalMs, delayMs } = time;
     const spareMs = allowedDelayMs(conditions) - delayMs;
     const more = Math.floor((unvoted * spareMs) / Math.max(1, totalMs));
     const before = this.limit(conditions);
@@ -59,13 +64,24 @@ export class EmissionWindow {
     else {
       const least = delayMs === 0 ? EMISSION_GROWTH_PROMPT * unvoted : unvoted + 1;
       const grown = Math.max(least, unvoted + shareOf(more, conditions.validators));
-      const next = Math.min(grown, EMISSION_GROWTH_MAX * unvoted, MAX_EMISSION_WINDOW);
+      const next = Math.min(grown, EMISSION_GROWTH_MAX * unvoted, safeLimit(time, conditions), MAX_EMISSION_WINDOW);
       // A few proposals that are in time do not show that more would be late.
       if (next < before) return;
       this.#limit = next;
     }
     this.#measuredMs = conditions.nowMs;
   }
+}
+
+/**
+ * Votes without delay do not show how busy the models are: a slow round hides their time, and the other authors may have been idle. So a
+ * window grows quickly only as far as this node's models could judge such a window of every author in time. Beyond that, it grows slowly.
+ */
+function safeLimit({ count, unvoted, totalMs, delayMs, ownMs }: VoteTime, conditions: Conditions): number {
+  // The voting window also lasts some rounds, so slow rounds allow more.
+  const allowedMs = Math.max(allowedDelayMs(conditions), totalMs - delayMs);
+  const judged = Math.floor((count * allowedMs) / (Math.max(1, ownMs) * conditions.validators));
+  return Math.max(judged, unvoted + Math.ceil(unvoted / EMISSION_SLOW_GROWTH));
 }
 
 /** The part of the models' free time that one author takes. If all take theirs at once, the delay is twice the allowed one. */

@@ -1,10 +1,11 @@
 /** A lane holds the proposals that the same models judge. Each lane has its own pace, so that a slow kind of record does not hold back a fast one. */
+import { equalBytes } from '../../bytes.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { PROTOCOL_KINDS } from '../../protocol/committee/upgrade.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
-import type { AuthorIndex, Block } from '../../protocol/types.ts';
+import type { AuthorIndex, Block, BlockDigest } from '../../protocol/types.ts';
 import { EMISSION_START, MAX_EMISSION_WINDOW, MAX_LANES, RECORD_EMISSION_START } from '../limits.ts';
 import { allowedDelayMs, type Conditions, EmissionWindow } from './emission-window.ts';
 
@@ -49,6 +50,8 @@ export class Lane {
 export interface UnvotedBlock {
   readonly round: number;
   readonly sentMs: number;
+  /** Set when the block enters the DAG: since when this node's models judge it, and when they had finished. */
+  judging: { readonly digest: BlockDigest; readonly sinceMs: number; endMs: number | null } | null;
   /**
    * The validators that have linked it and not voted yet: the round in which they linked it, and since when their vote is delayed. That is
    * from their next block on, so distance and slow rounds do not count as a delay.
@@ -119,6 +122,7 @@ export class Lanes {
     const block = {
       round,
       sentMs: this.#conditions.nowMs,
+      judging: null,
       awaited: new Map(),
       delayedStake: 0,
       dueMs: null,
@@ -138,6 +142,8 @@ export class Lanes {
     const stake = committee.stakes[author]!;
     const needed = Math.max(committee.quorum, committee.requiredVotes);
     const { nowMs } = this.#conditions;
+    const own = author === self ? this.#blocks.get(ref.round) : undefined;
+    if (own !== undefined) own.judging = { digest: ref.digest, sinceMs: nowMs, endMs: null };
     for (const { target } of header.votes) {
       const block = target.author === self ? this.#blocks.get(target.round) : undefined;
       if (block === undefined || block.voters.has(author)) continue;
@@ -155,6 +161,13 @@ export class Lanes {
       awaited.dueMs = nowMs;
       block.delayedStake += stake;
       if (block.delayedStake > committee.total - needed) block.dueMs ??= nowMs;
+    }
+  }
+
+  /** This node's models have finished with a block. */
+  judged(digest: BlockDigest): void {
+    for (const { judging } of this.#blocks.values()) {
+      if (judging !== null && equalBytes(judging.digest, digest)) judging.endMs = this.#conditions.nowMs;
     }
   }
 
@@ -176,13 +189,15 @@ export class Lanes {
   #end(block: UnvotedBlock, delayMs: number | null): void {
     this.#blocks.delete(block.round);
     const { nowMs } = this.#conditions;
+    const { sinceMs = nowMs, endMs = null } = block.judging ?? {};
+    const times = { totalMs: nowMs - block.sentMs, ownMs: (endMs ?? nowMs) - sinceMs };
     for (const [lane, { count, unvoted }] of block.parts) {
       lane.unvoted -= count;
       // Newer votes say more about the models.
       if (delayMs === null || block.round < lane.votedRound) continue;
       lane.votedRound = block.round;
       lane.isPrompt = delayMs === 0;
-      lane.window?.measured({ unvoted, totalMs: nowMs - block.sentMs, delayMs }, this.#conditions);
+      lane.window?.measured({ count, unvoted, delayMs, ...times }, this.#conditions);
     }
   }
 
