@@ -32,6 +32,8 @@ export interface RecordsLoad extends Outcome {
 }
 
 export class RecordsClient {
+  /** Tells the builds apart in the output. */
+  readonly name: string;
   readonly #network: RecordsNetwork;
   readonly #agent = new Agent({ keepAlive: true, maxFreeSockets: 1024, timeout: 4000 });
   /** The awaited decisions, keyed by id. A decision can come before the answer with its id. */
@@ -39,12 +41,13 @@ export class RecordsClient {
   readonly #early = new Map<string, string>();
   #made = 0;
 
-  private constructor(network: RecordsNetwork) {
+  private constructor(network: RecordsNetwork, name: string) {
+    this.name = name;
     this.#network = network;
   }
 
-  static async connect(network: RecordsNetwork): Promise<RecordsClient> {
-    const client = new RecordsClient(network);
+  static async connect(network: RecordsNetwork, name: string): Promise<RecordsClient> {
+    const client = new RecordsClient(network, name);
     const url = `http://127.0.0.1:${network.ports[0]}/events?topics=prism,horizon`;
     const [events] = (await once(get(url, { agent: false }), 'response')) as [IncomingMessage];
     const uncertified: Extract<NodeEvent, { type: 'prism' }>[] = [];

@@ -1,12 +1,15 @@
 /** The workload `records`: JSON records over HTTP to validators with an ONNX model. Its results are ratios within one run, each with a goal. */
 import { MAX_RECORD_KEYS } from '../../../src/app/records.ts';
 import { BenchNetwork } from '../network.ts';
+import { highestRates, type Subject } from './highest-rate.ts';
 import { RecordsClient, type RecordsLoad } from './load.ts';
 import { type NetworkOptions, RecordsNetwork } from './network.ts';
 
 const P99_LIMIT_MS = 1000;
-/** Rates are 1000 a second times a power of this. */
-const STEP = 1.25;
+/** The rates at which the searches begin, by the number of validators. That for opaque proposals begins some steps higher. */
+const FIRST_RATE = { four: 1250, ten: 262 };
+const OPAQUE_HEAD = 6;
+const FINALITY_TURNS = 9;
 const [TREES, MANY_TREES] = [100, 6000];
 const LIGHT_LOAD = 10;
 const OVERLOAD = 3;
@@ -43,121 +46,116 @@ export class RecordsBench {
   }
 
   async measure(validators: number): Promise<void> {
-    const { pq, isSelected, orders } = this.#options;
+    const { pq, against, isSelected, orders } = this.#options;
     const wants = (row: string): boolean => isSelected(`records n=${validators} ${row}`);
     if (orders !== undefined) {
       if (!wants('trees')) return;
-      const trees = wants('') ? TREES : MANY_TREES;
-      return this.#with({ pq, validators, trees }, async (client) => {
-        for (const { perSecond, seconds } of orders) shown(await client.load(perSecond, seconds));
+      const options = { pq, validators, trees: wants('') ? TREES : MANY_TREES };
+      return this.#withBuilds(options, against, async (clients) => {
+        for (const { perSecond, seconds } of orders) {
+          for (const client of clients) shown(client, await client.load(perSecond, seconds));
+        }
       });
     }
     if (validators === 4) return this.#measureFour(wants);
     if (!wants('overload')) return;
     await this.#with({ pq, validators, trees: TREES }, async (client) => {
-      await this.#overload(client, await this.#highestRecords(client, 640), `${validators} validators`);
+      const [highest] = await this.#highest([this.#recordsSubject(client)], FIRST_RATE.ten);
+      await this.#overload(client, highest!, `${validators} validators`);
     });
   }
 
   async #measureFour(wants: (row: string) => boolean): Promise<void> {
-    const { pq, against } = this.#options;
+    const { pq, against, highest: known } = this.#options;
     const four = { pq, validators: 4, trees: TREES };
-    const [ratesCompared, finalityCompared] = ['rate', 'finality'].map((row) => against !== undefined && wants(row));
-    let { highest = 0 } = this.#options;
-    const needsSearch = highest === 0 && ['rate', 'ceiling', 'overload', 'keys'].some(wants);
-    let p50Ms = 0;
+    let highest = known ?? 0;
+    const needsSearch = known === undefined && ['rate', 'ceiling', 'overload', 'keys'].some(wants);
     if (needsSearch || wants('finality') || wants('overload')) {
-      await this.#with(four, async (client) => {
-        if (wants('finality')) p50Ms = await this.#finality(client);
-        if (needsSearch) highest = await this.#highestRecords(client, 3906);
+      await this.#withBuilds(four, wants('rate') || wants('finality') ? against : undefined, async (clients) => {
+        if (needsSearch) highest = await this.#rates(clients, wants('ceiling'));
+        if (wants('finality')) await this.#finality(clients);
         if (!wants('overload')) return;
-        const { finalizedPerSecond, latencyMs } = await this.#overload(client, highest, 'four validators');
+        const { finalizedPerSecond, latencyMs } = await this.#overload(clients[0]!, highest, 'four validators');
         this.#mark('decided under that load, against the highest rate', finalizedPerSecond, highest, { least: 0.9 });
         this.#mark('p99 under that load, against its limit (ms)', latencyMs.p99, P99_LIMIT_MS, { most: 4 });
       });
     }
-    if (ratesCompared || finalityCompared) {
-      await this.#with({ ...four, pq: against! }, async (client) => {
-        if (finalityCompared) {
-          this.#mark(
-            'median finality at 10 a second, against the other build (ms)',
-            p50Ms,
-            await this.#finality(client),
-            { most: 1 },
-          );
-        }
-        if (ratesCompared) {
-          this.#mark('highest rate, against the other build', highest, await this.#highestRecords(client, 1953), {
-            least: 1.8,
-          });
-        }
-      });
-    }
-    if (wants('ceiling'))
-      this.#mark('highest rate, against opaque proposals', highest, await this.#highestOpaque(), { least: 0.22 });
     if (wants('trees')) {
       await this.#with({ ...four, trees: MANY_TREES }, async (client) => {
-        const { finalizedPerSecond } = shown(await client.load(4000, this.#seconds(5)));
-        await this.#overload(client, finalizedPerSecond, `${MANY_TREES} trees`);
+        const load = shown(client, await client.load(4000, this.#seconds(10)));
+        this.#mark(`accepted records that expire or are lost after a start, ${MANY_TREES} trees`, ...lostOf(load));
+        await this.#overload(client, load.finalizedPerSecond, `${MANY_TREES} trees`);
       });
     }
     if (wants('keys')) await this.#with(four, (client) => this.#keys(client, highest));
   }
 
-  #with(options: NetworkOptions, work: (client: RecordsClient) => Promise<void>): Promise<void> {
-    process.stderr.write(`records, n = ${options.validators}, ${options.trees} trees, ${options.pq}\n`);
-    return RecordsNetwork.run(options, async (network) => work(await RecordsClient.connect(network)));
+  #with(options: NetworkOptions, work: (client: RecordsClient) => Promise<void>, name = 'records'): Promise<void> {
+    process.stderr.write(`${name}: n = ${options.validators}, ${options.trees} trees, ${options.pq}\n`);
+    return RecordsNetwork.run(options, async (network) => work(await RecordsClient.connect(network, name)));
   }
 
-  async #finality(client: RecordsClient): Promise<number> {
-    await client.load(50, this.#seconds(4));
-    return shown(await client.load(LIGHT_LOAD, this.#seconds(10))).latencyMs.p50;
+  /** The networks of both builds run at once, and get their loads in turn. An idle network makes no blocks. */
+  #withBuilds(
+    options: NetworkOptions,
+    against: string | undefined,
+    work: (clients: readonly RecordsClient[]) => Promise<void>,
+  ): Promise<void> {
+    return this.#with(options, (own) =>
+      against === undefined
+        ? work([own])
+        : this.#with({ ...options, pq: against }, (other) => work([own, other]), 'other'),
+    );
   }
 
-  async #highestRecords(client: RecordsClient, first: number): Promise<number> {
-    // The compilers need this long for all processes on few cores.
-    await client.load(first / 2, this.#seconds(4));
-    await client.load(first, this.#seconds(6));
-    return this.#highest(first, async (perSecond) => {
-      const load = shown(await client.load(perSecond, this.#seconds(5)));
-      return load.approved === load.submitted && load.latencyMs.p99 <= P99_LIMIT_MS;
-    });
+  async #finality(clients: readonly RecordsClient[]): Promise<void> {
+    const medians = clients.map((): number[] => []);
+    for (const client of clients) await client.load(50, this.#seconds(6));
+    for (let turn = 0; turn < (this.#options.quick ? 1 : FINALITY_TURNS); turn++) {
+      for (const [i, client] of clients.entries()) {
+        medians[i]!.push(shown(client, await client.load(LIGHT_LOAD, this.#seconds(2))).latencyMs.p50);
+      }
+    }
+    const [own, other] = medians.map((list) => list.toSorted((a, b) => a - b)[list.length >> 1]!);
+    if (other === undefined) return;
+    this.#mark('median finality at 10 a second, against the other build (ms)', own!, other, { most: 1 });
   }
 
-  async #highestOpaque(): Promise<number> {
-    process.stderr.write('opaque, n = 4\n');
-    const network = await BenchNetwork.start('opaque', 4);
+  /** Returns the highest rate of the first client. */
+  async #rates(clients: readonly RecordsClient[], hasCeiling: boolean): Promise<number> {
+    const network = hasCeiling ? await BenchNetwork.start('opaque', 4) : undefined;
     try {
-      await network.load({ perSecond: 4000, seconds: this.#seconds(6) });
-      return await this.#highest(11_921, async (perSecond) => {
-        const { decisions, submitted, latencyMs } = await network.load({ perSecond, seconds: this.#seconds(5) });
-        process.stderr.write(`  ${perSecond}/s offered: p99 ${Math.round(latencyMs.p99)} ms\n`);
-        return decisions.APPROVED === submitted && latencyMs.p99 <= P99_LIMIT_MS;
-      });
+      const subjects = clients.map((client) => this.#recordsSubject(client));
+      const rates = await this.#highest([...subjects, ...(network ? [opaqueSubject(network)] : [])], FIRST_RATE.four);
+      const [own, other] = rates as [number, number];
+      if (clients.length > 1) this.#mark('highest rate, against the other build', own, other, { least: 1.8 });
+      if (hasCeiling) this.#mark('highest rate, against opaque proposals', own, rates.at(-1)!, { least: 0.22 });
+      return own;
     } finally {
-      await network.stop();
+      await network?.stop();
     }
   }
 
-  /** The highest rate that `holds`, in steps of a quarter. It goes two steps at a time from `first`, and then tries the step between. */
-  async #highest(first: number, holds: (perSecond: number) => Promise<boolean>): Promise<number> {
-    const rateAt = (step: number): number => Math.round(first * STEP ** step);
-    if (this.#options.quick) return (await holds(rateAt(-8))) ? rateAt(-8) : rateAt(-10);
-    let step = 0;
-    if (await holds(first)) while (await holds(rateAt(step + 2))) step += 2;
-    else {
-      do step -= 2;
-      while (rateAt(step) >= LIGHT_LOAD && !(await holds(rateAt(step))));
-    }
-    const highest = rateAt((await holds(rateAt(step + 1))) ? step + 1 : step);
-    process.stderr.write(`  highest rate: ${highest}/s\n`);
-    return highest;
+  #recordsSubject(client: RecordsClient): Subject {
+    return {
+      head: 0,
+      holds: async (perSecond, seconds) => {
+        const load = shown(client, await client.load(perSecond, seconds));
+        return load.approved === load.submitted && load.latencyMs.p99 <= P99_LIMIT_MS;
+      },
+    };
+  }
+
+  async #highest(subjects: readonly Subject[], first: number): Promise<number[]> {
+    const rates = await highestRates(subjects, first, this.#options.quick);
+    process.stderr.write(`  highest rates: ${rates.join(', ')} a second\n`);
+    return rates;
   }
 
   async #overload(client: RecordsClient, rate: number, where: string): Promise<RecordsLoad> {
-    const load = shown(await client.load(Math.round(OVERLOAD * rate), this.#seconds(12)));
+    const load = shown(client, await client.load(Math.round(OVERLOAD * rate), this.#seconds(12)));
     const what = `accepted records that expire or are lost at ${OVERLOAD} times ${Math.round(rate)}/s, ${where}`;
-    this.#mark(what, load.lost, load.approved + load.lost, { most: 0 });
+    this.#mark(what, ...lostOf(load));
     return load;
   }
 
@@ -167,11 +165,14 @@ export class RecordsBench {
     const rate = Math.round(0.7 * highest);
     const seconds = (share * MEASURED_KEYS) / rate;
     await client.load(rate, this.#seconds(8), false);
-    const first = shown(await client.load(rate, seconds));
+    const first = shown(client, await client.load(rate, seconds));
     for (let keys = first.approved; keys < share * MAX_RECORD_KEYS; ) {
-      keys += shown(await client.load(highest, Math.min(30, (share * MAX_RECORD_KEYS - keys) / highest))).approved;
+      keys += shown(
+        client,
+        await client.load(highest, Math.min(30, (share * MAX_RECORD_KEYS - keys) / highest)),
+      ).approved;
     }
-    const last = shown(await client.load(rate, seconds));
+    const last = shown(client, await client.load(rate, seconds));
     this.#mark('CPU time of a record with a full table of keys, against the first keys (µs)', last.cpuUs, first.cpuUs, {
       most: 1.2,
     });
@@ -199,11 +200,26 @@ function markRow({ what, figures, value, goal, isMet }: Mark): string {
   return `| ${what} | ${figures} | ${value.toFixed(2)} | ${goal} | ${isMet ? 'met' : 'missed'} |`;
 }
 
-function shown(load: RecordsLoad): RecordsLoad {
+function opaqueSubject(network: BenchNetwork): Subject {
+  return {
+    head: OPAQUE_HEAD,
+    holds: async (perSecond, seconds) => {
+      const { decisions, submitted, latencyMs } = await network.load({ perSecond, seconds });
+      process.stderr.write(`  opaque ${perSecond}/s offered: p99 ${Math.round(latencyMs.p99)} ms\n`);
+      return decisions.APPROVED === submitted && latencyMs.p99 <= P99_LIMIT_MS;
+    },
+  };
+}
+
+function lostOf({ lost, approved }: RecordsLoad): [number, number, Goal] {
+  return [lost, approved + lost, { most: 0 }];
+}
+
+function shown({ name }: RecordsClient, load: RecordsLoad): RecordsLoad {
   const { perSecond, finalizedPerSecond, latencyMs, cpuUs, clientCpuUs, anonymousMb, others, lost } = load;
   const round = Math.round;
   process.stderr.write(
-    `  ${perSecond}/s offered: ${round(finalizedPerSecond)}/s decided, p50 ${round(latencyMs.p50)} ms, p99 ${round(latencyMs.p99)} ms, ` +
+    `  ${name} ${perSecond}/s offered: ${round(finalizedPerSecond)}/s decided, p50 ${round(latencyMs.p50)} ms, p99 ${round(latencyMs.p99)} ms, ` +
       `CPU ${round(cpuUs)} µs (client ${round(clientCpuUs)}), ${round(anonymousMb)} MB, others ${round(100 * (others ?? Number.NaN))} %, ` +
       `${JSON.stringify({ ...load.decisions, ...load.failed, lost })}\n`,
   );
