@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { BoundedMap } from '../../src/bounded-map.ts';
 
@@ -12,4 +14,22 @@ test('a full map drops its oldest entry, also after entries were deleted and add
   for (let i = 0; i < 1000; i++) map.set(String(i), i);
   expect(['997', '998', '999'].every((key) => map.has(key))).toBe(true);
   expect(map.size).toBe(3);
+});
+
+test('a map that is never full keeps no memory of its deleted entries', () => {
+  setFlagsFromString('--expose-gc');
+  const usedMb = () => {
+    runInNewContext('gc')();
+    return process.memoryUsage().heapUsed / 1e6;
+  };
+  const map = new BoundedMap(100);
+  for (let i = 0; i <= 100; i++) map.set(-i, 1);
+  for (let i = 0; i <= 100; i++) map.delete(-i);
+  const before = usedMb();
+  for (let i = 0; i < 500_000; i++) {
+    map.set(i, 1);
+    map.delete(i - 10);
+  }
+  expect(usedMb() - before).toBeLessThan(5);
+  expect(map.size).toBe(10);
 });
