@@ -9,7 +9,7 @@ const P99_LIMIT_MS = 1000;
 /** The rates at which the searches begin, by the number of validators. That for opaque proposals begins some steps higher. */
 const FIRST_RATE = { four: 1250, ten: 262 };
 const OPAQUE_HEAD = 6;
-const FINALITY_TURNS = 9;
+const FINALITY_TURNS = 11;
 const [TREES, MANY_TREES] = [100, 6000];
 const LIGHT_LOAD = 10;
 const OVERLOAD = 3;
@@ -72,8 +72,8 @@ export class RecordsBench {
     const needsSearch = known === undefined && ['rate', 'ceiling', 'overload', 'keys'].some(wants);
     if (needsSearch || wants('finality') || wants('overload')) {
       await this.#withBuilds(four, wants('rate') || wants('finality') ? against : undefined, async (clients) => {
-        if (needsSearch) highest = await this.#rates(clients, wants('ceiling'));
         if (wants('finality')) await this.#finality(clients);
+        if (needsSearch) highest = await this.#rates(clients, wants('ceiling'));
         if (!wants('overload')) return;
         const { finalizedPerSecond, latencyMs } = await this.#overload(clients[0]!, highest, 'four validators');
         this.#mark('decided under that load, against the highest rate', finalizedPerSecond, highest, { least: 0.9 });
@@ -110,8 +110,10 @@ export class RecordsBench {
 
   async #finality(clients: readonly RecordsClient[]): Promise<void> {
     const medians = clients.map((): number[] => []);
-    for (const client of clients) await client.load(50, this.#seconds(6));
-    for (let turn = 0; turn < (this.#options.quick ? 1 : FINALITY_TURNS); turn++) {
+    const turns = this.#options.quick ? 1 : FINALITY_TURNS;
+    // The turns are short, also to warm up: after a longer pause, V8 shrinks the heap, and a network is slower for a while.
+    for (let turn = 0; turn < turns; turn++) for (const client of clients) await client.load(50, this.#seconds(2));
+    for (let turn = 0; turn < turns; turn++) {
       for (const [i, client] of clients.entries()) {
         medians[i]!.push(shown(client, await client.load(LIGHT_LOAD, this.#seconds(2))).latencyMs.p50);
       }
