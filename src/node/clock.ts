@@ -16,8 +16,9 @@ export interface Clock {
  * added to both times, to run a node as on a machine with a wrong clock.
  */
 export function wallClock(offsetMs = 0): Clock {
+  const originMs = performance.timeOrigin + offsetMs;
   return {
-    now: () => Math.floor(performance.timeOrigin + performance.now() + offsetMs),
+    now: () => Math.floor(originMs + performance.now()),
     systemMs: () => Math.floor(Date.now() + offsetMs),
     after(delayMs, run) {
       const handle = setTimeout(run, delayMs);

@@ -111,5 +111,6 @@ export class MergedView {
 
 /** A key as a string of the same order: one UTF-16 unit per byte. */
 export function nameOf(key: Key): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
+  // A small array gets its buffer only when somebody asks for it. A copy is faster.
+  return (Buffer.isBuffer(key) ? key : Buffer.from(key)).toString('latin1');
 }

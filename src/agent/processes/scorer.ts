@@ -91,7 +91,7 @@ function convert(type: string, values: FeatureArray): TensorData {
   if (Array.isArray(values)) return values;
   switch (type) {
     case 'float64':
-      return Float64Array.from(values);
+      return new Float64Array(values);
     case 'int32':
       return values instanceof Int32Array ? values : Int32Array.from(values, Math.round);
     case 'int64':
@@ -99,7 +99,7 @@ function convert(type: string, values: FeatureArray): TensorData {
     case 'bool':
       return Uint8Array.from(values, (value) => Number(value > 0));
     default:
-      return Float32Array.from(values);
+      return new Float32Array(values);
   }
 }
 

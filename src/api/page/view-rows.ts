@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../bounded-map.ts';
 import { LEARNING_SUMMARY, type NodeEvent } from '../../client/events.ts';
 import type { Topic } from '../../client/messages.ts';
 
@@ -53,8 +54,8 @@ export class ViewRows {
   #followedNow = 0;
   #newest = 0;
   /** Numbers of followed proposals, by id. */
-  readonly #proposals = new Map<string, number>();
-  readonly #blocks = new Set<string>();
+  readonly #proposals = new BoundedMap<string, number>(MAX_FOLLOWED);
+  readonly #blocks = new BoundedMap<string, true>(MAX_FOLLOWED);
 
   /** `nowMs`: since the view began. */
   constructor(nowMs: () => number, validators: number) {
@@ -105,16 +106,17 @@ export class ViewRows {
     const recent = links.filter(([parentRound]) => parentRound === round - 1);
     const parents = setOf(recent.map(([, parent]) => parent));
     this.#push('blocks', [ms, round, author, parents, proposals, links.length - recent.length]);
+    if (described.length === 0) return;
     // Learning proposals are left out: there are many of them, and the page shows learning elsewhere.
     const shown = [...described.entries()].filter(([, { summary }]) => !summary.startsWith(LEARNING_SUMMARY));
-    for (const { id, summary } of described) if (summary.startsWith(LEARNING_SUMMARY)) this.#remember(id, LEARNING);
+    for (const { id, summary } of described)
+      if (summary.startsWith(LEARNING_SUMMARY)) this.#proposals.set(id, LEARNING);
     if (shown.length === 0 || this.#followedNow >= this.#blocksAtOnce) return;
     this.#followedNow += 1;
-    this.#blocks.add(`${round}/${author}`);
-    forgetOldest(this.#blocks);
+    this.#blocks.set(`${round}/${author}`, true);
     for (const [at, { id, summary }] of shown) {
       const number = this.#proposals.get(id) ?? ++this.#newest;
-      this.#remember(id, number);
+      this.#proposals.set(id, number);
       this.#push('proposals', [ms, number, id, round, author, at, summary]);
     }
   }
@@ -131,22 +133,11 @@ export class ViewRows {
     }
   }
 
-  #remember(id: string, number: number): void {
-    this.#proposals.set(id, number);
-    forgetOldest(this.#proposals);
-  }
-
   #push<Name extends List>(name: Name, row: Row<Name>): void {
     this.#rows[name] ??= [];
     const rows = this.#rows[name] as Row<Name>[];
     if (rows.length < MAX_ROWS) rows.push(row);
   }
-}
-
-function forgetOldest(kept: Set<string> | Map<string, number>): void {
-  if (kept.size <= MAX_FOLLOWED) return;
-  const [oldest] = kept.keys();
-  kept.delete(oldest!);
 }
 
 export function setOf(validators: readonly number[]): ValidatorSet {

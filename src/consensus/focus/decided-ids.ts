@@ -30,6 +30,7 @@ class DecidedSecond {
   #pieces: Uint8Array[] = [];
   /** The bytes that are used of the last piece. */
   #used = 0;
+  #view: DataView | undefined;
   #size = 0;
   /** Two numbers for each place: the hash of an id, or 0 if the place is free; and where its record begins: piece × PIECE_BYTES + position. */
   #places = new Uint32Array(2 * FIRST_PLACES);
@@ -59,7 +60,8 @@ class DecidedSecond {
     }
     const at = this.#used;
     piece.set(id, at);
-    putU64(new DataView(piece.buffer), at + DIGEST_BYTES, expiryMs);
+    if (this.#view?.buffer !== piece.buffer) this.#view = new DataView(piece.buffer);
+    putU64(this.#view, at + DIGEST_BYTES, expiryMs);
     piece[at + AUTHOR_AT] = author;
     piece[at + AUTHOR_AT + 1] = keys.length;
     for (let i = 0; i < keys.length; i++) piece.set(keys[i]!, at + RECORD_BYTES + i * DIGEST_BYTES);

@@ -393,9 +393,14 @@ export class Focus {
   #resolveConflicts(due: readonly OpenProposal[]): void {
     const approved = due.filter(({ keys, verdict }) => keys?.length && verdict?.decision === 'APPROVED');
     if (approved.length === 0) return;
-    const keys = approved.flatMap((entry) => entry.keys ?? []);
-    const counts = Uint32Array.from(approved, (entry) => entry.keys?.length ?? 0);
-    const expiries = Float64Array.from(approved, ({ proposal }) => proposal.proposal.expiryMs);
+    const keys: Uint8Array[] = [];
+    const [counts, expiries] = [new Uint32Array(approved.length), new Float64Array(approved.length)];
+    for (let i = 0; i < approved.length; i++) {
+      const entry = approved[i]!;
+      for (const key of entry.keys!) keys.push(key);
+      counts[i] = entry.keys!.length;
+      expiries[i] = entry.proposal.proposal.expiryMs;
+    }
     const claimed = this.#guard.claims.claim(concatBytes(...keys), counts, expiries);
     for (const [i, entry] of approved.entries()) {
       if (claimed[i] === 0) entry.verdict = { decision: 'CONFLICT', reason: 'CLAIMED' };

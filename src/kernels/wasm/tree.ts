@@ -23,6 +23,8 @@ export class WasmTree implements TreeKernel {
   #stagedBytes = 0;
   /** Positions of the leaves that were set since the last root. */
   #changed: number[] = [];
+  /** The root before these changes. Most commits change nothing. */
+  #root: Uint8Array | undefined;
   #size = 0;
 
   /** `hash` hashes leaves that are too big to be staged. */
@@ -62,15 +64,17 @@ export class WasmTree implements TreeKernel {
   }
 
   root(): Uint8Array {
+    if (this.#changed.length === 0 && this.#root !== undefined) return this.#root.slice();
     this.#hashStaged();
-    const positions = Uint32Array.from(this.#changed).sort();
+    const positions = new Uint32Array(this.#changed).sort();
     this.#changed = [];
     const places = this.#reserveNodes();
     this.#instance.reserve(places + positions.byteLength);
     const { u8, u32, exports } = this.#instance;
     u32.set(positions, places >>> 2);
     exports.treeRoot(this.#nodes, this.#size, places, positions.length, this.#digests);
-    return u8.slice(this.#digests, this.#digests + DIGEST_BYTES);
+    this.#root = u8.slice(this.#digests, this.#digests + DIGEST_BYTES);
+    return this.#root.slice();
   }
 
   path(position: number): Uint8Array[] {

@@ -65,8 +65,9 @@ export class NodeMetrics {
 
   /** Returns a function that adds the time since this call to a histogram. */
   startTimer(name: MetricName): () => void {
-    const end = (this.#metrics.get(name) as Histogram).startTimer();
-    return () => void end();
+    // The library's timer takes several times as long, and each block has several timers.
+    const startMs = performance.now();
+    return () => this.observe(name, (performance.now() - startMs) / 1000);
   }
 
   /** Adds a time to a histogram. */

@@ -11,7 +11,9 @@ import type { ConsensusEvent } from '../../consensus/events.ts';
 import type { ConsensusStatus } from '../../consensus/options.ts';
 import { OPINION } from '../../kernels/kernels.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
+import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
+import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
 import type { AcceptedBlock, Decision, IdentifiedProposal, Ref } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';
 import type { Judgement } from '../drive/judge.ts';
@@ -115,18 +117,19 @@ export class Reporter {
     this.#hub.emit({ type: 'quorum', atMs: this.#clock.systemMs(), isReached, connectedStake, quorum });
   }
 
-  /** `bytes`: size of the encoded certificate; asked only when somebody listens. */
-  horizon(event: Extract<ConsensusEvent, { type: 'certified' }>, bytes: () => number): void {
+  horizon({ index, digest, certificate }: Extract<ConsensusEvent, { type: 'certified' }>): void {
     if (!this.#hub.wants('horizon')) return;
-    const signers = event.certificate.entries.map((entry) => entry.fields.author);
-    const { index, digest } = event;
+    const signers = certificate.entries.map((entry) => entry.fields.author);
     this.#hub.emit({
       type: 'horizon',
       atMs: this.#clock.systemMs(),
       index,
       digest: toHex(digest),
       signers,
-      bytes: bytes(),
+      // The page always listens and never reads this. Most certificates are not encoded for anything else.
+      get bytes(): number {
+        return encodeCertificate(certificate).length;
+      },
     });
   }
 
@@ -214,8 +217,16 @@ export class Reporter {
     if (!this.#hub.wants('prism')) return;
     const { index, leader } = event.commit;
     const reports: DecisionReport[] = [];
-    for (const { id, decision, reason, confidence, receipt } of decisions) {
-      reports.push({ id: toHex(id), decision, reason, confidence, receipt });
+    // The page always listens, so this runs for every decision.
+    const hex = toHex(decisions.leaves);
+    for (let i = 0; i < decisions.length; i++) {
+      reports.push({
+        id: hex.slice(2 * decisions.idAt(i), 2 * (decisions.idAt(i) + DIGEST_BYTES)),
+        decision: decisions.decisionOf(i),
+        reason: decisions.reasonOf(i),
+        confidence: decisions.confidenceOf(i),
+        receipt: decisions.receiptOf(i),
+      });
     }
     const blocks = this.#commitBlocks.get(index) ?? 0;
     this.#hub.emit({

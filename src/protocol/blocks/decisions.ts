@@ -68,6 +68,19 @@ export class DecisionList implements Iterable<ExecutedDecision> {
     return REASON_NAMES[this.leaves[i * DECISION_LEAF_BYTES + DIGEST_BYTES + 1]!]!;
   }
 
+  confidenceOf(i: number): number {
+    const at = i * DECISION_LEAF_BYTES + DIGEST_BYTES + 2;
+    return this.leaves[at]! | (this.leaves[at + 1]! << 8);
+  }
+
+  receiptOf(i: number): number {
+    const at = i * DECISION_LEAF_BYTES + DIGEST_BYTES + 4;
+    return (
+      (this.leaves[at]! | (this.leaves[at + 1]! << 8) | (this.leaves[at + 2]! << 16) | (this.leaves[at + 3]! << 24)) >>>
+      0
+    );
+  }
+
   /** The id is a view of {@link leaves}. */
   at(i: number): ExecutedDecision {
     return decodeDecisionLeaf(this.leaves.subarray(i * DECISION_LEAF_BYTES, (i + 1) * DECISION_LEAF_BYTES));
