@@ -57,7 +57,9 @@ test.each(['quorum', 'pooled'])('a network with the printed thresholds decides a
 });
 
 test('a budget that lets most bad records through gets a warning, and names stay text in the picture', () => {
-  const { rehearse, read } = workspace(6);
+  const { rehearse, read, folder } = workspace(6);
+  // The column of the labels is found by its name, as in pq learn.
+  writeFileSync(join(folder, 'rows.csv'), read('rows.csv').replace('label', 'Class'));
   const { stdout } = rehearse('--svg', 'out.svg');
   expect(stdout).toMatch(/lets most bad records through.* With --false-alarms \d+ --reviews \d+, it is/);
   expect(read('out.svg')).toContain('member 1: 0&lt;&amp;.json');

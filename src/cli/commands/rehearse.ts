@@ -16,7 +16,6 @@ import { requireFolderOf } from '../files.ts';
 import { kindNamed } from '../kind-options.ts';
 import { addBudgetOptions } from '../model/budget-options.ts';
 import { printRemarks } from '../model/output.ts';
-import { DEFAULT_LABEL } from '../model/records.ts';
 import { readGenesis } from '../network.ts';
 import { collect } from '../options.ts';
 import { type Judged, judgeTable } from '../rehearsal/answers.ts';
@@ -28,7 +27,7 @@ import { Terminal } from '../ui/terminal.ts';
 
 interface RehearseOptions extends TableFlags, LabelFlags, AlarmBudget {
   readonly member: readonly string[];
-  readonly label: string;
+  readonly label?: string;
   readonly kind?: string;
   readonly genesis?: string;
   readonly pooled?: boolean;
@@ -58,7 +57,7 @@ export function addRehearseCommand(program: Command): void {
       collect(String),
       [],
     )
-    .option('--label <name>', 'column that says what should be rejected: 1 or 0, fraud or ok, …', DEFAULT_LABEL)
+    .option('--label <name>', 'column that says what should be rejected: 1 or 0, fraud or ok, …; default: by its name')
     .option('--kind <name>', 'kind of the records; default: that of the models', kindNamed);
   const keep = new Option('--keep-thresholds', "choose no thresholds: the members vote as their models' files say");
   addTableOptions(addLabelOptions(addBudgetOptions(command)))

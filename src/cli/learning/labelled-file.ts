@@ -9,10 +9,9 @@ import { MIN_PRIVATE_ROWS } from '../../node/learning/private-gradients.ts';
 import type { TrainingItem } from '../../node/learning/private-labels.ts';
 import { UsageError } from '../exit.ts';
 import { type ModelRecord, soundRecords } from '../model/records.ts';
-import { type LabelFlags, labelColumnOf } from '../table/labels.ts';
+import { type LabelFlags, requireLabelColumn } from '../table/labels.ts';
 import { KEPT } from '../table/limits.ts';
 import type { TableFlags } from '../table/options.ts';
-import { listed } from '../table/problem.ts';
 import { openTable, type Table } from '../table/table.ts';
 import { type Column, columnsOf, specOf } from './columns.ts';
 import { offlineMember } from './offline.ts';
@@ -51,7 +50,7 @@ export interface FileTask {
 /** Reads labelled records and divides them among members. Throws `RECORD_…`, with the line if a single line is wrong. */
 export async function readTask(path: string, options: FileOptions): Promise<FileTask> {
   const table = await openTable(path, { ...options, limits: KEPT });
-  const label = labelNamed(table, options.label);
+  const label = requireLabelColumn(table, options.label);
   const unused = [...options.without, ...(options.by === undefined ? [] : [options.by])];
   for (const name of unused) table.require(name);
   const used = table.columns.filter(({ name, type }) => type !== 'other' && name !== label && !unused.includes(name));
@@ -116,14 +115,6 @@ function requireTwoLabels(records: readonly ModelRecord[], column: string): void
   if (missing === undefined) return;
   const message = `By the column ${column}, no record should be ${missing ? 'rejected' : 'approved'}: check --label, --reject and --approve.`;
   throw new UsageError('RECORD_FEW', message, { column });
-}
-
-function labelNamed(table: Table, wanted: string | undefined): string {
-  const found = labelColumnOf(table, wanted);
-  if (found !== undefined) return found;
-  const names = [...table.envelopeNames, ...table.columns.map(({ name }) => name)];
-  const message = `No column has a usual name for labels, such as label or class: name it with --label. There are: ${listed(names)}.`;
-  throw new UsageError('RECORD_LABEL', message, { names });
 }
 
 /** Orders the records by a hash, and holds out a share of each label, so that a rare one gets its share. Equal records stay on one side. */

@@ -14,6 +14,7 @@ import { PqError } from '../../errors.ts';
 import { UsageError } from '../exit.ts';
 import { BATCH_MS, batchesOf } from '../model/file.ts';
 import { type RecordOptions, readingFor, soundRecords } from '../model/records.ts';
+import { requireLabelColumn } from '../table/labels.ts';
 import type { TableFlags } from '../table/options.ts';
 import { openTable } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
@@ -38,19 +39,19 @@ export interface Judged {
 export async function judgeTable(
   path: string,
   agents: readonly Agent[],
-  options: TableFlags & RecordOptions,
+  options: TableFlags & Partial<RecordOptions>,
 ): Promise<Judged> {
   const models = agents.flatMap((agent) => agent.models());
   const { expects, needs } = readingFor(models.flatMap(({ reader }) => reader?.fields ?? []));
   const table = await openTable(path, { ...options, expects });
-  table.require(options.label);
+  const label = requireLabelColumn(table, options.label);
   const notes = [...table.notes];
   const named = options.kind ?? kindOf(models);
   const [lines, isBad]: [number[], boolean[]] = [[], []];
   const columns = new Map(agents.map((agent) => [agent, { p: [] as number[], gaps: [] as number[] }]));
   let kind = named === ANY_KIND ? undefined : named;
   let leftOut = 0;
-  for await (const batch of batchesOf(soundRecords(table, { ...options, kind: named, needs }, notes))) {
+  for await (const batch of batchesOf(soundRecords(table, { ...options, label, kind: named, needs }, notes))) {
     kind ??= batch[0]!.item.kind;
     const records = batch.filter(({ item, label }) => label !== null && item.kind === kind);
     leftOut += batch.length - records.length;
@@ -65,7 +66,7 @@ export async function judgeTable(
     }
   }
   if (leftOut > 0) notes.push(`Left out: ${plural(leftOut, 'row')} without a label, or of another kind than ${kind}.`);
-  notes.push(...labelNotes(isBad, options.label), ...new Set(agents.flatMap((agent) => agent.stats().problems)));
+  notes.push(...labelNotes(isBad, label), ...new Set(agents.flatMap((agent) => agent.stats().problems)));
   const sums = lines.map(() => NO_MODULES);
   const answers = Array.from(columns, ([agent, { p, gaps }]): [Agent, Answers] => [
     agent,

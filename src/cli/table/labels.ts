@@ -3,7 +3,7 @@ import { rejects } from '../../agent/onnx/labels.ts';
 import type { Json } from '../../app/record-format.ts';
 import { UsageError } from '../exit.ts';
 import { isMissing, truthOf } from './numbers.ts';
-import { type Place, problemAt, quoted, type RowProblem } from './problem.ts';
+import { listed, type Place, problemAt, quoted, type RowProblem } from './problem.ts';
 import type { Table } from './table.ts';
 
 export interface LabelFlags {
@@ -46,6 +46,15 @@ export function labelColumnOf(table: Table, wanted: string | undefined): string 
   return LABEL_NAMES.flatMap((usual) =>
     table.has(usual) ? [usual] : names.filter((name) => name.toLowerCase() === usual),
   )[0];
+}
+
+/** The column of {@link labelColumnOf}. Throws `RECORD_LABEL` if there is none, and `RECORD_HEADER`. */
+export function requireLabelColumn(table: Table, wanted: string | undefined): string {
+  const found = labelColumnOf(table, wanted);
+  if (found !== undefined) return found;
+  const names = [...table.envelopeNames, ...table.columns.map(({ name }) => name)];
+  const message = `No column has a usual name for labels, such as label or class: name it with --label. There are: ${listed(names)}.`;
+  throw new UsageError('RECORD_LABEL', message, { names });
 }
 
 /** Without flags, the labels are the usual words, which also name the classes of models. Throws `USAGE_LABEL`. */
