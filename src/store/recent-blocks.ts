@@ -1,4 +1,3 @@
-import { digestKey } from '../protocol/map-keys.ts';
 import type { Slot } from './keys.ts';
 
 /** Rounds whose blocks are remembered. Older blocks are searched in the index. */
@@ -19,15 +18,15 @@ export class RecentBlocks {
   /** True if the store certainly lacks the block. */
   lacks(slot: Slot, digest: Uint8Array): boolean {
     const round = roundOf(slot);
-    return round > this.#floor && !this.#rounds.get(round)?.has(digestKey(digest));
+    return round > this.#floor && !this.#rounds.get(round)?.has(nameOf(digest));
   }
 
   add(slot: Slot, digest: Uint8Array): void {
     const round = roundOf(slot);
     if (round <= this.#floor) return;
     const held = this.#rounds.get(round);
-    if (held) return void held.add(digestKey(digest));
-    this.#rounds.set(round, new Set([digestKey(digest)]));
+    if (held) return void held.add(nameOf(digest));
+    this.#rounds.set(round, new Set([nameOf(digest)]));
     if (this.#rounds.size <= MAX_ROUNDS) return;
     // Rounds come almost in order. An older one that came late may stay longer. Its blocks are searched in the index like all below the floor.
     const [oldest] = this.#rounds.keys();
@@ -39,4 +38,9 @@ export class RecentBlocks {
 /** Rounds start again in every epoch. */
 function roundOf({ epoch, round }: Slot): number {
   return epoch * ROUNDS_PER_EPOCH + round;
+}
+
+function nameOf(digest: Uint8Array): string {
+  // The buffer of a small array is outside of the heap, and is made only when somebody asks for it. A copy is faster.
+  return Buffer.from(digest).toString('latin1');
 }
