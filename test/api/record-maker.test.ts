@@ -43,10 +43,23 @@ describe('the proposal of a record', () => {
     const first = make(loan, 1000);
     expect(make(loan, 2000)).toEqual(first);
     expect(make({ ...loan, data: { amount: 6 } }, 2000).expiryMs).toBe(2000);
-    maker.forget(first);
+    maker.submitted({ proposal: first }, undefined);
     expect(make(loan, 3000).expiryMs).toBe(3000);
     for (const expiryMs of [1000, 2000])
       expect(make({ kind: 'loan', data: loan.data }, expiryMs).expiryMs).toBe(expiryMs);
+  });
+
+  it('is remembered while it is on its way or pending, and no longer', () => {
+    const maker = makerOf(1);
+    const expiryMs = Date.now() + 60_000;
+    const first = maker.make(loan, { expiryMs });
+    const isRemembered = (isPending) => {
+      maker.dropDecided(() => isPending);
+      return maker.make(loan, { expiryMs: expiryMs + 1 }).proposal.expiryMs === expiryMs;
+    };
+    expect(isRemembered(false)).toBe(true);
+    maker.submitted(first, new Uint8Array(32));
+    expect([isRemembered(true), isRemembered(false)]).toEqual([true, false]);
   });
 
   it('is a new one each time for a record without key, salt and expiry', () => {

@@ -53,6 +53,11 @@ export class DecisionFinder {
     this.#taken.set(toHex(keyHash), id);
   }
 
+  /** Frees the memory of taken records that are decided. */
+  dropDecided(): void {
+    this.#taken.deleteOldestWhile((id) => !this.#parts.isPending(id));
+  }
+
   /** The approved proposal under a key, or else the newest that this node knows. Throws `RECORD_KIND`, `RECORD_KEY`, `ARCHIVE_DAMAGED`. */
   under(name: RecordName): { readonly id: ProposalId; readonly isApproved: boolean } | undefined {
     const { archive, keys, isPending } = this.#parts;

@@ -39,6 +39,14 @@ export interface Made {
 export interface MadeProposal {
   readonly proposal: Proposal;
   readonly decidedId?: Uint8Array;
+  /** Set for a new proposal with a key. */
+  readonly remembered?: Remembered;
+}
+
+/** A proposal with a key that may be undecided. `id` is set when the node has taken it. */
+interface Remembered extends Made {
+  readonly name: string;
+  id: Uint8Array | undefined;
 }
 
 export interface RecordMakerParts {
@@ -61,7 +69,7 @@ export interface RecordMakerParts {
 export class RecordMaker {
   readonly #parts: RecordMakerParts;
   /** Proposals with a key that may be undecided. Keyed by the node's salt for the record. */
-  readonly #made = new BoundedMap<string, Made>(MAX_REMEMBERED_KEYS);
+  readonly #made = new BoundedMap<string, Remembered>(MAX_REMEMBERED_KEYS);
   /** The time until which a proposal with a key of this place may be undecided, in seconds since 1970. Many keys share a place. */
   #recentKeys: Uint32Array | undefined;
 
@@ -90,12 +98,13 @@ export class RecordMaker {
     }
     requireCurrent();
     this.#judged(record, proposal);
-    this.#made.set(name, { salt: saltIn(proposal), expiryMs });
+    const remembered = { name, salt: saltIn(proposal), expiryMs, id: undefined };
+    this.#made.set(name, remembered);
     this.#recentKeys ??= new Uint32Array(RECENT_KEY_PLACES);
     const place = placeOf(proposal.sender);
     const until = Math.min(expiryMs, Date.now() + MAX_RECENT_MS) / 1000 + DECIDED_WITHIN_SECONDS;
     this.#recentKeys[place] = Math.max(this.#recentKeys[place]!, until);
-    return { proposal };
+    return { proposal, remembered };
   }
 
   /** True if a call surely repeats no earlier one. This costs much less than {@link make}, and says false for some new records too. */
@@ -114,9 +123,16 @@ export class RecordMaker {
     return lost && won && this.#same(won, lost.proposal)?.proposal;
   }
 
-  /** Call it when the node did not take a proposal. */
-  forget(proposal: Proposal): void {
-    this.#made.delete(toHex(this.#saltOf(textOf(proposal))));
+  /** Call it when the node has answered a submit. `id`: undefined if it did not take the proposal. */
+  submitted({ proposal, remembered }: MadeProposal, id: Uint8Array | undefined): void {
+    if (id === undefined) this.#made.delete(remembered?.name ?? toHex(this.#saltOf(textOf(proposal))));
+    else if (remembered !== undefined) remembered.id = id;
+  }
+
+  /** Frees the memory of proposals that are over. The archive answers for them. */
+  dropDecided(isPending: (id: Uint8Array) => boolean): void {
+    const overMs = Date.now() - 1000 * DECIDED_WITHIN_SECONDS;
+    this.#made.deleteOldestWhile(({ id, expiryMs }) => (id === undefined ? expiryMs < overMs : !isPending(id)));
   }
 
   /** Throws `KIND_UNJUDGED`. An earlier decision is returned even if this node has no model for its kind any more. */
@@ -182,7 +198,7 @@ export class RecordMaker {
   }
 
   readonly #saltOf = (text: Uint8Array): Uint8Array =>
-    this.#parts.kernels.sha3_256(this.#parts.saltKey, text).subarray(0, SALT_BYTES);
+    this.#parts.kernels.sha3_256(this.#parts.saltKey, text).slice(0, SALT_BYTES);
 }
 
 function placeOf(keyHash: Uint8Array): number {

@@ -57,7 +57,7 @@ import { type Freshness, MAY_BE_BEHIND } from './freshness.ts';
 import { labelledOf, type ReportedRecord } from './labelled.ts';
 import { decidedOutcome, finalOutcome, type OutcomeDetails } from './outcomes.ts';
 import { ReasonFinder, type Reasons } from './reasons.ts';
-import { type Made, RecordMaker, type RecordOptions, saltIn } from './record-maker.ts';
+import { type Made, type MadeProposal, RecordMaker, type RecordOptions, saltIn } from './record-maker.ts';
 import { CLOCK_SKEW, NOT_SIGNING, refuseAll, SubmitQueue, submitList } from './submit-queue.ts';
 import { isFinal, WaitingCalls } from './waiting-calls.ts';
 
@@ -189,7 +189,7 @@ export class NodeService {
     freshness.requireCheckpoint();
     if (!freshness.isCurrent && records.some((record) => record?.key !== undefined)) await freshness.catchUp();
     const results: (RecordResult | undefined)[] = [];
-    const made: { readonly at: number; readonly proposal: Proposal }[] = [];
+    const made: { readonly at: number; readonly each: MadeProposal }[] = [];
     const taken = (at: number, id: Uint8Array, proposal: Proposal): RecordResult => {
       const own = { salt: saltIn(proposal), expiryMs: proposal.expiryMs };
       const isAsked = salts[at] !== undefined && equalBytes(salts[at], own.salt) && expiryMs === own.expiryMs;
@@ -208,9 +208,9 @@ export class NodeService {
           results[at] = { taken: false, ...refusal };
           continue;
         }
-        const { proposal, decidedId } = this.#maker.make(record, { expiryMs, salt: salts[at], reconsider });
-        if (decidedId !== undefined) results[at] = taken(at, decidedId, proposal);
-        else made.push({ at, proposal });
+        const each = this.#maker.make(record, { expiryMs, salt: salts[at], reconsider });
+        if (each.decidedId !== undefined) results[at] = taken(at, each.decidedId, each.proposal);
+        else made.push({ at, each });
       } catch (error) {
         if (!(error instanceof PqError)) throw error;
         results[at] = refused(error);
@@ -221,13 +221,15 @@ export class NodeService {
       made.length === 0
         ? []
         : await this.#queue.submit(
-            made.map(({ proposal }) => encodeProposal(proposal)),
+            made.map(({ each }) => encodeProposal(each.proposal)),
             caller,
           );
-    for (const [i, { at, proposal }] of made.entries()) {
-      const answer = answers[i]!;
-      if (!answer.taken) this.#maker.forget(proposal);
-      else if (proposal.sender.length > 0) this.finder.noteTaken(proposal.sender, answer.id);
+    this.#maker.dropDecided((id) => this.#parts.admission.owes(id));
+    this.finder.dropDecided();
+    for (const [i, { at, each }] of made.entries()) {
+      const [answer, { proposal }] = [answers[i]!, each];
+      this.#maker.submitted(each, answer.taken ? answer.id : undefined);
+      if (answer.taken && proposal.sender.length > 0) this.finder.noteTaken(proposal.sender, answer.id);
       results[at] = answer.taken ? taken(at, answer.id, proposal) : answer;
     }
     return results as RecordResult[];
