@@ -9,6 +9,7 @@ const P99_LIMIT_MS = 1000;
 /** The rates at which the searches begin, by the number of validators. That for opaque proposals begins some steps higher. */
 const FIRST_RATE = { four: 1250, ten: 262 };
 const OPAQUE_HEAD = 6;
+const KEYS_WARM_TURNS = 12;
 const FINALITY_TURNS = 11;
 const [TREES, MANY_TREES] = [100, 6000];
 const LIGHT_LOAD = 10;
@@ -87,7 +88,10 @@ export class RecordsBench {
         await this.#overload(client, load.finalizedPerSecond, `${MANY_TREES} trees`);
       });
     }
-    if (wants('keys')) await this.#with(four, (client) => this.#keys(client, highest));
+    if (!wants('keys')) return;
+    // Without a delay, rounds take all free processor time, whatever a record costs.
+    const paced = { ...four, settings: ['--round-delay', '100'] };
+    await this.#with(paced, (full) => this.#with(paced, (fresh) => this.#keys(full, fresh, highest), 'fresh'), 'full');
   }
 
   #with(options: NetworkOptions, work: (client: RecordsClient) => Promise<void>, name = 'records'): Promise<void> {
@@ -118,7 +122,7 @@ export class RecordsBench {
         medians[i]!.push(shown(client, await client.load(LIGHT_LOAD, this.#seconds(2))).latencyMs.p50);
       }
     }
-    const [own, other] = medians.map((list) => list.toSorted((a, b) => a - b)[list.length >> 1]!);
+    const [own, other] = medians.map(medianOf);
     if (other === undefined) return;
     this.#mark('median finality at 10 a second, against the other build (ms)', own!, other, { most: 1 });
   }
@@ -161,23 +165,25 @@ export class RecordsBench {
     return load;
   }
 
-  /** Both ends are measured at the same rate. The records of the warm-up have no keys. */
-  async #keys(client: RecordsClient, highest: number): Promise<void> {
+  /** One network has a full table of keys, and the other gets its first keys. Both take the same loads in turn. */
+  async #keys(full: RecordsClient, fresh: RecordsClient, highest: number): Promise<void> {
     const share = this.#options.quick ? 0.01 : 1;
-    const rate = Math.round(0.7 * highest);
-    const seconds = (share * MEASURED_KEYS) / rate;
-    await client.load(rate, this.#seconds(8), false);
-    const first = shown(client, await client.load(rate, seconds));
-    for (let keys = first.approved; keys < share * MAX_RECORD_KEYS; ) {
-      keys += shown(
-        client,
-        await client.load(highest, Math.min(30, (share * MAX_RECORD_KEYS - keys) / highest)),
-      ).approved;
+    for (let keys = 0; keys < share * MAX_RECORD_KEYS; ) {
+      keys += shown(full, await full.load(Math.round(1.25 * highest), this.#seconds(30))).approved;
     }
-    const last = shown(client, await client.load(rate, seconds));
-    this.#mark('CPU time of a record with a full table of keys, against the first keys (µs)', last.cpuUs, first.cpuUs, {
-      most: 1.2,
-    });
+    const rate = Math.round(0.7 * highest);
+    for (let turn = 0; turn < (this.#options.quick ? 1 : KEYS_WARM_TURNS); turn++) {
+      await fresh.load(rate, this.#seconds(4), false);
+      await full.load(rate, this.#seconds(1));
+    }
+    const cpuUs: [number[], number[]] = [[], []];
+    for (let keys = 0; keys < share * MEASURED_KEYS; keys += rate * this.#seconds(4)) {
+      for (const [i, client] of [full, fresh].entries()) {
+        cpuUs[i]!.push(shown(client, await client.load(rate, this.#seconds(4))).cpuUs);
+      }
+    }
+    const what = 'CPU time of a record with a full table of keys, against the first keys (µs)';
+    this.#mark(what, medianOf(cpuUs[0]), medianOf(cpuUs[1]), { most: 1.2 });
   }
 
   #seconds(full: number): number {
@@ -211,6 +217,10 @@ function opaqueSubject(network: BenchNetwork): Subject {
       return decisions.APPROVED === submitted && latencyMs.p99 <= P99_LIMIT_MS;
     },
   };
+}
+
+export function medianOf(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[values.length >> 1]!;
 }
 
 function lostOf({ lost, approved }: RecordsLoad): [number, number, Goal] {

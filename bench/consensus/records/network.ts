@@ -19,6 +19,9 @@ export interface NetworkOptions {
   readonly pq: string;
   readonly validators: number;
   readonly trees: number;
+  /** Further options of `pq start`, and of Node.js. */
+  readonly settings?: readonly string[];
+  readonly nodeFlags?: readonly string[];
 }
 
 export class RecordsNetwork {
@@ -64,7 +67,10 @@ export class RecordsNetwork {
     return anonymousMbOf(this.#children);
   }
 
-  async #start({ pq, trees }: NetworkOptions, peerPorts: readonly number[]): Promise<void> {
+  async #start(
+    { pq, trees, settings = [], nodeFlags = [] }: NetworkOptions,
+    peerPorts: readonly number[],
+  ): Promise<void> {
     const cwd = this.#folder;
     const run = (...args: string[]) => promisify(execFile)(process.execPath, [pq, ...args], { cwd, env: ENVIRONMENT });
     const homes = peerPorts.map((_, i) => `v${i}`);
@@ -86,7 +92,7 @@ export class RecordsNetwork {
         '--api',
         `${this.ports[i]}`,
       ];
-      const child = spawn(process.execPath, [...FLAGS_GIVEN, pq, ...args], {
+      const child = spawn(process.execPath, [...FLAGS_GIVEN, ...nodeFlags, pq, ...args, ...settings], {
         cwd,
         env: ENVIRONMENT,
         stdio: ['ignore', log, log],
