@@ -6,7 +6,6 @@ import { type Access, type Caller, isLoopback, type Secret } from './access/acce
 import { cookieOf } from './access/clients-file.ts';
 import { requireRole } from './access/rules.ts';
 
-const LOOPBACK_HOST = /^(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?$/;
 const PREFLIGHT_SECONDS = 7200;
 
 export interface DoorOptions {
@@ -44,7 +43,7 @@ export class Door {
     const { method, headers } = request;
     const host = headers.host ?? String(headers[':authority'] ?? '');
     // DNS rebinding: the host name of a hostile page may point to 127.0.0.1.
-    if (!LOOPBACK_HOST.test(host) && !this.#access.isApiClosed) {
+    if (!isLoopback(host.replace(/:\d+$/, '')) && !this.#access.isApiClosed) {
       throw new PqError('API_HOST', `Without a token the API answers to localhost and 127.0.0.1, not to ${host}.`);
     }
     if (headers.origin !== undefined) this.#checkOrigin(headers.origin, host, response);

@@ -12,7 +12,7 @@ import { NodeMessageReader } from '../../src/client/answers.ts';
 import { decodeClientMessage } from '../../src/client/messages.ts';
 import { linkTo } from '../../src/client/qzmq-link.ts';
 import { connectQzmq, encodeRecord } from '../../src/client.ts';
-import { Agent, connect, createGenesis, initHome, startNode, validatorEntry } from '../../src/index.ts';
+import { Agent, connect, createGenesis, initHome, SimpleModel, startNode, validatorEntry } from '../../src/index.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -232,6 +232,19 @@ describe('a node with named clients', () => {
       await expect(stranger.stats()).rejects.toMatchObject({ code: 'CLIENT_DENIED' });
     }
     expect(lines).toContainEqual(expect.objectContaining({ level: 'error', code: 'CLIENTS_FILE' }));
+  });
+
+  it('tells strangers nothing about its models', async () => {
+    const agent = new Agent();
+    const model = () => SimpleModel.of({ kind: 'loan', input: ['amount'], weights: [1], bias: 0 });
+    agent.addModel(model());
+    await agent.addShadowModel(model());
+    const { home, node } = await start({ agent });
+    const [client, stranger] = [await qzmq(node, addClient(home, 'shop', ['read'])), await qzmq(node)];
+    expect(await client.status()).toMatchObject({ shadows: [{ compared: 0 }], memberVotes: [{}] });
+    const status = await stranger.status();
+    expect(status).toMatchObject({ ready: true, memberVotes: [] });
+    expect(status).not.toHaveProperty('shadows');
   });
 
   it('gives each of them a share of the rate, although they call from one address', async () => {

@@ -1,10 +1,26 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import fs, { readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { fileURLToPath } from 'node:url';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Access } from '../../src/api/access/access.ts';
 import { addClient, clientsFile, cookieOf, readClients, removeClient } from '../../src/api/access/clients-file.ts';
 import { identityOfToken } from '../../src/client/token.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+
+/** Lets the next calls of a function of `node:fs` fail with this code of the system. */
+function failNext(name, code, times = 1) {
+  const spy = vi.spyOn(fs, name);
+  for (let i = 0; i < times; i++) {
+    spy.mockImplementationOnce(() => {
+      throw Object.assign(new Error(code), { code });
+    });
+  }
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+}
 
 const withCode = (code) => expect.objectContaining({ code });
 
@@ -29,6 +45,37 @@ describe('the file of clients', () => {
     writeFileSync(`${clientsFile(home)}.new`, '');
     expect(() => removeClient(home, 'shop')).toThrow(withCode('CLIENTS_LOCKED'));
     expect(readClients(home)).toMatchObject([{ name: 'shop', roles: ['read'] }]);
+  });
+
+  it('stays a link, so that a client that is removed at its target is removed here too', () => {
+    const [home, shared] = [temporaryDirectory(), temporaryDirectory()];
+    addClient(shared, 'shop', ['read']);
+    symlinkSync(clientsFile(shared), clientsFile(home));
+    addClient(home, 'bank', ['read']);
+    removeClient(shared, 'shop');
+    expect(readClients(home)).toMatchObject([{ name: 'bank' }]);
+    failNext('openSync', 'EROFS');
+    expect(() => removeClient(home, 'bank')).toThrow(withCode('CLIENTS_READ_ONLY'));
+  });
+
+  it.skipIf(process.platform === 'win32')('can be read by a validator that runs as another user', () => {
+    const home = temporaryDirectory();
+    const umask = process.umask(0o077);
+    onTestFinished(() => void process.umask(umask));
+    addClient(home, 'shop', ['read']);
+    expect(statSync(clientsFile(home)).mode & 0o777).toBe(0o644);
+  });
+
+  it('is read again after a failure of the system, although it has not changed', async () => {
+    const [home, codes] = [temporaryDirectory(), []];
+    const access = new Access({ home, log: ({ code }) => codes.push(code) });
+    onTestFinished(() => access.close());
+    const token = addClient(home, 'shop', ['read']);
+    const client = () => access.atApi('192.0.2.1', [{ token }])?.client;
+    failNext('readFileSync', 'EMFILE', 2);
+    expect(client()).toBeUndefined();
+    await expect.poll(client, { timeout: 30_000 }).toBe('shop');
+    expect(codes).toEqual(['CLIENTS_FILE', 'CLIENTS_CHANGED']);
   });
 
   it.each(['', 'null', '{"version":2,"clients":[]}', '{"version":1,"clients":[{"name":"shop"}]}'])(

@@ -16,8 +16,14 @@ const LET_IN = { status: 503, headers: { 'pq-code': 'NODE_STARTING' } };
 describe('the door of the API', () => {
   it('refuses names that a foreign page could have pointed to this machine', async () => {
     const api = await testApi();
-    expect(await call(api, 'Status', {}, { host: `localhost:${api.port}` })).toMatchObject(LET_IN);
-    for (const host of ['evil.example', `evil.example:${api.port}`, 'localhost.evil.example']) {
+    for (const host of [`localhost:${api.port}`, `127.0.0.2:${api.port}`, `[::1]:${api.port}`, '[::1]'])
+      expect(await call(api, 'Status', {}, { host })).toMatchObject(LET_IN);
+    for (const host of [
+      'evil.example',
+      `evil.example:${api.port}`,
+      'localhost.evil.example',
+      '127.0.0.1.evil.example',
+    ]) {
       expect(await call(api, 'Status', {}, { host })).toMatchObject({
         status: 403,
         headers: { 'pq-code': 'API_HOST' },

@@ -76,6 +76,8 @@ export class Access {
   /** The holders of tokens by `tokenHash`, `cookieHash` and `nodeId`. The keys are hashes, so the time of a search reveals nothing. */
   #holders = new Map<string, Holder>();
   #version = '';
+  /** True after a failed read of the file. The cause may pass without a change of the file, such as a lack of descriptors. */
+  #isUnread = false;
   /** Stays true if the file of clients is deleted. */
   #isClosed: boolean;
   #lastSession = FIRST_SESSION;
@@ -95,7 +97,7 @@ export class Access {
     this.#index([]);
     if (home === undefined) return;
     this.#index(readClients(home));
-    this.#timer = setInterval(() => this.#look(), LOOK_MS).unref();
+    this.#timer = setInterval(() => this.#look(this.#isUnread), LOOK_MS).unref();
   }
 
   /** Makes the home's token if there is none, and accepts it from now on. Call it when the home is ready for a start. */
@@ -170,16 +172,18 @@ export class Access {
     this.#holders = new Map(holders.flatMap((holder) => keysOf(holder).map((key) => [key, holder])));
   }
 
-  /** Reads the file of clients again if it has changed. While it cannot be read, no named client is let in. */
-  #look(): void {
+  /** Reads the file of clients again if it has changed, or as a retry. While it cannot be read, no named client is let in. */
+  #look(isRetry = false): void {
     const { home, log } = this.#options;
     if (home === undefined) return;
     const version = versionOf(home);
-    if (version === this.#version) return;
+    const isChanged = version !== this.#version;
+    if (!isChanged && !isRetry) return;
     this.#version = version;
     this.#isClosed = true;
     try {
       const clients = readClients(home);
+      this.#isUnread = false;
       this.#index(clients);
       log?.({
         level: 'info',
@@ -187,6 +191,9 @@ export class Access {
         message: `The number of named clients is now ${clients.length}.`,
       });
     } catch (error) {
+      // The log has this failure already.
+      if (!isChanged) return;
+      this.#isUnread = true;
       this.#index([]);
       log?.({ level: 'error', code: 'CLIENTS_FILE', message: (error as Error).message });
     }

@@ -1,6 +1,17 @@
 /** The file `clients.json` of a home. It has the named clients, with hashes in place of their tokens. */
 import { randomBytes } from 'node:crypto';
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fchmodSync,
+  fsyncSync,
+  openSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { toHex } from '../../bytes.ts';
 import { identityOfToken } from '../../client/token.ts';
@@ -12,6 +23,8 @@ import { ROLES, type Role } from './rules.ts';
 const VERSION = 1;
 const MAX_CLIENTS = 10_000;
 const TOKEN_BYTES = 32;
+/** The file has no secrets, and the validator may run as another user than `pq clients`. */
+const FILE_MODE = 0o644;
 /** Names appear in logs, metrics and answers. */
 const NAME = /^[a-z0-9][a-z0-9._@-]{0,63}$/i;
 const HASH = /^[0-9a-f]{64}$/;
@@ -78,10 +91,11 @@ export function addClient(home: string, name: string, roles: readonly Role[]): s
   const token = newToken();
   const added = { name, roles: ROLES.filter((role) => roles.includes(role)), ...fingerprintsOf(token) };
   change(home, (clients) => {
-    if (clients.some((client) => client.name.toLowerCase() === name.toLowerCase())) {
+    const same = clients.find((client) => client.name.toLowerCase() === name.toLowerCase());
+    if (same !== undefined) {
       throw new PqError(
         'CLIENTS_EXISTS',
-        `There is a client ${name} already: choose another name, or remove it first.`,
+        `There is a client ${same.name} already: choose another name, or remove it first.`,
       );
     }
     if (clients.length >= MAX_CLIENTS) {
@@ -105,11 +119,13 @@ export function removeClient(home: string, name: string): void {
 
 /** The new file is also the lock. Without a lock, a command that adds a client could bring back one that another command removes. */
 function change(home: string, edit: (clients: NamedClient[]) => NamedClient[]): void {
-  const path = clientsFile(home);
+  // A link stays a link. Otherwise a client that is removed later at its target, such as a Kubernetes Secret, would stay valid here.
+  const path = existsSync(clientsFile(home)) ? realpathSync(clientsFile(home)) : clientsFile(home);
   const next = `${path}.new`;
   const file = openNew(next);
   try {
     writeFileSync(file, `${JSON.stringify({ version: VERSION, clients: edit(readClients(home)) }, null, 2)}\n`);
+    fchmodSync(file, FILE_MODE);
     fsyncSync(file);
     renameSync(next, path);
   } catch (error) {
@@ -127,9 +143,14 @@ function change(home: string, edit: (clients: NamedClient[]) => NamedClient[]): 
 
 function openNew(path: string): number {
   try {
-    return openSync(path, 'wx', 0o644);
+    return openSync(path, 'wx', FILE_MODE);
   } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code !== 'EEXIST') throw cause;
+    const { code } = cause as NodeJS.ErrnoException;
+    if (code === 'EROFS') {
+      const message = `${dirname(path)} is read-only. Change the clients where they come from, such as a Kubernetes Secret.`;
+      throw new PqError('CLIENTS_READ_ONLY', message, { path }, cause);
+    }
+    if (code !== 'EEXIST') throw cause;
     const message = `Another command changes the clients: try again. If none runs, delete ${path}.`;
     throw new PqError('CLIENTS_LOCKED', message, { path }, cause);
   }

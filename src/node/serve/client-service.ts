@@ -10,6 +10,7 @@ import {
   MAX_PUSH_DECISIONS,
   MAX_SUBMIT_PROPOSALS,
   type NodeMessage,
+  type NodeStatus,
   requestIdOf,
   requireAtMost,
   type Topic,
@@ -128,9 +129,12 @@ export class ClientService implements Follower {
       case 'queryStats':
         return this.#send({ kind: 'stats', requestId, stats: this.#service.stats() });
       case 'queryStatus': {
-        // Strangers learn nothing about the models and their votes.
-        const hidden = caller.roles.length === 0 && { modelProblems: [], memberVotes: [] };
-        return this.#send({ kind: 'status', requestId, status: { ...this.#service.status(), ...hidden } });
+        const status = this.#service.status();
+        return this.#send({
+          kind: 'status',
+          requestId,
+          status: caller.roles.length > 0 ? status : forStrangers(status),
+        });
       }
       case 'queryHallucinations':
         return this.#send({ kind: 'hallucinations', requestId, states: this.#service.hallucinations() });
@@ -212,4 +216,9 @@ export class ClientService implements Follower {
       return this.#session.close();
     }
   }
+}
+
+/** Strangers learn nothing about the models and their votes. */
+function forStrangers({ shadows: _, ...status }: NodeStatus): NodeStatus {
+  return { ...status, modelProblems: [], memberVotes: [] };
 }
