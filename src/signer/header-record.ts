@@ -1,12 +1,12 @@
 /** The signer's record of the last header. Its file has the format of a validator's last-signed record, without commit votes. */
 import { existsSync } from 'node:fs';
-import { rm, writeFile } from 'node:fs/promises';
+import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { equalBytes } from '../bytes.ts';
 import { isPqError, PqError } from '../errors.ts';
 import type { BlockDigest, HeaderFields } from '../protocol/types.ts';
-import { syncDirectory } from '../store/durable-file.ts';
-import { createSignedRecord, openSignedRecord, type SignedRecordFile } from '../store/signed-record.ts';
+import { storageError, syncDirectory } from '../store/durable-file.ts';
+import { firstSignedRecord, openSignedRecord, type SignedRecordFile } from '../store/signed-record.ts';
 
 const RECORD = 'last-signed';
 /** Marks a key that has signed no header. Only with this file is a record ever made. */
@@ -54,12 +54,7 @@ export class HeaderRecord {
    * the errors of the disk. Calls must not overlap.
    */
   async advance({ chainId, epoch, round }: HeaderFields, digest: BlockDigest): Promise<void> {
-    if (!this.hasSigned) {
-      const path = join(this.#home, RECORD);
-      await createSignedRecord(path, chainId);
-      await removeMark(this.#home);
-      this.#file = await openSignedRecord(path);
-    }
+    if (!this.hasSigned) await this.#begin(chainId);
     const last = this.#file.read()!;
     const refused = (reason: unknown): PqError =>
       new PqError(
@@ -75,6 +70,20 @@ export class HeaderRecord {
 
   close(): Promise<void> {
     return this.#file.close();
+  }
+
+  /** The record appears whole or not at all. A part of one would count as damage, and end a key that has never signed. */
+  async #begin(chainId: Uint8Array): Promise<void> {
+    const path = join(this.#home, RECORD);
+    try {
+      await writeFile(`${path}.new`, firstSignedRecord(chainId), { mode: 0o600, flush: true });
+      await rename(`${path}.new`, path);
+      await syncDirectory(this.#home);
+      await removeMark(this.#home);
+    } catch (cause) {
+      throw isPqError(cause) ? cause : storageError(cause, path, 'create');
+    }
+    this.#file = await openSignedRecord(path);
   }
 }
 

@@ -1,4 +1,4 @@
-import { chmodSync, cpSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { LEARNING_CONTEXT } from '../../src/app/learning/learning-format.ts';
@@ -123,6 +123,19 @@ test('a signer does not start twice, with another key, or without its record', a
   expect(await codeOf(initSigner(temporaryDirectory(), PLUGIN))).toBe('SIGNER_KEY_EXISTS');
 });
 
+test('a key signs its first header after the disk has failed to take its record', async () => {
+  const { home, signer, stop } = await newSigner();
+  const unfinished = join(home, 'last-signed.new');
+  mkdirSync(unfinished);
+  await expect(signer.signHeader(headerOf(1).preimage)).rejects.toThrow(/Could not create/);
+  await stop();
+  rmSync(unfinished, { recursive: true });
+  writeFileSync(unfinished, 'cut off');
+  await serveHome(home);
+  expect(await codeOf(signer.signHeader(headerOf(1).preimage))).toBe('none');
+  expect(await codeOf(signer.signHeader(headerOf(1, { timestampMs: 2 }).preimage))).toBe('SIGNER_REFUSED');
+});
+
 test('a signer of version 1 and the keystore of its validator open', async () => {
   const folder = temporaryDirectory();
   cpSync(new URL('fixtures/version-1', import.meta.url), folder, { recursive: true });
@@ -150,6 +163,17 @@ test('a refused PIN is tried once, and a failure of the device does not count as
   const logIn = answer('CKR_PIN_INCORRECT');
   for (const _ of [1, 2]) expect(await codeOf(tryPin(home, '1234', logIn))).toBe('PKCS11_PIN_WRONG');
   expect(logIn).toHaveBeenCalledTimes(1);
+});
+
+test('a PIN is not tried if its refusal could not be noted, and the right PIN leaves no trace', async () => {
+  const home = temporaryDirectory();
+  const logIn = vi.fn(async () => expect(readdirSync(home)).toEqual(['pin-attempt']));
+  mkdirSync(join(home, 'pin-attempt'));
+  expect(await codeOf(tryPin(home, '1234', logIn))).toBe('STORE_IO_FAILED');
+  expect(logIn).not.toHaveBeenCalled();
+  rmSync(join(home, 'pin-attempt'), { recursive: true });
+  await tryPin(home, '1234', logIn);
+  expect(readdirSync(home)).toEqual([]);
 });
 
 test('the URI of a key is decoded, and an error never shows a PIN in it', () => {
