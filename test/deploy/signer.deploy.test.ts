@@ -177,7 +177,7 @@ test(
 
     // The order of the starts does not matter.
     await start(folder, startNew).says(/"code":"SIGNER_UNREACHABLE"/);
-    await startSigner(folder);
+    const restarted = await startSigner(folder);
     await expect.poll(readiness, POLL).toBe('ok\n');
     const body = JSON.stringify({ record: { kind: 'loan', data: { amount: 5 } }, wait: '30s' });
     const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body };
@@ -188,6 +188,12 @@ test(
     );
     const keyIn = (file: string) => JSON.parse(readFileSync(join(folder, file), 'utf8')).publicKey;
     expect(keyIn('alice-2/validator.json')).toBe(keyIn('signer/signer.json'));
+
+    await restarted.stop();
+    expect(await run(folder, 'pq status --home alice-2')).toEqual({
+      code: 1,
+      output: expect.stringMatching(/^alice: its signer does not answer.*2 of 2 validators connected/s),
+    });
   },
 );
 

@@ -20,6 +20,7 @@ import { unlock } from './password.ts';
 import { startReloadable } from './reload.ts';
 import { announce } from './running.ts';
 import { addSettings, givenSettings } from './settings.ts';
+import { keepStatusFile } from './status-file.ts';
 
 interface StartOptions extends Readonly<Record<string, unknown>> {
   readonly home: string;
@@ -66,6 +67,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
   try {
     noteMembers(home, node, log);
     announce(home, node, { ...settings, ...(api && { api: { ...settings.api, port: api.port } }) });
+    keepStatusFile(home, node, log);
     const programs = api === undefined ? '' : `, its page and API are at ${api.url}`;
     log({
       level: 'info',

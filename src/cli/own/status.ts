@@ -7,6 +7,7 @@ import { reach } from '../reach.ts';
 import { bytes } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { runningAddress } from './running.ts';
+import { statusInFile } from './status-file.ts';
 
 const WATCH_MS = 2000;
 
@@ -36,6 +37,17 @@ export function addStatusCommand(program: Command): void {
 
 /** Throws `NODE_NOT_RUNNING`, and the codes of {@link reach}. */
 async function ask(home: string): Promise<NodeStatus> {
+  try {
+    return statusInFile(home) ?? (await askNode(home));
+  } catch (error) {
+    // The validator needs a moment to notice that its signer is down.
+    const status = statusInFile(home);
+    if (status === undefined) throw error;
+    return status;
+  }
+}
+
+async function askNode(home: string): Promise<NodeStatus> {
   const { client } = await reach({ home, endpoint: runningAddress(home), genesis: homePaths(home).genesis });
   try {
     return await client.status();

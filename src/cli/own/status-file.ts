@@ -1,0 +1,55 @@
+/**
+ * The status of a validator whose signer is down. Such a validator makes no handshakes, so `pq status` cannot ask it. It writes its status
+ * to a file of its home instead.
+ */
+import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { NodeStatus } from '../../client/messages.ts';
+import { homePaths } from '../../node/home.ts';
+import type { Log } from '../../node/log.ts';
+import type { Node } from '../../node/node.ts';
+
+const WRITE_MS = 1_000;
+/** An older file comes from a validator that was killed. */
+const FRESH_MS = 3 * WRITE_MS;
+
+function statusFile(home: string): string {
+  return join(homePaths(home).data, 'status.json');
+}
+
+/** Keeps the file current while the signer is down, until the node has stopped. */
+export function keepStatusFile(home: string, node: Pick<Node, 'status' | 'stats' | 'exited'>, log: Log): void {
+  const file = statusFile(home);
+  let hasFailed = false;
+  const update = (status: NodeStatus | undefined): void => {
+    try {
+      if (status === undefined) return rmSync(file, { force: true });
+      writeFileSync(`${file}.new`, JSON.stringify(status));
+      renameSync(`${file}.new`, file);
+    } catch (error) {
+      const message = `pq status may fail while the signer is down, so ask /readyz: ${(error as Error).message}`;
+      if (!hasFailed) log({ level: 'warn', code: 'STATUS_FILE', message });
+      hasFailed = true;
+    }
+  };
+  const timer = setInterval(() => {
+    const status = node.status();
+    update(!status.ready && node.stats().signer?.isReachable === false ? status : undefined);
+  }, WRITE_MS).unref();
+  void node.exited.then(() => {
+    clearInterval(timer);
+    update(undefined);
+  });
+}
+
+/** The status in the file. Undefined unless the validator runs and its signer is down. */
+export function statusInFile(home: string): NodeStatus | undefined {
+  const file = statusFile(home);
+  try {
+    if (Math.abs(Date.now() - statSync(file).mtimeMs) > FRESH_MS) return undefined;
+    return JSON.parse(readFileSync(file, 'utf8')) as NodeStatus;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  }
+}
