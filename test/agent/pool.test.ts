@@ -161,14 +161,16 @@ describe('a pool', () => {
     await expect(output(pool)).rejects.toMatchObject({ code: 'MODEL_POOL' });
   });
 
-  test("'s children end with their parent, even if it was killed", async () => {
+  test.each(['idle', 'stuck'])("'s %s children end with their parent, even if it was killed", async (state) => {
     const source = fileURLToPath(new URL('../../src/agent/processes/pool.ts', import.meta.url));
-    const script = `const { ModelPool } = await import(${JSON.stringify(source)}); const pool = await ModelPool.start(); console.log(pool.pids()[0]); setInterval(() => {}, 1000);`;
+    const script = `const { ModelPool } = await import(${JSON.stringify(source)}); const pool = await ModelPool.start();
+      if (${state === 'stuck'}) pool.load('slow', Uint8Array.of(${slowToLoad().join()}));
+      setInterval(() => console.log(pool.pids()[0]), 500);`;
     const parent = spawn(process.execPath, ['--input-type=module', '-e', script], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     const [line] = (await once(parent.stdout, 'data')) as [Buffer];
-    const pid = Number(line.toString());
+    const pid = Number.parseInt(line.toString(), 10);
     expect(pid).toBeGreaterThan(1);
     parent.kill('SIGKILL');
     await gone(pid);

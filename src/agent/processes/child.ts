@@ -48,7 +48,7 @@ export class ModelChild {
   busy = false;
 
   private constructor(runtime: RuntimeKind, onExit: () => void) {
-    this.#process = fork(WORKER, [runtime], {
+    this.#process = fork(WORKER, [runtime, String(process.pid)], {
       serialization: 'advanced',
       execArgv: [],
       env: childEnvironment(),

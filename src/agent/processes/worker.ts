@@ -3,6 +3,7 @@
  * when a run does not end. Nothing is lost then, because this process stores nothing.
  */
 import { existsSync, writeFileSync } from 'node:fs';
+import { Worker } from 'node:worker_threads';
 import type { InferenceSession, OnnxValue } from 'onnxruntime-web';
 import { isPqError } from '../../errors.ts';
 import type { Row } from '../features/fields.ts';
@@ -112,6 +113,10 @@ function volunteerForOutOfMemory(): void {
 }
 const OOM_SCORE = '/proc/self/oom_score_adj';
 
+const PARENT_CHECK_MS = 1_000;
+/** The program of a thread. An orphan gets another parent. */
+const WATCH_PARENT = `setInterval(() => process.ppid === ${Number(process.argv[3])} || process.kill(process.pid, 'SIGKILL'), ${PARENT_CHECK_MS})`;
+
 /** Requests are answered one after another, in the order they came. */
 let tail: Promise<void> = Promise.resolve();
 
@@ -122,5 +127,7 @@ process.on('message', ({ id, question }: Request) => {
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => undefined);
 // The parent is gone, so nobody waits for answers.
 process.on('disconnect', () => process.exit(0));
+// A run that never ends blocks this thread, and with it `disconnect`. Windows ends the children of Node.js by itself.
+if (process.platform !== 'win32') new Worker(WATCH_PARENT, { eval: true }).unref();
 volunteerForOutOfMemory();
 send(0, { op: 'ready', nativeError });
