@@ -3,7 +3,7 @@
  * module, without a bundler.
  */
 
-import { HttpNode } from './client/http-node.ts';
+import { type Fetch, HttpNode } from './client/http-node.ts';
 import { PqError } from './errors.ts';
 import { type OpenOptions, openKernels } from './kernels/open.ts';
 import { AnswerVerifier } from './library/answer-verifier.ts';
@@ -34,6 +34,7 @@ export type {
 } from './api/review.ts';
 export type { Json, JsonObject, JsonRecord } from './app/record-format.ts';
 export type { NodeEvent } from './client/events.ts';
+export type { Fetch } from './client/http-node.ts';
 export type { NodeProblem, Topic } from './client/messages.ts';
 export { isPqError, PqError } from './errors.ts';
 export type { Connection } from './library/connection.ts';
@@ -52,6 +53,8 @@ export type { Hallucination } from './protocol/proofs/model-state.ts';
 export interface ConnectOptions extends OpenOptions {
   /** The API's token, if the node has one. */
   readonly token?: string;
+  /** Sends the requests in place of the global `fetch`. For a client certificate in Node.js, use `fetchWithCertificate`. */
+  readonly fetch?: Fetch;
   /**
    * The parsed genesis document, from a source that you trust. Then no node needs to be trusted: the proof of every decision is checked
    * before it is reported, and `accepted` is true only if `verified` is.
@@ -73,7 +76,7 @@ export interface ConnectOptions extends OpenOptions {
  * const { accepted, decision } = await network.propose({ kind: 'loan', data: { amount: 5000 } });
  */
 export async function connect(urls: string | readonly string[], options: ConnectOptions = {}): Promise<Connection> {
-  const nodes = [urls].flat().map((url) => new HttpNode(url, options.token));
+  const nodes = [urls].flat().map((url) => new HttpNode(url, options.token, options.fetch));
   if (nodes.length === 0) throw new PqError('API_URL', 'Name the URL of at least one node.');
   if (options.checkpoint !== undefined && options.genesis === undefined) {
     throw new PqError(

@@ -18,6 +18,7 @@ export { SimpleModel, type SimpleModelFile } from './agent/simple-model.ts';
 export type { Thresholds, ThresholdsByKind } from './agent/thresholds.ts';
 export type { TrainingOptions } from './agent/training/fit.ts';
 export type { FeedbackRecord, Label, LabelledRecord } from './agent/training/labelled-records.ts';
+export { type ClientCertificate, fetchWithCertificate } from './client/certificate-fetch.ts';
 export {
   type Connection,
   type ConnectOptions,
@@ -26,6 +27,7 @@ export {
   type DecisionQuery,
   type Decisions,
   type Details,
+  type Fetch,
   type FinalOutcome,
   type FindingSource,
   type FollowOptions,

@@ -8,19 +8,35 @@ export const SILENCE_MS = 45_000;
 const CODE = /^([A-Z][A-Z0-9_]+): (.*)$/s;
 /** The codes with which Node.js reports a failed TLS handshake. */
 const TLS_CODE = /CERT|SSL|TLS|SIGNATURE/;
+/** The codes with which Node.js reports a connection that the other side has closed. */
+const CLOSED_CODE = /^(?:ECONNRESET|EPIPE|UND_ERR_SOCKET)$/;
+
+/** The part of `fetch` that a client of the API uses. */
+export type Fetch = (
+  url: string,
+  init: {
+    readonly method?: string;
+    readonly headers: Readonly<Record<string, string>>;
+    readonly body?: string;
+    readonly signal: AbortSignal;
+  },
+) => Promise<Response>;
 
 /** The API of one node, as JSON over HTTP. */
 export class HttpNode {
   readonly url: string;
   readonly #headers: Readonly<Record<string, string>>;
+  readonly #fetch: Fetch;
 
   /** Throws `API_URL`. */
-  constructor(url: string, token: string | undefined) {
+  constructor(url: string, token: string | undefined, send?: Fetch) {
     if (!URL.canParse(url) || !/^https?:$/.test(new URL(url).protocol)) {
       throw new PqError('API_URL', `The URL of a node's API is like http://127.0.0.1:8101, not ${url}.`, { url });
     }
     this.url = url.replace(/\/+$/, '');
     this.#headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+    // A browser's fetch fails if it is called as a method of another object.
+    this.#fetch = (target, init) => (send ?? fetch)(target, init);
   }
 
   /**
@@ -29,7 +45,7 @@ export class HttpNode {
    */
   async call<Answer>(method: string, request: object, waitMs: number, signal?: AbortSignal): Promise<Answer> {
     const timeout = AbortSignal.timeout(waitMs + GRACE_MS);
-    const response = await fetch(`${this.url}/pq.v1.Decisions/${method}`, {
+    const response = await this.#fetch(`${this.url}/pq.v1.Decisions/${method}`, {
       method: 'POST',
       headers: { ...this.#headers, 'content-type': 'application/json' },
       body: JSON.stringify(request),
@@ -49,7 +65,7 @@ export class HttpNode {
     const gone = (cause: unknown): never => this.#gone(cause, signal);
     const init = { headers: this.#headers, signal: AbortSignal.any([ended.signal, ...(signal ? [signal] : [])]) };
     try {
-      const response = await heard(fetch(`${this.url}/events?${new URLSearchParams(query)}`, init)).catch(gone);
+      const response = await heard(this.#fetch(`${this.url}/events?${new URLSearchParams(query)}`, init)).catch(gone);
       if (!response.ok || response.body === null) await heard(this.#read(response, signal));
       const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
       for (;;) {
@@ -79,11 +95,19 @@ export class HttpNode {
   #gone(cause: unknown, signal: AbortSignal | undefined): never {
     if (signal?.aborted) throw signal.reason;
     const { code } = ((cause as Error | undefined)?.cause ?? {}) as { readonly code?: unknown };
-    const remedy = TLS_CODE.test(String(code))
-      ? `TLS failed with ${code}. Check the name in the URL, and name a private authority in NODE_EXTRA_CA_CERTS`
-      : "start this node, or give the address of another node's API";
+    const remedy = remedyFor(this.url, String(code));
     throw new PqError('API_UNREACHABLE', `No answer from ${this.url}: ${remedy}.`, { url: this.url }, cause);
   }
+}
+
+function remedyFor(url: string, code: string): string {
+  const certificate = 'give --client-cert, or fetchWithCertificate in a program';
+  if (code.endsWith('CERTIFICATE_REQUIRED')) return `it asks for a client certificate: ${certificate}`;
+  if (TLS_CODE.test(code))
+    return `TLS failed with ${code}. Check the name in the URL, and name a private authority in NODE_EXTRA_CA_CERTS`;
+  if (url.startsWith('https:') && CLOSED_CODE.test(code))
+    return `it closed the connection. It may have stopped, or need a client certificate of its authority: ${certificate}`;
+  return "start this node, or give the address of another node's API";
 }
 
 function parse(text: string): { readonly message?: unknown } | undefined {

@@ -1,14 +1,18 @@
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { connect } from 'node:tls';
+import { promisify } from 'node:util';
 import { Code, createClient } from '@connectrpc/connect';
 import { createGrpcTransport } from '@connectrpc/connect-node';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { Health, HealthCheckResponse_ServingStatus as Status } from '../../src/api/gen/grpc/health/v1/health_pb.ts';
 import { Decisions } from '../../src/api/gen/pq/v1/pq_pb.ts';
 import { IDLE_TIMEOUT_MS } from '../../src/api/limits.ts';
+import { mainFile } from '../../src/cli/devnet/launch.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
+import { Agent, connect as connectApi, fetchWithCertificate, startNode } from '../../src/index.ts';
 import { ask, testApi } from './calls.ts';
 import { authority } from './certificates.ts';
 import { recordsNetwork } from './records-network.ts';
@@ -58,6 +62,39 @@ describe('the API with TLS', () => {
       expect(await askSecurely(api, '/healthz', { ca, ...files })).toBeInstanceOf(Error);
     }
     expect(await askSecurely(api, '/metrics', { ca, ...issue('shop') })).toMatchObject({ statusCode: 401 });
+  });
+
+  it('serves connect and pq with a client certificate, and they say so if they lack one', async (context) => {
+    const [{ ca, issue }, other] = [authority(context), authority(context)];
+    const [server, shop] = [issue('node'), issue('shop')];
+    const agent = new Agent();
+    agent.addModule('yes', () => ({ verdict: 'approve', weight: 1 }), ['loan']);
+    const tls = { apiCert: server.cert, apiKey: server.key, apiClientCa: ca };
+    const node = await startNode({ agent, api: 0, ...tls, log: () => {} });
+    onTestFinished(() => node.stop());
+    const url = node.api.replace('127.0.0.1', 'localhost');
+    const read = (file) => readFileSync(file, 'utf8');
+    const fetchOf = ({ cert, key }) => fetchWithCertificate({ cert: read(cert), key: read(key), ca: read(ca) });
+
+    const network = await connectApi(url, { genesis: node.genesis, fetch: fetchOf(shop) });
+    const { id, accepted } = await network.propose({ kind: 'loan', data: { amount: 5 } });
+    expect(accepted).toBe(true);
+    for await (const decision of network.follow({ after: '0' })) {
+      expect(decision).toMatchObject({ id, verified: true });
+      break;
+    }
+    await expect(connectApi(url, { fetch: fetchOf(other.issue('stranger')) })).rejects.toThrow(/client certificate/);
+    for (const files of [
+      { cert: shop.cert, key: server.key },
+      { cert: shop.key, key: shop.cert },
+    ])
+      expect(() => fetchOf(files)).toThrow(expect.objectContaining({ code: 'API_CLIENT_CERT' }));
+
+    const env = { ...process.env, NODE_EXTRA_CA_CERTS: ca };
+    const pq = (...more) =>
+      promisify(execFile)(process.execPath, [mainFile(), 'decisions', '--json', '--api', url, ...more], { env });
+    expect((await pq('--client-cert', shop.cert, '--client-key', shop.key)).stdout).toContain(id);
+    await expect(pq()).rejects.toThrow(/API_UNREACHABLE: .*--client-cert/);
   });
 
   it('uses a renewed certificate without a restart, and the old one until the key fits', async (context) => {

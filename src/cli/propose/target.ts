@@ -2,7 +2,8 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { type Command, Option } from 'commander';
-import { HttpNode } from '../../client/http-node.ts';
+import { fetchWithCertificate } from '../../client/certificate-fetch.ts';
+import { type Fetch, HttpNode } from '../../client/http-node.ts';
 import { PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { AnswerVerifier, idOf, type Submission } from '../../library/answer-verifier.ts';
@@ -11,7 +12,7 @@ import { homePaths } from '../../node/home.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
 import { formatEndpoint, isWildcard } from '../../qzmq/endpoint.ts';
 import { UsageError } from '../exit.ts';
-import { readToken } from '../files.ts';
+import { readTextSync, readToken } from '../files.ts';
 import { readGenesis } from '../network.ts';
 import { collect } from '../options.ts';
 import { ownTokenFile, runningSettings } from '../own/running.ts';
@@ -22,6 +23,8 @@ const DEFAULT_API = 'http://127.0.0.1:8101';
 export interface TargetOptions {
   readonly api: readonly string[];
   readonly apiTokenFile?: string;
+  readonly clientCert?: string;
+  readonly clientKey?: string;
   readonly home?: string;
   readonly genesis?: string;
 }
@@ -59,10 +62,12 @@ export function addTargetOptions(command: Command, role: string, nodes: 'one' | 
   return command
     .addOption(api.default([], 'pq testnet in this folder'))
     .option('--api-token-file <file>', `the token of a client with the role ${role}`)
+    .option('--client-cert <file>', 'PEM file with a client certificate, if the API asks for one')
+    .option('--client-key <file>', 'PEM file with its key; default: the file of --client-cert')
     .option('--home <folder>', 'home of a validator that runs on this machine, in place of --api');
 }
 
-/** The options come first, then the home, then a test network in this folder. Throws `USAGE_API`, `API_URL`, and the errors of the files. */
+/** The options come first, then the home, then a test network in this folder. Throws `USAGE_API`, `API_URL`, `API_CLIENT_CERT`, and the errors of the files. */
 export async function findTarget(options: TargetOptions): Promise<Target> {
   const found = await foundBy(options);
   const apis = options.api.length > 0 ? options.api : found.apis;
@@ -77,8 +82,15 @@ export async function findTarget(options: TargetOptions): Promise<Target> {
   const token = tokenFile === undefined ? undefined : await readToken(tokenFile);
   const urlOf = (api: string): string =>
     api.includes('://') ? api : `http://${/^\d+$/.test(api) ? '127.0.0.1:' : ''}${api}`;
-  const nodes = apis.map((api) => new HttpNode(urlOf(api), token));
+  const send = fetchFor(options);
+  const nodes = apis.map((api) => new HttpNode(urlOf(api), token, send));
   return { nodes, genesis: options.genesis ?? found.genesis, models: found.models ?? [] };
+}
+
+function fetchFor({ clientCert, clientKey = clientCert }: TargetOptions): Fetch | undefined {
+  if (clientKey === undefined) return undefined;
+  if (clientCert === undefined) throw new UsageError('API_CLIENT_CERT', '--client-key needs --client-cert.');
+  return fetchWithCertificate({ cert: readTextSync(clientCert), key: readTextSync(clientKey) });
 }
 
 async function foundBy({ api, home }: TargetOptions): Promise<Found> {
