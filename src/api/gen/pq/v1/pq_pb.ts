@@ -120,7 +120,7 @@ export type ProposeManyRequest = Message<"pq.v1.ProposeManyRequest"> & {
   salts: Uint8Array[];
 
   /**
-   * As in ProposeRequest.
+   * Records that were rejected under their keys are judged anew: see ProposeRequest.
    *
    * @generated from field: bool reconsider = 4;
    */
@@ -227,7 +227,7 @@ export type GetRequest = Message<"pq.v1.GetRequest"> & {
   id: string;
 
   /**
-   * As in ProposeRequest.
+   * Time to wait for the final decision, such as "10s"; at most 60 s.
    *
    * @generated from field: google.protobuf.Duration wait = 2;
    */
@@ -343,7 +343,7 @@ export type ListRequest = Message<"pq.v1.ListRequest"> & {
   pageToken: string;
 
   /**
-   * As in GetRequest.
+   * Adds each record, and the votes that decided it.
    *
    * @generated from field: bool votes = 10;
    */
@@ -434,7 +434,7 @@ export type Proposal = Message<"pq.v1.Proposal"> & {
   confidence: number;
 
   /**
-   * What became of an approved proposal: OK, or why it was not carried out, such as KEY_EXISTS or INSUFFICIENT_BALANCE.
+   * The result of an approved proposal: OK, or why it was not carried out, such as KEY_EXISTS or INSUFFICIENT_BALANCE.
    *
    * @generated from field: string execution = 7;
    */
@@ -494,14 +494,14 @@ export type Proposal = Message<"pq.v1.Proposal"> & {
   problem: string;
 
   /**
-   * Of a decided record. Empty for other proposals, such as payments.
+   * The kind of a decided record. Empty for other proposals, such as payments.
    *
    * @generated from field: string kind = 16;
    */
   kind: string;
 
   /**
-   * Of a decided record, while the node has its body.
+   * The key of a decided record, while the node has its body.
    *
    * @generated from field: string key = 17;
    */
@@ -536,7 +536,7 @@ export type Proposal = Message<"pq.v1.Proposal"> & {
   client: string;
 
   /**
-   * Of an undecided record whose kind is reviewed. It never changes `decision` and `accepted`.
+   * The review of an undecided record whose kind is reviewed. It never changes `decision` and `accepted`.
    *
    * @generated from field: pq.v1.Review review = 22;
    */
@@ -1246,7 +1246,8 @@ export type StatusResponse = Message<"pq.v1.StatusResponse"> & {
   ready?: boolean | undefined;
 
   /**
-   * Why not: NODE_STARTING, NODE_NO_QUORUM, NODE_NOT_SIGNING, NODE_BEHIND, HISTORY_PRUNED, CLOCK_SKEW, NODE_STOPPED.
+   * Why not: NODE_STARTING, NODE_NO_QUORUM, NODE_NOT_SIGNING, NODE_BEHIND, HISTORY_PRUNED, CLOCK_SKEW, SIGNER_UNREACHABLE,
+   * OWN_EQUIVOCATION, NODE_STOPPED.
    *
    * @generated from field: string problem = 4;
    */
@@ -1353,7 +1354,7 @@ export const MemberVotesSchema: GenMessage<MemberVotes> = /*@__PURE__*/
  */
 export type ReportRequest = Message<"pq.v1.ReportRequest"> & {
   /**
-   * Of the proposal: 64 hex digits.
+   * The id of the proposal: 64 hex digits.
    *
    * @generated from field: string id = 1;
    */
@@ -1650,7 +1651,7 @@ export type SharedModelRequest = Message<"pq.v1.SharedModelRequest"> & {
   model: string;
 
   /**
-   * As it was after this commit, one of the last 200. Default: the newest commit that is certified.
+   * Asks for the model as it was after this commit, one of the last 200. Default: the newest commit that is certified.
    *
    * @generated from field: uint64 commit = 2;
    */
