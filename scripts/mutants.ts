@@ -11,6 +11,7 @@ import { BODY_MUTANTS } from './mutants/bodies.ts';
 import { CORE_MUTANTS } from './mutants/core.ts';
 import { DURABILITY_MUTANTS } from './mutants/durability.ts';
 import { EPOCH_MUTANTS } from './mutants/epochs.ts';
+import { HISTORY_MUTANTS } from './mutants/history.ts';
 import { JUDGEMENT_MUTANTS } from './mutants/judgement.ts';
 import { LEARNING_MUTANTS } from './mutants/learning.ts';
 import { PIPELINE_MUTANTS } from './mutants/pipeline.ts';
@@ -26,6 +27,7 @@ const MUTANTS = [
   ...WIRE_MUTANTS,
   ...DURABILITY_MUTANTS,
   ...BODY_MUTANTS,
+  ...HISTORY_MUTANTS,
   ...JUDGEMENT_MUTANTS,
   ...LEARNING_MUTANTS,
 ];
