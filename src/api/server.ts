@@ -236,6 +236,7 @@ function jsonText(bytes: Uint8Array): string {
 /** The JSON form of these types is not obvious, and the library's messages do not say it. */
 const JSON_FORMS = {
   'pq.v1.ProposeRequest': 'the whole is like {"record": {"kind": "loan", "data": {"amount": 5000}}, "wait": "10s"}',
+  'pq.v1.Proposal.Decision': 'a decision is one of "APPROVED", "REJECTED", "CONFLICT" and "EXPIRED"',
   'google.protobuf.Duration': 'a time such as "wait" is a text with the unit s, such as "10s"',
   'google.protobuf.Struct': '"data" is a JSON object, such as {"amount": 5000}',
   'google.protobuf.Timestamp': 'a moment such as "expireTime" is a text such as "2026-01-31T12:00:00Z"',

@@ -54,6 +54,7 @@ describe('finding decisions', () => {
     const codeOf = async (request) => (await call(at(1), 'Get', request)).headers['pq-code'];
     expect(await codeOf({ kind: 'order', key: 'a' })).toBe('PROPOSAL_UNKNOWN');
     expect(await codeOf({ key: 'a' })).toBe('RECORD_KIND');
+    expect((await call(at(1), 'List', { decision: 'rejected' })).json.message).toContain('one of "APPROVED"');
     expect(await codeOf({ kind: 'loan' })).toBe('RECORD_KEY');
     expect(await codeOf({ id: first[0].id, kind: 'loan', key: 'a' })).toBe('PROPOSAL_ID');
   });
