@@ -72,3 +72,14 @@ export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
 export function utf8(text: string): Uint8Array {
   return encoder.encode(text);
 }
+
+/** Shorter buffers are left to the garbage collector. */
+const FREED_BYTES_MIN = 16 * 1024;
+
+/**
+ * Frees the memory of a long buffer that nobody reads again, unless it shares that memory. Otherwise a stream of long arrays makes the
+ * garbage collector run all the time, and each array goes to memory that is not in the processor's cache.
+ */
+export function free({ buffer, length }: Uint8Array): void {
+  if (length >= FREED_BYTES_MIN && length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0);
+}

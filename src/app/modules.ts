@@ -20,7 +20,7 @@ import type { SharedModel } from './learning/shared-model.ts';
 import { Payments } from './payments.ts';
 import { type RecordKeys, Records } from './records.ts';
 import { refuseSnapshot } from './snapshot-error.ts';
-import type { StateSnapshot } from './state-view.ts';
+import { type StateSnapshot, taggedPiece } from './state-view.ts';
 
 /** Number of kinds per module. The kind of a proposal, divided by it, gives the place of the module. */
 const KINDS_PER_MODULE = 64;
@@ -231,6 +231,6 @@ export class Modules implements Application {
 
 function* placed(open: readonly { readonly place: number; readonly snapshot: StateSnapshot }[]): Generator<Uint8Array> {
   for (const { place, snapshot } of open) {
-    for (const piece of snapshot.pieces) yield concatBytes(Uint8Array.of(place), piece);
+    for (const piece of snapshot.pieces) yield taggedPiece(place, piece);
   }
 }

@@ -180,6 +180,8 @@ export class Records implements Application, RecordKeys {
         if (restored.#approved === this.#limit || restored.#keys.find(key) >= 0) refuseSnapshot('keys');
         restored.#put(key, piece.value.subarray(at + KEY_BYTES, at + ENTRY_BYTES));
       }
+      // The tree lists its changed leaves until its root is computed, and a list of a million would double the heap.
+      restored.#tree.root();
     }
     const approved = Number(new DataView(state.buffer, state.byteOffset).getBigUint64(0, true));
     const isCount = Number.isSafeInteger(approved) && Math.min(approved, this.#limit) === elements;

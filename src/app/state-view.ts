@@ -1,4 +1,4 @@
-import { concatBytes } from '../bytes.ts';
+import { concatBytes, free } from '../bytes.ts';
 
 /** A piece is complete once it has this many bytes. */
 const PIECE_BYTES = 256 * 1024;
@@ -15,7 +15,7 @@ export class StateView<Element> {
   readonly #kept = new Map<number, Uint8Array>();
   #next = 0;
 
-  /** `elements`: the elements in order, read when they are needed. The first `count` belong to the view. */
+  /** `elements`: the elements in order, read when they are needed. The first `count` belong to the view. `encode` returns a new array. */
   constructor(elements: Iterator<Element>, count: number, encode: (element: Element) => Uint8Array) {
     this.#elements = elements;
     this.#count = count;
@@ -43,7 +43,7 @@ export class StateView<Element> {
       parts.push(part);
       bytes += part.length;
     }
-    return concatBytes(...parts);
+    return parts.length === 1 ? parts[0]! : concatBytes(...parts);
   }
 }
 
@@ -71,8 +71,15 @@ export class StateViews<Element> {
 
 /** A state as it was at one moment, in pieces of about 256 KB that are made on demand. */
 export interface StateSnapshot {
-  /** Can be read once. The application may go on between two pieces. */
+  /** Can be read once. The application may go on between two pieces. Each piece is a new array, which the reader may free. */
   readonly pieces: Iterable<Uint8Array>;
   /** Must be called if the pieces are not read to the end. Until then, old values are kept for them. */
   close(): void;
+}
+
+/** A piece with one byte in front of it. Frees the piece, because the copies of a large state would else take tens of megabytes. */
+export function taggedPiece(tag: number, piece: Uint8Array): Uint8Array {
+  const tagged = concatBytes(Uint8Array.of(tag), piece);
+  free(piece);
+  return tagged;
 }

@@ -5,8 +5,8 @@
  * docs/architecture.md, "Transport", says why validators do not use libzmq.
  */
 import type { Socket } from 'node:net';
+import { free } from '../bytes.ts';
 import { WRITE_BYTES_MAX } from './constants.ts';
-import { free } from './free.ts';
 import type { SendResult } from './wire/wire.ts';
 
 /** Bits of the first byte of a frame. MORE, bit 0, is for multipart messages, which QZMQ does not use. */

@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
+import { free } from '../bytes.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { DurableFile, storageError, syncDirectory } from './durable-file.ts';
 
@@ -171,7 +172,9 @@ async function writePieces(file: DurableFile, index: number, pieces: Iterable<Ui
         throw new PqError('STORE_RECORD_TOO_LARGE', message, { bytes: piece.length, max: MAX_PIECE_BYTES });
       }
       crc = crcOf(piece, crc);
-      await append(Buffer.concat([encodePieceHeader(piece.length, crc), piece]));
+      const framed = Buffer.concat([encodePieceHeader(piece.length, crc), piece]);
+      await append(framed);
+      free(framed);
     }
     await append(encodePieceHeader(0, crcOf(new Uint8Array(0), crc)));
   } finally {

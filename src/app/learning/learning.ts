@@ -288,7 +288,7 @@ function* piecesOf(
   payments: Iterable<Uint8Array>,
 ): Generator<Uint8Array> {
   yield head;
-  for (const parts of models) for (const part of PARTS) yield encodePart(parts, part);
+  for (const parts of models) for (const part of PARTS) yield Uint8Array.from(encodePart(parts, part));
   yield* payments;
 }
 

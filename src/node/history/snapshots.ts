@@ -1,6 +1,6 @@
 /** Snapshots of a node: the state of consensus and application after one commit, in one file. With a snapshot, the next start is short. */
-import type { StateSnapshot } from '../../app/state-view.ts';
-import { concatBytes } from '../../bytes.ts';
+import { type StateSnapshot, taggedPiece } from '../../app/state-view.ts';
+import { concatBytes, free } from '../../bytes.ts';
 import {
   COMMON_SNAPSHOT_EVERY,
   type ConsensusSnapshot,
@@ -97,6 +97,7 @@ export class Snapshots {
     for (const piece of snapshotPieces(consensus, state.pieces)) {
       if (this.#stopped) throw new PqError('NODE_STOPPED', 'The node is stopping, so the snapshot is not finished.');
       yield piece;
+      free(piece);
     }
   }
 }
@@ -104,7 +105,7 @@ export class Snapshots {
 /** The pieces of a file: those of the consensus, then those of the application. */
 export function* snapshotPieces(consensus: ConsensusSnapshot, state: Iterable<Uint8Array>): Generator<Uint8Array> {
   for (const piece of encodeSnapshot(consensus)) yield concatBytes(Uint8Array.of(CORE_PIECE), piece);
-  for (const piece of state) yield concatBytes(Uint8Array.of(APPLICATION_PIECE), piece);
+  for (const piece of state) yield taggedPiece(APPLICATION_PIECE, piece);
 }
 
 /**

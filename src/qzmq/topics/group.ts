@@ -2,10 +2,10 @@
  * One member of a group. A message travels on the consensus channel as `length u8 ‖ topic ‖ bytes`. The sync channel carries the requests
  * for receipts that `close` waits for, and the receipts.
  */
+import { free } from '../../bytes.ts';
 import type { Identity } from '../../crypto/identity.ts';
 import { PqError } from '../../errors.ts';
 import { type Endpoint, isSameEndpoint } from '../endpoint.ts';
-import { free } from '../free.ts';
 import { checkSize } from '../session/batch.ts';
 import { createTransport, type MessageKind, type Transport } from '../transport.ts';
 import type { NamedMember } from './identities.ts';

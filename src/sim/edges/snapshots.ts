@@ -17,7 +17,10 @@ export class SimSnapshots implements SnapshotStore {
   }
 
   async write(index: number, pieces: Iterable<Uint8Array>): Promise<void> {
-    this.#held.set(index, [...pieces]);
+    this.#held.set(
+      index,
+      Array.from(pieces, (piece) => piece.slice()),
+    );
     for (const other of this.indexes) if (other > index) this.#held.delete(other);
     this.#onWritten(index, this.#held.get(index)!);
   }
