@@ -1,5 +1,6 @@
 /**
- * Measures what years of history cost. It needs 3 GB of disk. `--quick`: small sizes, to see that it runs. `--folder FOLDER`: keeps the
+ * Measures what years of history cost. It needs 3 GB of disk. `--quick`: only to see that it runs; its sizes are too small to compare.
+ * `--folder FOLDER`: keeps the
  * archives there for the next run. `--only archive` or `--only newcomer`: one of the two parts.
  */
 import { mkdtempSync, rmSync } from 'node:fs';

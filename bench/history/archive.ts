@@ -30,6 +30,8 @@ export async function archiveRows(folder: string, isQuick: boolean): Promise<Row
   const counts = isQuick ? [20_000, 200_000] : [1_000_000, 10_000_000];
   const homes: string[] = [];
   for (const count of counts) homes.push(await made(join(folder, `home-${count}`), (path) => makeOldHome(path, count)));
+  // The first start caches the compiled source. Node.js would else keep its TypeScript compiler in memory, which a built `pq` never loads.
+  reading(homes[0]!, counts[0]!, true);
   // The two homes take turns, so that a change of the machine's speed affects both.
   const runs = Array.from({ length: RUNS }, () => homes.map((home, i) => reading(home, counts[i]!, isQuick)));
   const compared = (what: string, unit: string, pick: (figures: ReadingFigures) => number): Row => {
@@ -50,5 +52,6 @@ export async function archiveRows(folder: string, isQuick: boolean): Promise<Row
 
 function reading(home: string, count: number, isQuick: boolean): ReadingFigures {
   const args = [READING, home, `${count}`, isQuick ? '300' : '3000'];
-  return JSON.parse(execFileSync(process.execPath, args, { encoding: 'utf8' })) as ReadingFigures;
+  const env = { ...process.env, NODE_COMPILE_CACHE: join(home, '..', 'compiled') };
+  return JSON.parse(execFileSync(process.execPath, args, { encoding: 'utf8', env })) as ReadingFigures;
 }

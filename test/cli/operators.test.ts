@@ -90,6 +90,7 @@ test(
     // Dave's disk is lost. A copy of the keys follows, and does not sign.
     expect(await pq('backup --home dave --out backup/dave')).toMatchObject({ code: 0 });
     expect(readdirSync(join(folder, 'backup/dave'))).not.toContain('data');
+    expect(readdirSync(join(folder, 'backup/dave'))).toContain('archive');
     await stop('dave', 'SIGKILL');
     rmSync(join(folder, 'dave'), { recursive: true });
     cpSync(join(folder, 'backup/dave'), join(folder, 'restored'), { recursive: true });

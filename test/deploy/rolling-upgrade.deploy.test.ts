@@ -43,7 +43,9 @@ test('validators of the release are upgraded one by one under load, and every de
     const peers = NODES.filter((other) => other !== i).flatMap((other) => ['--peer', `127.0.0.1:${ports[other]}`]);
     const place = ['--validators', '4', '--node', `${i + 1}`, '--home', `home-${i}`, '--port', `${ports[i]}`, ...peers];
     const work = ['--api', new URL(urlOf(i)).port, '--model', released('loan.json'), '--snapshot-every', '50'];
-    const run = new Running(['node', ...place, ...work, '--quiet'], folder, program);
+    // Upgraded validators delete their old blocks, so the proofs of old decisions must come from their archives.
+    const retain = program === undefined ? ['--retain', '20'] : [];
+    const run = new Running(['node', ...place, ...work, ...retain, '--quiet'], folder, program);
     onTestFinished(() => run.stop('SIGKILL'));
     runs.push(run);
     return run;
@@ -89,6 +91,10 @@ test('validators of the release are upgraded one by one under load, and every de
     away = -1;
     await everyoneAnswers(...NODES);
   }
+  const blocksFrom = async (i: number) => {
+    return Number(/^pq_oldest_block_commit\S* (\d+)$/m.exec(await (await fetch(`${urlOf(i)}/metrics`)).text())?.[1]);
+  };
+  for (const i of NODES) await expect.poll(() => blocksFrom(i), POLL).toBeGreaterThan(answered[i][0].commit);
   isLoaded = false;
   await Promise.all(load);
 
