@@ -67,7 +67,8 @@ export function duration(minMs: number, maxMs: number): Reader<number> {
     return within(Number(value), minMs, maxMs);
   };
   const example = maxMs >= 5000 ? ', such as 5000 or 5s' : '';
-  return scalar(`${minMs} to ${maxMs} milliseconds${example}`, parse, 'USAGE_NUMBER');
+  const inDays = `a time from ${minMs / UNIT_MS.d}d to ${maxMs / UNIT_MS.d}d`;
+  return scalar(minMs < UNIT_MS.d ? `${minMs} to ${maxMs} milliseconds${example}` : inDays, parse, 'USAGE_NUMBER');
 }
 
 /** Bytes, or with K, M, G or T multiples of 1024. */

@@ -29,6 +29,11 @@ test('no setting has a variable that Kubernetes sets for a service', () => {
   expect(SETTING_NAMES.map(variableOf).filter((name) => /_(?:PORT|SERVICE_HOST)$/.test(name))).toEqual([]);
 });
 
+test('a time of at least a day has its bounds named in days', () => {
+  const days = read.duration(86_400_000, 90 * 86_400_000);
+  expect(() => days('12h', 'keep')).toThrow('keep takes a time from 1d to 90d, not "12h".');
+});
+
 test('a nested value is checked at every depth, and its error names the place', () => {
   const review = read.mapOf(
     read.fieldsOf({ models: read.listOf(read.text), within: read.duration(1, 1e7) }, ['models']),
