@@ -12,7 +12,10 @@ export function reportLines(terminal: Terminal, report: StoreReport): string[] {
     ['chain', `${harmless(report.chainName)}  ${report.chainId}`],
     ['commits', commits.last === 0 ? 'none' : `${commits.first} to ${commits.last}, epoch ${report.epoch}`],
     ['executed', executedText(report)],
-    ['decisions', `${report.decisions}, and ${plural(report.pendingProposals, 'proposal')} not decided yet`],
+    [
+      'decisions',
+      `${report.decisions} in these commits, and ${plural(report.pendingProposals, 'proposal')} not decided yet`,
+    ],
     [
       'blocks',
       `${blocks.signed} signed, up to round ${blocks.lastRound}${blocks.unsigned > 0 ? `, ${blocks.unsigned} own not signed` : ''}; ${bytes(blocks.bytes)}`,

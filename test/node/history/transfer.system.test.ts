@@ -46,7 +46,7 @@ function forgetful(genesis, seedAt) {
   return { folder, nodes, homeOf, start, said, order };
 }
 
-test('a validator that was away for longer than anybody keeps history fetches a snapshot, votes, and restarts from it', async () => {
+test('a validator that was away for longer than anybody keeps history fetches a snapshot, proves old decisions, votes, and restarts', async () => {
   const genesis = devnetGenesis(4);
   const { nodes, homeOf, start, said, order } = forgetful(genesis, devnetSeed);
   for (const i of [0, 1, 2, 3]) await start(i, i === 0 ? [] : [0]);
@@ -61,14 +61,19 @@ test('a validator that was away for longer than anybody keeps history fetches a 
   await start(3, [0]);
   await expect.poll(() => said(3, 'SNAPSHOT_INSTALLED'), POLL).toBeDefined();
   await nodes[3].ready();
+  const verifier = await openVerifier(genesis);
+  for (const node of nodes) {
+    for (const { id, commit } of [first, missed]) {
+      const proved = async () => verifier.verifyAnswer(await node.get(id, { proof: true }), { id });
+      await expect.poll(proved, POLL).toMatchObject({ accepted: true, commit: { index: commit } });
+    }
+  }
   // Without validator 2, no decision is made unless validator 3 votes.
   await nodes[2].stop();
   await expect.poll(() => order(3), POLL).toMatchObject({ accepted: true });
   await expect(nodes[3].propose({ kind: 'order', key: 'first', data: {} })).rejects.toMatchObject({
     code: 'KEY_TAKEN',
   });
-
-  await expect.poll(() => nodes[3].get(missed.id), POLL).toMatchObject({ accepted: true, commit: missed.commit });
 
   await nodes[3].stop();
   expect(await checkStore({ home: homeOf(3), genesis })).toMatchObject({ ok: true, findings: [] });
