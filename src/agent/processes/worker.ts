@@ -3,6 +3,7 @@
  * when a run does not end. Nothing is lost then, because this process stores nothing.
  */
 import { existsSync, writeFileSync } from 'node:fs';
+import { flushCompileCache } from 'node:module';
 import { Worker } from 'node:worker_threads';
 import type { InferenceSession, OnnxValue } from 'onnxruntime-web';
 import { isPqError } from '../../errors.ts';
@@ -130,4 +131,6 @@ process.on('disconnect', () => process.exit(0));
 // A run that never ends blocks this thread, and with it `disconnect`. Windows ends the children of Node.js by itself.
 if (process.platform !== 'win32') new Worker(WATCH_PARENT, { eval: true }).unref();
 volunteerForOutOfMemory();
+// With NODE_COMPILE_CACHE, Node.js writes its cache at a normal exit. This process is always killed.
+flushCompileCache();
 send(0, { op: 'ready', nativeError });
