@@ -20,6 +20,8 @@ export const NOTE_AT = { round: 0, kind: 4, client: 6, bodyStart: 8, bodyBytes: 
 export const CRC_BYTES = 4;
 /** Rows that are read at once when many are needed. */
 const READ_ROWS = 128;
+/** A search guesses a row from its commit. After this many guesses it halves the range, because decisions may come in bursts. */
+const GUESSES = 6;
 
 /** Commits `first` … `last`. */
 export interface Range {
@@ -148,9 +150,24 @@ export class Segment {
     return low;
   }
 
-  /** The number of rows before a cursor. */
+  /** The number of rows before a cursor. An old file is not in memory, so this reads as few of its pages as it can. */
   countBefore(cursor: Cursor): number {
-    return this.countWhile((row) => compareCursors(cursorIn(row), cursor) < 0);
+    let [low, high, lowCommit, highCommit] = [0, this.footer.rows, this.head.first, this.head.last + 1];
+    let isInCommit = false;
+    for (let tries = 0; low < high; tries++) {
+      const guess = isInCommit ? 1 : Math.max(0, (cursor.commit - lowCommit) / (highCommit - lowCommit));
+      const middle = Math.min(high - 1, low + Math.floor((tries < GUESSES ? guess : 0.5) * (high - low)));
+      const { commit, position } = cursorIn(this.rows(middle, middle + 1)[0]!);
+      isInCommit = commit === cursor.commit;
+      if (isInCommit) {
+        // The rows of a commit have consecutive positions, but the cursor may lie behind the last one.
+        const number = middle + cursor.position - position;
+        if (number <= middle) return number;
+        [low, high] = [middle + 1, Math.min(high, number)];
+      } else if (commit < cursor.commit) [low, lowCommit] = [middle + 1, commit];
+      else [high, highCommit] = [middle, commit];
+    }
+    return low;
   }
 
   entryOf(row: Buffer): Buffer {
