@@ -12,6 +12,8 @@ const OPAQUE_HEAD = 6;
 const KEYS_WARM_TURNS = 12;
 const FINALITY_TURNS = 11;
 const [TREES, MANY_TREES] = [100, 6000];
+/** Far more than two cores judge with so many trees. */
+const TREES_RATE = 4000;
 const LIGHT_LOAD = 10;
 const OVERLOAD = 3;
 const MEASURED_KEYS = 100_000;
@@ -83,9 +85,10 @@ export class RecordsBench {
     }
     if (wants('trees')) {
       await this.#with({ ...four, trees: MANY_TREES }, async (client) => {
-        const load = shown(client, await client.load(4000, this.#seconds(10)));
+        const load = shown(client, await client.load(TREES_RATE, this.#seconds(10)));
         this.#mark(`accepted records that expire or are lost after a start, ${MANY_TREES} trees`, ...lostOf(load));
-        await this.#overload(client, load.finalizedPerSecond, `${MANY_TREES} trees`);
+        const { finalizedPerSecond } = shown(client, await client.load(TREES_RATE, this.#seconds(6)));
+        await this.#overload(client, finalizedPerSecond, `${MANY_TREES} trees`);
       });
     }
     if (!wants('keys')) return;
