@@ -16,6 +16,7 @@ const { values: options } = parseArgs({ options: { quick: { type: 'boolean', def
 
 const SLEEP_MS = 5000;
 const PERIOD_MS = 100;
+const FAST_PERIOD_MS = 15;
 const UNDECIDED_EVERY = 10;
 const WARM_UP = options.quick ? 10 : 50;
 const RECORDS = options.quick ? 80 : 180;
@@ -34,7 +35,9 @@ try {
     file,
     JSON.stringify({ type: 'llm', url, model: 'any', kind: 'loan', question: 'Fraud?', answer: 'text' }),
   );
-  const [plain, reviewed] = [await measure(), await measure(file)];
+  // Later runs of a process are faster. So a short run comes first, and the run with reviews does not come last.
+  await measure(file, FAST_PERIOD_MS);
+  const [reviewed, plain] = [await measure(file), await measure()];
   const rows = Object.entries({ 'without reviews': plain, 'with reviews': reviewed }).map(
     ([name, { medianMs, p90Ms, rulings }]) => [name, medianMs.toFixed(1), p90Ms.toFixed(1), String(rulings)],
   );
@@ -46,7 +49,10 @@ try {
   rmSync(folder, { recursive: true });
 }
 
-async function measure(model?: string): Promise<{ medianMs: number; p90Ms: number; rulings: number }> {
+async function measure(
+  model?: string,
+  periodMs = PERIOD_MS,
+): Promise<{ medianMs: number; p90Ms: number; rulings: number }> {
   const judge: TestJudge = ({ data }) => (data.isDoubtful === true ? 'abstain' : 'approve');
   const network = await startTestNetwork({
     judge,
@@ -59,7 +65,7 @@ async function measure(model?: string): Promise<{ medianMs: number; p90Ms: numbe
       const [isDoubtful, startMs] = [i % UNDECIDED_EVERY === 0, performance.now()];
       const outcome = network.node(i % 4).propose({ kind: 'loan', data: { i, isDoubtful } });
       proposed.push(outcome.then(({ id }) => ({ id, ms: performance.now() - startMs, isDoubtful })));
-      await delay(PERIOD_MS);
+      await delay(periodMs);
     }
     const all = await Promise.all(proposed);
     const times = all
