@@ -1,6 +1,6 @@
 /**
- * Finality while slow models review other records: `node bench/reviews.ts [--quick]`. Four validators run in this process. Both runs get
- * the same records, of which every tenth ends undecided. In one run, an endpoint that sleeps five seconds reviews these.
+ * Finality while slow models review other records: `node bench/reviews.ts [--quick]`. Four validators run in this process. All runs get
+ * the same records, of which every tenth ends undecided. In half of the runs, an endpoint that sleeps five seconds reviews these.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -19,7 +19,14 @@ const PERIOD_MS = 100;
 const FAST_PERIOD_MS = 15;
 const UNDECIDED_EVERY = 10;
 const WARM_UP = options.quick ? 10 : 50;
-const RECORDS = options.quick ? 80 : 180;
+const RECORDS = options.quick ? 80 : 100;
+/** True for a run with reviews. Later runs of a process are faster, and the machine's speed drifts. In this order, both kinds share that. */
+const ORDER = options.quick ? [true, false] : [true, false, false, true, false, true, true, false];
+
+interface Run {
+  readonly timesMs: readonly number[];
+  readonly rulings: number;
+}
 
 const server = createServer((request, response) => {
   request.resume();
@@ -35,24 +42,30 @@ try {
     file,
     JSON.stringify({ type: 'llm', url, model: 'any', kind: 'loan', question: 'Fraud?', answer: 'text' }),
   );
-  // Later runs of a process are faster. So a short run comes first, and the run with reviews does not come last.
   await measure(file, FAST_PERIOD_MS);
-  const [reviewed, plain] = [await measure(file), await measure()];
-  const rows = Object.entries({ 'without reviews': plain, 'with reviews': reviewed }).map(
-    ([name, { medianMs, p90Ms, rulings }]) => [name, medianMs.toFixed(1), p90Ms.toFixed(1), String(rulings)],
-  );
-  console.log(table(['run', 'median ms', '90 % ms', 'rulings'], rows).join('\n'));
-  console.log(`The median with reviews is ${(reviewed.medianMs / plain.medianMs).toFixed(2)} times that without.`);
+  const [reviewed, plain]: [Run[], Run[]] = [[], []];
+  for (const hasReviews of ORDER) (hasReviews ? reviewed : plain).push(await measure(hasReviews ? file : undefined));
+  const rows = Object.entries({ 'without reviews': plain, 'with reviews': reviewed }).map(([name, runs]) => [
+    name,
+    quantileOf(runs, 0.5).toFixed(1),
+    quantileOf(runs, 0.9).toFixed(1),
+    String(runs.reduce((sum, { rulings }) => sum + rulings, 0)),
+  ]);
+  console.log(table(['runs', 'median ms', '90 % ms', 'rulings'], rows).join('\n'));
+  const ratio = quantileOf(reviewed, 0.5) / quantileOf(plain, 0.5);
+  console.log(`The median with reviews is ${ratio.toFixed(2)} times that without.`);
 } finally {
   server.closeAllConnections();
   server.close();
   rmSync(folder, { recursive: true });
 }
 
-async function measure(
-  model?: string,
-  periodMs = PERIOD_MS,
-): Promise<{ medianMs: number; p90Ms: number; rulings: number }> {
+function quantileOf(runs: readonly Run[], share: number): number {
+  const times = runs.flatMap(({ timesMs }) => timesMs).sort((a, b) => a - b);
+  return times[Math.floor(share * times.length)]!;
+}
+
+async function measure(model?: string, periodMs = PERIOD_MS): Promise<Run> {
   const judge: TestJudge = ({ data }) => (data.isDoubtful === true ? 'abstain' : 'approve');
   const network = await startTestNetwork({
     judge,
@@ -68,15 +81,12 @@ async function measure(
       await delay(periodMs);
     }
     const all = await Promise.all(proposed);
-    const times = all
-      .slice(WARM_UP)
-      .flatMap(({ ms, isDoubtful }) => (isDoubtful ? [] : ms))
-      .sort((a, b) => a - b);
+    const timesMs = all.slice(WARM_UP).flatMap(({ ms, isDoubtful }) => (isDoubtful ? [] : ms));
     const undecided = await Promise.all(
       all.flatMap(({ id, isDoubtful }) => (isDoubtful ? network.get(id, { timeout: 5000 }) : [])),
     );
     const rulings = undecided.filter(({ review }) => review?.state === 'RULED').length;
-    return { medianMs: times[times.length >> 1]!, p90Ms: times[Math.floor(0.9 * times.length)]!, rulings };
+    return { timesMs, rulings };
   } finally {
     await network.stop();
   }
