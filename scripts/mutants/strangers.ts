@@ -126,7 +126,7 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
   {
     name: 'the same clients are first in each payload',
     file: 'consensus/photon/client-turns.ts',
-    from: 'this.#moveToEnd(client);',
+    from: 'queue.turn = ++this.#turns;',
     to: ';',
     tests: ['consensus/photon/mempool'],
   },

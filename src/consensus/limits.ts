@@ -37,6 +37,8 @@ export const EMISSION_SLOW_GROWTH = 4;
 export const EMISSION_FORGOTTEN_MS = 600_000;
 /** The votes on an own block should be delayed by at most the voting window divided by this. */
 export const VOTE_DELAYS_PER_WINDOW = 4;
+/** A record that has waited this long goes ahead of the clients' turns. It was accepted before others took a share of the pace. Milliseconds. */
+export const URGENT_AFTER_MS = 8000;
 /** Lanes with a pace of their own. Further kinds of records share one. */
 export const MAX_LANES = 64;
 

@@ -1,10 +1,20 @@
+/** The waiting places of one client in one lane, in order. `turn` is higher if the queue was served or begun later. */
+interface Queue {
+  readonly places: Set<number>;
+  turn: number;
+}
+
+/** True if this place may be given now. Otherwise the rest of its queue is left out too. */
+type IsOpen<Lane> = (lane: Lane, place: number) => boolean;
+
 /**
  * The places of waiting proposals in the mempool. Iteration takes one place of each client in turn, so that a client with many proposals does
  * not delay the others. The lanes of one client take turns too, and its places in one lane stay in order.
  */
 export class ClientTurns<Lane> {
-  readonly #clients = new Map<number, Map<Lane, Set<number>>>();
+  readonly #clients = new Map<number, Map<Lane, Queue>>();
   #size = 0;
+  #turns = 0;
 
   get size(): number {
     return this.#size;
@@ -12,67 +22,63 @@ export class ClientTurns<Lane> {
 
   /** Adds a place that is not here. */
   add(place: number, client: number, lane: Lane): void {
-    const own = this.#clients.get(client) ?? new Map<Lane, Set<number>>();
+    const own = this.#clients.get(client) ?? new Map<Lane, Queue>();
     if (own.size === 0) this.#clients.set(client, own);
-    const places = own.get(lane);
-    if (places === undefined) own.set(lane, new Set([place]));
-    else places.add(place);
+    const queue = own.get(lane);
+    if (queue === undefined) own.set(lane, { places: new Set([place]), turn: ++this.#turns });
+    else queue.places.add(place);
     this.#size += 1;
   }
 
+  /** Deletes a place. That counts as its client's turn in the lane. */
   delete(place: number, client: number, lane: Lane): boolean {
     const own = this.#clients.get(client);
-    const places = own?.get(lane);
-    if (own === undefined || !places?.delete(place)) return false;
-    if (places.size === 0) own.delete(lane);
+    const queue = own?.get(lane);
+    if (own === undefined || !queue?.places.delete(place)) return false;
+    queue.turn = ++this.#turns;
+    if (queue.places.size === 0) own.delete(lane);
     if (own.size === 0) this.#clients.delete(client);
     this.#size -= 1;
     return true;
   }
 
   /**
-   * The places in the lanes that `isOpen` accepts at their turn. The caller may delete a place as soon as it gets it. If the caller stops
-   * early, the next iteration begins with the first client that had no turn.
+   * The places that `isOpen` accepts at their turn. The caller may delete a place as soon as it gets it. The queue whose last turn is longest
+   * ago comes first, so every client is served even if a lane has room for only one place.
    */
-  *inTurns(isOpen: (lane: Lane) => boolean = () => true): Generator<number> {
-    let turns = Array.from(this.#clients, ([client, own]) => {
-      return { client, lanes: Array.from(own, ([lane, places]) => ({ lane, places: places.values() })), turn: 0 };
-    });
-    let next = 0;
-    try {
-      while (turns.length > 0) {
-        let hasEnded = false;
-        for (next = 0; next < turns.length; next++) {
-          const place = nextPlace(turns[next]!, isOpen);
-          if (place === undefined) hasEnded = true;
-          else yield place;
-        }
-        if (hasEnded) turns = turns.filter(({ lanes }) => lanes.length > 0);
+  *inTurns(isOpen: IsOpen<Lane> = () => true): Generator<number> {
+    const queues = [...this.#clients]
+      .flatMap(([client, own]) => Array.from(own, ([lane, queue]) => ({ client, lane, ...queue })))
+      .filter(({ lane, places }) => isOpen(lane, places.values().next().value!))
+      .sort((a, b) => a.turn - b.turn);
+    let turns = Array.from(Map.groupBy(queues, ({ client }) => client).values(), (own) => ({
+      lanes: own.map(({ lane, places }) => ({ lane, places: places.values() })),
+      turn: 0,
+    }));
+    while (turns.length > 0) {
+      let hasEnded = false;
+      for (const client of turns) {
+        const place = nextPlace(client, isOpen);
+        if (place === undefined) hasEnded = true;
+        else yield place;
       }
-    } finally {
-      for (const { client } of turns.slice(0, next)) this.#moveToEnd(client);
+      if (hasEnded) turns = turns.filter(({ lanes }) => lanes.length > 0);
     }
-  }
-
-  #moveToEnd(client: number): void {
-    const own = this.#clients.get(client);
-    if (own === undefined) return;
-    this.#clients.delete(client);
-    this.#clients.set(client, own);
   }
 }
 
 /** The next place of one client. Removes the lanes that are closed or at their end. */
 function nextPlace<Lane>(
-  client: { readonly lanes: { readonly lane: Lane; readonly places: Iterator<number> }[]; turn: number },
-  isOpen: (lane: Lane) => boolean,
+  client: { readonly lanes: { readonly lane: Lane; readonly places: Iterator<number, undefined> }[]; turn: number },
+  isOpen: IsOpen<Lane>,
 ): number | undefined {
   while (client.lanes.length > 0) {
     const at = client.turn % client.lanes.length;
     const { lane, places } = client.lanes[at]!;
-    const place = isOpen(lane) ? places.next() : undefined;
-    client.turn = place?.done === false ? at + 1 : at;
-    if (place?.done === false) return place.value;
+    const place = places.next().value;
+    const isGiven = place !== undefined && isOpen(lane, place);
+    client.turn = isGiven ? at + 1 : at;
+    if (isGiven) return place;
     client.lanes.splice(at, 1);
   }
   return undefined;

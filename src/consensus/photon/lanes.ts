@@ -28,6 +28,7 @@ export function isRecordLane(name: string): boolean {
 export class Lane {
   /** Null for upgrades and learning, which are never held back. */
   readonly window: EmissionWindow | null;
+  readonly isRecords: boolean;
   /** Its proposals in the mempool, those of them that wait for a block, and those in blocks that lack votes. */
   held = 0;
   waiting = 0;
@@ -42,6 +43,7 @@ export class Lane {
     const isRecords = isRecordLane(name);
     const hasWindow = isRecords || name === LANE.other;
     this.window = hasWindow ? new EmissionWindow(isRecords ? RECORD_EMISSION_START : EMISSION_START) : null;
+    this.isRecords = isRecords;
     this.isPrompt = !isRecords;
   }
 }
@@ -74,6 +76,10 @@ export class Lanes {
   readonly #blocks = new Map<number, UnvotedBlock>();
   #conditions: Conditions = { nowMs: 0, openMs: 2000, validators: 1 };
   #wasLastPrompt = false;
+
+  get conditions(): Conditions {
+    return this.#conditions;
+  }
 
   set conditions(conditions: Conditions) {
     this.#conditions = conditions;

@@ -3,7 +3,13 @@ import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
 import { IdPlaces } from '../../protocol/id-places.ts';
 import type { ProposalId } from '../../protocol/types.ts';
-import { MAX_EMISSION_RETRIES, MAX_MEMPOOL_BYTES, MAX_MEMPOOL_PROPOSALS, OWN_PROPOSALS } from '../limits.ts';
+import {
+  MAX_EMISSION_RETRIES,
+  MAX_MEMPOOL_BYTES,
+  MAX_MEMPOOL_PROPOSALS,
+  OWN_PROPOSALS,
+  URGENT_AFTER_MS,
+} from '../limits.ts';
 import { ClientTurns } from './client-turns.ts';
 import { type Lane, Lanes, laneOf, type UnvotedBlock } from './lanes.ts';
 
@@ -32,6 +38,8 @@ export class Mempool {
   readonly #confidences: number[] = [];
   /** The number of commits that held a proposal without opening it, for each place. */
   readonly #retries: number[] = [];
+  /** The time at which each place was taken. */
+  readonly #sinceMs: number[] = [];
   /** The lane of each place, and this node's block that carries it. */
   readonly #lanes: Lane[] = [];
   readonly #blocks: (UnvotedBlock | undefined)[] = [];
@@ -81,7 +89,7 @@ export class Mempool {
     const counts = new Map<Lane, number>();
     const places: number[] = [];
     let bytes = OFFSET_BYTES;
-    for (const place of this.#waiting.inTurns((lane) => (counts.get(lane) ?? 0) < (rooms.get(lane) ?? 0))) {
+    for (const place of this.#inOrder((lane) => (counts.get(lane) ?? 0) < (rooms.get(lane) ?? 0))) {
       bytes += OFFSET_BYTES + this.#sizeAt(place);
       if (places.length === OWN_PROPOSALS || bytes > maxBytes) break;
       const lane = this.#lanes[place]!;
@@ -95,6 +103,13 @@ export class Mempool {
     const block = places.length === 0 ? undefined : this.lanes.sent(round, counts);
     for (const place of places) this.#blocks[place] = block;
     return taken;
+  }
+
+  /** The waiting places of the lanes that have room: urgent records, and then all others. The caller emits each before it takes the next. */
+  *#inOrder(hasRoom: (lane: Lane) => boolean): Generator<number> {
+    const urgentMs = this.lanes.conditions.nowMs - URGENT_AFTER_MS;
+    yield* this.#waiting.inTurns((lane, place) => lane.isRecords && this.#sinceMs[place]! <= urgentMs && hasRoom(lane));
+    yield* this.#waiting.inTurns(hasRoom);
   }
 
   /** An own block will never be committed, so its proposals wait to be emitted again. This may exceed the limits of the mempool. */
@@ -190,6 +205,7 @@ export class Mempool {
     this.#clients[place] = client;
     this.#confidences[place] = -1;
     this.#retries[place] = 0;
+    this.#sinceMs[place] = this.lanes.conditions.nowMs;
     const lane = this.lanes.named(laneOf(payload, i));
     this.#lanes[place] = lane;
     lane.held += 1;

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { recordProposal } from '../../../src/app/record-format.ts';
 import { equalBytes } from '../../../src/bytes.ts';
 import {
   EMISSION_START,
@@ -7,11 +8,17 @@ import {
   MAX_MEMPOOL_PROPOSALS,
   OWN_PAYLOAD_BYTES,
   OWN_PROPOSALS,
+  URGENT_AFTER_MS,
 } from '../../../src/consensus/limits.ts';
 import { Mempool, type Taken } from '../../../src/consensus/photon/mempool.ts';
 import { DecisionList } from '../../../src/protocol/blocks/decisions.ts';
 import { Payload } from '../../../src/protocol/blocks/payload.ts';
-import { identifyOldProposals, strippedProposal } from '../../../src/protocol/blocks/proposal.ts';
+import {
+  encodeProposal,
+  identifyOldProposals,
+  identifyProposals,
+  strippedProposal,
+} from '../../../src/protocol/blocks/proposal.ts';
 import type { IdentifiedProposal, ProposalId, ReasonName } from '../../../src/protocol/types.ts';
 import { makeProposals, makeRecords } from '../../support/chain.ts';
 import { hashing } from '../../support/hashing.ts';
@@ -67,6 +74,45 @@ describe('taking', () => {
       [1, 1, 1, 1, 1, 1],
     ]);
     expect(mempool.size).toBe(0);
+  });
+
+  /** Takes blocks that get no votes, so the window stays at one record. Returns the client of each record. */
+  function slowTurns(mempool: Mempool, clients: readonly number[], blocks: number): number[] {
+    return Array.from({ length: blocks }).flatMap(() => {
+      const taken = mempool.take(OWN_PAYLOAD_BYTES, ++round);
+      for (const id of idsOf(taken)) mempool.settle(id);
+      return taken.positions.map((i) => clients[i]!);
+    });
+  }
+  const slowRecords = (count: number) =>
+    payloadOf(
+      ...identifyProposals(
+        hashing,
+        Array.from({ length: count }, (_, i) =>
+          encodeProposal(recordProposal(hashing, { kind: 'slow', data: { i } }, new Uint8Array(16), 1000)),
+        ),
+      ),
+    );
+
+  test('clients take turns in a lane that has room for only one record', () => {
+    const [mempool, payload, clients] = [filled(), slowRecords(9), [1, 1, 1, 2, 2, 2, 3, 3, 3]];
+    for (const [i, client] of clients.entries()) mempool.add(payload, i, client);
+    expect(slowTurns(mempool, clients, 6)).toEqual([1, 2, 3, 1, 2, 3]);
+  });
+
+  test('records that have waited long go ahead of those of clients that came later', () => {
+    const [mempool, payload, clients] = [filled(), slowRecords(9), [1, 1, 1, 1, 1, 2, 2, 3, 3]];
+    const at = (nowMs: number) => {
+      mempool.lanes.conditions = { nowMs, openMs: 2000, validators: 4 };
+    };
+    for (const [i, client] of clients.entries()) {
+      at(client === 1 ? 0 : 1);
+      mempool.add(payload, i, client);
+    }
+    at(URGENT_AFTER_MS - 1);
+    expect(slowTurns(mempool, clients, 4)).toEqual([1, 2, 3, 1]);
+    at(URGENT_AFTER_MS);
+    expect(slowTurns(mempool, clients, 5)).toEqual([1, 1, 1, 2, 3]);
   });
 
   test('first come first served, each once', () => {
