@@ -16,7 +16,7 @@ import type { Clock } from '../clock.ts';
 import { type Judge, OWN } from '../drive/judge.ts';
 import { mark } from '../marks.ts';
 import { settled } from '../settled.ts';
-import { Backlog, BURST_WAIT_MS } from './backlog.ts';
+import { Backlog } from './backlog.ts';
 import { Owed, type Submit } from './owed.ts';
 import { Pace } from './pace.ts';
 
@@ -246,16 +246,14 @@ export class Admission {
     client: ClientName,
     refusals: Refusals,
   ): Promise<void> {
-    const untilMs = this.#parts.clock.now() + BURST_WAIT_MS;
     let left = places;
-    while (left.length > 0) {
-      const room = backlog.waitForRoom(left.length, untilMs);
-      if (room !== null) await room;
-      if (room === null || !this.#parts.isServing()) break;
+    await backlog.waitForRoom(left.length, () => {
+      if (!this.#parts.isServing()) return 0;
       left = [
         ...this.#enter(payload, this.#unknown(payload, left, client, refusals), client, refusals).values(),
       ].flat();
-    }
+      return left.length;
+    });
     for (const i of left) refusals.set(i, BUSY);
   }
 

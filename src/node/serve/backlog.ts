@@ -3,8 +3,8 @@ import type { Clock } from '../clock.ts';
 /** Records that are taken whatever the pace: before the first decision, and after it. */
 const FIRST_RECORDS = 16;
 const FEWEST_RECORDS = 4;
-/** A record is taken only if its turn should come within this share of its lifetime. The pace may fall when other validators get busy. */
-const LIFETIME_SHARE = 1 / 3;
+/** A record is taken only if its turn should come within this share of its lifetime. The pace falls to a quarter when three more validators get busy. */
+const LIFETIME_SHARE = 1 / 5;
 /** Beyond one full call, a backlog holds the decisions of this time at most. A longer one would only add latency. Milliseconds. */
 const BACKLOG_MS = 1500;
 const FULL_CALL = 1024;
@@ -13,7 +13,7 @@ const SAMPLE_MS = 1000;
 /** A burst waits for room instead of being refused: for so many milliseconds, and with so many records of one kind at most. */
 export const BURST_WAIT_MS = 3000;
 const MAX_BURST_RECORDS = 2048;
-/** After a refusal, the load counts as lasting for this time, and nothing waits for room. Milliseconds. */
+/** After a refusal, the load counts as lasting for this time, and no new burst waits for room. Milliseconds. */
 const OVERLOAD_MS = 2000;
 
 /** The proposals of one lane that this node owes a decision for. For records, it knows how many more can be decided in time. */
@@ -29,6 +29,8 @@ export class Backlog {
   readonly #waiters = new Set<() => void>();
   #waiting = 0;
   #refusedMs = Number.NEGATIVE_INFINITY;
+  /** The number of refusals that have ended the waiting bursts. */
+  #endings = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -61,9 +63,11 @@ export class Backlog {
     return this.#clock.now() < this.#refusedMs + OVERLOAD_MS;
   }
 
-  /** Notes that records were refused. Those that wait for room are then refused too. */
+  /** Notes that records were refused. If a full call is owed, waiting bursts end too. Before that, the pace may just be unknown. */
   refused(): void {
     this.#refusedMs = this.#clock.now();
+    if (this.#size < FULL_CALL) return;
+    this.#endings += 1;
     this.#wake();
   }
 
@@ -85,22 +89,27 @@ export class Backlog {
     this.#wake();
   }
 
-  /** Waits with `count` records until there may be room, at most until `untilMs`. Null if they must be refused instead. */
-  waitForRoom(count: number, untilMs: number): Promise<void> | null {
-    const nowMs = this.#clock.now();
-    if (nowMs >= untilMs || this.isOverloaded || this.#waiting + count > MAX_BURST_RECORDS) {
-      this.refused();
-      return null;
+  /** Lets a burst of `count` records wait. Calls `enter` whenever there may be room; it returns how many records still wait. */
+  async waitForRoom(count: number, enter: () => number): Promise<void> {
+    if (this.isOverloaded || this.#waiting + count > MAX_BURST_RECORDS) return this.refused();
+    const [untilMs, endings] = [this.#clock.now() + BURST_WAIT_MS, this.#endings];
+    for (let left = count; left > 0; left = enter()) {
+      if (this.#clock.now() >= untilMs || this.#endings !== endings) return this.refused();
+      this.#waiting += left;
+      await this.#change(untilMs);
+      this.#waiting -= left;
     }
-    this.#waiting += count;
+  }
+
+  /** Resolves when waiting bursts are woken, or at `untilMs`. */
+  #change(untilMs: number): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         cancel();
         this.#waiters.delete(wake);
-        this.#waiting -= count;
         resolve();
       };
-      const cancel = this.#clock.after(untilMs - nowMs, wake);
+      const cancel = this.#clock.after(untilMs - this.#clock.now(), wake);
       this.#waiters.add(wake);
     });
   }

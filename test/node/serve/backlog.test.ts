@@ -1,8 +1,9 @@
-import { expect, test } from 'vitest';
+import { setImmediate } from 'node:timers/promises';
+import { expect, test, vi } from 'vitest';
 import { Backlog, BURST_WAIT_MS } from '../../../src/node/serve/backlog.ts';
 import { ManualClock } from '../manual-clock.ts';
 
-const LIFETIME_MS = 24_000;
+const LIFETIME_MS = 25_000;
 
 /** A backlog after `decided` decisions in one second. */
 function setUp(decided: number) {
@@ -21,7 +22,7 @@ function setUp(decided: number) {
 
 test.each([
   [0, 16],
-  [10, 80],
+  [10, 50],
   [500, 1024],
   [4000, 6000],
 ])('at %i decisions a second, %i records are taken, also after a pause', (perSecond, taken) => {
@@ -32,19 +33,28 @@ test.each([
 
 test('a client that has filled the backlog leaves the next one its share', () => {
   const { fill } = setUp(10);
-  expect([fill(1), fill(2), fill(1)]).toEqual([80, 39, 0]);
+  expect([fill(1), fill(2), fill(1)]).toEqual([50, 24, 0]);
 });
 
-test('a burst waits for the next decision; after a refusal nothing waits until the overload is over', async () => {
-  const { clock, backlog, fill } = setUp(10);
+test.each([
+  ['goes on waiting while less than a full call is owed', 10, 3],
+  ['ends too when the backlog is full', 4000, 2],
+])('after a refusal, no new burst waits, and an earlier one %s', async (_, perSecond, tries) => {
+  const { clock, backlog, fill } = setUp(perSecond);
   fill(1);
-  const wait = (count: number) => backlog.waitForRoom(count, clock.now() + BURST_WAIT_MS);
-  const first = wait(100);
-  backlog.remove(1, 1, true);
-  await expect(first).resolves.toBeUndefined();
-  const second = wait(100);
-  expect([wait(2000), wait(1)]).toEqual([null, null]);
-  await expect(second).resolves.toBeUndefined();
+  const [first, refused, later] = [vi.fn(() => 100), vi.fn(() => 0), vi.fn(() => 0)];
+  const decide = () => {
+    backlog.remove(1, 1, true);
+    return setImmediate();
+  };
+  const waiting = backlog.waitForRoom(100, first);
+  await decide();
+  await backlog.waitForRoom(2000, refused);
+  await backlog.waitForRoom(1, refused);
+  await decide();
+  clock.advance(BURST_WAIT_MS);
+  await waiting;
   clock.advance(2000);
-  expect(wait(1)).not.toBeNull();
+  await Promise.all([backlog.waitForRoom(1, later), decide()]);
+  expect([first, refused, later].map(({ mock }) => mock.calls.length)).toEqual([tries, 0, 1]);
 });
