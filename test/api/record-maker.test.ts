@@ -40,13 +40,23 @@ describe('the proposal of a record', () => {
   it('is the same for the same record under a key, until the node refused it', () => {
     const maker = makerOf(1);
     const make = (record: JsonRecord, expiryMs: number) => maker.make(record, { expiryMs }).proposal;
-    const first = make(loan, 1000);
-    expect(make(loan, 2000)).toEqual(first);
+    const first = maker.make(loan, { expiryMs: 1000 });
+    expect(make(loan, 2000)).toEqual(first.proposal);
     expect(make({ ...loan, data: { amount: 6 } }, 2000).expiryMs).toBe(2000);
-    maker.submitted({ proposal: first }, undefined);
+    maker.submitted(first, undefined);
     expect(make(loan, 3000).expiryMs).toBe(3000);
     for (const expiryMs of [1000, 2000])
       expect(make({ kind: 'loan', data: loan.data }, expiryMs).expiryMs).toBe(expiryMs);
+  });
+
+  it.each([
+    ['taken, then refused', [new Uint8Array(32), undefined]],
+    ['refused, then taken', [undefined, new Uint8Array(32)]],
+  ])('stays the same after two calls at once: %s', (_, ids) => {
+    const maker = makerOf(1);
+    const calls = [1000, 2000].map((expiryMs) => maker.make(loan, { expiryMs }));
+    for (const [i, call] of calls.entries()) maker.submitted(call, ids[i]);
+    expect(maker.make(loan, { expiryMs: 3000 }).proposal).toEqual(calls[0]!.proposal);
   });
 
   it('is remembered while it is on its way or pending, and no longer', () => {

@@ -39,7 +39,7 @@ export interface Made {
 export interface MadeProposal {
   readonly proposal: Proposal;
   readonly decidedId?: Uint8Array;
-  /** Set for a new proposal with a key. */
+  /** Set for an undecided proposal with a key. */
   readonly remembered?: Remembered;
 }
 
@@ -90,7 +90,7 @@ export class RecordMaker {
     if (winner !== undefined) return this.#approved(winner, proposal, record.key);
     const name = toHex(options.salt === undefined ? saltIn(proposal) : this.#saltOf(textOf(proposal)));
     const open = this.#undecided(proposal, name);
-    if (open !== undefined) return { proposal: open };
+    if (open !== undefined) return open;
     const rejected = options.reconsider === true ? undefined : this.#rejected(proposal);
     if (rejected !== undefined) {
       requireNewest();
@@ -123,10 +123,13 @@ export class RecordMaker {
     return lost && won && this.#same(won, lost.proposal)?.proposal;
   }
 
-  /** Call it when the node has answered a submit. `id`: undefined if it did not take the proposal. */
-  submitted({ proposal, remembered }: MadeProposal, id: Uint8Array | undefined): void {
-    if (id === undefined) this.#made.delete(remembered?.name ?? toHex(this.#saltOf(textOf(proposal))));
-    else if (remembered !== undefined) remembered.id = id;
+  /** Call it when the node has answered a submit. `id`: undefined if it did not take the proposal; it may take it from another call. */
+  submitted({ remembered }: MadeProposal, id: Uint8Array | undefined): void {
+    if (remembered === undefined) return;
+    remembered.id ??= id;
+    if (id !== undefined) this.#made.set(remembered.name, remembered);
+    else if (remembered.id === undefined && this.#made.get(remembered.name) === remembered)
+      this.#made.delete(remembered.name);
   }
 
   /** Frees the memory of proposals that are over. The archive answers for them. */
@@ -143,13 +146,14 @@ export class RecordMaker {
   }
 
   /** The proposal that this node made of the same record, while it waits for its decision. */
-  #undecided(proposal: Proposal, name: string): Proposal | undefined {
+  #undecided(proposal: Proposal, name: string): MadeProposal | undefined {
     const made = this.#made.get(name);
     if (made === undefined) return undefined;
     const again = { ...proposal, expiryMs: made.expiryMs, body: concatBytes(made.salt, textOf(proposal)) };
     const { state } = this.#parts.service.answer(identifyProposal(this.#parts.kernels, encodeProposal(again)).id);
     // It is unknown while it is on its way to the node.
-    if (state === 'pending' || (state === 'unknown' && made.expiryMs > Date.now())) return again;
+    if (state === 'pending' || (state === 'unknown' && made.expiryMs > Date.now()))
+      return { proposal: again, remembered: made };
     this.#made.delete(name);
     return undefined;
   }
