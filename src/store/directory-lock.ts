@@ -7,6 +7,8 @@ import { PqError } from '../errors.ts';
 const KERNEL_LOCK_FILE = 'kernel-lock';
 /** The errors of a system that has no binary of the library, and of a file system without locks. */
 const NO_LOCKS: readonly unknown[] = ['ADDON_NOT_FOUND', 'CANNOT_LOAD', 'ENOLCK', 'ENOSYS', 'ENOTSUP'];
+/** Stands for the function that unlocks, on such a system. */
+const NO_KERNEL_LOCK = (): void => undefined;
 
 /** The functions of `fs-native-extensions`, which has no types. */
 interface FileLocks {
@@ -19,6 +21,8 @@ interface Holder {
   readonly pid: number;
   /** Boot id and start time of the process on Linux; '' elsewhere. */
   readonly started: string;
+  /** False for older releases, and on systems without such locks. */
+  readonly hasKernelLock: boolean;
 }
 
 /**
@@ -41,9 +45,10 @@ export class DirectoryLock {
   /** Takes the lock, or throws `STORE_LOCKED`. */
   static acquire(directory: string): DirectoryLock {
     const path = join(directory, 'LOCK');
-    const self: Holder = { pid: process.pid, started: startOf(process.pid) ?? '' };
+    const started = startOf(process.pid) ?? '';
     const unlock = lockInKernel(join(directory, KERNEL_LOCK_FILE));
     if (unlock === undefined) throw locked(path);
+    const self: Holder = { pid: process.pid, started, hasKernelLock: unlock !== NO_KERNEL_LOCK };
     try {
       writeHolder(path, self);
     } catch (error) {
@@ -87,7 +92,7 @@ function lockInKernel(path: string): (() => void) | undefined {
     if (!NO_LOCKS.includes(code)) throw error;
     const message = `This system cannot lock ${path} (${code}): make sure that only one process ever uses this folder.`;
     process.emitWarning(message, { code: 'STORE_LOCK_WEAK' });
-    return () => undefined;
+    return NO_KERNEL_LOCK;
   }
   fs.closeSync(fd);
   return undefined;
@@ -111,7 +116,9 @@ function writeHolder(path: string, self: Holder): void {
   try {
     if (claim(mine, path)) return;
     const holder = read(path);
-    if (holder && isAlive(holder)) throw locked(path);
+    // The kernel gives its lock to one process, so the earlier holder has ended. Its name proves less: containers can share pid and start tick.
+    const hasEnded = self.hasKernelLock && holder?.hasKernelLock === true;
+    if (holder && !hasEnded && isAlive(holder)) throw locked(path);
     fs.renameSync(mine, path);
   } finally {
     fs.rmSync(mine, { force: true });
@@ -138,12 +145,16 @@ function claim(from: string, to: string): boolean {
 function read(path: string): Holder | undefined {
   try {
     const value: unknown = JSON.parse(fs.readFileSync(path, 'utf8'));
-    const { pid, started } = value as Partial<Holder>;
+    const { pid, started, hasKernelLock } = value as Partial<Holder>;
     // A file that names nobody (cut off by a power loss) is held by nobody: pid 0 is never alive.
-    return { pid: Number.isSafeInteger(pid) ? pid! : 0, started: typeof started === 'string' ? started : '' };
+    return {
+      pid: Number.isSafeInteger(pid) ? pid! : 0,
+      started: typeof started === 'string' ? started : '',
+      hasKernelLock: hasKernelLock === true,
+    };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    if (error instanceof SyntaxError) return { pid: 0, started: '' };
+    if (error instanceof SyntaxError) return { pid: 0, started: '', hasKernelLock: false };
     throw error;
   }
 }

@@ -148,10 +148,19 @@ test('a holder whose pid cannot be seen, as in another container, keeps its lock
   await (await openStore(directory)).close();
 });
 
+test('a killed container with the same pid and start time as this one is no obstacle', async () => {
+  const [other, directory] = [temporaryDirectory(), temporaryDirectory()];
+  const store = await openStore(other);
+  cpSync(join(other, 'LOCK'), join(directory, 'LOCK'));
+  await expect(openStore(directory).then((opened) => opened.close())).resolves.toBeUndefined();
+  await store.close();
+});
+
 test('a running older release, which knows only the file LOCK, keeps its lock', async () => {
   const [older, directory] = [temporaryDirectory(), temporaryDirectory()];
   const store = await openStore(older);
-  cpSync(join(older, 'LOCK'), join(directory, 'LOCK'));
+  const { pid, started } = JSON.parse(readFileSync(join(older, 'LOCK'), 'utf8'));
+  writeFileSync(join(directory, 'LOCK'), JSON.stringify({ pid, started }));
   await expect(openStore(directory)).rejects.toMatchObject({ code: 'STORE_LOCKED' });
   rmSync(join(directory, 'LOCK'));
   await (await openStore(directory)).close();
