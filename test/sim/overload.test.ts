@@ -15,6 +15,8 @@ interface Load {
   readonly kind: string;
   readonly at: readonly number[];
   readonly perSecond: number;
+  /** When the load begins. */
+  readonly fromMs?: number;
 }
 
 async function run(recordMs: ModelSettings['recordMs'] & {}, loads: readonly Load[], hostileMs = 3000) {
@@ -26,7 +28,8 @@ async function run(recordMs: ModelSettings['recordMs'] & {}, loads: readonly Loa
       missing = stage.validators.map(({ node }) => node!.service.stats().missingVotes);
     });
     stage.every(CALL_MS, () => {
-      for (const [i, { kind, at, perSecond }] of loads.entries()) {
+      for (const [i, { kind, at, perSecond, fromMs = 0 }] of loads.entries()) {
+        if (stage.elapsedMs < fromMs) continue;
         for (const { node, life } of at.map((index) => stage.validators[index]!)) {
           const [result, expiryMs] = [results[i]!, Math.floor(simulation.world.clock.nowMs + 25_000)];
           const proposals = Array.from({ length: (perSecond * CALL_MS) / 1000 }, () => {
@@ -100,6 +103,12 @@ test('one validator that fills the models leaves the others their share', async 
   const [, modest] = (await run(() => 10, [flood, { kind: 'loan', at: [0, 1, 2], perSecond: 15 }])).results;
   expect(modest).toMatchObject({ refused: 0, approved: modest!.taken });
   expect(modest!.slowestMs).toBeLessThan(2000);
+});
+
+test('the records of a flooded validator do not expire when floods begin at all others', async () => {
+  const first = { kind: 'loan', at: [0], perSecond: 100 };
+  const { results } = await run(() => 20, [first, { ...first, at: [1, 2, 3], fromMs: 3000 }], 6000);
+  for (const { taken, refused, approved } of results) expect([approved, refused > 0]).toEqual([taken, true]);
 });
 
 test('a call with 1000 records loses none although two validators need seconds to judge them', async () => {
