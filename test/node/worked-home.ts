@@ -48,7 +48,7 @@ export async function workedHome(
   return home;
 }
 
-/** As {@link workedHome}, with a seal on the first segment of its archive. `history` must make segments short. */
+/** A home like that of {@link workedHome}, with a seal on the first segment of its archive. `history` must make segments short. */
 export async function sealedHome(count: number, history: Partial<HistoryOptions>, directory?: string): Promise<string> {
   const home = await newHome(directory);
   const node = await startHome(home, history);

@@ -12,7 +12,7 @@ const escaped = (sign) => `\\u${sign.codePointAt(0)?.toString(16).padStart(4, '0
 /** Shows control characters as in JSON. They are invisible, and some reverse the text around them. @param {string} text */
 export const visible = (text) => text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, escaped);
 
-/** As {@link visible}. It also shows the spaces that a browser hides, because they make two keys look alike. @param {string} key */
+/** The text of {@link visible}, with the spaces that a browser hides, because they make two keys look alike. @param {string} key */
 export const keyText = (key) => visible(key).replace(/(?! )\p{Zs}|^ | $|(?<= ) /gu, escaped);
 
 /** `2026-01-31 12:00:00`, in UTC. @param {string} [time] */

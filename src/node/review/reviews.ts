@@ -113,7 +113,7 @@ export class Reviews {
     this.#alarms = new ReviewAlarms(clock, parts.onAlarm);
     this.tracker = new CaseTracker({ ...parts, name: () => this.#nameOf(OWN) }, this.book, {
       opened: (open) => {
-        // By quorum, the counted votes would end a ruling as they ended the record. A member with a new finding proposes it.
+        // Under the quorum rule, the counted votes would end a ruling as they ended the record. A member with a new finding proposes it.
         const isSettled = open.finding !== undefined && !open.overflow && parts.rules[open.kind] !== 'pooled';
         this.#schedule(open, isSettled ? Number.POSITIVE_INFINITY : undefined);
         this.#models.add(open);
