@@ -7,7 +7,8 @@ const STEP_SECONDS = 5;
 const TRIES = 3;
 /** The compilers of all processes need about this many steps on few cores. */
 const WARM_STEPS = 6;
-const LOWEST_RATE = 10;
+/** On a slow machine, no rate may hold. */
+const MAX_STEPS_DOWN = 6;
 
 export interface Subject {
   /** Steps by which its search begins above the first rate. */
@@ -47,7 +48,7 @@ function* stepsOf(from: number, rateAt: (step: number) => number): Generator<num
   if (yield* holds(step)) while (yield* holds(step + 1)) step++;
   else {
     do step--;
-    while (rateAt(step) >= LOWEST_RATE && !(yield* holds(step)));
+    while (from - step <= MAX_STEPS_DOWN && !(yield* holds(step)));
   }
-  return rateAt(step) >= LOWEST_RATE ? rateAt(step) : 0;
+  return from - step <= MAX_STEPS_DOWN ? rateAt(step) : 0;
 }

@@ -12,8 +12,8 @@ const OPAQUE_HEAD = 6;
 const KEYS_WARM_TURNS = 12;
 const FINALITY_TURNS = 11;
 const [TREES, MANY_TREES] = [100, 6000];
-/** Far more than two cores judge with so many trees. */
-const TREES_RATE = 4000;
+/** Far more than two cores decide with so many trees, or with ten validators. */
+const FLOOD_RATE = 4000;
 const LIGHT_LOAD = 10;
 const OVERLOAD = 3;
 const MEASURED_KEYS = 100_000;
@@ -61,10 +61,10 @@ export class RecordsBench {
       });
     }
     if (validators === 4) return this.#measureFour(wants);
-    if (!wants('overload')) return;
+    if (!wants('rate') && !wants('overload')) return;
     await this.#with({ pq, validators, trees: TREES }, async (client) => {
-      const [highest] = await this.#highest([this.#recordsSubject(client)], FIRST_RATE.ten);
-      await this.#overload(client, highest!, `${validators} validators`);
+      if (wants('rate')) await this.#highest([this.#recordsSubject(client)], FIRST_RATE.ten);
+      if (wants('overload')) await this.#flood(client, `${validators} validators`);
     });
   }
 
@@ -83,14 +83,8 @@ export class RecordsBench {
         this.#mark('p99 under that load, against its limit (ms)', latencyMs.p99, P99_LIMIT_MS, { most: 4 });
       });
     }
-    if (wants('trees')) {
-      await this.#with({ ...four, trees: MANY_TREES }, async (client) => {
-        const load = shown(client, await client.load(TREES_RATE, this.#seconds(10)));
-        this.#mark(`accepted records that expire or are lost after a start, ${MANY_TREES} trees`, ...lostOf(load));
-        const { finalizedPerSecond } = shown(client, await client.load(TREES_RATE, this.#seconds(6)));
-        await this.#overload(client, finalizedPerSecond, `${MANY_TREES} trees`);
-      });
-    }
+    if (wants('trees'))
+      await this.#with({ ...four, trees: MANY_TREES }, (client) => this.#flood(client, `${MANY_TREES} trees`));
     if (!wants('keys')) return;
     // Without a delay, rounds take all free processor time, whatever a record costs.
     const paced = { ...four, settings: ['--round-delay', '100'] };
@@ -159,6 +153,14 @@ export class RecordsBench {
     const rates = await highestRates(subjects, first, this.#options.quick);
     process.stderr.write(`  highest rates: ${rates.join(', ')} a second\n`);
     return rates;
+  }
+
+  /** For a network that may keep the limit of latency at no rate: its highest rate is what it decides under a flood. */
+  async #flood(client: RecordsClient, where: string): Promise<void> {
+    const first = shown(client, await client.load(FLOOD_RATE, this.#seconds(10)));
+    this.#mark(`accepted records that expire or are lost in a first flood, ${where}`, ...lostOf(first));
+    const { finalizedPerSecond } = shown(client, await client.load(FLOOD_RATE, this.#seconds(6)));
+    await this.#overload(client, finalizedPerSecond, where);
   }
 
   async #overload(client: RecordsClient, rate: number, where: string): Promise<RecordsLoad> {
