@@ -12,7 +12,7 @@ const MAX_STEPS_DOWN = 6;
 
 export interface Subject {
   /** Steps by which its search begins above the first rate. */
-  readonly head: number;
+  readonly firstStep: number;
   /** True if the network decides all of this load in time. */
   holds(perSecond: number, seconds: number): Promise<boolean>;
 }
@@ -20,14 +20,18 @@ export interface Subject {
 /** Returns the highest rate of each subject; 0 if it holds none. `isQuick`: tries only one low rate. */
 export async function highestRates(subjects: readonly Subject[], first: number, isQuick: boolean): Promise<number[]> {
   const rateAt = (step: number): number => Math.round(first * STEP ** step);
-  const searches = subjects.map((subject) => ({ subject, steps: stepsOf(subject.head, rateAt), highest: 0 }));
+  const searches = subjects.map((subject) => ({ subject, steps: stepsOf(subject.firstStep, rateAt), highest: 0 }));
   if (isQuick) {
     const rate = rateAt(-8);
-    for (const search of searches) search.highest = (await search.subject.holds(rate, 1)) ? rate : 0;
+    for (const search of searches) {
+      for (let step = 0; step < WARM_STEPS && search.highest === 0; step++) {
+        if (await search.subject.holds(rate, 1)) search.highest = rate;
+      }
+    }
     return searches.map(({ highest }) => highest);
   }
   for (const subject of subjects) {
-    for (let step = 0; step < WARM_STEPS; step++) await subject.holds(rateAt(subject.head), STEP_SECONDS);
+    for (let step = 0; step < WARM_STEPS; step++) await subject.holds(rateAt(subject.firstStep), STEP_SECONDS);
   }
   const turns = searches.map((search) => ({ search, next: search.steps.next() }));
   for (let turn = turns.shift(); turn !== undefined; turn = turns.shift()) {

@@ -6,9 +6,9 @@ import { RecordsClient, type RecordsLoad } from './load.ts';
 import { type NetworkOptions, RecordsNetwork } from './network.ts';
 
 const P99_LIMIT_MS = 1000;
-/** The rates at which the searches begin, by the number of validators. That for opaque proposals begins some steps higher. */
+/** The rates at which the searches begin, by the number of validators. The search for opaque proposals begins some steps higher. */
 const FIRST_RATE = { four: 1250, ten: 262 };
-const OPAQUE_HEAD = 6;
+const OPAQUE_FIRST_STEP = 6;
 const KEYS_WARM_TURNS = 12;
 const FINALITY_TURNS = 11;
 const [TREES, MANY_TREES] = [100, 6000];
@@ -130,6 +130,7 @@ export class RecordsBench {
     try {
       const subjects = clients.map((client) => this.#recordsSubject(client));
       const rates = await this.#highest([...subjects, ...(network ? [opaqueSubject(network)] : [])], FIRST_RATE.four);
+      if (rates.includes(0)) throw new Error('A network held no rate, so there is no ratio: use a quieter machine.');
       const [own, other] = rates as [number, number];
       if (clients.length > 1) this.#mark('highest rate, against the other build', own, other, { least: 1.8 });
       if (hasCeiling) this.#mark('highest rate, against opaque proposals', own, rates.at(-1)!, { least: 0.22 });
@@ -141,7 +142,7 @@ export class RecordsBench {
 
   #recordsSubject(client: RecordsClient): Subject {
     return {
-      head: 0,
+      firstStep: 0,
       holds: async (perSecond, seconds) => {
         const load = shown(client, await client.load(perSecond, seconds));
         return load.approved === load.submitted && load.latencyMs.p99 <= P99_LIMIT_MS;
@@ -215,7 +216,7 @@ function markRow({ what, figures, value, goal, isMet }: Mark): string {
 
 function opaqueSubject(network: BenchNetwork): Subject {
   return {
-    head: OPAQUE_HEAD,
+    firstStep: OPAQUE_FIRST_STEP,
     holds: async (perSecond, seconds) => {
       const { decisions, submitted, latencyMs } = await network.load({ perSecond, seconds });
       process.stderr.write(`  opaque ${perSecond}/s offered: p99 ${Math.round(latencyMs.p99)} ms\n`);
