@@ -1,14 +1,16 @@
 /** Vitest's reporter for scripts/test.ts: a few lines of progress, and the totals of the run in the file that PQ_TEST_TOTALS names. */
 import { writeFileSync } from 'node:fs';
-import type { Reporter, TestCase, TestModule, TestSpecification } from 'vitest/node';
+import type { Reporter, SerializedError, TestCase, TestModule, TestSpecification } from 'vitest/node';
 
 /** Lines of progress in one run. */
 const STEPS = 10;
+/** Characters of an error's message in the list of failures. */
+const MAX_MESSAGE = 300;
 
 export interface Totals {
   readonly passed: number;
-  /** Failed tests, and files that failed outside of their tests. */
-  readonly failed: number;
+  /** One line for each failed test, each file that failed outside of its tests, and each error that nothing handled. */
+  readonly failures: readonly string[];
   readonly skipped: number;
   /** Each skipped suite once, and each skipped test of a suite that ran. */
   readonly skippedNames: readonly string[];
@@ -33,11 +35,14 @@ export default class ShortReporter implements Reporter {
     console.log(`${String(this.#done).padStart(4)} of ${this.#files} files: ${this.#passed} tests have passed`);
   }
 
-  onTestRunEnd(files: readonly TestModule[]): void {
+  onTestRunEnd(files: readonly TestModule[], unhandled: readonly SerializedError[]): void {
     const skipped = files.flatMap((file) => [...file.children.allTests('skipped')]);
     const totals: Totals = {
       passed: this.#passed,
-      failed: files.reduce((sum, file) => sum + failuresOf(file), 0),
+      failures: [
+        ...files.flatMap(failuresOf),
+        ...unhandled.map((error) => lineOf(`unhandled error in ${error.VITEST_TEST_PATH ?? 'Vitest'}`, error)),
+      ],
       skipped: skipped.length,
       skippedNames: [...new Set(skipped.map(skippedName))],
     };
@@ -46,9 +51,18 @@ export default class ShortReporter implements Reporter {
 }
 
 /** A file that did not load, or whose process died, has no failed test. It counts as one failure. */
-function failuresOf(file: TestModule): number {
+function failuresOf(file: TestModule): string[] {
+  const failed = Array.from(file.children.allTests('failed'), (test) =>
+    lineOf(`${file.relativeModuleId} > ${test.fullName}`, test.result().errors?.[0]),
+  );
   const isWhole = file.state() === 'passed' || file.state() === 'skipped';
-  return Math.max([...file.children.allTests('failed')].length, isWhole ? 0 : 1);
+  return failed.length > 0 || isWhole ? failed : [lineOf(file.relativeModuleId, file.errors()[0])];
+}
+
+function lineOf(name: string, error: SerializedError | undefined): string {
+  if (error === undefined) return name;
+  const place = /^\s+(at .*)$/m.exec(error.stack ?? '')?.[1];
+  return `${name}: ${String(error.message).slice(0, MAX_MESSAGE)}${place ? ` ${place}` : ''}`.replace(/\s+/g, ' ');
 }
 
 function skippedName({ module, parent, fullName }: TestCase): string {

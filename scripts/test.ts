@@ -1,7 +1,7 @@
 /**
  * Runs one tier of the tests: `npm test`, `npm run test:system` or `npm run test:deploy`. Arguments after `--` go to Vitest, and a test
  * file that is named there runs whatever its tier. `--name-skipped` lists the skipped tests. The last line printed is `N passed, N failed`,
- * with `, N skipped` where tests were skipped. The exit code is 1 when a test failed, a file did not load, or nothing ran.
+ * with `, N skipped` where tests were skipped. Each failure is named above it. The exit code is 1 when anything failed, or nothing ran.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -32,15 +32,15 @@ async function run(): Promise<number> {
     });
     // vitest ends its workers itself; this process waits for that and then removes the folder.
     process.on('SIGINT', () => undefined).on('SIGTERM', () => vitest.kill());
-    const [status] = (await once(vitest, 'exit')) as [number | null];
-    return summarize(output, status ?? 1);
+    const [status, signal] = (await once(vitest, 'exit')) as [number, null] | [null, NodeJS.Signals];
+    return summarize(output, status ?? signal);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
 /** Prints the last line and returns the exit code. */
-function summarize(path: string, status: number): number {
+function summarize(path: string, status: number | NodeJS.Signals): number {
   let totals: Totals;
   try {
     totals = JSON.parse(readFileSync(path, 'utf8')) as Totals;
@@ -49,12 +49,14 @@ function summarize(path: string, status: number): number {
     console.log('0 passed, 1 failed');
     return 1;
   }
-  const { passed, failed, skipped, skippedNames } = totals;
+  const { passed, skipped, skippedNames } = totals;
+  const failures = totals.failures.length > 0 || status === 0 ? totals.failures : [`Vitest ended with ${status}.`];
   if (process.argv.includes(NAME_SKIPPED)) for (const name of skippedNames) console.log(`skipped: ${name}`);
   else if (skipped > 0)
     console.log(`Some tests need files or programs that are not here. To list them, add: -- ${NAME_SKIPPED}`);
-  console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`);
-  return failed > 0 || passed === 0 ? 1 : status;
+  for (const failure of failures) console.log(`failed: ${failure}`);
+  console.log(`${passed} passed, ${failures.length} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`);
+  return failures.length > 0 || passed === 0 ? 1 : 0;
 }
 
 process.exitCode = await run();
