@@ -50,7 +50,8 @@ async function startPostgres(context) {
   const pool = new pg.Pool({ host: folder, port: 5432, user: 'pq', database: 'postgres' });
   onTestFinished(async () => {
     await pool.end();
-    if (server.kill('SIGINT')) await once(server, 'exit');
+    // The pool's connections may still be closing. SIGTERM waits for them; SIGINT would send each an error.
+    if (server.kill('SIGTERM')) await once(server, 'exit');
     rmSync(folder, { recursive: true });
   });
   await expect.poll(() => pool.query('SELECT 1'), POLL).toBeDefined();
