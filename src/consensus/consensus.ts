@@ -44,6 +44,8 @@ export interface Consensus {
   isDecided(id: ProposalId, expiryMs: number): boolean;
   /** True from the output `score` until the vote is in an own block, or cannot count any more. */
   wantsOpinion(digest: BlockDigest): boolean;
+  /** The number of this node's undecided proposals of a lane that are in blocks already. */
+  emittedIn(lane: string): number;
   /** The committee of the current epoch. */
   readonly committee: Committee;
   /** This node's place in the committee; null for a node that follows and never signs. */
@@ -151,6 +153,10 @@ class EpochConsensus implements Consensus {
 
   wantsOpinion(digest: BlockDigest): boolean {
     return this.#engine.wantsOpinion(digest);
+  }
+
+  emittedIn(lane: string): number {
+    return this.#mempool.lanes.emittedIn(lane);
   }
 
   authorsOf(peers: readonly number[]): AuthorIndex[] {

@@ -16,7 +16,7 @@ import type {
 } from '../protocol/types.ts';
 import type { EngineOptions } from './engine-options.ts';
 import type { Unopened } from './focus/focus.ts';
-import type { EngineInput, Submission } from './io.ts';
+import type { EngineInput, Opinion, Submission } from './io.ts';
 import { ROUND_WINDOW, ROUNDS_ON_REQUEST } from './limits.ts';
 import type { EngineStatus, LocalParameters } from './options.ts';
 import type { Outbox } from './outbox.ts';
@@ -237,8 +237,7 @@ export class Engine {
       case 'sealed':
         return this.#sealed(input.digest, input.signature);
       case 'opinion':
-        this.#mempool.lanes.judged(input.digest);
-        return this.#wave.formed(input.digest, input.opinion);
+        return this.#opined(input.digest, input.opinion);
       case 'executed':
         return this.#pipeline.executed(input);
       case 'certified':
@@ -367,6 +366,13 @@ export class Engine {
     if (this.#pipeline.focus.isUndecided(vertex.block) && this.#wave.consider(vertex)) {
       this.#out.push({ type: 'score', block: vertex.block });
     }
+  }
+
+  #opined(digest: BlockDigest, opinion: Opinion | null): void {
+    const block = this.#wave.blockOf(digest);
+    if (block === undefined || block.ref.author === this.self) this.#mempool.lanes.judged(digest);
+    else if (opinion !== null) this.#mempool.lanes.judgedOthers(block.payload);
+    this.#wave.formed(digest, opinion);
   }
 
   #dropped(vertices: readonly Vertex[]): void {

@@ -33,6 +33,8 @@ export const EMISSION_GROWTH_PROMPT = 3;
 export const EMISSION_GROWTH_MAX = 16;
 /** A window that this node's models could not judge in time grows by at most its size divided by this. */
 export const EMISSION_SLOW_GROWTH = 4;
+/** A window that made proposals wait too long at the models is tried again after so many voting windows. */
+export const EMISSION_PROBE_WINDOWS = 30;
 /** A window that was not measured for this long has its first size again, because members may have other models now. Milliseconds. */
 export const EMISSION_FORGOTTEN_MS = 600_000;
 /** The votes on an own block should be delayed by at most the voting window divided by this. */

@@ -64,6 +64,11 @@ export class Wave {
     } else this.#candidates.delete(key);
   }
 
+  /** The block with this digest, while an opinion on it would be cast. */
+  blockOf(digest: BlockDigest): AcceptedBlock | undefined {
+    return this.#candidates.get(digestKey(digest))?.vertex.block;
+  }
+
   /** True while an opinion on this block would be cast. */
   wants(digest: BlockDigest): boolean {
     return this.#candidates.has(digestKey(digest));

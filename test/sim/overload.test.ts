@@ -19,7 +19,7 @@ interface Load {
   readonly fromMs?: number;
 }
 
-async function run(recordMs: ModelSettings['recordMs'] & {}, loads: readonly Load[], hostileMs = 3000) {
+async function run(recordMs: ModelSettings['recordMs'] & {}, loads: readonly Load[], hostileMs = 3000, validators = 4) {
   const results = loads.map(() => ({ taken: 0, refused: 0, approved: 0, slowestMs: 0, lastMs: 0 }));
   const sent = new Map<string, { readonly result: (typeof results)[number]; readonly atMs: number }>();
   let [made, missing] = [0, [] as unknown[]];
@@ -49,6 +49,7 @@ async function run(recordMs: ModelSettings['recordMs'] & {}, loads: readonly Loa
   };
   const settings: Settings = {
     ...CALM,
+    validators,
     hostileMs,
     settleMs: 40_000,
     clients: { ...CALM.clients, proposals: 0 },
@@ -105,11 +106,20 @@ test('one validator that fills the models leaves the others their share', async 
   expect(modest!.slowestMs).toBeLessThan(2000);
 });
 
-test('the records of a flooded validator do not expire when floods begin at all others', async () => {
-  const first = { kind: 'loan', at: [0], perSecond: 100 };
-  const { results } = await run(() => 20, [first, { ...first, at: [1, 2, 3], fromMs: 3000 }], 6000);
-  for (const { taken, refused, approved } of results) expect([approved, refused > 0]).toEqual([taken, true]);
-});
+test.for([
+  [4, 20],
+  [4, 250],
+  [7, 140],
+])(
+  'with %i validators and %i ms for a record, none expires when floods at all others join a first one',
+  async (row) => {
+    const [validators, recordMs] = row;
+    const first = { kind: 'loan', at: [0], perSecond: 100 };
+    const others = { ...first, at: Array.from({ length: validators - 1 }, (_, i) => i + 1), fromMs: 3000 };
+    const { results } = await run(() => recordMs, [first, others], 6000, validators);
+    for (const { taken, refused, approved } of results) expect([approved, refused > 0]).toEqual([taken, true]);
+  },
+);
 
 test('a call with 1000 records loses none although two validators need seconds to judge them', async () => {
   const recordMs = (validator: number) => (validator < 2 ? 0.1 : 4);

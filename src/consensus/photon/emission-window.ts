@@ -2,6 +2,7 @@ import {
   EMISSION_FORGOTTEN_MS,
   EMISSION_GROWTH_MAX,
   EMISSION_GROWTH_PROMPT,
+  EMISSION_PROBE_WINDOWS,
   EMISSION_SLOW_GROWTH,
   MAX_EMISSION_WINDOW,
   VOTE_DELAYS_PER_WINDOW,
@@ -26,6 +27,10 @@ export interface VoteTime {
   readonly delayMs: number;
   /** Milliseconds that this node's models took for the block, as far as they have come. */
   readonly ownMs: number;
+  /** The proposals of this lane that they judged in that time, of all authors, this block included. */
+  readonly judged: number;
+  /** True if they judged no other author's proposals of this lane until the votes came. */
+  readonly isAlone: boolean;
 }
 
 /** The longest delay of votes that an author should cause. Milliseconds. */
@@ -35,13 +40,17 @@ export function allowedDelayMs({ openMs }: Conditions): number {
 
 /**
  * Limits how many own proposals of one lane may be in blocks without the votes of a quorum. The limit is as many as the models of a quorum
- * judge within {@link allowedDelayMs}, as measured. So it shrinks long before a proposal expires. Validators beyond the fastest quorum
- * have no effect on it.
+ * judge within {@link allowedDelayMs}, as measured. So it shrinks long before a proposal expires. Other validators beyond the fastest
+ * quorum have no effect on it.
  */
 export class EmissionWindow {
   readonly #start: number;
   #limit: number;
   #measuredMs: number | null = null;
+  /** The time that the models last took for a proposal that had them to itself. */
+  #singleMs = 0;
+  /** The last size that was too large. It is not tried again before `untilMs`. */
+  #tooLarge = { size: 0, untilMs: 0 };
 
   /** `start`: the limit while nothing is known about the models. */
   constructor(start: number) {
@@ -60,16 +69,42 @@ export class EmissionWindow {
     const spareMs = allowedDelayMs(conditions) - delayMs;
     const more = Math.floor((unvoted * spareMs) / Math.max(1, totalMs));
     const before = this.limit(conditions);
-    if (spareMs < 0) this.#limit = Math.max(1, Math.min(before, unvoted + more));
+    const fair = this.#fairLimit(time, conditions);
+    if (spareMs < 0 || fair < unvoted) this.#limit = Math.max(1, Math.min(before, unvoted + more, fair));
     else {
       const least = delayMs === 0 ? EMISSION_GROWTH_PROMPT * unvoted : unvoted + 1;
       const grown = Math.max(least, unvoted + shareOf(more, conditions.validators));
-      const next = Math.min(grown, EMISSION_GROWTH_MAX * unvoted, safeLimit(time, conditions), MAX_EMISSION_WINDOW);
+      const next = Math.min(
+        grown,
+        EMISSION_GROWTH_MAX * unvoted,
+        safeLimit(time, conditions),
+        fair,
+        MAX_EMISSION_WINDOW,
+      );
       // A few proposals that are in time do not show that more would be late.
       if (next < before) return;
       this.#limit = next;
     }
     this.#measuredMs = conditions.nowMs;
+  }
+
+  /**
+   * Authors take turns at the models. So when all others begin to send, this author keeps only its share of them. Returns how many proposals
+   * that share judges within the voting window, less one for the first turn of the others.
+   */
+  #fairLimit(time: VoteTime, { nowMs, openMs, validators }: Conditions): number {
+    const { unvoted, delayMs, ownMs, judged, isAlone } = time;
+    const modelMs = Math.max(delayMs, ownMs);
+    if (isAlone && unvoted === 1) this.#singleMs = modelMs;
+    if (delayMs === 0) return Number.POSITIVE_INFINITY;
+    const shareMs = Math.max(this.#singleMs, Math.floor(openMs / validators));
+    const limit = Math.floor((judged * shareMs) / modelMs) - 1;
+    if (limit > unvoted) return limit;
+    // A model may judge several proposals at the same time. If none had to wait, only trying one more shows its speed.
+    const hasWaited = !isAlone || 2 * modelMs > 3 * this.#singleMs;
+    if (!hasWaited) return unvoted + 1 < this.#tooLarge.size || nowMs >= this.#tooLarge.untilMs ? unvoted + 1 : unvoted;
+    if (limit < unvoted) this.#tooLarge = { size: unvoted, untilMs: nowMs + EMISSION_PROBE_WINDOWS * openMs };
+    return limit;
   }
 }
 

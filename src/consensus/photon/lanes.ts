@@ -33,6 +33,8 @@ export class Lane {
   held = 0;
   waiting = 0;
   unvoted = 0;
+  /** Its proposals that this node's models have judged so far, and those of them that other authors sent. */
+  judged = { all: 0, others: 0 };
   /** True if its last votes came without delay. Only such lanes share a block, because a vote covers the whole block. */
   isPrompt: boolean;
   /** The own round of its last block, and that of its newest block that has its votes. */
@@ -46,6 +48,16 @@ export class Lane {
     this.isRecords = isRecords;
     this.isPrompt = !isRecords;
   }
+}
+
+/** The proposals of one lane in an own block. */
+interface Part {
+  readonly count: number;
+  /** The lane's counts when the block was made. */
+  readonly unvoted: number;
+  readonly judgedBefore: Lane['judged'];
+  /** Set when this node's models have finished with the block. */
+  judgedAfter?: Lane['judged'];
 }
 
 /** An own block that lacks the votes of a quorum. */
@@ -62,8 +74,7 @@ export interface UnvotedBlock {
   /** The stake with delayed votes, and since when no quorum is possible without it. */
   delayedStake: number;
   dueMs: number | null;
-  /** For each lane: its proposals in this block, and all of its proposals that lacked votes then. */
-  readonly parts: ReadonlyMap<Lane, { readonly count: number; readonly unvoted: number }>;
+  readonly parts: ReadonlyMap<Lane, Part>;
   readonly voters: Set<AuthorIndex>;
   stake: number;
   /** Its proposals that are still undecided. */
@@ -91,6 +102,11 @@ export class Lanes {
     return false;
   }
 
+  emittedIn(name: string): number {
+    const lane = this.#lanes.get(name);
+    return lane === undefined ? 0 : lane.held - lane.waiting;
+  }
+
   named(name: string): Lane {
     const known = this.#lanes.get(name);
     if (known !== undefined) return known;
@@ -116,12 +132,12 @@ export class Lanes {
 
   /** The own block of `round` has so many proposals of each lane. */
   sent(round: number, counts: ReadonlyMap<Lane, number>): UnvotedBlock {
-    const parts = new Map<Lane, { count: number; unvoted: number }>();
+    const parts = new Map<Lane, Part>();
     let open = 0;
     for (const [lane, count] of counts) {
       lane.unvoted += count;
       lane.sentRound = round;
-      parts.set(lane, { count, unvoted: lane.unvoted });
+      parts.set(lane, { count, unvoted: lane.unvoted, judgedBefore: lane.judged });
       open += count;
     }
     const voters = new Set<AuthorIndex>();
@@ -172,9 +188,21 @@ export class Lanes {
 
   /** This node's models have finished with a block. */
   judged(digest: BlockDigest): void {
-    for (const { judging } of this.#blocks.values()) {
-      if (judging !== null && equalBytes(judging.digest, digest)) judging.endMs = this.#conditions.nowMs;
+    for (const { judging, parts } of this.#blocks.values()) {
+      if (judging === null || !equalBytes(judging.digest, digest)) continue;
+      judging.endMs = this.#conditions.nowMs;
+      for (const [lane, part] of parts) {
+        part.judgedAfter = lane.judged;
+        lane.judged = { ...lane.judged, all: lane.judged.all + part.count };
+      }
     }
+  }
+
+  /** This node's models have judged a block of another author. Its first proposal stands for all, because a slow lane has blocks of its own. */
+  judgedOthers(payload: Payload): void {
+    const lane = this.#lanes.get(laneOf(payload, 0));
+    if (lane === undefined) return;
+    lane.judged = { all: lane.judged.all + payload.count, others: lane.judged.others + payload.count };
   }
 
   /** A proposal of this block needs no more votes. `isMeasured`: votes decided it, or the lack of them. */
@@ -197,13 +225,15 @@ export class Lanes {
     const { nowMs } = this.#conditions;
     const { sinceMs = nowMs, endMs = null } = block.judging ?? {};
     const times = { totalMs: nowMs - block.sentMs, ownMs: (endMs ?? nowMs) - sinceMs };
-    for (const [lane, { count, unvoted }] of block.parts) {
+    for (const [lane, { count, unvoted, judgedBefore, judgedAfter = lane.judged }] of block.parts) {
       lane.unvoted -= count;
       // Newer votes say more about the models.
       if (delayMs === null || block.round < lane.votedRound) continue;
       lane.votedRound = block.round;
       lane.isPrompt = delayMs === 0;
-      lane.window?.measured({ count, unvoted, delayMs, ...times }, this.#conditions);
+      const judged = count + judgedAfter.all - judgedBefore.all;
+      const isAlone = lane.judged.others === judgedBefore.others;
+      lane.window?.measured({ count, unvoted, judged, isAlone, delayMs, ...times }, this.#conditions);
     }
   }
 

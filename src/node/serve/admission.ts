@@ -16,7 +16,7 @@ import type { Clock } from '../clock.ts';
 import { type Judge, OWN } from '../drive/judge.ts';
 import { mark } from '../marks.ts';
 import { settled } from '../settled.ts';
-import { Backlog } from './backlog.ts';
+import { Backlog, type LaneState } from './backlog.ts';
 import { Owed, type Submit } from './owed.ts';
 import { Pace } from './pace.ts';
 
@@ -40,6 +40,7 @@ export interface AdmissionParts {
   /** Agreed limit for the expiry of proposals, in milliseconds. The node allows half of it, because commit time may be behind its clock. */
   readonly maxExpiryMs: () => number;
   readonly maxProposalsPerSec: number;
+  readonly stateOf: (lane: string) => LaneState;
   /** False while too few validators are connected. The pace of decisions then says nothing about load. */
   readonly hasQuorum: () => boolean;
   /** False once the node has begun to stop. */
@@ -180,7 +181,7 @@ export class Admission {
       if (idle === undefined) return this.#backlogOf(LANE.more);
       this.#backlogs.delete(idle[0]);
     }
-    const backlog = new Backlog(this.#parts.clock);
+    const backlog = new Backlog(this.#parts.clock, () => this.#parts.stateOf(lane));
     this.#backlogs.set(lane, backlog);
     return backlog;
   }

@@ -1,9 +1,9 @@
 import type { Clock } from '../clock.ts';
 
-/** Records that are taken whatever the pace: before the first decision, and after it. */
+/** The most records that are taken before the first decision, and the records that are taken whatever the pace. */
 const FIRST_RECORDS = 16;
 const FEWEST_RECORDS = 4;
-/** A record is taken only if its turn should come within this share of its lifetime. The pace falls to a quarter when three more validators get busy. */
+/** A record is taken only if its turn should come within this share of its lifetime. */
 const LIFETIME_SHARE = 1 / 5;
 /** Beyond one full call, a backlog holds the decisions of this time at most. A longer one would only add latency. Milliseconds. */
 const BACKLOG_MS = 1500;
@@ -16,9 +16,18 @@ const MAX_BURST_RECORDS = 2048;
 /** After a refusal, the load counts as lasting for this time, and no new burst waits for room. Milliseconds. */
 const OVERLOAD_MS = 2000;
 
+export interface LaneState {
+  readonly validators: number;
+  /** The most that a model may take for one record. Milliseconds. */
+  readonly recordMs: number;
+  /** The owed proposals that are in blocks already. */
+  readonly emitted: number;
+}
+
 /** The proposals of one lane that this node owes a decision for. For records, it knows how many more can be decided in time. */
 export class Backlog {
   readonly #clock: Clock;
+  readonly #state: () => LaneState;
   /** By session. */
   readonly #held = new Map<number, number>();
   #size = 0;
@@ -32,8 +41,9 @@ export class Backlog {
   /** The number of refusals that have ended the waiting bursts. */
   #endings = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, state: () => LaneState) {
     this.#clock = clock;
+    this.#state = state;
   }
 
   get size(): number {
@@ -54,8 +64,18 @@ export class Backlog {
 
   /** At most so many more records that expire in `lifetimeMs` can be decided in time. `perMs`: the result of {@link pace}. */
   room(session: number, lifetimeMs: number, perMs: number): number {
-    const most = Math.min(perMs * LIFETIME_SHARE * lifetimeMs, Math.max(FULL_CALL, perMs * BACKLOG_MS));
-    return Math.max(most, perMs === 0 ? FIRST_RECORDS : FEWEST_RECORDS) - this.aheadOf(session);
+    const { validators, recordMs, emitted } = this.#state();
+    // When all validators get busy, each keeps only its share of the models. The records that wait for a block must survive that.
+    const turnMs = lifetimeMs / (validators + 1);
+    const most =
+      perMs === 0
+        ? Math.min(Math.floor(turnMs / recordMs), FIRST_RECORDS)
+        : Math.min(
+            emitted + perMs * turnMs,
+            perMs * LIFETIME_SHARE * lifetimeMs,
+            Math.max(FULL_CALL, perMs * BACKLOG_MS),
+          );
+    return Math.max(most, FEWEST_RECORDS) - this.aheadOf(session);
   }
 
   /** True while records without room are refused at once. */

@@ -145,7 +145,7 @@ describe('taking', () => {
   });
 
   test.each([
-    ['less after proposals that nobody judged in time', 1000, EMISSION_START / 4],
+    ['less after proposals that nobody judged in time', 1000, EMISSION_START / 4 - 1],
     ['as much as before after proposals that expired by themselves', 1001, EMISSION_START],
   ])('%s', (_, timeMs, room) => {
     const mempool = filled(sized(3 * EMISSION_START, 10, 1000));

@@ -6,9 +6,9 @@ import { ManualClock } from '../manual-clock.ts';
 const LIFETIME_MS = 25_000;
 
 /** A backlog after `decided` decisions in one second. */
-function setUp(decided: number) {
+function setUp(decided: number, state = {}) {
   const clock = new ManualClock();
-  const backlog = new Backlog(clock);
+  const backlog = new Backlog(clock, () => ({ validators: 4, recordMs: 500, emitted: 0, ...state }));
   for (let i = 0; i < decided; i++) backlog.add(1);
   clock.advance(1000);
   if (decided > 0) backlog.remove(1, decided, true);
@@ -21,7 +21,7 @@ function setUp(decided: number) {
 }
 
 test.each([
-  [0, 16],
+  [0, 10],
   [10, 50],
   [500, 1024],
   [4000, 6000],
@@ -29,6 +29,15 @@ test.each([
   const { clock, fill } = setUp(perSecond);
   clock.advance(60_000);
   expect(fill(1)).toBe(taken);
+});
+
+test.each([
+  ['a short limit for the models allows more first records', 0, { recordMs: 50 }, 16],
+  ['a long one allows few', 0, { recordMs: 5000 }, 4],
+  ['one of nine validators takes what its share of the models can judge', 10, { validators: 9 }, 25],
+  ['records that are in blocks already do not count towards that share', 10, { validators: 9, emitted: 15 }, 40],
+])('%s', (_, perSecond, state, taken) => {
+  expect(setUp(perSecond, state).fill(1)).toBe(taken);
 });
 
 test('a client that has filled the backlog leaves the next one its share', () => {
