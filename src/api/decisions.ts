@@ -95,7 +95,7 @@ export class DecisionsService {
     const service = this.#service();
     const results = await service.submitMany(request.records.map(recordOf), options, caller);
     const outcomes = request.wait && (await service.outcomesOf(results, this.#waitOf(request.wait, signal)));
-    return { results: results.map((result, i) => resultOf(result, outcomes?.[i] && proposalFor(caller, outcomes[i]))) };
+    return { results: results.map((result, i) => resultOf(result, outcomes?.[i], caller)) };
   }
 
   async get(request: GetRequest, { signal, caller }: CallContext): Promise<MessageInitShape<typeof ProposalSchema>> {
@@ -244,11 +244,14 @@ function expiryOf(time: Timestamp | undefined): number | undefined {
 
 function resultOf(
   result: RecordResult,
-  proposal: MessageInitShape<typeof ProposalSchema> | undefined,
+  outcome: Outcome | undefined,
+  caller: Caller,
 ): MessageInitShape<typeof ProposeManyResponse_ResultSchema> {
   if (result.taken) {
-    const { id, earlier } = result;
-    return { id, proposal, ...(earlier && { salt: earlier.salt, expireTime: timestampFromMs(earlier.expiryMs) }) };
+    // The outcome may be that of another proposal of the same record.
+    const { salt, expiryMs } = outcome ?? result.earlier ?? {};
+    const made = salt !== undefined && expiryMs !== undefined && { salt, expireTime: timestampFromMs(expiryMs) };
+    return { id: outcome?.id ?? result.id, proposal: outcome && proposalFor(caller, outcome), ...made };
   }
   return { code: result.code, message: escapeControls(result.message), winner: result.winner ?? '' };
 }

@@ -42,6 +42,13 @@ test('a repeated call gets the first result at any node, also at one that was do
   const atOnce = await Promise.all([first, second].map((each) => each!.propose(loan('approve', 'twice'), SOON)));
   expect(atOnce[0]).toMatchObject({ accepted: true });
   expect(atOnce[1]).toEqual(atOnce[0]);
+  const firstApi = await testApi();
+  firstApi.attach(first!);
+  const batch = { records: [loan('approve', 'twice in a batch')], wait: '30s' };
+  const batches = await Promise.all([firstApi, api].map(async (at) => (await post(at, 'ProposeMany', batch)).json));
+  const [{ proposal, ...made }] = batches[0].results;
+  expect(proposal).toMatchObject({ id: made.id, accepted: true });
+  expect(batches[1].results).toEqual([{ ...made, proposal }]);
 
   await nodes[3]!.node.stop();
   const call = { salt: new Uint8Array(16).fill(7), expiryMs: Date.now() + 3000 };

@@ -240,11 +240,7 @@ export class NodeService {
     const { id, earlier } = await this.#submitOne(record, options, caller);
     const bytes = fromHex(id) as ProposalId;
     await this.#waiting.wait(bytes, options.timeout ?? 0, options.signal);
-    const outcome = this.#outcomeOf(bytes, this.answer(bytes));
-    const winner = outcome.winner === undefined ? undefined : idOf(outcome.winner);
-    const same = winner && this.#maker.sameAs(bytes, winner);
-    if (winner === undefined || same === undefined) return { ...outcome, ...earlier };
-    return { ...this.#outcomeOf(winner, this.answer(winner)), salt: saltIn(same), expiryMs: same.expiryMs };
+    return this.#outcomeOfRecord(bytes, earlier);
   }
 
   /** Waits until the taken records of {@link submitMany} are final. Returns an outcome for each of them, at its place. */
@@ -252,7 +248,16 @@ export class NodeService {
     const leftMs = countdown(options.timeout);
     const ids = results.map((result) => (result.taken ? idOf(result.id) : undefined));
     for (const id of ids) if (id !== undefined) await this.#waiting.wait(id, leftMs(), options.signal);
-    return ids.map((id) => id && this.#outcomeOf(id, this.answer(id)));
+    return results.map((result, i) => (result.taken ? this.#outcomeOfRecord(ids[i]!, result.earlier) : undefined));
+  }
+
+  /** If another node took the same record at the same time and its proposal won the key, the outcome is that of the winner. */
+  #outcomeOfRecord(id: ProposalId, earlier: Made | undefined): Outcome {
+    const outcome = this.#outcomeOf(id, this.answer(id));
+    const winner = outcome.winner === undefined ? undefined : idOf(outcome.winner);
+    const same = winner && this.#maker.sameAs(id, winner);
+    if (winner === undefined || same === undefined) return { ...outcome, ...earlier };
+    return { ...this.#outcomeOf(winner, this.answer(winner)), salt: saltIn(same), expiryMs: same.expiryMs };
   }
 
   /**
