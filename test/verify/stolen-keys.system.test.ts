@@ -2,7 +2,9 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { Client } from '../../src/client/client.ts';
+import { linkTo } from '../../src/client/qzmq-link.ts';
 import { connectQzmq } from '../../src/client.ts';
 import { identityFromSeed } from '../../src/crypto/identity.ts';
 import {
@@ -211,7 +213,17 @@ test('a validator tells no decision before it has reached its checkpoint', PATIE
   writeFileSync(path('later.json'), JSON.stringify({ ...checkpoint, range: '1-1000000' }));
   await alice.stop();
   alice = await start('alice-2', 1, 'reject', { checkpoint: path('later.json') });
-  for (const call of [() => alice.get(id), () => alice.propose(LOAN), () => Array.fromAsync(alice.list())]) {
+  const renewed = committeeOf(kernels, { ...genesis, validators: [validatorEntry(seedOf(1), { name: 'alice' })] });
+  const client = await Client.connect({ connect: linkTo(alice.address, committeeOf(kernels, genesis), [renewed]) });
+  onTestFinished(() => client.close());
+  const bytes = Buffer.from(id, 'hex');
+  const overQzmq = [() => client.decision(bytes), () => client.proof(bytes), () => client.certificate(0)];
+  for (const call of [
+    () => alice.get(id),
+    () => alice.propose(LOAN),
+    () => Array.fromAsync(alice.list()),
+    ...overQzmq,
+  ]) {
     await expect(call()).rejects.toMatchObject({ code: 'NODE_STARTING', message: expect.stringMatching(/checkpoint/) });
   }
 });

@@ -29,6 +29,9 @@ const MAX_SUBMITS_IN_FLIGHT = 32;
 /** Undecided proposals that one client follows; one more is refused with `CLIENT_FOLLOWS_TOO_MANY`. */
 const MAX_FOLLOWED_PER_CLIENT = 20_000;
 
+/** The requests whose answers tell a decision. */
+const DECISION_QUERIES: readonly ClientMessage['kind'][] = ['queryDecision', 'queryCertificate', 'queryProof'];
+
 /** One client's session, as the transport gives it. */
 export interface ClientSession {
   readonly name: ClientName;
@@ -111,6 +114,7 @@ export class ClientService implements Follower {
     const caller = this.#access.atQzmq(this.#session.name, this.#session.nodeId);
     this.#roles = caller.roles;
     requireRole(caller, message.kind);
+    if (DECISION_QUERIES.includes(message.kind)) this.#service.requireCheckpoint();
     switch (message.kind) {
       case 'submit':
         return this.#submit(requestId, message.payload, caller);

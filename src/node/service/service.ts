@@ -383,6 +383,11 @@ export class NodeService {
     return { ids, refusals: new Map(refusals.entries().map(([i, why]) => [i, isForExpiry(why) ? CLOCK_SKEW : why])) };
   }
 
+  /** See {@link Freshness.requireCheckpoint}. */
+  requireCheckpoint(): void {
+    this.#parts.freshness.requireCheckpoint();
+  }
+
   /** The state of a proposal, whichever node it was submitted to. */
   answer(id: Uint8Array): DecisionAnswer {
     if (this.#parts.admission.owes(id)) return { state: 'pending' };
