@@ -158,7 +158,8 @@ describe('finding decisions', () => {
       { code: 'KEY_TAKEN' },
       { proposal: { state: 'FINAL', decision: 'REJECTED' } },
     ]);
-    expect((await waiting).json).toEqual(json.results[0].proposal);
+    const [{ salt, expireTime, proposal }] = json.results;
+    expect({ ...(await waiting).json, salt, expireTime }).toEqual(proposal);
   });
 });
 
