@@ -1,6 +1,7 @@
 import { equalBytes, fromHex, toHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
+import { isRecordKind } from '../../protocol/constants.ts';
 import { decodeEntry } from '../../protocol/proofs/archive-entry.ts';
 import type { Seal } from '../../protocol/proofs/seal.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
@@ -36,6 +37,14 @@ interface Trusted {
   readonly summary: Summary;
   readonly seal: Seal | undefined;
   readonly holders: readonly PeerNumber[];
+}
+
+/** The rows that a peer has sent. */
+interface Received {
+  /** The time of the last one; 0 without rows. */
+  readonly timeMs: number;
+  /** Records that came without a valid body, although it should still be kept. */
+  readonly lackingBodies: number;
 }
 
 type Held = Answer<Extract<Offer, { readonly summary: Summary }>>;
@@ -103,18 +112,23 @@ export class Fetcher {
   async #fetch(range: Range): Promise<{ readonly isFetched: boolean; readonly answers: readonly Answer<Offer>[] }> {
     const request = { type: 'offer', ...range } as const;
     const tried = new Set<PeerNumber>();
+    const lacking = new Map<PeerNumber, number>();
     const { result, answers } = await this.#peers.askAll(request, decodeOffer, async (offers) => {
       const trusted = await this.#trusted(range, offers);
       // A peer that has failed before is tried last, when all have answered.
       const fresh = trusted?.holders.filter((peer) => !tried.has(peer) && !this.#failures.has(peer)) ?? [];
       for (const peer of fresh) tried.add(peer);
-      return (await this.#download(range, trusted, fresh)) || undefined;
+      return (await this.#download(range, trusted, fresh, lacking)) || undefined;
     });
     if (result === true) return { isFetched: true, answers };
     const trusted = (await this.#trusted(range, answers)) ?? (await this.#uncontradicted(range, answers));
     const rest = trusted?.holders.filter((peer) => !tried.has(peer)) ?? [];
     rest.sort((a, b) => (this.#failures.get(a) ?? 0) - (this.#failures.get(b) ?? 0));
-    return { isFetched: await this.#download(range, trusted, rest), answers };
+    if (await this.#download(range, trusted, rest, lacking)) return { isFetched: true, answers };
+    // Nobody has all bodies. The decisions must not wait for them.
+    const partial = trusted?.holders.filter((peer) => lacking.has(peer)) ?? [];
+    partial.sort((a, b) => lacking.get(a)! - lacking.get(b)!);
+    return { isFetched: await this.#download(range, trusted, partial), answers };
   }
 
   /** A seal of an ended epoch is not enough here, because one member may have stolen its keys. */
@@ -171,23 +185,33 @@ export class Fetcher {
     return furthest;
   }
 
-  async #download(range: Range, trusted: Trusted | undefined, from: readonly PeerNumber[]): Promise<boolean> {
+  /** With `lacking`, a peer that lacks bodies is passed over, and their number is noted there. No hash or seal shows that bodies are missing. */
+  async #download(
+    range: Range,
+    trusted: Trusted | undefined,
+    from: readonly PeerNumber[],
+    lacking?: Map<PeerNumber, number>,
+  ): Promise<boolean> {
     const { archive, log } = this.#context;
     const { committee } = segmentOf(this.#context, range.first);
     for (const peer of from) {
       const { summary, seal } = trusted!;
       const writer = archive.newFile(range.first, committee.size);
       try {
-        const entryTimeMs = await this.#receive(peer, range, summary.entries, committee.size, writer);
+        const received = await this.#receive(peer, range, summary.entries, committee.size, writer);
         const footer = writer.finish(summary.lastDigest);
-        if (entryTimeMs === undefined || !equalBytes(fromHex(footer.root), summary.root)) {
+        if (received === undefined || !equalBytes(fromHex(footer.root), summary.root)) {
           this.#failures.set(peer, (this.#failures.get(peer) ?? 0) + 1);
           const message = `A peer did not deliver the decisions of commits ${range.first} to ${range.last} that it had offered.`;
           log({ level: 'info', code: 'ARCHIVE_PEER_FAILED', message, data: { peer, ...range } });
           continue;
         }
+        if (lacking !== undefined && received.lackingBodies > 0) {
+          lacking.set(peer, received.lackingBodies);
+          continue;
+        }
         const before = archive.catalog.parts[archive.catalog.countWhile(({ last }) => last < range.first) - 1];
-        const lastTimeMs = Math.max(summary.lastTimeMs, entryTimeMs, before?.lastTimeMs ?? 0);
+        const lastTimeMs = Math.max(summary.lastTimeMs, received.timeMs, before?.lastTimeMs ?? 0);
         const head = { ...range, epoch: committee.epoch, lastTimeMs, isTallied: true };
         await this.#index(new Segment(this.#context.disk, writer.file, head, footer, () => undefined), footer);
         const part = await archive.publish(writer, head);
@@ -201,19 +225,19 @@ export class Fetcher {
     return false;
   }
 
-  /** Writes the rows that a peer sends. Returns the time of the last one (0 without rows), or undefined if the peer fails. */
+  /** Writes the rows that a peer sends. Returns undefined if the peer fails. */
   async #receive(
     peer: PeerNumber,
     { first, last }: Range,
     entries: number,
     validators: number,
     writer: SegmentWriter,
-  ): Promise<number | undefined> {
+  ): Promise<Received | undefined> {
     const { clock, jobs } = this.#context;
     const patience = 2 ** Math.min(MAX_DOUBLINGS, this.#failures.get(peer) ?? 0);
     const untilMs = clock.now() + patience * (FETCH_MS + FETCH_MS_PER_ENTRY * entries);
     let next: Cursor = { commit: first, position: 0 };
-    let timeMs = 0;
+    let [timeMs, lackingBodies] = [0, 0];
     for (let left = entries; left > 0; await jobs.pause()) {
       const request = { type: 'rows', first: next.commit, last, extra: next.position } as const;
       const rows = await this.#peers.ask(peer, request, (bytes) => decodeRows(bytes, validators));
@@ -221,15 +245,16 @@ export class Fetcher {
       left -= rows.length;
       if (left > 0 && clock.now() > untilMs) return undefined;
       for (const row of rows) {
-        const entry = this.#write(writer, row, validators);
+        const { entry, lacksBody } = this.#write(writer, row, validators) ?? {};
         if (entry === undefined || entry.commit < next.commit || entry.commit > last) return undefined;
         [next, timeMs] = [{ commit: entry.commit, position: entry.position + 1 }, entry.timeMs];
+        if (lacksBody === true) lackingBodies += 1;
       }
     }
-    return timeMs;
+    return { timeMs, lackingBodies };
   }
 
-  /** Returns the row's entry; undefined if it cannot be read. */
+  /** Returns the row's entry, and whether its body is missing. Returns undefined if the entry cannot be read. */
   #write(writer: SegmentWriter, { entry: bytes, note, body }: Row, validators: number) {
     const { kernels, bodiesUpToMs } = this.#context;
     try {
@@ -237,8 +262,10 @@ export class Fetcher {
       // An honest peer may have the body of a malformed record, or a damaged one. So a wrong body is only left out.
       const right = body !== undefined && proposalWith(kernels, entry, body) !== undefined ? body : undefined;
       const kind = right === undefined ? note.kind : (statedKind(right) ?? '');
-      writer.add(bytes, { ...note, kind }, entry.timeMs > bodiesUpToMs() ? right : undefined);
-      return entry;
+      const isKept = entry.timeMs > bodiesUpToMs();
+      writer.add(bytes, { ...note, kind }, isKept ? right : undefined);
+      const needsBody = isKept && isRecordKind(entry.proposalKind) && entry.decided.reason !== 'MALFORMED';
+      return { entry, lacksBody: needsBody && right === undefined };
     } catch (error) {
       if (isPqError(error) && !error.code.startsWith('STORE_')) return undefined;
       throw error;

@@ -122,6 +122,16 @@ test('a false body from a peer is left out', async () => {
   expect(records.slice(0, 2)).toEqual([undefined, 'a-4']);
 });
 
+test.each([0, 1, 2])('a newcomer gets all records although member %i has lost some', async (index) => {
+  const network = await new Archives().run([0, 1, 2], 14);
+  const { disk } = network.members[index]!;
+  for (const name of disk.names()) if (name.endsWith('.bodies')) disk.truncate(name, 200);
+  const newcomer = install(network, 14);
+  await network.wait(1000);
+  const withRecord = newcomer.reader.after({ commit: 0, position: 0 }).filter((each) => each.record() !== undefined);
+  expect(Array.from(withRecord, ({ decided }) => toHex(decided.id))).toEqual(idsOf(1, 14));
+});
+
 test('one peer alone is not believed about a segment without a seal', async () => {
   const network = await new Archives().run([0], 12);
   const newcomer = install(network, 12);
