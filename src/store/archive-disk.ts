@@ -20,6 +20,8 @@ export interface ArchiveDisk {
   truncate(name: string, size: number): void;
   rename(from: string, to: string): void;
   remove(name: string): void;
+  /** Closes a file. If somebody has deleted or replaced it, only the reads after this call show that. */
+  release(name: string): void;
   /** Resolves when all earlier changes survive a crash. Call it again only after that. */
   sync(): Promise<void>;
   close(): void;
@@ -78,16 +80,23 @@ export class ArchiveDirectory implements ArchiveDisk {
   }
 
   rename(from: string, to: string): void {
-    this.#close(from);
-    this.#close(to);
+    this.release(from);
+    this.release(to);
     this.#do(from, 'name', () => fs.renameSync(this.#path(from), this.#path(to)));
     if (this.#unsynced.delete(from)) this.#unsynced.add(to);
   }
 
   remove(name: string): void {
-    this.#close(name);
+    this.release(name);
     this.#unsynced.delete(name);
     this.#do(name, 'delete', () => fs.rmSync(this.#path(name), { force: true }));
+  }
+
+  release(name: string): void {
+    const file = this.#open.get(name);
+    if (file === undefined) return;
+    this.#open.delete(name);
+    fs.closeSync(file.fd);
   }
 
   async sync(): Promise<void> {
@@ -107,7 +116,7 @@ export class ArchiveDirectory implements ArchiveDisk {
   }
 
   close(): void {
-    for (const name of [...this.#open.keys()]) this.#close(name);
+    for (const name of [...this.#open.keys()]) this.release(name);
   }
 
   /** Undefined if the file is missing and `creates` is false. */
@@ -117,20 +126,13 @@ export class ArchiveDirectory implements ArchiveDisk {
       const path = this.#path(name);
       if (!creates && !fs.existsSync(path)) return undefined;
       if (this.#open.size >= MAX_OPEN_FILES) {
-        this.#close([...this.#open].reduce((a, b) => (a[1].usedAt < b[1].usedAt ? a : b))[0]);
+        this.release([...this.#open].reduce((a, b) => (a[1].usedAt < b[1].usedAt ? a : b))[0]);
       }
       file = { fd: fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600), usedAt: 0 };
       this.#open.set(name, file);
     }
     file.usedAt = this.#uses++;
     return file.fd;
-  }
-
-  #close(name: string): void {
-    const file = this.#open.get(name);
-    if (file === undefined) return;
-    this.#open.delete(name);
-    fs.closeSync(file.fd);
   }
 
   #path(name: string): string {

@@ -3,7 +3,7 @@ import { isPqError } from '../../errors.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { ARCHIVE_PAGE_ENTRIES } from '../../protocol/constants.ts';
 import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
-import type { Part } from './catalog.ts';
+import { closedFileOf, type Part } from './catalog.ts';
 import { type ArchiveContext, forEachRow } from './context.ts';
 import { tookKey } from './indexes.ts';
 import type { Seals } from './seals.ts';
@@ -85,13 +85,15 @@ export class Upkeep {
 
   /** Checks some rows and the seal of a closed segment, so that damage is found while peers still have the entries. */
   checkSome(seals: Pick<Seals, 'of'>): void {
-    const { archive, kernels } = this.#context;
+    const { archive, kernels, disk } = this.#context;
     const { parts } = archive.catalog;
     const { part, row } = this.#checked;
     if (parts.length === 0) return;
     this.#checked = { part: part + 1, row: 0 };
-    seals.of(parts[part % parts.length]!);
-    const segment = archive.catalog.open(parts[part % parts.length]!);
+    const checked = parts[part % parts.length]!;
+    for (const name of [closedFileOf(checked), fileOf(checked.first, 'seal')]) disk.release(name);
+    seals.of(checked);
+    const segment = archive.catalog.open(checked);
     const end = Math.min(segment.footer.rows, row + CHECKED_ROWS);
     segment.rows(row, end);
     if (end < segment.footer.rows) this.#checked = { part: part % parts.length, row: end };

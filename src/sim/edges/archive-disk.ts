@@ -50,6 +50,8 @@ export class SimArchiveDisk implements ArchiveDisk {
     this.#files.delete(name);
   }
 
+  release(): void {}
+
   async sync(): Promise<void> {
     const files = new Map(this.#files);
     const contents = [...files.values()].filter(({ synced }) => synced).map((file) => [file, contentOf(file)] as const);

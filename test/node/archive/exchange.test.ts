@@ -1,8 +1,12 @@
-import { expect, test } from 'vitest';
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { toHex } from '../../../src/bytes.ts';
 import { encodeOffer, HOLDING, type Request } from '../../../src/node/archive/messages.ts';
 import { decodeArchiveProof, encodeArchiveProof } from '../../../src/protocol/proofs/seal.ts';
 import { Verifier } from '../../../src/protocol/proofs/verifier.ts';
+import { ArchiveDirectory } from '../../../src/store/archive-disk.ts';
+import { temporaryDirectory } from '../temporary.ts';
 import { Archives, COMMIT_MS, genesis, idsOf, kernels, keyOf, type Member, proposalOf } from './archives.ts';
 
 const verifier = new Verifier(kernels, genesis);
@@ -177,6 +181,20 @@ test('damage that nobody reads, a deleted segment and a damaged seal are repaire
   for (let last = 32; last < 39; last++) await network.run([0, 1, 2], last);
   expect(member.ids).toEqual(idsOf(1, 38));
   for (const key of ['a-1', 'a-11', 'a-21']) await verifier.verifyProof(proofAt(member, key)!);
+});
+
+test.each(['.segment', '.seal'])('a %s file that is deleted while it is open comes back', async (ending) => {
+  const [network, directory] = [new Archives(), temporaryDirectory()];
+  // The virtual clock does not wait for a real disk.
+  const disk = Object.assign(new ArchiveDirectory(directory), { sync: async () => undefined });
+  onTestFinished(() => disk.close());
+  network.members[0]!.options = { disk };
+  await network.run([0, 1, 2], 12);
+  expect(proofAt(network.members[0]!, 'a-1')).toBeDefined();
+  const name = readdirSync(directory).find((each) => each.endsWith(ending))!;
+  rmSync(join(directory, name));
+  await network.run([0, 1, 2], 13);
+  expect(readdirSync(directory)).toContain(name);
 });
 
 test('a newcomer gets the forgotten keys of segments that its peers have deleted, and no key that one peer invents', async () => {
