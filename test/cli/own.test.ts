@@ -131,4 +131,8 @@ test('init, genesis, start and status make a network that decides on a record, a
   expect(node.child.exitCode).toBe(0);
   for (const line of node.output.trim().split('\n')) expect(JSON.parse(line)).toHaveProperty('level');
   expect(readFileSync(join(folder, 'alice/validator.json'), 'utf8')).not.toContain('seed');
+  // The name of a later segment is enough to show that an earlier one is lost.
+  writeFileSync(join(folder, 'alice/data/archive/000000010001-15000-0-1.segment'), '');
+  const backup = await pq('backup', '--home', 'alice', '--out', 'copy');
+  expect(backup.stderr).toMatch(/^The backup lacks the decisions of commits \d+ to 10000/);
 });

@@ -24,7 +24,7 @@ import { type ExportOptions, whole, writeLines } from './store-export.ts';
 
 type Options = Pick<ExportOptions, 'home' | 'from' | 'to' | 'out'>;
 
-/** Warns of commits that the archive lacks. Throws `ARCHIVE_MISSING`, `STORE_DAMAGED`, `STORE_LOCKED`, `STORE_FORMAT` and the codes of the disk. */
+/** Warns of commits and proofs that the archive lacks. Throws `ARCHIVE_MISSING`, `STORE_DAMAGED`, `STORE_LOCKED`, `STORE_FORMAT` and the codes of the disk. */
 export async function exportArchive(options: Options, warn: (text: string) => void): Promise<void> {
   const { home, from = 1, to = Number.MAX_SAFE_INTEGER, out } = options;
   const paths = homePaths(home);
@@ -40,7 +40,14 @@ export async function exportArchive(options: Options, warn: (text: string) => vo
     for (const { first, last } of [...archive.gaps, ...(archive.state?.skipped ?? [])]) {
       if (first <= to && last >= from) warn(`This archive lacks the decisions of commits ${first} to ${last}.`);
     }
-    await writeLines(out, linesOf(loadKernels(), archive, { first: from, last: to }));
+    let unproved = 0;
+    const lines = linesOf(loadKernels(), archive, { first: from, last: to }).map((line) => {
+      if (!('proof' in line)) unproved += 1;
+      return line;
+    });
+    await writeLines(out, lines);
+    if (unproved > 0)
+      warn(`Decisions without a proof, because they are not sealed: ${unproved}. pq proof gets one from a node.`);
   } finally {
     archive?.disk.close();
     lock?.release();

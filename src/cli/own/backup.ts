@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { clientsFile } from '../../api/access/clients-file.ts';
 import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { approvalsFile } from '../../library/approvals.ts';
-import { copyArchive } from '../../node/archive/stored-archive.ts';
+import { copyArchive, StoredArchive } from '../../node/archive/stored-archive.ts';
 import { homePaths } from '../../node/home.ts';
 import { requireNewFolder } from '../files.ts';
 import { Terminal } from '../ui/terminal.ts';
@@ -50,6 +50,19 @@ async function backup({ home, out, archive: wantsArchive }: BackupOptions): Prom
   if (wantsArchive && existsSync(archive)) {
     copyArchive(archive, join(out, BACKUP_ARCHIVE));
     names.push(`${BACKUP_ARCHIVE}/`);
+    warnOfGaps(join(out, BACKUP_ARCHIVE));
   }
   new Terminal(process.stdout, process.env).line(`${out} has ${names.join(', ')}. Keep the password elsewhere.`);
+}
+
+/** The validator may still be fetching these decisions, or may have lost them. */
+function warnOfGaps(directory: string): void {
+  const copy = StoredArchive.open(directory);
+  const warnings = new Terminal(process.stderr, process.env);
+  for (const { first, last } of copy?.gaps ?? []) {
+    warnings.line(
+      `The backup lacks the decisions of commits ${first} to ${last}: keep the previous one, and back up again when the validator has fetched them.`,
+    );
+  }
+  copy?.disk.close();
 }

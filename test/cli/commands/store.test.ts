@@ -137,7 +137,8 @@ test('export writes the archive of a home and of its copy in a backup, with proo
   const [ofHome, ofBackup] = await Promise.all(
     [home, backup].map((each) => store('export', '--archive', '--home', each)),
   );
-  expect(ofBackup).toEqual({ code: 0, stderr: '', stdout: ofHome.stdout });
+  expect(ofBackup).toEqual({ ...ofHome, code: 0 });
+  expect(ofBackup.stderr).not.toContain('lacks');
   const lines = linesOf(ofHome.stdout);
   expect(lines).toHaveLength(PROPOSALS);
   expect(await verifyWithGenesis(Buffer.from(JSON.stringify(lines[0])), genesis)).toMatchObject({
@@ -147,6 +148,10 @@ test('export writes the archive of a home and of its copy in a backup, with proo
   });
   const range = ['--from', `${lines[1].commit}`, '--to', `${lines[6].commit}`];
   expect(linesOf((await store('export', '--archive', '--home', backup, ...range)).stdout)).toEqual(lines.slice(1, 7));
+  rmSync(join(backup, 'archive', '000000000001.seal'));
+  const unsealed = await store('export', '--archive', '--home', backup);
+  const unproved = linesOf(unsealed.stdout).filter((line) => line.proof === undefined);
+  expect(unsealed.stderr).toContain(`not sealed: ${unproved.length}.`);
 });
 
 test('export takes a range, some kinds, and a file', async () => {
