@@ -27,6 +27,7 @@ const OTHERS: readonly (readonly [code: string, text: string])[] = [
   ['EVIDENCE_SAME', 'The two headers are the same, or not in order: they prove nothing.'],
   ['INTERRUPTED', 'Stopped before the end.'],
   ['KIND_UNJUDGED', 'No model of this validator can judge the record: the message names the field that is missing.'],
+  ['LIST_FILTER', 'A filter of decisions is wrong: the message says how.'],
   ['MODEL_UNPROVEN', 'The node has no proof of the shared model yet: try again after the next commit.'],
   [
     'RATE_LIMITED',

@@ -12,6 +12,8 @@ import type { PageContext } from './pages.ts';
 
 /** Problems that end by themselves. `EventSource` gives up after any status but 200, so they only end the stream. */
 const TEMPORARY = /^(?:NODE_STARTING|NODE_STOPPED|ARCHIVE_DAMAGED)$/;
+/** Names that a reader may take for `after` or `startTime`. If they were ignored, it would lose decisions and never know. */
+const MISTAKEN = ['cursor', 'since', 'from'];
 
 export async function serveEvents({ serviceNow, request, response, stopping }: PageContext): Promise<void> {
   const gone = new AbortController();
@@ -38,7 +40,14 @@ export async function serveEvents({ serviceNow, request, response, stopping }: P
 /** The parameters of the URL are the fields of `WatchRequest`. Others are ignored, because proxies and browsers add some. */
 function watchRequestOf({ url = '/' }: IncomingMessage): WatchRequest {
   const parameters = new URL(url, 'http://localhost').searchParams;
+  const mistaken = MISTAKEN.find((name) => parameters.has(name));
+  if (mistaken !== undefined && parameters.get('topics')?.split(',').includes('decision') === true) {
+    throw new PqError('LIST_FILTER', `There is no parameter ${mistaken}: give after=CURSOR, or startTime=TIME.`);
+  }
   const fields = WatchRequestSchema.fields.flatMap(({ name, jsonName }) => {
+    if (name !== 'topics' && parameters.getAll(jsonName).length > 1) {
+      throw new PqError('LIST_FILTER', `The parameter ${jsonName} takes one value: give it once.`);
+    }
     const text = parameters.get(jsonName) ?? parameters.get(name) ?? '';
     if (text === '') return [];
     // A URL turns the plus of a time zone into a space.

@@ -194,6 +194,9 @@ describe('following decisions', () => {
     const codeOf = async (query) => (await ask(`${network.urls[0]}/events?${query}`)).headers['pq-code'];
     expect(await codeOf('topics=decision&after=x')).toBe('CURSOR_INVALID');
     expect(await codeOf('topics=decision&decision=maybe')).toBe('LIST_FILTER');
+    for (const query of ['cursor=0', 'since=1d', 'decision=REJECTED&decision=EXPIRED']) {
+      expect(await codeOf(`topics=decision&after=x&${query}`)).toBe('LIST_FILTER');
+    }
     expect(await codeOf('topics=prism&after=0')).toBe('CLIENT_TOPIC');
     // Only the cursor is wrong here: the plus of a time zone needs no escape.
     expect(await codeOf('topics=decision&startTime=2026-01-31T12:00:00+01:00&after=x')).toBe('CURSOR_INVALID');
