@@ -87,6 +87,8 @@ export class HttpNode {
     const winner = response.headers.get('pq-winner');
     const oldest = response.headers.get('pq-oldest');
     const data = { url: this.url, status: response.status, ...(winner && { winner }), ...(oldest && { oldest }) };
+    if (named === 'API_PATH')
+      throw new PqError(named, `${this.url} does not know this call: check the URL, or upgrade this node.`, data);
     if (named) throw new PqError(named, message ?? String(body?.message), data);
     const what = `${this.url} answered with HTTP ${response.status}, which no node does: check the address.`;
     throw new PqError('API_ANSWER', what, data);

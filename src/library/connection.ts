@@ -319,9 +319,11 @@ export class Connection implements Decisions, Reviewing {
         return answer;
       } catch (error) {
         const code = isPqError(error) ? error.code : '';
-        if (!PASSING.test(code) && !UNPROVEN.test(code)) throw error;
+        // During an upgrade, some nodes do not know the newer calls yet.
+        const isForOthers = UNPROVEN.test(code) || code === 'API_PATH';
+        if (!PASSING.test(code) && !isForOthers) throw error;
         if (tries % this.#nodes.length !== 0) continue;
-        const limitMs = UNPROVEN.test(code) ? 0 : code === 'PROPOSAL_UNKNOWN' ? untilMs : patientUntilMs;
+        const limitMs = isForOthers ? 0 : code === 'PROPOSAL_UNKNOWN' ? untilMs : patientUntilMs;
         if (performance.now() >= limitMs) throw error;
         await pause(tries / this.#nodes.length - 1, signal);
       }

@@ -114,6 +114,23 @@ describe('finding decisions', () => {
     }
   });
 
+  it('warns of a proposer that is no member', async () => {
+    const warningFor = async (proposer) => (await call(at(1), 'List', { proposer })).json.warning;
+    expect(await warningFor(first[0].proposer)).toBeUndefined();
+    expect(await warningFor(first[0].proposer.toUpperCase())).toMatch(/No member/);
+  });
+
+  it('lists at the next node if one has an older release', async () => {
+    const isOld = (url) => url === `${network.urls[0]}/pq.v1.Decisions/List`;
+    const unknown = () => Response.json({ message: 'API_PATH: There is nothing here.' }, { status: 404 });
+    const options = { fetch: async (url, init) => (isOld(url) ? unknown() : fetch(url, init)) };
+    expect(await take((await connect(network.urls, options)).list(), 1)).toHaveLength(1);
+    await expect(take((await connect(network.urls[0], options)).list(), 1)).rejects.toMatchObject({
+      code: 'API_PATH',
+      message: expect.stringContaining('upgrade'),
+    });
+  });
+
   it('prints them with pq decisions, and keeps a key text', async () => {
     const pq = async (...args) => {
       const program = new Command().exitOverride();
@@ -146,7 +163,14 @@ describe('finding decisions', () => {
     for (const time of ['yesterday', '1w', '2026-02-30', '2026-01-31T12:00', '7']) {
       await expect(pq('--since', time)).rejects.toMatchObject({ code: 'USAGE_TIME' });
     }
-    await expect(pq('--key', '')).rejects.toMatchObject({ code: 'LIST_FILTER' });
+    for (const args of [
+      ['--key', ''],
+      ['--key', 'a', '--key', 'b'],
+      ['--decision', 'rejected', '--decision', 'expired'],
+      ['--since', '2026-01-31', '--until', '2026-01-31'],
+    ]) {
+      await expect(pq(...args)).rejects.toMatchObject({ code: 'LIST_FILTER' });
+    }
   });
 
   it('waits for a key that another node has yet to take, and for all records of ProposeMany', async () => {

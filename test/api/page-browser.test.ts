@@ -139,6 +139,8 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await expect.poll(() => text(page, '#route h1'), SOON).toContain('\\u0020K\\u00a0 1 \\u00202\\u0020');
     await search('ab'.repeat(32));
     await expect.poll(() => text(page, '#route'), SOON).toContain('This id is not known here');
+    await page.evaluate(`location.hash = '#/decisions?from=2026-02-01&to=2026-01-31'`);
+    await expect.poll(() => text(page, '#route'), SOON).toContain('The first day is after the last day');
   });
 
   it('tries a record, and says what is wrong with a bad one', async () => {

@@ -107,6 +107,7 @@ function filterOf(query) {
     return new Date(ms + laterMs);
   };
   const times = { startTime: timeOf(from, 0), endTime: timeOf(to, DAY_MS) };
+  if (from && to && from > to) throw new Error('The first day is after the last day: choose them again.');
   return { key, kind, proposer, decision: decision?.toUpperCase() || undefined, ...times };
 }
 

@@ -42,10 +42,10 @@ export function addDecisionsCommand(program: Command): void {
   const follow = new Option('--follow', 'wait for further decisions; alone, it begins with the next one');
   addTargetOptions(program.command('decisions'), 'read', 'several')
     .description('list or follow the final decisions, the oldest first, as CSV or JSON lines')
-    .option('--kind <kind>', 'only records of this kind')
-    .option('--key <key>', 'only records with this key; with --kind, it is found at once')
-    .option('--decision <decision>', `only ${DECISIONS.join(', ')}`, decisionOf)
-    .option('--proposer <name>', "only proposals from this member's blocks")
+    .option('--kind <kind>', 'only records of this kind', single('kind', String))
+    .option('--key <key>', 'only records with this key; with --kind, it is found at once', single('key', String))
+    .option('--decision <decision>', `only ${DECISIONS.join(', ')}`, single('decision', decisionOf))
+    .option('--proposer <name>', "only proposals from this member's blocks", single('proposer', String))
     .option(
       '--since <time>',
       'from this time on: 90min, 1d, 2026-01-31 (UTC) or 2026-01-31T12:00+01:00',
@@ -62,6 +62,9 @@ export function addDecisionsCommand(program: Command): void {
 }
 
 async function printDecisions(options: DecisionsOptions): Promise<void> {
+  if (options.since !== undefined && options.since === options.until) {
+    throw new UsageError('LIST_FILTER', '--until leaves out its own time: for one day, give it the next day.');
+  }
   const target = await findTarget(options);
   // A proof for each decision makes a long list slow, so only --genesis asks for it.
   const { nodes, verifier } = await reachTarget({ ...target, genesis: options.genesis });
@@ -117,6 +120,14 @@ function cellsOf(outcome: FinalOutcome): Record<string, string> {
   const { decidedMs, record, verified = false, votes: _, ...fields } = outcome;
   const cells = { ...fields, time: new Date(decidedMs).toISOString(), verified, data: JSON.stringify(record?.data) };
   return Object.fromEntries(Object.entries(cells).map(([name, value]) => [name, escapeControls(String(value ?? ''))]));
+}
+
+/** Commander keeps the last of several values, and the list would lack the decisions of the others. */
+function single<Value>(name: string, parse: (text: string) => Value): (text: string, previous?: Value) => Value {
+  return (text, previous) => {
+    if (previous === undefined) return parse(text);
+    throw new UsageError('LIST_FILTER', `--${name} takes one value: run the command once for each.`);
+  };
 }
 
 function decisionOf(text: string): OutcomeDecision {

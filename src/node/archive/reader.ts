@@ -58,6 +58,16 @@ export class ArchiveReader {
     return last === undefined || (timeMs > 0 && this.cursorAt(timeMs).commit > last);
   }
 
+  /** True if a member has had this name in an epoch that this node has reached. */
+  knowsMember(name: string): boolean {
+    const { openHead, catalog } = this.#archive;
+    // The last commit may have ended its epoch.
+    for (let epoch = ((openHead ?? catalog.parts.at(-1))?.epoch ?? 0) + 1; epoch >= 0; epoch--) {
+      if (this.#sources.committeeOf(epoch)?.validators.some((member) => member.name === name)) return true;
+    }
+    return false;
+  }
+
   /** The decision on a proposal. It is final if its commit is at most {@link finalCommit}. */
   byId(id: Uint8Array): ArchivedDecision | undefined {
     const { ids } = this.#archive.indexes;

@@ -19,6 +19,7 @@ const DECISIONS = ['APPROVED', 'REJECTED', 'CONFLICT', 'EXPIRED'];
 const STREAM_BATCH = 100;
 const AHEAD = 'This node has not reached the cursor: it is behind, or the cursor belongs to another network.';
 const DELETED = 'This node does not keep all earlier decisions, so the list may lack some: ask another node for those.';
+const NO_MEMBER = 'No member has had the name of this proposer: check its spelling.';
 
 export interface FinderParts {
   readonly kernels: Kernels;
@@ -99,7 +100,8 @@ export class DecisionFinder {
   }
 
   /** A list after a cursor needs no warning of deleted decisions, because it fails with `CURSOR_PRUNED`. */
-  #warningFor({ after = BEGINNING, startMs = 0 }: DecisionQuery): string | undefined {
+  #warningFor({ after = BEGINNING, startMs = 0, proposer }: DecisionQuery): string | undefined {
+    if (proposer !== undefined && !this.#parts.archive.knowsMember(proposer)) return NO_MEMBER;
     if (parseCursor(after).commit > 0) return this.isAhead(after) ? AHEAD : undefined;
     return this.#parts.archive.keepsAllSince(startMs) ? undefined : DELETED;
   }
