@@ -23,6 +23,7 @@ import { KeptCertificates } from './kept-certificates.ts';
 import { copyFromLog, EARLIER_COMMITS } from './log-copy.ts';
 import { ARCHIVE_FEATURE } from './messages.ts';
 import { ArchivePeers, type PeersParts } from './peers.ts';
+import { withBodies } from './proposals.ts';
 import { ArchiveReader } from './reader.ts';
 import { Seals, type SealsParts } from './seals.ts';
 import { ArchiveServer } from './server.ts';
@@ -42,7 +43,7 @@ export interface ArchivistParts
   extends Pick<ArchiveContext, 'kernels' | 'clock' | 'log' | 'disk' | 'certificates' | 'committeeOf'>,
     SealsParts,
     Omit<PeersParts, 'channel'> {
-  readonly store: ArchiveContext['store'] & Pick<Store, 'getMeta' | 'setMeta' | 'decision'>;
+  readonly store: ArchiveContext['store'] & Pick<Store, 'getMeta' | 'setMeta' | 'decision' | 'blocksFrom'>;
   readonly channel: PeersParts['channel'] & Pick<PeerChannel, 'offer' | 'onAnnounced'>;
   /** The keys in the application's state; undefined in a chain without records. */
   readonly recordKeys: (() => RecordKeys | undefined) | undefined;
@@ -126,7 +127,7 @@ export class Archivist {
     this.#change(() => {
       this.#jumpTo(commit.index - 1);
       archive.append({ ...commit, digest }, votes.validators, isEnd, (writer) => {
-        writeRows(writer, archive.indexes, rows, clientOf);
+        writeRows(writer, archive.indexes, withBodies(this.#parts, rows), clientOf);
       });
     });
     if (isEnd) this.#uncertified = commit.index;

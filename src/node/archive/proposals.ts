@@ -1,12 +1,14 @@
 import { isPqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
-import { decodeOldBlock, peekBlock } from '../../protocol/blocks/block.ts';
+import { decodeOldBlock, digestKey, peekBlock } from '../../protocol/blocks/block.ts';
+import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
 import { TokenBucket } from '../../qzmq/token-bucket.ts';
 import type { Store } from '../../store/store.ts';
 import type { Clock } from '../clock.ts';
 import type { ArchivedDecision } from './archived-decision.ts';
+import type { DecidedRows } from './commit-rows.ts';
 import type { ArchiveReader } from './reader.ts';
 
 /** Bytes of blocks that are read in a second for one member's labels, or for all clients. They take about a thirtieth of the node's time. */
@@ -20,6 +22,8 @@ export interface ProposalSources {
   readonly store: Pick<Store, 'blocksFrom'>;
   readonly clock: Clock;
 }
+
+type BlockSources = Pick<ProposalSources, 'kernels' | 'store'>;
 
 /** Finds the proposals of archived decisions. The archive has those of records. Others, such as payments, are only in their blocks. */
 export class ArchivedProposals {
@@ -48,19 +52,51 @@ export class ArchivedProposals {
    */
   of(decision: ArchivedDecision, asker: number): IdentifiedProposal | undefined | 'busy' {
     if (isRecordKind(decision.entry.proposalKind)) return decision.proposal();
-    const { kernels, store, clock } = this.#sources;
+    const { kernels, clock } = this.#sources;
     const budget = this.#budgets.get(asker) ?? new TokenBucket(BYTES_PER_SECOND);
     this.#budgets.set(asker, budget);
     if (!budget.hasToken(clock.now())) return 'busy';
-    for (const bytes of store.blocksFrom(decision.note.round, decision.epoch)) {
-      const { round, author } = peekBlock(kernels, bytes).ref;
-      if (round !== decision.note.round || author > decision.entry.proposer) break;
-      if (author < decision.entry.proposer) continue;
+    for (const bytes of blocksAt(this.#sources, decision.epoch, decision.note.round, decision.entry.proposer)) {
       budget.take(bytes.length);
       const { payload } = decodeOldBlock(kernels, bytes);
       const position = payload.positionOf(decision.decided.id);
       if (position >= 0) return payload.at(position);
     }
     return undefined;
+  }
+}
+
+/** A snapshot leaves out the bodies of open records. This takes them from their blocks, as far as the store has these. */
+export function withBodies(sources: BlockSources, rows: DecidedRows): DecidedRows {
+  const lacksBody = ({ proposal }: DecidedRows['proposals'][number]): boolean =>
+    isRecordKind(proposal.kind) && proposal.body.length === 0;
+  if (!rows.proposals.some(lacksBody)) return rows;
+  const { commit, decisions, votes } = rows;
+  const readSlots = new Set<string>();
+  const byId = new Map<string, IdentifiedProposal>();
+  const proposals = rows.proposals.map((each, i) => {
+    const [round, author] = [votes.rounds[i], votes.proposers[i]!];
+    if (!lacksBody(each) || !round) return each;
+    const slot = `${round} ${author}`;
+    for (const bytes of readSlots.has(slot) ? [] : blocksAt(sources, commit.epoch, round, author)) {
+      for (const found of decodeOldBlock(sources.kernels, bytes).payload.all()) byId.set(digestKey(found.id), found);
+    }
+    readSlots.add(slot);
+    return byId.get(digestKey(decisions.leaves.subarray(decisions.idAt(i), decisions.idAt(i) + DIGEST_BYTES))) ?? each;
+  });
+  return { ...rows, proposals };
+}
+
+/** The stored blocks of one author in one round. Only a liar has several. */
+function* blocksAt(
+  { kernels, store }: BlockSources,
+  epoch: number,
+  round: number,
+  author: number,
+): Generator<Uint8Array> {
+  for (const bytes of store.blocksFrom(round, epoch)) {
+    const { ref } = peekBlock(kernels, bytes);
+    if (ref.round !== round || ref.author > author) return;
+    if (ref.author === author) yield bytes;
   }
 }

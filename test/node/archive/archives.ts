@@ -71,6 +71,8 @@ export class Member {
   readonly disk: SimArchiveDisk;
   readonly lines: LogLine[] = [];
   readonly meta = new Map<string, Uint8Array>();
+  /** The blocks in its store. */
+  readonly blocks: Uint8Array[] = [];
   archivist!: Archivist;
   channel: PeerChannel | undefined;
   records!: Records;
@@ -128,6 +130,7 @@ export class Member {
           return { index, leaderRound: index, commit: encodeCommit(rowsOf(index).commit), refs: none, leaves: none };
         },
         block: () => undefined,
+        blocksFrom: () => this.blocks.values(),
         getMeta: (name) => this.meta.get(name),
         setMeta: (name, value) => void this.meta.set(name, value),
       },

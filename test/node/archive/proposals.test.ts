@@ -3,6 +3,7 @@ import { loadKernels } from '../../../src/kernels/load.ts';
 import { ArchivedProposals, CLIENTS } from '../../../src/node/archive/proposals.ts';
 import { makeBlock, makeCommittee, makeProposals } from '../../support/chain.ts';
 import { ManualClock } from '../manual-clock.ts';
+import { Archives, rowsOf } from './archives.ts';
 
 const kernels = loadKernels();
 const committee = makeCommittee(kernels);
@@ -29,4 +30,14 @@ test('a member that asks for many old blocks must wait, and others need not', ()
   expect(find(1)).not.toBe('busy');
   clock.advance(1000);
   expect(find(0)).not.toBe('busy');
+});
+
+test('a record that was open at a snapshot is archived with its body and kind', () => {
+  const member = new Archives().members[0]!.start();
+  const rows = rowsOf(1);
+  member.blocks.push(makeBlock(kernels, committee, 1, 1, { payload: [rows.proposals[0]!] }).bytes);
+  const restored = rows.proposals.map(({ proposal }) => ({ proposal: { ...proposal, body: new Uint8Array(0) } }));
+  member.archivist.executed({ ...rows, proposals: restored });
+  const [found, withoutBlock] = rows.proposals.map(({ id }) => member.reader.byId(id)!);
+  expect([found!.kind, found!.record()?.key, withoutBlock!.record()]).toEqual(['loan', 'a-1', undefined]);
 });
