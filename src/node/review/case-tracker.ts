@@ -30,6 +30,8 @@ export interface CaseListener {
   opened(opened: Case): void;
   /** The case has a veto, or its record may claim its key. */
   changed(changed: Case): void;
+  /** The members have refused to reject the record. */
+  disputed(open: Case): void;
   /** A ruling or another record has ended the case. `isOverflow`: a share had no room for it. */
   ended(ended: Case, by: ArchivedDecision, isOverflow: boolean): void;
   /** A record gets no case, because too many of its proposer wait for their rejection. */
@@ -188,8 +190,9 @@ export class CaseTracker {
       open.isClaiming = true;
       this.#listener.ended(open, decision, false);
     } else {
-      if (decision.decided.decision !== 'REJECTED' || ruling?.answer !== 'approve' || open.isVetoed) return;
+      if (decision.decided.decision !== 'REJECTED' || ruling === undefined || open.isVetoed) return;
       if (!equalBytes(decision.proposal()!.proposal.body.subarray(0, SALT_BYTES), this.saltOf(open))) return;
+      if (ruling.answer === 'reject') return this.#listener.disputed(open);
       open.isVetoed = true;
     }
     this.#book.save(open);

@@ -121,6 +121,7 @@ export class Reviews {
         parts.onCase(open, { state: 'OPEN', deadlineMs: this.deadlineOf(open) });
       },
       changed: (open) => this.#schedule(open),
+      disputed: (open) => this.#disputed(open),
       ended: (open, by, isOverflow) => this.#ended(open, by, isOverflow),
       dropped: () => this.#alarms.count('dropped'),
     });
@@ -331,13 +332,26 @@ export class Reviews {
     this.#alarms.count(cause);
   }
 
-  /** Lets the attempts on a case begin again. Members take turns, and the id says who is first. */
-  #schedule(open: Case, delayMs?: number): void {
+  /** Lets the attempts on a case begin again. */
+  #schedule(open: Case, delayMs = this.#turnMs(open)): void {
+    this.#attempts.set(open, { number: 0, atMs: this.#clock.now() + delayMs });
+    this.#lookIn(LOOK_MS);
+  }
+
+  /** If the findings are divided, only a rejected approval ends the case before its deadline. So a member that approves tries now. */
+  #disputed(open: Case): void {
+    if (this.findingOn(open)?.answer !== 'approve') return;
+    const { number, atMs } = this.#attempts.get(open)!;
+    this.#attempts.set(open, { number, atMs: Math.min(atMs, this.#clock.now() + this.#turnMs(open)) });
+    this.#lookIn(LOOK_MS);
+  }
+
+  /** Time until this node's turn on a case. The id says who is first. */
+  #turnMs(open: Case): number {
     const { committee, self } = this.#parts.consensus;
     const turn =
       open.overflow === 'client' ? 0 : (Number.parseInt(open.id.slice(0, 4), 16) + (self ?? 0)) % committee.size;
-    this.#attempts.set(open, { number: 0, atMs: this.#clock.now() + (delayMs ?? LOOK_MS + turn * TURN_MS) });
-    this.#lookIn(LOOK_MS);
+    return LOOK_MS + turn * TURN_MS;
   }
 
   #lookIn(delayMs: number): void {

@@ -82,6 +82,15 @@ test('a well-formed approval that is rejected makes every finding a rejection', 
   expect(codes(net)).toEqual([]);
 });
 
+test('a case ends before its deadline when two members approved by their first votes and people reject at the others', async () => {
+  const net = await reviewNetwork();
+  const id = await net.propose(0, loan('k', 'aa--'));
+  net.lie = 'r';
+  await net.answer(id, 'REJECT', [2]);
+  await net.run(8_000);
+  expect(net.rulings()).toMatchObject([{ of: id, answer: 'reject' }]);
+});
+
 test('a liar cannot end a case without findings, nor close it with a bad record under its key', async () => {
   const net = await reviewNetwork();
   net.lie = 'a';
