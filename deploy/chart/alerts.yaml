@@ -43,12 +43,14 @@ groups:
           runbook_url: docs/operate.md#consensus-timeout
 
       - alert: PqManyExpiries
-        # A start replays old decisions into this counter.
+        # A start replays old decisions into this counter. Attempts at rulings expire in every review, so they are left out.
         expr: >-
-          increase(pq_proposals_decided_total{decision="expired"}[10m]) >= 10
-          and ignoring (decision) (
-            rate(pq_proposals_decided_total{decision="expired"}[10m])
-            / ignoring (decision) sum without (decision) (rate(pq_proposals_decided_total[10m])) > 0.2
+          (
+            increase(pq_proposals_decided_total{decision="expired"}[10m]) - increase(pq_reviews_attempts_total[10m])
+            or increase(pq_proposals_decided_total{decision="expired"}[10m])
+          ) >= 10 > ignoring (decision) group_left 0.2 * sum without (decision) (
+            increase(pq_proposals_decided_total[10m]) - increase(pq_reviews_attempts_total[10m])
+            or increase(pq_proposals_decided_total[10m])
           )
           and ignoring (decision) pq_uptime_seconds > 600
         for: 5m

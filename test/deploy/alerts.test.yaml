@@ -138,6 +138,29 @@ tests:
               summary: a sees over a fifth of the records expire.
               runbook_url: docs/operate.md#low-confidence-scores
 
+  - name: people answer cases one member after the other, and later half of the records expire
+    interval: 1m
+    input_series:
+      - { series: 'pq_proposals_decided_total{instance="a",decision="expired"}', values: 0+51x20 1120+100x20 }
+      - { series: 'pq_proposals_decided_total{instance="a",decision="approved"}', values: 0+550x41 }
+      - { series: 'pq_reviews_attempts_total{instance="a",decision="expired"}', values: 0+50x41 }
+      - { series: 'pq_reviews_attempts_total{instance="a",decision="approved"}', values: 0+500x41 }
+      - { series: 'pq_proposals_decided_total{instance="b",decision="expired"}', values: 0+51x41 }
+      - { series: 'pq_proposals_decided_total{instance="b",decision="approved"}', values: 0+60x41 }
+      - { series: 'pq_reviews_attempts_total{instance="b",decision="expired"}', values: 0+50x41 }
+      - { series: 'pq_reviews_attempts_total{instance="b",decision="approved"}', values: 0+10x41 }
+      - { series: 'pq_uptime_seconds{instance="a"}', values: 1000+60x41 }
+      - { series: 'pq_uptime_seconds{instance="b"}', values: 1000+60x41 }
+    alert_rule_test:
+      - { alertname: PqManyExpiries, eval_time: 20m }
+      - alertname: PqManyExpiries
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { instance: a, decision: expired, severity: warning }
+            exp_annotations:
+              summary: a sees over a fifth of the records expire.
+              runbook_url: docs/operate.md#low-confidence-scores
+
   - name: a start replays expiries, and a few more follow
     interval: 1m
     input_series:

@@ -140,6 +140,11 @@ export const METRICS = {
     ({ reviews }) => Object.entries(reviews.missed),
     ['cause'],
   ),
+  reviews_attempts_total: counter(
+    'Decided attempts at rulings. They count in pq_proposals_decided_total too.',
+    ({ reviews }) => Object.entries(reviews.rulings).map(([decision, count]) => [decision.toLowerCase(), count]),
+    ['decision'],
+  ),
 
   model_seconds: histogram("Time for this node's models and modules to judge a list of proposals, waiting included."),
   model_info: gauge(

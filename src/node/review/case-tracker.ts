@@ -7,7 +7,7 @@ import { equalBytes, toHex, utf8 } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
-import type { DecisionRules, Proposal } from '../../protocol/types.ts';
+import type { DecisionName, DecisionRules, Proposal } from '../../protocol/types.ts';
 import type { ApprovedKeys } from '../archive/approved-keys.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
@@ -39,6 +39,8 @@ export interface CaseListener {
 }
 
 export class CaseTracker {
+  /** The decisions on proposed rulings that were read since the start of the node. */
+  readonly rulings: Record<DecisionName, number> = { APPROVED: 0, REJECTED: 0, CONFLICT: 0, EXPIRED: 0 };
   readonly #parts: TrackerParts;
   readonly #book: CaseBook;
   readonly #listener: CaseListener;
@@ -128,6 +130,7 @@ export class CaseTracker {
 
   #take(decision: ArchivedDecision): void {
     const { keyHash } = decision.entry;
+    if (keyHash !== undefined && decision.kind === RULING_KIND) this.rulings[decision.decided.decision] += 1;
     if (isUndecided(decision)) return this.#open(decision);
     if (keyHash === undefined || this.#book.size === 0) return;
     const same = this.#book.underKey(toHex(keyHash));

@@ -72,6 +72,7 @@ export interface ReviewFigures {
   readonly unanswered: number;
   readonly overdue: number;
   readonly missed: Readonly<Record<MissedCause, number>>;
+  readonly rulings: Readonly<CaseTracker['rulings']>;
 }
 
 /** This node's next attempt to end a case, or to begin the reviews of a kind. `atMs` is monotonic time. */
@@ -236,7 +237,7 @@ export class Reviews {
   }
 
   figures(): ReviewFigures {
-    const figures = { open: 0, unanswered: 0, overdue: 0, missed: this.#alarms.missed };
+    const figures = { open: 0, unanswered: 0, overdue: 0, missed: this.#alarms.missed, rulings: this.tracker.rulings };
     const nowMs = Math.max(this.#commitMs, this.#clock.systemMs());
     for (const open of this.book.all()) {
       if (open.isClaiming) continue;

@@ -18,7 +18,11 @@ export function figuresOf(second = 'bob'): Figures {
     },
     models: [{ kind: 'loan', name: second, sha256: 'ab' }],
     waitingCalls: 0,
-    reviews: { open: 0, unanswered: 0, overdue: 0, missed: { deadline: 0, overflow: 0, dropped: 0 } },
+    reviews: {
+      ...{ open: 0, unanswered: 0, overdue: 0 },
+      missed: { deadline: 0, overflow: 0, dropped: 0 },
+      rulings: { EXPIRED: 0 },
+    },
     oldestUndecidedMs: 0,
     clockOffsetsMs: new Map([
       [1, -2500],

@@ -168,9 +168,16 @@ test('a case that waits for people adds few records to the archive', async () =>
   const id = await net.propose(0, loan('k', 'a-r-'), 60_000);
   const attempts = () => [...net.archive().byKey(recordKey(net.world.kernels, RULING_KIND, id))].length;
   expect([net.archive().byId(fromHex(id)).votes.length, attempts()]).toEqual([4, 0]);
+  const otherExpiries = async () => {
+    const text = await net.validators[0].node.service.metrics.text();
+    const expired = (name) => sampleOf(text, `pq_${name}_total{decision="expired"}`);
+    return expired('proposals_decided') - expired('reviews_attempts');
+  };
+  const before = await otherExpiries();
   await net.answer(id, 'APPROVE', [1]);
   await net.run(WITHIN_MS / 2);
   expect(attempts()).toBe(4);
+  expect(await otherExpiries()).toBe(before);
   await net.answer(id, 'APPROVE', [2]);
   await net.run(2_000);
   expect(net.review(id).answer).toBe('APPROVE');
