@@ -37,7 +37,7 @@ export interface NodeParts {
     | ('opine' | 'ruleFor' | 'unjudged' | 'modelId' | 'config' | 'stats' | 'onProblem' | 'close')
     | ('isIdle' | 'shareModel' | 'noteLabel')
   > &
-    Partial<Pick<Agent, 'onReplaced' | 'explainItem' | 'models'>>;
+    Partial<Pick<Agent, 'onReplaced' | 'explainItem' | 'models' | 'canScore'>>;
   readonly application: NodeApplication;
   readonly local: Partial<LocalParameters>;
   readonly snapshots: SnapshotStore;

@@ -34,7 +34,11 @@ test('a validator reloads its models under load, keeps them if a file is broken,
 
   const first = await propose(50);
   expect(first.decision).toBe('APPROVED');
-  expect((await pq('status --home a')).output).toContain('shadow model next.json: disagrees on 1 of 1 records');
+  // This network has no shared model.
+  expect(await pq(`report ${first.id} reject --home a`)).toMatchObject({ code: 0 });
+  expect((await pq('status --home a')).output).toMatch(
+    /shadow model next.json: disagrees on 1 of 1 records.*Brier score 0.0000, against 1.0000/,
+  );
 
   let isLoaded = true;
   const load = (async () => {

@@ -56,6 +56,8 @@ async function report(id: Uint8Array, label: Label, options: ReportOptions): Pro
   const { models = [], published = [] } = answer;
   const terminal = new Terminal(process.stdout, process.env);
   if (json) return terminal.line(JSON.stringify({ models, published }, null, 2));
+  if (models.length === 0)
+    return terminal.line(`Labelled: ${label}. Your node measures its own models with it. No shared model reads it.`);
   terminal.line(`Labelled: ${label}. Your node trains with it: ${models.join(', ')}.`);
   if (!publish) {
     terminal.line("The label is not published, but your node's gradients can reveal it to the other members.");

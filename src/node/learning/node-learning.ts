@@ -4,6 +4,7 @@ import { ANY_KIND } from '../../agent/proposals.ts';
 import { type Source, sourceOf } from '../../app/learning/agreed-features.ts';
 import type { SharedModel } from '../../app/learning/shared-model.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
+import { BoundedMap } from '../../bounded-map.ts';
 import { toHex } from '../../bytes.ts';
 import type { LearnedState, MemberVotes } from '../../client/learning.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
@@ -17,7 +18,7 @@ import type { Certificates } from '../history/certificates.ts';
 import { ModelProofs } from '../history/model-proofs.ts';
 import type { DecidedVotes } from '../serve/votes.ts';
 import { Learner, type LearnerParts } from './learner.ts';
-import type { Reported, TrainingItem } from './private-labels.ts';
+import { MAX_ROWS, type Reported, type TrainingItem } from './private-labels.ts';
 import { ProgressLog } from './progress-log.ts';
 import { Reports } from './reports.ts';
 import { RoundRecord } from './round-record.ts';
@@ -26,7 +27,7 @@ import { VoteBook } from './vote-book.ts';
 
 export interface NodeLearningParts extends Omit<LearnerParts, 'models' | 'parameters'> {
   readonly application: Pick<NodeApplication, 'sharedModels' | 'modelRoots' | 'paymentSources' | 'describe'>;
-  readonly agent: Pick<Agent, 'noteLabel'>;
+  readonly agent: Pick<Agent, 'noteLabel'> & Partial<Pick<Agent, 'canScore'>>;
   readonly certificates: Pick<Certificates, 'of' | 'newestIndex'>;
   readonly committee: () => Pick<Committee, 'validators' | 'parameters'>;
   /** The committee at this commit time; undefined if this node does not know it any more. */
@@ -42,6 +43,8 @@ export class NodeLearning {
   readonly #votes: VoteBook;
   readonly #reports: Reports;
   readonly #progress: ProgressLog;
+  /** Ids of the labelled proposals that no shared model reads. */
+  readonly #ownLabels = new BoundedMap<string, true>(MAX_ROWS);
 
   constructor(parts: NodeLearningParts) {
     this.#parts = parts;
@@ -112,15 +115,24 @@ export class NodeLearning {
     const earlier = this.#parts.application.paymentSources(id);
     const sources = { ...this.learner.sourcesOf({ kind, data }), ...earlier };
     const models = Object.keys(sources);
+    const name = toHex(id);
+    if (models.length === 0 && !publish && this.#parts.agent.canScore?.(item) === true) {
+      // The label still measures the node's own models, its shadow models, and the members' votes.
+      if (!this.#ownLabels.has(name)) {
+        this.#votes.labelled(decided.votes, reject);
+        this.#parts.agent.noteLabel(item, reject);
+      }
+      this.#ownLabels.set(name, true);
+      return { models, published: [] };
+    }
     if (models.length === 0) {
       const needs = this.models.map(({ spec }) => {
         const fields = fieldsOf(spec.features).map(fieldText).join(', ');
         return ` The model ${spec.name} needs ${fields}${spec.kind === ANY_KIND ? '' : ` in a record of kind ${spec.kind}`}.`;
       });
       const message = `No shared model of this network can learn from this ${kind}.${needs.join('')}`;
-      throw new PqError('REPORT_UNUSED', message, { id: toHex(id), kind });
+      throw new PqError('REPORT_UNUSED', message, { id: name, kind });
     }
-    const name = toHex(id);
     const taught = this.learner.report(name, sources, reject);
     if (taught.models > 0) {
       this.#votes.labelled(decided.votes, reject);
