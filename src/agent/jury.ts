@@ -6,12 +6,13 @@ import { PqError } from '../errors.ts';
 import { type Assessment, unknown } from './assessment.ts';
 import type { Budget } from './budget.ts';
 import { LESSON_ITEMS, MAX_LESSONS } from './limits.ts';
-import type { LabelledItem, Model } from './model.ts';
+import type { Model } from './model.ts';
 import { EnsembleModel, type ModelProblem, type ModelStanding } from './pooling/ensemble-model.ts';
 import { SharedOrOwn } from './pooling/shared-or-own.ts';
+import type { TrackedItem } from './pooling/track-record.ts';
 import { ANY_KIND, KIND_NAME, type ProposalData } from './proposals.ts';
 
-interface Lesson extends LabelledItem {
+interface Lesson extends TrackedItem {
   /** True if no shared model learns from it. */
   readonly isHeldOut: boolean;
 }
@@ -21,7 +22,7 @@ export class Jury {
   #own = new Map<string, EnsembleModel>();
   readonly #shared = new Map<string, SharedOrOwn>();
   #models: readonly Model[] = [];
-  #lessons: LabelledItem[] = [];
+  #lessons: TrackedItem[] = [];
   #isStudying = false;
   readonly #lessonBudget: () => Budget;
 

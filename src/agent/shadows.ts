@@ -2,9 +2,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Budget } from './budget.ts';
 import { Jury } from './jury.ts';
-import type { LabelledItem, Model } from './model.ts';
+import type { Model } from './model.ts';
 import { NO_MODULES } from './modules.ts';
 import type { Opinion } from './opinion.ts';
+import type { TrackedItem } from './pooling/track-record.ts';
 import type { ProposalData } from './proposals.ts';
 import type { Thresholds } from './thresholds.ts';
 import { voteOn } from './vote.ts';
@@ -80,7 +81,7 @@ export class Shadow {
     this.#skipped += records;
   }
 
-  learn(labelled: LabelledItem): void {
+  learn(labelled: TrackedItem): void {
     this.#jury.learn({ ...labelled, isHeldOut: false });
   }
 

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { DRIFT_PROPOSALS } from '../../src/agent/pooling/track-record.ts';
 import { freePorts } from '../../src/cli/devnet/launch.ts';
 import { Agent, LLMModel, SimpleModel } from '../../src/index.ts';
 import { recordData } from '../../src/node/drive/described.ts';
@@ -72,6 +73,14 @@ describe('replaceModel', () => {
     await agent.close();
     expect(second.pool.pids()).toEqual([]);
   });
+});
+
+test("people's findings on undecided records do not make a model drift", async () => {
+  const agent = agentOf(model(0, { metrics: { brier: 0.02 } }));
+  for (let i = 0; i < DRIFT_PROPOSALS; i++) agent.noteLabel(recordData(loan({ x: 0 })), i % 2 === 0, true, true);
+  agent.noteLabel(recordData(loan({ x: -9 })), false);
+  await vi.waitFor(() => expect(agent.stats().models).toMatchObject([{ labels: 1, hasDrifted: false }]), 30_000);
+  expect(await verdictOf(agent, -9)).toBe('approve');
 });
 
 describe('a shadow model', () => {

@@ -4,11 +4,11 @@ import { PqError } from '../../errors.ts';
 import { type Assessment, assess, GAP, mergeGaps } from '../assessment.ts';
 import { type Budget, failureText, withinDeadline } from '../budget.ts';
 import { LATE_ANSWER_MS, LEARNING_MS, MAX_MODELS_PER_KIND } from '../limits.ts';
-import type { LabelledItem, Model } from '../model.ts';
+import type { Model } from '../model.ts';
 import { ANY_KIND, type ProposalData } from '../proposals.ts';
 import { meanThresholds, type Thresholds } from '../thresholds.ts';
 import { pooledOpinion, weightsOf } from './pooled-opinion.ts';
-import { TrackRecord } from './track-record.ts';
+import { type TrackedItem, TrackRecord } from './track-record.ts';
 
 /** The standing of one model among those that judge the same kind. */
 export interface ModelStanding {
@@ -145,7 +145,7 @@ export class EnsembleModel implements Model {
   }
 
   /** Lets every model judge labelled proposals. The scores set the weights, and show whether a model has drifted. @internal */
-  async learn(labelled: readonly LabelledItem[], budget?: Budget): Promise<void> {
+  async learn(labelled: readonly TrackedItem[], budget?: Budget): Promise<void> {
     if (budget === undefined) {
       await withinDeadline({ limitMs: LEARNING_MS }, (made) => this.learn(labelled, made));
       return;
@@ -154,7 +154,8 @@ export class EnsembleModel implements Model {
     await Promise.all(
       this.#members.map(async ({ model, record }) => {
         const answer = await assess(model, items, budget);
-        for (const [i, { reject }] of labelled.entries()) record.add(answer?.p[i] ?? Number.NaN, reject);
+        for (const [i, { reject, isFinding }] of labelled.entries())
+          record.add(answer?.p[i] ?? Number.NaN, reject, isFinding);
         try {
           await model.learn?.(labelled);
         } catch {

@@ -1,3 +1,5 @@
+import type { LabelledItem } from '../model.ts';
+
 /** Factor for the old loss when a new labelled proposal is added. */
 const MEMORY = 0.995;
 /** Number of labelled proposals that are needed to notice a drift. */
@@ -6,6 +8,11 @@ export const DRIFT_PROPOSALS = 200;
 export const DRIFT_TOLERANCE = 0.05;
 /** Labelled proposals that a model must judge well before it votes again. */
 export const RECOVERY_PROPOSALS = 100;
+
+export interface TrackedItem extends LabelledItem {
+  /** True for a person's finding in a review. Every model does badly on undecided records, so they say nothing about drift. */
+  readonly isFinding?: boolean;
+}
 
 /**
  * How well one model judged proposals whose labels came later. The agent computes the scores itself, so nobody can report false
@@ -44,11 +51,15 @@ export class TrackRecord {
     return this.labels === 0 ? null : this.#mean(this.labels);
   }
 
-  /** Takes the p that the model gives for a proposal, and its label. A proposal that the model could not judge does not count. */
-  add(p: number, reject: boolean): void {
+  /**
+   * Takes the p that the model gives for a proposal, and its label. A proposal that the model could not judge does not count. A finding
+   * counts only for {@link loss}.
+   */
+  add(p: number, reject: boolean, isFinding = false): void {
     if (!Number.isFinite(p)) return;
     const score = (p - Number(reject)) ** 2;
     this.#loss = MEMORY * this.#loss + score;
+    if (isFinding) return;
     this.#scores = [...this.#scores, score].slice(-DRIFT_PROPOSALS);
     if (this.#expected === undefined) return;
     const needed = this.#hasDrifted ? RECOVERY_PROPOSALS : DRIFT_PROPOSALS;

@@ -105,9 +105,9 @@ export class NodeLearning {
 
   /**
    * Keeps a person's label for a decided proposal: whether it should have been rejected. With `publish`, also signs the label as evidence
-   * for all members. Throws `REPORT_UNUSED` and the codes of submitting a proposal.
+   * for all members. `isFinding`: the label is a finding in a review. Throws `REPORT_UNUSED` and the codes of submitting a proposal.
    */
-  async report(decided: DecidedVotes, reject: boolean, publish: boolean): Promise<Reported> {
+  async report(decided: DecidedVotes, reject: boolean, publish: boolean, isFinding = false): Promise<Reported> {
     const { id } = decided.proposal;
     const item = this.#parts.application.describe(decided.proposal);
     const { kind, data } = item;
@@ -116,11 +116,11 @@ export class NodeLearning {
     const sources = { ...this.learner.sourcesOf({ kind, data }), ...earlier };
     const models = Object.keys(sources);
     const name = toHex(id);
-    if (models.length === 0 && !publish && this.#parts.agent.canScore?.(item) === true) {
+    if (models.length === 0 && !publish && (isFinding || this.#parts.agent.canScore?.(item) === true)) {
       // The label still measures the node's own models, its shadow models, and the members' votes.
       if (!this.#ownLabels.has(name)) {
         this.#votes.labelled(decided.votes, reject);
-        this.#parts.agent.noteLabel(item, reject);
+        this.#parts.agent.noteLabel(item, reject, true, isFinding);
       }
       this.#ownLabels.set(name, true);
       return { models, published: [] };
@@ -136,7 +136,7 @@ export class NodeLearning {
     const taught = this.learner.report(name, sources, reject);
     if (taught.models > 0) {
       this.#votes.labelled(decided.votes, reject);
-      this.#parts.agent.noteLabel(item, reject, taught.isHeldOut);
+      this.#parts.agent.noteLabel(item, reject, taught.isHeldOut, isFinding);
     }
     await this.#reports.add({ id: name, reject, sources });
     if (!publish) return { models, published: [] };

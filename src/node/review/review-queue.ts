@@ -1,7 +1,7 @@
 /** Answers the calls of clients about reviews. */
 import type { Outcome } from '../../api/outcome.ts';
 import type { ListReviewsOptions, Review, ReviewAnswer, ReviewCase, ReviewPage } from '../../api/review.ts';
-import { type JsonRecord, SALT_BYTES } from '../../app/record-format.ts';
+import { SALT_BYTES } from '../../app/record-format.ts';
 import { type Answer, readRuling } from '../../app/ruling-format.ts';
 import { fromHex, toHex } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
@@ -27,7 +27,7 @@ export interface ReviewQueueParts {
   /** The outcome of a decision with its votes, its record and its review. */
   readonly outcomeOf: (decision: ArchivedDecision, withProofs: boolean) => Outcome;
   /** Keeps a person's finding as a label to learn from. */
-  readonly label: (id: string, record: JsonRecord, reject: boolean) => Promise<void>;
+  readonly label: (id: string, reject: boolean) => Promise<void>;
 }
 
 export class ReviewQueue {
@@ -121,7 +121,7 @@ export class ReviewQueue {
     }
     await reviews.answer(open, answer === 'APPROVE' ? 'approve' : 'reject', by);
     const isRepeated = finding?.source === 'PERSON' && finding.answer === answer;
-    if (record !== undefined && !isRepeated) await label(id, record, answer === 'REJECT');
+    if (record !== undefined && !isRepeated) await label(id, answer === 'REJECT');
     return this.show(id);
   }
 

@@ -45,7 +45,11 @@ export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 
     const slow = { config: agent.config, opine: models('slow', net.slowMs ?? 5_000) };
     const own = terms(index) && { withinMs: WITHIN_MS, limit: 10_000, models: slow, ...terms(index) };
     return {
-      agent: { ...agent, opine: models('votes', 2), noteLabel: (_item, reject) => net.labels.push([index, reject]) },
+      agent: {
+        ...agent,
+        opine: models('votes', 2),
+        noteLabel: (_item, reject, _isHeldOut, isFinding) => net.labels.push([index, reject, isFinding]),
+      },
       review: own ? { [index === LIAR ? 'lie' : 'loan']: own } : {},
       log: (line) => {
         net.logs[index].push(line.code);

@@ -40,7 +40,7 @@ test.each([false, true])(
     expect(net.decided(id)).toMatchObject({ decision: 'EXPIRED', reason: 'SPLIT' });
     const claims = underKey(net, 'k').filter(({ decided }) => decided.decision === 'APPROVED' && decided.receipt === 0);
     expect(claims.map((claim) => claim.record())).toEqual([loan('k', 'a---', '-a--')]);
-    expect(net.labels).toEqual([[2, false]]);
+    expect(net.labels).toEqual([[2, false, true]]);
     expect(net.events.map(({ state }) => state)).toEqual(['OPEN', 'RULED']);
     expect(net.judged.filter(({ kind }) => kind === RULING_KIND)).toEqual([]);
     expect(net.reviews(0).list().open).toBe(0);
