@@ -60,7 +60,8 @@ test('a budget that lets most bad records through gets a warning, and names stay
   const { rehearse, read, folder } = workspace(6);
   // The column of the labels is found by its name, as in pq learn.
   writeFileSync(join(folder, 'rows.csv'), read('rows.csv').replace('label', 'Class'));
-  const { stdout } = rehearse('--svg', 'out.svg');
+  const { stdout, stderr } = rehearse('--svg', 'out.svg');
+  expect(stderr).not.toMatch(/reversed|good records/);
   expect(stdout).toMatch(/lets most bad records through.* With --false-alarms \d+ --reviews \d+, it is/);
   expect(read('out.svg')).toContain('member 1: 0&lt;&amp;.json');
   expect(rehearse('--keep-thresholds').stdout).toContain('These thresholds let most bad records through');
@@ -74,6 +75,15 @@ test('pq model score and --keep-thresholds follow the thresholds in the files', 
   pq('rehearse', 'rows.csv', '--member', 'own.json', '--keep-thresholds', '--json', 'out.json');
   expect(Number(rejected)).toBeGreaterThan(15);
   expect(JSON.parse(read('out.json')).members).toMatchObject([{ thresholds, badRejected: Number(rejected) / 30 }]);
+});
+
+test('records without a score, reversed labels and too few good records each get a warning', () => {
+  const { stderr } = workspace().rehearse('--reject', 'ok');
+  expect(stderr.match(/member \d\S* \S+ gives no score.*line \d+/g)).toEqual([
+    'member 1: 0<&.json gives no score for 1 record, first in line 9',
+  ]);
+  expect(stderr.match(/labels may be reversed/g)).toHaveLength(4);
+  expect(stderr).toContain('With only 30 good records, a member may reject about 3.2 %');
 });
 
 test('a member whose model judges nothing is an error', () => {

@@ -19,6 +19,7 @@ import { printRemarks } from '../model/output.ts';
 import { readGenesis } from '../network.ts';
 import { collect } from '../options.ts';
 import { type Judged, judgeTable } from '../rehearsal/answers.ts';
+import { doubtsAbout } from '../rehearsal/doubts.ts';
 import { type Member, rehearse } from '../rehearsal/rehearsal.ts';
 import { rehearsalSvg, showRehearsal } from '../rehearsal/report.ts';
 import type { LabelFlags } from '../table/labels.ts';
@@ -92,6 +93,7 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
     const rule =
       options.pooled === true || genesis.application.decide?.[judged.kind] === 'pooled' ? 'pooled' : 'quorum';
     const budget = options.keepThresholds === true ? null : { falseAlarms, reviews };
+    printRemarks(doubtsAbout(judged, members, budget));
     const committee = committeeOf(loadKernels(), genesis);
     const { figures, decisions } = rehearse(judged, { members, committee, rule, budget });
     showRehearsal(new Terminal(process.stdout, process.env), figures);

@@ -1,0 +1,31 @@
+/** Warnings for tables whose figures would mislead. */
+import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
+import { areaUnderCurve } from '../statistics.ts';
+import { percent, plural } from '../ui/format.ts';
+import type { Judged } from './answers.ts';
+import type { Member } from './rehearsal.ts';
+
+/** A model with a lower AUC is so much worse than guessing that something is reversed. */
+const REVERSED_AUC = 0.4;
+
+/** `budget`: null if no thresholds are chosen. */
+export function doubtsAbout(
+  { lines, isBad, answers }: Judged,
+  members: readonly Member[],
+  budget: AlarmBudget | null,
+): string[] {
+  const doubts = members.flatMap(({ name, agent }) => {
+    const { p } = answers.get(agent)!.assessment;
+    const scored = isBad.flatMap((positive, i) => (Number.isNaN(p[i]) ? [] : [{ positive, score: p[i]! }]));
+    const auc = areaUnderCurve(scored) ?? Number.NaN;
+    const unscored = `${name} gives no score for ${plural(lines.length - scored.length, 'record')}, first in line ${lines[p.findIndex(Number.isNaN)]}. It abstains on these beyond its budget: pq model score shows why.`;
+    const reversed = `${name} gives good records higher scores than bad ones (AUC ${auc.toFixed(2)}). The labels may be reversed (--reject), or the model's rejectClasses.`;
+    return [...(scored.length < lines.length ? [unscored] : []), ...(auc < REVERSED_AUC ? [reversed] : [])];
+  });
+  const good = isBad.filter((bad) => !bad).length;
+  // A new good record has a higher score than all of these with a probability of 1 / (good + 1).
+  const least = 1 / (good + 1);
+  if (budget === null || 100 * least <= budget.falseAlarms) return doubts;
+  const few = `With only ${plural(good, 'good record')}, a member may reject about ${percent(least)} of new ones, whatever the budget. Use more records.`;
+  return [...doubts, few];
+}
