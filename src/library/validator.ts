@@ -1,6 +1,7 @@
 /** The one way to start a validator. `pq start`, `pq node` and `startNode` only gather its configuration. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
+import { misspeltThresholds } from '../agent/thresholds.ts';
 import { Access, type AccessOptions, openPortWarning } from '../api/access/access.ts';
 import { type MetricsPort, openMetrics } from '../api/metrics.ts';
 import { type Api, openApi } from '../api/server.ts';
@@ -175,6 +176,8 @@ async function prepareAgent(config: ValidatorConfig): Promise<void> {
       data: { file, kind, sha256 },
     });
   }
+  const message = misspeltThresholds(settings.thresholds ?? {}, agent.models());
+  if (message !== null) log({ level: 'warn', code: 'THRESHOLDS_UNUSED', message });
   for (const path of settings.shadowModels ?? [])
     await agent.addShadowModel(path, { allowOperators: settings.allowOperator ?? [] });
 }

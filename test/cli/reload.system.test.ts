@@ -27,10 +27,11 @@ test('a validator reloads its models under load, keeps them if a file is broken,
   await pq(`init --home a --name a --address 127.0.0.1:${port}`);
   await pq('genesis create --chain reload a/validator.json');
   const config = `api: ${api}\nmodels: [loan.json]\nshadowModels: [next.json]\n`;
-  write('a/config.yaml', config);
+  write('a/config.yaml', `${config}thresholds: {loans: {approveBelow: 0.01, rejectAbove: 0.05}}\n`);
   const node = new Running('start --home a --genesis genesis.json'.split(' '), folder);
   onTestFinished(() => node.stop());
   await node.says(/STARTED/);
+  expect(node.output).toMatch(/THRESHOLDS_UNUSED.*kind loans/);
 
   const first = await propose(50);
   expect(first.decision).toBe('APPROVED');
@@ -53,7 +54,7 @@ test('a validator reloads its models under load, keeps them if a file is broken,
   expect((await propose(50)).decision).toBe('APPROVED');
   write('loan.json', model(30));
   node.child.kill('SIGHUP');
-  await node.says(/MODEL_RELOADED/);
+  await node.says(/MODEL_RELOADED.*kind loans/);
   isLoaded = false;
   expect(await load).toEqual(new Set(['APPROVED']));
   const second = await propose(40);
@@ -66,6 +67,9 @@ test('a validator reloads its models under load, keeps them if a file is broken,
 
   expect((await propose(28)).decision).toBe('APPROVED');
   write('a/config.yaml', `${config}thresholds: {loan: {approveBelow: 0.01, rejectAbove: 0.05}}\n`);
-  expect(await pq('model reload --home a')).toEqual({ code: 0, output: expect.stringContaining('loan.json for loan') });
+  expect(await pq('model reload --home a')).toEqual({
+    code: 0,
+    output: expect.stringMatching(/loan.json for loan \(sha256 \w+\)\.\s*$/),
+  });
   expect((await propose(28)).decision).toBe('REJECTED');
 });

@@ -9,6 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Agent } from '../../agent/agent.ts';
 import { errorText } from '../../agent/budget.ts';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
+import { misspeltThresholds } from '../../agent/thresholds.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Settings } from '../../library/settings.ts';
 import { startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
@@ -78,7 +79,9 @@ async function reload(agent: Agent, readSettings: () => Settings): Promise<NonNu
     const lines = loaded.map(
       ({ name, kind, sha256 }) => `${basename(name)} for ${kind} (sha256 ${sha256.slice(0, 12)})`,
     );
-    return { code: 'MODEL_RELOADED', message: `This validator now judges with ${lines.join(', ') || 'no model'}.` };
+    const warning = misspeltThresholds(thresholds, loaded) ?? '';
+    const message = `This validator now judges with ${lines.join(', ') || 'no model'}. ${warning}`.trimEnd();
+    return { code: 'MODEL_RELOADED', message };
   } catch (error) {
     const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);
     return { code: 'MODEL_KEPT', message: `The previous models and thresholds stay in use. ${reason}` };
