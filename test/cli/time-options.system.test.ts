@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { holdTestnetPorts } from '../support/testnet-ports.ts';
@@ -33,5 +34,9 @@ test(
     await expect
       .poll(async () => (await pq('review', 'show', id)).output, PATIENCE)
       .toMatch(/ruling +APPROVE, verified/);
+    await pq('testnet', 'stop');
+    const model = fileURLToPath(new URL('../../examples/loan.json', import.meta.url));
+    const { output } = await pq('testnet', 'start', '--model', model, '--review', 'loan');
+    expect(output).toContain('pq propose FILE --kind loan');
   },
 );

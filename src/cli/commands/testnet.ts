@@ -245,7 +245,9 @@ async function showReviewSteps(terminal: Terminal, all: readonly Member[], kind:
   terminal.line(
     `Undecided records of the kind ${kind} are reviewed (docs/reviews.md). Propose one, and find its case:`,
   );
-  terminal.command(`curl -s ${api}/pq.v1.Decisions/Propose -H 'Content-Type: application/json' -d '${record}'`);
+  // The user's own model would refuse the fields of the sample.
+  if (kind !== SAMPLE_KIND && readLayout().models !== undefined) terminal.command(`npx pq propose FILE --kind ${kind}`);
+  else terminal.command(`curl -s ${api}/pq.v1.Decisions/Propose -H 'Content-Type: application/json' -d '${record}'`);
   terminal.command('npx pq review list');
   terminal.line(
     `Answer it for all members, and see the ruling. Each member's queue is in its page too: http://${api}/#/reviews`,
