@@ -63,10 +63,12 @@ test('validators of the release are upgraded one by one under load, and every de
     for (let n = 0; isLoaded; n++) {
       await delay(PAUSE_MS);
       if (away !== i) {
+        const node = nodes[i];
         const proposed = clients[i].propose({ kind: 'loan', key: `${i}/${n}`, data: GOOD });
         await proposed.then(
           (outcome) => answered[i].push(outcome),
-          (error) => away === i || failures.push(`${i}: ${error.code}`),
+          // A call that its node's stop interrupts may outlive its expiry, and fail only after the node is back.
+          (error) => away === i || nodes[i] !== node || failures.push(`${i}: ${error.code}: ${error.message}`),
         );
       }
     }
