@@ -37,6 +37,10 @@ const OTHERS: readonly (readonly [code: string, text: string])[] = [
   ['SIGNED_VOTE_MISSING', 'The store lacks a vote that this validator has signed: the message says what to do.'],
   ['SNAPSHOT_UNUSABLE', 'No snapshot of this store can be used: the message says why.'],
   ['STORE_INCOMPLETE', 'The store lacks a part of its history: the message names it and what to do.'],
+  [
+    'THRESHOLDS_UNUSED',
+    'The setting thresholds names a kind that no model of this validator judges: check the spelling.',
+  ],
 ];
 
 const HEAD = `# Error codes

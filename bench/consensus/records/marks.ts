@@ -156,7 +156,7 @@ export class RecordsBench {
     return rates;
   }
 
-  /** For a network that may keep the limit of latency at no rate: its highest rate is what it decides under a flood. */
+  /** Overloads a network that may miss the limit of latency at every rate. The rate that it decides under a flood counts as its highest. */
   async #flood(client: RecordsClient, where: string): Promise<void> {
     const first = shown(client, await client.load(FLOOD_RATE, this.#seconds(10)));
     this.#mark(`accepted records that expire or are lost in a first flood, ${where}`, ...lostOf(first));

@@ -90,7 +90,7 @@ export class EmissionWindow {
 
   /**
    * Authors take turns at the models. So when all others begin to send, this author keeps only its share of them. Returns how many proposals
-   * that share judges within the voting window, less one for the first turn of the others.
+   * that share judges within the voting window. It subtracts one, because the others may take their turns first.
    */
   #fairLimit(time: VoteTime, { nowMs, openMs, validators }: Conditions): number {
     const { unvoted, delayMs, ownMs, judged, isAlone } = time;
