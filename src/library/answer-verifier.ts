@@ -171,12 +171,9 @@ export class AnswerVerifier extends Verifier {
   }
 
   /** The proved values of {@link INDEX_FIELDS}, in the answer's form where that is the same value. Throws `PROOF_MISMATCH`. */
-  #indexFields({ commit, archived }: VerifiedDecision, record: JsonRecord | undefined, said: Fields): Fields {
-    const { kind, key, decideTime, cursor } = said;
+  #indexFields({ commit, position, archived }: VerifiedDecision, record: JsonRecord | undefined, said: Fields): Fields {
+    const { kind, key, decideTime } = said;
     const isTime = typeof decideTime === 'string' && Date.parse(decideTime) === commit.timestampMs;
-    const start = cursorText({ commit: commit.index, position: 0 }).replace(/\d+$/, '');
-    if (cursor !== undefined && !String(cursor).startsWith(start))
-      throw mismatch('cursor', `in commit ${commit.index}`);
     const isHashed =
       record === undefined && archived !== undefined && typeof kind === 'string' && typeof key === 'string';
     if (isHashed && toHex(recordKey(this.#kernels, kind, key)) !== archived.keyHash) {
@@ -186,10 +183,8 @@ export class AnswerVerifier extends Verifier {
       decideTime: isTime ? decideTime : new Date(commit.timestampMs).toISOString(),
       ...(record && { kind: record.kind, key: record.key }),
       ...(isHashed && { kind, key }),
-      ...(archived && {
-        proposer: archived.proposer,
-        cursor: cursorText({ commit: commit.index, position: archived.position }),
-      }),
+      ...(archived && { proposer: archived.proposer }),
+      cursor: cursorText({ commit: commit.index, position }),
     };
   }
 

@@ -78,6 +78,8 @@ const CHANGED = [
   ['the reason', { ...GOOD, reason: 'POOLED' }],
   ['the confidence', { ...GOOD, confidence: 1 }],
   ['the commit', { ...GOOD, commit: '8' }],
+  ['the cursor, to that of the next decision', { ...GOOD, cursor: '000000000007-00000001' }],
+  ['the cursor, to the end of its commit', { ...GOOD, cursor: '000000000007-16777215' }],
   ['accepted, in another spelling beside the true one', { ...BAD, Accepted: true }],
   ['accepted, in another spelling alone', { ...BAD, accepted: undefined, ACCEPTED: true }],
   ['the decision, with a long s', { ...BAD, 'deci\u017fion': 'APPROVED' }],

@@ -73,6 +73,8 @@ export interface VerifiedDecision extends VerifiedCommit {
     /** Receipt code of the execution, 0 is success. */
     readonly receipt: number;
   };
+  /** Position among the decisions of the commit, from 0. A Merkle root covers the number of leaves, so a path fits only one position. */
+  readonly position: number;
   /** Present for an archive proof. It does not show the hashes of `commit`, so these are empty, and `commits` is 0. */
   readonly archived?: VerifiedEntry;
 }
@@ -203,7 +205,7 @@ export class Verifier {
     const decision = decisionOf(proof.decided, id);
     const committee = this.#committeeFor(proof.certificate);
     const certified = await verifyProof(this.#kernels, committee, proof, this.#check);
-    return { decision, ...this.#report(committee, proof.certificate, certified) };
+    return { decision, position: proof.path.position, ...this.#report(committee, proof.certificate, certified) };
   }
 
   async #verifyArchived(bytes: Uint8Array, id: string | undefined): Promise<VerifiedDecision> {
@@ -224,6 +226,7 @@ export class Verifier {
     });
     return {
       decision,
+      position,
       ...this.#againstCheckpoint(commit, proof),
       chainId: this.chainId,
       chainName: this.#chainName,

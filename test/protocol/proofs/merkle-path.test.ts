@@ -35,6 +35,24 @@ describe('a Merkle path', () => {
     });
   });
 
+  it('fits no other position, whatever count is claimed with it', () => {
+    const fitting = [];
+    for (let count = 1; count <= 18; count++) {
+      const some = leaves.slice(0, count);
+      const root = toHex(kernels.merkleRoot(some));
+      for (let at = 0; at < count; at++) {
+        const { siblings } = merklePath(kernels, some, at);
+        for (let claimed = 1; claimed <= 20; claimed++) {
+          for (let position = 0; position < claimed; position++) {
+            const found = kernels.rootOfMerklePath(some[at], { position, count: claimed, siblings });
+            if (found !== undefined && toHex(found) === root) fitting.push(position === at && claimed === count);
+          }
+        }
+      }
+    }
+    expect(fitting).toEqual(Array((18 * 19) / 2).fill(true));
+  });
+
   it('takes no inner node for a leaf', () => {
     const pair = leaves.slice(0, 2);
     const [left, right] = kernels.sha3_256Each(Uint8Array.of(0), pair);
