@@ -4,7 +4,7 @@ import { type NodeProblem, TOPICS, type Topic } from '../client/messages.ts';
 import { PqError } from '../errors.ts';
 import type { NodeService } from '../node/service/service.ts';
 import type { WatchRequest } from './gen/pq/v1/pq_pb.ts';
-import { HEARTBEAT_MS, MAX_UNREAD_EVENTS } from './limits.ts';
+import { HEARTBEAT_MS, MAX_UNREAD_EVENTS, PROGRESS_MS } from './limits.ts';
 import { queryOf } from './messages.ts';
 import type { DecisionQuery, FinalOutcome } from './outcome.ts';
 
@@ -19,6 +19,8 @@ export interface Heartbeat {
   /** All decisions up to here were sent. */
   readonly cursor?: string;
   readonly problem?: NodeProblem;
+  /** Only in the first heartbeat: why decisions that were asked for may be missing. It is a text for people. */
+  readonly warning?: string;
 }
 
 export interface DecisionEvent {
@@ -61,6 +63,7 @@ export async function* eventFeed(
   if (signal.aborted) return;
   let cursor = decisions && service.finder.startOf(decisions);
   let batch = decisions && service.finder.read(decisions, cursor!);
+  let warning = decisions && service.finder.warningFor({ ...decisions, after: cursor });
   let unread: NodeEvent[] = [];
   let isSlow = false;
   let isArchiveUnread = false;
@@ -82,20 +85,31 @@ export async function* eventFeed(
   const onAbort = (): void => wake();
   signal.addEventListener('abort', onAbort);
   try {
-    for (let dueMs = 0; !signal.aborted; ) {
+    for (let [dueMs, progressDueMs] = [0, Number.POSITIVE_INFINITY]; !signal.aborted; ) {
       if (isSlow)
         throw new PqError('READER_SLOW', `More than ${MAX_UNREAD_EVENTS} events were unread: take fewer topics.`);
-      const events: FeedEvent[] = performance.now() >= dueMs ? [heartbeat(service, cursor)] : [];
+      const events: FeedEvent[] = [];
+      const nowMs = performance.now();
+      if (nowMs >= Math.min(dueMs, progressDueMs)) {
+        // A problem would make a follower leave this node, although it still gets on.
+        const problem = nowMs >= dueMs && problemOf(service, cursor);
+        const notes = { ...(cursor && { cursor }), ...(problem && { problem }), ...(warning && { warning }) };
+        events.push({ type: 'heartbeat', atMs: Date.now(), ...notes });
+        [warning, progressDueMs] = [undefined, Number.POSITIVE_INFINITY];
+      }
       events.push(...unread, ...(batch?.outcomes.map((outcome) => ({ type: DECISION, outcome }) as const) ?? []));
       unread = [];
       if (events.length > 0) dueMs = performance.now() + HEARTBEAT_MS;
       for (const event of events) if (!signal.aborted) yield event;
       cursor = batch?.cursor ?? cursor;
+      // The decisions that the filter has left out will be deleted one day. The reader's cursor must have passed them by then.
+      if (batch !== undefined && batch.scanned > batch.outcomes.length)
+        progressDueMs = Math.min(progressDueMs, performance.now() + PROGRESS_MS);
       isArchiveUnread ||= batch?.hasMore === true;
       if (!isArchiveUnread && unread.length === 0 && !isSlow && !signal.aborted) {
         const { promise, resolve } = Promise.withResolvers<void>();
         wake = resolve;
-        const timer = setTimeout(resolve, dueMs - performance.now());
+        const timer = setTimeout(resolve, Math.min(dueMs, progressDueMs) - performance.now());
         await promise;
         clearTimeout(timer);
       }
@@ -111,8 +125,7 @@ export async function* eventFeed(
   }
 }
 
-function heartbeat(service: NodeService, cursor: string | undefined): Heartbeat {
+function problemOf(service: NodeService, cursor: string | undefined): NodeProblem | null {
   const isBehind = cursor !== undefined && service.finder.isAhead(cursor);
-  const problem = service.status().problem ?? (isBehind ? 'NODE_BEHIND' : null);
-  return { type: 'heartbeat', atMs: Date.now(), ...(cursor && { cursor }), ...(problem && { problem }) };
+  return service.status().problem ?? (isBehind ? 'NODE_BEHIND' : null);
 }

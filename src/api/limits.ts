@@ -48,5 +48,7 @@ export const STOP_GRACE_MS = 1000;
 export const MAX_UNREAD_EVENTS = 1024;
 /** Maximum time between two events. A heartbeat fills the gap. */
 export const HEARTBEAT_MS = 15_000;
+/** A stream whose filter has left out a decision sends its new cursor in a heartbeat within this time. */
+export const PROGRESS_MS = 1000;
 /** Time after which a browser opens an ended stream again. */
 export const RECONNECT_MS = 1000;

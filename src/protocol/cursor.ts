@@ -15,6 +15,21 @@ export function cursorText({ commit, position }: Cursor): string {
   return `${String(commit).padStart(12, '0')}-${String(position).padStart(8, '0')}`;
 }
 
+/** The page token of `List` that continues after a cursor, or before it. Every node reads it. */
+export function pageTokenOf(direction: 'after' | 'before', cursor: string): string {
+  return btoa(`${direction} ${cursor}`).replace(/=+$/, '');
+}
+
+/** The cursor of a page token. Undefined for any text that is no token of this direction. */
+export function cursorOfToken(direction: 'after' | 'before', token: string): string | undefined {
+  try {
+    const [named, cursor = ''] = atob(token.replaceAll('-', '+').replaceAll('_', '/')).split(' ');
+    return named === direction && /^\d{12}-\d{8}$/.test(cursor) ? cursor : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 /** Throws `CURSOR_INVALID`. A text that has lost a digit is refused, because it would name another decision. */
 export function parseCursor(text: string): Cursor {
   if (text === BEGINNING) return { commit: 0, position: 0 };

@@ -88,7 +88,7 @@ describe('finding decisions', () => {
 
   it('proves what a client with the genesis document finds', async () => {
     const client = await connect(network.urls, { genesis: network.genesis });
-    const proved = first.map((each) => ({ ...each, verified: true, unchecked: ['cursor', 'proposer'] }));
+    const proved = first.map((each) => ({ ...each, verified: true, unchecked: ['proposer'] }));
     expect(await client.get({ kind: 'loan', key: 'a' })).toEqual(proved[1]);
     expect(await Array.fromAsync(client.list({ key: 'a' }))).toEqual([proved[1], proved[0]]);
     expect(await take(client.follow({ after: first[0].cursor }), 3)).toEqual(proved.slice(1));

@@ -24,7 +24,14 @@ import {
   type SegmentHead,
 } from './segment.ts';
 import { SegmentWriter } from './segment-writer.ts';
-import { type ArchiveState, NEXT_STATE_FILE, readState, STATE_FILE, writeNextState } from './state-file.ts';
+import {
+  type ArchiveState,
+  type LastDeleted,
+  NEXT_STATE_FILE,
+  readState,
+  STATE_FILE,
+  writeNextState,
+} from './state-file.ts';
 
 /** Records of an index that wait in memory. A start reads as many entries again. */
 const MAX_WAITING_RECORDS = 32_768;
@@ -63,6 +70,7 @@ export class Archive {
   readonly indexes: Indexes;
   /** See {@link ArchiveState}. */
   lacksKeys: boolean;
+  lastDeleted: LastDeleted | undefined;
   /** Counts the calls of {@link loseKeys}. A search for keys that began before the last one may have missed some. */
   keyLosses = 0;
   readonly #parts: ArchiveParts;
@@ -89,6 +97,7 @@ export class Archive {
     this.catalog = new Catalog(disk, names, (file) => this.#warnOfDamage(file));
     this.indexes = new Indexes(disk, state?.runs);
     this.#skipped = state?.skipped ?? [];
+    this.lastDeleted = state?.lastDeleted;
     this.#copying = state?.copying ?? [];
     // Without the state, the index of approved keys is lost too.
     this.lacksKeys = state?.lacksKeys ?? this.catalog.parts.length > 0;
@@ -341,6 +350,7 @@ export class Archive {
       lastCommit: this.#lastCommit,
       open: open === undefined ? null : { head: open.head, footer: open.writer.footer(open.digest) },
       skipped: this.#skipped,
+      lastDeleted: this.lastDeleted,
       copying: this.#copying,
       indexed: this.#indexed,
       runs: this.indexes.runs,

@@ -5,7 +5,7 @@ import { type HashIndex, prefixOf } from '../../store/hash-index.ts';
 import type { Archive } from './archive.ts';
 import { ArchivedDecision, type DecisionSources } from './archived-decision.ts';
 import { type Place, placesOf } from './indexes.ts';
-import { type Cursor, cursorIn, type Segment } from './segment.ts';
+import { type Cursor, compareCursors, cursorIn, type Segment } from './segment.ts';
 
 /** A position behind all decisions of a commit. */
 const LAST_POSITION = 2 ** 24 - 1;
@@ -55,7 +55,25 @@ export class ArchiveReader {
   /** True unless decisions since this commit time may have been deleted or skipped. Throws as {@link cursorAt}. */
   keepsAllSince(timeMs: number): boolean {
     const last = this.#archive.skipped.at(-1)?.last;
-    return last === undefined || (timeMs > 0 && this.cursorAt(timeMs).commit > last);
+    return last === undefined || (timeMs > 0 && this.startAt(timeMs).commit >= last);
+  }
+
+  /** As {@link cursorAt}, but before deleted commits that may have had a decision at this time or later. */
+  startAt(timeMs: number): Cursor {
+    const cursor = this.cursorAt(timeMs);
+    const skipped = this.#skippedAt(cursor.commit);
+    const { lastDeleted } = this.#archive;
+    if (skipped === undefined || (lastDeleted?.upTo === skipped.last && lastDeleted.timeMs < timeMs)) return cursor;
+    return cursorBehind(skipped.first - 1);
+  }
+
+  /** The first deleted commit that {@link after} reaches from a cursor, and the error that it throws there. */
+  deletedAfter(cursor: Cursor): { readonly commit: number; readonly error: PqError } | undefined {
+    const next = this.#next(cursor).commit;
+    const skipped = this.#archive.skipped.find(({ last }) => last >= next);
+    if (skipped === undefined) return undefined;
+    const commit = Math.max(next, skipped.first);
+    return { commit, error: this.#pruned(commit) };
   }
 
   /** True if a member has had this name in an epoch that this node has reached. */
@@ -108,8 +126,7 @@ export class ArchiveReader {
    * reaches deleted commits, and `NODE_STARTING` when it reaches commits that are still being fetched.
    */
   *after(cursor: Cursor): Generator<ArchivedDecision> {
-    const { commit, position } = cursor.commit === 0 ? this.oldest : cursor;
-    let next = position >= LAST_POSITION ? { commit: commit + 1, position: 0 } : { commit, position: position + 1 };
+    let next = this.#next(cursor);
     for (const last = this.finalCommit; next.commit <= last; ) {
       const segment = this.#segmentAt(next.commit);
       if (segment === undefined) throw this.#pruned(next.commit);
@@ -158,6 +175,15 @@ export class ArchiveReader {
   /** Calls the listeners of {@link onFinal}. */
   notify(): void {
     for (const listener of this.#listeners) listener();
+  }
+
+  /** The first place after a cursor that may have a decision. */
+  #next(cursor: Cursor): Cursor {
+    const { commit, position } = cursor.commit === 0 ? this.oldest : cursor;
+    const next = position >= LAST_POSITION ? { commit: commit + 1, position: 0 } : { commit, position: position + 1 };
+    const deleted = this.#archive.lastDeleted;
+    const missesNothing = deleted && next.commit <= deleted.upTo && compareCursors(next, deleted.cursor) > 0;
+    return missesNothing ? { commit: deleted.upTo + 1, position: 0 } : next;
   }
 
   #oldApprovedUnder(keyHash: Uint8Array): Uint8Array | undefined {

@@ -3,10 +3,18 @@ import { crc32 } from 'node:zlib';
 import { PqError } from '../../errors.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import type { IndexRuns } from './indexes.ts';
-import { type Footer, type Range, SEGMENT_FORMAT, type SegmentHead } from './segment.ts';
+import { type Cursor, type Footer, type Range, SEGMENT_FORMAT, type SegmentHead } from './segment.ts';
 
 export const STATE_FILE = 'state';
 export const NEXT_STATE_FILE = 'state.new';
+
+/** The end of the deleted decisions. A reader that has passed it misses nothing up to commit `upTo`. */
+export interface LastDeleted {
+  readonly cursor: Cursor;
+  /** No deleted decision has a later commit time. */
+  readonly timeMs: number;
+  readonly upTo: number;
+}
 
 export interface ArchiveState {
   readonly format: number;
@@ -15,6 +23,8 @@ export interface ArchiveState {
   readonly open: { readonly head: SegmentHead; readonly footer: Footer } | null;
   /** Commits whose entries this node does not look for: they were deleted, or nobody has them. */
   readonly skipped: readonly Range[];
+  /** Absent until this version has deleted a segment. */
+  readonly lastDeleted?: LastDeleted | undefined;
   /** Commits whose entries are still to be copied from the block log. */
   readonly copying: readonly Range[];
   /** The runs have all entries up to this commit. */

@@ -6,8 +6,10 @@ import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
 import { closedFileOf, type Part } from './catalog.ts';
 import { type ArchiveContext, forEachRow } from './context.ts';
 import { tookKey } from './indexes.ts';
+import { cursorBehind } from './reader.ts';
 import type { Seals } from './seals.ts';
-import { fileOf } from './segment.ts';
+import { cursorIn, fileOf } from './segment.ts';
+import type { LastDeleted } from './state-file.ts';
 
 /** Bytes of old bodies that are overwritten in one step. */
 const ERASE_BYTES = 256 * 1024;
@@ -71,6 +73,7 @@ export class Upkeep {
     let hasAllKeys = true;
     for (const part of old) hasAllKeys = (await this.#keepKeys(part)) && hasAllKeys;
     archive.flushIndexes();
+    for (const part of old) archive.lastDeleted = this.#lastDeletedWith(part);
     archive.skip({ first: 1, last });
     if (!hasAllKeys) archive.loseKeys();
     await archive.sync();
@@ -98,6 +101,25 @@ export class Upkeep {
     segment.rows(row, end);
     if (end < segment.footer.rows) this.#checked = { part: part % parts.length, row: end };
     else segment.pageRoots(kernels, ARCHIVE_PAGE_ENTRIES);
+  }
+
+  /** The end of the deleted decisions once this part is deleted too. If it is not known, the end of the part stands for it. */
+  #lastDeletedWith(part: Part): LastDeleted {
+    const { catalog, lastDeleted } = this.#context.archive;
+    const upTo = part.last;
+    try {
+      const segment = catalog.open(part);
+      const { rows } = segment.footer;
+      if (rows > 0) {
+        const row = segment.rows(rows - 1, rows)[0]!;
+        return { cursor: cursorIn(row), timeMs: row.readUIntLE(ENTRY_AT.timeMs, 6), upTo };
+      }
+      if (lastDeleted?.upTo === part.first - 1) return { ...lastDeleted, upTo };
+      return { cursor: cursorBehind(part.first - 1), timeMs: part.lastTimeMs, upTo };
+    } catch (error) {
+      if (!isPqError(error, 'ARCHIVE_DAMAGED')) throw error;
+      return { cursor: cursorBehind(upTo), timeMs: part.lastTimeMs, upTo };
+    }
   }
 
   /** Copies the approved keys of a part into their index. Returns false if it is damaged: a repair may never come, because peers delete it too. */

@@ -6,7 +6,7 @@ import { BoundedMap } from '../../bounded-map.ts';
 import { toHex } from '../../bytes.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
-import { BEGINNING, cursorText, parseCursor } from '../../protocol/cursor.ts';
+import { BEGINNING, cursorOfToken, cursorText, pageTokenOf, parseCursor } from '../../protocol/cursor.ts';
 import type { ProposalId } from '../../protocol/types.ts';
 import type { ApprovedKeys } from '../archive/approved-keys.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
@@ -36,6 +36,8 @@ export interface Page {
   readonly outcomes: FinalOutcome[];
   /** Empty on the last page. */
   readonly nextPageToken: string;
+  /** The list is complete up to this cursor, or down to it. */
+  readonly cursor: string;
   /** Present if decisions that match may be missing. It says why. */
   readonly warning?: string;
 }
@@ -79,31 +81,41 @@ export class DecisionFinder {
   /** One page of `List`. `size` 0 is the default. Throws `LIST_PAGE`, and as {@link read}. */
   page(query: DecisionQuery, size: number, token: string): Page {
     const direction = query.after === undefined ? 'before' : 'after';
-    const [named, position = ''] = Buffer.from(token, 'base64url').toString().split(' ');
-    if (size < 0 || (token !== '' && (named !== direction || !/^\d{12}-\d{8}$/.test(position)))) {
+    const position = cursorOfToken(direction, token);
+    if (size < 0 || (token !== '' && position === undefined)) {
       const message =
         'Give a pageSize from 1 on, and as pageToken the nextPageToken of the page before, with the same other fields.';
       throw new PqError('LIST_PAGE', message);
     }
-    if (token !== '' && direction === 'before' && this.isAhead(position)) {
+    if (position !== undefined && direction === 'before' && this.isAhead(position)) {
       const message = 'This node is behind the node of the previous page: ask another node, or try later.';
       throw new PqError('NODE_STARTING', message);
     }
     const { outcomes, hasMore, reached } = this.#search(query, {
       after: query.after === undefined ? undefined : parseCursor(query.after),
-      ...(token !== '' && { [direction]: parseCursor(position) }),
+      ...(position !== undefined && { [direction]: parseCursor(position) }),
       count: Math.min(size || DEFAULT_PAGE_SIZE, MAX_PAGE_SIZE),
     });
-    const next = hasMore ? Buffer.from(`${direction} ${cursorText(reached)}`).toString('base64url') : '';
-    const warning = this.#warningFor(query);
-    return { outcomes, nextPageToken: next, ...(warning && { warning }) };
+    const cursor = cursorText(reached);
+    const ahead = query.after !== undefined && this.isAhead(query.after) ? AHEAD : undefined;
+    const warning = [this.warningFor(query), ahead].filter(Boolean).join(' ');
+    return {
+      outcomes,
+      nextPageToken: hasMore ? pageTokenOf(direction, cursor) : '',
+      cursor,
+      ...(warning && { warning }),
+    };
   }
 
-  /** A list after a cursor needs no warning of deleted decisions, because it fails with `CURSOR_PRUNED`. */
-  #warningFor({ after = BEGINNING, startMs = 0, proposer }: DecisionQuery): string | undefined {
-    if (proposer !== undefined && !this.#parts.archive.knowsMember(proposer)) return NO_MEMBER;
-    if (parseCursor(after).commit > 0) return this.isAhead(after) ? AHEAD : undefined;
-    return this.#parts.archive.keepsAllSince(startMs) ? undefined : DELETED;
+  /**
+   * Says why a list or a stream may lack decisions; empty if it lacks none. After a cursor there is no warning of deleted decisions,
+   * because the search fails with `CURSOR_PRUNED`.
+   */
+  warningFor({ after = BEGINNING, startMs = 0, proposer }: DecisionQuery): string {
+    const { archive } = this.#parts;
+    const isUnknown = proposer !== undefined && !archive.knowsMember(proposer);
+    const lacksSome = parseCursor(after).commit === 0 && !archive.keepsAllSince(startMs);
+    return [isUnknown && NO_MEMBER, lacksSome && DELETED].filter(Boolean).join(' ');
   }
 
   /** The cursor after which a stream begins. */

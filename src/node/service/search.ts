@@ -34,6 +34,8 @@ export interface Found {
   readonly outcomes: FinalOutcome[];
   /** False if no further decision matches now. */
   readonly hasMore: boolean;
+  /** The number of decisions that the search has read, whether they match or not. */
+  readonly scanned: number;
   /** The search has covered everything up to here. */
   readonly reached: Cursor;
 }
@@ -47,23 +49,25 @@ export function searchArchive(parts: SearchParts, search: Search): Found {
   let [scanned, bytes, proofs] = [0, 0, 0];
   try {
     for (const decision of candidates) {
-      if (++scanned > MAX_SCANNED_DECISIONS) return { outcomes, hasMore: true, reached };
+      if (scanned >= MAX_SCANNED_DECISIONS) return { outcomes, hasMore: true, scanned, reached };
       if (matches(decision)) {
-        if (outcomes.length >= search.count || proofs >= MAX_PAGE_PROOFS) return { outcomes, hasMore: true, reached };
+        if (outcomes.length >= search.count || proofs >= MAX_PAGE_PROOFS)
+          return { outcomes, hasMore: true, scanned, reached };
         const outcome = parts.outcomeOf(decision);
         bytes += bytesOf(outcome);
-        if (bytes > MAX_PAGE_BYTES && outcomes.length > 0) return { outcomes, hasMore: true, reached };
+        if (bytes > MAX_PAGE_BYTES && outcomes.length > 0) return { outcomes, hasMore: true, scanned, reached };
         if (outcome.proof !== undefined) proofs += 1;
         outcomes.push(outcome);
       }
       reached = decision.cursor;
+      scanned += 1;
     }
   } catch (error) {
     // The next search begins at the place of the error, and throws it.
     if (outcomes.length === 0) throw error;
-    return { outcomes, hasMore: true, reached };
+    return { outcomes, hasMore: true, scanned, reached };
   }
-  return { outcomes, hasMore: false, reached: to };
+  return { outcomes, hasMore: false, scanned, reached: to };
 }
 
 /** The decisions within the cursors and times of a search, in its order. */
@@ -76,7 +80,7 @@ function walkOf(
   const bounds = (...cursors: (Cursor | undefined)[]): Cursor[] =>
     cursors.filter((cursor) => cursor !== undefined).sort(compareCursors);
   const final = cursorBehind(archive.finalCommit);
-  const start = startMs === undefined ? undefined : bounds(archive.cursorAt(startMs), final)[0];
+  const start = startMs === undefined ? undefined : bounds(archive.startAt(startMs), final)[0];
   const low = bounds({ commit: 0, position: 0 }, after, start).at(-1)!;
   const high = bounds(final, before, endMs === undefined ? undefined : archive.cursorAt(endMs))[0]!;
   const isAbove = ({ cursor }: ArchivedDecision): boolean => compareCursors(cursor, low) > 0;
@@ -84,10 +88,22 @@ function walkOf(
   const indexed = underKey(parts, search)?.filter((decision) => isAbove(decision) && isBelow(decision));
   if (after === undefined)
     return { from: high, to: low, candidates: indexed ?? takeWhile(archive.before(high), isAbove) };
-  // The index would not tell of deleted commits.
-  if (indexed !== undefined) archive.after(low).next();
-  const candidates = indexed?.reverse() ?? takeWhile(archive.after(low), isBelow);
+  const candidates = indexed
+    ? untilDeleted(archive, indexed.reverse(), low, high)
+    : takeWhile(archive.after(low), isBelow);
   return { from: low, to: bounds(low, high).at(-1)!, candidates };
+}
+
+/** Throws `CURSOR_PRUNED` where a walk from `low` to `high` would, because the index does not tell of deleted commits. */
+function* untilDeleted(
+  archive: ArchiveReader,
+  ascending: readonly ArchivedDecision[],
+  low: Cursor,
+  high: Cursor,
+): Generator<ArchivedDecision> {
+  const deleted = archive.deletedAfter(low);
+  yield* takeWhile(ascending, ({ cursor }) => deleted === undefined || cursor.commit < deleted.commit);
+  if (deleted !== undefined && deleted.commit <= high.commit) throw deleted.error;
 }
 
 /** The decisions under the kind and key of a filter, the newest first. Undefined if the index cannot give them all. */

@@ -1,7 +1,8 @@
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { toHex } from '../../../src/bytes.ts';
+import { NEXT_STATE_FILE, readState, STATE_FILE, writeNextState } from '../../../src/node/archive/state-file.ts';
 import { DecisionFinder } from '../../../src/node/service/finder.ts';
-import { cursorText } from '../../../src/protocol/cursor.ts';
+import { cursorText, pageTokenOf } from '../../../src/protocol/cursor.ts';
 import { Archives, COMMIT_MS, idsOf, kernels, type Member, proposalOf } from './archives.ts';
 
 vi.mock('../../../src/api/limits.ts', async (actual) => ({
@@ -11,6 +12,8 @@ vi.mock('../../../src/api/limits.ts', async (actual) => ({
 }));
 
 const LAST = 34;
+const PRUNED = expect.objectContaining({ code: 'CURSOR_PRUNED' });
+const at = (commit, position = 0) => cursorText({ commit, position });
 let member: Member;
 
 function finderOf({ reader, archivist }, record = undefined) {
@@ -61,7 +64,7 @@ describe('a search of the archive', () => {
 
   it('keeps a cursor that lies ahead of this node', () => {
     const ahead = cursorText({ commit: LAST + 5, position: 0 });
-    expect(finderOf(member).read({}, ahead)).toEqual({ outcomes: [], hasMore: false, cursor: ahead });
+    expect(finderOf(member).read({}, ahead)).toEqual({ outcomes: [], hasMore: false, scanned: 0, cursor: ahead });
     expect(finderOf(member).page({ after: ahead }, 0, '').warning).toContain('has not reached the cursor');
   });
 
@@ -71,6 +74,55 @@ describe('a search of the archive', () => {
     expect(() => finderOf(behind).page({}, 2, nextPageToken)).toThrow(
       expect.objectContaining({ code: 'NODE_STARTING' }),
     );
+  });
+
+  it('says on every page how far the list is complete', () => {
+    const first = finderOf(member).page({ after: '0' }, 2, '');
+    expect([first.cursor, first.nextPageToken]).toEqual([at(1, 1), pageTokenOf('after', at(1, 1))]);
+    const last = finderOf(member).page({ after: at(LAST - 1), kind: 'lease' }, 0, '');
+    expect(last).toEqual({ outcomes: [], nextPageToken: '', cursor: at(LAST, 2 ** 24 - 1) });
+  });
+
+  it.each(['after', 'before'])('makes the page tokens of earlier releases for the direction %s', (direction) => {
+    for (let i = 0; i < 1000; i++) {
+      const cursor = at(i * 1_001_001_001, i * 16_001);
+      expect(pageTokenOf(direction, cursor)).toBe(Buffer.from(`${direction} ${cursor}`).toString('base64url'));
+    }
+  });
+
+  it('tells of deleted decisions whatever the filter is, and only a reader that may have missed one', async () => {
+    const archives = new Archives();
+    archives.members[0].options = { keepDecisions: 10 * COMMIT_MS };
+    const [pruned] = (await archives.run([0], LAST)).members;
+    await archives.wait(600_000);
+    pruned.crash();
+    const finder = finderOf(pruned.start());
+    // Commit 20 ends the second segment, and has decided nothing.
+    expect(pruned.reader.oldest.commit).toBe(20);
+    const filters = [{}, { kind: 'loan', key: 'r-22' }, { proposer: 'nobody' }];
+    for (const query of filters.flatMap((filter) => [filter, { ...filter, startMs: 19 * COMMIT_MS }])) {
+      expect(() => finder.page({ ...query, after: at(19) }, 0, '')).toThrow(PRUNED);
+      expect(() => finder.read(query, at(19))).toThrow(PRUNED);
+      expect(finder.page(query, 0, '').warning).toContain('does not keep all');
+      expect(finder.read(query, at(19, 1))).toEqual(finder.read(query, at(20, 2 ** 24 - 1)));
+    }
+    const later = { startMs: 19 * COMMIT_MS + 1 };
+    expect(pagesOf(finder, { ...later, after: at(1) }).flat()).toEqual(idsOf(21, LAST));
+    expect(finder.warningFor(later)).toBe('');
+  });
+
+  it('tells of commits that are missing in the middle, also when the index answers', async () => {
+    const archives = await new Archives().run([0], 10);
+    const [holed] = archives.members;
+    holed.crash();
+    const state = { ...readState(holed.disk), lastCommit: 20, indexed: 20, skipped: [{ first: 11, last: 20 }] };
+    writeNextState(holed.disk, state);
+    holed.disk.rename(NEXT_STATE_FILE, STATE_FILE);
+    holed.start(20, LAST);
+    expect(holed.reader.isComplete).toBe(true);
+    for (const query of [{ kind: 'loan', key: 'r-22' }, { startMs: 15 * COMMIT_MS }]) {
+      expect(() => finderOf(holed).read(query, at(2))).toThrow(PRUNED);
+    }
   });
 
   it('refuses a cursor in deleted commits, and names the one to continue after', async () => {
