@@ -128,7 +128,7 @@ function stubService(): NodeService {
     metrics: { submitted: () => {}, called: () => {} },
     admission: {
       submit: async (bytes: Uint8Array) => ({ ids: Payload.read(kernels, bytes).ids, refusals: new Map() }),
-      owes: () => true,
+      isPending: () => true,
       overloadCheck: () => () => null,
     },
     hub: { subscribe: () => () => {} },

@@ -26,17 +26,17 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a member may send any number of messages',
-    file: 'node/serve/sessions.ts',
+    file: 'node/sessions/sessions.ts',
     from: 'if (!budget.hasToken(this.#parts.clock.now())) return;',
     to: '',
-    tests: ['node/serve/sessions'],
+    tests: ['node/sessions/sessions'],
   },
   {
     name: 'a request for 64 blocks costs a member as little as an empty message',
-    file: 'node/serve/sessions.ts',
+    file: 'node/sessions/sessions.ts',
     from: 'Math.ceil(bytes.length / REF_BYTES)',
     to: '1',
-    tests: ['node/serve/sessions'],
+    tests: ['node/sessions/sessions'],
   },
   {
     name: 'a member can fill the log',
@@ -90,17 +90,17 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'signatures of clients are checked at any rate',
-    file: 'node/serve/admission.ts',
+    file: 'node/admission/admission.ts',
     from: 'this.#withinRate(this.#unknown(payload, all, client, refusals), client, refusals)',
     to: 'this.#unknown(payload, all, client, refusals)',
-    tests: ['node/serve/admission'],
+    tests: ['node/admission/admission'],
   },
   {
     name: 'a copy of a proposal that found no place counts as taken',
-    file: 'node/serve/admission.ts',
+    file: 'node/admission/admission.ts',
     from: 'for (const i of places) {\n      if (!refusals.has(i)',
     to: 'for (const i of places.slice(within, within + 1)) {\n      if (!refusals.has(i)',
-    tests: ['node/serve/admission'],
+    tests: ['node/admission/admission'],
   },
   {
     name: 'a validator that votes many times counts as a quorum for the pace',
@@ -118,10 +118,10 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a client waits for all proposals of the others',
-    file: 'node/serve/admission.ts',
+    file: 'node/admission/admission.ts',
     from: 'backlog.aheadOf(client.session) * intervalMs',
     to: 'backlog.size * intervalMs',
-    tests: ['node/serve/admission'],
+    tests: ['node/admission/admission'],
   },
   {
     name: 'the same clients are first in each payload',
@@ -142,14 +142,14 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
     file: 'node/client-inbox.ts',
     from: 'if (!this.#held.take(client, sizeOf(bytes))) return false;',
     to: '',
-    tests: ['node/client-inbox', 'node/serve/sessions'],
+    tests: ['node/client-inbox', 'node/sessions/sessions'],
   },
   {
     name: 'any number of clients is told of events',
-    file: 'node/serve/sessions.ts',
+    file: 'node/sessions/sessions.ts',
     from: 'this.#subscribers.size <= MAX_SUBSCRIBERS',
     to: 'true',
-    tests: ['node/serve/sessions'],
+    tests: ['node/sessions/sessions'],
   },
   // Authors
   {

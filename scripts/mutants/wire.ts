@@ -165,7 +165,7 @@ export const WIRE_MUTANTS: readonly Mutant[] = [
     file: 'protocol/constants.ts',
     from: 'MAX_MESSAGE_BYTES = 2 *',
     to: 'MAX_MESSAGE_BYTES = 1.5 *',
-    tests: ['node/serve/sessions'],
+    tests: ['node/sessions/sessions'],
   },
   {
     name: 'more leaders in a round than a certificate can chain',

@@ -6,7 +6,7 @@ import { isPqError } from '../../src/errors.ts';
 import { homePaths } from '../../src/node/home.ts';
 import type { LogLine } from '../../src/node/log.ts';
 import type { Node } from '../../src/node/node.ts';
-import { Sessions } from '../../src/node/serve/sessions.ts';
+import { Sessions } from '../../src/node/sessions/sessions.ts';
 import { HEADER_CONTEXT } from '../../src/protocol/blocks/block.ts';
 import type { ProposalId } from '../../src/protocol/types.ts';
 import { Database } from '../../src/store/database.ts';

@@ -9,8 +9,8 @@ import type { Committee } from '../../protocol/committee/committee.ts';
 import { CONFIDENCE_MAX, isRecordKind, POOLED_RECORD_KIND } from '../../protocol/constants.ts';
 import { type ArchiveEntry, decodeEntry, verdictOfBallot } from '../../protocol/proofs/archive-entry.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
-import { confidenceOfLogit, type ValidatorVote } from '../serve/votes.ts';
 import type { Cursor, Note, Segment } from './segment.ts';
+import { confidenceOfLogit, type ValidatorVote } from './votes.ts';
 
 const NOTHING = new Uint8Array(0);
 /** The proposer of an entry that was copied from a block log without the proposal's block. */

@@ -23,9 +23,9 @@ import type {
 } from '../../protocol/types.ts';
 import { DAMAGED_STORE_ADVICE } from '../../store/advice.ts';
 import type { CommitEntry, Store } from '../../store/store.ts';
+import type { Admission } from '../admission/admission.ts';
 import type { NodeApplication } from '../drive/application.ts';
 import type { Log } from '../log.ts';
-import type { Admission } from '../serve/admission.ts';
 import { storedGcRound } from '../stored-gc-round.ts';
 import type { Epochs } from './epochs.ts';
 import { isUnsigned, refsOf } from './history-server.ts';
@@ -56,7 +56,7 @@ export interface RecoveryParts {
    * Gets the acknowledged proposals without a decision. This happens before the consensus starts, because the consensus may then report
    * some of them as expired.
    */
-  readonly admission: Pick<Admission, 'resume' | 'owes' | 'settle'>;
+  readonly admission: Pick<Admission, 'resume' | 'isPending' | 'settle'>;
   readonly log: Log;
 }
 
@@ -128,7 +128,9 @@ function startConsensus(
       .flatMap((payload) => payload.all())
       .filter(({ id, proposal }) => consensus.isDecided(id, proposal.expiryMs)),
   );
-  const pending = undecided.map((payload) => ({ payload: picked(kernels, payload, ({ id }) => admission.owes(id)) }));
+  const pending = undecided.map((payload) => ({
+    payload: picked(kernels, payload, ({ id }) => admission.isPending(id)),
+  }));
   post({ type: 'start', record, unsigned: unsignedOf(parts), pending });
   const count = pending.reduce((sum, { payload }) => sum + payload.count, 0);
   return { commits: store.lastCommitIndex, blocks: blocks.length, pending: count };

@@ -5,7 +5,7 @@ import { digestKey } from '../../protocol/blocks/block.ts';
 import type { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { IdMap } from '../../protocol/id-map.ts';
 import type { AcceptedBlock, ProposalId } from '../../protocol/types.ts';
-import { type ValidatorVote, verdictOf } from '../serve/votes.ts';
+import { type ValidatorVote, verdictOf } from '../archive/votes.ts';
 import { isRuled } from './learner.ts';
 
 /** Proposals that are followed from their block to their decision: one of each block. */

@@ -6,8 +6,8 @@ import type { AgentStats } from '../../agent/agent.ts';
 import type { NodeStats } from '../../client/events.ts';
 import type { NodeStatus } from '../../client/messages.ts';
 import type { AuthorIndex } from '../../protocol/types.ts';
+import { connectedStake } from '../monitor/quorum-watch.ts';
 import type { ReviewFigures } from '../review/reviews.ts';
-import { connectedStake } from '../serve/quorum-watch.ts';
 import type { DiskUse } from './disk-use.ts';
 
 /** The state of a node at a scrape. */

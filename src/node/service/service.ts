@@ -1,6 +1,6 @@
 /**
  * The service of a node answers every call, whether it comes over HTTP, gRPC or QZMQ, or from the node's own process. This folder has the
- * service and its helpers. It knows no transport: `src/api` and `serve/client-service.ts` decode the calls.
+ * service and its helpers. It knows no transport: `src/api` and `sessions/client-service.ts` decode the calls.
  */
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import type { Caller } from '../../api/access/access.ts';
@@ -30,10 +30,12 @@ import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
 import { type Checkpoint, spansOf } from '../../protocol/proofs/checkpoint.ts';
 import type { DecisionRules, Proposal, ProposalId } from '../../protocol/types.ts';
 import { type ClientName, LOCAL_CLIENT } from '../../qzmq/shares.ts';
+import type { Admission } from '../admission/admission.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Archivist } from '../archive/archivist.ts';
 import { type ArchivedProposals, CLIENTS } from '../archive/proposals.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
+import type { DecidedVotes } from '../archive/votes.ts';
 import type { NodeApplication } from '../drive/application.ts';
 import { recordData } from '../drive/described.ts';
 import type { Certificates } from '../history/certificates.ts';
@@ -43,16 +45,14 @@ import { proofAt } from '../history/proofs.ts';
 import type { NodeLearning } from '../learning/node-learning.ts';
 import type { Reported, TrainingItem } from '../learning/private-labels.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
+import type { ClockWatch } from '../monitor/clock-watch.ts';
+import type { EventHub } from '../monitor/event-hub.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { ReviewQueue } from '../review/review-queue.ts';
-import type { Admission } from '../serve/admission.ts';
-import type { ClockWatch } from '../serve/clock-watch.ts';
-import type { Decisions } from '../serve/decisions.ts';
-import type { EventHub } from '../serve/event-hub.ts';
-import type { Follower } from '../serve/followers.ts';
-import type { DecidedVotes } from '../serve/votes.ts';
+import type { Decisions } from './decisions.ts';
 import { checkExpired } from './expired.ts';
 import { DecisionFinder, type Page } from './finder.ts';
+import type { Follower } from './followers.ts';
 import { type Freshness, MAY_BE_BEHIND } from './freshness.ts';
 import { labelledOf, type ReportedRecord } from './labelled.ts';
 import { decidedOutcome, finalOutcome, type OutcomeDetails } from './outcomes.ts';
@@ -147,7 +147,7 @@ export class NodeService {
     this.#maker = new RecordMaker({ kernels, service: this, archive, keys, requireCurrent, requireNewest, saltKey });
     this.finder = new DecisionFinder({
       ...{ kernels, archive, keys },
-      isPending: (id) => parts.admission.owes(id),
+      isPending: (id) => parts.admission.isPending(id),
       requireCheckpoint: () => freshness.requireCheckpoint(),
       outcomeOf: (decision, details) => finalOutcome(parts, decision, details),
     });
@@ -224,7 +224,7 @@ export class NodeService {
             made.map(({ each }) => encodeProposal(each.proposal)),
             caller,
           );
-    this.#maker.dropDecided((id) => this.#parts.admission.owes(id));
+    this.#maker.dropDecided((id) => this.#parts.admission.isPending(id));
     this.finder.dropDecided();
     for (const [i, { at, each }] of made.entries()) {
       const [answer, { proposal }] = [answers[i]!, each];
@@ -390,13 +390,13 @@ export class NodeService {
 
   /** The state of a proposal, whichever node it was submitted to. */
   answer(id: Uint8Array): DecisionAnswer {
-    if (this.#parts.admission.owes(id)) return { state: 'pending' };
+    if (this.#parts.admission.isPending(id)) return { state: 'pending' };
     return this.#parts.decisions.find(id) ?? { state: 'unknown' };
   }
 
   /** Notifies `follower` of the decision on proposal `id`, and then of its certificate. Notifies at once if they exist already. */
   follow(id: ProposalId, follower: Follower): void {
-    if (this.#parts.admission.owes(id)) this.#parts.decisions.await(id, follower);
+    if (this.#parts.admission.isPending(id)) this.#parts.decisions.await(id, follower);
     else this.#parts.decisions.follow(id, follower);
   }
 

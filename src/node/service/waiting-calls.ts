@@ -1,7 +1,7 @@
 import { MAX_WAIT_MS, MAX_WAITING } from '../../api/limits.ts';
 import type { DecisionAnswer } from '../../client/messages.ts';
 import type { ProposalId } from '../../protocol/types.ts';
-import type { Follower } from '../serve/followers.ts';
+import type { Follower } from './followers.ts';
 import type { NodeService } from './service.ts';
 
 /** Time between two tests of {@link WaitingCalls.until}. */

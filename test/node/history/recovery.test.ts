@@ -49,7 +49,7 @@ async function recoverFrom(store: Store, happened: string[] = []) {
     log: () => undefined,
     admission: {
       resume: (_, undecided) => void happened.push(`owes ${undecided.count}`),
-      owes: () => true,
+      isPending: () => true,
       settle: () => undefined,
     },
     post: (input) => {

@@ -16,13 +16,13 @@ export interface Submit {
 }
 
 /** The acknowledged proposals without a decision. */
-export class Owed {
+export class PendingProposals {
   readonly #places = new IdPlaces(randomBytes(16));
   /** The submit, the backlog and the number of bytes of each proposal, by its place. */
   readonly #backlogs: Backlog[] = [];
   readonly #submits: Submit[] = [];
   readonly #sizes: number[] = [];
-  /** Submits with undecided proposals, oldest first. */
+  /** Submits with pending proposals, oldest first. */
   readonly #open = new Set<Submit>();
 
   get oldest(): Submit | undefined {
@@ -48,7 +48,7 @@ export class Owed {
     if (submit.unsettled++ === 0) this.#open.add(submit);
   }
 
-  /** Removes a proposal. The caller removes it from its backlog. Undefined if it is not owed. */
+  /** Removes a proposal. The caller removes it from its backlog. Undefined if it is not pending. */
   remove(
     ids: Uint8Array,
     at = 0,

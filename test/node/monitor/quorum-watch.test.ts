@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { PqError } from '../../../src/errors.ts';
-import { QuorumWatch } from '../../../src/node/serve/quorum-watch.ts';
+import { QuorumWatch } from '../../../src/node/monitor/quorum-watch.ts';
 
 test('an address without an answer is reported only while a member is missing', () => {
   const codes: string[] = [];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ClockWatch } from '../../../src/node/serve/clock-watch.ts';
+import { ClockWatch } from '../../../src/node/monitor/clock-watch.ts';
 import type { AcceptedBlock, AuthorIndex } from '../../../src/protocol/types.ts';
 import { makeCommittee } from '../../support/chain.ts';
 import { kernels } from '../../support/consensus-bench.ts';

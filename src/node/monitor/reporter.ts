@@ -15,10 +15,10 @@ import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
 import type { AcceptedBlock, Decision, IdentifiedProposal, Ref } from '../../protocol/types.ts';
+import { confidenceOf, verdictOf } from '../archive/votes.ts';
 import type { Clock } from '../clock.ts';
 import type { Judgement } from '../drive/judge.ts';
 import type { EventHub } from './event-hub.ts';
-import { confidenceOf, verdictOf } from './votes.ts';
 
 /** Recent blocks whose number of proposals is remembered. Votes name only their target block. */
 const MAX_REMEMBERED_BLOCKS = 8_192;

@@ -17,8 +17,8 @@ import { type Judge, OWN } from '../drive/judge.ts';
 import { mark } from '../marks.ts';
 import { settled } from '../settled.ts';
 import { Backlog, type LaneState } from './backlog.ts';
-import { Owed, type Submit } from './owed.ts';
 import { Pace } from './pace.ts';
+import { PendingProposals, type Submit } from './pending-proposals.ts';
 
 export interface AdmissionParts {
   readonly kernels: Kernels;
@@ -72,7 +72,7 @@ export class Admission {
   /** By lane. */
   readonly #backlogs = new Map<string, Backlog>();
   /** Proposals that are acknowledged (or about to be) and not decided. */
-  readonly #owed = new Owed();
+  readonly #pending = new PendingProposals();
   readonly #places = new Shares(MAX_MEMPOOL_PROPOSALS);
   readonly #bytes = new Shares(MAX_MEMPOOL_BYTES);
   /** Submissions that the consensus gets at the end of this turn. */
@@ -85,18 +85,18 @@ export class Admission {
   }
 
   /** Number of proposals that the node owes a decision for. */
-  get owed(): number {
-    return this.#owed.size;
+  get pending(): number {
+    return this.#pending.size;
   }
 
   /** Milliseconds since the oldest of these proposals was taken; 0 without one. */
-  get oldestOwedMs(): number {
+  get oldestPendingMs(): number {
     const nowMs = this.#parts.clock.now();
-    return nowMs - (this.#owed.oldest?.takenMs ?? nowMs);
+    return nowMs - (this.#pending.oldest?.takenMs ?? nowMs);
   }
 
-  owes(id: Uint8Array): boolean {
-    return this.#owed.has(id);
+  isPending(id: Uint8Array): boolean {
+    return this.#pending.has(id);
   }
 
   /**
@@ -118,15 +118,15 @@ export class Admission {
     };
   }
 
-  /** Takes over the undecided proposals of a batch that was acknowledged before a restart. */
-  resume(batch: number, undecided: Payload): void {
+  /** Takes over the pending proposals of a batch that was acknowledged before a restart. */
+  resume(batch: number, pending: Payload): void {
     const submit = { client: EARLIER_CLIENTS, batch, unsettled: 0, takenMs: this.#parts.clock.now() };
-    for (let i = 0; i < undecided.count; i++) {
+    for (let i = 0; i < pending.count; i++) {
       // An earlier batch may have it too.
-      if (this.owes(undecided.idOf(i))) continue;
+      if (this.isPending(pending.idOf(i))) continue;
       this.#places.add(EARLIER_CLIENTS, 1);
-      this.#bytes.add(EARLIER_CLIENTS, undecided.sizeOf(i));
-      this.#owed.add(undecided, i, submit, this.#backlogOf(laneOf(undecided, i)));
+      this.#bytes.add(EARLIER_CLIENTS, pending.sizeOf(i));
+      this.#pending.add(pending, i, submit, this.#backlogOf(laneOf(pending, i)));
     }
     if (submit.unsettled === 0) this.#parts.store.removeProposals([batch]);
   }
@@ -153,9 +153,9 @@ export class Admission {
     // Most proposals of one client are decided one after the other, so their places are given back together.
     const groups: { readonly client: ClientName; readonly backlog: Backlog; count: number; bytes: number }[] = [];
     for (let at = 0; at < ids.length; at += distance) {
-      const owed = this.#owed.remove(ids, at);
-      if (owed === undefined) continue;
-      const { submit, backlog, bytes } = owed;
+      const pending = this.#pending.remove(ids, at);
+      if (pending === undefined) continue;
+      const { submit, backlog, bytes } = pending;
       const last = groups.at(-1);
       if (last?.client === submit.client && last.backlog === backlog) {
         last.count += 1;
@@ -278,7 +278,7 @@ export class Admission {
     const nowMs = clock.systemMs();
     const furthestMs = Math.floor(maxExpiryMs() / 2);
     return places.filter((i) => {
-      if (this.#owed.has(payload.ids, i * DIGEST_BYTES)) return false;
+      if (this.#pending.has(payload.ids, i * DIGEST_BYTES)) return false;
       const expiryMs = payload.expiryOf(i);
       if (expiryMs > nowMs && expiryMs <= nowMs + furthestMs) return !isDecided(payload.idOf(i), expiryMs);
       if (this.#searches.takeRow(client, 1, clock.now()) === 0) {
@@ -354,7 +354,7 @@ export class Admission {
     const taken: number[] = [];
     for (const i of places) {
       // The same proposal may be in the payload twice.
-      if (this.#owed.has(payload.ids, i * DIGEST_BYTES)) continue;
+      if (this.#pending.has(payload.ids, i * DIGEST_BYTES)) continue;
       const lane = laneOf(payload, i);
       const backlog = this.#backlogOf(lane);
       const lifetimeMs = payload.expiryOf(i) - nowMs;
@@ -371,7 +371,7 @@ export class Admission {
           continue;
         }
       }
-      this.#owed.add(payload, i, submit, backlog);
+      this.#pending.add(payload, i, submit, backlog);
       taken.push(i);
     }
     const room = this.#places.takeRow(client, taken.length, () => 1);
@@ -380,9 +380,9 @@ export class Admission {
     this.#places.give(client, room - within);
     left.clear();
     for (const i of taken.splice(within))
-      this.#owed.remove(payload.ids, i * DIGEST_BYTES)!.backlog.remove(client.session, 1, false);
+      this.#pending.remove(payload.ids, i * DIGEST_BYTES)!.backlog.remove(client.session, 1, false);
     for (const i of places) {
-      if (!refusals.has(i) && !this.#owed.has(payload.ids, i * DIGEST_BYTES)) refusals.set(i, FULL);
+      if (!refusals.has(i) && !this.#pending.has(payload.ids, i * DIGEST_BYTES)) refusals.set(i, FULL);
     }
     return taken;
   }

@@ -21,12 +21,12 @@ import type { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { countProposals } from '../../protocol/blocks/payload.ts';
 import type { ProposalId } from '../../protocol/types.ts';
 import type { ClientName } from '../../qzmq/shares.ts';
+import type { Follower } from '../service/followers.ts';
 import type { NodeService } from '../service/service.ts';
-import type { Follower } from './followers.ts';
 
 /** Submits of one client that are checked and logged at once; one more is refused with `CLIENT_BUSY`. */
 const MAX_SUBMITS_IN_FLIGHT = 32;
-/** Undecided proposals that one client follows; one more is refused with `CLIENT_FOLLOWS_TOO_MANY`. */
+/** Pending proposals that one client follows; one more is refused with `CLIENT_FOLLOWS_TOO_MANY`. */
 const MAX_FOLLOWED_PER_CLIENT = 20_000;
 
 /** The requests whose answers tell a decision. */

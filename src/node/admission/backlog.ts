@@ -20,7 +20,7 @@ export interface LaneState {
   readonly validators: number;
   /** The most that a model may take for one record. Milliseconds. */
   readonly recordMs: number;
-  /** The owed proposals that are in blocks already. */
+  /** The pending proposals that are in blocks already. */
   readonly emitted: number;
 }
 
@@ -31,7 +31,7 @@ export class Backlog {
   /** By session. */
   readonly #held = new Map<number, number>();
   #size = 0;
-  /** Decisions and time of the last sample and of this one. Time counts only while something is owed. */
+  /** Decisions and time of the last sample and of this one. Time counts only while something is pending. */
   #last = { decided: 0, ms: 0 };
   #sample = { decided: 0, ms: 0 };
   #countedMs = 0;
@@ -56,7 +56,7 @@ export class Backlog {
     return Math.min(this.#size, (held + 1) * (this.#held.size + (held === 0 ? 1 : 0)));
   }
 
-  /** Decisions in a millisecond while something was owed. The network may be faster, if it was not used to the full. */
+  /** Decisions in a millisecond while something was pending. The network may be faster, if it was not used to the full. */
   pace(): number {
     this.#countTime();
     return (this.#last.decided + this.#sample.decided) / Math.max(1, this.#last.ms + this.#sample.ms);
@@ -83,7 +83,7 @@ export class Backlog {
     return this.#clock.now() < this.#refusedMs + OVERLOAD_MS;
   }
 
-  /** Notes that records were refused. If a full call is owed, waiting bursts end too. Before that, the pace may just be unknown. */
+  /** Notes that records were refused. If a full call is pending, waiting bursts end too. Before that, the pace may just be unknown. */
   refused(): void {
     this.#refusedMs = this.#clock.now();
     if (this.#size < FULL_CALL) return;

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { Backlog, BURST_WAIT_MS } from '../../../src/node/serve/backlog.ts';
+import { Backlog, BURST_WAIT_MS } from '../../../src/node/admission/backlog.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 const LIFETIME_MS = 25_000;

@@ -29,7 +29,7 @@ export class Followers {
   /** The newest commit of which a follower knows a decision, and which is not certified yet. */
   readonly #uncertified = new Map<Follower, number>();
 
-  /** How many undecided proposals `follower` waits for. */
+  /** How many pending proposals `follower` waits for. */
   count(follower: Follower): number {
     return this.#following.get(follower)?.size ?? 0;
   }

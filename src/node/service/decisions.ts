@@ -101,7 +101,7 @@ export class Decisions {
     if (index !== NO_COMMIT) this.#followers.awaitCertificate(index, follower);
   }
 
-  /** How many undecided proposals `follower` waits for. */
+  /** How many pending proposals `follower` waits for. */
   followed(follower: Follower): number {
     return this.#followers.count(follower);
   }

@@ -5,9 +5,9 @@ import type { SubmitResult } from '../../../src/client/messages.ts';
 import { PqError } from '../../../src/errors.ts';
 import { OPINION } from '../../../src/kernels/kernels.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
+import { Admission, type AdmissionParts } from '../../../src/node/admission/admission.ts';
+import { BURST_WAIT_MS } from '../../../src/node/admission/backlog.ts';
 import type { Judgement } from '../../../src/node/drive/judge.ts';
-import { Admission, type AdmissionParts } from '../../../src/node/serve/admission.ts';
-import { BURST_WAIT_MS } from '../../../src/node/serve/backlog.ts';
 import { submitList } from '../../../src/node/service/submit-queue.ts';
 import { countProposals, encodePayload, Payload } from '../../../src/protocol/blocks/payload.ts';
 import { encodeProposal, identifyProposal, identifyProposals } from '../../../src/protocol/blocks/proposal.ts';
@@ -138,7 +138,7 @@ test('each proposal of a list is answered for itself', async () => {
     expect.stringMatching(/^SSZ_/),
     'taken',
   ]);
-  expect(admission.owed).toBe(2);
+  expect(admission.pending).toBe(2);
   // After a restart, the log must not bring back what was refused.
   const [batch] = store.acknowledgedProposals();
   expect(batch!.payload).toEqual(Buffer.from(encodePayload([list[0]!, list[6]!])));
@@ -156,7 +156,7 @@ test('a proposal that two batches hold is owed once after a restart, and both ba
     restarted.resume(batch, Payload.read(kernels, payload));
   }
   restarted.settle(ids);
-  expect([restarted.owed, store.acknowledgedProposals()]).toEqual([0, []]);
+  expect([restarted.pending, store.acknowledgedProposals()]).toEqual([0, []]);
 });
 
 test('a submit that the log refuses leaves nothing behind, and may come again', async () => {
@@ -168,7 +168,7 @@ test('a submit that the log refuses leaves nothing behind, and may come again', 
   const parts = { addProposals, removeProposals: store.removeProposals.bind(store), sync: store.sync.bind(store) };
   const { admission, submit, posted } = await setUp({ store: parts });
   await expect(submit([make(1)])).rejects.toBe(behind);
-  expect([admission.owed, posted]).toEqual([0, []]);
+  expect([admission.pending, posted]).toEqual([0, []]);
   expect(codesOf(await submit([make(1)]))).toEqual(['taken']);
   expect(store.acknowledgedProposals()).toHaveLength(1);
 });
@@ -192,7 +192,7 @@ test('the same proposal again is acknowledged and enters the consensus once', as
   expect(idsIn(posted)).toHaveLength(1);
   expect(store.acknowledgedProposals()).toHaveLength(1);
   admission.settle([{ id: (first[0] as Taken).id }]);
-  expect([admission.owed, store.acknowledgedProposals()]).toEqual([0, []]);
+  expect([admission.pending, store.acknowledgedProposals()]).toEqual([0, []]);
 });
 
 test('what was taken is not refused when it comes again after its expiry, owed or decided', async () => {
@@ -207,7 +207,7 @@ test('what was taken is not refused when it comes again after its expiry, owed o
   expect(codesOf(await submit([bytes]))).toEqual(['PROPOSAL_EXPIRED']);
   decided.add(String(id));
   expect(codesOf(await submit([bytes]))).toEqual(['taken']);
-  expect(admission.owed).toBe(0);
+  expect(admission.pending).toBe(0);
 });
 
 test('looks up only so many expired proposals for a client', async () => {
@@ -231,7 +231,7 @@ test('what runs out while it is checked is refused, or known', async () => {
   clock.advance(10_001);
   for (const check of checks) check();
   expect(codesOf(await submitted)).toEqual(['PROPOSAL_EXPIRED']);
-  expect(admission.owed).toBe(0);
+  expect(admission.pending).toBe(0);
 });
 
 test('a rate above the configured one is refused, and taken later', async () => {
@@ -369,7 +369,7 @@ test('a burst of records waits until the first decisions show that it can be dec
   const { clock, admission, submit } = await setUp({ store: NO_DISK, check: () => null });
   const burst = records('loan', 500, clock.now() + 25_000);
   const results = submit(burst);
-  expect(admission.owed).toBe(16);
+  expect(admission.pending).toBe(16);
   clock.advance(50);
   for (const bytes of burst.slice(0, 16)) admission.decided(identifyProposal(kernels, bytes).id);
   expect(new Set(codesOf(await results))).toEqual(new Set(['taken']));
