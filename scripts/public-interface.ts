@@ -1,12 +1,13 @@
 /**
- * Everything that programs can rely on without a running node, one item on each line: exports, commands, flags and the API's schema. A
- * release stores this list (`node scripts/public-interface.ts`), and test/compatibility checks that no line of it goes missing.
+ * Everything that programs can rely on without a running node, one item on each line: exports, commands, flags, metrics and the API's
+ * schema. A release stores this list (`node scripts/public-interface.ts`), and test/compatibility checks that no line goes missing.
  */
 import { globSync, readFileSync } from 'node:fs';
 import type { DescEnum, DescMessage } from '@bufbuild/protobuf';
 import { Command } from 'commander';
 import type { Node, ParamPattern } from 'oxc-parser';
 import { file_pq_v1_pq as schema } from '../src/api/gen/pq/v1/pq_pb.ts';
+import { METRICS, PREFIX } from '../src/node/metrics/definitions.ts';
 import { basesOf, type Declared, docBefore, entries, importOf, textOf } from './reference.ts';
 
 const ROOT = new URL('..', import.meta.url);
@@ -29,6 +30,7 @@ export async function publicInterface(): Promise<string[]> {
     ...exportLines(),
     ...(await wholeProgram()).commands.flatMap((command) => commandLines(command, 'pq')),
     ...schemaLines(),
+    ...metricLines(),
   ];
   return [...new Set(lines)].sort();
 }
@@ -117,6 +119,13 @@ function schemaLines(): string[] {
     ),
   );
   return [...calls, ...schema.messages.flatMap(messageLines), ...schema.enums.flatMap(enumLines)];
+}
+
+function metricLines(): string[] {
+  return Object.entries(METRICS).flatMap(([name, { type, labels }]) => [
+    `metric ${PREFIX}${name}: ${type}`,
+    ...labels.map((label) => `label ${PREFIX}${name} ${label}`),
+  ]);
 }
 
 if (import.meta.main) console.log((await publicInterface()).join('\n'));

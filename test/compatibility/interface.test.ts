@@ -1,16 +1,20 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { publicInterface } from '../../scripts/public-interface.ts';
-import { releasedLines } from './release.ts';
+import { filesOf } from './release.ts';
 
 const lines = publicInterface();
 
-test('every export, argument, command, flag, call and field of release 5bab973 still exists', async () => {
+test.for([
+  ['export, argument, command, flag, call and field', '5bab973', 'interface.txt'],
+  ['export, argument, command, flag, call and field', '4606d6c0', 'interface.txt'],
+  ['metric and label', '4606d6c0', 'metrics.txt'],
+])('every %s of release %s still exists', async ([, release, list]) => {
   const present = new Set(await lines);
   // A type that has become a value too is no break.
-  const missing = releasedLines('interface.txt').filter(
-    (line) => !present.has(line) && !present.has(line.replace(/^type /, 'export ')),
-  );
+  const missing = filesOf(release)
+    .lines(list)
+    .filter((line) => !present.has(line) && !present.has(line.replace(/^type /, 'export ')));
   expect(missing).toEqual([]);
 });
 

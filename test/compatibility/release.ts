@@ -1,7 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-/** The path of a file that release 5bab973 wrote. */
-export const released = (name: string) => fileURLToPath(new URL(`fixtures/5bab973/${name}`, import.meta.url));
-export const releasedJson = (name: string) => JSON.parse(readFileSync(released(name), 'utf8'));
-export const releasedLines = (name: string) => readFileSync(released(name), 'utf8').trimEnd().split('\n');
+/** Readers of the files that the release with this commit wrote. */
+export function filesOf(release: string) {
+  const path = (name: string) => fileURLToPath(new URL(`fixtures/${release}/${name}`, import.meta.url));
+  return {
+    path,
+    json: (name: string) => JSON.parse(readFileSync(path(name), 'utf8')),
+    lines: (name: string) => readFileSync(path(name), 'utf8').trimEnd().split('\n'),
+  };
+}
+
+export const { path: released, json: releasedJson, lines: releasedLines } = filesOf('5bab973');

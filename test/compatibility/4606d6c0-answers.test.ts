@@ -1,0 +1,38 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { openVerifier } from '../../src/verify.ts';
+import { ANSWERS, files, provedBy } from './4606d6c0.ts';
+
+async function verifierWith(options = {}) {
+  const verifier = await openVerifier(files.json('genesis.json'), options);
+  await verifier.follow(readFileSync(files.path('epochs.bin')));
+  return verifier;
+}
+
+test.for(Object.keys(ANSWERS))(
+  'the answer %s of release 4606d6c0 verifies, with its record and ruling',
+  async (name) => {
+    const answer = files.json(`answers/${name}.json`);
+    const proved = await (await verifierWith()).verifyAnswer(answer, { id: answer.id });
+    expect(proved).toMatchObject(provedBy(name));
+    expect(proved.ruling?.answer).toBe(ANSWERS[name].ruling?.answer);
+  },
+);
+
+test('a ruling of release 4606d6c0 proves neither the opposite answer nor anything about another record', async () => {
+  const verifier = await verifierWith();
+  const [approved, rejected] = ['approved', 'rejected'].map((name) => files.json(`answers/ruled-${name}.json`));
+  for (const review of [{ ...rejected.review, answer: 'APPROVE' }, approved.review]) {
+    await expect(verifier.verifyAnswer({ ...rejected, review })).rejects.toMatchObject({ code: 'PROOF_MISMATCH' });
+  }
+});
+
+test('a checkpoint of release 4606d6c0 keeps its digest, and covers a ruled record', async () => {
+  const verifier = await verifierWith({ checkpoint: files.json('checkpoint.json') });
+  expect(await verifier.verifyAnswer(files.json('answers/covered.json'))).toMatchObject({
+    ...provedBy('covered'),
+    checkpoint: { digest: '874d 236a 2ccd 07e6 31bc baed 954d 75e0 35c9 a56a', range: '1-74', covers: true },
+  });
+  const uncovered = verifier.verifyAnswer(files.json('answers/approved.json'));
+  await expect(uncovered).rejects.toMatchObject({ code: 'PROOF_UNCOVERED' });
+});

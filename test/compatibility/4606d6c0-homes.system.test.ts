@@ -1,0 +1,224 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { brotliDecompressSync } from 'node:zlib';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { HttpNode } from '../../src/client/http-node.ts';
+import { connect } from '../../src/connect.ts';
+import { remoteSigner } from '../../src/signer/remote-signer.ts';
+import { openVerifier } from '../../src/verify.ts';
+import { PATIENCE, Running } from '../cli/running.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+import { headerOf } from '../signer/headers.ts';
+import { ANSWERS, files, provedBy } from './4606d6c0.ts';
+
+/** A few minutes after the homes were stopped. A day later their cases are overdue, and after 30 days their records are deleted. */
+const THEN_MS = Date.parse('2024-06-03T09:10:00Z');
+const POLL = { timeout: 60_000, interval: 100 };
+const [genesis, tokens] = [files.json('genesis.json'), files.json('tokens.json')];
+const saved = (name) => files.json(`answers/${name}.json`);
+let folder = '';
+
+beforeEach(() => {
+  vi.stubEnv('PQ_PASSWORD', 'fixture password');
+  folder = temporaryDirectory();
+  return () => vi.unstubAllEnvs();
+});
+
+function unpack(name) {
+  execFileSync('tar', ['-x', '-C', folder], { input: brotliDecompressSync(readFileSync(files.path(name))) });
+}
+
+/** Sets the clock of all processes that start from now on. */
+function setClock(ms) {
+  vi.stubEnv('CLOCK_SHIFT_MS', String(ms - Date.now()));
+  vi.stubEnv('NODE_OPTIONS', `--import=${new URL('shifted-clock.ts', import.meta.url)}`);
+}
+
+function start(...args) {
+  const run = new Running(args, folder);
+  onTestFinished(() => run.stop('SIGKILL'));
+  return run;
+}
+
+async function pq(...args) {
+  const run = start(...args);
+  expect(await run.code(), run.output).toBe(0);
+  return JSON.parse(run.output);
+}
+
+async function startSigner() {
+  const signer = start('signer', 'start', '--home', 'signer', '--listen', 'unix:signer.sock');
+  await signer.says(/"code":"STARTED"/);
+}
+
+/** Starts alice with her signer, and bob. Returns the processes and the URLs of their APIs. */
+async function startNetwork() {
+  const ports = await freePorts(4);
+  await startSigner();
+  const nodes = ['alice', 'bob'].map((home, i) => {
+    const [own, other] = [i, 1 - i].map((at) => `127.0.0.1:${ports[at]}`);
+    return start(
+      'start',
+      '--home',
+      home,
+      '--listen',
+      own,
+      '--advertise',
+      own,
+      '--peer',
+      other,
+      '--api',
+      `${ports[2 + i]}`,
+    );
+  });
+  const urls = ports.slice(2).map((port) => `http://127.0.0.1:${port}`);
+  for (const url of urls) await expect.poll(async () => (await fetch(`${url}/readyz`)).status, POLL).toBe(200);
+  return { nodes, urls };
+}
+
+async function expectWhole(nodes, homes) {
+  await Promise.all(nodes.map((node) => node.stop()));
+  for (const home of homes) expect(await pq('store', 'check', '--home', home, '--json')).toMatchObject({ ok: true });
+}
+
+test('homes of release 4606d6c0 keep their decisions, clients, cases and findings, and go on', PATIENCE, async () => {
+  unpack('homes.tar.br');
+  setClock(THEN_MS);
+  const { nodes, urls } = await startNetwork();
+  const as = (client) => (method, request) => new HttpNode(urls[0], tokens[client]).call(method, request, 30_000);
+  const [shop, desk] = [as('shop'), as('desk')];
+  const [alice, bob] = await Promise.all([
+    connect(urls[0], { genesis, token: tokens.desk }),
+    connect(urls[1], { genesis }),
+  ]);
+
+  // Decisions and rulings. A later proof of the same decision may have other bytes.
+  const { proposals } = files.json('decisions.json');
+  expect(await desk('List', { after: '0', pageSize: proposals.length })).toMatchObject({ proposals });
+  for (const name of Object.keys(ANSWERS)) {
+    const { proof: _, review: { evidence, ...review } = {}, ...answer } = saved(name);
+    expect(await desk('Get', { id: answer.id, votes: true }), name).toMatchObject({
+      ...answer,
+      ...(review.state && { review }),
+    });
+    const ruling = evidence && { review: { answer: review.answer, ruling: review.ruling, verified: true } };
+    for (const node of [alice, bob])
+      expect(await node.get(answer.id), name).toMatchObject({ verified: true, ...ruling });
+  }
+
+  // The sealed segment.
+  const checkpoint = files.json('checkpoint.json');
+  expect(await desk('Checkpoint', { range: checkpoint.range })).toMatchObject({ checkpoint });
+  const suspicious = await connect(urls[0], { genesis, checkpoint, token: tokens.desk });
+  expect(await suspicious.get(saved('covered').id)).toMatchObject({ verified: true, review: { verified: true } });
+
+  // Clients, their roles, and the routes.
+  await expect(as('former')('Status', {})).rejects.toMatchObject({ code: 'API_TOKEN' });
+  await expect(shop('ListReviews', {})).rejects.toMatchObject({ code: 'CLIENT_DENIED' });
+  await expect(as('monitor')('List', {})).rejects.toMatchObject({ code: 'CLIENT_DENIED' });
+  const send = (method, path) =>
+    fetch(urls[0] + path.replace('ID', saved('approved').id), {
+      method,
+      headers: {
+        'content-type': 'application/json',
+        authorization: `Bearer ${path === '/metrics' ? tokens.monitor : tokens.desk}`,
+      },
+    });
+  for (const route of files.lines('routes.txt')) {
+    const [method, path] = route.split(' ');
+    const { status, headers, body } = await send(method, path);
+    await body?.cancel();
+    expect(`${method} ${path} ${status} ${headers.get('content-type')?.split(';')[0] ?? ''}`.trim()).toBe(route);
+  }
+
+  // Keys stay taken, and a repeated call gets the earlier result.
+  for (const name of ['approved', 'rejected', 'claim', 'ruled-rejected', 'open']) {
+    const { id, record } = saved(name);
+    expect(await shop('Propose', { record, wait: '30s' }), name).toMatchObject({ id });
+  }
+  const other = shop('Propose', { record: { ...saved('claim').record, data: { alice: -1, bob: -1 } } });
+  await expect(other).rejects.toMatchObject({ code: 'KEY_TAKEN' });
+
+  // Open cases. Only bob answers now, so each ruling needs the finding that alice has stored.
+  const queue = files.json('cases.json');
+  expect(await desk('ListReviews', {})).toMatchObject(queue);
+  const found = queue.cases.filter(({ finding }) => finding !== undefined);
+  expect(found.map(({ finding }) => finding.source)).toEqual(['PERSON', 'PERSON', 'VOTE', 'MODEL']);
+  for (const { proposal, finding } of found) await bob.answerReview(proposal.id, finding.answer);
+  for (const { proposal, finding } of found) {
+    const review = { state: 'RULED', answer: finding.answer, verified: true };
+    await expect.poll(() => alice.get(proposal.id), POLL).toMatchObject({ review });
+  }
+  const claimed = { accepted: true, verified: true };
+  await expect.poll(() => alice.get({ kind: 'loan', key: 'person' }), POLL).toMatchObject(claimed);
+  expect(await alice.listReviews()).toMatchObject({ open: 1, unanswered: 1 });
+
+  const record = { kind: 'loan', key: 'new', data: { alice: -1, bob: -1 } };
+  await expect
+    .poll(() => shop('Propose', { record, wait: '30s' }), POLL)
+    .toMatchObject({ accepted: true, client: 'shop' });
+  await expectWhole(nodes, ['alice', 'bob']);
+});
+
+test('the cases in homes of release 4606d6c0 are rejected after their deadline', PATIENCE, async () => {
+  unpack('homes.tar.br');
+  setClock(THEN_MS + 2 * 86_400_000);
+  const { urls } = await startNetwork();
+  const bob = await connect(urls[1], { genesis });
+  for (const { proposal } of files.json('cases.json').cases) {
+    const review = { state: 'RULED', answer: 'REJECT', verified: true };
+    await expect.poll(() => bob.get(proposal.id), POLL).toMatchObject({ review });
+  }
+});
+
+test('a signer of release 4606d6c0 refuses a round that it has signed', PATIENCE, async () => {
+  unpack('homes.tar.br');
+  await startSigner();
+  const publicKey = Buffer.from(genesis.validators.find(({ name }) => name === 'alice').publicKey, 'hex');
+  const signer = remoteSigner(`unix:${join(folder, 'signer.sock')}`, undefined, publicKey);
+  onTestFinished(signer.close);
+  const { chainId } = await openVerifier(genesis);
+  const sign = (round) =>
+    signer.signHeader(headerOf(round, { epoch: 1, chainId: Buffer.from(chainId, 'hex') }).preimage);
+  await expect(sign(1)).rejects.toMatchObject({ code: 'SIGNER_REFUSED' });
+  expect(await sign(1000)).toHaveLength(3309);
+});
+
+test('a privacy budget that was spent in release 4606d6c0 stays spent', PATIENCE, async () => {
+  unpack('learner.tar.br');
+  setClock(THEN_MS);
+  const [port, api] = await freePorts(2);
+  const own = `127.0.0.1:${port}`;
+  const node = start('start', '--home', 'carol', '--listen', own, '--advertise', own, '--api', `${api}`);
+  await node.says(/"code":"(?:PRIVACY_PAUSED|LEARN)"/);
+  expect(node.output).toContain('"code":"PRIVACY_PAUSED"');
+  const states = await (await fetch(`http://127.0.0.1:${api}/v1/learned`)).json();
+  const hash = 'deeafc59a71bbdc433bff4261117ada3d3d3b8856ba43b2048266028ecb75aee';
+  expect(states[0]).toMatchObject({ model: 'learned', round: 200, hash });
+  await expectWhole([node], ['carol']);
+  expect(node.output).not.toContain('PRIVACY_BUDGET_UNKNOWN');
+});
+
+test('pq verify accepts the answers and the checkpoint of release 4606d6c0', PATIENCE, async () => {
+  const trust = ['--genesis', files.path('genesis.json'), '--epochs', files.path('epochs.bin'), '--json'];
+  for (const name of Object.keys(ANSWERS)) {
+    const checkpoint = name === 'covered' ? ['--checkpoint', files.path('checkpoint.json')] : [];
+    const report = await pq('verify', files.path(`answers/${name}.json`), ...trust, ...checkpoint);
+    expect(report, name).toMatchObject({ verified: true, ...provedBy(name) });
+  }
+});
+
+test('pq reads the clients and the backup of release 4606d6c0', PATIENCE, async () => {
+  unpack('homes.tar.br');
+  expect(await pq('clients', 'list', '--home', 'backup', '--json')).toMatchObject([
+    { name: 'shop', roles: ['propose'] },
+    { name: 'desk', roles: ['read', 'review'] },
+    { name: 'monitor', roles: ['metrics'] },
+  ]);
+  const run = start('store', 'export', '--archive', '--home', 'backup', '--out', 'decisions.ndjson');
+  expect(await run.code(), run.output).toBe(0);
+  const exported = readFileSync(join(folder, 'decisions.ndjson'), 'utf8');
+  expect(files.json('decisions.json').proposals.filter(({ id }) => !exported.includes(id))).toEqual([]);
+});
