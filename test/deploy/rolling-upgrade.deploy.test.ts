@@ -1,17 +1,14 @@
-import { execFileSync, spawnSync } from 'node:child_process';
-import { readFileSync, symlinkSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/launch.ts';
 import { connect } from '../../src/connect.ts';
 import { Running } from '../cli/running.ts';
 import { released } from '../compatibility/release.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { releasedProgram } from '../support/released-program.ts';
 
-const RELEASE = '5bab973';
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const NODES = [0, 1, 2, 3];
 /** Each validator must answer this many records in each stage of the upgrade. */
 const RECORDS_PER_STAGE = 10;
@@ -20,21 +17,8 @@ const PAUSE_MS = 200;
 const POLL = { timeout: 90_000, interval: 100 };
 const GOOD = { amount: 5000, applicant: { risk: 0.1 }, secured: true };
 
-/** The `pq` of the release: from the built checkout in RELEASE_FOLDER, or built from the history. Undefined if the clone lacks the commit. */
-function releasedProgram(): string | undefined {
-  const given = process.env.RELEASE_FOLDER;
-  if (given !== undefined) return join(given, 'build/cli/pq.js');
-  const archive = spawnSync('git', ['archive', RELEASE], { cwd: ROOT, maxBuffer: 1 << 30 });
-  if (archive.status !== 0) return undefined;
-  const folder = temporaryDirectory();
-  execFileSync('tar', ['-x', '-C', folder], { input: archive.stdout });
-  symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
-  execFileSync('npm', ['run', 'build'], { cwd: folder });
-  return join(folder, 'build/cli/pq.js');
-}
-
-test('validators of the release are upgraded one by one under load, and every decision stays', async ({ skip }) => {
-  const old = releasedProgram() ?? skip(`This clone lacks commit ${RELEASE}: run git fetch --unshallow.`);
+test('validators of release 5bab973 are upgraded one by one under load, and every decision stays', async ({ skip }) => {
+  const old = releasedProgram('5bab973', skip);
   const folder = temporaryDirectory();
   const ports = await freePorts(2 * NODES.length);
   const urlOf = (i: number) => `http://127.0.0.1:${ports[NODES.length + i]}`;
