@@ -5,8 +5,10 @@ import { hostOf } from '../qzmq/endpoint.ts';
 import { type Access, type Caller, isLoopback, type Secret } from './access/access.ts';
 import { cookieOf } from './access/clients-file.ts';
 import { requireRole } from './access/rules.ts';
+import { ERROR_HEADERS } from './problems.ts';
 
 const PREFLIGHT_SECONDS = 7200;
+const EXPOSED_HEADERS = [...cors.exposedHeaders, ...ERROR_HEADERS].join(', ');
 
 export interface DoorOptions {
   readonly host: string;
@@ -38,6 +40,16 @@ export class Door {
     this.#scheme = scheme;
   }
 
+  /** Lets a page of an allowed origin read the answer. Call it for every request, also for those that need no token. */
+  share({ headers: { origin } }: IncomingMessage, response: ServerResponse): void {
+    if (this.#origins.length === 0) return;
+    // Otherwise a cache could give a page the answer to a request without an origin.
+    response.setHeader('vary', 'origin');
+    if (origin === undefined || !this.#origins.includes(origin)) return;
+    response.setHeader('access-control-allow-origin', origin);
+    response.setHeader('access-control-expose-headers', EXPOSED_HEADERS);
+  }
+
   /** Returns the caller; null for a preflight request, which is answered here. Throws `API_HOST`, `API_ORIGIN`, `API_TOKEN`, `API_TYPE`. */
   admit(request: IncomingMessage, response: ServerResponse): Caller | null {
     const { method, headers } = request;
@@ -46,11 +58,11 @@ export class Door {
     if (!isLoopback(host.replace(/:\d+$/, '')) && !this.#access.isApiClosed) {
       throw new PqError('API_HOST', `Without a token the API answers to localhost and 127.0.0.1, not to ${host}.`);
     }
-    if (headers.origin !== undefined) this.#checkOrigin(headers.origin, host, response);
+    if (headers.origin !== undefined) this.#checkOrigin(headers.origin, host);
     else if (isPartOfOtherPage(headers))
       throw new PqError('API_ORIGIN', 'Other pages may not load this as a part of theirs.');
     if (method === 'OPTIONS') {
-      answerPreflight(response);
+      answerPreflight(headers, response);
       return null;
     }
     const caller = this.#callerOf(request);
@@ -92,14 +104,9 @@ export class Door {
     throw new PqError('API_TOKEN', 'Send the header "Authorization: Bearer TOKEN" with a valid token of this node.');
   }
 
-  #checkOrigin(origin: string, host: string, response: ServerResponse): void {
-    if (origin === `${this.#scheme}://${host}`) return;
-    if (!this.#origins.includes(origin)) {
-      throw new PqError('API_ORIGIN', `Pages of ${origin} may not call: start the node with --api-origin ${origin}.`);
-    }
-    response.setHeader('access-control-allow-origin', origin);
-    response.setHeader('access-control-expose-headers', [...cors.exposedHeaders, 'pq-code', 'pq-winner'].join(', '));
-    response.setHeader('vary', 'origin');
+  #checkOrigin(origin: string, host: string): void {
+    if (origin === `${this.#scheme}://${host}` || this.#origins.includes(origin)) return;
+    throw new PqError('API_ORIGIN', `Pages of ${origin} may not call: start the node with --api-origin ${origin}.`);
   }
 }
 
@@ -129,10 +136,12 @@ function sessionNameOf({ socket }: IncomingMessage): string {
   return `pq-${socket.localPort}`;
 }
 
-function answerPreflight(response: ServerResponse): void {
+/** The operator trusts the origin, so its pages may send any header. Libraries add their own, such as `Last-Event-ID` and `traceparent`. */
+function answerPreflight(headers: IncomingHttpHeaders, response: ServerResponse): void {
+  const asked = headers['access-control-request-headers'];
   response.writeHead(204, {
     'access-control-allow-methods': cors.allowedMethods.join(', '),
-    'access-control-allow-headers': [...cors.allowedHeaders, 'authorization'].join(', '),
+    'access-control-allow-headers': asked ?? [...cors.allowedHeaders, 'authorization'].join(', '),
     'access-control-max-age': String(PREFLIGHT_SECONDS),
   });
   response.end();

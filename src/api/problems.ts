@@ -39,6 +39,10 @@ const STATUS: Readonly<Record<string, number>> = { API_TYPE: 415, API_BIG: 413, 
 const GRPC_TYPE = /^application\/grpc(?:\+|$)/i;
 const RETRY_SECONDS = '1';
 
+/** The headers that an error may have. A page of another origin can read only those that are listed here. */
+export const ERROR_HEADERS = ['pq-code', 'pq-oldest', 'pq-winner', 'retry-after'] as const;
+type ErrorHeaders = Partial<Record<(typeof ERROR_HEADERS)[number], string>>;
+
 /**
  * An error as clients see it: the header `pq-code` has its code, and the message begins with it. An unexpected one goes to the log, and
  * the client learns nothing of it.
@@ -52,12 +56,11 @@ export function toConnectError(error: unknown, log: Log): ConnectError {
   }
   const { code: name, message, data } = problem;
   const code = name.startsWith('STORE_') ? Code.Unavailable : (CODES[name] ?? Code.InvalidArgument);
-  return new ConnectError(`${name}: ${escapeControls(message)}`, code, {
-    'pq-code': name,
-    ...(code === Code.ResourceExhausted && { 'retry-after': RETRY_SECONDS }),
-    ...(name === 'CURSOR_PRUNED' && { 'pq-oldest': String(data.oldest) }),
-    ...(typeof data.winner === 'string' && { 'pq-winner': data.winner }),
-  });
+  const headers: ErrorHeaders = { 'pq-code': name };
+  if (code === Code.ResourceExhausted) headers['retry-after'] = RETRY_SECONDS;
+  if (name === 'CURSOR_PRUNED') headers['pq-oldest'] = String(data.oldest);
+  if (typeof data.winner === 'string') headers['pq-winner'] = data.winner;
+  return new ConnectError(`${name}: ${escapeControls(message)}`, code, headers);
 }
 
 /** Answers with the JSON of an error, as Connect does. A gRPC client gets the error in trailers, because it reads nothing else. */

@@ -107,6 +107,8 @@ export async function openApi({
 
   const serve = async (request: IncomingMessage, response: ServerResponse, fail: (error: unknown) => void) => {
     const [path = '/'] = (request.url ?? '/').split('?');
+    door.share(request, response);
+    if (request.method === 'OPTIONS' && request.headers.origin !== undefined) return void door.admit(request, response);
     const probed = probe(path, () => service?.status());
     if (probed !== undefined) {
       response.writeHead(probed.code, { 'content-type': 'text/plain; charset=utf-8' });

@@ -49,6 +49,33 @@ describe('the door of the API', () => {
     expect(refused.headers).not.toHaveProperty('access-control-allow-origin');
   });
 
+  it('lets pages of named origins send every header, read those of errors, and use the paths without a token', async () => {
+    const origin = 'https://desk.example';
+    const api = await testApi({ origins: [origin], token: TOKEN });
+    const wanted = 'authorization,cache-control,last-event-id,traceparent';
+    const allowed = { 'access-control-allow-origin': origin, vary: expect.stringContaining('origin') };
+    const preflight = (path, from) =>
+      ask(api.url + path, { method: 'OPTIONS', headers: { origin: from, 'access-control-request-headers': wanted } });
+    const paths = ['/events', '/v1/view', '/readyz', '/openapi.json', '/grpc.health.v1.Health/Check', '/page/main.js'];
+    for (const path of paths) {
+      expect(await preflight(path, origin), path).toMatchObject({
+        status: 204,
+        headers: { ...allowed, 'access-control-allow-headers': wanted },
+      });
+      const { headers } = await ask(api.url + path, { headers: { origin } });
+      expect(headers, path).toMatchObject(allowed);
+      expect(headers['access-control-expose-headers'].toLowerCase().split(', ')).toEqual(
+        expect.arrayContaining(['pq-code', 'pq-oldest', 'pq-winner', 'retry-after', 'grpc-status', 'grpc-message']),
+      );
+      const stranger = 'https://other.example';
+      for (const answer of [
+        await preflight(path, stranger),
+        await ask(api.url + path, { headers: { origin: stranger } }),
+      ])
+        expect(answer.headers, path).not.toHaveProperty('access-control-allow-origin');
+    }
+  });
+
   it('is no image, script or frame of another page, and follows links', async () => {
     const api = await testApi();
     const load = (site: string, dest: string) =>

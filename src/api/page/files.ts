@@ -50,7 +50,7 @@ export function servePageFile(path: string, request: IncomingMessage, response: 
         // A new version of the node may have other files: browsers ask, and mostly hear that nothing has changed.
         'cache-control': 'no-cache',
         etag: tag,
-        vary: 'accept-encoding',
+        vary: [response.getHeader('vary') ?? [], 'accept-encoding'].flat().join(', '),
       };
       if (request.headers['if-none-match'] === tag) return void response.writeHead(304, headers).end();
       response.writeHead(200, {
