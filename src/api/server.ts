@@ -67,6 +67,7 @@ const callers = new WeakMap<object, Caller>();
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
 const HOST = '127.0.0.1';
 const BINARY_TYPE = /^application\/(?:grpc|grpc-web|(?:[a-z-]+\+)?proto)$/i;
+const ENCODING_HEADERS = ['content-encoding', 'connect-content-encoding', 'grpc-encoding'];
 const MAX_TIMER_MS = 2 ** 31 - 1;
 /** The larger units of the header `grpc-timeout`. */
 const UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000 };
@@ -117,6 +118,7 @@ export async function openApi({
     // Without this header, nginx holds the events of a stream back until its buffer is full.
     response.setHeader('x-accel-buffering', 'no');
     dropFarDeadline(request);
+    simplifyTypes(request);
     if (HEALTH_PATHS.includes(path)) return health(request, response);
     if (path === '/openapi.json' && (request.method === 'GET' || request.method === 'HEAD')) {
       const document = openApiJson();
@@ -185,7 +187,7 @@ function callOf<Result>(decisions: DecisionsService, localName: string): Call<Re
  */
 function jsonMethodOf({ method, headers, url = '' }: IncomingMessage): DescMethod | null {
   const isPlain = headers['content-encoding'] === undefined && headers['connect-timeout-ms'] === undefined;
-  if (method !== 'POST' || !isPlain || !/^application\/json *(?:;|$)/.test(headers['content-type'] ?? '')) return null;
+  if (method !== 'POST' || !isPlain || headers['content-type'] !== 'application/json') return null;
   const called = METHODS.get(url);
   return called?.methodKind === 'unary' ? called : null;
 }
@@ -318,6 +320,19 @@ function readBinary(input: DescMessage, unread: Empty): Message {
   } catch (cause) {
     const message = `The message is no ${input.name} with UTF-8 texts: encode it by pq.proto, and its texts as UTF-8.`;
     throw new PqError('API_JSON', message, {}, cause);
+  }
+}
+
+/**
+ * Media types and encodings ignore capitals (RFC 9110, sections 8.3.1 and 8.4.1), so later code sees them in small letters. The parameters
+ * of a type are dropped, because Connect refuses most spellings of them. Texts must be UTF-8, whatever `charset` says.
+ */
+function simplifyTypes({ headers }: IncomingMessage): void {
+  const type = headers['content-type'];
+  if (type !== undefined) headers['content-type'] = type.split(';')[0]!.trim().toLowerCase();
+  for (const name of ENCODING_HEADERS) {
+    const encoding = headers[name];
+    if (typeof encoding === 'string') headers[name] = encoding.toLowerCase();
   }
 }
 

@@ -1,6 +1,7 @@
 import { connect as connectHttp2 } from 'node:http2';
 import { createConnection, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { gzipSync } from 'node:zlib';
 import { Code, createClient } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport } from '@connectrpc/connect-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -73,6 +74,26 @@ describe('the door of the API', () => {
         await ask(api.url + path, { headers: { origin: stranger } }),
       ])
         expect(answer.headers, path).not.toHaveProperty('access-control-allow-origin');
+    }
+  });
+
+  it('reads media types and encodings in any spelling', async () => {
+    const api = await testApi();
+    const types = ['Application/JSON', 'application/json ; Charset="UTF-8"', 'APPLICATION/JSON;v=1;charset=utf-8'];
+    for (const type of types) {
+      // With a timeout, the Connect library serves the call.
+      for (const more of [{}, { 'connect-timeout-ms': '30000' }])
+        expect(await call(api, 'Status', {}, { 'content-type': type, ...more }), type).toMatchObject(LET_IN);
+      const health = { method: 'POST', headers: { 'content-type': type }, body: '{}' };
+      expect(await ask(`${api.url}/grpc.health.v1.Health/Check`, health), type).toMatchObject({ status: 200 });
+    }
+    expect(await call(api, 'Status', '', { 'content-type': 'Application/Proto; v=1' })).toMatchObject(LET_IN);
+    const headers = { 'content-type': 'application/json', 'content-encoding': 'GZip' };
+    const zipped = { method: 'POST', headers, body: gzipSync('{}') };
+    expect(await ask(`${api.url}/pq.v1.Decisions/Status`, zipped)).toMatchObject(LET_IN);
+    for (const type of ['application/X-WWW-Form-Urlencoded', 'Text/Plain; application/json']) {
+      const refused = { status: 415, headers: { 'pq-code': 'API_TYPE' } };
+      expect(await call(api, 'Status', {}, { 'content-type': type }), type).toMatchObject(refused);
     }
   });
 
