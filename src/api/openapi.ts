@@ -18,6 +18,7 @@ const WELL_KNOWN: Readonly<Record<string, Schema>> = {
 
 const ERROR: Schema = {
   type: 'object',
+  additionalProperties: true,
   properties: {
     code: { type: 'string', description: 'The gRPC status, such as invalid_argument.' },
     message: { type: 'string', description: 'Begins with the code of the header pq-code, and says what to do.' },
@@ -36,14 +37,15 @@ function describe(): Schema {
   const comments = commentsOf(read('proto/pq/v1/pq.proto'));
   const methods = Decisions.methods.filter(({ methodKind }) => methodKind === 'unary');
   const schemas: Record<string, Schema> = { Error: ERROR };
-  const messages = new Set(methods.flatMap(({ input, output }) => [input, output]));
-  // The loop also visits the messages that it adds.
-  for (const message of messages) {
-    const properties = message.fields.map((field) => {
-      if (field.message !== undefined && !(field.message.typeName in WELL_KNOWN)) messages.add(field.message);
-      return [field.jsonName, { ...schemaOf(field), description: comments.get(`${message.name}.${field.name}`) }];
-    });
-    schemas[nameOf(message)] = { type: 'object', properties: Object.fromEntries(properties) };
+  const answers = withParts(methods.map(({ output }) => output));
+  for (const message of withParts(methods.flatMap(({ input, output }) => [input, output]))) {
+    const properties = message.fields.map((field) => [
+      field.jsonName,
+      { ...schemaOf(field), description: comments.get(`${message.name}.${field.name}`) },
+    ]);
+    // Later releases add fields to answers. Some generated clients refuse them unless the schema allows it.
+    const open = answers.has(message) && { additionalProperties: true };
+    schemas[nameOf(message)] = { type: 'object', properties: Object.fromEntries(properties), ...open };
   }
   const pathOf = (method: DescMethod) => [
     `/${Decisions.typeName}/${method.name}`,
@@ -56,6 +58,17 @@ function describe(): Schema {
     components: { schemas, securitySchemes: { token: { type: 'http', scheme: 'bearer' } } },
     security: [{ token: [] }, {}],
   };
+}
+
+/** These messages, and all messages of the schema that they contain. */
+function withParts(outermost: readonly DescMessage[]): Set<DescMessage> {
+  const messages = new Set(outermost);
+  // The loop also visits the messages that it adds.
+  for (const { fields } of messages) {
+    for (const { message } of fields)
+      if (message !== undefined && !(message.typeName in WELL_KNOWN)) messages.add(message);
+  }
+  return messages;
 }
 
 function operationOf({ name, input, output }: DescMethod, comment = ''): Schema {

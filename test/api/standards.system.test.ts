@@ -167,6 +167,16 @@ describe('the API', () => {
     });
   });
 
+  it('allows new fields in every part of every answer at /openapi.json', async () => {
+    const { paths, components } = JSON.parse((await ask(`${(await testApi()).url}/openapi.json`)).text);
+    const namesIn = (part) => Array.from(JSON.stringify(part).matchAll(/schemas\/(\w+)"/g), ([, name]) => name);
+    const names = new Set(Object.values(paths).flatMap(({ post }) => namesIn(post.responses)));
+    for (const name of names) for (const inner of namesIn(components.schemas[name])) names.add(inner);
+    expect([...names]).toEqual(expect.arrayContaining(['Proposal', 'Vote', 'Review', 'Error']));
+    expect([...names].filter((name) => components.schemas[name].additionalProperties !== true)).toEqual([]);
+    expect(components.schemas.ProposeRequest).not.toHaveProperty('additionalProperties');
+  });
+
   it('keeps an idle connection open for longer than a proxy reuses it', async () => {
     const { headers } = await ask(`${(await testApi()).url}/healthz`, { headers: { connection: 'keep-alive' } });
     expect(headers['keep-alive']).toBe(`timeout=${IDLE_TIMEOUT_MS / 1000}`);
