@@ -37,8 +37,10 @@ export const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
 export const MAX_RECEIVED_BYTES = 64 * 1024 * 1024;
 /** From the first byte of a request to its last. */
 export const REQUEST_TIMEOUT_MS = 20_000;
-/** A connection without any traffic ends after this time. It is longer than any call waits. */
+/** A connection without any traffic ends after this time, unless its client waits for an answer or follows a stream. */
 export const IDLE_TIMEOUT_MS = 2 * MAX_WAIT_MS;
+/** Silence after which TCP asks whether the client is still there. */
+export const PROBE_AFTER_MS = 30_000;
 /** How long running answers may take when the node stops. */
 export const STOP_GRACE_MS = 1000;
 

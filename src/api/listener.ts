@@ -1,5 +1,5 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { createServer as createHttp2Server, type ServerHttp2Session } from 'node:http2';
+import { createServer as createHttp2Server, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
 import { connectionsAllowed } from '../descriptors.ts';
 import {
@@ -7,6 +7,7 @@ import {
   IDLE_TIMEOUT_MS,
   MAX_CONNECTIONS,
   MAX_STREAMS,
+  PROBE_AFTER_MS,
   REQUEST_TIMEOUT_MS,
   STOP_GRACE_MS,
 } from './limits.ts';
@@ -18,6 +19,7 @@ export type Handler = (request: IncomingMessage, response: ServerResponse) => vo
 export interface ListenOptions {
   readonly tls?: Tls | undefined;
   readonly requestTimeoutMs?: number;
+  readonly idleTimeoutMs?: number;
 }
 
 export interface Listener {
@@ -34,18 +36,21 @@ export async function listen(
   host: string,
   port: number,
   handler: Handler,
-  { tls, requestTimeoutMs = REQUEST_TIMEOUT_MS }: ListenOptions = {},
+  { tls, requestTimeoutMs = REQUEST_TIMEOUT_MS, idleTimeoutMs = IDLE_TIMEOUT_MS }: ListenOptions = {},
 ): Promise<Listener> {
   const http2 = createHttp2Server({ settings: { maxConcurrentStreams: MAX_STREAMS } }, (request, response) => {
-    // HTTP/1.1 has such a limit in the server.
-    const timer = setTimeout(() => request.stream.destroy(), requestTimeoutMs);
+    // HTTP/1.1 has such a limit in the server. A GET request has no event `end`, because nobody reads its body.
+    const timer = setTimeout(
+      () => request.stream.state.remoteClose !== 1 && request.stream.destroy(),
+      requestTimeoutMs,
+    );
     request.once('end', () => clearTimeout(timer)).once('close', () => clearTimeout(timer));
     handler(request as unknown as IncomingMessage, response as unknown as ServerResponse);
   });
-  http2.setTimeout(IDLE_TIMEOUT_MS);
   const sessions = new Set<ServerHttp2Session>();
   http2.on('session', (session) => {
     sessions.add(session);
+    closeWhenIdle(session, idleTimeoutMs);
     session.once('close', () => sessions.delete(session)).on('error', () => session.destroy());
   });
 
@@ -53,11 +58,15 @@ export async function listen(
     requestTimeout: requestTimeoutMs,
     headersTimeout: requestTimeoutMs,
     // A proxy reuses a connection for about 60 s. If this side closed it first, a request could be lost.
-    keepAliveTimeout: IDLE_TIMEOUT_MS,
+    keepAliveTimeout: idleTimeoutMs,
     connectionsCheckingInterval: Math.ceil(requestTimeoutMs / 4),
   };
-  const http1 = createServer(timeouts, handler);
-  http1.timeout = IDLE_TIMEOUT_MS;
+  const http1 = createServer(timeouts, (request, response) => {
+    // With this listener, Node.js leaves the connection of a silent stream open. It still ends if the client has stopped reading.
+    response.on('timeout', () => response.writableLength > 0 && response.destroy());
+    handler(request, response);
+  });
+  http1.timeout = idleTimeoutMs;
   http1.maxConnections = connectionsAllowed(MAX_CONNECTIONS, CONNECTIONS_SHARE);
   // This server listens, because otherwise it would not check its timeouts. It gets its sockets from `serve`.
   const [serveHttp1] = http1.listeners('connection') as [(socket: Socket) => void];
@@ -68,6 +77,8 @@ export async function listen(
   const sockets = new Set<Socket>();
   http1.on('connection', (socket: Socket) => {
     sockets.add(socket);
+    // On a silent stream, only these probes notice that the client's machine is gone. They also keep firewalls from forgetting it.
+    socket.setKeepAlive(true, PROBE_AFTER_MS);
     socket.once('close', () => sockets.delete(socket)).on('error', () => socket.destroy());
     if (tls === undefined) sniff(socket, requestTimeoutMs, (isHttp2) => serve(socket, isHttp2));
     else tls.accept(socket);
@@ -87,6 +98,20 @@ export async function listen(
     clearTimeout(timer);
   };
   return { port: (http1.address() as AddressInfo).port, close };
+}
+
+/** Ends a connection without traffic, unless it has open streams whose client has read everything. gRPC's health `Watch` is such a stream. */
+function closeWhenIdle(session: ServerHttp2Session, timeoutMs: number): void {
+  const streams = new Set<ServerHttp2Stream>();
+  session.on('stream', (stream: ServerHttp2Stream) => {
+    streams.add(stream);
+    stream.once('close', () => streams.delete(stream));
+  });
+  session.on('timeout', () => {
+    if (streams.size === 0 || streams.values().some(({ writableLength }) => writableLength > 0)) session.destroy();
+    else session.setTimeout(timeoutMs);
+  });
+  session.setTimeout(timeoutMs);
 }
 
 /**
