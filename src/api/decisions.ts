@@ -239,7 +239,7 @@ function recordOf({ kind, key, data }: RecordMessage): JsonRecord {
 }
 
 function expiryOf(time: Timestamp | undefined): number | undefined {
-  return time && Math.max(0, timestampMs(time));
+  return time && Math.min(Math.max(0, timestampMs(time)), Number.MAX_SAFE_INTEGER);
 }
 
 function resultOf(

@@ -18,6 +18,7 @@ import {
   type GetOptions,
   type ListOptions,
   type ProposeOptions,
+  requireExpiry,
   requireTimeout,
   type SubmitOptions,
 } from './decisions.ts';
@@ -250,6 +251,7 @@ export class Connection implements Decisions, Reviewing {
 
   async #submit(record: JsonRecord, options: ProposeOptions): Promise<Outcome> {
     const { timeout = DEFAULT_TIMEOUT_MS, reconsider, signal } = options;
+    requireExpiry(options.expiryMs);
     let { expiryMs = Date.now() + EXPIRY_MS } = options;
     const wasLate = Date.now() > expiryMs;
     const salt = options.salt ?? crypto.getRandomValues(new Uint8Array(SALT_BYTES));

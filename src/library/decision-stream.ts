@@ -1,5 +1,6 @@
 /** A stream of final decisions that outlives the nodes that it comes from. It runs in a browser too. */
 import type { DecisionEvent, Heartbeat } from '../api/event-feed.ts';
+import { FIRST_TIME_MS, LAST_TIME_MS } from '../api/limits.ts';
 import type { DecisionQuery, FinalOutcome } from '../api/outcome.ts';
 import type { HttpNode } from '../client/http-node.ts';
 import { isPqError, PqError } from '../errors.ts';
@@ -104,6 +105,8 @@ export function requestOf(query: DecisionQuery): Record<string, string | boolean
 
 function timeOf(ms: number | undefined): string | undefined {
   if (ms === undefined) return undefined;
-  if (typeof ms === 'number' && !Number.isNaN(new Date(ms).getTime())) return new Date(Math.ceil(ms)).toISOString();
+  // No decision lies outside the years that the API can name, so the nearest of their moments selects the same ones.
+  if (Number.isFinite(ms))
+    return new Date(Math.min(Math.max(Math.ceil(ms), FIRST_TIME_MS), LAST_TIME_MS)).toISOString();
   throw new PqError('LIST_FILTER', 'A time is a number of milliseconds since 1970, such as Date.now().');
 }

@@ -3,6 +3,7 @@
  * other one but `src/cli`, `src/sim` and `src/consensus`. The package's entry points and `src/cli` import it.
  */
 import type { FeedbackRecord, Label } from '../agent/training/labelled-records.ts';
+import { LAST_TIME_MS } from '../api/limits.ts';
 import type { DecisionQuery, FinalOutcome, NetworkStatus, Outcome, RecordName } from '../api/outcome.ts';
 import type { Reviewing } from '../api/review.ts';
 import type { JsonRecord } from '../app/record-format.ts';
@@ -156,4 +157,12 @@ export interface OwnNode extends Decisions, Reviewing {
 export function requireTimeout(timeout: number): number {
   if (typeof timeout === 'number' && timeout >= 0) return timeout;
   throw new PqError('TIMEOUT_INVALID', 'A timeout is a number of milliseconds, such as 10000.', { timeout });
+}
+
+/** Throws `PROPOSAL_EXPIRED` before 1970, `PROPOSAL_EXPIRY_FAR` after the year 9999, and `SSZ_NUMBER` for anything but a whole number. */
+export function requireExpiry(expiryMs: number | undefined): void {
+  if (expiryMs === undefined || (Number.isInteger(expiryMs) && expiryMs >= 0 && expiryMs <= LAST_TIME_MS)) return;
+  const code = expiryMs < 0 ? 'PROPOSAL_EXPIRED' : expiryMs > LAST_TIME_MS ? 'PROPOSAL_EXPIRY_FAR' : 'SSZ_NUMBER';
+  const message = 'An expiry is a whole number of milliseconds since 1970, such as Date.now() + 20000.';
+  throw new PqError(code, message, { expiryMs });
 }

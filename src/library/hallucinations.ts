@@ -4,6 +4,7 @@ import { PqError } from '../errors.ts';
 import { decodeModelProof } from '../protocol/proofs/model-proof.ts';
 import { type Hallucination, hallucinationOf } from '../protocol/proofs/model-state.ts';
 import type { VerifiedModel } from '../protocol/proofs/verifier.ts';
+import { requireTimeout } from './decisions.ts';
 
 /** Pause between two requests for a state that does not exist yet. It doubles up to the second value. Milliseconds. */
 const PAUSE_MIN_MS = 50;
@@ -53,7 +54,7 @@ export async function syncMemory(
   { model = '', round = 0, commit = 0, timeout = DEFAULT_TIMEOUT_MS }: SyncOptions,
   ask: (model: string, commit: number, check: CheckMemory) => Promise<ProvenMemory | null>,
 ): Promise<ProvenMemory> {
-  const untilMs = performance.now() + timeout;
+  const untilMs = performance.now() + requireTimeout(timeout);
   let learned = 0;
   const check: CheckMemory = async (proof, verify) => {
     if (proof.length === 0) return null;

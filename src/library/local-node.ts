@@ -24,6 +24,7 @@ import {
   type OwnNode,
   type ProposeOptions,
   type ReportOptions,
+  requireExpiry,
   requireTimeout,
   type SubmitOptions,
   type TrainingData,
@@ -67,6 +68,7 @@ export class LocalNode implements OwnNode {
 
   async propose(record: JsonRecord, options: ProposeOptions = {}): Promise<Outcome> {
     const { timeout = DEFAULT_TIMEOUT_MS } = options;
+    requireExpiry(options.expiryMs);
     return despiteOverload(requireTimeout(timeout), options.signal, (leftMs) =>
       this.#service.propose(record, { ...options, timeout: leftMs }),
     );

@@ -141,6 +141,10 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await expect.poll(() => text(page, '#route'), SOON).toContain('This id is not known here');
     await page.evaluate(`location.hash = '#/decisions?from=2026-02-01&to=2026-01-31'`);
     await expect.poll(() => text(page, '#route'), SOON).toContain('The first day is after the last day');
+    await page.evaluate(`location.hash = '#/decisions?key=K-1&from=0000-01-01&to=9999-12-31'`);
+    await expect.poll(() => text(page, '#route tbody'), SOON).toContain('K-1');
+    await page.evaluate(`location.hash = '#/decisions?to=0000-01-01'`);
+    await expect.poll(() => text(page, '#route'), SOON).toContain('No final decision at this node matches.');
   });
 
   it('tries a record, and says what is wrong with a bad one', async () => {

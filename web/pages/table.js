@@ -8,6 +8,8 @@ import { decisionTag, filledIn, keyText, one, timeText } from './parts.js';
 /** @typedef {import('../api.js').Proposal} Proposal */
 
 const PAGE_ROWS = 50;
+/** The API knows no later moment. */
+const LAST_TIME_MS = Date.parse('9999-12-31T23:59:59Z');
 /** Calls for one click. A filter that matches little gives empty pages, and the node must not be kept busy for ever. */
 const MAX_CALLS = 50;
 const DAY_MS = 86_400_000;
@@ -104,7 +106,7 @@ function filterOf(query) {
     // Date.parse reads 30 February as a day in March.
     if (Number.isNaN(ms) || !new Date(ms).toISOString().startsWith(day))
       throw new Error('A day in the address is not like 2026-01-31: choose it again.');
-    return new Date(ms + laterMs);
+    return new Date(Math.min(Math.max(ms + laterMs, 0), LAST_TIME_MS));
   };
   const times = { startTime: timeOf(from, 0), endTime: timeOf(to, DAY_MS) };
   if (from && to && from > to) throw new Error('The first day is after the last day: choose them again.');

@@ -163,7 +163,13 @@ export class DecisionFinder {
 }
 
 /** A filter that can match nothing is a mistake, and an empty list would hide it. */
-function requireFilter({ kind, key, decision, startMs = 0, endMs = Number.MAX_SAFE_INTEGER }: DecisionQuery): void {
+function requireFilter({
+  kind,
+  key,
+  decision,
+  startMs = -Number.MAX_VALUE,
+  endMs = Number.MAX_VALUE,
+}: DecisionQuery): void {
   recordText({ kind: kind ?? 'any', ...(key !== undefined && { key }), data: {} });
   if (decision !== undefined && !DECISIONS.includes(decision)) {
     throw new PqError('LIST_FILTER', `A decision is one of ${DECISIONS.join(', ')}.`, { decision });
