@@ -1,6 +1,7 @@
 import type { JsonObject, MessageInitShape } from '@bufbuild/protobuf';
 import { type Duration, type Timestamp, timestampFromMs, timestampMs } from '@bufbuild/protobuf/wkt';
 import type { JsonRecord } from '../app/record-format.ts';
+import { fileNameOf, withoutFolders } from '../client/file-names.ts';
 import type { MemberVotes } from '../client/learning.ts';
 import { PqError } from '../errors.ts';
 import type { NodeService, RecordResult, WaitOptions } from '../node/service/service.ts';
@@ -161,11 +162,12 @@ export class DecisionsService {
 
   async explain({ id }: ExplainRequest): Promise<MessageInitShape<typeof ExplainResponseSchema>> {
     const { verdict, vote, changed, p, thresholds, models, modules, fields, notes } = await this.#service().explain(id);
+    const shown = (note: string): string => withoutFolders(note, { models: models.map(({ name }) => name) });
     return {
-      ...{ verdict: VERDICTS[verdict], changed, ...thresholds, fields: [...fields], notes: [...notes] },
+      ...{ verdict: VERDICTS[verdict], changed, ...thresholds, fields: [...fields], notes: notes.map(shown) },
       ...(vote !== null && { vote: VERDICTS[vote] }),
       ...(p !== null && { p }),
-      models: models.map(({ p, ...model }) => ({ ...model, ...(p !== null && { p }) })),
+      models: models.map(({ p, name, sha256 }) => ({ name: fileNameOf(name), sha256, ...(p !== null && { p }) })),
       modules: modules.map((module) => ({ ...module, verdict: VERDICTS[module.verdict] })),
     };
   }

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { codeToHttpStatus, errorToJson } from '@connectrpc/connect/protocol-connect';
+import { clientMessageOf } from '../client/file-names.ts';
 import { isPqError, PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
 import { escapeControls } from './escape.ts';
@@ -54,13 +55,13 @@ export function toConnectError(error: unknown, log: Log): ConnectError {
     const reason = error instanceof Error ? (error.stack ?? error.message) : String(error);
     log({ level: 'error', code: 'API_FAILED', message: `A call of the API failed: ${reason}` });
   }
-  const { code: name, message, data } = problem;
+  const { code: name, data } = problem;
   const code = name.startsWith('STORE_') ? Code.Unavailable : (CODES[name] ?? Code.InvalidArgument);
   const headers: ErrorHeaders = { 'pq-code': name };
   if (code === Code.ResourceExhausted) headers['retry-after'] = RETRY_SECONDS;
   if (name === 'CURSOR_PRUNED') headers['pq-oldest'] = String(data.oldest);
   if (typeof data.winner === 'string') headers['pq-winner'] = data.winner;
-  return new ConnectError(`${name}: ${escapeControls(message)}`, code, headers);
+  return new ConnectError(`${name}: ${escapeControls(clientMessageOf(problem))}`, code, headers);
 }
 
 /** Answers with the JSON of an error, as Connect does. A gRPC client gets the error in trailers, because it reads nothing else. */

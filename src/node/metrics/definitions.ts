@@ -2,8 +2,10 @@
  * `src/node/metrics` has a node's figures for Prometheus. This file lists them: a new metric is one more entry, and
  * `npm run reference:doc` describes it. Label values come from the code, the committee or the settings, never from a caller's text.
  */
+
 import type { AgentStats } from '../../agent/agent.ts';
 import type { NodeStats } from '../../client/events.ts';
+import { fileNameOf } from '../../client/file-names.ts';
 import type { NodeStatus } from '../../client/messages.ts';
 import type { AuthorIndex } from '../../protocol/types.ts';
 import { connectedStake } from '../monitor/quorum-watch.ts';
@@ -149,7 +151,7 @@ export const METRICS = {
   model_seconds: histogram("Time for this node's models and modules to judge a list of proposals, waiting included."),
   model_info: gauge(
     'A model of this node, with the SHA-256 of its file. Always 1.',
-    ({ models }) => models.map(({ kind, name, sha256 }) => [kind, name, sha256, 1]),
+    ({ models }) => models.map(({ kind, name, sha256 }) => [kind, fileNameOf(name), sha256, 1]),
     ['kind', 'model', 'sha256'],
   ),
   model_problems: gauge(

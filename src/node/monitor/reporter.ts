@@ -7,6 +7,7 @@ import {
   type NodeEvent,
   type ProposalOpinion,
 } from '../../client/events.ts';
+import { withoutFolders } from '../../client/file-names.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import type { ConsensusStatus } from '../../consensus/options.ts';
 import { OPINION } from '../../kernels/kernels.ts';
@@ -94,7 +95,7 @@ export class Reporter {
         this.counters.refused++;
         return;
       case 'alarm':
-        return this.alarm(event.fatal, event.code, event.message);
+        return this.alarm(event.fatal, event.code, event.message, event.data);
       case 'epoch':
         return this.#epoch(event.committee);
       case 'certified':
@@ -105,7 +106,8 @@ export class Reporter {
     }
   }
 
-  alarm(fatal: boolean, code: string, message: string): void {
+  alarm(fatal: boolean, code: string, text: string, data: Readonly<Record<string, unknown>>): void {
+    const message = withoutFolders(text, data);
     this.#hub.emit({ type: 'alarm', atMs: this.#clock.systemMs(), fatal, code, message });
   }
 

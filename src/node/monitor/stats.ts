@@ -1,6 +1,7 @@
 import type { Agent } from '../../agent/agent.ts';
 import { toHex } from '../../bytes.ts';
 import type { NodeStats, SignerStats } from '../../client/events.ts';
+import { fileNameOf, withoutFolders } from '../../client/file-names.ts';
 import type { MemberVotes } from '../../client/learning.ts';
 import type { KeptHistory, NodeProblem, NodeStatus, ShadowStatus } from '../../client/messages.ts';
 import type { ConsensusStatus } from '../../consensus/options.ts';
@@ -68,7 +69,7 @@ export function statsOf(sources: StatsSources): NodeStats {
 function shadowsOf({ shadows = [], models }: StatsSources['agent']): ShadowStatus[] {
   return shadows.map(({ kind, ...shadow }) => {
     const scores = models.flatMap((model) => (model.kind === kind ? (model.brier ?? []) : []));
-    return { ...shadow, votingBrier: scores.length === 0 ? null : Math.min(...scores) };
+    return { ...shadow, name: fileNameOf(shadow.name), votingBrier: scores.length === 0 ? null : Math.min(...scores) };
   });
 }
 
@@ -76,13 +77,14 @@ function shadowsOf({ shadows = [], models }: StatsSources['agent']): ShadowStatu
 export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus {
   const { committee, peers, consensus } = sources;
   const snapshot = sources.snapshotSync.progress;
+  const models = sources.agent.models.map(({ name }) => name);
   const isWorking = isRunning && !consensus.halted;
   const hasQuorum = connectedStake(committee, consensus.self, peers) >= committee.quorum;
   const problem = isWorking ? problemOf(sources, hasQuorum) : 'NODE_STOPPED';
   return {
     chainId: toHex(committee.chainId),
     version: packageVersion(),
-    modelProblems: sources.agent.problems,
+    modelProblems: sources.agent.problems.map((text) => withoutFolders(text, { models })),
     ...(sources.agent.shadows && { shadows: shadowsOf(sources.agent) }),
     validator: consensus.self,
     validators: committee.size,

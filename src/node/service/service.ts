@@ -2,6 +2,7 @@
  * The service of a node answers every call, whether it comes over HTTP, gRPC or QZMQ, or from the node's own process. This folder has the
  * service and its helpers. It knows no transport: `src/api` and `sessions/client-service.ts` decode the calls.
  */
+
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import type { Caller } from '../../api/access/access.ts';
 import { DEFAULT_EXPIRY_MS, MAX_BATCH, MAX_WAIT_MS } from '../../api/limits.ts';
@@ -11,6 +12,7 @@ import type { SharedModel } from '../../app/learning/shared-model.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
 import { equalBytes, fromHex, toHex } from '../../bytes.ts';
 import type { NodeEvent, NodeStats } from '../../client/events.ts';
+import { clientMessageOf } from '../../client/file-names.ts';
 import type { LearnedState } from '../../client/learning.ts';
 import {
   type DecisionAnswer,
@@ -592,7 +594,8 @@ function countdown(timeoutMs = 0): () => number {
   return () => endMs - performance.now();
 }
 
-function refused({ code, message, data }: PqError): RecordResult {
+function refused(error: PqError): RecordResult {
+  const [{ code, data }, message] = [error, clientMessageOf(error)];
   return { taken: false, code, message, ...(typeof data.winner === 'string' && { winner: data.winner }) };
 }
 

@@ -1,7 +1,9 @@
 /** Serves clients over their sessions: answers their requests, and pushes decisions and events. Each client has limits. */
+
 import { Access, type Caller } from '../../api/access/access.ts';
 import { requireRole } from '../../api/access/rules.ts';
 import { encodeNodeMessage } from '../../client/answers.ts';
+import { clientMessageOf } from '../../client/file-names.ts';
 import {
   type ClientMessage,
   decodeClientMessage,
@@ -208,8 +210,8 @@ export class ClientService implements Follower {
     });
   }
 
-  #refuse(requestId: number, { code, message }: PqError): void {
-    this.#send({ kind: 'error', requestId, code, message });
+  #refuse(requestId: number, error: PqError): void {
+    this.#send({ kind: 'error', requestId, code: error.code, message: clientMessageOf(error) });
   }
 
   #send(message: NodeMessage): void {
