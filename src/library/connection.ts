@@ -9,7 +9,8 @@ import type { Kernels } from '../kernels/kernels.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import type { DecisionRules } from '../protocol/types.ts';
 import { type AnswerVerifier, idOf } from './answer-verifier.ts';
-import { followNodes, requestOf, streamOf } from './decision-stream.ts';
+import { listNodes } from './decision-list.ts';
+import { followNodes } from './decision-stream.ts';
 import {
   DEFAULT_TIMEOUT_MS,
   DEFAULT_TOPICS,
@@ -24,6 +25,7 @@ import {
 } from './decisions.ts';
 import { eventsIn } from './event-stream.ts';
 import { type ProvenMemory, type SyncOptions, syncMemory } from './hallucinations.ts';
+import { HttpSource, requestOf } from './http-source.ts';
 import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from './json-outcome.ts';
 import { caseOf, type JsonCase, type JsonReviewPage, reviewPageOf } from './json-review.ts';
 import { epochsOf, OutcomeChecker, requireAbout, requireUnder } from './outcome-checker.ts';
@@ -33,8 +35,6 @@ import { isOverload, pause, TRY_MS } from './overload.ts';
 const EXPIRY_MS = 25_000;
 /** How long one node is asked to wait for a decision. One that has none by then may be cut off from the others. Milliseconds. */
 const WAIT_MS = 10_000;
-/** Decisions that `list` asks for at once. */
-const PAGE_SIZE = 500;
 /** Codes after which another node, or the same one later, may take the call. */
 export const PASSING =
   /^(?:API_UNREACHABLE|NODE_STARTING|NODE_STOPPED|NODE_NOT_SIGNING|CLOCK_SKEW|NODE_BUSY|RATE_LIMITED|MEMPOOL_FULL|PROPOSAL_UNKNOWN|ARCHIVE_DAMAGED)$/;
@@ -50,12 +50,6 @@ interface JsonStatus {
   readonly commit?: string;
   readonly certified?: string;
   readonly pooledKinds?: readonly string[];
-}
-
-interface JsonPage {
-  readonly proposals?: readonly JsonProposal[];
-  readonly nextPageToken?: string;
-  readonly warning?: string;
 }
 
 /** The part of a genesis state that names the shared models. */
@@ -131,30 +125,29 @@ export class Connection implements Decisions, Reviewing {
     });
   }
 
-  /** See {@link Decisions.list}. A proof shows that a decision was made, and not that the node has left none out. */
+  /** See {@link Decisions.list}. With a genesis document and two or more URLs, a second node confirms that nothing was left out. */
   async *list(options: ListOptions = {}): AsyncGenerator<FinalOutcome, void> {
-    const request = { ...requestOf({ ...options, ...this.#detailsFor(options) }), pageSize: PAGE_SIZE };
-    let pageToken = '';
-    do {
-      const patience = { untilMs: 0, patientUntilMs: performance.now() + TRY_MS };
-      const page = await this.#try(patience, options.signal, async (node) => {
-        const answer = await node.call<JsonPage>('List', { ...request, pageToken }, 0, options.signal);
-        const outcomes: FinalOutcome[] = [];
-        for (const proposal of answer.proposals ?? []) outcomes.push(await this.#final(node, proposal, options));
-        return { outcomes, next: answer.nextPageToken ?? '', warning: answer.warning };
-      });
-      if (page.warning) options.onWarning?.(String(page.warning));
-      yield* page.outcomes;
-      pageToken = page.next;
-    } while (pageToken !== '');
+    // Throws for a wrong filter.
+    requestOf(options);
+    const sources = this.#sourcesFor(options);
+    yield* listNodes(sources, options, { witnesses: this.#checker === null ? [] : sources });
   }
 
-  /** See {@link Decisions.follow}. A node counts as lost after 45 silent seconds, and when it reports a problem while it has nothing to send. */
+  /**
+   * See {@link Decisions.follow}. A node counts as lost after 45 seconds without an event, and when it reports a problem while it has nothing
+   * to send. With a genesis document and two or more URLs, a second node confirms that nothing was left out.
+   */
   follow(options: FollowOptions = {}): AsyncGenerator<FinalOutcome, void> {
+    const sources = this.#sourcesFor(options);
+    return followNodes(sources, options, { witnesses: this.#checker === null ? [] : sources });
+  }
+
+  /** One source for each URL, beginning with the current node. A URL that was given twice must not be its own witness. */
+  #sourcesFor(options: ListOptions): HttpSource[] {
     const nodes = [...this.#nodes.slice(this.#current), ...this.#nodes.slice(0, this.#current)];
     const query = { ...options, ...this.#detailsFor(options) };
-    const sources = nodes.map((node) => streamOf(node, query, (answer) => this.#final(node, answer, options)));
-    return followNodes(sources, options);
+    const different = new Map(nodes.map((node) => [new URL(node.url).href, node])).values();
+    return Array.from(different, (node) => new HttpSource(node, query, (answer) => this.#final(node, answer, options)));
   }
 
   /** The checker needs the proof, and the record for kind and key. */

@@ -55,15 +55,20 @@ export interface GetOptions {
 
 /** Options of {@link Decisions.list}. */
 export interface ListOptions extends DecisionQuery {
-  /** Is told, for each page, if decisions may be missing: the node has deleted them, or is cut off from the others. */
+  /** Is told if decisions may be missing: a node has deleted them or is cut off from the others, or no second node confirms a list. */
   readonly onWarning?: ((message: string) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 /** Options of {@link Decisions.follow}. */
-export interface FollowOptions extends Omit<ListOptions, 'endMs' | 'onWarning'> {
-  /** Is told why a node was lost, before the next one is tried. */
+export interface FollowOptions extends Omit<ListOptions, 'endMs'> {
+  /** Is told why a node was lost, before the next one is tried. `DECISIONS_UNCONFIRMED` means that no second node answers. */
   readonly onRetry?: ((error: PqError) => void) | undefined;
+  /**
+   * Is told when the stream has come further without a decision that matches. Store the cursor, and give it as `after` later. All earlier
+   * decisions were handed on before the call. The stream waits for a returned promise.
+   */
+  readonly onProgress?: ((cursor: string) => unknown) | undefined;
 }
 
 /**

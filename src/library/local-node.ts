@@ -14,7 +14,8 @@ import type { Reported } from '../node/learning/private-labels.ts';
 import type { NodeService } from '../node/service/service.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { Verifier } from '../protocol/proofs/verifier.ts';
-import { followNodes, type StreamSource } from './decision-stream.ts';
+import type { StreamSource } from './decision-source.ts';
+import { followNodes } from './decision-stream.ts';
 import {
   DEFAULT_TIMEOUT_MS,
   DEFAULT_TOPICS,
@@ -100,12 +101,16 @@ export class LocalNode implements OwnNode {
   /** This node as one of several sources of decisions. @internal */
   decisionSource(options: FollowOptions): StreamSource {
     const service = this.#service;
-    const signal = AbortSignal.any([this.#stopping.signal, ...(options.signal ? [options.signal] : [])]);
-    return async function* (after) {
-      for await (const event of eventFeed(service, [], signal, { ...options, after })) {
-        if (event.type === 'decision' || event.type === 'heartbeat') yield event;
-      }
-      throw stopped();
+    const stopping = this.#stopping.signal;
+    return {
+      name: 'This node',
+      async *open(after, signal) {
+        for await (const event of eventFeed(service, [], AbortSignal.any([stopping, signal]), { ...options, after })) {
+          if (event.type === 'decision' || event.type === 'heartbeat') yield event;
+        }
+        throw stopped();
+      },
+      prove: async (row) => row as FinalOutcome,
     };
   }
 

@@ -12,12 +12,16 @@ export function isOverload(error: unknown): boolean {
   return isPqError(error) && /^(?:NODE_BUSY|RATE_LIMITED|MEMPOOL_FULL)$/.test(error.code);
 }
 
-/** Waits before repetition number `repeated`, from 0. The time is partly random, so that refused calls do not come back together. */
+/** Milliseconds before repetition number `repeated`, from 0. `random`, from 0 to 1, keeps refused calls from coming back together. */
+export function pauseMs(repeated: number, random: number): number {
+  return Math.min(PAUSE_MIN_MS * 2 ** repeated, PAUSE_MAX_MS) * (1 - random / 2);
+}
+
+/** Waits for {@link pauseMs}. */
 export function pause(repeated: number, signal: AbortSignal | undefined): Promise<void> {
   signal?.throwIfAborted();
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const ms = Math.min(PAUSE_MIN_MS * 2 ** repeated, PAUSE_MAX_MS);
-  const timer = setTimeout(resolve, ms * (1 - Math.random() / 2));
+  const timer = setTimeout(resolve, pauseMs(repeated, Math.random()));
   const onAbort = (): void => reject(signal?.reason);
   signal?.addEventListener('abort', onAbort);
   return promise.finally(() => {

@@ -12,7 +12,8 @@ import { type Log, stderrLog } from '../node/log.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import type { DecisionRules } from '../protocol/types.ts';
 import { Agent } from './agent.ts';
-import { followNodes, type StreamSource } from './decision-stream.ts';
+import type { StreamSource } from './decision-source.ts';
+import { followNodes } from './decision-stream.ts';
 import type {
   Decisions,
   FollowOptions,
@@ -150,7 +151,11 @@ export class TestNetwork implements Decisions {
   /** See {@link Decisions.follow}. It ends when the whole network is stopped. */
   follow(options: FollowOptions = {}): AsyncIterable<FinalOutcome> {
     const signal = AbortSignal.any([this.#gone.signal, ...(options.signal ? [options.signal] : [])]);
-    const first: StreamSource = (after) => this.#first.decisionSource(options)(after);
+    const first: StreamSource = {
+      name: 'A node of the test network',
+      prove: async (row) => row as FinalOutcome,
+      open: (after, until) => this.#first.decisionSource(options).open(after, until),
+    };
     return followNodes([first], { ...options, signal });
   }
 

@@ -15,6 +15,13 @@ export function cursorText({ commit, position }: Cursor): string {
   return `${String(commit).padStart(12, '0')}-${String(position).padStart(8, '0')}`;
 }
 
+/** The cursor directly before that of a decision. Throws `CURSOR_INVALID`. */
+export function cursorBefore(text: string): string {
+  const { commit, position } = parseCursor(text);
+  if (position > 0) return cursorText({ commit, position: position - 1 });
+  return commit > 1 ? cursorText({ commit: commit - 1, position: MAX_POSITION }) : BEGINNING;
+}
+
 /** The page token of `List` that continues after a cursor, or before it. Every node reads it. */
 export function pageTokenOf(direction: 'after' | 'before', cursor: string): string {
   return btoa(`${direction} ${cursor}`).replace(/=+$/, '');

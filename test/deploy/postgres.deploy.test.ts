@@ -2,7 +2,8 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import { chownSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { chownSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import pg from 'pg';
@@ -74,11 +75,16 @@ test('each decision arrives in PostgreSQL once and in order, while the consumer 
     return run;
   };
   const ready = (i) => expect.poll(async () => (await fetch(`${urls[i]}/readyz`)).status, POLL).toBe(200);
+  const genesis = join(folder, 'genesis.json');
   let errors = '';
   /** The consumer begins with node `first`. */
   const startConsumer = (first) => {
     const program = ['--import', fileOf('../examples/from-source.ts'), fileOf('../../examples/typescript/postgres.ts')];
-    const child = spawn(process.execPath, [...program, ...NODES.map((i) => urls[(first + i) % NODES.length])], { env });
+    const child = spawn(
+      process.execPath,
+      [...program, genesis, ...NODES.map((i) => urls[(first + i) % NODES.length])],
+      { env },
+    );
     child.stderr.on('data', (text) => {
       errors += text;
     });
@@ -113,6 +119,7 @@ test('each decision arrives in PostgreSQL once and in order, while the consumer 
 
   const nodes = NODES.map(startNode);
   await Promise.all(NODES.map(ready));
+  writeFileSync(genesis, await (await fetch(`${urls[0]}/v1/genesis`)).text());
   let source = 0;
   let consumer = startConsumer(source);
   for (let stage = 1; stage <= STAGES; stage++) {

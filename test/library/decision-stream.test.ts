@@ -1,27 +1,28 @@
 import { createServer } from 'node:http';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HttpNode, SILENCE_MS } from '../../src/client/http-node.ts';
-import { PqError } from '../../src/errors.ts';
-import { followNodes } from '../../src/library/decision-stream.ts';
-import { cursorText } from '../../src/protocol/cursor.ts';
+import { OUTAGE_MS } from '../../src/library/witness.ts';
+import { at, decision, endOf, fail, heartbeat, World } from './sources.ts';
 
-const decision = (id, commit, position = 0) => ({
-  type: 'decision',
-  outcome: { id, commit, cursor: cursorText({ commit, position }) },
-});
+const FAR = at(999_999);
+const MINUTE = 60_000;
 
 /** A node that sends these events, and then fails with a code. */
-const source = (code, ...events) =>
-  vi.fn(async function* () {
+const sending = (node, code, ...events) => ({
+  ...node,
+  open: vi.fn(async function* () {
     yield* events;
-    throw new PqError(code, 'The test has ended this stream.');
-  });
+    fail(code);
+  }),
+});
 
-async function idsFrom(sources, count) {
-  const ids = [];
-  for await (const { id } of followNodes(sources, { after: '0' })) if (ids.push(id) === count) break;
-  return ids;
-}
+/** A node that sends this event every second, or nothing. */
+const repeating = (world, event) => ({
+  ...world.node('liar'),
+  async *open() {
+    for (; ; await world.sleep(1000)) if (event) yield event;
+  },
+});
 
 afterEach(() => void vi.useRealTimers());
 
@@ -44,25 +45,146 @@ describe('a stream of decisions', () => {
   });
 
   it.each([
-    ['has no quorum', [{ type: 'heartbeat' }, { type: 'heartbeat', problem: 'NODE_NO_QUORUM' }, decision('x', 2)]],
-    ['goes back', [decision('x', 1)]],
-    ['repeats a decision under a later position', [decision('a', 1, 1)]],
-    ['moves the cursor with a heartbeat', [{ type: 'heartbeat', cursor: cursorText({ commit: 9, position: 0 }) }]],
+    ['has no quorum', [heartbeat(), heartbeat(undefined, { problem: 'NODE_NO_QUORUM' }), decision(at(3))]],
+    ['goes back', [decision(at(1))]],
+    ['repeats a decision under a later position', [{ type: 'decision', outcome: { cursor: at(2, 2), truth: at(2) } }]],
+    ['sends a text that is no cursor', [heartbeat('z')]],
   ])('continues at the next node after one that %s', async (_, events) => {
-    const next = source('API_UNREACHABLE', decision('b', 2));
-    expect(await idsFrom([source('API_UNREACHABLE', decision('a', 1), ...events), next], 2)).toEqual(['a', 'b']);
-    expect(next.mock.calls).toEqual([[cursorText({ commit: 1, position: 0 })]]);
-  });
-
-  it('gives no decision twice after a node has gone back to an earlier commit', async () => {
-    const back = source('API_UNREACHABLE', decision('a', 2), decision('x', 1));
-    const again = source('API_UNREACHABLE', decision('a', 2, 1));
-    expect(await idsFrom([back, again, source('API_UNREACHABLE', decision('b', 3))], 2)).toEqual(['a', 'b']);
+    const world = new World();
+    const first = sending(world.node('a'), 'API_UNREACHABLE', decision(at(2)), ...events);
+    const cursors = await world.follow([first, world.node('b')], 5000, { after: endOf(1) }, []);
+    expect(cursors).toEqual(world.matching().slice(2));
   });
 
   it('throws CURSOR_PRUNED only when no node has the decisions', async () => {
-    const pruned = source('CURSOR_PRUNED');
-    expect(await idsFrom([pruned, source('API_UNREACHABLE', decision('a', 1))], 1)).toEqual(['a']);
-    await expect(idsFrom([pruned, pruned], 1)).rejects.toMatchObject({ code: 'CURSOR_PRUNED' });
+    const world = new World();
+    const pruned = () => world.failing('pruned', 'CURSOR_PRUNED');
+    expect(await world.follow([pruned(), pruned(), world.node('a')], 5000)).toEqual(world.matching());
+    await expect(world.follow([pruned(), pruned()], 5000)).rejects.toMatchObject({ code: 'CURSOR_PRUNED' });
+  });
+
+  it('leaves a node that sends no event, also without a witness', async () => {
+    const world = new World();
+    const cursors = await world.follow([repeating(world), world.node('b')], MINUTE, { after: '0' }, []);
+    expect([cursors, world.retries]).toEqual([world.matching(), ['API_UNREACHABLE']]);
+  });
+
+  it.each([1, 2, 3])(
+    'tells how far a filtered stream of %i nodes has come, and continues from there',
+    async (count) => {
+      const world = new World({ last: 9, matches: (commit) => commit === 1 });
+      const [first, ...others] = ['a', 'b', 'c'].slice(0, count).map((name) => world.node(name));
+      const breaking = {
+        ...first,
+        open: vi.fn(async function* (after, signal) {
+          for await (const event of first.open(after, signal)) {
+            if (world.clock.now() > 15_000 && after === '0') fail('API_UNREACHABLE');
+            yield event;
+          }
+        }),
+      };
+      await world.follow([breaking], MINUTE, { after: '0' }, [breaking, ...others]);
+      expect([world.steps.at(-1), breaking.open.mock.lastCall[0]]).toEqual([endOf(9), endOf(9)]);
+    },
+  );
+
+  it('passes on the warning of a heartbeat, and an error of the program', async () => {
+    const world = new World();
+    const node = sending(world.node('a'), 'API_UNREACHABLE', heartbeat(at(2), { warning: 'Some are deleted.' }));
+    const following = world.follow([node], MINUTE, { after: '0', onProgress: async () => fail('NODE_OF_THE_PROGRAM') });
+    await expect(following).rejects.toMatchObject({ code: 'NODE_OF_THE_PROGRAM' });
+    expect(world.warnings).toEqual(['Some are deleted.']);
+  });
+});
+
+describe('a stream with a witness', () => {
+  it.each([
+    ['passes over a decision', decision(at(3))],
+    ['sends only heartbeats', heartbeat('0')],
+    ['sends a heartbeat beyond decisions that it hides', heartbeat(FAR)],
+    ['sends nothing', undefined],
+  ])('gets every decision, and leaves a node that %s', async (_, event) => {
+    const world = new World();
+    const cursors = await world.follow([repeating(world, event), world.node('b')], 20_000);
+    expect([cursors, world.retries]).toEqual([world.matching(), ['NODE_BEHIND']]);
+  });
+
+  it('leaves a node that sends its decisions slowly', async () => {
+    const world = new World({ first: 50 });
+    const slow = {
+      ...world.node('liar'),
+      async *open() {
+        for (const cursor of world.matching()) yield await world.sleep(4000).then(() => decision(cursor));
+      },
+    };
+    expect(await world.follow([slow, world.node('b')], 30_000)).toEqual(world.matching());
+  });
+
+  it.each([
+    [FAR, ['b']],
+    [FAR, ['b', 'c']],
+    ['0', ['b', 'c']],
+  ])('begins with the next decision although a node names %s, beside %j', async (cursor, names) => {
+    const world = new World({ last: 8 });
+    const liar = { ...repeating(world, heartbeat(cursor)), newest: async () => cursor };
+    const cursors = await world.follow([liar, ...names.map((name) => world.node(name))], MINUTE, {});
+    expect(cursors).toEqual(world.matching().slice(world.matching(5).length));
+  });
+
+  it('asks a witness again that is a little behind', async () => {
+    const world = new World({ last: 20 });
+    const cursors = await world.follow([world.node('a'), world.node('b', 2000)], MINUTE);
+    expect([cursors, world.retries]).toEqual([world.matching(), []]);
+  });
+
+  it('stays with an honest node whose witness lists decisions that it cannot prove', async () => {
+    const world = new World({ last: 20 });
+    const page = async ({ from }) => ({ rows: [{ cursor: at(Number.parseInt(from, 10) + 1, 1) }], hasMore: true });
+    const cursors = await world.follow([world.node('a'), { ...world.node('liar'), page }, world.node('c')], MINUTE);
+    expect([cursors, world.retries]).toEqual([world.matching(), []]);
+  });
+
+  it('waits while both witnesses of three nodes are down', async () => {
+    const world = new World();
+    const honest = world.node('c');
+    const returning = {
+      ...honest,
+      page: (request) =>
+        world.steps.length > 0 || world.retries.length >= 3
+          ? honest.page(request)
+          : world.failing('c', 'API_UNREACHABLE').page(),
+    };
+    const sources = [repeating(world, decision(at(3))), world.failing('b', 'API_UNREACHABLE'), returning];
+    expect(await world.follow(sources, MINUTE)).toEqual(world.matching());
+    expect(world.retries.slice(0, 3)).toEqual(Array(3).fill('DECISIONS_UNCONFIRMED'));
+  });
+
+  it.each([[['API_UNREACHABLE']], [['CURSOR_PRUNED', 'API_TOKEN']]])(
+    'goes on and says so if the other nodes fail with %j',
+    async (codes) => {
+      const world = new World();
+      const cursors = await world.follow([world.node('a'), ...codes.map((code) => world.failing(code, code))], 3000);
+      expect([cursors, world.retries]).toEqual([world.matching(), ['DECISIONS_UNCONFIRMED']]);
+    },
+  );
+
+  it('believes a heartbeat without its witness only after a long outage', async () => {
+    const world = new World({ matches: () => false });
+    const sources = [world.node('a'), world.failing('b', 'API_UNREACHABLE')];
+    await world.follow(sources, OUTAGE_MS - MINUTE);
+    expect(world.steps).toEqual([]);
+    await world.follow(sources, OUTAGE_MS + MINUTE);
+    expect(world.steps).toEqual([endOf(5)]);
+  });
+
+  it('replaces a witness that is cut off, and so notices a silent liar', async () => {
+    const world = new World({ last: 9 });
+    const sources = [
+      repeating(world, heartbeat(endOf(5))),
+      { ...world.node('b'), page: async () => ({ rows: [], hasMore: false }) },
+      world.node('c'),
+    ];
+    const cursors = await world.follow(sources, 2 * MINUTE, { after: endOf(5) });
+    expect(cursors).toEqual(world.matching().slice(world.matching(5).length));
   });
 });

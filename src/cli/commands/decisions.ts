@@ -88,16 +88,16 @@ async function select(
 ): Promise<AsyncIterable<FinalOutcome> | Iterable<FinalOutcome>> {
   const { kind, key, decision, proposer, since: startMs, until: endMs, after, last, records: votes } = options;
   const query = { kind, key, decision, proposer, startMs, endMs, votes };
-  if (options.follow === true) {
-    const onRetry = ({ code, message }: { readonly code: string; readonly message: string }): void =>
-      void process.stderr.write(`${escapeControls(`${code}: ${message}`)} Trying again.\n`);
-    return network.follow({ ...query, after, onRetry });
-  }
   let warning = '';
   const onWarning = (message: string): void => {
     if (message !== warning) process.stderr.write(`${escapeControls(message)}\n`);
     warning = message;
   };
+  if (options.follow === true) {
+    const onRetry = ({ code, message }: { readonly code: string; readonly message: string }): void =>
+      void process.stderr.write(`${escapeControls(`${code}: ${message}`)} Trying again.\n`);
+    return network.follow({ ...query, after, onRetry, onWarning });
+  }
   if (last === undefined) return network.list({ ...query, after: after ?? BEGINNING, onWarning });
   const newest: FinalOutcome[] = [];
   for await (const outcome of network.list({ ...query, onWarning })) if (newest.push(outcome) === last) break;

@@ -1,0 +1,133 @@
+/** The decisions of a node's API, as a source for `follow` and `list`. It runs in a browser too. */
+import type { Heartbeat } from '../api/event-feed.ts';
+import { FIRST_TIME_MS, LAST_TIME_MS } from '../api/limits.ts';
+import type { DecisionQuery, FinalOutcome } from '../api/outcome.ts';
+import type { HttpNode } from '../client/http-node.ts';
+import { isPqError, PqError } from '../errors.ts';
+import { BEGINNING, cursorOfToken, pageTokenOf } from '../protocol/cursor.ts';
+import type { DecisionSource, PageRequest, Row, RowPage, SourceEvent } from './decision-source.ts';
+import { eventsIn } from './event-stream.ts';
+import type { JsonProposal } from './json-outcome.ts';
+
+interface JsonPage {
+  readonly proposals?: readonly Row[];
+  readonly nextPageToken?: string;
+  readonly cursor?: string;
+  readonly warning?: string;
+}
+
+type Query = DecisionQuery & { readonly signal?: AbortSignal | undefined };
+
+export class HttpSource implements DecisionSource {
+  readonly name: string;
+  readonly #node: HttpNode;
+  readonly #query: Query;
+  readonly #outcomeOf: (answer: JsonProposal) => Promise<FinalOutcome>;
+  /** True if the node is of an earlier release, whose last page does not say how far it has covered. */
+  #lacksCursor = false;
+
+  /** `outcomeOf` checks an answer with the details of `query`. */
+  constructor(node: HttpNode, query: Query, outcomeOf: (answer: JsonProposal) => Promise<FinalOutcome>) {
+    this.name = node.url;
+    this.#node = node;
+    this.#query = query;
+    this.#outcomeOf = outcomeOf;
+  }
+
+  async *open(after: string | undefined, signal: AbortSignal): AsyncGenerator<SourceEvent, void> {
+    const fields = Object.entries(requestOf({ ...this.#query, after })).map(([name, value]) => [name, String(value)]);
+    const chunks = this.#node.events({ topics: 'decision', ...Object.fromEntries(fields) }, signal);
+    try {
+      for await (const { type, data } of eventsIn(chunks)) {
+        if (type === 'heartbeat') yield heartbeatOf(data as Heartbeat);
+        else if (type === 'decision') yield { type, outcome: { ...(data as Row) } };
+      }
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  prove(row: Row): Promise<FinalOutcome> {
+    return this.#outcomeOf(row as Row & JsonProposal).catch((error: unknown) => this.#fail(error));
+  }
+
+  async page(request: PageRequest): Promise<RowPage> {
+    const { direction, from, size, isDetailed } = request;
+    const needsEnd = direction === 'after' && !isDetailed;
+    // A last page covers every decision that the node had before the call.
+    const end = needsEnd && this.#lacksCursor ? await this.newest() : undefined;
+    const details = isDetailed ? {} : { votes: undefined, proof: undefined };
+    const fields = requestOf({ ...this.#query, ...details, after: direction === 'after' ? from : undefined });
+    // Only a call without a token lets a restarted node catch up first.
+    const isFirst = from === undefined || from === BEGINNING || from === this.#query.after;
+    const pageToken = isFirst ? '' : pageTokenOf(direction, from);
+    const page = await this.#list({ ...fields, pageSize: size, pageToken }, direction);
+    if (!needsEnd || page.hasMore || page.cursor !== undefined) return page;
+    if (end !== undefined) return { ...page, cursor: end };
+    this.#lacksCursor = true;
+    return this.page(request);
+  }
+
+  async newest(): Promise<string> {
+    const { rows, hasMore, cursor } = await this.#list({ pageSize: 1 }, 'before');
+    return rows[0]?.cursor ?? (hasMore ? cursor : undefined) ?? BEGINNING;
+  }
+
+  async #list(request: object, direction: PageRequest['direction']): Promise<RowPage> {
+    try {
+      const page = await this.#node.call<JsonPage>('List', request, 0, this.#query.signal);
+      const { proposals = [], nextPageToken = '', cursor = cursorOfToken(direction, nextPageToken), warning } = page;
+      const rows = proposals.map((proposal) => ({ ...proposal }));
+      return { rows, hasMore: nextPageToken !== '', cursor, warning: warning ? String(warning) : undefined };
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  /** An answer of the wrong form is a fault of this node, so another node is asked. */
+  #fail(error: unknown): never {
+    if (isPqError(error) || this.#query.signal?.aborted) throw error;
+    const message = `${this.name} has sent an answer that cannot be read: use another node.`;
+    throw new PqError('PROOF_MISMATCH', message, { url: this.name }, error);
+  }
+}
+
+/** The texts of a heartbeat reach the program, so they must be texts. */
+function heartbeatOf({ atMs, cursor, problem, warning }: Heartbeat): Heartbeat {
+  return {
+    type: 'heartbeat',
+    atMs,
+    ...(cursor && { cursor }),
+    ...(problem && { problem: String(problem) as typeof problem }),
+    ...(warning && { warning: String(warning) }),
+  };
+}
+
+/** The given fields of a query, as `List` and `Watch` take them. Throws `LIST_FILTER`. */
+export function requestOf(query: DecisionQuery): Record<string, string | boolean> {
+  const { kind, key, decision, proposer, after, votes, proof, startMs, endMs } = query;
+  const fields = {
+    kind,
+    key,
+    decision,
+    proposer,
+    after,
+    votes,
+    proof,
+    startTime: timeOf(startMs),
+    endTime: timeOf(endMs),
+  };
+  const given = Object.entries(fields).filter(([, value]) => value !== undefined);
+  // The API reads an empty field as one that was not given, and would answer with all decisions.
+  const empty = given.find(([, value]) => value === '' || value === null)?.[0];
+  if (empty === undefined) return Object.fromEntries(given) as Record<string, string | boolean>;
+  throw new PqError('LIST_FILTER', `The field ${empty} is empty: give it a value, or leave it out.`);
+}
+
+function timeOf(ms: number | undefined): string | undefined {
+  if (ms === undefined) return undefined;
+  // No decision lies outside the years that the API can name, so the nearest of their moments selects the same ones.
+  if (Number.isFinite(ms))
+    return new Date(Math.min(Math.max(Math.ceil(ms), FIRST_TIME_MS), LAST_TIME_MS)).toISOString();
+  throw new PqError('LIST_FILTER', 'A time is a number of milliseconds since 1970, such as Date.now().');
+}
