@@ -7,9 +7,12 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 40
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
+        with:
+          # The upgrade test builds an earlier release from the history.
+          fetch-depth: 0
       - uses: actions/setup-node@v5
         with:
           node-version: 22
