@@ -1,12 +1,9 @@
 /**
  * Compiles assembly/ to build/core.wasm (SIMD), build/core.scalar.wasm and build/core.debug.wasm, as asconfig.json says.
- * Does nothing when they are newer than everything that they come from; `--force` builds anyway; `--check` builds
- * elsewhere, and fails unless the bytes are the same as in build/. If build/ is out of date, it compares with a second build.
+ * Does nothing when they are newer than everything that they come from; `--force` builds anyway.
  */
 import { execFileSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -42,31 +39,4 @@ function build(folder: string): void {
   }
 }
 
-function hashes(folder: string): string[] {
-  return Object.values(TARGETS).map(
-    (name) =>
-      `${createHash('sha256')
-        .update(readFileSync(join(folder, name)))
-        .digest('hex')}  ${name}`,
-  );
-}
-
-/** Builds from nothing, and compares with another build of the same sources. */
-function check(): void {
-  const folder = mkdtempSync(join(tmpdir(), 'pq-wasm-'));
-  try {
-    build(join(folder, 'first'));
-    const isBuilt = isFresh();
-    if (!isBuilt) build(join(folder, 'second'));
-    const first = hashes(join(folder, 'first')).join('\n');
-    const second = hashes(isBuilt ? join(ROOT, 'build') : join(folder, 'second')).join('\n');
-    if (first === second) return console.log(first);
-    console.error(`The core is not reproducible:\n${first}\nis not\n${second}`);
-    process.exitCode = 1;
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
-}
-
-if (process.argv.includes('--check')) check();
-else if (process.argv.includes('--force') || !isFresh()) build(join(ROOT, 'build'));
+if (process.argv.includes('--force') || !isFresh()) build(join(ROOT, 'build'));

@@ -1,8 +1,9 @@
 /**
  * The package as a user gets it: `node scripts/test-package.ts [--git]`. Installs the tarball in an empty project, without flags and as
  * behind a firewall. With `--git`, it installs the last commit by its git URL instead, which takes longer because npm builds it. The
- * package must run an ONNX model. Then a network decides one proposal. Half of its validators run on the oldest Node.js that is supported,
- * half on the one that runs this script; a quorum needs both. Exits with 1 if a step fails.
+ * package's core must have the same bytes as the core in build/, and the package must run an ONNX model. Then a network decides one
+ * proposal. Half of its validators run on the oldest Node.js that is supported, half on the one that runs this script; a quorum needs
+ * both. Exits with 1 if a step fails.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -62,6 +63,15 @@ function install(source: string): void {
   mkdirSync(project);
   writeFileSync(join(project, 'package.json'), '{ "private": true }');
   npm(project, ['install', source], NO_DOWNLOADS);
+}
+
+/** npm has compiled the package's core from nothing and in another folder, so equal bytes show that the build is reproducible. */
+function compareCores(): void {
+  npm(ROOT, ['run', '--silent', 'build:wasm']);
+  for (const file of ['build/core.wasm', 'build/core.scalar.wasm']) {
+    const packed = readFileSync(join(project, 'node_modules/photon-quasar', file));
+    check(packed.equals(readFileSync(join(ROOT, file))), `two builds of ${file} have the same bytes`);
+  }
 }
 
 /** Scores two orders with the example model. Returns the number of lines that speak of WebAssembly. */
@@ -140,6 +150,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const)
   process.on(signal, () => void cleanUp().then(() => process.exit(1)));
 try {
   install(process.argv.includes('--git') ? `git+${pathToFileURL(ROOT)}` : tarball());
+  compareCores();
   check(fallbackLines() === 1, 'without the native ONNX Runtime, a model runs on WebAssembly, and one line says so');
   const oldest = oldestNode();
   await examineHome(oldest);
