@@ -6,6 +6,8 @@ import type { Reporter, SerializedError, TestCase, TestModule, TestSpecification
 const STEPS = 10;
 /** Characters of an error's message in the list of failures. */
 const MAX_MESSAGE = 300;
+/** Files in the list of the slowest. */
+const SLOWEST_FILES = 20;
 
 export interface Totals {
   readonly passed: number;
@@ -14,6 +16,8 @@ export interface Totals {
   readonly skipped: number;
   /** Each skipped suite once, and each skipped test of a suite that ran. */
   readonly skippedNames: readonly string[];
+  /** One line for each of the slowest files, with its seconds. */
+  readonly slowest: readonly string[];
 }
 
 export default class ShortReporter implements Reporter {
@@ -45,6 +49,7 @@ export default class ShortReporter implements Reporter {
       ],
       skipped: skipped.length,
       skippedNames: [...new Set(skipped.map(skippedName))],
+      slowest: slowestOf(files),
     };
     writeFileSync(process.env.PQ_TEST_TOTALS!, JSON.stringify(totals));
   }
@@ -57,6 +62,15 @@ function failuresOf(file: TestModule): string[] {
   );
   const isWhole = file.state() === 'passed' || file.state() === 'skipped';
   return failed.length > 0 || isWhole ? failed : [lineOf(file.relativeModuleId, file.errors()[0])];
+}
+
+function slowestOf(files: readonly TestModule[]): string[] {
+  const secondsOf = (file: TestModule): number =>
+    (file.diagnostic().collectDuration + file.diagnostic().duration) / 1000;
+  return files
+    .toSorted((a, b) => secondsOf(b) - secondsOf(a))
+    .slice(0, SLOWEST_FILES)
+    .map((file) => `${secondsOf(file).toFixed(0).padStart(4)} s  ${file.relativeModuleId}`);
 }
 
 function lineOf(name: string, error: SerializedError | undefined): string {

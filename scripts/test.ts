@@ -1,7 +1,8 @@
 /**
  * Runs one tier of the tests: `npm test`, `npm run test:system` or `npm run test:deploy`. Arguments after `--` go to Vitest, and a test
- * file that is named there runs whatever its tier. `--name-skipped` lists the skipped tests. The last line printed is `N passed, N failed`,
- * with `, N skipped` where tests were skipped. Each failure is named above it. The exit code is 1 when anything failed, or nothing ran.
+ * file that is named there runs whatever its tier. `--name-skipped` lists the skipped tests, and `--name-slowest` the slowest files.
+ * The last line printed is `N passed, N failed`, with `, N skipped` where tests were skipped. Each failure is named above it. The exit
+ * code is 1 when anything failed, or nothing ran.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,13 +16,16 @@ const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const VITEST = join(ROOT, 'node_modules/vitest/vitest.mjs');
 const REPORTERS = ['--reporter=minimal', '--reporter=./scripts/test-reporter.ts'];
 const NAME_SKIPPED = '--name-skipped';
+const NAME_SLOWEST = '--name-slowest';
 
 async function run(): Promise<number> {
   // The tests' temporary directory: what they leave behind, crashed or killed ones too, goes with it.
   const folder = mkdtempSync(join(tmpdir(), 'pq-test-'));
   try {
     const output = join(folder, 'totals.json');
-    const [tier = 'quick', ...given] = process.argv.slice(2).filter((word) => word !== NAME_SKIPPED);
+    const [tier = 'quick', ...given] = process.argv
+      .slice(2)
+      .filter((word) => word !== NAME_SKIPPED && word !== NAME_SLOWEST);
     const namesFiles = given.some((word) => /^(?:\.\/)?test\//.test(word));
     const args = [VITEST, 'run', ...REPORTERS, ...(namesFiles ? [] : [`--project=${tier}*`]), ...given];
     const vitest = spawn(process.execPath, args, {
@@ -49,8 +53,9 @@ function summarize(path: string, status: number | NodeJS.Signals): number {
     console.log('0 passed, 1 failed');
     return 1;
   }
-  const { passed, skipped, skippedNames } = totals;
+  const { passed, skipped, skippedNames, slowest } = totals;
   const failures = totals.failures.length > 0 || status === 0 ? totals.failures : [`Vitest ended with ${status}.`];
+  if (process.argv.includes(NAME_SLOWEST)) for (const line of slowest) console.log(`slow: ${line}`);
   if (process.argv.includes(NAME_SKIPPED)) for (const name of skippedNames) console.log(`skipped: ${name}`);
   else if (skipped > 0)
     console.log(`Some tests need files or programs that are not here. To list them, add: -- ${NAME_SKIPPED}`);
