@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { defineConfig, type TestUserConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { HEAP_GROWTH_FLAG } from './src/cli/heap.ts';
-import { SWEEPS, SYSTEM_TESTS } from './test/tiers.ts';
+import { LONGEST_FILES, SYSTEM_TESTS } from './test/tiers.ts';
 
 /** The files of `npm run test:deploy`: checks that need other programs. */
 const DEPLOY_TESTS = ['test/deploy/*.deploy.test.ts'];
@@ -17,6 +17,13 @@ const EVERY_TEST = {
   execArgv: ['--min-semi-space-size=16', HEAP_GROWTH_FLAG],
   testTimeout: 60_000,
   hookTimeout: 60_000,
+};
+
+/** System and deployment files share one queue. */
+const SLOW_QUEUE = {
+  // Each file starts several processes, and their validators must vote in time. They also wait a lot, so two files fit on two cores.
+  maxWorkers: Math.max(2, Math.floor(availableParallelism() / 2)),
+  sequence: { groupOrder: 1 },
 };
 
 /**
@@ -33,10 +40,12 @@ function tier(name: string, include: string[], exclude: string[], options: TestU
   ];
 }
 
-class SweepsLast extends BaseSequencer {
+class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ project, moduleId }: TestSpecification): number =>
-      project.name === 'system' ? SWEEPS.findIndex((path) => moduleId.includes(`/${path}`)) : -1;
+    const rank = ({ moduleId }: TestSpecification): number => {
+      const place = LONGEST_FILES.findIndex((path) => moduleId.endsWith(`/${path}`));
+      return place === -1 ? LONGEST_FILES.length : place;
+    };
     return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b));
   }
 }
@@ -44,19 +53,14 @@ class SweepsLast extends BaseSequencer {
 export default defineConfig({
   test: {
     globalSetup: ['test/kernels/global-setup.ts'],
-    sequence: { sequencer: SweepsLast },
+    sequence: { sequencer: LongestFirst },
     projects: [
       // Vitest's default leaves one core free, which is half of a small machine.
       ...tier('quick', ['test/**/*.test.ts'], [...SYSTEM_TESTS, ...DEPLOY_TESTS], {
         maxWorkers: availableParallelism(),
       }),
-      ...tier('system', SYSTEM_TESTS, [], {
-        setupFiles: ['test/support/deadline.ts'],
-        // Each file starts several processes, and their validators must vote in time. They also wait a lot, so two files fit on two cores.
-        maxWorkers: Math.max(2, Math.floor(availableParallelism() / 2)),
-        sequence: { groupOrder: 1 },
-      }),
-      ...tier('deploy', DEPLOY_TESTS, [], { maxWorkers: 1, sequence: { groupOrder: 2 } }),
+      ...tier('system', SYSTEM_TESTS, [], SLOW_QUEUE),
+      ...tier('deploy', DEPLOY_TESTS, [], SLOW_QUEUE),
     ],
   },
 });

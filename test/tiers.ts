@@ -27,16 +27,13 @@ export const SYSTEM_TESTS = [
 ];
 
 /**
- * Long sweeps among the system tests, as beginnings of paths. They run last, so they are the first to be skipped if CI runs out of time.
- * They run in this order, the longest first, so that all workers end at about the same time.
+ * The longest system and deployment files. They start first and in this order, so that all workers end at about the same time.
+ * `.ci/run` prints the slowest files.
  */
-export const SWEEPS = [
-  'test/sim/',
-  'test/crash/',
-  'test/faults/',
-  'test/store/',
-  'test/docs/formal-model',
-  'test/bench/',
-  'test/cli/commands/bench',
-  'test/cli/table/size',
+export const LONGEST_FILES = [
+  'test/deploy/image.deploy.test.ts',
+  'test/sim/simulation.test.ts',
+  'test/deploy/rolling-upgrade.deploy.test.ts',
+  'test/crash/crash.test.ts',
+  'test/package/package.test.ts',
 ];
