@@ -225,6 +225,7 @@ test('a proposal whose body was deleted never goes out again', () => {
   for (const i of [0, 1]) mempool.markEmitted(payload, i);
   mempool.giveBackAll();
   expect(idsOf(mempool.take(OWN_PAYLOAD_BYTES, ++round))).toEqual([whole!.id]);
+  expect(mempool.size).toBe(0);
 });
 
 describe('running out', () => {
