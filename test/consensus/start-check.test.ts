@@ -95,6 +95,18 @@ describe('after a start, a validator', () => {
     expect([hasSigned(consensus), consensus.alarms]).toEqual([false, ['OWN_BLOCK_UNKNOWN']]);
   });
 
+  test('waits for the next block of an answer, if the peer has sent another status before the answer', () => {
+    const consensus = restarted();
+    for (const peer of [1, 2]) consensus.tell(peer, status(peer, 2));
+    consensus.tell(3, status(3, 3));
+    // This status was on its way before the request arrived, so it does not mark the end of the answer.
+    consensus.tell(3, status(3, 3));
+    consensus.tell(3, { kind: 'blockReply', bytes: full[2]![3]!.bytes });
+    consensus.pass(START_QUIET_MS - 1);
+    consensus.tell(3, { kind: 'blockReply', bytes: own(3).bytes });
+    expect([hasSigned(consensus), consensus.alarms]).toEqual([false, ['OWN_BLOCK_UNKNOWN']]);
+  });
+
   test('signs soon after the status that ends an answer', () => {
     const consensus = restarted();
     for (const peer of [1, 2]) consensus.tell(peer, status(peer, 2));
