@@ -55,6 +55,7 @@ export default defineConfig({
     globalSetup: ['test/kernels/global-setup.ts'],
     sequence: { sequencer: LongestFirst },
     projects: [
+      // Files stay isolated: some tests of the store fail in a process that has run other files.
       // Vitest's default leaves one core free, which is half of a small machine.
       ...tier('quick', ['test/**/*.test.ts'], [...SYSTEM_TESTS, ...DEPLOY_TESTS], {
         maxWorkers: availableParallelism(),

@@ -31,9 +31,22 @@ export const SYSTEM_TESTS = [
  * `.ci/run` prints the slowest files.
  */
 export const LONGEST_FILES = [
+  'test/deploy/rolling-upgrade.deploy.test.ts',
+  'test/package/package.test.ts',
+  'test/cli/devnet.test.ts',
   'test/deploy/image.deploy.test.ts',
   'test/sim/simulation.test.ts',
-  'test/deploy/rolling-upgrade.deploy.test.ts',
+  'test/deploy/signer.deploy.test.ts',
+  'test/examples/examples.test.ts',
   'test/crash/crash.test.ts',
-  'test/package/package.test.ts',
+  'test/cli/operators.test.ts',
+  'test/cli/epochs.test.ts',
+  'test/sim/snapshots.system.test.ts',
+  'test/faults/learning.test.ts',
+  'test/library/ways-to-start.system.test.ts',
+  'test/api/page-browser.test.ts',
+  'test/store/store.test.ts',
+  'test/faults/faults.test.ts',
+  'test/deploy/monitoring.deploy.test.ts',
+  'test/cli/commands.test.ts',
 ];
