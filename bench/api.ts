@@ -3,6 +3,7 @@
  * with a stub in place of the consensus; then how long four real validators on this machine take for 1000 records in one call.
  */
 import { fork } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -20,6 +21,7 @@ import { loadText, readCpu, shareOfOthers } from '../src/cli/machine-load.ts';
 import { percentiles } from '../src/cli/statistics.ts';
 import { table } from '../src/cli/ui/table.ts';
 import { loadKernels } from '../src/kernels/load.ts';
+import { wallClock } from '../src/node/clock.ts';
 import { devnetGenesis } from '../src/node/devnet.ts';
 import { stderrLog } from '../src/node/log.ts';
 import { NodeService, type ServiceParts } from '../src/node/service/service.ts';
@@ -123,8 +125,12 @@ function stubService(): NodeService {
     identity: { saltKey: new Uint8Array(32) },
     agent: { unjudged: () => null },
     application: {},
+    clock: wallClock(),
+    randomSalt: () => randomBytes(16),
+    store: { lastCommitIndex: 0 },
     archivist: { reader: { byKey: () => [].values() }, keys: { winner: () => undefined }, knowsKeys: true },
-    freshness: { isCurrent: true },
+    consensus: () => ({}),
+    isBeforeCheckpoint: () => false,
     metrics: { submitted: () => {}, called: () => {} },
     admission: {
       submit: async (bytes: Uint8Array) => ({ ids: Payload.read(kernels, bytes).ids, refusals: new Map() }),

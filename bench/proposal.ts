@@ -60,6 +60,7 @@ async function startNode(index: number): Promise<RunningNode> {
   const { publicKey } = world.seats[index]!;
   const agent = simulatedAgent(world, life, 0);
   const node = new RunningNode({
+    randomSalt: () => crypto.getRandomValues(new Uint8Array(16)),
     kernels: world.kernels,
     committee: world.committee,
     genesis,
@@ -113,7 +114,7 @@ for (let i = 0; i < TICKS * VALIDATORS; i++) {
 let before = { decided, cpu: process.cpuUsage() };
 for (let tick = 0; tick < TICKS; tick++) {
   if (tick === Math.floor(TICKS / 4)) before = { decided, cpu: process.cpuUsage() };
-  for (const [i, node] of nodes.entries()) void node.service.submitProposals(lists[tick * VALIDATORS + i]!);
+  for (const [i, node] of nodes.entries()) void node.service.proposals.submit(lists[tick * VALIDATORS + i]!);
   await runUntil(PAUSE_MS + (tick + 1) * TICK_MS);
 }
 await runUntil(2 * PAUSE_MS + TICKS * TICK_MS);

@@ -67,6 +67,10 @@ const IMPURE: readonly RegExp[] = [
   /(?<![\w.])\d[\d_]*e-\d/i,
 ];
 
+/** The simulator runs these folders with its own time and chance. */
+const SIMULATED = ['node/service/', 'node/review/'];
+const MACHINE_TIME = /(?<![.#\w$])(?:Date|performance|setTimeout|setInterval|randomBytes)\b|\bMath\.random\b/;
+
 /** They never wait. */
 const WAITING = /(?<![.#\w$])(?:async|await|Promise)\b/;
 /** But its verifiers take the signature check as a function, which may. */
@@ -95,6 +99,8 @@ export function breachesOf(path: string, source: string): Breach[] {
   const any = ANY.exec(bare);
   if (any !== null) report('any', any[0]);
   if (path.includes('/') && isBarrel(bare)) report('barrel', 'export … from');
+  const time = SIMULATED.some((folder) => path.startsWith(folder)) ? MACHINE_TIME.exec(bare) : null;
+  if (time !== null) report('purity', time[0]);
   if (PURE.includes(folderOf(path)) || folderOf(path) === 'app') {
     const strict = MAY_WAIT.includes(path) ? IMPURE : [...IMPURE, WAITING];
     const patterns = folderOf(path) === 'app' ? INEXACT : strict;

@@ -121,9 +121,9 @@ async function joinOf(genesis: Genesis, { signing, ed25519, gate }: Identity): P
 }
 
 async function decide({ service }: Node, proposal: Proposal): Promise<void> {
-  const [result] = await service.submitProposals([encodeProposal(proposal)]);
+  const [result] = await service.proposals.submit([encodeProposal(proposal)]);
   if (!result?.taken) throw new Error(`The proposal was refused: ${result?.message}`);
   await new Promise<void>((resolve) => {
-    service.follow(result.id as ProposalId, { decided: () => undefined, certified: () => resolve() });
+    service.proposals.follow(result.id as ProposalId, { decided: () => undefined, certified: () => resolve() });
   });
 }

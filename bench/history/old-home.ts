@@ -29,7 +29,10 @@ export async function startHome(home: string): Promise<Node> {
 
 /** Has a new record with a key approved. */
 export async function decideOne({ service }: Node): Promise<void> {
-  const outcome = await service.propose({ kind: KIND, key: crypto.randomUUID(), data: {} }, { timeout: 20_000 });
+  const outcome = await service.records.propose(
+    { kind: KIND, key: crypto.randomUUID(), data: {} },
+    { timeout: 20_000 },
+  );
   if (!outcome.accepted) throw new Error(`A record was not approved: ${JSON.stringify(outcome)}`);
 }
 

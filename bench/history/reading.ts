@@ -40,17 +40,19 @@ const isUnknown = (outcome: Promise<unknown>): Promise<boolean> =>
     (error: unknown) => isPqError(error, 'PROPOSAL_UNKNOWN'),
   );
 const calls = {
-  '`Get` by id': await microseconds(repetitions, async (number) => (await service.get(idOf(number))).accepted),
+  '`Get` by id': await microseconds(repetitions, async (number) => (await service.records.get(idOf(number))).accepted),
   '`Get` with a proof': await microseconds(repetitions / 10, async (number) => {
-    return (await service.get(idOf(number), { proof: true })).proof !== undefined;
+    return (await service.records.get(idOf(number), { proof: true })).proof !== undefined;
   }),
   '`Get` by key': await microseconds(repetitions, async (number) => {
     const named = number - (number % NAMED_EVERY);
-    return (await service.get({ kind: KIND, key: `${named}` })).id === idOf(named);
+    return (await service.records.get({ kind: KIND, key: `${named}` })).id === idOf(named);
   }),
-  '`Get` by an unknown id': await microseconds(repetitions, (n) => isUnknown(service.get(idOf(n, HASH.unknown)))),
+  '`Get` by an unknown id': await microseconds(repetitions, (n) =>
+    isUnknown(service.records.get(idOf(n, HASH.unknown))),
+  ),
   '`Get` by an unknown key': await microseconds(repetitions, (n) =>
-    isUnknown(service.get({ kind: KIND, key: `-${n}` })),
+    isUnknown(service.records.get({ kind: KIND, key: `-${n}` })),
   ),
   'a page of 100 of `List`': await microseconds(repetitions / 10, (number) => {
     const after = cursorText({ commit: commitOf(number, PER_SEGMENT[50]), position: 0 });

@@ -86,11 +86,4 @@ export const HISTORY_MUTANTS: readonly Mutant[] = [
     to: 'toHex(new Uint8Array(0))',
     tests: ['node/history/shared-offer'],
   },
-  {
-    name: 'history: a node that may be behind repeats a rejection',
-    file: 'node/service/record-maker.ts',
-    from: '      requireNewest();\n',
-    to: '',
-    tests: ['api/record-maker'],
-  },
 ];

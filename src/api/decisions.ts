@@ -4,7 +4,8 @@ import type { JsonRecord } from '../app/record-format.ts';
 import { fileNameOf, withoutFolders } from '../client/file-names.ts';
 import type { MemberVotes } from '../client/learning.ts';
 import { PqError } from '../errors.ts';
-import type { NodeService, RecordResult, WaitOptions } from '../node/service/service.ts';
+import type { RecordResult, WaitOptions } from '../node/service/records.ts';
+import type { NodeService } from '../node/service/service.ts';
 import type { Caller } from './access/access.ts';
 import { requireRole } from './access/rules.ts';
 import { escapeControls } from './escape.ts';
@@ -85,7 +86,7 @@ export class DecisionsService {
         'There is no record: send {"record": {"kind": "loan", "data": {"amount": 5000}}}.',
       );
     }
-    return proposalFor(caller, await this.#service().propose(recordOf(request.record), options, caller));
+    return proposalFor(caller, await this.#service().records.propose(recordOf(request.record), options, caller));
   }
 
   async proposeMany(
@@ -94,8 +95,8 @@ export class DecisionsService {
   ): Promise<MessageInitShape<typeof ProposeManyResponseSchema>> {
     const options = { salts: request.salts, reconsider: request.reconsider, expiryMs: expiryOf(request.expireTime) };
     const service = this.#service();
-    const results = await service.submitMany(request.records.map(recordOf), options, caller);
-    const outcomes = request.wait && (await service.outcomesOf(results, this.#waitOf(request.wait, signal)));
+    const results = await service.records.submitMany(request.records.map(recordOf), options, caller);
+    const outcomes = request.wait && (await service.records.outcomesOf(results, this.#waitOf(request.wait, signal)));
     return { results: results.map((result, i) => resultOf(result, outcomes?.[i], caller)) };
   }
 
@@ -112,7 +113,7 @@ export class DecisionsService {
       checkpoint: request.checkpoint || undefined,
       ...this.#waitOf(wait, signal),
     };
-    return proposalFor(caller, await this.#service().get(isByKey ? { kind, key } : id, options));
+    return proposalFor(caller, await this.#service().records.get(isByKey ? { kind, key } : id, options));
   }
 
   async list(request: ListRequest): Promise<MessageInitShape<typeof ListResponseSchema>> {
@@ -161,7 +162,8 @@ export class DecisionsService {
   }
 
   async explain({ id }: ExplainRequest): Promise<MessageInitShape<typeof ExplainResponseSchema>> {
-    const { verdict, vote, changed, p, thresholds, models, modules, fields, notes } = await this.#service().explain(id);
+    const { verdict, vote, changed, p, thresholds, models, modules, fields, notes } =
+      await this.#service().reasons.explain(id);
     const shown = (note: string): string => withoutFolders(note, { models: models.map(({ name }) => name) });
     return {
       ...{ verdict: VERDICTS[verdict], changed, ...thresholds, fields: [...fields], notes: notes.map(shown) },
@@ -199,16 +201,19 @@ export class DecisionsService {
     model,
     commit,
   }: SharedModelRequest): Promise<MessageInitShape<typeof SharedModelResponseSchema>> {
-    return { proof: this.#service().modelProof(model, Number(commit)) };
+    return { proof: this.#service().learning.modelProof(model, Number(commit)) };
   }
 
   async epochs({ epoch }: EpochsRequest): Promise<MessageInitShape<typeof EpochsResponseSchema>> {
-    return { chain: this.#service().epochsFrom(epoch) };
+    return { chain: this.#service().epochs.chainFrom(epoch) };
   }
 
   async checkpoint({ range }: CheckpointRequest): Promise<MessageInitShape<typeof CheckpointResponseSchema>> {
     const service = this.#service();
-    return { checkpoint: (await service.checkpoint(range)) as unknown as JsonObject, epoch: service.status().epoch };
+    return {
+      checkpoint: (await service.checkpoints.of(range)) as unknown as JsonObject,
+      epoch: service.status().epoch,
+    };
   }
 
   #waitOf(wait: Duration | undefined, gone: AbortSignal): WaitOptions {

@@ -68,7 +68,7 @@ export async function* eventFeed(
   let isSlow = false;
   let isArchiveUnread = false;
   let wake = (): void => {};
-  const unsubscribe = service.subscribe(topics, (event) => {
+  const unsubscribe = service.events.subscribe(topics, (event) => {
     if (unread.length >= MAX_UNREAD_EVENTS) {
       isSlow = true;
       unread = [];

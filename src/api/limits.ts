@@ -8,8 +8,6 @@ export const DEFAULT_EXPIRY_MS = 25_000;
 export const MAX_WAIT_MS = 60_000;
 /** Calls that wait for decisions at once. Each holds a timer, a follower and a response. */
 export const MAX_WAITING = 10_000;
-/** Keys whose last record is remembered, so that a client may repeat itself. */
-export const MAX_REMEMBERED_KEYS = 100_000;
 /** The range of protobuf's `Timestamp`, the years 1 to 9999, in milliseconds since 1970. */
 export const FIRST_TIME_MS = -62_135_596_800_000;
 export const LAST_TIME_MS = 253_402_300_799_000;

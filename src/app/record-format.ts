@@ -176,6 +176,16 @@ export function recordProposal(
   };
 }
 
+/** A copy of the salt of a record's proposal. */
+export function saltIn({ body }: Pick<Proposal, 'body'>): Uint8Array {
+  return body.slice(0, SALT_BYTES);
+}
+
+/** The canonical text of a record's proposal, as a view. Proposals with equal texts have the same record. */
+export function textIn({ body }: Pick<Proposal, 'body'>): Uint8Array {
+  return body.subarray(SALT_BYTES);
+}
+
 /** Hash of kind and key, 32 bytes. It is the `sender` field of a proposal, and the key in the state. */
 export function recordKey(kernels: Kernels, kind: string, key: string): Uint8Array {
   if (isRulingKey(kind, key)) return kernels.sha3_256(RULING_KEY_PREFIX, utf8(key));

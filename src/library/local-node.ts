@@ -64,19 +64,19 @@ export class LocalNode implements OwnNode {
   }
 
   submit(record: JsonRecord, options: SubmitOptions = {}): Promise<string> {
-    return despiteOverload(0, options.signal, () => this.#service.submit(record, options));
+    return despiteOverload(0, options.signal, () => this.#service.records.submit(record, options));
   }
 
   async propose(record: JsonRecord, options: ProposeOptions = {}): Promise<Outcome> {
     const { timeout = DEFAULT_TIMEOUT_MS } = options;
     requireExpiry(options.expiryMs);
     return despiteOverload(requireTimeout(timeout), options.signal, (leftMs) =>
-      this.#service.propose(record, { ...options, timeout: leftMs }),
+      this.#service.records.propose(record, { ...options, timeout: leftMs }),
     );
   }
 
   async get(id: string | RecordName, options: GetOptions = {}): Promise<Outcome> {
-    return this.#service.get(id, { ...options, timeout: requireTimeout(options.timeout ?? 0) });
+    return this.#service.records.get(id, { ...options, timeout: requireTimeout(options.timeout ?? 0) });
   }
 
   async *list(options: ListOptions = {}): AsyncGenerator<FinalOutcome, void> {
@@ -143,7 +143,7 @@ export class LocalNode implements OwnNode {
 
   addTrainingData(record: TrainingData | FeedbackRecord<JsonRecord>): boolean {
     const { kind, data } = record.input;
-    return this.#service.teach({ kind, data, reject: shouldReject(record) }) > 0;
+    return this.#service.learning.teach({ kind, data, reject: shouldReject(record) }) > 0;
   }
 
   async report(id: string, label: Label, { publish = false, proposed }: ReportOptions = {}): Promise<Reported> {
@@ -165,20 +165,20 @@ export class LocalNode implements OwnNode {
   syncSharedMemory(options: SyncOptions = {}): Promise<ProvenMemory> {
     this.#verifier ??= new FollowingVerifier(new Verifier(loadKernels(), this.genesis));
     const trusted = this.#verifier;
-    const epochsFrom = async (epoch: number) => this.#service.epochsFrom(epoch);
+    const epochsFrom = async (epoch: number) => this.#service.epochs.chainFrom(epoch);
     return syncMemory(options, async (model, commit, check) =>
-      check(this.#service.modelProof(model, commit), (proof) =>
+      check(this.#service.learning.modelProof(model, commit), (proof) =>
         trusted.check((verifier) => verifier.verifyModel(proof), epochsFrom),
       ),
     );
   }
 
   hallucinations(): readonly LearnedState[] {
-    return this.#service.hallucinations();
+    return this.#service.learning.hallucinations();
   }
 
   sharedMemory(): ReadonlyMap<string, SharedMemory> {
-    return new Map(this.#service.sharedModels().map((model) => [model.spec.name, memoryOf(model)]));
+    return new Map(this.#service.learning.models.map((model) => [model.spec.name, memoryOf(model)]));
   }
 
   stop(options?: { readonly drain?: boolean }): Promise<void> {

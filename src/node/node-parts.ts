@@ -29,6 +29,8 @@ export interface NodeParts {
   readonly committee: Committee;
   readonly identity: Pick<Identity, 'signing' | 'saltKey'>;
   readonly clock: Clock;
+  /** Makes the salt of a record that cannot be repeated. */
+  readonly randomSalt: () => Uint8Array;
   readonly store: Store;
   /** The last-signed record. If it reads null, it is lost, and the node must not sign. */
   readonly lastSigned: LastSigned;

@@ -61,7 +61,7 @@ export class Clients {
   describeWaiting(): unknown[] {
     return this.#waiting.map(({ id, validator, told, expiryMs }) => ({
       validator: validator.index,
-      answer: validator.node?.service.answer(id).state,
+      answer: validator.node?.service.proposals.answer(id).state,
       agreed: this.#invariants.decisionOn(id),
       told,
       expiredForMs: this.#world.clock.nowMs - expiryMs,
@@ -127,7 +127,7 @@ export class Clients {
     for (const submission of this.#submissions) {
       if (submission.validator !== validator || !submission.acknowledged) continue;
       this.#recheck(submission);
-      if (!submission.final) validator.node?.service.follow(submission.id, this.#followerOf(submission));
+      if (!submission.final) validator.node?.service.proposals.follow(submission.id, this.#followerOf(submission));
     }
   }
 
@@ -182,13 +182,13 @@ export class Clients {
     this.#submissions.push(submission);
     // The answer comes later in virtual time, or never if the process dies first. So it is not awaited here.
     life.do(() => {
-      node.service.submitProposals([bytes]).then(
+      node.service.proposals.submit([bytes]).then(
         ([result]) => {
           if (life.ended) return;
           if (!result?.taken) this.#refused += 1;
           else {
             submission.acknowledged = true;
-            node.service.follow(id, this.#followerOf(submission));
+            node.service.proposals.follow(id, this.#followerOf(submission));
           }
         },
         () => undefined,
@@ -244,7 +244,7 @@ export class Clients {
   /** Checks that the validator answers now what its client was told before the validator went down. */
   #recheck(submission: Submission): void {
     const { validator, id, told, expiryMs } = submission;
-    const answer = validator.node?.service.answer(id);
+    const answer = validator.node?.service.proposals.answer(id);
     if (!answer || told?.index === NO_COMMIT) return;
     if (answer.state === 'decided' || answer.state === 'certified') {
       const said = `${answer.decided.decision}/${answer.decided.reason}`;

@@ -48,7 +48,7 @@ export class Pupils {
   /** Every honest member sends a gradient for the head. Every liar submits a false one at each of these members. */
   study(honest: readonly SimValidator[], liars: readonly number[]): void {
     for (const validator of honest) {
-      const model = validator.node?.service.sharedModels()[0];
+      const model = validator.node?.service.learning.models[0];
       if (model === undefined) continue;
       this.#world.counters.learningRounds = Math.max(this.#world.counters.learningRounds, model.head.state.round);
       const head = toHex(model.head.hash);

@@ -57,6 +57,8 @@ export interface Settings {
 export interface ClientSettings {
   /** Proposals submitted at random times of the hostile part. */
   readonly proposals: number;
+  /** Keys under which callers propose records, and ask for them, at random times of the hostile part. */
+  readonly keys: number;
   /** Share of proposals for which another one with the same nonce is submitted at another validator. */
   readonly doubleSpends: number;
   /** Share of proposals that are also submitted at a second validator, with the same bytes. */
@@ -116,7 +118,7 @@ export const CALM: Settings = {
   requiredVotesPerMille: 0,
   hostileMs: 1_000,
   settleMs: 20_000,
-  clients: { proposals: 20, doubleSpends: 0.1, repeats: 0.1, bad: 0.2, expiryMs: [15_000, 25_000] },
+  clients: { proposals: 20, keys: 0, doubleSpends: 0.1, repeats: 0.1, bad: 0.2, expiryMs: [15_000, 25_000] },
   network: { delayMs: [2, 10], calmDelayMs: [1, 5], loss: 0, duplication: 0, reordering: 0 },
   faults: { crashes: 0, restarts: 0, freezes: 0, diskFailures: 0, partitions: 0, lastMs: [50, 1_000] },
   models: { ms: [1, 4], errs: 0.03, unsure: 0.02, late: 0, fails: 0 },

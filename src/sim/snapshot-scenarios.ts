@@ -18,7 +18,7 @@ const FORGETFUL: Settings = {
   settleMs: 120_000,
   network: { ...CALM.network, delayMs: [20, 30] },
   // Some proposals that the sleeper owes expire while it is away.
-  clients: { ...CALM.clients, proposals: 0, expiryMs: [1_000, 12_000] },
+  clients: { ...CALM.clients, proposals: 0, keys: 3, expiryMs: [1_000, 12_000] },
   history: { retain: 20, snapshotEvery: 20 },
 };
 
@@ -130,7 +130,7 @@ export const SNAPSHOT_SCENARIOS: Readonly<Record<string, Scenario>> = {
           const atMs = 200 + 2_500 * i;
           stage.at(atMs, () => (i < 4 ? stage.rotate(validators[i]!, newcomer) : stage.join(newcomer)));
           stage.at(atMs + 600, () => {
-            newcomer.epochs = validators[3 + i]!.node?.service.epochsFrom(0);
+            newcomer.epochs = validators[3 + i]!.node?.service.epochs.chainFrom(0);
             stage.start(newcomer);
           });
         }

@@ -24,6 +24,8 @@ const SHARED_BYTES_MIN = 256;
 
 /** Everything that a run counts. */
 export interface Counters {
+  /** Calls of `propose` and `get`. */
+  calls: number;
   messages: number;
   bytes: number;
   /** Keys and values that validators wrote to their logs. */
@@ -75,6 +77,7 @@ export type CounterName = keyof Counters;
 
 function zeroCounters(): Counters {
   return {
+    calls: 0,
     messages: 0,
     bytes: 0,
     logBytes: 0,
@@ -126,7 +129,10 @@ export class SimWorld {
   readonly counters: Counters = zeroCounters();
   /** One random generator for each purpose. Draws from one of them do not change the others. */
   readonly streams: Readonly<
-    Record<'network' | 'channel' | 'disk' | 'faults' | 'clients' | 'models' | 'byzantine' | 'learning', SeededRandom>
+    Record<
+      'network' | 'channel' | 'disk' | 'faults' | 'clients' | 'callers' | 'models' | 'byzantine' | 'learning',
+      SeededRandom
+    >
   >;
   /** Writes a line to the trace of the run. */
   readonly note: (what: string) => void;
@@ -147,6 +153,7 @@ export class SimWorld {
       disk: chance.fork('disk'),
       faults: chance.fork('faults'),
       clients: chance.fork('clients'),
+      callers: chance.fork('callers'),
       models: chance.fork('models'),
       byzantine: chance.fork('byzantine'),
       learning: chance.fork('learning'),

@@ -14,7 +14,7 @@ function openFeed() {
   };
   const abort = new AbortController();
   const feed = eventFeed(
-    { subscribe, status: () => ({ problem: null }) } as unknown as NodeService,
+    { events: { subscribe }, status: () => ({ problem: null }) } as unknown as NodeService,
     ['peer'],
     abort.signal,
   );

@@ -55,11 +55,12 @@ function quietService() {
     stopping: new Promise(() => {}),
     status: () => ({ epoch: 0, members: [], peers: [], validator: null, problem: null, modelProblems: [] }),
     stats: () => ({ proposalsDecided: {}, mempool: 0 }),
-    sharedModels: () => [],
-    hallucinations: () => [],
-    subscribe: (_: unknown, listener: (event: NodeEvent) => void) => {
-      listeners.add(listener);
-      return () => void listeners.delete(listener);
+    learning: { models: [], hallucinations: () => [] },
+    events: {
+      subscribe: (_: unknown, listener: (event: NodeEvent) => void) => {
+        listeners.add(listener);
+        return () => void listeners.delete(listener);
+      },
     },
   } as unknown as NodeService;
   return { service, listeners };
@@ -74,7 +75,7 @@ describe('the view of a node', () => {
     const stream = events(`${api.url}/v1/view`);
     const { value: hello } = await stream.next();
     expect(hello).toMatchObject({ event: 'hello', data: { self: 0, quorum: 1, requiredVotes: 1, decidedBefore: 0 } });
-    const id = await service.submit({ kind: 'order', data: judged('reject') });
+    const id = await service.records.submit({ kind: 'order', data: judged('reject') });
     const rows: Record<string, unknown[]> = {};
     for await (const { data } of stream) {
       for (const [name, list] of Object.entries(data))

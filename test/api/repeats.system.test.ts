@@ -22,10 +22,10 @@ test('a repeated call gets the first result at any node, also at one that was do
   const [first, second, , fourth] = nodes.map(({ service }) => service);
   await expect.poll(() => [first, second, fourth].every((each) => each!.status().ready), SOON).toBe(true);
 
-  const rejected = await first!.propose(loan('reject', 'bad'), SOON);
+  const rejected = await first!.records.propose(loan('reject', 'bad'), SOON);
   expect(rejected).toMatchObject({ state: 'FINAL', decision: 'REJECTED' });
-  await second!.get(rejected.id, SOON);
-  expect(await second!.propose(loan('reject', 'bad'), SOON)).toEqual(rejected);
+  await second!.records.get(rejected.id, SOON);
+  expect(await second!.records.propose(loan('reject', 'bad'), SOON)).toEqual(rejected);
   const api = await testApi();
   api.attach(second!);
   const client = await connect(api.url, { genesis: network.genesis });
@@ -39,7 +39,9 @@ test('a repeated call gets the first result at any node, also at one that was do
   expect([await codeOf(salt!), await codeOf(again.salt!)]).toEqual(['REPORT_UNUSED', 'REPORT_RECORD']);
   expect([again.id === rejected.id, again.decision]).toEqual([false, 'REJECTED']);
 
-  const atOnce = await Promise.all([first, second].map((each) => each!.propose(loan('approve', 'twice'), SOON)));
+  const atOnce = await Promise.all(
+    [first, second].map((each) => each!.records.propose(loan('approve', 'twice'), SOON)),
+  );
   expect(atOnce[0]).toMatchObject({ accepted: true });
   expect(atOnce[1]).toEqual(atOnce[0]);
   const firstApi = await testApi();
@@ -52,14 +54,14 @@ test('a repeated call gets the first result at any node, also at one that was do
 
   await nodes[3]!.node.stop();
   const call = { salt: new Uint8Array(16).fill(7), expiryMs: Date.now() + 3000 };
-  const approved = await first!.propose(loan('approve'), { ...call, ...SOON });
-  const missed = await first!.propose(loan('reject', 'missed'), SOON);
+  const approved = await first!.records.propose(loan('approve'), { ...call, ...SOON });
+  const missed = await first!.records.propose(loan('reject', 'missed'), SOON);
   expect(approved.accepted).toBe(true);
   await delay(call.expiryMs - Date.now() + 1);
   const { service } = await network.start(3);
-  const patiently = async (...args: Parameters<typeof service.propose>) => {
+  const patiently = async (...args: Parameters<typeof service.records.propose>) => {
     for (;;) {
-      const outcome = await service.propose(...args).catch((error) => {
+      const outcome = await service.records.propose(...args).catch((error) => {
         if (error.code !== 'NODE_STARTING') throw error;
       });
       if (outcome) return outcome;
@@ -78,9 +80,9 @@ test('a repeated call gets the first result at any node, also at one that was do
   await Promise.all(nodes.slice(0, 3).map(({ node }) => node.stop()));
   await expect.poll(() => service.networkStatus().connected, SOON).toBe(1);
   const behind = { code: 'NODE_STARTING' };
-  await expect(service.propose(loan('reject', 'missed'))).rejects.toMatchObject(behind);
-  await expect(service.get({ kind: 'loan', key: 'missed' })).rejects.toMatchObject(behind);
-  expect(await service.propose(loan('approve', 'twice'))).toEqual(atOnce[0]);
+  await expect(service.records.propose(loan('reject', 'missed'))).rejects.toMatchObject(behind);
+  await expect(service.records.get({ kind: 'loan', key: 'missed' })).rejects.toMatchObject(behind);
+  expect(await service.records.propose(loan('approve', 'twice'))).toEqual(atOnce[0]);
   const lone = await testApi();
   lone.attach(service);
   const onWarning = vi.fn();
@@ -92,30 +94,32 @@ test('a decision keeps its record, votes and proof when its blocks are deleted',
   const network = await recordsNetwork(1);
   const history = { retain: 10, snapshotEvery: 10, segmentCommits: 200 };
   const { node, service: before } = await network.start(0, history);
-  const { id } = await before.propose(loan('approve', 'old'), SOON);
-  const answer = await before.get(id, { votes: true, proof: true });
+  const { id } = await before.records.propose(loan('approve', 'old'), SOON);
+  const answer = await before.records.get(id, { votes: true, proof: true });
   const verifier = new AnswerVerifier(loadKernels(), network.genesis);
   // Old blocks go only when the commits after them span two seconds.
   while (before.certificate(answer.commit!).length > 0) {
-    await before.propose(loan('approve'), SOON);
+    await before.records.propose(loan('approve'), SOON);
     await delay(250);
   }
   await node.stop();
 
   const { service } = await network.start(0, history);
-  const kept = await service.get(id, { votes: true, proof: true });
+  const kept = await service.records.get(id, { votes: true, proof: true });
   expect({ ...kept, proof: null }).toEqual({ ...answer, proof: null });
   expect(await verifier.verifyAnswer(kept, { id })).toMatchObject({ accepted: true });
-  expect(await service.propose(loan('approve', 'old'))).toMatchObject({ id, accepted: true });
-  const other = service.submit({ ...loan('approve', 'old'), data: judged('approve', { amount: 1 }) });
+  expect(await service.records.propose(loan('approve', 'old'))).toMatchObject({ id, accepted: true });
+  const other = service.records.submit({ ...loan('approve', 'old'), data: judged('approve', { amount: 1 }) });
   await expect(other).rejects.toMatchObject({ code: 'KEY_TAKEN', data: { winner: id } });
 
-  while (service.status().commitIndex < 200) await service.propose(loan('approve'), SOON);
-  await expect.poll(async () => isArchiveProof((await service.get(id, { proof: true })).proof!), SOON).toBe(true);
+  while (service.status().commitIndex < 200) await service.records.propose(loan('approve'), SOON);
+  await expect
+    .poll(async () => isArchiveProof((await service.records.get(id, { proof: true })).proof!), SOON)
+    .toBe(true);
   const api = await testApi();
   api.attach(service);
   const client = await connect(api.url, { genesis: network.genesis });
-  const sealed = await service.get(id, { votes: true, proof: true });
+  const sealed = await service.records.get(id, { votes: true, proof: true });
   expect(await client.get(id, { votes: true, sealed: true })).toMatchObject({
     verified: true,
     proof: sealed.proof,

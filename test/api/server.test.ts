@@ -155,7 +155,7 @@ describe('the API', () => {
     api.attach(service);
     const waiting = call(api, 'Propose', { record: { kind: 'loan', data: judged('approve') }, wait: '60s' });
     const events = ask(`${api.url}/events`);
-    await expect.poll(() => service.waitingCalls, SOON).toBe(1);
+    await expect.poll(() => service.waiting.size, SOON).toBe(1);
     await node.stop();
     expect(await waiting).toMatchObject({
       status: 200,

@@ -228,7 +228,7 @@ export class Rig {
   }
 
   #elsewhere(id: string) {
-    return this.#others[0]?.service.answer(Buffer.from(id, 'hex')) ?? ({ state: 'unknown' } as const);
+    return this.#others[0]?.service.proposals.answer(Buffer.from(id, 'hex')) ?? ({ state: 'unknown' } as const);
   }
 
   /** Everything that must hold of a dead node. Throws what does not. */
@@ -236,7 +236,7 @@ export class Rig {
     if (this.#violation !== null) throw this.#violation;
     this.#observer.signed(readJournal(this.#journal));
     for (const node of this.#others) {
-      if (node.service.evidence().length > 0) throw new Error('another node has seen two blocks of one round');
+      if (node.service.evidence.all().length > 0) throw new Error('another node has seen two blocks of one round');
     }
     const lock = new HeldLock(join(homePaths(this.home).data, 'LOCK'));
     const report = await checkStore({ home: this.home, genesis: this.#genesis }).catch(ifStoreIsMissing);

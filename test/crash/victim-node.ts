@@ -118,7 +118,7 @@ function watchedIdentity(index: number, edge: Edge): Identity {
 }
 
 async function submit(node: Node, edge: Edge, proposals: readonly string[]): Promise<void> {
-  const results = await node.service.submitProposals(proposals.map((hex) => Buffer.from(hex, 'hex')));
+  const results = await node.service.proposals.submit(proposals.map((hex) => Buffer.from(hex, 'hex')));
   edge.reach('accepted');
   const taken = results.flatMap((result) => (result.taken ? [result.id] : []));
   tell({ taken: taken.map(toHex) }, () => edge.reach('acknowledged'));
@@ -130,7 +130,7 @@ function ignoreStore(error: unknown): void {
 }
 
 function follow(node: Node, edge: Edge, id: Uint8Array): void {
-  node.service.follow(id as ProposalId, {
+  node.service.proposals.follow(id as ProposalId, {
     decided: (index, [decided]) => {
       tell({ decided: { id: toHex(id), index, decision: decided!.decision } }, () => edge.reach('decided'));
     },

@@ -105,7 +105,7 @@ test(
       'SIGNER_UNREACHABLE',
       'SIGNER_BACK',
     ]);
-    expect([problem(), other.service.evidence()]).toEqual([null, []]);
+    expect([problem(), other.service.evidence.all()]).toEqual([null, []]);
     // An idle validator notices it too.
     await signer.stop();
     expect(await signer.code()).toBe(0);
@@ -129,7 +129,7 @@ test('two copies of a validator on one signer never equivocate', PATIENCE, async
   expect(await twins[refused]!.node.exited).toBe(1);
   expect(twins[refused]!.lines.filter(({ level }) => level === 'error')).toMatchObject([{ code: 'SIGNER_REFUSED' }]);
   expect(await certified(twins[1 - refused]!.node, ids[1 - refused]!)).toMatchObject([{ decision: 'APPROVED' }]);
-  expect(others.flatMap((node) => node.service.evidence())).toEqual([]);
+  expect(others.flatMap((node) => node.service.evidence.all())).toEqual([]);
 });
 
 test(

@@ -108,7 +108,7 @@ test('a published label of a payment teaches how its account had behaved when it
     published.map((each) => fromHex(each) as ProposalId),
   );
   expect(label).toMatchObject({ decision: 'APPROVED' });
-  expect(node.service.sharedModels()[0]!.examples).toMatchObject([
+  expect(node.service.learning.models[0]!.examples).toMatchObject([
     { author: 0, reject: true, source: ['shop.example', 1] },
   ]);
 });
@@ -120,7 +120,7 @@ test('an account that signs two payments with one nonce becomes an agreed exampl
   const decided = await certified(node, await submit(node, [one, other]));
   expect(decided.map(({ decision }) => decision).sort()).toEqual(['APPROVED', 'CONFLICT']);
   const account = accountId(kernels, devnetAccount(1).publicKey);
-  expect(node.service.sharedModels()[0]!.examples).toEqual([
+  expect(node.service.learning.models[0]!.examples).toEqual([
     { author: DOUBLE_SIGNERS, proposal: account, reject: true, source: [null, 1] },
   ]);
 });
@@ -136,7 +136,7 @@ test('nobody can use up the nonces of an account that is not registered yet', as
   );
   const forged = decodeProposal(await sign(newcomer, 1, 1, 0));
   const unsigned = encodeProposal({ ...forged, signature: new Uint8Array(forged.signature.length) });
-  expect(await node.service.submitProposals([unsigned])).toMatchObject([
+  expect(await node.service.proposals.submit([unsigned])).toMatchObject([
     { taken: false, code: 'PROPOSAL_UNKNOWN_ACCOUNT' },
   ]);
   const registration = await buildRegister(context(), devnetAccount(newcomer));

@@ -85,7 +85,7 @@ test('a transfer that its account did not sign is refused at the door', async ()
   const [node] = await startDevnet();
   const forged = (await transferOf(0, 1, 7, 100, '')).slice();
   forged[forged.length - 1]! ^= 1;
-  const results = await node!.service.submitProposals([forged, await transferOf(0, 1, 8, 100, '')]);
+  const results = await node!.service.proposals.submit([forged, await transferOf(0, 1, 8, 100, '')]);
   expect(results[0]).toMatchObject({ taken: false, code: 'PROPOSAL_BAD_SIGNATURE' });
   expect(results[1]!.taken).toBe(true);
 });

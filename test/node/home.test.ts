@@ -120,7 +120,7 @@ test('without its last-signed record a node starts, says so, signs nothing, and 
   const log: LogLine[] = [];
   const node = await startNode(options(home, log));
   expect(log.map(({ code }) => code)).toContain('SIGNED_RECORD_MISSING');
-  expect(await node.service.submitProposals([proposalOf(1)])).toMatchObject([
+  expect(await node.service.proposals.submit([proposalOf(1)])).toMatchObject([
     { taken: false, code: 'NODE_NOT_SIGNING' },
   ]);
   expect(node.stats().blocksEmitted).toBe(0);

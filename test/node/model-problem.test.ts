@@ -30,7 +30,7 @@ test('a validator whose model misses a field says which one, as an alarm and in 
   });
   onTestFinished(() => node.stop());
   const alarms: NodeEvent[] = [];
-  node.service.subscribe(['alarm'], (event) => alarms.push(event));
+  node.service.events.subscribe(['alarm'], (event) => alarms.push(event));
   const decide = async (risk: object): Promise<string> => {
     const record = { kind: 'loan', data: { applicant: { ...risk } } };
     const proposal = recordProposal(kernels, record, new Uint8Array(SALT_BYTES), Date.now() + 20_000);

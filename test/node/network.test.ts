@@ -26,11 +26,11 @@ test('four nodes decide proposals of their clients by what their models say', as
   const ids = await submit(nodes[1]!, [proposalOf(1), proposalOf(0xff, 2), proposalOf(3)]);
   const decided = await certified(nodes[1]!, ids);
   expect(decided.map(({ decision }) => decision)).toEqual(['APPROVED', 'REJECTED', 'APPROVED']);
-  const answer = nodes[1]!.service.answer(ids[0]!);
+  const answer = nodes[1]!.service.proposals.answer(ids[0]!);
   expect(answer.state).toBe('certified');
   // What one node took is known to all of them, and proven to whoever holds the genesis document.
   await certified(nodes[3]!, ids);
-  const certificate = decodeCertificate(nodes[3]!.service.certificate('index' in answer ? answer.index : 0));
+  const certificate = decodeCertificate(nodes[3]!.service.proposals.certificate('index' in answer ? answer.index : 0));
   const committee = committeeOf(kernels, network.genesis);
   const proven = await verifyCertificate(kernels, committee, certificate, verify);
   expect(proven.signers.length).toBeGreaterThanOrEqual(3);

@@ -103,7 +103,7 @@ export async function makeNetwork(validators: number): Promise<TestNetwork> {
 
 /** Submits; throws the code of the first that is refused. */
 export async function submit(node: Node, proposals: readonly Uint8Array[]): Promise<ProposalId[]> {
-  const results = await node.service.submitProposals(proposals);
+  const results = await node.service.proposals.submit(proposals);
   return results.map((result) => {
     if (!result.taken) throw new Error(result.code);
     return result.id as ProposalId;
@@ -116,7 +116,7 @@ export function certified(node: Node, ids: readonly ProposalId[]): Promise<Decid
     ids.map((id) => {
       const { promise, resolve } = Promise.withResolvers<DecidedProposal>();
       let known: { readonly index: number; readonly decided: DecidedProposal } | undefined;
-      node.service.follow(id, {
+      node.service.proposals.follow(id, {
         decided: (index, [decided]) => {
           known = { index, decided: decided! };
         },

@@ -21,7 +21,7 @@ test('a validator with an old copy of its data stops before it signs, and only f
   cpSync(copy, data, { recursive: true });
 
   const restored = await network.start(3);
-  void restored.service.submitProposals([proposalOf(3)]).catch(() => undefined);
+  void restored.service.proposals.submit([proposalOf(3)]).catch(() => undefined);
   expect(await restored.exited).toBe(1);
   expect(restored.service.stats().blocksEmitted).toBe(0);
 
@@ -30,8 +30,8 @@ test('a validator with an old copy of its data stops before it signs, and only f
   expect(network.logs[3]!.filter(({ level }) => level === 'error')).toMatchObject([{ code: 'OWN_BLOCK_UNKNOWN' }]);
   expect(follower.service.status()).toMatchObject({ signing: false, problem: 'NODE_NOT_SIGNING' });
   const ids = await submit(first!, [proposalOf(4)]);
-  await expect.poll(() => follower.service.answer(ids[0]!).state, POLL).toBe('certified');
-  expect(first!.service.evidence()).toEqual([]);
+  await expect.poll(() => follower.service.proposals.answer(ids[0]!).state, POLL).toBe('certified');
+  expect(first!.service.evidence.all()).toEqual([]);
 });
 
 test('a validator that starts with a wrong clock in an idle network blames its clock, not the caller', async () => {

@@ -36,6 +36,6 @@ test.skipIf(process.platform === 'win32')(
     await kill();
     const restarted = await network.start(0);
     expect(restarted.stats().proposalsDecided).toBeDefined();
-    expect(restarted.service.certificate(0).length).toBeGreaterThan(0);
+    expect(restarted.service.proposals.certificate(0).length).toBeGreaterThan(0);
   },
 );

@@ -14,7 +14,7 @@ test('a validator that executed another state than the quorum reports it once an
   const nodes = await network.startAll(0, 1, 2, 3);
   const odd = nodes[3]!;
   const alarms: NodeEvent[] = [];
-  odd.service.subscribe(['alarm'], (event) => alarms.push(event));
+  odd.service.events.subscribe(['alarm'], (event) => alarms.push(event));
   Object.assign(network.applications[3]!, {
     execute: ({ decisions }: Execution) => ({
       stateRoot: new Uint8Array(32).fill(9),
@@ -72,7 +72,10 @@ test('a node says on its log and in events that the quorum is lost, and that the
     .poll(() => first!.status(), { timeout: 20_000 })
     .toMatchObject({ ready: true, signing: true, quorum: 3 });
   const events: boolean[] = [];
-  first!.service.subscribe(['quorum'], (event) => void (event.type === 'quorum' && events.push(event.isReached)));
+  first!.service.events.subscribe(
+    ['quorum'],
+    (event) => void (event.type === 'quorum' && events.push(event.isReached)),
+  );
   await third!.stop();
   await expect.poll(() => codesOf(network.logs[0]!, 'warn')).toEqual(['QUORUM_LOST']);
   expect(first!.status().ready).toBe(false);

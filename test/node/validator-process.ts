@@ -6,7 +6,7 @@ const [index, validators, home, ...peers] = process.argv.slice(2) as [string, st
 const genesis = testGenesis(Number(validators));
 const node = await startTestValidator({ index: Number(index), genesis, home, peers });
 process.on('message', (message: { readonly submit: readonly string[] }) => {
-  void node.service.submitProposals(message.submit.map((hex) => Buffer.from(hex, 'hex'))).then((results) => {
+  void node.service.proposals.submit(message.submit.map((hex) => Buffer.from(hex, 'hex'))).then((results) => {
     process.send?.({ taken: results.flatMap((result) => (result.taken ? [toHex(result.id)] : [])) });
   });
 });

@@ -53,7 +53,7 @@ export async function sealedHome(count: number, history: Partial<HistoryOptions>
   const home = await newHome(directory);
   const node = await startHome(home, history);
   await work(node, count);
-  await vi.waitFor(() => node.service.checkpoint(`1-${history.segmentCommits}`), { timeout: 30_000 });
+  await vi.waitFor(() => node.service.checkpoints.of(`1-${history.segmentCommits}`), { timeout: 30_000 });
   await node.stop();
   return home;
 }

@@ -40,7 +40,7 @@ async function run(recordMs: ModelSettings['recordMs'] & {}, loads: readonly Loa
           for (const bytes of proposals)
             sent.set(toHex(identifyProposal(kernels, bytes).id), { result, atMs: stage.elapsedMs });
           life.do(async () => {
-            for (const { taken } of await node!.service.submitProposals(proposals))
+            for (const { taken } of await node!.service.proposals.submit(proposals))
               result[taken ? 'taken' : 'refused'] += 1;
           });
         }

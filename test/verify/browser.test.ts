@@ -81,8 +81,8 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     const [node] = await network.startAll(0, 1, 2, 3);
     const ids = await submit(node!, [proposalOf(1, 1), proposalOf(0xff, 2), proposalOf(3)]);
     const decided = await certified(node!, ids);
-    const proofs = ids.map((id) => node!.service.proof(id));
-    const certificate = node!.service.certificate(0);
+    const proofs = ids.map((id) => node!.service.proposals.proof(id));
+    const certificate = node!.service.proposals.certificate(0);
     const { genesis } = network;
     const { page, urls } = await open();
 

@@ -14,17 +14,17 @@ export const PAGE_ANSWERS: Readonly<Record<string, (context: PageContext) => voi
   },
   '/v1/genesis': ({ serviceNow, response }) => sendJson(response, serviceNow().genesis),
   '/v1/kinds': ({ serviceNow, response }) => sendJson(response, serviceNow().kinds()),
-  '/v1/learned': ({ serviceNow, response }) => sendJson(response, serviceNow().hallucinations()),
+  '/v1/learned': ({ serviceNow, response }) => sendJson(response, serviceNow().learning.hallucinations()),
   '/v1/proof': async ({ serviceNow, request, response }) => {
-    const { proof } = await serviceNow().get(parameterOf(request, 'id'), { proof: true });
+    const { proof } = await serviceNow().records.get(parameterOf(request, 'id'), { proof: true });
     sendBytes(response, proof ?? new Uint8Array(0));
   },
   '/v1/record': async ({ serviceNow, request, response }) => {
-    const { record } = await serviceNow().get(parameterOf(request, 'id'), { votes: true });
+    const { record } = await serviceNow().records.get(parameterOf(request, 'id'), { votes: true });
     sendJson(response, record ?? null);
   },
   '/v1/epochs': ({ serviceNow, request, response }) => {
-    sendBytes(response, serviceNow().epochsFrom(Number(parameterOf(request, 'from')) >>> 0));
+    sendBytes(response, serviceNow().epochs.chainFrom(Number(parameterOf(request, 'from')) >>> 0));
   },
 };
 

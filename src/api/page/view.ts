@@ -78,7 +78,7 @@ class View {
   constructor(service: NodeService) {
     this.#service = service;
     this.#greet(service.status());
-    const unsubscribe = service.subscribe(VIEW_TOPICS, (event) => {
+    const unsubscribe = service.events.subscribe(VIEW_TOPICS, (event) => {
       this.#rows.add(event);
       // The node ends right after it.
       if (event.type === 'alarm' && event.fatal) this.#tell();
@@ -188,11 +188,11 @@ class View {
 
   #learned(): Pick<Message, 'learned' | 'labels'> {
     const labels: [number, boolean][] = [];
-    for (const { proposal, reject } of this.#service.sharedModels().flatMap(({ examples }) => examples)) {
+    for (const { proposal, reject } of this.#service.learning.models.flatMap(({ examples }) => examples)) {
       const number = this.#rows.release(toHex(proposal));
       if (number !== undefined) labels.push([number, reject]);
     }
-    const learned = this.#service.hallucinations().filter(({ role }) => role !== null);
+    const learned = this.#service.learning.hallucinations().filter(({ role }) => role !== null);
     const states = learned.map(({ hash, role }) => `${hash} ${role}`).join();
     const isNew = states !== this.#states;
     this.#states = states;

@@ -243,7 +243,7 @@ async function serve(terminal: Terminal, validator: Validator, number: number, q
   const names = members.map(({ name }) => name);
   const printer = new PhasePrinter(terminal, node.index ?? -1, names, { kind: 'all' });
   const topics = quiet ? [] : PHASE_TOPICS.filter((topic) => !LOGGED_TOPICS.includes(topic));
-  node.service.subscribe(topics, (event) => printer.handle(event));
+  node.service.events.subscribe(topics, (event) => printer.handle(event));
   const stop = (): void => void validator.stop();
   const abandon = (): void => void validator.stop({ drain: false });
   process.once('SIGINT', stop).once('SIGTERM', stop).once('disconnect', abandon);

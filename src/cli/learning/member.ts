@@ -53,13 +53,13 @@ export function learningOf({ learn, learnRounds, lie = false }: MemberOptions): 
 
 /** Gives the node the records of a file. Returns lines that tell of them, and warnings about rows that are left out. Throws `RECORD_…`. */
 export async function teach(
-  node: Pick<NodeService, 'sharedModels' | 'teach'>,
+  node: Pick<NodeService, 'learning'>,
   file: string,
   options: ReadingOptions = {},
 ): Promise<{ lines: string[]; warnings: string[] }> {
   const { learnReject: reject = [], learnApprove: approve = [], learnDecimal: decimal, learnSheet: sheet } = options;
-  const kinds = new Set(node.sharedModels().map(({ spec }) => spec.kind));
-  const fields = node.sharedModels().flatMap(({ spec }) => fieldsOf(spec.features));
+  const kinds = new Set(node.learning.models.map(({ spec }) => spec.kind));
+  const fields = node.learning.models.flatMap(({ spec }) => fieldsOf(spec.features));
   const { expects, needs } = readingFor(fields);
   const table = await openTable(file, { expects, limits: KEPT, ...(decimal && { decimal }), ...(sheet && { sheet }) });
   const reading = {
@@ -75,7 +75,8 @@ export async function teach(
     // The node must get all records at once. Otherwise it would begin to learn from the top of the file alone.
     const records = await Array.fromAsync(soundRecords(table, { ...reading, kind }, leftOut));
     for (const { item, label } of records)
-      if (label !== null && node.teach({ kind: item.kind, data: item.data, reject: label }) > 0) labels.push(label);
+      if (label !== null && node.learning.teach({ kind: item.kind, data: item.data, reject: label }) > 0)
+        labels.push(label);
   }
   if (labels.length > 0) {
     const told = `it learns from ${plural(labels.length, 'labelled record')}`;
@@ -95,9 +96,9 @@ export function reportRefusal(data: LearnData): void {
 /** Reports every new state to the process that started this one. Does nothing without such a process. */
 export function reportStates(node: NodeService): void {
   const told = new Map<string, number>();
-  node.subscribe(['horizon'], () => {
+  node.events.subscribe(['horizon'], () => {
     if (process.connected !== true) return;
-    for (const model of node.sharedModels()) {
+    for (const model of node.learning.models) {
       for (const role of ['head', 'inForce'] as const) {
         const { name } = model.spec;
         const { state } = model[role];

@@ -64,6 +64,8 @@ type Refusals = Map<number, Refusal>;
  * A record is taken only if it can be decided in time, by the pace of its kind: see {@link Backlog}.
  */
 export class Admission {
+  /** Called for each proposal that is no longer pending. Its id begins at position `at`. */
+  onSettled: ((ids: Uint8Array, at: number) => void) | undefined;
   readonly #parts: AdmissionParts;
   readonly #rate: FairRate;
   readonly #searches = new FairRate(SEARCHES_PER_SECOND, 2 * SEARCHES_PER_SECOND);
@@ -155,6 +157,7 @@ export class Admission {
     for (let at = 0; at < ids.length; at += distance) {
       const pending = this.#pending.remove(ids, at);
       if (pending === undefined) continue;
+      this.onSettled?.(ids, at);
       const { submit, backlog, bytes } = pending;
       const last = groups.at(-1);
       if (last?.client === submit.client && last.backlog === backlog) {

@@ -72,7 +72,7 @@ export class Checkpoints {
   }
 
   /** The checkpoint of a range; if it is empty, of all sealed segments. Throws `CHECKPOINT_INVALID`, `…_NONE`, `…_RANGE`, `NODE_STARTING`, `NODE_BUSY`. */
-  async of(range: string): Promise<Checkpoint> {
+  async of(range = ''): Promise<Checkpoint> {
     if (range === '') this.#context.reader.requireComplete();
     else spansOf(range);
     return (await this.#tree(range)).checkpoint;

@@ -8,6 +8,7 @@ import { PqError } from '../../errors.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
 import type { Cursor } from '../archive/segment.ts';
+import type { Freshness } from '../service/freshness.ts';
 import { type Case, compareCursors } from './case-book.ts';
 import { isUndecided } from './case-tracker.ts';
 import { DEFAULT_PAGE_CASES, MAX_PAGE_CASES } from './limits.ts';
@@ -23,6 +24,7 @@ const ENDED_BY = {
 export interface ReviewQueueParts {
   readonly reviews: Reviews;
   readonly archive: ArchiveReader;
+  readonly freshness: Pick<Freshness, 'require'>;
   readonly proofAt: (cursor: Cursor) => Uint8Array | undefined;
   /** The outcome of a decision with its votes, its record and its review. */
   readonly outcomeOf: (decision: ArchivedDecision, withProofs: boolean) => Outcome;
@@ -93,7 +95,7 @@ export class ReviewQueue {
     const { archive } = this.#parts;
     if (!/^[0-9a-f]{64}$/.test(id)) throw new PqError('PROPOSAL_ID', 'An id has 64 hex digits, in lower case.', { id });
     const decision = archive.byId(fromHex(id));
-    if (decision === undefined) archive.requireComplete();
+    this.#parts.freshness.require(decision === undefined ? 'no decision has this id' : 'this decision was made');
     if (decision !== undefined && this.of(decision) !== undefined) return this.#caseOf(decision, withProofs);
     const message =
       'This node has no case with this id. Only undecided records of a reviewed kind get one: pq review list shows them.';

@@ -1,14 +1,10 @@
-/** Finds decisions for clients: by key, in pages, and in batches for streams. */
-import { DEFAULT_PAGE_SIZE, MAX_PAGE_SIZE, MAX_REMEMBERED_KEYS } from '../../api/limits.ts';
-import type { DecisionQuery, Details, FinalOutcome, RecordName } from '../../api/outcome.ts';
-import { recordKey, recordText } from '../../app/record-format.ts';
-import { BoundedMap } from '../../bounded-map.ts';
-import { toHex } from '../../bytes.ts';
+/** Finds decisions for clients: in pages, and in batches for streams. */
+import { DEFAULT_PAGE_SIZE, MAX_PAGE_SIZE } from '../../api/limits.ts';
+import type { DecisionQuery, Details, FinalOutcome } from '../../api/outcome.ts';
+import { recordText } from '../../app/record-format.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { BEGINNING, cursorOfToken, cursorText, pageTokenOf, parseCursor } from '../../protocol/cursor.ts';
-import type { ProposalId } from '../../protocol/types.ts';
-import type { ApprovedKeys } from '../archive/approved-keys.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
 import type { Cursor } from '../archive/segment.ts';
@@ -24,9 +20,6 @@ const NO_MEMBER = 'No member has had the name of this proposer: check its spelli
 export interface FinderParts {
   readonly kernels: Kernels;
   readonly archive: ArchiveReader;
-  readonly keys: Pick<ApprovedKeys, 'winner' | 'approval'>;
-  /** True if this node has taken a proposal that is not decided yet. */
-  readonly isPending: (id: Uint8Array) => boolean;
   /** Throws `NODE_STARTING` while the archive may have forged decisions. */
   readonly requireCheckpoint?: () => void;
   readonly outcomeOf: (decision: ArchivedDecision, details: Details) => FinalOutcome;
@@ -44,38 +37,9 @@ export interface Page {
 
 export class DecisionFinder {
   readonly #parts: FinderParts;
-  /** The id of the last proposal that this node took under each key, by the key's hash. The archive has only decided ones. */
-  readonly #taken = new BoundedMap<string, Uint8Array>(MAX_REMEMBERED_KEYS);
 
   constructor(parts: FinderParts) {
     this.#parts = parts;
-  }
-
-  /** Call it when this node has taken a record with a key. */
-  noteTaken(keyHash: Uint8Array, id: Uint8Array): void {
-    this.#taken.set(toHex(keyHash), id);
-  }
-
-  /** Frees the memory of taken records that are decided. */
-  dropDecided(): void {
-    this.#taken.deleteOldestWhile((id) => !this.#parts.isPending(id));
-  }
-
-  /** The approved proposal under a key, or else the newest that this node knows. Throws `RECORD_KIND`, `RECORD_KEY`, `ARCHIVE_DAMAGED`. */
-  under(name: RecordName): { readonly id: ProposalId; readonly isApproved: boolean } | undefined {
-    const { archive, keys, isPending } = this.#parts;
-    const keyHash = this.#hashOf(name);
-    const winner = keys.winner(keyHash);
-    const taken = this.#taken.get(toHex(keyHash));
-    const id = winner ?? (taken && isPending(taken) ? taken : archive.byKey(keyHash).next().value?.decided.id);
-    return id && { id: id as ProposalId, isApproved: winner !== undefined };
-  }
-
-  /** The decision on an id, or the approval under a key, if it is final. Throws as {@link under}. */
-  final(which: Uint8Array | RecordName): ArchivedDecision | undefined {
-    const { archive, keys } = this.#parts;
-    const found = which instanceof Uint8Array ? archive.byId(which) : keys.approval(this.#hashOf(which));
-    return found !== undefined && found.entry.commit <= archive.finalCommit ? found : undefined;
   }
 
   /** One page of `List`. `size` 0 is the default. Throws `LIST_PAGE`, and as {@link read}. */
@@ -135,11 +99,6 @@ export class DecisionFinder {
   /** True if a cursor names a commit that is not final at this node. */
   isAhead(cursor: string): boolean {
     return parseCursor(cursor).commit > this.#parts.archive.finalCommit;
-  }
-
-  #hashOf({ kind, key }: RecordName): Uint8Array {
-    recordText({ kind, key: key ?? '', data: {} });
-    return recordKey(this.#parts.kernels, kind, key);
   }
 
   #search(query: DecisionQuery, range: Pick<Search, 'after' | 'before' | 'count'>): Found {

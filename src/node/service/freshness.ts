@@ -2,6 +2,7 @@ import type { ConsensusStatus } from '../../consensus/options.ts';
 import { PqError } from '../../errors.ts';
 import { decodeCommit } from '../../protocol/blocks/commit.ts';
 import type { Store } from '../../store/store.ts';
+import type { Archivist } from '../archive/archivist.ts';
 import type { Clock } from '../clock.ts';
 
 /** Milliseconds that a call waits for this node to catch up, and between two looks at it. */
@@ -9,10 +10,13 @@ const WAIT_MS = 3000;
 const LOOK_MS = 10;
 /** Least time between two requests for rounds, in milliseconds. */
 const ROUNDS_EVERY_MS = 200;
+/** A proposal is open for at most this long before its expiry, in milliseconds, whatever the parameters of its epoch were. */
+const LONGEST_OPEN_MS = 24 * 60 * 60_000;
 
 export interface FreshnessParts {
   readonly clock: Clock;
   readonly store: Pick<Store, 'commit' | 'lastCommitIndex'>;
+  readonly archivist: Pick<Archivist, 'reader' | 'keys' | 'knowsKeys'>;
   readonly consensus: () => Pick<ConsensusStatus, 'behind' | 'syncing' | 'stranded'>;
   /** The stake of this node with its connected peers, of a quorum, and of all members. */
   readonly stake: () => { readonly connected: number; readonly quorum: number; readonly total: number };
@@ -23,13 +27,16 @@ export interface FreshnessParts {
   readonly makeRounds: () => void;
 }
 
-export const MAY_BE_BEHIND = {
-  code: 'NODE_STARTING',
-  message:
-    'This node may be behind the others, so it cannot tell whether the record was decided: repeat the same call, here or at another node.',
-} as const;
+/** A statement that an answer makes. The last one says that the proposal with this expiry was never decided. */
+export type Claim =
+  | 'this decision was made'
+  | 'no decision has this id'
+  | 'this key is free'
+  | 'this is the newest decision under its key'
+  | 'this list is whole'
+  | { readonly undecidedAtMs: number };
 
-/** Tells whether this node knows all decisions up to a time. Only a commit with a later time proves that. */
+/** Tells whether this node knows enough for an answer. Only a commit with a later time proves that it has all decisions up to a time. */
 export class Freshness {
   readonly #parts: FreshnessParts;
   /** The time of the start, until a later commit is executed. Decisions may have been made while the node was down. */
@@ -42,6 +49,42 @@ export class Freshness {
     this.#startedMs = parts.store.lastCommitIndex === 0 ? undefined : parts.clock.systemMs();
   }
 
+  /**
+   * Throws `NODE_STARTING` if the claim may be false, and `PROPOSAL_EXPIRED` if the decisions that would show it are deleted. Returns a
+   * warning for a list that may not be whole, while this node cannot change that.
+   */
+  require(claim: Claim): string | undefined {
+    const { archivist, stake, isBeforeCheckpoint } = this.#parts;
+    const { reader: archive, keys } = archivist;
+    // Until the checkpoint is reached, old keys may have forged every commit of this node.
+    if (isBeforeCheckpoint())
+      throw starting('This node has not reached its checkpoint: ask another node, or try later.');
+    switch (claim) {
+      case 'this decision was made':
+        return undefined;
+      case 'no decision has this id':
+        archive.requireComplete();
+        return requireKnown(this.isCurrent);
+      case 'this key is free':
+        return requireKnown(this.isCurrent && archivist.knowsKeys);
+      case 'this is the newest decision under its key':
+        return requireKnown(this.#knowsNewest && keys.areComplete);
+      case 'this list is whole':
+        if (this.#knowsNewest) return undefined;
+        if (this.isCurrent || stake().connected < stake().quorum)
+          return 'This node is cut off from the others, so the list may lack the newest decisions.';
+        throw starting('This node is behind the others: ask another node, or try later.');
+      default:
+        requireKnown(this.#isPast(claim.undecidedAtMs));
+        archive.requireComplete();
+        if (archive.keepsAllSince(claim.undecidedAtMs - LONGEST_OPEN_MS)) return undefined;
+        throw new PqError(
+          'PROPOSAL_EXPIRED',
+          'The expiry is in the past, and this node does not keep the decisions of that time: the record may have been approved. Ask another node.',
+        );
+    }
+  }
+
   /** False if the node is far behind, or has seen no commit since its restart. */
   get isCurrent(): boolean {
     if (this.#startedMs !== undefined && !this.#isPast(this.#startedMs)) return false;
@@ -50,42 +93,29 @@ export class Freshness {
     return !behind && !syncing && !stranded;
   }
 
-  /** Throws `NODE_STARTING` unless the node {@link isCurrent}. */
-  requireCurrent(): void {
-    if (!this.isCurrent) throw new PqError('NODE_STARTING', MAY_BE_BEHIND.message);
+  /** Waits a little until the node {@link isCurrent}, or with `timeMs` for a commit after that time. */
+  async catchUp(timeMs?: number): Promise<void> {
+    const { clock, isServing, makeRounds } = this.#parts;
+    for (const endMs = clock.now() + WAIT_MS; isServing() && clock.now() < endMs; ) {
+      if (timeMs === undefined ? this.isCurrent : this.#isPast(timeMs)) return;
+      if (clock.now() >= this.#roundsMs + ROUNDS_EVERY_MS) {
+        this.#roundsMs = clock.now();
+        makeRounds();
+      }
+      await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));
+    }
+  }
+
+  /** True if this node is connected with a quorum, so that it can catch up. */
+  get hasQuorum(): boolean {
+    const { connected, quorum } = this.#parts.stake();
+    return connected >= quorum;
   }
 
   /** True if the node {@link isCurrent}, and the members that it cannot reach are too few to decide without it. */
-  get knowsNewest(): boolean {
+  get #knowsNewest(): boolean {
     const { connected, quorum, total } = this.#parts.stake();
     return total - connected < quorum && this.isCurrent;
-  }
-
-  /** Throws `NODE_STARTING` unless the node {@link knowsNewest}. Call it before an answer that a later approval would make wrong. */
-  requireNewest(): void {
-    if (!this.knowsNewest) throw new PqError('NODE_STARTING', MAY_BE_BEHIND.message);
-  }
-
-  /** True if the node is not current, and has the quorum to change that. */
-  get isCatchingUp(): boolean {
-    const { connected, quorum } = this.#parts.stake();
-    return connected >= quorum && !this.isCurrent;
-  }
-
-  /** Throws `NODE_STARTING` before the checkpoint. Until it is reached, old keys may have forged every commit of this node. */
-  requireCheckpoint(): void {
-    if (!this.#parts.isBeforeCheckpoint()) return;
-    throw new PqError('NODE_STARTING', 'This node has not reached its checkpoint: ask another node, or try later.');
-  }
-
-  /** Waits a little until the node {@link isCurrent}. */
-  async catchUp(): Promise<void> {
-    await this.#until(() => this.isCurrent);
-  }
-
-  /** Waits a little for a commit after this time. Resolves with false if there is none. */
-  pass(timeMs: number): Promise<boolean> {
-    return this.#until(() => this.#isPast(timeMs));
   }
 
   #isPast(timeMs: number): boolean {
@@ -93,18 +123,15 @@ export class Freshness {
     const last = store.commit(store.lastCommitIndex);
     return last !== undefined && decodeCommit(last.commit).timestampMs > timeMs;
   }
+}
 
-  async #until(isDone: () => boolean): Promise<boolean> {
-    const { clock, isServing, makeRounds } = this.#parts;
-    for (const endMs = clock.now() + WAIT_MS; isServing(); ) {
-      if (isDone()) return true;
-      if (clock.now() >= endMs) break;
-      if (clock.now() >= this.#roundsMs + ROUNDS_EVERY_MS) {
-        this.#roundsMs = clock.now();
-        makeRounds();
-      }
-      await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));
-    }
-    return false;
-  }
+function requireKnown(isKnown: boolean): undefined {
+  if (isKnown) return undefined;
+  throw starting(
+    'This node may be behind the others, so it cannot tell whether the record was decided: repeat the same call, here or at another node.',
+  );
+}
+
+function starting(message: string): PqError {
+  return new PqError('NODE_STARTING', message);
 }

@@ -1,12 +1,14 @@
 /** Explains this validator's vote on a decided record, with its present models. */
 import { type Explanation, REFERENCE_RECORDS } from '../../agent/explanation.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
-import { equalBytes, toHex } from '../../bytes.ts';
+import { equalBytes } from '../../bytes.ts';
 import { modelNameOf } from '../../consensus/focus/vote-notes.ts';
 import { PqError } from '../../errors.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
 import { explainedOf } from '../drive/described.ts';
 import type { NodeParts } from '../node-parts.ts';
+import type { Freshness } from './freshness.ts';
+import { parseId, unknownProposal } from './lookup.ts';
 
 /** Number of the newest decisions among which approved records of a kind are looked for. */
 const MAX_SEARCHED_DECISIONS = 5_000;
@@ -23,6 +25,7 @@ export interface Reasons extends Explanation {
 export interface ReasonParts {
   readonly agent: NodeParts['agent'];
   readonly archive: ArchiveReader;
+  readonly freshness: Pick<Freshness, 'catchUp' | 'require' | 'isCurrent'>;
   /** This validator's name in the committee; undefined if it is no member. */
   readonly name: () => string | undefined;
 }
@@ -35,13 +38,16 @@ export class ReasonFinder {
     this.#parts = parts;
   }
 
-  /** Throws `PROPOSAL_UNKNOWN`, `RECORD_GONE`, `NODE_BUSY`, `MODEL_LATE`, and the codes of the archive. */
-  async explain(id: Uint8Array): Promise<Reasons> {
-    const { agent, archive, name } = this.#parts;
+  /** Throws `PROPOSAL_ID`, `PROPOSAL_UNKNOWN`, `RECORD_GONE`, `NODE_BUSY`, `MODEL_LATE`, and the codes of the archive. */
+  async explain(text: string): Promise<Reasons> {
+    const { agent, archive, freshness, name } = this.#parts;
+    const id = parseId(text);
+    freshness.require('this decision was made');
+    if (!freshness.isCurrent && archive.byId(id) === undefined) await freshness.catchUp();
     const found = archive.byId(id);
     if (found === undefined) {
-      archive.requireComplete();
-      throw new PqError('PROPOSAL_UNKNOWN', 'This node knows of no decision with this id.', { id: toHex(id) });
+      freshness.require('no decision has this id');
+      throw unknownProposal(id);
     }
     const record = found.record();
     if (record === undefined || agent.explainItem === undefined)

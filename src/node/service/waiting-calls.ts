@@ -1,25 +1,23 @@
 import { MAX_WAIT_MS, MAX_WAITING } from '../../api/limits.ts';
-import type { DecisionAnswer } from '../../client/messages.ts';
 import type { ProposalId } from '../../protocol/types.ts';
+import type { Clock } from '../clock.ts';
 import type { Follower } from './followers.ts';
-import type { NodeService } from './service.ts';
+import { isFinal } from './lookup.ts';
+import type { ProposalService } from './proposals.ts';
 
 /** Time between two tests of {@link WaitingCalls.until}. */
 const POLL_MS = 200;
 
-/** True when nothing can change any more. A proposal that expired in no commit has index 0 and gets no certificate. */
-export function isFinal(answer: DecisionAnswer): boolean {
-  return answer.state === 'certified' || (answer.state === 'decided' && answer.index === 0);
-}
-
 /** Calls that wait until a proposal is final. */
 export class WaitingCalls {
-  readonly #node: NodeService;
+  readonly #clock: Clock;
+  readonly #proposals: Pick<ProposalService, 'answer' | 'follow' | 'followers'>;
   readonly #wakes = new Set<() => void>();
   #stopped = false;
 
-  constructor(node: NodeService) {
-    this.#node = node;
+  constructor(clock: Clock, proposals: Pick<ProposalService, 'answer' | 'follow' | 'followers'>) {
+    this.#clock = clock;
+    this.#proposals = proposals;
   }
 
   get size(): number {
@@ -32,8 +30,9 @@ export class WaitingCalls {
 
   /** Resolves when the proposal is final, the time is over, the caller gives up, or the node stops. At once when {@link isFull}. */
   async wait(id: ProposalId, timeoutMs: number, signal?: AbortSignal): Promise<void> {
-    const answer = this.#node.answer(id);
-    if (isFinal(answer) || timeoutMs <= 0 || signal?.aborted || this.#stopped || this.isFull) return;
+    if (timeoutMs <= 0 || signal?.aborted || this.#stopped || this.isFull) return;
+    const answer = this.#proposals.answer(id);
+    if (isFinal(answer)) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     const wake = (): void => resolve();
     // A follower is also told of certificates of commits before the one that decided.
@@ -47,27 +46,27 @@ export class WaitingCalls {
         if (index >= decidedBy) wake();
       },
     };
-    const timer = setTimeout(wake, Math.min(timeoutMs, MAX_WAIT_MS));
+    const cancel = this.#clock.after(Math.min(timeoutMs, MAX_WAIT_MS), wake);
     signal?.addEventListener('abort', wake);
     this.#wakes.add(wake);
-    if ('index' in answer) this.#node.followers.followCertificate(answer.index, follower);
-    else this.#node.follow(id, follower);
+    if ('index' in answer) this.#proposals.followers.followCertificate(answer.index, follower);
+    else this.#proposals.follow(id, follower);
     await promise;
-    clearTimeout(timer);
+    cancel();
     signal?.removeEventListener('abort', wake);
     this.#wakes.delete(wake);
-    this.#node.followers.drop(follower);
+    this.#proposals.followers.drop(follower);
   }
 
   /** As {@link wait}, until `isDone` returns true. It is for calls that know no id to follow. */
   async until(isDone: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<void> {
-    const endMs = performance.now() + Math.min(timeoutMs, MAX_WAIT_MS);
-    while (performance.now() < endMs && !signal?.aborted && !this.#stopped && !this.isFull && !isDone()) {
+    const endMs = this.#clock.now() + Math.min(timeoutMs, MAX_WAIT_MS);
+    while (this.#clock.now() < endMs && !signal?.aborted && !this.#stopped && !this.isFull && !isDone()) {
       const { promise, resolve } = Promise.withResolvers<void>();
-      const timer = setTimeout(resolve, Math.min(POLL_MS, endMs - performance.now()));
+      const cancel = this.#clock.after(Math.min(POLL_MS, endMs - this.#clock.now()), resolve);
       this.#wakes.add(resolve);
       await promise;
-      clearTimeout(timer);
+      cancel();
       this.#wakes.delete(resolve);
     }
   }

@@ -97,7 +97,7 @@ export class ClientService implements Follower {
     this.#closed = true;
     this.#unwatch();
     this.#unsubscribe?.();
-    this.#service.followers.drop(this);
+    this.#service.proposals.followers.drop(this);
   }
 
   decided(index: number, { leaves }: DecisionList): void {
@@ -116,20 +116,24 @@ export class ClientService implements Follower {
     const caller = this.#access.atQzmq(this.#session.name, this.#session.nodeId);
     this.#roles = caller.roles;
     requireRole(caller, message.kind);
-    if (DECISION_QUERIES.includes(message.kind)) this.#service.requireCheckpoint();
+    if (DECISION_QUERIES.includes(message.kind)) this.#service.freshness.require('this decision was made');
     switch (message.kind) {
       case 'submit':
         return this.#submit(requestId, message.payload, caller);
       case 'queryDecision':
         return this.#queryDecision(requestId, message.id as ProposalId);
       case 'queryCertificate':
-        return this.#send({ kind: 'certificate', requestId, certificate: this.#service.certificate(message.index) });
+        return this.#send({
+          kind: 'certificate',
+          requestId,
+          certificate: this.#service.proposals.certificate(message.index),
+        });
       case 'queryProof':
-        return this.#send({ kind: 'proof', requestId, proof: this.#service.proof(message.id) });
+        return this.#send({ kind: 'proof', requestId, proof: this.#service.proposals.proof(message.id) });
       case 'queryEpochs':
-        return this.#send({ kind: 'epochs', requestId, epochs: this.#service.epochsFrom(message.epoch) });
+        return this.#send({ kind: 'epochs', requestId, epochs: this.#service.epochs.chainFrom(message.epoch) });
       case 'queryEvidence': {
-        const kept = this.#service.evidence().slice(message.from, message.from + MAX_ANSWER_EVIDENCE);
+        const kept = this.#service.evidence.all().slice(message.from, message.from + MAX_ANSWER_EVIDENCE);
         return this.#send({ kind: 'evidence', requestId, evidence: kept.map(({ bytes }) => bytes) });
       }
       case 'queryStats':
@@ -143,7 +147,7 @@ export class ClientService implements Follower {
         });
       }
       case 'queryHallucinations':
-        return this.#send({ kind: 'hallucinations', requestId, states: this.#service.hallucinations() });
+        return this.#send({ kind: 'hallucinations', requestId, states: this.#service.learning.hallucinations() });
       case 'subscribe':
         return this.#subscribe(requestId, message.topics);
     }
@@ -157,7 +161,7 @@ export class ClientService implements Follower {
     requireAtMost(count, MAX_SUBMIT_PROPOSALS);
     this.#requireRoom(count);
     this.#submits++;
-    void this.#service.submitPayload(payload, caller).then(
+    void this.#service.proposals.submitPayload(payload, caller).then(
       ({ ids, refusals }) => {
         this.#submits--;
         // The answer comes first. Without it, the client does not know the ids of its proposals, and would ignore their decisions.
@@ -165,7 +169,7 @@ export class ClientService implements Follower {
         if (this.#closed) return;
         for (let i = 0; i < count; i++) {
           if (refusals.has(i)) continue;
-          this.#service.follow(ids.subarray(i * ID_BYTES, (i + 1) * ID_BYTES) as ProposalId, this);
+          this.#service.proposals.follow(ids.subarray(i * ID_BYTES, (i + 1) * ID_BYTES) as ProposalId, this);
         }
       },
       (error: unknown) => {
@@ -179,15 +183,15 @@ export class ClientService implements Follower {
   }
 
   #queryDecision(requestId: number, id: ProposalId): void {
-    const answer = this.#service.answer(id);
+    const answer = this.#service.proposals.answer(id);
     if (answer.state === 'pending') this.#requireRoom(1);
     this.#send({ kind: 'decision', requestId, answer });
-    if (answer.state === 'pending') this.#service.follow(id, this);
-    if (answer.state === 'decided') this.#service.followers.followCertificate(answer.index, this);
+    if (answer.state === 'pending') this.#service.proposals.follow(id, this);
+    if (answer.state === 'decided') this.#service.proposals.followers.followCertificate(answer.index, this);
   }
 
   #requireRoom(more: number): void {
-    if (this.#service.followers.followed(this) + more <= MAX_FOLLOWED_PER_CLIENT) return;
+    if (this.#service.proposals.followers.followed(this) + more <= MAX_FOLLOWED_PER_CLIENT) return;
     throw new PqError(
       'CLIENT_FOLLOWS_TOO_MANY',
       `Wait for decisions: at most ${MAX_FOLLOWED_PER_CLIENT} proposals are followed for one client.`,
@@ -198,7 +202,7 @@ export class ClientService implements Follower {
     this.#unsubscribe?.();
     this.#send({ kind: 'subscribed', requestId });
     if (topics.length > 0) this.#session.listen();
-    this.#unsubscribe = this.#service.subscribe(topics, (event) => {
+    this.#unsubscribe = this.#service.events.subscribe(topics, (event) => {
       this.#events = (this.#events + 1) >>> 0;
       try {
         this.#send({ kind: 'event', requestId: this.#events, event });

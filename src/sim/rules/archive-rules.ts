@@ -24,7 +24,7 @@ export function checkArchives(invariants: Invariants, validators: readonly SimVa
       entries.set(place, text);
     }
     for (const each of [decisions[0], decisions.at(-1)]) {
-      if (each !== undefined && service.proof(each.decided.id).length === 0)
+      if (each !== undefined && service.proposals.proof(each.decided.id).length === 0)
         fail(`cannot prove commit ${each.cursor.commit}`);
     }
   }

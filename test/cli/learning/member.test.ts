@@ -10,7 +10,7 @@ import { temporaryDirectory } from '../../node/temporary.ts';
 
 test('a member whose records all have the same label says why it does not begin to learn', async () => {
   const file = join(temporaryDirectory(), 'labels.csv');
-  const node = { sharedModels: () => [new SharedModel(loadKernels(), ORIGINS)], teach: () => 1 };
+  const node = { learning: { models: [new SharedModel(loadKernels(), ORIGINS)], teach: () => 1 } };
   writeFileSync(file, 'origin,label\na.example,1\nb.example,1\n');
   expect((await teach(node, file)).lines).toEqual([
     expect.stringContaining('2 labelled records'),
@@ -27,7 +27,7 @@ test('a member gets all records of a long file before a learning round can begin
     nextTurn ??= new Promise((resolve) => setImmediate(() => resolve(taught)));
     return ++taught;
   };
-  await teach({ sharedModels: () => [new SharedModel(loadKernels(), ORIGINS)], teach: count }, file);
+  await teach({ learning: { models: [new SharedModel(loadKernels(), ORIGINS)], teach: count } }, file);
   expect(await nextTurn).toBe(20_001);
 });
 
@@ -37,8 +37,8 @@ describe('a member reads its table as pq learn does', () => {
     const file = join(temporaryDirectory(), 'labels.csv');
     writeFileSync(file, text);
     const items = [];
-    const sharedModels = () => [{ spec: { kind: 'loan', features } }];
-    const { warnings } = await teach({ sharedModels, teach: (item) => items.push(item) }, file, options);
+    const models = [{ spec: { kind: 'loan', features } }];
+    const { warnings } = await teach({ learning: { models, teach: (item) => items.push(item) } }, file, options);
     return { warnings, items: items.map(({ data, reject }) => [data.amount, reject]) };
   }
 

@@ -132,7 +132,7 @@ test('without bodies a store is whole, its node starts, proofs hold, and nobody 
 
   const again = await start();
   const verifier = new Verifier(kernels, genesis);
-  expect(await verifier.verifyProof(again.service.proof(id!), toHex(id!))).toMatchObject({
+  expect(await verifier.verifyProof(again.service.proposals.proof(id!), toHex(id!))).toMatchObject({
     decision: { decision: 'APPROVED' },
   });
   // The key is still taken: it follows from the head.

@@ -95,8 +95,8 @@ test('a validator that keeps its whole history takes no snapshot, and waits for 
   expect(network.applications[0]!.executed.length).toBeGreaterThan(5);
   // What was removed is answered by the archive alone.
   expect(network.logs[0]!.some(({ code }) => code === 'PRUNED')).toBe(false);
-  expect(again.service.certificate(2).length).toBeGreaterThan(0);
-  expect(second.service.certificate(2)).toHaveLength(0);
+  expect(again.service.proposals.certificate(2).length).toBeGreaterThan(0);
+  expect(second.service.proposals.certificate(2)).toHaveLength(0);
 }, 180_000);
 
 test.each([

@@ -12,7 +12,7 @@ test('a ruling verifies under a checkpoint that covers it, and under one that co
     const { commit } = net.archive().byId(fromHex(id)).cursor;
     for (;;) {
       await net.propose(0, loan(undefined, 'aaaa'), 1000);
-      const made = await net.wait(service.checkpoint()).catch(() => undefined);
+      const made = await net.wait(service.checkpoints.of()).catch(() => undefined);
       if (Number(made?.range.split('-')[1]) >= commit) return made;
     }
   };
@@ -24,7 +24,7 @@ test('a ruling verifies under a checkpoint that covers it, and under one that co
 
   const verify = (checkpoint, answer) =>
     new AnswerVerifier(net.world.kernels, net.world.genesis, checkpoint).verifyAnswer(answer, { id });
-  const answerFor = ({ range }) => net.wait(service.get(id, { checkpoint: range }));
+  const answerFor = ({ range }) => net.wait(service.records.get(id, { checkpoint: range }));
   for (const checkpoint of [before, after]) {
     const { ruling } = await verify(checkpoint, await answerFor(checkpoint));
     expect(ruling).toMatchObject({ answer: 'APPROVE' });

@@ -92,7 +92,7 @@ export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 
     /** Returns the id of each proposal, or the code of its refusal. */
     async submit(index, proposals) {
       const results = await net.wait(
-        validators[index].node.service.submitProposals(proposals.map((p) => encodeProposal(p))),
+        validators[index].node.service.proposals.submit(proposals.map((p) => encodeProposal(p))),
       );
       return results.map((result) => (result.taken ? toHex(result.id) : result.code));
     },
@@ -106,7 +106,7 @@ export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 
     review: (id, index = 0) => net.reviews(index).of(net.archive(index).byId(fromHex(id)), true),
     /** Checks the answer of validator 0 about a record as a client does. `review` replaces that of the answer. */
     async verify(id, review?) {
-      const outcome = await net.wait(validators[0].node.service.get(id, { proof: true }));
+      const outcome = await net.wait(validators[0].node.service.records.get(id, { proof: true }));
       return verifier.verifyAnswer({ ...outcome, ...(review && { review }) }, { id });
     },
     async answer(id, answer, indexes = HONEST) {
@@ -126,7 +126,7 @@ export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 
   });
   await simulation.measure();
   if (begins) await net.run(3_000);
-  validators[0].node.service.subscribe(['review', 'alarm'], (event) => net.events.push(event));
+  validators[0].node.service.events.subscribe(['review', 'alarm'], (event) => net.events.push(event));
   return net;
 }
 

@@ -154,7 +154,7 @@ test('a record that validators without reviews approve is no ruling, and begins 
   checked.mockRestore();
   net.doAllLie = false;
   for (const each of ids) expect(net.decided(each)).toMatchObject({ decision: 'APPROVED', receipt: 0 });
-  const proof = net.validators[0].node.service.proof(fromHex(ids[0]));
+  const proof = net.validators[0].node.service.proposals.proof(fromHex(ids[0]));
   const evidence = { proof, attempt: 0, salt: forged[0].body.slice(0, 16), expiryMs: forged[0].expiryMs };
   await expect(net.verify(id, { state: 'RULED', answer: 'APPROVE', evidence })).rejects.toThrow('another record');
   isConfigured = true;
@@ -211,7 +211,7 @@ test('the first ruling freezes all findings, and an opposite one never counts', 
   const opposite = net.proposalOf(ruling(id, 'reject'));
   const late = await net.propose(LIAR, opposite);
   expect(net.decided(late)).toMatchObject({ decision: 'APPROVED', receipt: RECEIPT.KEY_EXISTS });
-  const proof = net.validators[0].node.service.proof(fromHex(late));
+  const proof = net.validators[0].node.service.proposals.proof(fromHex(late));
   const evidence = { proof, attempt: 0, salt: opposite.body.slice(0, 16), expiryMs: opposite.expiryMs };
   await expect(net.verify(id, { state: 'RULED', answer: 'REJECT', evidence })).rejects.toThrow('was not carried out');
   await expect(net.reviews(0).answer(id, 'REJECT')).rejects.toMatchObject({ code: 'REVIEW_ENDED' });

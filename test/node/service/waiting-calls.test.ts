@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { MAX_WAITING } from '../../src/api/limits.ts';
-import type { DecisionAnswer } from '../../src/client/messages.ts';
-import type { Follower } from '../../src/node/service/followers.ts';
-import { WaitingCalls } from '../../src/node/service/waiting-calls.ts';
-import { NO_DECISIONS } from '../../src/protocol/blocks/decisions.ts';
-import type { ProposalId } from '../../src/protocol/types.ts';
+import { MAX_WAITING } from '../../../src/api/limits.ts';
+import type { DecisionAnswer } from '../../../src/client/messages.ts';
+import { wallClock } from '../../../src/node/clock.ts';
+import type { Follower } from '../../../src/node/service/followers.ts';
+import { WaitingCalls } from '../../../src/node/service/waiting-calls.ts';
+import { NO_DECISIONS } from '../../../src/protocol/blocks/decisions.ts';
+import type { ProposalId } from '../../../src/protocol/types.ts';
 
 const ID = new Uint8Array(32) as ProposalId;
 
@@ -18,7 +19,7 @@ function waitAtNode() {
       drop: (follower: Follower) => void followers.delete(follower),
     },
   };
-  return { followers, calls: new WaitingCalls(node) };
+  return { followers, calls: new WaitingCalls(wallClock(), node) };
 }
 
 describe('a call that waits for a decision', () => {

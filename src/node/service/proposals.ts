@@ -1,0 +1,111 @@
+/** Answers the calls about encoded proposals of any kind: those of QZMQ clients, of this node's own parts, and of the record service. */
+import type { Caller } from '../../api/access/access.ts';
+import {
+  type DecisionAnswer,
+  ID_BYTES,
+  NEWEST_CERTIFICATE,
+  type SubmitResult,
+  type Submitted,
+} from '../../client/messages.ts';
+import { PqError } from '../../errors.ts';
+import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
+import type { ProposalId } from '../../protocol/types.ts';
+import { type ClientName, LOCAL_CLIENT } from '../../qzmq/shares.ts';
+import type { Admission } from '../admission/admission.ts';
+import type { Archivist } from '../archive/archivist.ts';
+import type { Certificates } from '../history/certificates.ts';
+import { type ProofSources, proofAt } from '../history/proofs.ts';
+import type { NodeMetrics } from '../metrics/metrics.ts';
+import type { ClockWatch } from '../monitor/clock-watch.ts';
+import type { Decisions } from './decisions.ts';
+import { checkExpired } from './expired.ts';
+import type { Follower } from './followers.ts';
+import type { Freshness } from './freshness.ts';
+import { CLOCK_SKEW, NOT_SIGNING, refuseAll, submitList } from './submit-queue.ts';
+
+export interface ProposalServiceParts extends ProofSources {
+  readonly admission: Admission;
+  readonly decisions: Decisions;
+  readonly archivist: Archivist;
+  readonly certificates: Certificates;
+  readonly freshness: Freshness;
+  readonly clockWatch: ClockWatch;
+  readonly metrics: NodeMetrics;
+  readonly isServing: () => boolean;
+  readonly isSigning: () => boolean;
+}
+
+export class ProposalService {
+  /** The followers of decisions and certificates. */
+  readonly followers: Pick<Decisions, 'followCertificate' | 'followed' | 'drop'>;
+  readonly #parts: ProposalServiceParts;
+
+  constructor(parts: ProposalServiceParts) {
+    this.#parts = parts;
+    this.followers = parts.decisions;
+  }
+
+  /** As {@link submitPayload}, for any number of encoded proposals. Returns one result for each, in order. */
+  submit(proposals: readonly Uint8Array[], caller?: ClientName): Promise<SubmitResult[]> {
+    return submitList(proposals, (payload) => this.submitPayload(payload, caller));
+  }
+
+  /**
+   * Takes the proposals of an encoded payload. A taken proposal is in the log: even after a restart, it will be decided or expire. Codes of
+   * refusals: see `Admission`, `NODE_NOT_SIGNING` and `CLOCK_SKEW`. Rejects with `NODE_STOPPED` or a code of the store.
+   */
+  async submitPayload(payload: Uint8Array, caller = LOCAL_CLIENT): Promise<Submitted> {
+    const submitted = await this.#admit(payload, caller);
+    this.#parts.metrics.submitted(caller, submitted);
+    const { client } = caller as Partial<Caller>;
+    for (let at = 0; client !== undefined && at * ID_BYTES < submitted.ids.length; at++) {
+      const id = submitted.ids.subarray(at * ID_BYTES, (at + 1) * ID_BYTES);
+      if (!submitted.refusals.has(at)) this.#parts.archivist.noteClient(id, client);
+    }
+    return submitted;
+  }
+
+  /** The state of a proposal, whichever node it was submitted to. */
+  answer(id: Uint8Array): DecisionAnswer {
+    if (this.#parts.admission.isPending(id)) return { state: 'pending' };
+    return this.#parts.decisions.find(id) ?? { state: 'unknown' };
+  }
+
+  /** Notifies `follower` of the decision on proposal `id`, and then of its certificate. Notifies at once if they exist already. */
+  follow(id: ProposalId, follower: Follower): void {
+    if (this.#parts.admission.isPending(id)) this.#parts.decisions.await(id, follower);
+    else this.#parts.decisions.follow(id, follower);
+  }
+
+  /** The encoded certificate that begins with commit `index` (0: the newest); empty when there is none. */
+  certificate(index: number): Uint8Array {
+    const { certificates } = this.#parts;
+    const certificate = certificates.of(index === NEWEST_CERTIFICATE ? certificates.newestIndex : index);
+    return certificate === undefined ? new Uint8Array(0) : encodeCertificate(certificate);
+  }
+
+  /** The encoded proof of the decision on a proposal; empty while no certified commit holds one. `prefersSeal`: see `proofAt`. */
+  proof(id: Uint8Array, prefersSeal = false): Uint8Array {
+    const found = this.#parts.archivist.decision(id);
+    const proof = found && proofAt(this.#parts, { commit: found.commitIndex, position: found.position }, prefersSeal);
+    return proof ?? new Uint8Array(0);
+  }
+
+  async #admit(payload: Uint8Array, caller: ClientName): Promise<Submitted> {
+    const { clockWatch, isServing, isSigning, admission, freshness, archivist } = this.#parts;
+    clockWatch.look();
+    if (clockWatch.comparison) await clockWatch.comparison;
+    if (!isServing()) throw new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
+    if (!isSigning()) return refuseAll(payload, NOT_SIGNING);
+    if (clockWatch.look()) return refuseAll(payload, CLOCK_SKEW);
+    const { ids, refusals } = await admission.submit(payload, caller);
+    if (!refusals.values().some(isForExpiry)) return { ids, refusals };
+    if (!(await clockWatch.recheck()))
+      return checkExpired({ freshness, archive: archivist.reader }, payload, { ids, refusals });
+    return { ids, refusals: new Map(refusals.entries().map(([i, why]) => [i, isForExpiry(why) ? CLOCK_SKEW : why])) };
+  }
+}
+
+function isForExpiry({ code }: { readonly code: string }): boolean {
+  return code === 'PROPOSAL_EXPIRED' || code === 'PROPOSAL_EXPIRY_FAR';
+}

@@ -1,0 +1,320 @@
+/** Answers the calls of clients about records: submit, propose and get. */
+import { DEFAULT_EXPIRY_MS, MAX_BATCH, MAX_WAIT_MS } from '../../api/limits.ts';
+import type { Outcome, RecordName } from '../../api/outcome.ts';
+import { type JsonRecord, recordKey, recordProposal, recordText, saltIn } from '../../app/record-format.ts';
+import { equalBytes, toHex } from '../../bytes.ts';
+import { clientMessageOf } from '../../client/file-names.ts';
+import { ID_BYTES, type Refusal, type SubmitResult } from '../../client/messages.ts';
+import { PqError } from '../../errors.ts';
+import { encodeProposal } from '../../protocol/blocks/proposal.ts';
+import { spansOf } from '../../protocol/proofs/checkpoint.ts';
+import type { DecisionRules, Proposal, ProposalId } from '../../protocol/types.ts';
+import { type ClientName, LOCAL_CLIENT } from '../../qzmq/shares.ts';
+import type { Admission } from '../admission/admission.ts';
+import type { ArchivedDecision } from '../archive/archived-decision.ts';
+import type { Archivist } from '../archive/archivist.ts';
+import { recordData } from '../drive/described.ts';
+import type { NodeMetrics } from '../metrics/metrics.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { Freshness } from './freshness.ts';
+import { type Found, type Lookup, parseId, unknownProposal } from './lookup.ts';
+import type { OutcomeDetails, Outcomes } from './outcomes.ts';
+import type { PendingRecords } from './pending.ts';
+import { type Repeat, repeatOf, type Salting, saltOf, sameIn } from './repeats.ts';
+import type { SubmitQueue } from './submit-queue.ts';
+import type { WaitingCalls } from './waiting-calls.ts';
+
+const NO_DECISIONS = ([] as ArchivedDecision[]).values();
+
+export interface RecordServiceParts extends Salting, Pick<NodeParts, 'clock' | 'agent' | 'randomSalt'> {
+  readonly rules: DecisionRules;
+  readonly archivist: Pick<Archivist, 'reader' | 'keys' | 'checkpoints'>;
+  readonly admission: Pick<Admission, 'overloadCheck' | 'isPending'>;
+  readonly metrics: Pick<NodeMetrics, 'submitted'>;
+  readonly queue: SubmitQueue;
+  readonly pending: PendingRecords;
+  readonly lookup: Lookup;
+  readonly freshness: Freshness;
+  readonly waiting: WaitingCalls;
+  readonly outcomes: Outcomes;
+  /** True if an earlier decision answers a repetition of its record. */
+  readonly stands: (earlier: ArchivedDecision) => boolean;
+}
+
+export interface RecordOptions {
+  /** Milliseconds since 1970. Default: in 25 s. */
+  readonly expiryMs?: number | undefined;
+  /** 16 bytes. Default: random, or with a key or an expiry made from the record with a secret of this node. */
+  readonly salt?: Uint8Array | undefined;
+  /** Has a record judged again that was rejected under its key. */
+  readonly reconsider?: boolean | undefined;
+}
+
+export interface BatchOptions extends Omit<RecordOptions, 'salt'> {
+  /** None, or one for each record. */
+  readonly salts?: readonly Uint8Array[] | undefined;
+}
+
+export interface WaitOptions {
+  /** How long to wait until the decision is final, in milliseconds, at most 60 000. Default 0. */
+  readonly timeout?: number | undefined;
+  /** Ends the wait early. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A record with the same salt and expiry has the same id. */
+interface Made {
+  readonly salt: Uint8Array;
+  readonly expiryMs: number;
+}
+
+/**
+ * `winner`: the proposal that has the key, after `KEY_TAKEN`. `earlier`: the salt and the expiry that make the id, unless the caller has
+ * chosen both. They differ from the caller's if the record became an earlier proposal under its key.
+ */
+export type RecordResult =
+  | Taken
+  | { readonly taken: false; readonly code: string; readonly message: string; readonly winner?: string };
+type Taken = { readonly taken: true; readonly id: string; readonly earlier?: Made };
+
+/** `caller` says whose share of the node a call uses; the default is the node's own process. */
+export class RecordService {
+  readonly #parts: RecordServiceParts;
+
+  constructor(parts: RecordServiceParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Submits a record. Resolves with the id of its proposal once it is on disk: it will be decided, or expire. Throws the codes of
+   * `recordProposal`, of the archive and of admission, `KIND_UNJUDGED`, and `KEY_TAKEN`, which names the `winner` in its data.
+   */
+  async submit(record: JsonRecord, options: RecordOptions = {}, caller?: ClientName): Promise<string> {
+    return (await this.#submitOne(record, options, caller)).id;
+  }
+
+  /** As {@link submit} for up to 1000 records: one result each, in order. Throws `BATCH_BIG`, `BATCH_SALTS`, and the node's own problems. */
+  async submitMany(
+    records: readonly JsonRecord[],
+    { expiryMs, salts = [], reconsider }: BatchOptions = {},
+    caller = LOCAL_CLIENT,
+  ): Promise<RecordResult[]> {
+    if (records.length > MAX_BATCH) {
+      throw new PqError('BATCH_BIG', `Send at most ${MAX_BATCH} records in one call.`, { records: records.length });
+    }
+    if (salts.length > 0 && salts.length !== records.length) {
+      throw new PqError('BATCH_SALTS', 'Send one salt for each record, or none.', { salts: salts.length });
+    }
+    const { freshness, admission, clock, metrics } = this.#parts;
+    freshness.require('this decision was made');
+    if (!freshness.isCurrent && records.some((record) => record?.key !== undefined)) await freshness.catchUp();
+    const results: RecordResult[] = new Array(records.length);
+    const taken = (at: number, id: Uint8Array, proposal: Proposal): RecordResult => {
+      const own = { salt: saltIn(proposal), expiryMs: proposal.expiryMs };
+      const isAsked = salts[at] !== undefined && equalBytes(salts[at], own.salt) && expiryMs === own.expiryMs;
+      return { taken: true, id: toHex(id), ...(!isAsked && { earlier: own }) };
+    };
+    const lifetimeMs = expiryMs === undefined ? DEFAULT_EXPIRY_MS : expiryMs - clock.systemMs();
+    const overload = admission.overloadCheck(caller, lifetimeMs);
+    const refusals = new Map<number, Refusal>();
+    const [places, proposals]: [number[], Proposal[]] = [[], []];
+    for (const [at, record] of records.entries()) {
+      try {
+        const refusal = overload(record?.kind, () => this.#isNew(record, expiryMs));
+        if (refusal !== null) {
+          refusals.set(refusals.size, refusal);
+          results[at] = { taken: false, ...refusal };
+          continue;
+        }
+        const made = this.#make(record, { expiryMs, salt: salts[at], reconsider });
+        if ('id' in made) results[at] = taken(at, made.id, made.proposal);
+        else proposals[places.push(at) - 1] = made.proposal;
+      } catch (error) {
+        if (!(error instanceof PqError)) throw error;
+        results[at] = refused(error);
+      }
+    }
+    if (refusals.size > 0) metrics.submitted(caller, { ids: new Uint8Array(ID_BYTES * refusals.size), refusals });
+    for (const [i, answer] of (await this.#admit(proposals, caller)).entries()) {
+      results[places[i]!] = answer.taken ? taken(places[i]!, answer.id, proposals[i]!) : answer;
+    }
+    return results;
+  }
+
+  /** {@link submit}, then waits for the decision. When the time is over the outcome says PENDING or DECIDED: ask again with {@link get}. */
+  async propose(record: JsonRecord, options: RecordOptions & WaitOptions = {}, caller?: ClientName): Promise<Outcome> {
+    const [outcome] = await this.outcomesOf([await this.#submitOne(record, options, caller)], options);
+    return outcome!;
+  }
+
+  /** Waits until the taken records of {@link submitMany} are final. Returns an outcome for each of them, at its place. */
+  async outcomesOf(results: readonly RecordResult[], options: WaitOptions): Promise<(Outcome | undefined)[]> {
+    const leftMs = this.#countdown(options.timeout);
+    const ids = results.map((result) => (result.taken ? parseId(result.id) : undefined));
+    for (const id of ids) if (id !== undefined) await this.#parts.waiting.wait(id, leftMs(), options.signal);
+    return results.map((result, i) => (result.taken ? this.#outcomeOfRecord(ids[i]!, result.earlier) : undefined));
+  }
+
+  /**
+   * The outcome of a proposal, also if another node took it. By kind and key, it is the approved proposal, or else the newest. Throws
+   * `PROPOSAL_ID`, `NODE_BUSY` when too many calls wait, and `PROPOSAL_UNKNOWN` when nothing is known of it: that does not mean refused.
+   * `checkpoint`: the range of a checkpoint, to which the proofs then lead.
+   */
+  async get(
+    which: string | RecordName,
+    { checkpoint, ...options }: WaitOptions & OutcomeDetails & { readonly checkpoint?: string | undefined } = {},
+  ): Promise<Outcome> {
+    const { freshness, waiting, outcomes } = this.#parts;
+    if (checkpoint !== undefined) {
+      spansOf(checkpoint);
+      return outcomes.covered(await this.get(which, { ...options, proof: true, sealed: true }), checkpoint);
+    }
+    freshness.require('this decision was made');
+    if ((options.timeout ?? 0) > 0 && waiting.isFull) {
+      throw new PqError('NODE_BUSY', 'Too many calls wait for decisions here: ask again without waiting.');
+    }
+    return typeof which === 'object' && which !== null ? this.#getByKey(which, options) : this.#getById(which, options);
+  }
+
+  async #getById(text: string, options: WaitOptions & OutcomeDetails): Promise<Outcome> {
+    const { lookup, freshness, waiting, outcomes } = this.#parts;
+    const id = parseId(text);
+    let found = lookup.byId(id);
+    if (!isOver(found)) {
+      await waiting.wait(id, options.timeout ?? 0, options.signal);
+      if (!freshness.isCurrent && lookup.byId(id).state === 'unknown') await freshness.catchUp();
+      found = lookup.byId(id);
+    }
+    if (found.state !== 'unknown') return outcomes.of(found, options);
+    freshness.require('no decision has this id');
+    throw unknownProposal(id);
+  }
+
+  /** Throws `KEY_TAKEN` if the key was approved, and this node no longer has the decision. */
+  async #getByKey({ kind, key }: RecordName, options: WaitOptions & OutcomeDetails): Promise<Outcome> {
+    const { kernels, lookup, freshness, waiting, outcomes, archivist } = this.#parts;
+    recordText({ kind, key: key ?? '', data: {} });
+    const keyHash = recordKey(kernels, kind, key);
+    let found = lookup.byKey(keyHash);
+    if (found?.isApproved !== true || !isOver(found)) {
+      const leftMs = this.#countdown(options.timeout);
+      if (found?.isApproved !== true && !freshness.isCurrent) await freshness.catchUp();
+      await waiting.until(() => lookup.byKey(keyHash) !== undefined, leftMs(), options.signal);
+      const awaited = lookup.byKey(keyHash);
+      if (awaited !== undefined && awaited.state !== 'unknown')
+        await waiting.wait(awaited.id, leftMs(), options.signal);
+      // Another record may have won the key meanwhile. One that expired outside any commit is no longer found by its key.
+      found = lookup.byKey(keyHash) ?? (awaited && { ...lookup.byId(awaited.id), isApproved: false });
+    }
+    if (found?.isApproved !== true) {
+      freshness.require('no decision has this id');
+      if (found?.state === 'decided') freshness.require('this is the newest decision under its key');
+    }
+    if (found === undefined) {
+      const message =
+        'This node knows of no decision under this kind and key. That is no refusal: check both, and ask the node that took the record.';
+      throw new PqError('PROPOSAL_UNKNOWN', message, { kind, key });
+    }
+    if (found.state === 'unknown') {
+      archivist.reader.requireComplete();
+      const winner = toHex(found.id);
+      const message = `A record was approved under this key, as proposal ${winner}. This node no longer keeps the decision: ask another node.`;
+      throw new PqError('KEY_TAKEN', message, { winner });
+    }
+    return { ...outcomes.of(found, { ...options, showsKey: true }), kind, key };
+  }
+
+  async #submitOne(record: JsonRecord, options: RecordOptions, caller?: ClientName): Promise<Taken> {
+    const { salt, expiryMs, reconsider } = options;
+    const [result] = await this.submitMany([record], { expiryMs, reconsider, ...(salt && { salts: [salt] }) }, caller);
+    if (result!.taken) return result!;
+    const { code, message, winner } = result!;
+    throw new PqError(code, message, winner === undefined ? {} : { winner });
+  }
+
+  /** The proposal that a record becomes. One with an `id` is decided already. */
+  #make(record: JsonRecord, options: RecordOptions): Exclude<Repeat, { becomes: 'refused' }> {
+    const { kernels, clock, rules, agent, randomSalt, freshness, pending } = this.#parts;
+    // Without a key and an expiry, nothing marks a call as a repetition: equal records are separate proposals.
+    const isRepeatable = record?.key !== undefined || options.expiryMs !== undefined;
+    const salt = options.salt ?? (isRepeatable ? this.#saltOf : randomSalt());
+    const expiryMs = options.expiryMs ?? clock.systemMs() + DEFAULT_EXPIRY_MS;
+    const proposal = recordProposal(kernels, record, salt, expiryMs, rules);
+    const { key, kind } = record;
+    const repeat: Repeat = key === undefined ? { becomes: 'new', proposal } : this.#repeatOf(proposal, key, options);
+    if (repeat.becomes === 'refused') throw repeat.error;
+    if (repeat.becomes === 'decided') freshness.require('this is the newest decision under its key');
+    // An earlier proposal is returned even if this node has no model for its kind any more.
+    if (repeat.becomes !== 'new') return repeat;
+    if (key !== undefined) freshness.require('this key is free');
+    const unjudged = agent.unjudged(recordData(record));
+    if (unjudged !== null) throw new PqError('KIND_UNJUDGED', unjudged, { kind });
+    if (key !== undefined) pending.add(proposal);
+    return repeat;
+  }
+
+  #repeatOf(proposal: Proposal, key: string, { reconsider }: RecordOptions): Repeat {
+    const { archivist, pending, stands } = this.#parts;
+    const { reader: archive, keys } = archivist;
+    const id = keys.winner(proposal.sender);
+    const winner = id && { id, decision: archive.byId(id) };
+    if (winner !== undefined && winner.decision === undefined) archive.requireComplete();
+    const decisions = reconsider === true || winner !== undefined ? NO_DECISIONS : archive.byKey(proposal.sender);
+    return repeatOf(this.#parts, proposal, key, { winner, pending: pending.under(proposal.sender), decisions, stands });
+  }
+
+  /** True if a call surely repeats no earlier one. This costs much less than making its proposal. */
+  #isNew({ kind, key }: JsonRecord, expiryMs: number | undefined): boolean {
+    if (typeof key !== 'string') return key === undefined && expiryMs === undefined;
+    const { kernels, archivist, pending } = this.#parts;
+    const hash = recordKey(kernels, kind, key);
+    if (pending.under(hash).length > 0 || archivist.keys.winner(hash) !== undefined) return false;
+    return archivist.reader.byKey(hash).next().done === true;
+  }
+
+  async #admit(proposals: readonly Proposal[], caller: ClientName): Promise<SubmitResult[]> {
+    const { queue, pending, admission } = this.#parts;
+    const encoded = proposals.map((proposal) => encodeProposal(proposal));
+    let answers: SubmitResult[] = [];
+    try {
+      if (encoded.length > 0) answers = await queue.submit(encoded, caller);
+      return answers;
+    } finally {
+      for (const [i, proposal] of proposals.entries()) {
+        const answer = answers[i];
+        if (proposal.sender.length === 0) continue;
+        pending.submitted(proposal, answer?.taken && admission.isPending(answer.id) ? answer.id : undefined);
+      }
+    }
+  }
+
+  /** If another node took the same record at the same time and its proposal won the key, the outcome is that of the winner. */
+  #outcomeOfRecord(id: ProposalId, earlier: Made | undefined): Outcome {
+    const { lookup, outcomes } = this.#parts;
+    const found = lookup.submitted(id);
+    const outcome = outcomes.of(found);
+    const won = outcome.winner === undefined ? undefined : lookup.byId(parseId(outcome.winner));
+    const lost = won && found.state === 'decided' ? found.archived?.proposal()?.proposal : undefined;
+    const same = lost && won?.state === 'decided' && won.archived ? sameIn(this.#parts, won.archived, lost) : undefined;
+    if (won === undefined || same === undefined) return { ...outcome, ...earlier };
+    return { ...outcomes.of(won), salt: saltIn(same), expiryMs: same.expiryMs };
+  }
+
+  /** Gives the milliseconds that are left of a call's time. */
+  #countdown(timeoutMs = 0): () => number {
+    const { clock } = this.#parts;
+    const endMs = clock.now() + Math.min(timeoutMs, MAX_WAIT_MS);
+    return () => endMs - clock.now();
+  }
+
+  readonly #saltOf = (text: Uint8Array): Uint8Array => saltOf(this.#parts, text);
+}
+
+function isOver(found: Found): boolean {
+  return found.state === 'decided' && found.isFinal;
+}
+
+function refused(error: PqError): RecordResult {
+  const [{ code, data }, message] = [error, clientMessageOf(error)];
+  return { taken: false, code, message, ...(typeof data.winner === 'string' && { winner: data.winner }) };
+}

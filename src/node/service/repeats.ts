@@ -1,0 +1,81 @@
+/**
+ * Decides what a record with a key becomes. The same record under the same key becomes the same proposal again, unless that one expired. So
+ * a client that did not hear an answer may repeat itself, at any node. This file reads no clock, and keeps no state.
+ */
+import { SALT_BYTES, saltIn, textIn } from '../../app/record-format.ts';
+import { concatBytes, equalBytes, toHex } from '../../bytes.ts';
+import { PqError } from '../../errors.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
+import type { Proposal } from '../../protocol/types.ts';
+import { type ArchivedDecision, proposalWith } from '../archive/archived-decision.ts';
+
+/** The newest decisions under a key that are searched for the same record. */
+const MAX_COMPARED_DECISIONS = 100;
+
+/** The things that a node knows about the key of a record. */
+export interface KeyFacts {
+  /** The proposal that was approved under the key, and its decision if the node has it. */
+  readonly winner: { readonly id: Uint8Array; readonly decision: ArchivedDecision | undefined } | undefined;
+  /** The proposals that this node has made under the key, and that have no decision yet. */
+  readonly pending: readonly Proposal[];
+  /** The decisions under the key, the newest first. Empty if the client wants its record judged again. */
+  readonly decisions: IteratorObject<ArchivedDecision>;
+  /** True if an earlier decision answers a repetition of its record. */
+  readonly stands: (earlier: ArchivedDecision) => boolean;
+}
+
+export type Repeat =
+  | { readonly becomes: 'new' | 'pending'; readonly proposal: Proposal }
+  | { readonly becomes: 'approved' | 'decided'; readonly proposal: Proposal; readonly id: Uint8Array }
+  | { readonly becomes: 'refused'; readonly error: PqError };
+
+/** A node's way to make salts. `saltKey`: see `Identity`. */
+export interface Salting {
+  readonly kernels: Kernels;
+  readonly saltKey: Uint8Array;
+}
+
+/** The salt that this node gives to a record's text. Nobody else can compute it. */
+export function saltOf({ kernels, saltKey }: Salting, text: Uint8Array): Uint8Array {
+  return kernels.sha3_256(saltKey, text).slice(0, SALT_BYTES);
+}
+
+/** `proposal`: the new proposal that the record would become. `key`: the record's key, for messages. */
+export function repeatOf(salting: Salting, proposal: Proposal, key: string, facts: KeyFacts): Repeat {
+  const { winner, pending, decisions, stands } = facts;
+  if (winner !== undefined) {
+    const same = winner.decision && sameIn(salting, winner.decision, proposal);
+    if (same !== undefined) return { becomes: 'approved', proposal: same, id: winner.id };
+    return { becomes: 'refused', error: keyTaken(key, toHex(winner.id), winner.decision?.proposal() !== undefined) };
+  }
+  const waiting = pending.find((each) => equalBytes(textIn(each), textIn(proposal)));
+  if (waiting !== undefined) return { becomes: 'pending', proposal: waiting };
+  for (const earlier of decisions.take(MAX_COMPARED_DECISIONS)) {
+    const same = stands(earlier) ? sameIn(salting, earlier, proposal) : undefined;
+    if (same !== undefined) return { becomes: 'decided', proposal: same, id: earlier.decided.id };
+  }
+  return { becomes: 'new', proposal };
+}
+
+/** The proposal of a decision, if it has the same record as `proposal`. Once its body is deleted, only the same salt can show that. */
+export function sameIn(salting: Salting, earlier: ArchivedDecision, proposal: Proposal): Proposal | undefined {
+  if (earlier.entry.proposalKind !== proposal.kind) return undefined;
+  const text = textIn(proposal);
+  const held = earlier.proposal()?.proposal;
+  if (held !== undefined) return equalBytes(textIn(held), text) ? held : undefined;
+  for (const salt of [saltIn(proposal), saltOf(salting, text)]) {
+    const same = proposalWith(salting.kernels, earlier.entry, concatBytes(salt, text));
+    if (same !== undefined) return same.proposal;
+  }
+  return undefined;
+}
+
+function keyTaken(key: string, winner: string, isKnownToDiffer: boolean): PqError {
+  const quoted = JSON.stringify(key);
+  if (!isKnownToDiffer) {
+    const deleted = `A record was approved under the key ${quoted}, as proposal ${winner}. This node no longer has its content: this may be your own record.`;
+    return new PqError('KEY_TAKEN', deleted, { winner });
+  }
+  const message = `Another record was approved under the key ${quoted}, as proposal ${winner}: choose another key.`;
+  return new PqError('KEY_TAKEN', message, { winner });
+}
