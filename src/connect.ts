@@ -11,9 +11,11 @@ import { Connection } from './library/connection.ts';
 import type { Genesis } from './protocol/committee/genesis.ts';
 
 export type {
+  Act,
   DecisionFilter,
   DecisionQuery,
   Details,
+  Evidence,
   FinalOutcome,
   NetworkStatus,
   Outcome,
@@ -23,7 +25,9 @@ export type {
   RecordName,
 } from './api/outcome.ts';
 export type {
+  AnswerReviewOptions,
   FindingSource,
+  GivenFinding,
   ListReviewsOptions,
   Review,
   ReviewAnswer,

@@ -20,6 +20,8 @@ export type { TrainingOptions } from './agent/training/fit.ts';
 export type { FeedbackRecord, Label, LabelledRecord } from './agent/training/labelled-records.ts';
 export { type ClientCertificate, fetchWithCertificate } from './client/certificate-fetch.ts';
 export {
+  type Act,
+  type AnswerReviewOptions,
   type Connection,
   type ConnectOptions,
   connect,
@@ -27,11 +29,13 @@ export {
   type DecisionQuery,
   type Decisions,
   type Details,
+  type Evidence,
   type Fetch,
   type FinalOutcome,
   type FindingSource,
   type FollowOptions,
   type GetOptions,
+  type GivenFinding,
   type Hallucination,
   isPqError,
   type Json,

@@ -235,10 +235,10 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a certificate waits for a write',
-    file: 'node/service/decisions.ts',
+    file: 'node/notifications/decisions.ts',
     from: 'this.#telling = this.#telling.then(() => {\n      for (const follower of followers) follower.certified(index);\n    });',
     to: 'this.#whenDurable(() => {\n      for (const follower of followers) follower.certified(index);\n    });',
-    tests: ['node/service/decisions'],
+    tests: ['node/notifications/decisions'],
   },
   {
     name: 'a start goes on from a snapshot of an uncertified commit',

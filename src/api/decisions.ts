@@ -185,16 +185,16 @@ export class DecisionsService {
   }
 
   async getReview({ id }: GetReviewRequest): Promise<MessageInitShape<typeof CaseSchema>> {
-    return caseMessageOf(this.#service().reviews.show(id, true));
+    return caseMessageOf(await this.#service().reviews.show(id, true));
   }
 
   async answerReview(
-    { id, answer }: AnswerReviewRequest,
+    { id, answer, note }: AnswerReviewRequest,
     { caller }: CallContext,
   ): Promise<MessageInitShape<typeof CaseSchema>> {
     // The queue refuses any other answer than these two.
     const name = Object.entries(Review_Answer).find(([, value]) => value === answer)?.[0] as ReviewAnswer;
-    return caseMessageOf(await this.#service().reviews.answer(id, name, caller.client));
+    return caseMessageOf(await this.#service().reviews.answer(id, name, caller.client, note));
   }
 
   async sharedModel({

@@ -3,47 +3,72 @@ import type { JsonObject, MessageInitShape } from '@bufbuild/protobuf';
 import { type Timestamp, timestampFromMs } from '@bufbuild/protobuf/wkt';
 import {
   type ListRequest,
+  Proposal_Act,
   Proposal_Decision,
   Proposal_DecisionSchema,
+  type Proposal_EvidenceSchema,
   Proposal_State,
   type ProposalSchema,
   Review_Answer,
+  type Review_EvidenceSchema,
   Review_State,
   type ReviewSchema,
   Vote_Verdict,
   type WatchRequest,
 } from './gen/pq/v1/pq_pb.ts';
-import type { DecisionQuery, Outcome, OutcomeDecision } from './outcome.ts';
-import type { Review } from './review.ts';
+import type { DecisionQuery, Evidence, Outcome, OutcomeDecision } from './outcome.ts';
+import type { Review, ReviewAnswer, RulingEvidence } from './review.ts';
 
 export function proposalOf(outcome: Outcome): MessageInitShape<typeof ProposalSchema> {
-  const { state, decision, commit, votes, record, expiryMs, decidedMs, review, ...rest } = outcome;
+  const { state, act, decision, commit, votes, record, expiryMs, decidedMs, review, evidence, ...rest } = outcome;
+  // Verifiers of release 4606d6c0 refuse an answer with a proof whose `review.answer` has no evidence about this very id.
+  const isAnswerBeside = outcome.proof !== undefined && review?.answer !== undefined && review.evidence === undefined;
   return {
     ...rest,
     state: Proposal_State[state],
+    act: Proposal_Act[act],
+    ...((evidence || isAnswerBeside) && { evidence: besideOf(evidence, isAnswerBeside ? review?.answer : undefined) }),
     ...(decision && { decision: Proposal_Decision[decision] }),
     ...(commit !== undefined && { commit: BigInt(commit) }),
     ...(votes && { votes: votes.map((vote) => ({ ...vote, verdict: Vote_Verdict[vote.verdict] })) }),
     ...(record && { record: { ...record, data: record.data as JsonObject } }),
     ...(expiryMs !== undefined && { expireTime: timestampFromMs(expiryMs) }),
     ...(decidedMs !== undefined && { decideTime: timestampFromMs(decidedMs) }),
-    ...(review && { review: reviewOf(review) }),
+    ...(review && { review: reviewOf(review, isAnswerBeside) }),
   };
 }
 
-function reviewOf({ state, answer, deadlineMs, ruling = '', evidence }: Review): MessageInitShape<typeof ReviewSchema> {
+function besideOf(
+  { rejection, ...bytes }: Evidence = {},
+  answer?: ReviewAnswer,
+): MessageInitShape<typeof Proposal_EvidenceSchema> {
   return {
-    state: Review_State[state],
-    ruling,
+    ...bytes,
+    ...(rejection && { rejection: evidenceOf(rejection) }),
     ...(answer && { answer: Review_Answer[answer] }),
-    ...(deadlineMs !== undefined && { deadline: timestampFromMs(deadlineMs) }),
-    ...(evidence && { evidence: { ...evidence, expireTime: timestampFromMs(evidence.expiryMs) } }),
   };
+}
+
+function reviewOf(review: Review, isAnswerBeside: boolean): MessageInitShape<typeof ReviewSchema> {
+  const { state, answer, deadlineMs, ruledMs, retryMs, evidence, verified: _, ...ids } = review;
+  return {
+    ...ids,
+    state: Review_State[state],
+    ...(answer && !isAnswerBeside && { answer: Review_Answer[answer] }),
+    ...(deadlineMs !== undefined && { deadline: timestampFromMs(deadlineMs) }),
+    ...(ruledMs !== undefined && { ruleTime: timestampFromMs(ruledMs) }),
+    ...(retryMs !== undefined && { retryTime: timestampFromMs(retryMs) }),
+    ...(evidence && { evidence: evidenceOf(evidence) }),
+  };
+}
+
+function evidenceOf({ expiryMs, ...evidence }: RulingEvidence): MessageInitShape<typeof Review_EvidenceSchema> {
+  return { ...evidence, expireTime: timestampFromMs(expiryMs) };
 }
 
 /** In the schema, an empty field is one that was not given. */
 export function queryOf(request: ListRequest | WatchRequest): DecisionQuery {
-  const { kind, key, decision, proposer, startTime, after, votes, proof } = request;
+  const { kind, key, decision, proposer, startTime, after, votes, proof, attempts } = request;
   return {
     kind: kind || undefined,
     key: key || undefined,
@@ -58,6 +83,7 @@ export function queryOf(request: ListRequest | WatchRequest): DecisionQuery {
     after: after || undefined,
     votes,
     proof,
+    attempts: attempts ?? proof,
   };
 }
 

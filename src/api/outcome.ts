@@ -2,12 +2,28 @@
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeProblem } from '../client/messages.ts';
 import type { ReasonName } from '../protocol/types.ts';
-import type { Review } from './review.ts';
+import type { Review, RulingEvidence } from './review.ts';
 
 /** FINAL: nothing can change the decision any more. */
 export type OutcomeState = 'PENDING' | 'DECIDED' | 'FINAL';
 /** CONFLICT: another proposal with the same key was approved. EXPIRED: neither approved nor rejected in time. */
 export type OutcomeDecision = 'APPROVED' | 'REJECTED' | 'CONFLICT' | 'EXPIRED';
+
+/** Whether a client may act on a record. `YES` never changes, and only one id of a key says it. `NOT_YET`: ask again, or repeat the call. */
+export type Act = 'YES' | 'NO' | 'NOT_YET';
+
+/** The proofs behind `act` and `key`, besides that of the decision. `verifyAnswer` checks them. They hold no content of a record. */
+export interface Evidence {
+  /** The proposal with the hash of its body in place of the body. It shows the hash of the key. */
+  readonly head?: Uint8Array;
+  /** The proof and the head of the proposal that has the key. */
+  readonly winnerProof?: Uint8Array;
+  readonly winnerHead?: Uint8Array;
+  /** With `votes` and `copyOf`: the salt of that proposal. It shows that the record is the same. */
+  readonly winnerSalt?: Uint8Array;
+  /** The rejecting ruling on this id, where `review` shows the ruling on another id of the record. */
+  readonly rejection?: RulingEvidence;
+}
 
 /** The vote of one validator on one proposal. */
 export interface OutcomeVote {
@@ -25,7 +41,9 @@ export interface Outcome {
   /** 64 hex digits. */
   readonly id: string;
   readonly state: OutcomeState;
-  /** True only if the proposal is final, approved, and was carried out. This is the one field to test. */
+  /** The one field to test: whether the client may act on the record under this id. It takes rulings and rivals into account. */
+  readonly act: Act;
+  /** True only if this proposal is final, approved, and was carried out. A ruling does not change it. */
   readonly accepted: boolean;
   /** While the state is `PENDING`: why no decision can be made now, such as `NODE_NO_QUORUM`. Absent if one can. */
   readonly problem?: NodeProblem;
@@ -43,8 +61,10 @@ export interface Outcome {
   readonly commit?: number;
   /** Result of executing an approved proposal: `OK`, or the reason why it was not carried out, such as `KEY_EXISTS`. */
   readonly execution?: string;
-  /** The proposal that has the key, after `CONFLICT` or `KEY_EXISTS`. */
+  /** The other proposal that has the key. */
   readonly winner?: string;
+  /** The same as `winner`, if that proposal has the same record. The record is approved then, and has its `YES` under that id. */
+  readonly copyOf?: string;
   /** The review of an undecided record, if its kind is reviewed. */
   readonly review?: Review;
   /** The kind of a decided record. Absent for other proposals, such as payments. */
@@ -53,15 +73,18 @@ export interface Outcome {
   readonly key?: string;
   /** The agreed time of the commit, in milliseconds since 1970. */
   readonly decidedMs?: number;
-  /** The place of the decision in the order of all decisions. It is the same at every node, and later cursors sort later as text. */
+  /**
+   * The place of the decision in the order of all decisions. It is the same at every node, and later cursors sort later as text. In a list
+   * or a stream, the answer of a ruling has the place of that ruling.
+   */
   readonly cursor?: string;
   /** The member whose block carried the proposal. */
   readonly proposer?: string;
   /** The named client that submitted it. Only the node that took it knows this. */
   readonly client?: string;
   /**
-   * From `connect` with a genesis document: true if the proof was checked. It is false until the state is `FINAL`, and for an expired
-   * proposal that no commit holds. Without a proof, the outcome has no other decision than this expiry.
+   * From `connect` with a genesis document: true if proofs show `id`, `kind`, `key`, `act` and the result. It is false for `NOT_YET`, and for
+   * a `NO` that rests on no decision, ruling or winner. Without a proof, the outcome has no other decision than an expiry outside any commit.
    */
   readonly verified?: boolean;
   /** With `verified`: the fields of this outcome that no proof covers, such as `winner`. They are only the word of the node. */
@@ -74,6 +97,7 @@ export interface Outcome {
   readonly expiryMs?: number;
   /** For `Verifier.verifyProof` and `pq verify`. Absent until the decision is certified. */
   readonly proof?: Uint8Array;
+  readonly evidence?: Evidence;
 }
 
 /** A final decision that a commit holds. */
@@ -104,6 +128,7 @@ export interface DecisionFilter {
   readonly kind?: string | undefined;
   /** With `kind`, an index finds a key at once. Without it, all decisions are read. */
   readonly key?: string | undefined;
+  /** `REJECTED` and `APPROVED` also select the answers of rulings. */
   readonly decision?: OutcomeDecision | undefined;
   /** The name of a member. */
   readonly proposer?: string | undefined;
@@ -117,6 +142,8 @@ export interface DecisionFilter {
 export interface DecisionQuery extends DecisionFilter, Details {
   /** Only the decisions after this cursor, the oldest first. `'0'` is the beginning. */
   readonly after?: string | undefined;
+  /** Gives every decision as its commit holds it, with the validators' own attempts at rulings, and no row for the answer of a ruling. */
+  readonly attempts?: boolean | undefined;
 }
 
 /** The state of a network, as one node sees it. */

@@ -1,10 +1,20 @@
 /** Converts cases to the messages of the schema. */
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { Case_Source, type CaseSchema, Review_Answer } from './gen/pq/v1/pq_pb.ts';
+import { timestampFromMs } from '@bufbuild/protobuf/wkt';
+import { type Case_FindingSchema, Case_Source, type CaseSchema, Review_Answer } from './gen/pq/v1/pq_pb.ts';
 import { proposalOf } from './messages.ts';
 import type { ReviewCase } from './review.ts';
 
-export function caseMessageOf({ finding, ...outcome }: ReviewCase): MessageInitShape<typeof CaseSchema> {
-  const found = finding && { ...finding, answer: Review_Answer[finding.answer], source: Case_Source[finding.source] };
-  return { proposal: proposalOf(outcome), ...(found && { finding: found }) };
+export function caseMessageOf({ finding, findings = [], ...outcome }: ReviewCase): MessageInitShape<typeof CaseSchema> {
+  return {
+    proposal: proposalOf(outcome),
+    ...(finding && { finding: findingOf(finding) }),
+    findings: findings.map((each) => findingOf({ ...each, source: 'PERSON' })),
+  };
+}
+
+function findingOf(finding: NonNullable<ReviewCase['finding']>): MessageInitShape<typeof Case_FindingSchema> {
+  const { answer, source, atMs, ...texts } = finding;
+  const time = atMs === undefined ? {} : { time: timestampFromMs(atMs) };
+  return { ...texts, ...time, answer: Review_Answer[answer], source: Case_Source[source] };
 }

@@ -4,16 +4,28 @@ import type { Outcome } from './outcome.ts';
 /** The answer of a finding or a ruling. */
 export type ReviewAnswer = 'APPROVE' | 'REJECT';
 
-/** The review of a record that ended undecided. The record's `decision` and `accepted` never change. */
+/** The review of a record that ended undecided. Every id of the record shows it. The record's `decision` and `accepted` never change. */
 export interface Review {
-  /** `RULED`: a ruling has ended it. `CLOSED`: it has no case of its own any more, mostly because of another record under its key. */
-  readonly state: 'OPEN' | 'RULED' | 'CLOSED';
-  /** The commit time at which this node's finding becomes a rejection, in milliseconds since 1970. Absent if it reviews no such records. */
+  /**
+   * `RULED`: a ruling has ended the case. `CLOSED`: an approval under its key has ended it without one. `QUEUE_FULL`: the record got no
+   * case, so send it again at `retryMs`.
+   */
+  readonly state: 'OPEN' | 'RULED' | 'CLOSED' | 'QUEUE_FULL';
+  /** The id that names the case: that of the record's first undecided proposal. */
+  readonly case?: string;
+  /** The commit time at which this node's finding becomes a rejection, in milliseconds since 1970. */
   readonly deadlineMs?: number;
-  /** The answer of the ruling. Absent once the ruling's body is deleted. */
+  /** With `QUEUE_FULL`: the time from which this member's share of the queue has room at the latest. */
+  readonly retryMs?: number;
+  /** The answer of the ruling. */
   readonly answer?: ReviewAnswer;
-  /** The id of the ruling. */
+  /** The id of the ruling, and its commit time. */
   readonly ruling?: string;
+  readonly ruledMs?: number;
+  /** Present if a rejection came after the deadline, or from validators of release 4606d6c0 for a full queue. */
+  readonly cause?: 'DEADLINE' | 'OVERFLOW';
+  /** The id of the ruling that rejected the record before it was reconsidered. */
+  readonly earlier?: string;
   /** With the option `proof`: the ruling's proof, and the values that make its id. `verifyAnswer` checks them. */
   readonly evidence?: RulingEvidence;
   /** From `connect` with a genesis document: true if the proof of the ruling was checked. */
@@ -28,14 +40,34 @@ export interface RulingEvidence {
   readonly expiryMs: number;
 }
 
-/** `VOTE`: the first vote. `MODEL`: the slow models. The last three make every finding a rejection. */
+/** `VOTE`: the first vote. `MODEL`: the slow models. `VETO` and `DEADLINE` make every finding a rejection, as `OVERFLOW` does at a node of release 4606d6c0. */
 export type FindingSource = 'VOTE' | 'MODEL' | 'PERSON' | 'VETO' | 'DEADLINE' | 'OVERFLOW';
 
 /** A case at one node: the outcome of the undecided record, with its votes and its content. */
 export interface ReviewCase extends Outcome {
   readonly review: Review;
-  /** This node's finding while the case is open. `by`: the name of the client that gave it. */
-  readonly finding?: { readonly answer: ReviewAnswer; readonly source: FindingSource; readonly by: string };
+  /** This node's finding while the case is open. */
+  readonly finding?: Omit<GivenFinding, 'case'> & { readonly source: FindingSource };
+  /** The findings that people have given on this record at this member, the oldest first. They stay after the case has ended. */
+  readonly findings?: readonly GivenFinding[];
+}
+
+/** A person's finding. */
+export interface GivenFinding {
+  readonly answer: ReviewAnswer;
+  /** The id of the case on which it was given. */
+  readonly case: string;
+  /** The name of the client that gave it; empty if it has none. */
+  readonly by: string;
+  /** Milliseconds since 1970. Absent if a node of release 4606d6c0 took the finding. */
+  readonly atMs?: number;
+  readonly note?: string;
+}
+
+/** Options of {@link Reviewing.answerReview}. */
+export interface AnswerReviewOptions {
+  /** The person's reason, in at most 1000 bytes. Only this member keeps it. */
+  readonly note?: string | undefined;
 }
 
 /** Options of {@link Reviewing.listReviews}. */
@@ -67,6 +99,6 @@ export interface Reviewing {
   listReviews(options?: ListReviewsOptions): Promise<ReviewPage>;
   /** The case of a record with its proofs, also after its end. Throws `PROPOSAL_ID`, `REVIEW_UNKNOWN`. */
   getReview(id: string): Promise<ReviewCase>;
-  /** Gives a person's finding in place of any earlier one, and keeps it as a label. Throws `REVIEW_ANSWER` and `REVIEW_ENDED` too. */
-  answerReview(id: string, answer: ReviewAnswer): Promise<ReviewCase>;
+  /** Gives a person's finding in place of any earlier one, and keeps it as a label. Throws `REVIEW_ANSWER`, `REVIEW_NOTE` and `REVIEW_ENDED` too. */
+  answerReview(id: string, answer: ReviewAnswer, options?: AnswerReviewOptions): Promise<ReviewCase>;
 }

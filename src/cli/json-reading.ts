@@ -1,6 +1,6 @@
 /** Refuses the text of an answer in which another parser, or a person, would read other values than `JSON.parse` does. */
 import { PqError } from '../errors.ts';
-import { checkedName } from '../library/answer-verifier.ts';
+import { checkedName } from '../library/answer-fields.ts';
 
 /** A text, with a colon if it is a name; a number; a brace. */
 const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|(\d[\d.eE+-]*)|[{}]/g;

@@ -138,8 +138,10 @@ export type NodeEvent =
       readonly atMs: number;
       readonly id: string;
       readonly kind: string;
-      readonly state: 'OPEN' | 'RULED' | 'CLOSED';
+      readonly state: 'OPEN' | 'RULED' | 'CLOSED' | 'QUEUE_FULL';
       readonly deadlineMs?: number;
+      readonly earlier?: string;
+      readonly cause?: 'DEADLINE' | 'OVERFLOW';
       readonly answer?: 'APPROVE' | 'REJECT';
       readonly ruling?: string;
     }

@@ -1,19 +1,28 @@
 /** Holds a node's answer against its proof. `pq verify`, both clients and the page use this one check. It runs in a browser too. */
-import type { Outcome } from '../api/outcome.ts';
+import type { Act, Outcome } from '../api/outcome.ts';
 import type { ReviewAnswer } from '../api/review.ts';
 import { RECEIPT, receiptName } from '../app/application.ts';
 import { type JsonRecord, recordKey, recordProposal, recordText } from '../app/record-format.ts';
 import { readRuling, rulingRecord } from '../app/ruling-format.ts';
-import { toHex } from '../bytes.ts';
+import { toHex, utf8 } from '../bytes.ts';
 import { isPqError, PqError } from '../errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
-import { encodeProposal, identifyProposal } from '../protocol/blocks/proposal.ts';
+import { encodeProposal, identifyOldProposals, identifyProposal } from '../protocol/blocks/proposal.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
-import { CONFIDENCE_MAX } from '../protocol/constants.ts';
+import { CONFIDENCE_MAX, isRecordKind, RECORD_KIND_NAME } from '../protocol/constants.ts';
 import { cursorText } from '../protocol/cursor.ts';
 import { type VerifiedDecision, type VerifiedEntry, Verifier } from '../protocol/proofs/verifier.ts';
 import type { DecisionRules } from '../protocol/types.ts';
-import { fromBase64 } from './json-outcome.ts';
+import {
+  bytesOf,
+  type Fields,
+  fieldsOf,
+  mismatch,
+  RULING_FIELDS,
+  SUBMISSION_FIELDS,
+  VOTE_FIELDS,
+  withoutEmpty,
+} from './answer-fields.ts';
 
 /** A submitted record. The same salt and expiry in every repetition make it the same proposal at every node. */
 export interface Submission {
@@ -32,40 +41,40 @@ export interface ExpectedAnswer {
 
 /** The result of a valid answer. */
 export interface VerifiedAnswer extends VerifiedDecision {
+  /** True if the proofs show the answer's `id`, `kind`, `key`, `act` and result. */
+  readonly verified: boolean;
+  /** Whether a client may act on the record. Absent if no proof shows it, as for `NOT_YET`. */
+  readonly act?: Exclude<Act, 'NOT_YET'>;
+  /** The proposal that has the key, if its proof was checked. `copyOf`: the same, if it is shown to have the same record. */
+  readonly winner?: string;
+  readonly copyOf?: string;
   /** True if the proof shows that the proposal was approved and carried out. */
   readonly accepted: boolean;
   /** The record whose hash is the id. Absent if neither the answer nor the caller has named one. */
   readonly record?: JsonRecord;
   /** The ruling on an undecided record, if the answer has one. Its own proof was checked too. */
-  readonly ruling?: { readonly id: string; readonly answer: ReviewAnswer; readonly commit: number };
+  readonly ruling?: {
+    readonly id: string;
+    readonly answer: ReviewAnswer;
+    readonly commit: number;
+    readonly timeMs: number;
+  };
   /** The fields of the answer that no proof covers, such as `winner`, and `votes` without an archive proof. They are only the word of the node. */
   readonly unchecked: readonly string[];
 }
 
-type Fields = Readonly<Record<string, unknown>>;
+/** A ruling whose proof was checked. `isNamed`: it is the one that the answer's review names. */
+interface ProvedRuling {
+  readonly answer: ReviewAnswer;
+  readonly shown: VerifiedDecision;
+  readonly isNamed: boolean;
+}
 
-/** The fields of an answer that make its id. */
-const SUBMISSION_FIELDS = ['record', 'salt', 'expiryMs', 'expireTime'];
-/** The fields of an answer that speak of a decision. */
-export const DECISION_FIELDS = ['id', 'state', 'accepted', 'decision', 'reason', 'confidence', 'execution', 'record'];
-/** The fields by which a decision is found. A proof covers some of them. */
-const INDEX_FIELDS = ['kind', 'key', 'decideTime', 'decidedMs', 'cursor', 'proposer'];
-/** The fields of a vote that an archive proof covers. */
-const VOTE_FIELDS = ['validator', 'verdict'];
-/** The fields of a review that the proof of its ruling covers. */
-const RULING_FIELDS = ['state', 'answer', 'ruling', 'evidence', 'verified'];
-const CHECKED_NAMES = new Map(
-  [
-    DECISION_FIELDS,
-    SUBMISSION_FIELDS,
-    INDEX_FIELDS,
-    VOTE_FIELDS,
-    RULING_FIELDS,
-    ['review', 'commit', 'verified', 'proof', 'votes'],
-  ]
-    .flat()
-    .map((name) => [folded(name), name]),
-);
+/** The things that a record's id covers. `keyHash`: hex, and empty without a key. Undefined where the answer does not show them. */
+interface Opened {
+  readonly keyHash: string | undefined;
+  readonly bodyHash: string | undefined;
+}
 
 /** The id of a record's proposal in a chain with these rules. Throws `RECORD_…` for a record that no node takes. */
 export function idOf(kernels: Kernels, rules: DecisionRules, { record, salt, expiryMs }: Submission): string {
@@ -77,16 +86,21 @@ export function idOf(kernels: Kernels, rules: DecisionRules, { record, salt, exp
 export class AnswerVerifier extends Verifier {
   readonly #kernels: Kernels;
   readonly #rules: DecisionRules;
+  /** Commit time after which nodes delete the content of a record, in milliseconds. @internal */
+  readonly keepBodiesMs: number;
 
   constructor(kernels: Kernels, genesis: unknown, checkpoint?: unknown) {
     super(kernels, genesis, checkpoint);
     this.#kernels = kernels;
-    this.#rules = (genesis as Genesis).application.decide ?? {};
+    const { decide = {}, state } = (genesis as Genesis).application;
+    this.#rules = decide;
+    this.keepBodiesMs = (state as { records?: { keepBodiesMs?: number } } | null)?.records?.keepBodiesMs ?? Infinity;
   }
 
   /**
    * Checks an answer with a `proof`: the parsed JSON of `Get`, or the outcome of `get`. The proof must be about the expected proposal, a
-   * record in the answer must hash to its id, and every field that the proof covers must have the proved value.
+   * record in the answer must hash to its id, and every field that the proof covers must have the proved value. A `YES` must be proved.
+   * Test `verified` of the result: it is false if the answer's kind, key or `act` is only the word of the node.
    *
    * Throws `PROOF_NONE` without a proof, `PROOF_ID` for an answer about another proposal, `PROOF_MISMATCH` for a field that differs from
    * the proof, and the codes of {@link Verifier.verifyProof}.
@@ -103,35 +117,59 @@ export class AnswerVerifier extends Verifier {
     const shown = await this.verifyProof(proof, expected.id);
     const outcome = provedOutcome(shown);
     const record = this.recordOf(outcome.id, said, expected.record);
-    const proved: Fields = { execution: undefined, ...outcome, ...this.#indexFields(shown, record, said) };
+    const [review, evidence] = [fieldsOf(said.review ?? {}), fieldsOf(said.evidence ?? {})];
+    const opened = this.#open(shown, evidence.head, record && { record, salt: bytesOf(said.salt)! });
+    const ruling = await this.#rulingOf(shown, review, evidence);
+    const rival = await this.#winnerOver(shown, opened, evidence, record);
+    const act = provedAct(shown, opened, ruling, rival.winner);
+    if (said.act !== undefined && (said.act === 'YES') !== (act === 'YES')) throw mismatch('act', act);
+    // Other ids of a record show its ruling without that proof. Nothing else may say that it was approved.
+    const isOfCopy = review.answer === 'REJECT' ? review.case !== outcome.id : outcome.accepted || rival.winner;
+    if (review.answer !== undefined && ruling === undefined && !(said.act && isOfCopy)) refuseRuling('has no proof');
+    // In a list, the answer of a ruling stands at the place of that ruling.
+    const last = ruling?.answer === 'REJECT' || act === 'YES' ? ruling?.shown : undefined;
+    const proved: Fields = {
+      ...{ execution: undefined, ...outcome, ...rival },
+      ...this.#indexFields(shown, opened, record, said),
+      cursor: cursorOf(last !== undefined && said.cursor === cursorOf(last) ? last : shown),
+    };
     for (const [field, value] of Object.entries(proved)) {
       // JSON has 64-bit numbers as text.
       if (!(field in said) || said[field] === value || (field === 'commit' && said[field] === String(value))) continue;
       throw mismatch(field, value);
     }
-    const review = fieldsOf(said.review ?? {});
-    const ruling = await this.#rulingOf(shown, review);
-    const checked = ['proof', ...Object.keys(proved), ...(record === undefined ? [] : SUBMISSION_FIELDS)];
+    const checked = [
+      ...['proof', 'evidence', ...Object.keys(proved)],
+      ...(record === undefined ? [] : SUBMISSION_FIELDS),
+      ...(said.act === act ? ['act'] : []),
+    ];
+    const verified =
+      act !== undefined && ['act', 'kind', 'key'].every((field) => !(field in said) || checked.includes(field));
     const unchecked = Object.keys(said).flatMap((field) => {
       if (field === 'votes' && shown.archived !== undefined) return uncheckedOfVotes(said.votes, shown.archived.votes);
-      if (field === 'review' && ruling !== undefined)
-        return Object.keys(review).flatMap((name) => (RULING_FIELDS.includes(name) ? [] : `review.${name}`));
-      return checked.includes(field) ? [] : field;
+      if (field === 'review' && ruling !== undefined) {
+        const covered = ruling.isNamed ? RULING_FIELDS : ['state', 'answer', 'verified'];
+        return Object.keys(review).flatMap((name) => (covered.includes(name) ? [] : `review.${name}`));
+      }
+      return checked.includes(field) || (field === 'verified' && said.verified === verified) ? [] : field;
     });
-    return { ...shown, accepted: outcome.accepted, ...(record && { record }), ...(ruling && { ruling }), unchecked };
+    const { index: commit, timestampMs: timeMs } = ruling?.shown.commit ?? shown.commit;
+    return {
+      ...{ ...shown, ...rival, verified, accepted: outcome.accepted, unchecked },
+      ...(act && { act }),
+      ...(record && { record }),
+      ...(ruling && { ruling: { id: ruling.shown.decision.id, answer: ruling.answer, commit, timeMs } }),
+    };
   }
 
-  /** The ruling of a review that states an answer. It must be about this undecided record, follow it, and have been carried out. */
-  async #rulingOf(undecided: VerifiedDecision, review: Fields): Promise<VerifiedAnswer['ruling']> {
-    if (review.answer === undefined && review.evidence === undefined) return undefined;
-    const refuse = (why: string): never => {
-      throw new PqError('PROOF_MISMATCH', `The ruling of the answer ${why}: do not use this answer.`, {
-        field: 'review',
-      });
-    };
-    const evidence = fieldsOf(review.evidence ?? {});
-    const shown = await this.verifyProof(bytesOf(evidence.proof) ?? refuse('has no proof'));
-    const answer = review.answer === 'APPROVE' || review.answer === 'REJECT' ? review.answer : refuse('has no answer');
+  /** The ruling that an answer gives evidence of. It must be about this undecided record, follow it, and have been carried out. */
+  async #rulingOf(undecided: VerifiedDecision, review: Fields, others: Fields): Promise<ProvedRuling | undefined> {
+    const isNamed = review.evidence !== undefined;
+    if (!isNamed && others.rejection === undefined) return undefined;
+    const evidence = fieldsOf((isNamed ? review.evidence : others.rejection) as object);
+    const shown = await this.verifyProof(bytesOf(evidence.proof) ?? refuseRuling('has no proof'));
+    const answer = isNamed ? review.answer : (review.answer ?? 'REJECT');
+    if (answer !== 'REJECT' && (answer !== 'APPROVE' || !isNamed)) return refuseRuling('has no answer');
     const { id: of, decision, reason } = undecided.decision;
     const record = rulingRecord({
       of,
@@ -139,12 +177,52 @@ export class AnswerVerifier extends Verifier {
       attempt: Number(evidence.attempt ?? 0),
     });
     const { id, accepted } = provedOutcome(shown);
-    if (!readRuling(record) || !this.#hashesTo(id, record, evidence) || (review.ruling ?? id) !== id)
-      refuse('is about another record, or says something else');
-    if (!accepted || review.state !== 'RULED') refuse('was not carried out');
+    const ruledMs = review.ruledMs ?? (review.ruleTime && Date.parse(String(review.ruleTime)));
+    const isOther = (review.ruling ?? id) !== id || (ruledMs ?? shown.commit.timestampMs) !== shown.commit.timestampMs;
+    if (!readRuling(record) || !this.#hashesTo(id, record, evidence) || (isNamed && isOther))
+      refuseRuling('is about another record, or says something else');
+    if (!accepted || review.state !== 'RULED') refuseRuling('was not carried out');
     if (decision !== 'EXPIRED' || reason !== 'SPLIT' || shown.commit.index <= undecided.commit.index)
-      refuse('does not follow an undecided record');
-    return { id, answer, commit: shown.commit.index };
+      refuseRuling('does not follow an undecided record');
+    return { answer, shown, isNamed };
+  }
+
+  /** The proposal that the evidence shows to have the key. Throws `PROOF_MISMATCH` if the evidence shows something else. */
+  async #winnerOver(
+    loser: VerifiedDecision,
+    own: Opened,
+    evidence: Fields,
+    record: JsonRecord | undefined,
+  ): Promise<Pick<VerifiedAnswer, 'winner' | 'copyOf'>> {
+    const proof = bytesOf(evidence.winnerProof);
+    if (proof === undefined) return {};
+    const shown = await this.verifyProof(proof);
+    const { id: winner, accepted } = provedOutcome(shown);
+    const { keyHash, bodyHash } = this.#open(shown, evidence.winnerHead);
+    if (!accepted || winner === loser.decision.id) throw mismatch('winner', undefined);
+    if (keyHash === undefined || own.keyHash === undefined) return {};
+    if (keyHash === '' || keyHash !== own.keyHash) throw mismatch('winner', undefined);
+    const salt = bytesOf(evidence.winnerSalt);
+    const asCopy = record && salt ? this.#bodyHashOf(record, salt) : own.bodyHash;
+    return bodyHash !== undefined && bodyHash === asCopy ? { winner, copyOf: winner } : { winner };
+  }
+
+  /** Opens an id with its record, its head or its archive proof. Throws `PROOF_MISMATCH` for the head of another proposal. */
+  #open({ decision, archived }: VerifiedDecision, head: unknown, whole?: Omit<Submission, 'expiryMs'>): Opened {
+    if (whole !== undefined) {
+      const { kind, key } = whole.record;
+      const keyHash = key === undefined ? '' : toHex(recordKey(this.#kernels, kind, key));
+      return { keyHash, bodyHash: this.#bodyHashOf(whole.record, whole.salt) };
+    }
+    const bytes = bytesOf(head);
+    if (bytes === undefined) return { keyHash: archived && (archived.keyHash ?? ''), bodyHash: undefined };
+    const { id, bodyHash, proposal } = identifyOldProposals(this.#kernels, [bytes])[0]!;
+    if (toHex(id) !== decision.id || !isRecordKind(proposal.kind)) throw mismatch('evidence', undefined);
+    return { keyHash: toHex(proposal.sender), bodyHash: toHex(bodyHash) };
+  }
+
+  #bodyHashOf(record: JsonRecord, salt: Uint8Array): string {
+    return toHex(this.#kernels.sha3_256(salt, utf8(recordText(record))));
   }
 
   /**
@@ -170,21 +248,27 @@ export class AnswerVerifier extends Verifier {
     return record && (JSON.parse(recordText(record)) as JsonRecord);
   }
 
-  /** The proved values of {@link INDEX_FIELDS}, in the answer's form where that is the same value. Throws `PROOF_MISMATCH`. */
-  #indexFields({ commit, position, archived }: VerifiedDecision, record: JsonRecord | undefined, said: Fields): Fields {
+  /** The proved values of the fields by which a decision is found, in the answer's form where that is the same value. */
+  #indexFields(
+    { commit, archived }: VerifiedDecision,
+    { keyHash }: Opened,
+    record: JsonRecord | undefined,
+    said: Fields,
+  ): Fields {
     const { kind, key, decideTime } = said;
     const isTime = typeof decideTime === 'string' && Date.parse(decideTime) === commit.timestampMs;
     const isHashed =
-      record === undefined && archived !== undefined && typeof kind === 'string' && typeof key === 'string';
-    if (isHashed && toHex(recordKey(this.#kernels, kind, key)) !== archived.keyHash) {
+      record === undefined && keyHash !== undefined && typeof kind === 'string' && typeof key === 'string';
+    if (
+      isHashed &&
+      (!RECORD_KIND_NAME.test(kind) || !key.isWellFormed() || toHex(recordKey(this.#kernels, kind, key)) !== keyHash)
+    )
       throw mismatch('key', undefined);
-    }
     return {
       decideTime: isTime ? decideTime : new Date(commit.timestampMs).toISOString(),
       ...(record && { kind: record.kind, key: record.key }),
       ...(isHashed && { kind, key }),
       ...(archived && { proposer: archived.proposer }),
-      cursor: cursorText({ commit: commit.index, position }),
     };
   }
 
@@ -203,9 +287,27 @@ export class AnswerVerifier extends Verifier {
   }
 }
 
-function mismatch(field: string, proved: unknown): PqError {
-  const message = `The field "${field}" of the answer is not what the proof shows, which is ${field === 'key' ? 'another one' : (proved ?? 'none')}: do not use this answer.`;
-  return new PqError('PROOF_MISMATCH', message, { field, proved });
+/**
+ * A record with a key has its yes only under the id that took the key. A decision shows a no, unless it left the record undecided: only a
+ * ruling or a winner shows that no review will approve it.
+ */
+function provedAct(
+  shown: VerifiedDecision,
+  { keyHash }: Opened,
+  ruling: ProvedRuling | undefined,
+  winner: string | undefined,
+): VerifiedAnswer['act'] {
+  const { accepted, reason } = provedOutcome(shown);
+  if (accepted || (ruling?.answer === 'APPROVE' && keyHash === '')) return 'YES';
+  return reason !== 'SPLIT' || ruling?.answer === 'REJECT' || winner !== undefined ? 'NO' : undefined;
+}
+
+export function cursorOf({ commit, position }: VerifiedDecision): string {
+  return cursorText({ commit: commit.index, position });
+}
+
+function refuseRuling(why: string): never {
+  throw new PqError('PROOF_MISMATCH', `The ruling of the answer ${why}: do not use this answer.`, { field: 'review' });
 }
 
 /** The fields of an answer's votes that an archive proof does not cover. Throws `PROOF_MISMATCH` unless voters and verdicts are the proved ones. */
@@ -221,8 +323,8 @@ function uncheckedOfVotes(said: unknown, proved: VerifiedEntry['votes']): string
   return Array.from(new Set(others), (field) => `votes.${field}`);
 }
 
-/** Every field of an outcome that a proof covers, with the proved value. */
-export function provedOutcome({ decision: decided, commit }: VerifiedDecision): Outcome {
+/** Every field of an outcome that the proof of its decision covers, with the proved value. */
+export function provedOutcome({ decision: decided, commit }: VerifiedDecision): Omit<Outcome, 'act'> {
   const { id, decision, reason, confidence, receipt } = decided;
   const isApproved = decision === 'APPROVED';
   return {
@@ -235,48 +337,5 @@ export function provedOutcome({ decision: decided, commit }: VerifiedDecision): 
     commit: commit.index,
     decidedMs: commit.timestampMs,
     ...(isApproved && { execution: receiptName(receipt) }),
-    verified: true,
   };
-}
-
-/** The name under which a field is checked. The schema has `expire_time`, and parsers such as Go's read `Accepted` as `accepted`. */
-export function checkedName(name: string): string {
-  return CHECKED_NAMES.get(folded(name)) ?? name;
-}
-
-function folded(name: string): string {
-  return name
-    .normalize('NFKC')
-    .toUpperCase()
-    .replace(/[\s_\p{Cf}-]/gu, '');
-}
-
-/** The fields that say something, by {@link checkedName}. Throws `PROOF_MISMATCH` if one is there in two spellings. */
-export function fieldsOf(answer: object): Fields {
-  const fields = new Map<string, unknown>();
-  for (const [name, value] of Object.entries(withoutEmpty(answer))) {
-    const field = checkedName(name);
-    if (fields.has(field)) {
-      const message = `The answer has the field "${field}" in two spellings: do not use this answer.`;
-      throw new PqError('PROOF_MISMATCH', message, { field });
-    }
-    fields.set(field, value);
-  }
-  return Object.fromEntries(fields);
-}
-
-/** Some gRPC tools print fields that are not set: as null, as an empty text or as an empty list. Such a field says nothing. */
-function withoutEmpty(fields: unknown): Fields {
-  const isEmpty = (value: unknown): boolean => (value ?? '') === '' || (Array.isArray(value) && value.length === 0);
-  return Object.fromEntries(Object.entries(fields ?? {}).filter(([, value]) => !isEmpty(value)));
-}
-
-/** Undefined for anything but bytes and base64. */
-function bytesOf(value: unknown): Uint8Array | undefined {
-  if (value instanceof Uint8Array) return value;
-  try {
-    return typeof value === 'string' ? fromBase64(value) : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -1,5 +1,12 @@
 import type { Details, FinalOutcome, NetworkStatus, Outcome, RecordName } from '../api/outcome.ts';
-import type { ListReviewsOptions, ReviewAnswer, ReviewCase, Reviewing, ReviewPage } from '../api/review.ts';
+import type {
+  AnswerReviewOptions,
+  ListReviewsOptions,
+  ReviewAnswer,
+  ReviewCase,
+  Reviewing,
+  ReviewPage,
+} from '../api/review.ts';
 import { type JsonRecord, SALT_BYTES } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { HttpNode } from '../client/http-node.ts';
@@ -28,6 +35,7 @@ import { type ProvenMemory, type SyncOptions, syncMemory } from './hallucination
 import { HttpSource, requestOf } from './http-source.ts';
 import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from './json-outcome.ts';
 import { caseOf, type JsonCase, type JsonReviewPage, reviewPageOf } from './json-review.ts';
+import { listedOutcome } from './listed-outcome.ts';
 import { epochsOf, OutcomeChecker, requireAbout, requireUnder } from './outcome-checker.ts';
 import { isOverload, pause, TRY_MS } from './overload.ts';
 
@@ -104,7 +112,7 @@ export class Connection implements Decisions, Reviewing {
       const request = { id, wait: durationOf(waitMs), votes, proof, ...(sealed && { sealed }), checkpoint };
       const answer = await node.call<JsonProposal>('Get', request, waitMs, signal);
       requireAbout(id, answer);
-      return this.#checker?.check(node, answer, id, signal) ?? outcomeOf(answer);
+      return this.#checker?.check(node, answer, id, { signal, hasAskedVotes: votes }) ?? outcomeOf(answer);
     });
   }
 
@@ -129,8 +137,12 @@ export class Connection implements Decisions, Reviewing {
   async *list(options: ListOptions = {}): AsyncGenerator<FinalOutcome, void> {
     // Throws for a wrong filter.
     requestOf(options);
-    const sources = this.#sourcesFor(options);
-    yield* listNodes(sources, options, { witnesses: this.#checker === null ? [] : sources });
+    let first: string | undefined;
+    const sources = this.#sourcesFor(options, () => first);
+    for await (const outcome of listNodes(sources, options, { witnesses: this.#checker === null ? [] : sources })) {
+      first ??= outcome.cursor;
+      yield outcome;
+    }
   }
 
   /**
@@ -143,9 +155,9 @@ export class Connection implements Decisions, Reviewing {
   }
 
   /** One source for each URL, beginning with the current node. A URL that was given twice must not be its own witness. */
-  #sourcesFor(options: ListOptions): HttpSource[] {
+  #sourcesFor(options: ListOptions, first?: () => string | undefined): HttpSource[] {
     const nodes = [...this.#nodes.slice(this.#current), ...this.#nodes.slice(0, this.#current)];
-    const query = { ...options, ...this.#detailsFor(options) };
+    const query = { ...options, ...this.#detailsFor(options), first };
     const different = new Map(nodes.map((node) => [new URL(node.url).href, node])).values();
     return Array.from(different, (node) => new HttpSource(node, query, (answer) => this.#final(node, answer, options)));
   }
@@ -159,22 +171,19 @@ export class Connection implements Decisions, Reviewing {
   async #checked(node: HttpNode, answer: JsonProposal, options: ListOptions): Promise<Outcome> {
     if (this.#checker === null) return outcomeOf(answer);
     const { votes: _, ...withoutVotes } = answer;
-    const checked = await this.#checker.check(node, options.votes ? answer : withoutVotes, answer.id, options.signal);
-    const unwanted = [...(options.votes ? [] : ['record', 'salt', 'expiryMs']), ...(options.proof ? [] : ['proof'])];
+    const asked = { signal: options.signal, hasAskedVotes: true };
+    const checked = await this.#checker.check(node, options.votes ? answer : withoutVotes, answer.id, asked);
+    const unwanted = [
+      ...(options.votes ? [] : ['record', 'salt', 'expiryMs']),
+      ...(options.proof ? [] : ['proof', 'evidence']),
+    ];
     return Object.fromEntries(
       Object.entries(checked).filter(([field]) => !unwanted.includes(field)),
     ) as unknown as Outcome;
   }
 
-  /** Throws `PROOF_MISMATCH` for an answer that is no final decision, or that the caller's filter excludes. */
   async #final(node: HttpNode, answer: JsonProposal, options: ListOptions): Promise<FinalOutcome> {
-    const outcome = await this.#checked(node, answer, options);
-    const { state, cursor, verified = true } = outcome;
-    const fits = (['kind', 'key', 'decision'] as const).every(
-      (field) => options[field] === undefined || (outcome[field] ?? options[field]) === options[field],
-    );
-    if (state === 'FINAL' && cursor !== undefined && verified && fits) return outcome as FinalOutcome;
-    throw new PqError('PROOF_MISMATCH', `${node.url} has sent a decision that was not asked for: use another node.`);
+    return listedOutcome(node.url, answer, await this.#checked(node, answer, options), options, this.#checker);
   }
 
   /**
@@ -202,13 +211,15 @@ export class Connection implements Decisions, Reviewing {
   async getReview(id: string): Promise<ReviewCase> {
     const node = this.#nodes[0]!;
     const said = await node.call<JsonCase>('GetReview', { id }, 0);
-    return caseOf(said, await this.#checker?.check(node, said.proposal, id));
+    return caseOf(said, await this.#checker?.check(node, said.proposal, id, { hasAskedVotes: true }));
   }
 
-  async answerReview(id: string, answer: ReviewAnswer): Promise<ReviewCase> {
+  async answerReview(id: string, answer: ReviewAnswer, { note }: AnswerReviewOptions = {}): Promise<ReviewCase> {
     // The schema's reader would refuse another text with an error that has no code.
     const known = answer === 'APPROVE' || answer === 'REJECT' ? answer : undefined;
-    return caseOf(await this.#nodes[0]!.call<JsonCase>('AnswerReview', { id, answer: known }, 0));
+    return caseOf(
+      await this.#nodes[0]!.call<JsonCase>('AnswerReview', { id, answer: known, note: note || undefined }, 0),
+    );
   }
 
   async status(): Promise<NetworkStatus> {
@@ -276,7 +287,9 @@ export class Connection implements Decisions, Reviewing {
         if (this.#checker === null) return { ...outcomeOf(answer), ...made };
         // Also while it is pending: the caller may ask for this id later, and would get the proof of another record.
         if (answer.id !== id) await this.#checker.requireEarlier(node, answer, record, signal);
-        return { ...(await this.#checker.check(node, answer, answer.id, signal)), ...made };
+        const own = answer.id === id ? { salt, expiryMs } : madeOf(outcomeOf(answer));
+        const known = own.salt && { record, salt: own.salt, expiryMs: own.expiryMs! };
+        return { ...(await this.#checker.check(node, answer, answer.id, { signal, known })), ...made };
       });
     } catch (error) {
       // Refused as late, because earlier tries took too long. One of them may have reached a node.

@@ -16,7 +16,11 @@ interface JsonPage {
   readonly warning?: string;
 }
 
-type Query = DecisionQuery & { readonly signal?: AbortSignal | undefined };
+interface Query extends DecisionQuery {
+  readonly signal?: AbortSignal | undefined;
+  /** The cursor of the first row that the reader has got. */
+  readonly first?: (() => string | undefined) | undefined;
+}
 
 export class HttpSource implements DecisionSource {
   readonly name: string;
@@ -25,6 +29,8 @@ export class HttpSource implements DecisionSource {
   readonly #outcomeOf: (answer: JsonProposal) => Promise<FinalOutcome>;
   /** True if the node is of an earlier release, whose last page does not say how far it has covered. */
   #lacksCursor = false;
+  /** True if the node is of an earlier release, which refuses the field `attempts` and always shows them. */
+  #lacksAttempts = false;
 
   /** `outcomeOf` checks an answer with the details of `query`. */
   constructor(node: HttpNode, query: Query, outcomeOf: (answer: JsonProposal) => Promise<FinalOutcome>) {
@@ -60,7 +66,9 @@ export class HttpSource implements DecisionSource {
     const fields = requestOf({ ...this.#query, ...details, after: direction === 'after' ? from : undefined });
     // Only a call without a token lets a restarted node catch up first.
     const isFirst = from === undefined || from === BEGINNING || from === this.#query.after;
-    const pageToken = isFirst ? '' : pageTokenOf(direction, from);
+    const pageToken = isFirst
+      ? ''
+      : pageTokenOf(direction, from, direction === 'before' ? this.#query.first?.() : undefined);
     const page = await this.#list({ ...fields, pageSize: size, pageToken }, direction);
     if (!needsEnd || page.hasMore || page.cursor !== undefined) return page;
     if (end !== undefined) return { ...page, cursor: end };
@@ -75,12 +83,23 @@ export class HttpSource implements DecisionSource {
 
   async #list(request: object, direction: PageRequest['direction']): Promise<RowPage> {
     try {
-      const page = await this.#node.call<JsonPage>('List', request, 0, this.#query.signal);
+      const page = await this.#call(request);
       const { proposals = [], nextPageToken = '', cursor = cursorOfToken(direction, nextPageToken), warning } = page;
       const rows = proposals.map((proposal) => ({ ...proposal }));
       return { rows, hasMore: nextPageToken !== '', cursor, warning: warning ? String(warning) : undefined };
     } catch (error) {
       return this.#fail(error);
+    }
+  }
+
+  async #call(request: object): Promise<JsonPage> {
+    const sent = this.#lacksAttempts ? { ...request, attempts: undefined } : request;
+    try {
+      return await this.#node.call<JsonPage>('List', sent, 0, this.#query.signal);
+    } catch (error) {
+      if (!isPqError(error, 'API_JSON') || this.#lacksAttempts || !('attempts' in request)) throw error;
+      this.#lacksAttempts = true;
+      return this.#call(request);
     }
   }
 
@@ -105,7 +124,7 @@ function heartbeatOf({ atMs, cursor, problem, warning }: Heartbeat): Heartbeat {
 
 /** The given fields of a query, as `List` and `Watch` take them. Throws `LIST_FILTER`. */
 export function requestOf(query: DecisionQuery): Record<string, string | boolean> {
-  const { kind, key, decision, proposer, after, votes, proof, startMs, endMs } = query;
+  const { kind, key, decision, proposer, after, votes, proof, startMs, endMs, attempts } = query;
   const fields = {
     kind,
     key,
@@ -114,6 +133,8 @@ export function requestOf(query: DecisionQuery): Record<string, string | boolean
     after,
     votes,
     proof,
+    // With a proof, a node's default is that of earlier releases.
+    attempts: attempts || (proof ? false : undefined),
     startTime: timeOf(startMs),
     endTime: timeOf(endMs),
   };

@@ -1,10 +1,16 @@
 /** The messages about reviews in their JSON form, which leaves out zeros and empty lists. */
-import type { ReviewCase, ReviewPage } from '../api/review.ts';
+import type { GivenFinding, ReviewCase, ReviewPage } from '../api/review.ts';
 import { type JsonProposal, outcomeOf } from './json-outcome.ts';
 
 export interface JsonCase {
   readonly proposal: JsonProposal;
-  readonly finding?: Omit<NonNullable<ReviewCase['finding']>, 'by'> & { readonly by?: string };
+  readonly finding?: JsonFinding;
+  readonly findings?: readonly (JsonFinding & Pick<GivenFinding, 'case'>)[];
+}
+
+interface JsonFinding extends Omit<NonNullable<ReviewCase['finding']>, 'by' | 'atMs'> {
+  readonly by?: string;
+  readonly time?: string;
 }
 
 export interface JsonReviewPage extends Partial<Omit<ReviewPage, 'cases'>> {
@@ -12,8 +18,16 @@ export interface JsonReviewPage extends Partial<Omit<ReviewPage, 'cases'>> {
 }
 
 /** `outcome`: that of the case's proposal, if the caller has checked it. */
-export function caseOf({ proposal, finding }: JsonCase, outcome = outcomeOf(proposal)): ReviewCase {
-  return { ...outcome, ...(finding && { finding: { by: '', ...finding } }) } as ReviewCase;
+export function caseOf({ proposal, finding, findings }: JsonCase, outcome = outcomeOf(proposal)): ReviewCase {
+  return {
+    ...outcome,
+    ...(finding && { finding: { ...findingOf(finding), source: finding.source } }),
+    ...(findings && { findings: findings.map((each) => ({ ...findingOf(each), case: each.case })) }),
+  } as ReviewCase;
+}
+
+function findingOf({ answer, by = '', time, note }: JsonFinding): Omit<GivenFinding, 'case'> {
+  return { answer, by, ...(time && { atMs: Date.parse(time) }), ...(note && { note }) };
 }
 
 export function reviewPageOf({ cases = [], ...page }: JsonReviewPage): ReviewPage {

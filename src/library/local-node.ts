@@ -3,7 +3,7 @@ import { type FeedbackRecord, isReject, type Label, shouldReject } from '../agen
 import { eventFeed } from '../api/event-feed.ts';
 import { MAX_PAGE_SIZE } from '../api/limits.ts';
 import type { FinalOutcome, NetworkStatus, Outcome, RecordName } from '../api/outcome.ts';
-import type { ListReviewsOptions, ReviewAnswer, ReviewCase, ReviewPage } from '../api/review.ts';
+import type { AnswerReviewOptions, ListReviewsOptions, ReviewAnswer, ReviewCase, ReviewPage } from '../api/review.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { LearnedState } from '../client/learning.ts';
@@ -158,8 +158,8 @@ export class LocalNode implements OwnNode {
     return this.#service.reviews.show(id, true);
   }
 
-  answerReview(id: string, answer: ReviewAnswer): Promise<ReviewCase> {
-    return this.#service.reviews.answer(id, answer);
+  answerReview(id: string, answer: ReviewAnswer, { note }: AnswerReviewOptions = {}): Promise<ReviewCase> {
+    return this.#service.reviews.answer(id, answer, '', note);
   }
 
   syncSharedMemory(options: SyncOptions = {}): Promise<ProvenMemory> {

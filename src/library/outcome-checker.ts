@@ -1,17 +1,32 @@
 import { MAX_WAIT_MS } from '../api/limits.ts';
 import type { Outcome, RecordName } from '../api/outcome.ts';
+import type { Review } from '../api/review.ts';
 import type { JsonRecord } from '../app/record-format.ts';
 import type { HttpNode } from '../client/http-node.ts';
 import { isPqError, PqError } from '../errors.ts';
-import { type AnswerVerifier, provedOutcome } from './answer-verifier.ts';
+import { type AnswerVerifier, provedOutcome, type Submission, type VerifiedAnswer } from './answer-verifier.ts';
 import { type EpochsFrom, FollowingVerifier } from './following-verifier.ts';
-import { fromBase64, type JsonProposal, outcomeOf } from './json-outcome.ts';
+import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from './json-outcome.ts';
 
 /** How long a node may take to decide on an earlier proposal of the same record. Milliseconds. */
 const EARLIER_WAIT_MS = 10_000;
+/** Milliseconds by which this machine's clock may be behind those of the validators. */
+const MAX_CLOCK_ERROR_MS = 3_600_000;
 
-/** The fields of an outcome that a proof may leave uncovered. */
-const UNPROVED = /^(?:votes(?:\.model|\.confidence)?|winner|kind|key|cursor|proposer|client|review)$/;
+/** The fields of an outcome that proofs may leave uncovered, by their names in the API. An unproved kind or key is left out. */
+const UNPROVED =
+  /^(?:act|votes(?:\.model|\.confidence)?|winner|copyOf|proposer|client|review(?:\.(?:case|earlier|cause|ruling))?)$/;
+
+/** The part of a node that a checker asks. */
+export type AskedNode = Pick<HttpNode, 'call' | 'url'>;
+
+export interface CheckOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** The record that the caller has submitted, with the salt and the expiry of its id. */
+  readonly known?: Submission | undefined;
+  /** True if the call asked for `votes`. An answer without a record then has none to give. */
+  readonly hasAskedVotes?: boolean | undefined;
+}
 
 /** Makes outcomes of the answers of a node's API. It trusts only the genesis document. */
 export class OutcomeChecker {
@@ -24,46 +39,95 @@ export class OutcomeChecker {
   }
 
   /**
-   * The outcome of proposal `id`, with a decision only if its proof shows it. If a final answer has no proof, the node is asked for it.
-   * Throws `PROOF_…`, `CERTIFICATE_…`, `SSZ_…` or `LEAF_…` when the node cannot prove what it said.
+   * The outcome of proposal `id`, with a decision, a kind and a key only if proofs show them. The node is asked for the proofs that the answer
+   * lacks. Throws `PROOF_…`, `CERTIFICATE_…`, `SSZ_…` or `LEAF_…` when the node cannot prove what it said.
    */
-  async check(node: HttpNode, answer: JsonProposal, id: string, signal?: AbortSignal): Promise<Outcome> {
+  async check(node: AskedNode, answer: JsonProposal, id: string, options: CheckOptions = {}): Promise<Outcome> {
     requireAbout(id, answer);
     if (answer.state !== 'FINAL') {
       const { state, problem } = answer;
-      const open = { id, state: state === 'DECIDED' ? state : 'PENDING', accepted: false } as const;
+      const open = { id, state: state === 'DECIDED' ? state : 'PENDING', act: 'NOT_YET', accepted: false } as const;
       return { ...open, ...(problem && { problem }), verified: false };
     }
     // Expired before any commit held it: there is nothing to prove.
     if (answer.decision === 'EXPIRED' && Number(answer.commit ?? 0) === 0) {
       const expired = { decision: 'EXPIRED', reason: 'TIMEOUT', confidence: 0, commit: 0 } as const;
-      return { id, state: 'FINAL', accepted: false, ...expired, verified: false };
+      return { id, state: 'FINAL', act: 'NO', accepted: false, ...expired, verified: false };
     }
-    let proving = answer.proof ? answer : await node.call<JsonProposal>('Get', { id, proof: true }, 0, signal);
-    const verify = ({ proof, review }: JsonProposal) =>
-      this.following.check((verifier) => verifier.verifyAnswer({ ...answer, proof, review }, { id }), epochsOf(node));
-    const shown = await verify(proving).catch(async (error: unknown) => {
-      if (!isPqError(error, 'PROOF_UNCOVERED')) throw error;
-      proving = await node.call<JsonProposal>('Get', { id, checkpoint: error.data.range }, MAX_WAIT_MS, signal);
-      return verify(proving);
-    });
-    const { proof, review } = outcomeOf(proving);
-    const { votes, winner, salt, expiryMs, kind, key, cursor, proposer, client } = outcomeOf(answer);
-    const unchecked = shown.unchecked.filter((field) => UNPROVED.test(field));
+    const { said, shown } = await this.#prove(node, answer, options);
+    const { kind, key, act, review, votes, winner, copyOf, ...told } = outcomeOf(said);
+    const isNamed = !shown.unchecked.includes('kind') && !shown.unchecked.includes('key');
+    // A node of release 4606d6c0 does not say `act`.
+    const result = said.act === undefined ? (shown.act ?? (act === 'NO' ? act : 'NOT_YET')) : act;
+    const verified = result === shown.act;
+    const unchecked = [...(verified ? [] : ['act']), ...shown.unchecked.filter((f) => UNPROVED.test(f) && f !== 'act')];
     return {
-      ...provedOutcome(shown),
-      ...(shown.record && { record: shown.record, salt: salt!, expiryMs: expiryMs! }),
-      ...(answer.proof && proof && { proof }),
+      ...{ ...provedOutcome(shown), act: result, verified },
+      ...(answer.record && { record: shown.record!, salt: told.salt!, expiryMs: told.expiryMs! }),
+      ...(answer.proof && { proof: told.proof!, ...(told.evidence && { evidence: told.evidence }) }),
       ...(votes && { votes }),
-      ...(winner && { winner }),
-      ...(review && { review: { ...review, verified: shown.ruling !== undefined } }),
-      ...(kind && { kind }),
-      ...(key && { key }),
-      ...(cursor && { cursor }),
-      ...(proposer && { proposer }),
-      ...(client && { client }),
+      ...((shown.winner ?? winner) && { winner: (shown.winner ?? winner)! }),
+      ...((shown.copyOf ?? copyOf) && { copyOf: (shown.copyOf ?? copyOf)! }),
+      ...(review && { review: checkedReview(review, shown) }),
+      ...(isNamed && kind && { kind }),
+      ...(isNamed && key && { key }),
+      ...(told.cursor && { cursor: told.cursor }),
+      ...(told.proposer && { proposer: told.proposer }),
+      ...(told.client && { client: told.client }),
       ...(unchecked.length > 0 && { unchecked }),
     };
+  }
+
+  /** True if nodes may have deleted the record of a decision with this commit time. */
+  mayBeDeleted(decidedMs: number): boolean {
+    return Date.now() + MAX_CLOCK_ERROR_MS >= decidedMs + this.#verifier.keepBodiesMs;
+  }
+
+  /** Completes an answer with proofs from the node, and checks it. */
+  async #prove(
+    node: AskedNode,
+    answer: JsonProposal,
+    { signal, known, hasAskedVotes }: CheckOptions,
+  ): Promise<{ readonly said: JsonProposal; readonly shown: VerifiedAnswer }> {
+    const { id } = answer;
+    let said = answer;
+    const get = async (request: object, waitMs = 0): Promise<void> => {
+      const fresh = await node.call<JsonProposal>('Get', { id, proof: true, ...request }, waitMs, signal);
+      const { proof, act, winner, copyOf, review, evidence, record, salt, expireTime } = fresh;
+      const whole = said.record === undefined && record !== undefined && { record, salt, expireTime };
+      // A case may have ended between the two answers.
+      said = { ...said, ...whole, proof, act, winner, copyOf, review, evidence } as JsonProposal;
+    };
+    const made = known && { salt: toBase64(known.salt), expireTime: new Date(known.expiryMs).toISOString() };
+    const verify = (): Promise<VerifiedAnswer> =>
+      this.following.check(
+        (verifier) => verifier.verifyAnswer({ ...made, ...said }, { id, record: known?.record }),
+        epochsOf(node),
+      );
+    let more: object = {};
+    if (!answer.proof) await get(more);
+    let shown = await verify().catch(async (error: unknown) => {
+      if (!isPqError(error, 'PROOF_UNCOVERED')) throw error;
+      more = { checkpoint: error.data.range };
+      await get(more, MAX_WAIT_MS);
+      return verify();
+    });
+    const lacks = (...fields: string[]): boolean => fields.some((field) => shown.unchecked.includes(field));
+    if (lacks('kind', 'key', 'copyOf') && !hasAskedVotes && answer.record === undefined) {
+      // Only the role `read` gets the record.
+      await get({ ...more, votes: true }, MAX_WAIT_MS).catch((error: unknown) => {
+        if (!isPqError(error, 'CLIENT_DENIED')) throw error;
+      });
+      shown = await verify();
+    }
+    if (lacks('key') && shown.archived === undefined && shown.record === undefined) {
+      await get({ sealed: true }).catch((error: unknown) => {
+        // A node of release 5bab973 has no archive.
+        if (!isPqError(error, 'API_JSON')) throw error;
+      });
+      shown = await verify();
+    }
+    return { said, shown };
   }
 
   /** Throws `PROOF_ID` unless the node has answered a submission with an earlier proposal of the same record. */
@@ -88,10 +152,15 @@ export async function withSalt<Answer extends Pick<JsonProposal, 'id' | 'salt' |
   return node.call<JsonProposal>('Get', request, EARLIER_WAIT_MS, signal);
 }
 
-/** Throws `PROOF_ID` unless a final outcome is about this kind and key. If it was verified, its proof must cover them. */
+/** A review that says `APPROVE` only if a proof shows that its record was approved. */
+function checkedReview({ answer, ...review }: Review, { ruling, accepted, copyOf }: VerifiedAnswer): Review {
+  const shown = ruling?.answer ?? (answer === 'REJECT' || accepted || copyOf !== undefined ? answer : undefined);
+  return { ...review, ...(shown && { answer: shown }), verified: ruling !== undefined };
+}
+
+/** Throws `PROOF_ID` unless a final outcome is about this kind and key. */
 export function requireUnder({ kind, key }: RecordName, outcome: Outcome): void {
-  const isNamed =
-    outcome.kind === kind && outcome.key === key && !outcome.unchecked?.some((field) => /^(?:kind|key)$/.test(field));
+  const isNamed = outcome.kind === kind && outcome.key === key;
   // A proposal that no commit holds has neither of them.
   if (!isNamed && outcome.state === 'FINAL' && (outcome.commit !== 0 || outcome.decision !== 'EXPIRED'))
     throw otherProposal(outcome.id);
@@ -106,7 +175,7 @@ export function otherProposal(id: string): PqError {
   return new PqError('PROOF_ID', 'The node answered about another record than the one asked for.', { id });
 }
 
-export function epochsOf(node: HttpNode): EpochsFrom {
+export function epochsOf(node: AskedNode): EpochsFrom {
   return async (epoch) =>
     fromBase64((await node.call<{ readonly chain?: string }>('Epochs', { epoch }, 0)).chain ?? '');
 }

@@ -16,7 +16,9 @@ import type { HistoryOptions } from './history/history.ts';
 import type { SnapshotStore } from './history/snapshots.ts';
 import type { LearningOptions } from './learning/learner.ts';
 import type { Log } from './log.ts';
+import type { PreviousFindings } from './review/finding-log.ts';
 import type { ReviewOptions } from './review/reviews.ts';
+import type { ReviewVoter } from './review/votes.ts';
 
 /**
  * The parts of a running node, which owns them and closes them when it stops. The simulator replaces clock, disk, keys, models and
@@ -50,6 +52,9 @@ export interface NodeParts {
   readonly checkpoint?: TrustedCheckpoint | undefined;
   readonly learning?: LearningOptions;
   readonly review?: ReviewOptions | undefined;
+  readonly previousFindings?: PreviousFindings | undefined;
+  /** Replaces this node's votes in reviews. The simulator makes liars with it. */
+  readonly reviewVoter?: (honest: ReviewVoter) => ReviewVoter;
   /** Default: every client may make every call. */
   readonly access?: Access | undefined;
   readonly log: Log;

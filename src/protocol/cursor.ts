@@ -22,15 +22,20 @@ export function cursorBefore(text: string): string {
   return commit > 1 ? cursorText({ commit: commit - 1, position: MAX_POSITION }) : BEGINNING;
 }
 
-/** The page token of `List` that continues after a cursor, or before it. Every node reads it. */
-export function pageTokenOf(direction: 'after' | 'before', cursor: string): string {
-  return btoa(`${direction} ${cursor}`).replace(/=+$/, '');
+/** The page token of `List` that continues after a cursor, or before it. Every node reads it. `top`: the newest cursor of a list that goes back. */
+export function pageTokenOf(direction: 'after' | 'before', cursor: string, top?: string): string {
+  return btoa(`${direction} ${cursor}${top === undefined ? '' : ` ${top}`}`).replace(/=+$/, '');
 }
 
-/** The cursor of a page token. Undefined for any text that is no token of this direction. */
-export function cursorOfToken(direction: 'after' | 'before', token: string): string | undefined {
+/** The cursor of a page token, or its top. Undefined for any text that is no token of this direction. */
+export function cursorOfToken(
+  direction: 'after' | 'before',
+  token: string,
+  part: 'cursor' | 'top' = 'cursor',
+): string | undefined {
   try {
-    const [named, cursor = ''] = atob(token.replaceAll('-', '+').replaceAll('_', '/')).split(' ');
+    const [named, ...cursors] = atob(token.replaceAll('-', '+').replaceAll('_', '/')).split(' ');
+    const cursor = cursors[part === 'top' ? 1 : 0] ?? '';
     return named === direction && /^\d{12}-\d{8}$/.test(cursor) ? cursor : undefined;
   } catch {
     return undefined;

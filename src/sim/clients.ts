@@ -6,7 +6,7 @@ import { buildTransfer } from '../app/payments-client.ts';
 import { accountId } from '../app/payments-format.ts';
 import { recordProposal, SALT_BYTES } from '../app/record-format.ts';
 import { type DecidedProposal, NO_COMMIT } from '../client/messages.ts';
-import type { Follower } from '../node/service/followers.ts';
+import type { Follower } from '../node/notifications/followers.ts';
 import { digestKey } from '../protocol/blocks/block.ts';
 import { encodeProposal, identifyProposal } from '../protocol/blocks/proposal.ts';
 import { UPGRADE_KIND, UPGRADE_VERSION, type Upgrade } from '../protocol/committee/upgrade.ts';

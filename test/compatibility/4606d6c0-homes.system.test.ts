@@ -96,7 +96,7 @@ test('homes of release 4606d6c0 keep their decisions, clients, cases and finding
 
   // Decisions and rulings. A later proof of the same decision may have other bytes.
   const { proposals } = files.json('decisions.json');
-  expect(await desk('List', { after: '0', pageSize: proposals.length })).toMatchObject({ proposals });
+  expect(await desk('List', { after: '0', pageSize: proposals.length, attempts: true })).toMatchObject({ proposals });
   for (const name of Object.keys(ANSWERS)) {
     const { proof: _, review: { evidence, ...review } = {}, ...answer } = saved(name);
     expect(await desk('Get', { id: answer.id, votes: true }), name).toMatchObject({
@@ -105,8 +105,12 @@ test('homes of release 4606d6c0 keep their decisions, clients, cases and finding
     });
     const ruling = evidence && { review: { answer: review.answer, ruling: review.ruling, verified: true } };
     for (const node of [alice, bob])
-      expect(await node.get(answer.id), name).toMatchObject({ verified: true, ...ruling });
+      expect(await node.get(answer.id), name).toMatchObject({ verified: review.state !== 'OPEN', ...ruling });
   }
+
+  const [ruled, claim] = [saved('ruled-approved'), saved('claim')];
+  expect(await alice.get(ruled.id)).toMatchObject({ act: 'NO', copyOf: claim.id, verified: true });
+  expect(await alice.get(claim.id)).toMatchObject({ act: 'YES', review: { case: ruled.id, answer: 'APPROVE' } });
 
   // The sealed segment.
   const checkpoint = files.json('checkpoint.json');
@@ -151,6 +155,8 @@ test('homes of release 4606d6c0 keep their decisions, clients, cases and finding
     const review = { state: 'RULED', answer: finding.answer, verified: true };
     await expect.poll(() => alice.get(proposal.id), POLL).toMatchObject({ review });
   }
+  const { findings } = await alice.getReview(found[0].proposal.id);
+  expect(findings).toEqual([{ answer: found[0].finding.answer, by: 'desk', case: found[0].proposal.id }]);
   const claimed = { accepted: true, verified: true };
   await expect.poll(() => alice.get({ kind: 'loan', key: 'person' }), POLL).toMatchObject(claimed);
   expect(await alice.listReviews()).toMatchObject({ open: 1, unanswered: 1 });

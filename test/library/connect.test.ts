@@ -47,6 +47,7 @@ test('a call whose node is gone is repeated at the next one, with the same recor
   expect(await network.propose(order)).toEqual({
     id: ID,
     state: 'FINAL',
+    act: 'YES',
     accepted: true,
     decision: 'APPROVED',
     reason: 'QUORUM',
@@ -81,7 +82,12 @@ test('a node that has no decision in time is not the only one that is asked', as
   const network = await connect([cutOff.url, healthy.url]);
   expect(await network.propose(order)).toMatchObject({ accepted: true });
   const alone = await connect(cutOff.url);
-  expect(await alone.propose(order, { timeout: 300 })).toEqual({ id: ID, state: 'PENDING', accepted: false });
+  expect(await alone.propose(order, { timeout: 300 })).toEqual({
+    id: ID,
+    state: 'PENDING',
+    act: 'NOT_YET',
+    accepted: false,
+  });
   expect(await alone.submit(order)).toBe(ID);
 });
 

@@ -181,7 +181,13 @@ describe('connect with a genesis document', () => {
 
   it.each(['DECIDED', 'PENDING', 'final'])('reports no decision in the state %s', async (state) => {
     const network = await connectTo({ ...GOOD, state, proof: undefined });
-    const open = { id: GOOD.id, state: state === 'DECIDED' ? state : 'PENDING', accepted: false, verified: false };
+    const open = {
+      id: GOOD.id,
+      act: 'NOT_YET',
+      state: state === 'DECIDED' ? state : 'PENDING',
+      accepted: false,
+      verified: false,
+    };
     expect(await network.get(GOOD.id)).toEqual(open);
     expect(await network.propose(GOOD.record, { ...same, timeout: 0 })).toEqual(open);
   });

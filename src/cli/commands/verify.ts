@@ -5,7 +5,8 @@ import { receiptName } from '../../app/application.ts';
 import { recordText } from '../../app/record-format.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { AnswerVerifier, DECISION_FIELDS, fieldsOf, type VerifiedAnswer } from '../../library/answer-verifier.ts';
+import { DECISION_FIELDS, fieldsOf } from '../../library/answer-fields.ts';
+import { AnswerVerifier, type VerifiedAnswer } from '../../library/answer-verifier.ts';
 import { EPOCH_CHAIN_FIXED_BYTES } from '../../protocol/proofs/epoch-chain.ts';
 import { MODEL_PROOF_FIXED_BYTES } from '../../protocol/proofs/model-proof.ts';
 import type { Hallucination } from '../../protocol/proofs/model-state.ts';
@@ -129,7 +130,7 @@ export async function verifyWithGenesis(
     const content = contentOf(file);
     // Every kind of proof covers the commit.
     const unchecked = Object.keys(content.fields).filter((field) => field !== 'commit');
-    return { verified: true, unchecked, ...(await shownBy(verifier, content, id)), bytes: content.bytes.length };
+    return { unchecked, ...(await shownBy(verifier, content, id)), verified: true, bytes: content.bytes.length };
   } catch (error) {
     return refusal(error, chain);
   }

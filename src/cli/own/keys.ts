@@ -9,6 +9,8 @@ import { loadKernels } from '../../kernels/load.ts';
 import { picked } from '../../library/settings.ts';
 import { consentTo, shortKey } from '../../node/drive/upgrades.ts';
 import { homePaths } from '../../node/home.ts';
+import { notePreviousHome } from '../../node/previous-home.ts';
+import { keyName } from '../../node/review/finding-log.ts';
 import { isSignerAddress } from '../../node/signer.ts';
 import { readKeys, writeKeystore } from '../../store/keystore.ts';
 import { newestCommittee } from '../commands/committee.ts';
@@ -111,7 +113,7 @@ async function rotate(options: RotateOptions): Promise<void> {
       'Name the home of the validator with --home, and the genesis document with --genesis if the home has none.';
     throw new UsageError('USAGE_HOME', message);
   }
-  const { name, endpoint, stake } = await entryOfHome(home);
+  const { name, endpoint, stake, publicKey } = await entryOfHome(home);
   const settings = settingsOfHome(home);
   if (isSignerAddress(settings.signer) && options.signer === undefined) {
     const message = `The key of ${name} is in a signer. Name a new signer with --signer, or give --signer openssl for a key in the keystore.`;
@@ -128,6 +130,7 @@ async function rotate(options: RotateOptions): Promise<void> {
   const identity = await makeHome(to, { name, stake, endpoint }, { ...signer, passwordFile, config, usedKeys });
   copyFileSync(genesis, homePaths(to).genesis);
   if (existsSync(clientsFile(home))) copyFileSync(clientsFile(home), clientsFile(to));
+  if (existsSync(homePaths(home).snapshots)) await notePreviousHome(to, home, keyName(publicKey));
   const consent = join(to, 'consent.json');
   const signed = await consentTo(loadKernels(), committee, identity, { author });
   writeFileSync(consent, `${JSON.stringify(signed, null, 2)}\n`);

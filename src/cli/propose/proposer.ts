@@ -219,7 +219,7 @@ export class Proposer {
       return;
     }
     requireAbout(id, answer);
-    const outcome = (await this.#checker?.check(node, answer, id, signal)) ?? outcomeOf(answer);
+    const outcome = (await this.#checker?.check(node, answer, id, { signal })) ?? outcomeOf(answer);
     if (outcome.state === 'FINAL') return this.#final(attempt, row, outcome, answer);
     row.step = 'wait';
     if (waitMs === 0) return;

@@ -2,7 +2,7 @@
 import type { Outcome } from '../../api/outcome.ts';
 import { SALT_BYTES } from '../../app/record-format.ts';
 import { fromHex, toHex } from '../../bytes.ts';
-import { decisionTimeOf } from '../../protocol/proofs/proof.ts';
+import { decisionCommitOf } from '../../protocol/proofs/proof.ts';
 import type { Cells } from './output.ts';
 import type { KeyedRecord } from './records.ts';
 import type { Network } from './target.ts';
@@ -77,24 +77,15 @@ export class Row {
   }
 
   /** Its proposal is final. */
-  decide({
-    accepted,
-    decision,
-    reason,
-    execution = 'OK',
-    confidence,
-    verified = false,
-    winner = '',
-    proof,
-  }: Outcome): void {
-    const timeMs = verified && proof ? decisionTimeOf(proof) : undefined;
+  decide({ accepted, decision, reason, execution = 'OK', confidence, verified, winner = '', proof }: Outcome): void {
+    const timeMs = proof && verified !== undefined ? decisionCommitOf(proof).timeMs : undefined;
     this.#result = {
       accepted: String(accepted),
       decision: decision ?? '',
       reason: execution === 'OK' ? (reason ?? '') : execution,
       confidence: String(confidence),
       time: timeMs === undefined ? '' : new Date(timeMs).toISOString(),
-      verified: String(verified),
+      verified: String(verified === true),
       winner,
     };
     this.step = 'ended';

@@ -1,9 +1,10 @@
-import { PROPOSAL_VERSION } from '../../app/application.ts';
-import { type JsonRecord, readRecord } from '../../app/record-format.ts';
-import { equalBytes } from '../../bytes.ts';
+import { PROPOSAL_VERSION, RECEIPT } from '../../app/application.ts';
+import { type JsonRecord, readRecord, saltIn, textIn } from '../../app/record-format.ts';
+import { concatBytes, equalBytes } from '../../bytes.ts';
 import { BALLOT_CONFIDENCE_BITS, type Kernels } from '../../kernels/kernels.ts';
 import type { ExecutedDecision } from '../../protocol/blocks/commit.ts';
-import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
+import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
+import { encodeProposal, identifyOldProposals, identifyProposal } from '../../protocol/blocks/proposal.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { CONFIDENCE_MAX, isRecordKind, POOLED_RECORD_KIND } from '../../protocol/constants.ts';
@@ -41,6 +42,7 @@ export class ArchivedDecision {
   readonly #segment: Segment;
   readonly #row: Buffer;
   #note: Note | undefined;
+  #proposal: IdentifiedProposal | undefined;
 
   constructor(sources: DecisionSources, segment: Segment, row: Buffer) {
     this.#sources = sources;
@@ -52,6 +54,11 @@ export class ArchivedDecision {
   /** Id, decision, reason, confidence and receipt. */
   get decided(): ExecutedDecision {
     return this.entry.decided;
+  }
+
+  /** True if the proposal was approved and carried out. */
+  get isCarriedOut(): boolean {
+    return this.decided.decision === 'APPROVED' && this.decided.receipt === RECEIPT.OK;
   }
 
   get cursor(): Cursor {
@@ -102,14 +109,41 @@ export class ArchivedDecision {
   proposal(): IdentifiedProposal | undefined {
     const { kernels, bodiesUpToMs } = this.#sources;
     if (!isRecordKind(this.entry.proposalKind) || this.entry.timeMs <= bodiesUpToMs()) return undefined;
-    const body = this.#segment.bodyOf(this.#row);
-    return body && proposalWith(kernels, this.entry, body);
+    const body = this.#proposal ? undefined : this.#segment.bodyOf(this.#row);
+    this.#proposal ??= body && proposalWith(kernels, this.entry, body);
+    return this.#proposal;
   }
 
   /** The record with its key. Undefined for other proposals, and once the body is deleted. */
   record(): JsonRecord | undefined {
     const proposal = this.proposal()?.proposal;
     return (proposal && readRecord(this.#sources.kernels, proposal)) ?? undefined;
+  }
+
+  /** True if another decision is on the same record. Undefined once one of the bodies is deleted. */
+  hasRecordOf(other: ArchivedDecision): boolean | undefined {
+    const [own, others] = [this.proposal()?.proposal, other.proposal()?.proposal];
+    return own && others && equalBytes(textIn(own), textIn(others));
+  }
+
+  /** True if both bodies are there, and have the same salt. */
+  hasSaltOf(other: ArchivedDecision): boolean {
+    const [own, others] = [this.proposal()?.proposal, other.proposal()?.proposal];
+    return own !== undefined && others !== undefined && equalBytes(saltIn(own), saltIn(others));
+  }
+
+  /**
+   * A record's proposal with the hash of its body in place of the body. It makes the id, so it shows the key's hash to anybody. Undefined
+   * once the file of bodies is deleted: the seal shows that hash then.
+   */
+  stripped(): Uint8Array | undefined {
+    const { kernels } = this.#sources;
+    const { length } = this.#segment.bodyPlace(this.#row);
+    const bodyHash = length > DIGEST_BYTES ? this.#segment.bodyHashOf(kernels, this.#row) : undefined;
+    if (bodyHash === undefined) return undefined;
+    const whole = encodeProposal({ ...headOf(this.entry), body: new Uint8Array(length) });
+    const stripped = concatBytes(whole.subarray(0, whole.length - length), bodyHash);
+    return equalBytes(identifyOldProposals(kernels, [stripped])[0]!.id, this.decided.id) ? stripped : undefined;
   }
 
   /** The proposal as far as the entry shows it. It has no bytes and no body. */

@@ -6,7 +6,8 @@
  *   note     round u32 ‖ kind u16 ‖ client u16 ‖ start of the body u48 ‖ its length u16 ‖ for each validator: model u16 ‖ logit u16
  *   footer   JSON, see `Footer`
  *
- * Kinds, clients and models are places in the footer's list of names. The bodies of records are in a second file.
+ * Kinds, clients and models are places in the footer's list of names. The bodies of records are in a second file. A body that is too old
+ * is overwritten there with its hash and zeros, until the whole file is deleted.
  */
 import { crc32 } from 'node:zlib';
 import { equalBytes, fromHex } from '../../bytes.ts';
@@ -83,6 +84,21 @@ export function cursorIn(entry: Buffer): Cursor {
 
 export function compareCursors(a: Cursor, b: Cursor): number {
   return a.commit - b.commit || a.position - b.position;
+}
+
+/** An erased body ends with a zero, and the text of a record ends with a brace. */
+function isErased(stored: Uint8Array): boolean {
+  return stored.at(-1) === 0;
+}
+
+function hashOfStored(kernels: Kernels, stored: Uint8Array): Uint8Array {
+  return isErased(stored) ? stored.slice(0, DIGEST_BYTES) : kernels.sha3_256(stored);
+}
+
+/** Overwrites a stored body. Its hash stays if it has room, because the salt keeps the hash from revealing the record. */
+export function erase(kernels: Kernels, stored: Uint8Array): void {
+  const hash = stored.length > DIGEST_BYTES ? hashOfStored(kernels, stored) : [];
+  stored.fill(0).set(hash);
 }
 
 /** Reads the footer of a closed file. Throws `ARCHIVE_DAMAGED`. */
@@ -196,11 +212,20 @@ export class Segment {
 
   /** The stored body of a row; undefined if there is none. Only the entry's id shows whether the bytes are right. */
   bodyOf(row: Buffer): Uint8Array | undefined {
+    const stored = this.#storedBodyOf(row);
+    return stored && !isErased(stored) ? stored : undefined;
+  }
+
+  /** The hash of a row's body, also if it is erased. Only the entry's id shows whether the bytes are right. */
+  bodyHashOf(kernels: Kernels, row: Buffer): Uint8Array | undefined {
+    const stored = this.#storedBodyOf(row);
+    return stored && hashOfStored(kernels, stored);
+  }
+
+  #storedBodyOf(row: Buffer): Uint8Array | undefined {
     const { start, length } = this.bodyPlace(row);
-    const body = new Uint8Array(length);
-    // An erased body is all zero, and the text of a record ends with a brace.
-    const isThere = length > 0 && this.#disk.read(fileOf(this.head.first, 'bodies'), start, body) && body.at(-1) !== 0;
-    return isThere ? body : undefined;
+    const stored = new Uint8Array(length);
+    return length > 0 && this.#disk.read(fileOf(this.head.first, 'bodies'), start, stored) ? stored : undefined;
   }
 
   /** The roots of the pages of a closed file. */

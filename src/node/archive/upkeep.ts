@@ -8,11 +8,11 @@ import { type ArchiveContext, forEachRow } from './context.ts';
 import { tookKey } from './indexes.ts';
 import { cursorBehind } from './reader.ts';
 import type { Seals } from './seals.ts';
-import { cursorIn, fileOf } from './segment.ts';
+import { cursorIn, erase, fileOf } from './segment.ts';
 import type { LastDeleted } from './state-file.ts';
 
-/** Bytes of old bodies that are overwritten in one step. */
-const ERASE_BYTES = 256 * 1024;
+/** Old bodies that are overwritten in one step. */
+const ERASED_ROWS = 128;
 /** Rows whose checksums are checked at each look. */
 const CHECKED_ROWS = 4096;
 /** Segments that are deleted after one sync. */
@@ -21,8 +21,8 @@ const DELETED_AT_ONCE = 64;
 /** Merges the indexes, deletes what is too old, and looks for damage. */
 export class Upkeep {
   readonly #context: ArchiveContext;
-  /** The start of a file of bodies that is overwritten already. */
-  #erased = { first: 0, bytes: 0 };
+  /** The rows of a file whose bodies are overwritten already. */
+  #erased = { first: 0, rows: 0 };
   /** The next row to check. */
   #checked: { readonly part: number; readonly row: number };
 
@@ -141,16 +141,18 @@ export class Upkeep {
 
   /** Overwrites some old bodies of one file. Returns false if there are none. */
   #erase(first: number, upToMs: number): boolean {
-    const { archive, disk } = this.#context;
+    const { archive, disk, kernels } = this.#context;
     const segment = archive.segmentAt(first);
     const old = segment?.countWhile((row) => row.readUIntLE(ENTRY_AT.timeMs, 6) <= upToMs) ?? 0;
-    if (segment?.head.first !== first || old === 0) return false;
-    const { start, length } = segment.bodyPlace(segment.rows(old - 1, old)[0]!);
-    const from = this.#erased.first === first ? this.#erased.bytes : 0;
-    const bytes = Math.min(ERASE_BYTES, start + length - from);
-    if (bytes <= 0) return false;
-    disk.write(fileOf(first, 'bodies'), from, new Uint8Array(bytes));
-    this.#erased = { first, bytes: from + bytes };
+    const from = this.#erased.first === first ? this.#erased.rows : 0;
+    if (segment?.head.first !== first || old <= from) return false;
+    const places = segment.rows(from, Math.min(old, from + ERASED_ROWS)).map((row) => segment.bodyPlace(row));
+    const [file, { start }, last] = [fileOf(first, 'bodies'), places[0]!, places.at(-1)!];
+    const bytes = new Uint8Array(last.start + last.length - start);
+    if (bytes.length > 0) disk.read(file, start, bytes);
+    for (const place of places) erase(kernels, bytes.subarray(place.start - start, place.start - start + place.length));
+    if (bytes.length > 0) disk.write(file, start, bytes);
+    this.#erased = { first, rows: from + places.length };
     return true;
   }
 }

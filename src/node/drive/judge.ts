@@ -67,7 +67,7 @@ export interface JudgeParts {
   /** The reason why a record must not be approved because of its key, whatever the models say. */
   readonly keyProblemOf?: (proposal: IdentifiedProposal) => KeyProblem | undefined;
   /** P(should be rejected) of a proposal that a rule of this node judges in place of its models; undefined for all others. */
-  readonly ruleOn?: (proposal: IdentifiedProposal, author: number) => number | undefined;
+  readonly ruleOn?: (proposal: IdentifiedProposal) => number | undefined;
   /** Milliseconds that the models may take for one proposal, from `timeoutPhase`. */
   readonly deadlineMs: () => number;
   /** The voting window in milliseconds. After this time, only opinions on undecided blocks are still formed. */
@@ -230,7 +230,7 @@ export class Judge {
     const keyProblems = proposals.map((proposal) => this.#parts.keyProblemOf?.(proposal));
     const ruled = proposals.map((proposal, place) => {
       const problem = keyProblems[place];
-      return problem === undefined ? ruleOn?.(proposal, author) : KEY_RULES[problem];
+      return problem === undefined ? ruleOn?.(proposal) : KEY_RULES[problem];
     });
     const items = proposals.map((proposal, place) =>
       ruled[place] === undefined ? application.describe(proposal) : null,

@@ -133,12 +133,9 @@ export const METRICS = {
 
   reviews_open: gauge('Undecided records that wait for their ruling.', ({ reviews }) => reviews.open),
   reviews_unanswered: gauge('Open cases on which this node has no finding.', ({ reviews }) => reviews.unanswered),
-  reviews_overdue: gauge(
-    'Open cases past their deadline, or beyond their share of the queue.',
-    ({ reviews }) => reviews.overdue,
-  ),
+  reviews_overdue: gauge('Open cases past their deadline.', ({ reviews }) => reviews.overdue),
   reviews_missed_total: counter(
-    'Undecided records that were rejected for a deadline or an overflow, or were dropped without a case.',
+    'Undecided records that missed their deadline, or found no room in the queue (overflow). The cause dropped is always 0.',
     ({ reviews }) => Object.entries(reviews.missed),
     ['cause'],
   ),

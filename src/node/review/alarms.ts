@@ -2,7 +2,7 @@
 import type { Clock } from '../clock.ts';
 import { ALARM_EVERY_MS } from './limits.ts';
 
-export type MissedCause = 'deadline' | 'overflow' | 'dropped';
+export type MissedCause = 'deadline' | 'overflow';
 export type Alarm = { readonly code: string; readonly message: string; readonly data: { readonly cases: number } };
 
 const ALARMS: Readonly<Record<MissedCause, { readonly code: string; readonly message: string }>> = {
@@ -14,19 +14,14 @@ const ALARMS: Readonly<Record<MissedCause, { readonly code: string; readonly mes
   overflow: {
     code: 'REVIEW_QUEUE_FULL',
     message:
-      'The queue of reviews has no room for cases of a member or client, so they are rejected. Answer open cases, or raise `limit`.',
-  },
-  dropped: {
-    code: 'REVIEW_DROPPED',
-    message:
-      'Undecided records of one member come faster than rulings reject them, so some get no case. Find their source with pq decisions.',
+      "A member's share of the queue of reviews is full, so its undecided records get no case until they are sent again. Answer open cases, or raise `limit`.",
   },
 };
 
 /** Raises the first alarm of a cause at once, and joins later ones. */
 export class ReviewAlarms {
   /** Cases since the start of the node. */
-  readonly missed: Record<MissedCause, number> = { deadline: 0, overflow: 0, dropped: 0 };
+  readonly missed: Record<MissedCause, number> = { deadline: 0, overflow: 0 };
   readonly #clock: Clock;
   readonly #raise: (alarm: Alarm) => void;
   /** The cases that wait for the next alarm, for each cause that has had one lately. */

@@ -1,79 +1,59 @@
-/** Opens and ends cases by the final decisions of the archive. So all members have the same cases, also after a snapshot. */
-import { RECEIPT } from '../../app/application.ts';
-import { recordKindOf } from '../../app/decision-rules.ts';
-import { type JsonRecord, RULING_KIND, recordKey, SALT_BYTES } from '../../app/record-format.ts';
-import { beginRecord, CLIENT_OVERFLOW, readRuling } from '../../app/ruling-format.ts';
-import { equalBytes, toHex, utf8 } from '../../bytes.ts';
+/**
+ * Opens and ends cases by the final decisions of the archive. So all members have the same cases, also after a snapshot. A case belongs to
+ * a record: later proposals with the same key and text join it. Only a ruling ends it, or an approval under its key.
+ */
+import { RULING_KIND, saltIn, textIn } from '../../app/record-format.ts';
+import { readRuling } from '../../app/ruling-format.ts';
+import { equalBytes, fromHex, toHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
-import type { Kernels } from '../../kernels/kernels.ts';
-import { isRecordKind } from '../../protocol/constants.ts';
-import type { DecisionName, DecisionRules, Proposal } from '../../protocol/types.ts';
-import type { ApprovedKeys } from '../archive/approved-keys.ts';
+import type { DecisionName, Proposal } from '../../protocol/types.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
-import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
-import type { Cursor } from '../archive/segment.ts';
-import { type Case, type CaseBook, compareCursors, type Terms } from './case-book.ts';
-import { DECISIONS_PER_TURN, MAX_OVERFLOW_CASES, STORE_CURSOR_COMMITS } from './limits.ts';
-
-const OLDEST: Cursor = { commit: 0, position: 0 };
-
-export interface TrackerParts {
-  readonly kernels: Kernels;
-  readonly rules: DecisionRules;
-  readonly archive: ArchiveReader;
-  readonly keys: Pick<ApprovedKeys, 'winner'>;
-  /** This validator's name in the committee; undefined if it is no member. */
-  readonly name: () => string | undefined;
-}
+import { cursorBehind } from '../archive/reader.ts';
+import { type Cursor, compareCursors } from '../archive/segment.ts';
+import { awaitsRuling, type Case, type CaseBook, type Terms } from './case-book.ts';
+import { DECISIONS_PER_TURN, MAX_COPIES, MAX_SEARCHED_COPIES, STORE_CURSOR_COMMITS } from './limits.ts';
+import { idOf, isUndecided, type Rulings, type RulingsParts } from './rulings.ts';
 
 export interface CaseListener {
   opened(opened: Case): void;
-  /** The case has a veto, or its record may claim its key. */
+  /** The case has a veto or a ruling, so other proposals are due. */
   changed(changed: Case): void;
   /** The members have refused to reject the record. */
   disputed(open: Case): void;
-  /** A ruling or another record has ended the case. `isOverflow`: a share had no room for it. */
-  ended(ended: Case, by: ArchivedDecision, isOverflow: boolean): void;
-  /** A record gets no case, because too many of its proposer wait for their rejection. */
-  dropped(): void;
+  /** The record has its answer: by a ruling, or by an approval under its key. */
+  ended(ended: Case, by: ArchivedDecision): void;
+  /** A record gets no case, because its proposer's share of the queue is full. */
+  refused(): void;
 }
 
 export class CaseTracker {
   /** The decisions on proposed rulings that were read since the start of the node. */
-  readonly rulings: Record<DecisionName, number> = { APPROVED: 0, REJECTED: 0, CONFLICT: 0, EXPIRED: 0 };
-  readonly #parts: TrackerParts;
+  readonly attempts: Record<DecisionName, number> = { APPROVED: 0, REJECTED: 0, CONFLICT: 0, EXPIRED: 0 };
+  readonly #parts: RulingsParts;
+  readonly #rulings: Rulings;
   readonly #book: CaseBook;
   readonly #listener: CaseListener;
-  /** The place of the decision that began the reviews of each kind. */
-  readonly #begins = new Map<string, Cursor>();
   #storedCommit = 0;
   #isChanged = false;
 
-  constructor(parts: TrackerParts, book: CaseBook, listener: CaseListener) {
+  constructor(parts: RulingsParts, rulings: Rulings, book: CaseBook, listener: CaseListener) {
     this.#parts = parts;
+    this.#rulings = rulings;
     this.#book = book;
     this.#listener = listener;
   }
 
-  /** The place of the final decision that began the reviews of a kind. Throws the codes of the archive. */
-  beginOf(kind: string): Cursor | undefined {
-    const known = this.#begins.get(kind);
-    if (known !== undefined) return known;
-    const { kernels, keys, archive } = this.#parts;
-    const id = keys.winner(recordKey(kernels, RULING_KIND, beginRecord(kind).key));
-    if (id === undefined) return undefined;
-    const found = archive.byId(id);
-    if (found === undefined) archive.requireComplete();
-    const cursor = found?.cursor ?? OLDEST;
-    if (cursor.commit > archive.finalCommit) return undefined;
-    this.#begins.set(kind, cursor);
-    return cursor;
-  }
-
-  /** Begins to review a kind, from the decision on that began its reviews. Decisions that were read before are read again. */
+  /** Begins to review a kind, from the decision that began its reviews. Decisions that were read before are read again for this kind. */
   adopt(kind: string, terms: Terms, begin: Cursor): void {
     const { head } = this.#book;
-    if (head.cursor === undefined || compareCursors(begin, head.cursor) < 0) head.cursor = begin;
+    const { cursor } = head;
+    if (cursor === undefined || compareCursors(begin, cursor) < 0) {
+      const others = Object.keys(head.kinds).map((other) => {
+        const mark = head.readTo?.[other];
+        return [other, mark?.commit !== undefined && compareCursors(mark, cursor!) > 0 ? mark : cursor];
+      });
+      [head.readTo, head.cursor] = [Object.fromEntries(others), begin];
+    }
     head.kinds[kind] = terms;
     this.#book.saveHead();
   }
@@ -106,137 +86,223 @@ export class CaseTracker {
     }
   }
 
-  /** True for an undecided record of a kind whose reviews had begun. */
-  isReviewed(decision: ArchivedDecision): boolean {
-    if (!isUndecided(decision) || this.#book.termsOf(decision.kind) === undefined) return false;
-    const begin = this.beginOf(decision.kind);
-    return begin !== undefined && compareCursors(decision.cursor, begin) > 0;
+  textHashOf(proposal: Proposal): string {
+    return toHex(this.#parts.kernels.sha3_256(textIn(proposal)));
   }
 
-  /** The id of the record that has the key of the ruling on a record. */
-  rulingOn(id: string): Uint8Array | undefined {
-    return this.#parts.keys.winner(recordKey(this.#parts.kernels, RULING_KIND, id));
+  /** The decision whose id names the case that a decision belongs to. For an undecided record without a case, this is its own. */
+  caseOf(decision: ArchivedDecision): ArchivedDecision | undefined {
+    const book = this.#book;
+    const { unnoted } = book.head;
+    const noted = decision.entry.keyHash && book.noteOn(idOf(decision)).case;
+    if (noted !== undefined) return this.#parts.archive.byId(fromHex(noted));
+    const own = this.#rulings.isReviewed(decision) ? decision : undefined;
+    if (unnoted === undefined || compareCursors(decision.cursor, unnoted) > 0) return own;
+    if (decision.decided.decision === 'REJECTED' || (own !== undefined && this.#hasCase(own))) return own;
+    return this.#earlierCopiesOf(decision).find((earlier) => this.#hasCase(earlier)) ?? own;
   }
 
-  /** The salt of the rulings on a case. It follows from the place and time of the record's decision, so a ruling with it came later. */
-  saltOf({ id, cursor, openedMs }: Case): Uint8Array {
-    const text = `pq/ruling/1 ${id} ${cursor.commit} ${cursor.position} ${openedMs}`;
-    return this.#parts.kernels.sha3_256(utf8(text)).subarray(0, SALT_BYTES);
+  /** The number of cases that each member of a committee of this size may hold in the queue of a kind. */
+  shareSize(kind: string, members: number): number {
+    return Math.max(1, Math.floor(this.#book.termsOf(kind)!.limit / members));
   }
 
-  textHashOf({ body }: Proposal): string {
-    return toHex(this.#parts.kernels.sha3_256(body.subarray(SALT_BYTES)));
+  #hasCase(decision: ArchivedDecision): boolean {
+    return this.#book.get(idOf(decision)) !== undefined || this.#rulings.on(decision) !== undefined;
   }
 
   #take(decision: ArchivedDecision): void {
     const { keyHash } = decision.entry;
-    if (keyHash !== undefined && decision.kind === RULING_KIND) this.rulings[decision.decided.decision] += 1;
-    if (isUndecided(decision)) return this.#open(decision);
-    if (keyHash === undefined || this.#book.size === 0) return;
-    const same = this.#book.underKey(toHex(keyHash));
-    if (same !== undefined) this.#decidedUnderKey(same, decision);
-    else if (decision.kind === RULING_KIND) this.#ruled(decision);
+    if (keyHash === undefined && !isUndecided(decision)) return;
+    const { kind } = decision;
     // The kind of a record is unknown where the archive came from peers without its body.
-    else if (decision.kind === '' && tookKey(decision)) this.#ruledWithoutBody(decision);
+    const ruled = keyHash && (kind === RULING_KIND || kind === '') ? this.#book.withRulingKey(keyHash) : undefined;
+    if (keyHash !== undefined && (kind === RULING_KIND || ruled !== undefined)) return this.#attempted(decision, ruled);
+    if (kind !== '' && !this.#isUnread(kind, decision)) return;
+    if (decision.isCarriedOut) return this.#approved(decision);
+    if (keyHash !== undefined && this.#join(decision)) return;
+    if (this.#rulings.isReviewed(decision)) this.#open(decision, decision);
   }
 
-  #open(decision: ArchivedDecision): void {
-    if (!this.isReviewed(decision)) return;
-    const { keys, archive, name } = this.#parts;
-    const { entry, kind, proposer, client, cursor } = decision;
-    const [id, keyHash] = [toHex(entry.decided.id), entry.keyHash && toHex(entry.keyHash)];
-    if (this.#book.get(id) !== undefined || (keyHash !== undefined && this.#book.underKey(keyHash))) return;
-    const isEarlier = (winner: Uint8Array | undefined): boolean =>
-      winner !== undefined && compareCursors(archive.byId(winner)?.cursor ?? OLDEST, cursor) < 0;
-    if (isEarlier(this.rulingOn(id)) || isEarlier(entry.keyHash && keys.winner(entry.keyHash))) return;
-    const share = Math.max(1, Math.floor(this.#book.termsOf(kind)!.limit / entry.ballots.length));
-    const { held, beyond, ofClient } = this.#book.countsOf({ kind, proposer, client });
-    if (held >= share && beyond >= MAX_OVERFLOW_CASES) return this.#listener.dropped();
-    const own = name();
-    // A client may hold as many places as are free, so the next client always finds room.
-    const isClientFull = proposer === own && client !== '' && ofClient >= share - held;
-    const vote = decision.votes.find(({ validator }) => validator === own)?.verdict;
-    const proposal = keyHash === undefined ? undefined : decision.proposal()?.proposal;
+  #isUnread(kind: string, { cursor }: ArchivedDecision): boolean {
+    return this.#book.termsOf(kind) !== undefined && !this.#book.hasRead(kind, cursor);
+  }
+
+  /** Opens the case of a record. `by`: the decision whose proposer gives the place in its share, and whose time begins the deadline. */
+  #open(decision: ArchivedDecision, by: ArchivedDecision): Case | undefined {
+    const [book, id, { kind, cursor, entry }] = [this.#book, idOf(decision), decision];
+    if (book.get(id) !== undefined || this.#winnerBefore(by, entry.keyHash) !== undefined) return undefined;
+    if (this.#winnerBefore(by, this.#rulings.keyOf(id)) !== undefined) return undefined;
+    const { proposer } = by;
+    if (book.shareOf(kind, proposer).size >= this.shareSize(kind, by.entry.ballots.length) && !by.isCarriedOut) {
+      if (by === decision) this.#listener.refused();
+      return undefined;
+    }
+    const copies = this.#earlierCopiesOf(decision);
+    const last = copies.findIndex(
+      (copy) => (this.#rulings.on(copy)?.decision.cursor.commit ?? Infinity) <= cursor.commit,
+    );
+    const earlier = last < 0 ? undefined : idOf(this.#rulings.on(this.#firstRuledOf(copies[last]!))!.decision);
+    const first = copies.findLast(isUndecided) ?? (by === decision ? undefined : decision);
+    const proposal = entry.keyHash && decision.proposal()?.proposal;
     const opened: Case = {
-      ...{ id, kind, keyHash, cursor, proposer, client, openedMs: entry.timeMs },
+      ...{ id, kind, cursor, proposer, earlier, openedMs: by.entry.timeMs, priorMs: first?.entry.timeMs },
+      keyHash: entry.keyHash && toHex(entry.keyHash),
       textHash: proposal && this.textHashOf(proposal),
-      overflow: held >= share ? 'proposer' : isClientFull ? 'client' : undefined,
-      ask: vote === undefined ? 'voting' : vote === 'ABSTAIN' ? 'slow' : undefined,
-      finding:
-        vote === undefined || vote === 'ABSTAIN'
-          ? undefined
-          : { answer: vote === 'APPROVE' ? 'approve' : 'reject', source: 'VOTE' },
+      ask: 'first',
+      finding: undefined,
     };
-    this.#book.add(opened);
+    book.add(opened);
+    if (earlier !== undefined) book.note(id, { earlier });
+    if (by !== decision) book.note(id, { openedMs: opened.openedMs });
+    for (const copy of last < 0 ? copies : copies.slice(0, last)) {
+      if (copy.decided.decision === 'EXPIRED' && book.noteOn(idOf(copy)).case === undefined) this.#link(copy, opened);
+    }
     this.#isChanged = true;
     this.#listener.opened(opened);
+    return opened;
   }
 
-  /** A rejection counts for the same record, or from the same proposer. Otherwise any member could close any case with a bad record. */
-  #decidedUnderKey(open: Case, decision: ArchivedDecision): void {
-    if (tookKey(decision)) return this.#end(open, decision);
-    if (open.isClaiming || decision.decided.decision !== 'REJECTED') return;
-    if (compareCursors(decision.cursor, open.cursor) < 0 || this.#validRecord(decision) === undefined) return;
-    const isSame = this.textHashOf(decision.proposal()!.proposal) === open.textHash;
-    if (isSame || decision.proposer === open.proposer) this.#end(open, decision);
+  /** The id that the first ruling of a ruled record's case names. */
+  #firstRuledOf(ruled: ArchivedDecision): ArchivedDecision {
+    const first = this.caseOf(ruled) ?? ruled;
+    const other = this.#book.noteOn(idOf(first)).ruled;
+    const found = other === undefined ? first : this.#parts.archive.byId(fromHex(other));
+    return found !== undefined && this.#rulings.on(found) !== undefined ? found : ruled;
   }
 
-  #ruled(decision: ArchivedDecision): void {
-    const record = this.#validRecord(decision);
-    if (record === undefined) return tookKey(decision) ? this.#ruledWithoutBody(decision) : undefined;
-    const open = record.key === undefined ? undefined : this.#book.get(record.key);
-    if (open === undefined || open.isClaiming) return;
-    const ruling = readRuling(record);
-    if (tookKey(decision)) {
-      const isOverflow = ruling?.attempt === CLIENT_OVERFLOW;
-      if (ruling?.answer !== 'approve' || open.keyHash === undefined) return this.#end(open, decision, isOverflow);
-      open.isClaiming = true;
-      this.#listener.ended(open, decision, false);
-    } else {
-      if (decision.decided.decision !== 'REJECTED' || ruling === undefined || open.isVetoed) return;
-      if (!equalBytes(decision.proposal()!.proposal.body.subarray(0, SALT_BYTES), this.saltOf(open))) return;
-      if (ruling.answer === 'reject') return this.#listener.disputed(open);
-      open.isVetoed = true;
+  /** Adds a proposal that was not carried out to the case of its record. Returns false if there is none. */
+  #join(decision: ArchivedDecision): boolean {
+    const book = this.#book;
+    const keyHash = decision.entry.keyHash!;
+    if (book.underKey(keyHash).size > 0) {
+      const proposal = decision.proposal()?.proposal;
+      const open = book.withText(proposal && this.textHashOf(proposal));
+      if (open !== undefined && open.id !== idOf(decision)) this.#link(decision, open);
+      return open !== undefined;
     }
+    if (this.#winnerBefore(decision, keyHash) === undefined) return false;
+    // An approval under the key has ended every case, but claims and copies may still come.
+    const earlier = this.#earlierCopiesOf(decision).values();
+    const first = earlier.map((copy) => this.caseOf(copy)).find((each) => each !== undefined);
+    if (first === undefined) return false;
+    const isApproved = this.#rulings.on(this.#firstRuledOf(first))?.content?.answer === 'approve';
+    book.note(idOf(decision), { case: idOf(first), isClaim: isApproved && decision.hasSaltOf(first) });
+    return true;
+  }
+
+  #link(copy: ArchivedDecision, open: Case): void {
+    const [book, id] = [this.#book, idOf(copy)];
+    // Validators claim a key with the salt of the case's own proposal.
+    const first = open.isClaiming ? this.#parts.archive.at(open.cursor) : undefined;
+    book.note(id, { case: open.id, isClaim: first !== undefined && copy.hasSaltOf(first) });
+    const { copies = [] } = open;
+    if (!isUndecided(copy) || !awaitsRuling(open) || copies.length >= MAX_COPIES || copies.includes(id)) return;
+    open.copies = [...copies, id];
+    book.save(open);
+  }
+
+  /** Ends all cases under the key of an approved record. */
+  #approved(decision: ArchivedDecision): void {
+    const book = this.#book;
+    const cases = book.underKey(decision.entry.keyHash!);
+    const proposal = cases.size === 0 ? undefined : decision.proposal()?.proposal;
+    const textHash = proposal && this.textHashOf(proposal);
+    for (const open of [...cases]) {
+      if (textHash !== undefined && open.textHash === textHash)
+        book.note(idOf(decision), { case: open.id, ...(open.isClaiming === true && { isClaim: true }) });
+      else if (textHash !== undefined && open.textHash !== undefined) book.note(open.id, { isLost: true });
+      book.remove(open);
+      this.#isChanged = true;
+      this.#listener.ended(open, decision);
+    }
+  }
+
+  /** Takes the decision on a proposed ruling. `keyed`: the open case that its key names. */
+  #attempted(attempt: ArchivedDecision, keyed: string | undefined): void {
+    this.attempts[attempt.decided.decision] += 1;
+    const record = this.#rulings.validRecordOf(attempt);
+    const ruling = record && readRuling(record);
+    const of = ruling?.of ?? (attempt.isCarriedOut ? keyed : undefined);
+    if (of === undefined) return;
+    const ruled = this.#parts.archive.byId(fromHex(of));
+    if (ruled === undefined) return attempt.isCarriedOut ? this.#remove(this.#book.get(of)) : undefined;
+    if (!this.#isUnread(ruled.kind, attempt) || ruled.cursor.commit >= attempt.cursor.commit) return;
+    if (!attempt.isCarriedOut && !equalBytes(saltIn(attempt.proposal()!.proposal), this.#rulings.saltOf(ruled))) return;
+    const open = this.#book.get(of) ?? this.#reopen(ruled, attempt);
+    if (attempt.isCarriedOut) return this.#ruled(open, ruled, attempt);
+    if (open === undefined || attempt.decided.decision !== 'REJECTED' || !awaitsRuling(open) || open.isVetoed) return;
+    if (ruling!.answer === 'reject') return this.#listener.disputed(open);
+    open.isVetoed = true;
+    this.#change(open);
+  }
+
+  /**
+   * Opens a case that another member has and this one lacks, because its limit was lower or it ran an earlier release. The member that
+   * attempts the ruling gives the place. The deadline begins now, so that no member can have a record rejected in this way.
+   */
+  #reopen(ruled: ArchivedDecision, attempt: ArchivedDecision): Case | undefined {
+    if (this.caseOf(ruled) !== ruled) return this.#book.get(idOf(this.caseOf(ruled) ?? ruled));
+    if (this.#book.noteOn(idOf(ruled)).ruled !== undefined || ruled.proposal() === undefined) return undefined;
+    if (ruled.entry.keyHash !== undefined && this.#join(ruled)) return this.#book.get(idOf(ruled));
+    return this.#open(ruled, attempt);
+  }
+
+  #ruled(open: Case | undefined, ruled: ArchivedDecision, ruling: ArchivedDecision): void {
+    const [book, of] = [this.#book, idOf(ruled)];
+    book.note(idOf(ruling), { of });
+    if (open === undefined || open.isClaiming) return;
+    const isFirst = open.unruled === undefined;
+    if (isFirst && of !== open.id) book.note(open.id, { ruled: of });
+    if (isFirst && open.keyHash !== undefined && this.#rulings.on(ruled)?.content?.answer === 'approve') {
+      open.isClaiming = true;
+      return this.#change(open);
+    }
+    open.unruled = (open.unruled ?? [open.id, ...(open.copies ?? [])]).filter((id) => id !== of);
+    if (open.unruled.length > 0) this.#change(open);
+    else this.#remove(open);
+    if (isFirst) this.#listener.ended(open, ruling);
+  }
+
+  /** The earlier decisions on the same record, the newest first. */
+  #earlierCopiesOf(decision: ArchivedDecision): ArchivedDecision[] {
+    const { keyHash } = decision.entry;
+    if (keyHash === undefined) return [];
+    const isEarlier = ({ cursor }: ArchivedDecision): boolean => compareCursors(cursor, decision.cursor) < 0;
+    const earlier = this.#parts.archive.byKey(keyHash).take(MAX_SEARCHED_COPIES).filter(isEarlier);
+    return earlier.filter((each) => each.hasRecordOf(decision) === true).toArray();
+  }
+
+  /** The id of the proposal that took a key before a decision. */
+  #winnerBefore({ cursor }: ArchivedDecision, keyHash: Uint8Array | undefined): Uint8Array | undefined {
+    const { keys, archive } = this.#parts;
+    const winner = keyHash && keys.winner(keyHash);
+    const place = winner && archive.byId(winner)?.cursor;
+    return place === undefined || compareCursors(place, cursor) < 0 ? winner : undefined;
+  }
+
+  /** Removes the cases that have ended in commits which this node does not keep. */
+  #removeEnded(): void {
+    const { archive, keys } = this.#parts;
+    const isGone = (keyHash: Uint8Array): boolean => {
+      const id = keys.winner(keyHash);
+      return id !== undefined && archive.byId(id) === undefined;
+    };
+    for (const open of [...this.#book.all()]) {
+      if (isGone(this.#rulings.keyOf(open.id)) || (open.keyHash !== undefined && isGone(fromHex(open.keyHash))))
+        this.#remove(open);
+    }
+    this.#isChanged = true;
+  }
+
+  #change(open: Case): void {
     this.#book.save(open);
     this.#isChanged = true;
     this.#listener.changed(open);
   }
 
-  #ruledWithoutBody(decision: ArchivedDecision): void {
-    const { kernels } = this.#parts;
-    const isRuled = ({ id }: Case) => equalBytes(recordKey(kernels, RULING_KIND, id), decision.entry.keyHash!);
-    const open = this.#book.all().find(isRuled);
-    if (open !== undefined) this.#end(open, decision);
-  }
-
-  /** Removes the cases that have ended in commits which this node does not keep. */
-  #removeEnded(): void {
-    const { archive } = this.#parts;
-    for (const open of [...this.#book.all()]) {
-      const ruling = this.rulingOn(open.id);
-      if (ruling !== undefined && archive.byId(ruling) === undefined) this.#book.remove(open);
-    }
+  #remove(open: Case | undefined): void {
+    if (open !== undefined) this.#book.remove(open);
     this.#isChanged = true;
   }
-
-  #end(open: Case, by: ArchivedDecision, isOverflow = false): void {
-    this.#book.remove(open);
-    this.#isChanged = true;
-    if (!open.isClaiming) this.#listener.ended(open, by, isOverflow);
-  }
-
-  /** The record of a decision, if it passes the application's check. Everybody votes against the others, which therefore mean nothing. */
-  #validRecord(decision: ArchivedDecision): JsonRecord | undefined {
-    const record = decision.record();
-    return record && decision.entry.proposalKind === recordKindOf(this.#parts.rules, record.kind) ? record : undefined;
-  }
-}
-
-export function isUndecided({ entry: { decided, proposalKind } }: ArchivedDecision): boolean {
-  return decided.decision === 'EXPIRED' && decided.reason === 'SPLIT' && isRecordKind(proposalKind);
-}
-
-function tookKey({ decided }: ArchivedDecision): boolean {
-  return decided.decision === 'APPROVED' && decided.receipt === RECEIPT.OK;
 }

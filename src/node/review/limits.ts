@@ -5,10 +5,16 @@ export const MAX_WITHIN_MS = 365 * DEFAULT_WITHIN_MS;
 /** Open cases of one kind. Each member of the committee gets an equal share for the records that it proposed. */
 export const DEFAULT_CASES = 10_000;
 export const MAX_CASES = 100_000;
-/** Cases beyond one share that wait for their rejection. Further records of this share get no case. */
-export const MAX_OVERFLOW_CASES = 16_384;
-/** Time after the opening of a case in which its proposer may have it rejected for its client's overflow. */
-export const CLIENT_OVERFLOW_MS = 60_000;
+/** Further undecided ids of one record that get a rejecting ruling of their own. Later ones show the ruling without a proof. */
+export const MAX_COPIES = 16;
+/** The newest decisions under a key that are searched for earlier proposals of a record. */
+export const MAX_SEARCHED_COPIES = 100;
+/** The highest attempt that a ruling names. All members need the same value. */
+export const MAX_ATTEMPT = 255;
+/** People's findings that a member keeps, those on one record that it shows, and the bytes of a note. */
+export const MAX_KEPT_FINDINGS = 100_000;
+export const MAX_SHOWN_FINDINGS = 20;
+export const MAX_NOTE_BYTES = 1000;
 /** Cases in one answer to a client. */
 export const DEFAULT_PAGE_CASES = 100;
 export const MAX_PAGE_CASES = 1000;
@@ -30,6 +36,8 @@ export const TURN_MS = 500;
 export const PAUSES = { factor: 8, mostMs: 6 * 60 * 60_000 };
 /** The same when all honest members must agree. */
 export const AGREED_PAUSES = { factor: 2, mostMs: 30_000 };
+/** Time that members get to connect before the log names those that a kind waits for. */
+export const WAITING_LOG_MS = 5000;
 /** Least time between two alarms with one code. */
 export const ALARM_EVERY_MS = 60_000;
 

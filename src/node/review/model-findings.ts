@@ -36,7 +36,7 @@ export class ModelFindings {
   }
 
   add(open: Case): void {
-    if (open.ask !== undefined) this.#queues[open.ask].waiting.add(open);
+    if (open.ask === 'voting' || open.ask === 'slow') this.#queues[open.ask].waiting.add(open);
   }
 
   remove(open: Case): void {

@@ -1,31 +1,26 @@
 /** Answers the calls of clients about reviews. */
 import type { Outcome } from '../../api/outcome.ts';
-import type { ListReviewsOptions, Review, ReviewAnswer, ReviewCase, ReviewPage } from '../../api/review.ts';
-import { SALT_BYTES } from '../../app/record-format.ts';
-import { type Answer, readRuling } from '../../app/ruling-format.ts';
-import { fromHex, toHex } from '../../bytes.ts';
+import type { GivenFinding, ListReviewsOptions, ReviewAnswer, ReviewCase, ReviewPage } from '../../api/review.ts';
+import { fromHex, utf8 } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
-import type { Cursor } from '../archive/segment.ts';
+import { compareCursors } from '../archive/segment.ts';
 import type { Freshness } from '../service/freshness.ts';
-import { type Case, compareCursors } from './case-book.ts';
-import { isUndecided } from './case-tracker.ts';
-import { DEFAULT_PAGE_CASES, MAX_PAGE_CASES } from './limits.ts';
+import { type Case, recordName } from './case-book.ts';
+import { DEFAULT_PAGE_CASES, MAX_NOTE_BYTES, MAX_PAGE_CASES } from './limits.ts';
 import type { Reviews } from './reviews.ts';
+import { ANSWERS } from './standing.ts';
 
-const ANSWERS = { approve: 'APPROVE', reject: 'REJECT' } as const satisfies Record<Answer, ReviewAnswer>;
 const ENDED_BY = {
   VETO: 'Members with enough stake have refused to approve this record',
   DEADLINE: 'The deadline of this case has passed',
-  OVERFLOW: 'The queue had no room for this case',
 } as const;
 
 export interface ReviewQueueParts {
   readonly reviews: Reviews;
   readonly archive: ArchiveReader;
-  readonly freshness: Pick<Freshness, 'require'>;
-  readonly proofAt: (cursor: Cursor) => Uint8Array | undefined;
+  readonly freshness: Pick<Freshness, 'require' | 'isCurrent' | 'catchUp'>;
   /** The outcome of a decision with its votes, its record and its review. */
   readonly outcomeOf: (decision: ArchivedDecision, withProofs: boolean) => Outcome;
   /** Keeps a person's finding as a label to learn from. */
@@ -39,42 +34,14 @@ export class ReviewQueue {
     this.#parts = parts;
   }
 
-  /** The review of a decision; undefined if it has none. Throws the codes of the archive. */
-  of(decision: ArchivedDecision, withEvidence = false): Review | undefined {
-    if (!isUndecided(decision)) return undefined;
-    const { reviews, archive, proofAt } = this.#parts;
-    const { tracker, book } = reviews;
-    const { kind, cursor, entry } = decision;
-    const id = toHex(entry.decided.id);
-    const isReviewed = tracker.isReviewed(decision);
-    const deadline = isReviewed && { deadlineMs: reviews.deadlineOf({ kind, openedMs: entry.timeMs }) };
-    const rulingId = tracker.rulingOn(id);
-    const ruling = rulingId && archive.byId(rulingId);
-    const begin = ruling && kind !== '' ? tracker.beginOf(kind) : undefined;
-    const isAfterBegin = begin !== undefined && compareCursors(cursor, begin) > 0;
-    if (ruling && isAfterBegin && ruling.cursor.commit > cursor.commit && ruling.cursor.commit <= archive.finalCommit)
-      return {
-        state: 'RULED',
-        ...deadline,
-        ...rulingFields(ruling, withEvidence ? proofAt(ruling.cursor) : undefined),
-      };
-    if (!isReviewed) return undefined;
-    const isUnread = compareCursors(cursor, book.head.cursor!) > 0;
-    return { state: isUnread || book.get(id) !== undefined ? 'OPEN' : 'CLOSED', ...deadline };
-  }
-
-  /** True if a repeated record gets this decision again: its case is open, or has a ruling. */
-  stands(decision: ArchivedDecision): boolean {
-    return (this.of(decision)?.state ?? 'CLOSED') !== 'CLOSED';
-  }
-
   /** Throws `REVIEW_QUERY`. */
   list({ unanswered = false, limit = DEFAULT_PAGE_CASES, after }: ListReviewsOptions = {}): ReviewPage {
-    const { reviews, archive } = this.#parts;
+    const { reviews, archive, freshness } = this.#parts;
     if (!Number.isInteger(limit) || limit < 1 || limit > MAX_PAGE_CASES)
       throw new PqError('REVIEW_QUERY', `The limit is a whole number from 1 to ${MAX_PAGE_CASES}.`, { limit });
     const place = after === undefined ? ['', '0', '0'] : /^(\d{1,15})\.(\d{1,8})$/.exec(after);
     if (place === null) throw new PqError('REVIEW_QUERY', 'Continue after the `next` of the previous page.');
+    freshness.require('this decision was made');
     const start = { commit: Number(place[1]), position: Number(place[2]) };
     const isListed = (open: Case): boolean =>
       reviews.isOpen(open) && compareCursors(open.cursor, start) > 0 && !(unanswered && reviews.findingOn(open));
@@ -86,69 +53,82 @@ export class ReviewQueue {
       cases: decisions.map((decision) => this.#caseOf(decision)),
       ...(last && { next: `${last.commit}.${last.position}` }),
       ...{ open: figures.open, unanswered: figures.unanswered },
-      ...{ kinds: reviews.kinds, waitingKinds: reviews.waitingKinds },
+      ...{ kinds: reviews.kinds, waitingKinds: [...reviews.beginning.waiting] },
     };
   }
 
-  /** The case of a record, also after its end. Throws `PROPOSAL_ID`, `REVIEW_UNKNOWN` and the codes of the archive. */
-  show(id: string, withProofs = false): ReviewCase {
-    const { archive } = this.#parts;
-    if (!/^[0-9a-f]{64}$/.test(id)) throw new PqError('PROPOSAL_ID', 'An id has 64 hex digits, in lower case.', { id });
-    const decision = archive.byId(fromHex(id));
-    this.#parts.freshness.require(decision === undefined ? 'no decision has this id' : 'this decision was made');
-    if (decision !== undefined && this.of(decision) !== undefined) return this.#caseOf(decision, withProofs);
-    const message =
-      'This node has no case with this id. Only undecided records of a reviewed kind get one: pq review list shows them.';
-    throw new PqError('REVIEW_UNKNOWN', message, { id });
+  /** The case of a record, by any of its ids, also after its end. Throws `PROPOSAL_ID`, `REVIEW_UNKNOWN` and the codes of the archive. */
+  async show(id: string, withProofs = false): Promise<ReviewCase> {
+    await this.#catchUp(id);
+    return this.#show(id, withProofs);
   }
 
   /**
    * Gives a person's finding, in place of any earlier one. `by`: the name of the client. Resolves when the finding is on disk. Throws
-   * `REVIEW_ANSWER`, `REVIEW_ENDED`, `NODE_BUSY` and the codes of {@link show}.
+   * `REVIEW_ANSWER`, `REVIEW_NOTE`, `REVIEW_ENDED`, `NODE_BUSY` and the codes of {@link show}.
    */
-  async answer(id: string, answer: ReviewAnswer, by = ''): Promise<ReviewCase> {
+  async answer(id: string, answer: ReviewAnswer, by = '', note = ''): Promise<ReviewCase> {
     const { reviews, label } = this.#parts;
     if (answer !== 'APPROVE' && answer !== 'REJECT')
       throw new PqError('REVIEW_ANSWER', 'The answer to a case is "APPROVE" or "REJECT".');
-    const { review, record, finding } = this.show(id);
-    if (review.state !== 'OPEN') {
+    if (typeof note !== 'string' || !note.isWellFormed() || utf8(note).length > MAX_NOTE_BYTES)
+      throw new PqError('REVIEW_NOTE', `A note is text of at most ${MAX_NOTE_BYTES} bytes: shorten it.`);
+    await this.#catchUp(id);
+    const { review, record, finding } = this.#show(id);
+    if (review.state === 'QUEUE_FULL') {
+      const message = 'This record has no case, because the queue was full. Its client must send it again.';
+      throw new PqError('REVIEW_UNKNOWN', message, { id });
+    }
+    const open = reviews.book.get(review.case!);
+    if (review.state !== 'OPEN' || (open !== undefined && !reviews.isOpen(open))) {
       const end = review.answer === undefined ? '' : ` with the ruling ${review.answer}`;
       throw new PqError('REVIEW_ENDED', `This case has ended${end}, and no finding changes that.`, { id });
     }
-    const open = reviews.book.get(id);
     if (open === undefined) throw new PqError('NODE_BUSY', 'This node is opening the case: answer again in a moment.');
     if (finding !== undefined && finding.source in ENDED_BY) {
       const message = `${ENDED_BY[finding.source as keyof typeof ENDED_BY]}, so it will be rejected.`;
       throw new PqError('REVIEW_ENDED', message, { id });
     }
-    await reviews.answer(open, answer === 'APPROVE' ? 'approve' : 'reject', by);
+    await reviews.answer(open, answer === 'APPROVE' ? 'approve' : 'reject', by, note || undefined);
     const isRepeated = finding?.source === 'PERSON' && finding.answer === answer;
-    if (record !== undefined && !isRepeated) await label(id, answer === 'REJECT');
-    return this.show(id);
+    if (record !== undefined && !isRepeated) await label(open.id, answer === 'REJECT');
+    return this.#show(id);
+  }
+
+  /** Waits a little for an id that this node may not know yet. Throws `PROPOSAL_ID`. */
+  async #catchUp(id: string): Promise<void> {
+    const { archive, freshness } = this.#parts;
+    if (!/^[0-9a-f]{64}$/.test(id)) throw new PqError('PROPOSAL_ID', 'An id has 64 hex digits, in lower case.', { id });
+    if (!freshness.isCurrent && archive.byId(fromHex(id)) === undefined) await freshness.catchUp();
+  }
+
+  #show(id: string, withProofs = false): ReviewCase {
+    const { archive, freshness, reviews } = this.#parts;
+    const decision = archive.byId(fromHex(id));
+    freshness.require(decision === undefined ? 'no decision has this id' : 'this decision was made');
+    if (decision !== undefined && reviews.standings.of(decision).review) return this.#caseOf(decision, withProofs);
+    const message =
+      'This node has no case with this id. Only undecided records of a reviewed kind get one: pq review list shows them.';
+    throw new PqError('REVIEW_UNKNOWN', message, { id });
   }
 
   #caseOf(decision: ArchivedDecision, withProofs = false): ReviewCase {
     const { reviews, outcomeOf } = this.#parts;
     const outcome = outcomeOf(decision, withProofs) as ReviewCase;
-    const open = outcome.review.state === 'OPEN' ? reviews.book.get(outcome.id) : undefined;
-    const finding = open && reviews.findingOn(open);
+    const { state, case: id = outcome.id } = outcome.review;
+    const open = state === 'OPEN' ? reviews.book.get(id) : undefined;
+    const own = open && reviews.findingOn(open);
+    const proposal = decision.entry.keyHash && decision.proposal()?.proposal;
+    const textHash =
+      open?.textHash ?? (proposal ? reviews.tracker.textHashOf(proposal) : reviews.findings.recordOf(id));
+    const findings = reviews.findings.on(recordName({ id, textHash })).map((each): GivenFinding => {
+      const { answer, by, atMs, note } = each;
+      return { answer: ANSWERS[answer], case: each.case, by, ...(atMs && { atMs }), ...(note && { note }) };
+    });
     return {
       ...outcome,
-      ...(finding && { finding: { answer: ANSWERS[finding.answer], source: finding.source, by: finding.by ?? '' } }),
+      ...(own && { finding: { by: '', ...own, answer: ANSWERS[own.answer] } }),
+      ...(findings.length > 0 && { findings }),
     };
   }
-}
-
-/** The fields of a review that come from its ruling. With the ruling's proof, they include the evidence. */
-export function rulingFields(
-  decision: ArchivedDecision,
-  proof?: Uint8Array,
-): Pick<Review, 'ruling' | 'answer' | 'evidence'> {
-  const record = decision.record();
-  const ruling = record && readRuling(record);
-  const id = toHex(decision.decided.id);
-  if (ruling === undefined) return { ruling: id };
-  const { body, expiryMs } = decision.proposal()!.proposal;
-  const evidence = proof && { proof, attempt: ruling.attempt, salt: body.slice(0, SALT_BYTES), expiryMs };
-  return { ruling: id, answer: ANSWERS[ruling.answer], ...(evidence && { evidence }) };
 }

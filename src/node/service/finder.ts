@@ -1,6 +1,6 @@
 /** Finds decisions for clients: in pages, and in batches for streams. */
 import { DEFAULT_PAGE_SIZE, MAX_PAGE_SIZE } from '../../api/limits.ts';
-import type { DecisionQuery, Details, FinalOutcome } from '../../api/outcome.ts';
+import type { DecisionQuery, FinalOutcome } from '../../api/outcome.ts';
 import { recordText } from '../../app/record-format.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
@@ -8,7 +8,8 @@ import { BEGINNING, cursorOfToken, cursorText, pageTokenOf, parseCursor } from '
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
 import type { Cursor } from '../archive/segment.ts';
-import { type Found, type Search, searchArchive } from './search.ts';
+import type { OutcomeDetails } from './outcomes.ts';
+import { type Found, type Row, type Search, type SearchParts, searchArchive } from './search.ts';
 
 const DECISIONS = ['APPROVED', 'REJECTED', 'CONFLICT', 'EXPIRED'];
 /** Decisions that a stream reads at once. They wait in memory for a slow reader. */
@@ -17,12 +18,12 @@ const AHEAD = 'This node has not reached the cursor: it is behind, or the cursor
 const DELETED = 'This node does not keep all earlier decisions, so the list may lack some: ask another node for those.';
 const NO_MEMBER = 'No member has had the name of this proposer: check its spelling.';
 
-export interface FinderParts {
+export interface FinderParts extends Pick<SearchParts, 'standings'> {
   readonly kernels: Kernels;
   readonly archive: ArchiveReader;
   /** Throws `NODE_STARTING` while the archive may have forged decisions. */
   readonly requireCheckpoint?: () => void;
-  readonly outcomeOf: (decision: ArchivedDecision, details: Details) => FinalOutcome;
+  readonly outcomeOf: (decision: ArchivedDecision, details: OutcomeDetails) => FinalOutcome;
 }
 
 export interface Page {
@@ -55,9 +56,11 @@ export class DecisionFinder {
       const message = 'This node is behind the node of the previous page: ask another node, or try later.';
       throw new PqError('NODE_STARTING', message);
     }
-    const { outcomes, hasMore, reached } = this.#search(query, {
+    const began = cursorOfToken('before', token, 'top');
+    const { outcomes, hasMore, reached, top } = this.#search(query, {
       after: query.after === undefined ? undefined : parseCursor(query.after),
       ...(position !== undefined && { [direction]: parseCursor(position) }),
+      top: began === undefined ? undefined : parseCursor(began),
       count: Math.min(size || DEFAULT_PAGE_SIZE, MAX_PAGE_SIZE),
     });
     const cursor = cursorText(reached);
@@ -65,7 +68,9 @@ export class DecisionFinder {
     const warning = [this.warningFor(query), ahead].filter(Boolean).join(' ');
     return {
       outcomes,
-      nextPageToken: hasMore ? pageTokenOf(direction, cursor) : '',
+      nextPageToken: hasMore
+        ? pageTokenOf(direction, cursor, direction === 'before' ? cursorText(top) : undefined)
+        : '',
       cursor,
       ...(warning && { warning }),
     };
@@ -91,8 +96,9 @@ export class DecisionFinder {
    * The next decisions of a stream, and the cursor to continue from. Throws `LIST_FILTER`, `CURSOR_INVALID`, `ARCHIVE_DAMAGED`,
    * `NODE_STARTING` while the next decisions are still being fetched, and `CURSOR_PRUNED`, whose `oldest` is the cursor after the gap.
    */
-  read(query: DecisionQuery, after: string): Omit<Found, 'reached'> & { readonly cursor: string } {
-    const { reached, ...found } = this.#search(query, { after: parseCursor(after), count: STREAM_BATCH });
+  read(query: DecisionQuery, after: string): Omit<Found, 'reached' | 'top'> & { readonly cursor: string } {
+    const range = { after: parseCursor(after), count: STREAM_BATCH, isStream: true };
+    const { reached, top: _, ...found } = this.#search(query, range);
     return { ...found, cursor: cursorText(reached) };
   }
 
@@ -101,17 +107,17 @@ export class DecisionFinder {
     return parseCursor(cursor).commit > this.#parts.archive.finalCommit;
   }
 
-  #search(query: DecisionQuery, range: Pick<Search, 'after' | 'before' | 'count'>): Found {
+  #search(query: DecisionQuery, range: Pick<Search, 'after' | 'before' | 'top' | 'count' | 'isStream'>): Found {
     requireFilter(query);
     this.#parts.requireCheckpoint?.();
-    const { kernels, archive } = this.#parts;
-    const { key } = query;
-    const outcomeOf = (decision: ArchivedDecision): FinalOutcome => ({
-      ...this.#parts.outcomeOf(decision, query),
+    const { key, votes, proof } = query;
+    const outcomeOf = ({ decision, cursor, isBeforeRuling }: Row): FinalOutcome => ({
+      ...this.#parts.outcomeOf(decision, { votes, proof, isBeforeRuling, showsKey: key !== undefined }),
+      cursor: cursorText(cursor),
       ...(key !== undefined && { key }),
     });
     try {
-      return searchArchive({ kernels, archive, outcomeOf }, { ...query, after: undefined, ...range });
+      return searchArchive({ ...this.#parts, outcomeOf }, { ...query, after: undefined, ...range });
     } catch (error) {
       if (!isPqError(error, 'CURSOR_PRUNED')) throw error;
       const oldest = cursorText(error.data.oldest as Cursor);

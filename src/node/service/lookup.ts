@@ -7,7 +7,8 @@ import type { Admission } from '../admission/admission.ts';
 import type { ApprovedKeys } from '../archive/approved-keys.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
-import type { Decisions } from './decisions.ts';
+import type { Decisions } from '../notifications/decisions.ts';
+import type { Standings } from '../review/standing.ts';
 import type { PendingRecords } from './pending.ts';
 
 /** A decision. It has no entry if no commit holds it, or if only the block log has it now. */
@@ -27,6 +28,7 @@ export interface LookupParts {
   readonly keys: Pick<ApprovedKeys, 'winner' | 'approval'>;
   readonly admission: Pick<Admission, 'isPending'>;
   readonly decisions: Pick<Decisions, 'find'>;
+  readonly standings: Pick<Standings, 'of'>;
   readonly pending: Pick<PendingRecords, 'newestUnder'>;
 }
 
@@ -59,16 +61,16 @@ export class Lookup {
     return this.#parts.admission.isPending(id) ? { state: 'pending', id } : this.byId(id);
   }
 
-  /** The approved proposal under a key, or else the newest. The approved one is `unknown` if its decision is deleted. */
+  /** The approved proposal under a key, or else the newest, or that which names its case. The approved one is `unknown` if its decision is deleted. */
   byKey(keyHash: Uint8Array): (Found & { readonly isApproved: boolean }) | undefined {
-    const { archive, keys, pending } = this.#parts;
+    const { archive, keys, pending, standings } = this.#parts;
     const approval = keys.approval(keyHash);
     if (approval !== undefined) return { ...this.of(approval), isApproved: true };
     const winner = keys.winner(keyHash);
     const id = winner ?? pending.newestUnder(keyHash);
     if (id !== undefined) return { ...this.byId(id as ProposalId), isApproved: winner !== undefined };
     const newest = archive.byKey(keyHash).next().value;
-    return newest && { ...this.of(newest), isApproved: false };
+    return newest && { ...this.of(standings.of(newest).first ?? newest), isApproved: false };
   }
 
   of(archived: ArchivedDecision): Decided {

@@ -1,20 +1,23 @@
 /** Makes the outcomes that clients get from the decisions of a node. */
-import type { Details, Outcome } from '../../api/outcome.ts';
-import type { Review } from '../../api/review.ts';
+import type { Details, Evidence, Outcome } from '../../api/outcome.ts';
+import type { Review, RulingEvidence } from '../../api/review.ts';
 import { RECEIPT, receiptName } from '../../app/application.ts';
 import { readRecord, saltIn } from '../../app/record-format.ts';
 import { toHex } from '../../bytes.ts';
 import type { NodeProblem } from '../../client/messages.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { cursorText } from '../../protocol/cursor.ts';
+import { decisionCommitOf } from '../../protocol/proofs/proof.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Archivist } from '../archive/archivist.ts';
 import { type ProofSources, proofAt } from '../history/proofs.ts';
-import { type Found, parseId } from './lookup.ts';
+import { idOf, isUndecided } from '../review/rulings.ts';
+import type { Standing, Standings } from '../review/standing.ts';
+import type { Found } from './lookup.ts';
 
 export interface OutcomeParts extends ProofSources {
   readonly archivist: Archivist;
-  readonly reviewOf: (decision: ArchivedDecision, withEvidence: boolean) => Review | undefined;
+  readonly standings: Pick<Standings, 'of' | 'whileOpen'>;
   /** The reason why no decision can be made now. */
   readonly problem: () => NodeProblem | null;
 }
@@ -22,8 +25,10 @@ export interface OutcomeParts extends ProofSources {
 export interface OutcomeDetails extends Details {
   /** Prefers the archive proof. */
   readonly sealed?: boolean | undefined;
-  /** The proof must show the record's key. Without the body, only an archive proof does. */
+  /** The caller has named the record's key, so the proofs must show it even if the record is deleted. */
   readonly showsKey?: boolean;
+  /** Shows the record as it was before its ruling. */
+  readonly isBeforeRuling?: boolean | undefined;
 }
 
 export class Outcomes {
@@ -37,45 +42,66 @@ export class Outcomes {
   of(found: Found, details: OutcomeDetails = {}): Outcome {
     if (found.state !== 'decided') {
       const problem = this.#parts.problem();
-      return { id: toHex(found.id), state: 'PENDING', accepted: false, ...(problem && { problem }) };
+      return { id: toHex(found.id), state: 'PENDING', act: 'NOT_YET', accepted: false, ...(problem && { problem }) };
     }
+    const { standings, archivist } = this.#parts;
     const { decided, commit, isFinal, archived } = found;
     const { decision, reason, confidence, receipt } = decided;
-    const { votes = false, proof = details.sealed === true } = details;
-    if (archived === undefined && commit > 0 && votes) this.#parts.archivist.reader.requireComplete();
-    const sealed = details.sealed || (details.showsKey && proof && archived?.proposal() === undefined);
-    const winner = archived && this.#winnerOver(archived);
-    const review = archived && this.#parts.reviewOf(archived, proof);
-    const proved = proof && isFinal && archived ? proofAt(this.#parts, archived.cursor, sealed) : undefined;
-    return {
+    const accepted = isFinal && decision === 'APPROVED' && receipt === RECEIPT.OK;
+    const outcome: Outcome = {
       id: toHex(decided.id),
       state: isFinal ? 'FINAL' : 'DECIDED',
-      accepted: isFinal && decision === 'APPROVED' && receipt === RECEIPT.OK,
+      // Without its entry, this node cannot tell whether an undecided record has a case.
+      act: accepted ? 'YES' : isFinal && reason !== 'SPLIT' ? 'NO' : 'NOT_YET',
+      accepted,
       decision,
       reason,
       confidence: confidence / CONFIDENCE_MAX,
       commit,
       ...(decision === 'APPROVED' && { execution: receiptName(receipt) }),
-      ...(winner && { winner: toHex(winner) }),
-      ...(review && { review }),
-      ...(archived && this.#archivedFields(archived, votes)),
-      ...(proved && proved.length > 0 && { proof: proved }),
     };
+    const { votes = false, proof = details.sealed === true } = details;
+    if (archived === undefined) {
+      if (commit > 0 && votes) archivist.reader.requireComplete();
+      return outcome;
+    }
+    const standing = details.isBeforeRuling ? standings.whileOpen(archived) : standings.of(archived);
+    const { act, winner, review } = standing;
+    return Object.assign(
+      outcome,
+      { act },
+      winner && { winner: toHex(winner.id), ...(winner.isCopy && { copyOf: toHex(winner.id) }) },
+      review && { review },
+      this.#archivedFields(archived, votes, standing.isClaim === true),
+      proof && isFinal && this.#proofsOf(archived, standing, details),
+    );
   }
 
   /** An outcome with archive proofs, whose proofs now lead to the checkpoint of a range. */
   async covered(outcome: Outcome, range: string): Promise<Outcome> {
-    const { checkpoints, reader } = this.#parts.archivist;
-    if (outcome.proof === undefined) return outcome;
-    const proof = await checkpoints.cover(outcome.proof, outcome.commit!, range);
-    const { review } = outcome;
-    if (review?.evidence === undefined) return { ...outcome, proof };
-    const { cursor } = reader.byId(parseId(review.ruling!))!;
-    const ofRuling = await checkpoints.cover(proofAt(this.#parts, cursor, true)!, cursor.commit, range);
-    return { ...outcome, proof, review: { ...review, evidence: { ...review.evidence, proof: ofRuling } } };
+    const { checkpoints } = this.#parts.archivist;
+    const cover = (proof: Uint8Array): Promise<Uint8Array> =>
+      checkpoints.cover(proof, decisionCommitOf(proof).commit, range);
+    const coverRuling = async (ruling: RulingEvidence): Promise<RulingEvidence> => ({
+      ...ruling,
+      proof: await cover(ruling.proof),
+    });
+    const { proof, review, evidence } = outcome;
+    if (proof === undefined) return outcome;
+    const { winnerProof, rejection } = evidence ?? {};
+    const others = {
+      ...(winnerProof && { winnerProof: await cover(winnerProof) }),
+      ...(rejection && { rejection: await coverRuling(rejection) }),
+    };
+    return {
+      ...{ ...outcome, proof: await cover(proof) },
+      ...(review?.evidence && { review: { ...review, evidence: await coverRuling(review.evidence) } }),
+      ...(evidence && { evidence: { ...evidence, ...others } }),
+    };
   }
 
-  #archivedFields(archived: ArchivedDecision, withVotes: boolean): Partial<Outcome> {
+  /** `isClaim`: the validators voted by a ruling, so their votes name no model. */
+  #archivedFields(archived: ArchivedDecision, withVotes: boolean, isClaim: boolean): Partial<Outcome> {
     const { kind, proposer, client, entry } = archived;
     const proposal = withVotes || entry.keyHash !== undefined ? archived.proposal()?.proposal : undefined;
     const record = proposal && readRecord(this.#parts.kernels, proposal);
@@ -86,14 +112,46 @@ export class Outcomes {
       cursor: cursorText(archived.cursor),
       ...(proposer !== '' && { proposer }),
       ...(client !== '' && { client }),
-      ...(withVotes && { votes: archived.votes }),
+      ...(withVotes && { votes: isClaim ? archived.votes.map((vote) => ({ ...vote, model: '' })) : archived.votes }),
       ...(withVotes && record && { record, salt: saltIn(proposal), expiryMs: proposal.expiryMs }),
     };
   }
 
-  /** The proposal that has the key of a record that was not carried out. */
-  #winnerOver({ entry: { decided, keyHash } }: ArchivedDecision): Uint8Array | undefined {
-    const isLoser = decided.decision !== 'APPROVED' || decided.receipt !== RECEIPT.OK;
-    return isLoser && keyHash !== undefined ? this.#parts.archivist.keys.winner(keyHash) : undefined;
+  /** The proof of a decision, and those of the ruling and the winner that its standing rests on. */
+  #proofsOf(archived: ArchivedDecision, standing: Standing, details: OutcomeDetails): Partial<Outcome> {
+    const { sealed = false, showsKey = false, votes } = details;
+    const { review, own, winner } = standing;
+    // Without a head, only an archive proof shows the hash of a key, or that there is none.
+    const prove = (decision: ArchivedDecision, needsKey: boolean): { proof?: Uint8Array; head?: Uint8Array } => {
+      const head = needsKey ? decision.stripped() : undefined;
+      const proof = proofAt(this.#parts, decision.cursor, sealed || (needsKey && head === undefined));
+      return { ...(proof && proof.length > 0 && { proof }), ...(head && { head }) };
+    };
+    const won = isUndecided(archived) || winner?.isCopy ? winner?.decision : undefined;
+    const hasKey = archived.entry.keyHash !== undefined && (showsKey || archived.proposal() !== undefined);
+    const { proof, head } = prove(archived, hasKey || own !== undefined || won !== undefined);
+    if (proof === undefined) return {};
+    const ofWinner = won && prove(won, true);
+    const copied = votes && winner?.isCopy ? won?.proposal()?.proposal : undefined;
+    const ofRuling = own?.content && prove(own.decision, false).proof;
+    const ruling = ofRuling && {
+      proof: ofRuling,
+      attempt: own.content.attempt,
+      salt: own.content.salt,
+      expiryMs: own.decision.entry.expiryMs,
+    };
+    const isNamed = own !== undefined && idOf(own.decision) === review?.ruling;
+    const evidence: Evidence = {
+      ...(head && { head }),
+      ...(ofWinner?.proof && { winnerProof: ofWinner.proof }),
+      ...(ofWinner?.head && { winnerHead: ofWinner.head }),
+      ...(copied && { winnerSalt: saltIn(copied) }),
+      ...(ruling && !isNamed && own.content.answer === 'reject' && { rejection: ruling }),
+    };
+    return {
+      proof,
+      ...(Object.keys(evidence).length > 0 && { evidence }),
+      ...(ruling && isNamed && { review: { ...(review as Review), evidence: ruling } }),
+    };
   }
 }

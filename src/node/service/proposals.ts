@@ -17,9 +17,9 @@ import type { Certificates } from '../history/certificates.ts';
 import { type ProofSources, proofAt } from '../history/proofs.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { ClockWatch } from '../monitor/clock-watch.ts';
-import type { Decisions } from './decisions.ts';
+import type { Decisions } from '../notifications/decisions.ts';
+import type { Follower } from '../notifications/followers.ts';
 import { checkExpired } from './expired.ts';
-import type { Follower } from './followers.ts';
 import type { Freshness } from './freshness.ts';
 import { CLOCK_SKEW, NOT_SIGNING, refuseAll, submitList } from './submit-queue.ts';
 

@@ -7,6 +7,7 @@ import { PqError } from '../../errors.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
 import { explainedOf } from '../drive/described.ts';
 import type { NodeParts } from '../node-parts.ts';
+import type { Standings } from '../review/standing.ts';
 import type { Freshness } from './freshness.ts';
 import { parseId, unknownProposal } from './lookup.ts';
 
@@ -26,6 +27,7 @@ export interface ReasonParts {
   readonly agent: NodeParts['agent'];
   readonly archive: ArchiveReader;
   readonly freshness: Pick<Freshness, 'catchUp' | 'require' | 'isCurrent'>;
+  readonly standings: Pick<Standings, 'of'>;
   /** This validator's name in the committee; undefined if it is no member. */
   readonly name: () => string | undefined;
 }
@@ -40,7 +42,7 @@ export class ReasonFinder {
 
   /** Throws `PROPOSAL_ID`, `PROPOSAL_UNKNOWN`, `RECORD_GONE`, `NODE_BUSY`, `MODEL_LATE`, and the codes of the archive. */
   async explain(text: string): Promise<Reasons> {
-    const { agent, archive, freshness, name } = this.#parts;
+    const { agent, archive, freshness, standings, name } = this.#parts;
     const id = parseId(text);
     freshness.require('this decision was made');
     if (!freshness.isCurrent && archive.byId(id) === undefined) await freshness.catchUp();
@@ -58,13 +60,21 @@ export class ReasonFinder {
     if (this.#running >= MAX_EXPLANATIONS)
       throw new PqError('NODE_BUSY', 'This node is explaining other records: ask again in a moment.');
     const own = name();
-    const cast = found.votes.find(({ validator }) => validator === own);
+    const { isClaim, first, review } = standings.of(found);
+    const cast = (isClaim ? first! : found).votes.find(({ validator }) => validator === own);
     const vote = (cast?.verdict.toLowerCase() ?? null) as Reasons['vote'];
     const hasOtherModels = cast !== undefined && cast.model !== modelNameOf(agent.modelId());
     this.#running += 1;
     try {
       const explanation = await agent.explainItem(explainedOf(record, this.approvedRecords(record.kind, id)));
-      return { ...explanation, vote, changed: hasOtherModels || (vote !== null && vote !== explanation.verdict) };
+      const ruled = `No model approved this record: the ruling ${review?.ruling} did. The vote and the reasons are those of its case ${review?.case}.`;
+      const notes = isClaim ? [ruled, ...explanation.notes] : explanation.notes;
+      return {
+        ...explanation,
+        notes,
+        vote,
+        changed: hasOtherModels || (vote !== null && vote !== explanation.verdict),
+      };
     } finally {
       this.#running -= 1;
     }

@@ -20,7 +20,7 @@ import type { Freshness } from './freshness.ts';
 import { type Found, type Lookup, parseId, unknownProposal } from './lookup.ts';
 import type { OutcomeDetails, Outcomes } from './outcomes.ts';
 import type { PendingRecords } from './pending.ts';
-import { type Repeat, repeatOf, type Salting, saltOf, sameIn } from './repeats.ts';
+import { type Repeat, repeatOf, type Salting, saltOf } from './repeats.ts';
 import type { SubmitQueue } from './submit-queue.ts';
 import type { WaitingCalls } from './waiting-calls.ts';
 
@@ -291,13 +291,11 @@ export class RecordService {
   /** If another node took the same record at the same time and its proposal won the key, the outcome is that of the winner. */
   #outcomeOfRecord(id: ProposalId, earlier: Made | undefined): Outcome {
     const { lookup, outcomes } = this.#parts;
-    const found = lookup.submitted(id);
-    const outcome = outcomes.of(found);
-    const won = outcome.winner === undefined ? undefined : lookup.byId(parseId(outcome.winner));
-    const lost = won && found.state === 'decided' ? found.archived?.proposal()?.proposal : undefined;
-    const same = lost && won?.state === 'decided' && won.archived ? sameIn(this.#parts, won.archived, lost) : undefined;
-    if (won === undefined || same === undefined) return { ...outcome, ...earlier };
-    return { ...outcomes.of(won), salt: saltIn(same), expiryMs: same.expiryMs };
+    const outcome = outcomes.of(lookup.submitted(id));
+    const won = outcome.copyOf === undefined ? undefined : lookup.byId(parseId(outcome.copyOf));
+    const same = won?.state === 'decided' ? won.archived?.proposal()?.proposal : undefined;
+    if (same === undefined) return { ...outcome, ...earlier };
+    return { ...outcomes.of(won!), salt: saltIn(same), expiryMs: same.expiryMs };
   }
 
   /** Gives the milliseconds that are left of a call's time. */

@@ -58,7 +58,7 @@ export function repeatOf(salting: Salting, proposal: Proposal, key: string, fact
 }
 
 /** The proposal of a decision, if it has the same record as `proposal`. Once its body is deleted, only the same salt can show that. */
-export function sameIn(salting: Salting, earlier: ArchivedDecision, proposal: Proposal): Proposal | undefined {
+function sameIn(salting: Salting, earlier: ArchivedDecision, proposal: Proposal): Proposal | undefined {
   if (earlier.entry.proposalKind !== proposal.kind) return undefined;
   const text = textIn(proposal);
   const held = earlier.proposal()?.proposal;

@@ -1,30 +1,47 @@
 /** Searches the final decisions of the archive. One search does a bounded amount of work, and says where the next one continues. */
 import { MAX_PAGE_BYTES, MAX_PAGE_PROOFS, MAX_SCANNED_DECISIONS } from '../../api/limits.ts';
 import type { DecisionFilter, FinalOutcome } from '../../api/outcome.ts';
-import { recordKey } from '../../app/record-format.ts';
+import { RULING_KIND, recordKey } from '../../app/record-format.ts';
 import { equalBytes } from '../../bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
 import { type Cursor, compareCursors } from '../archive/segment.ts';
+import type { Standings } from '../review/standing.ts';
 
 /** A key with more decisions is searched without the index, which gives them only from the newest on. */
 const MAX_INDEXED_DECISIONS = 1000;
 /** Upper estimates, in bytes: the fields of an outcome without texts of the user, one vote, and protobuf's frame around one JSON value. */
-const FIELDS_BYTES = 1000;
+const FIELDS_BYTES = 1500;
 const VOTE_BYTES = 200;
 const VALUE_BYTES = 20;
 
 export interface SearchParts {
   readonly kernels: Kernels;
   readonly archive: ArchiveReader;
-  readonly outcomeOf: (decision: ArchivedDecision) => FinalOutcome;
+  /** Absent where there are no reviews. */
+  readonly standings?: Pick<Standings, 'of' | 'isRuling' | 'ruledBy' | 'answerOn'> | undefined;
+  readonly outcomeOf: (row: Row) => FinalOutcome;
+}
+
+/**
+ * A row shows one decision. An undecided record whose ruling gives its last answer has a second row, at the place of that ruling. Its first
+ * row shows it as it was before, and a list leaves that row out if it has the second.
+ */
+export interface Row {
+  readonly decision: ArchivedDecision;
+  readonly cursor: Cursor;
+  readonly isBeforeRuling?: boolean;
 }
 
 /** Both cursors are exclusive. With `after`, the oldest decision comes first, and otherwise the newest. */
 export interface Search extends DecisionFilter {
   readonly after?: Cursor | undefined;
   readonly before?: Cursor | undefined;
+  /** Where a list that goes back has begun. Default: `before`. */
+  readonly top?: Cursor | undefined;
+  readonly isStream?: boolean;
+  readonly attempts?: boolean | undefined;
   /** The most decisions to return, at least 1. */
   readonly count: number;
 }
@@ -38,25 +55,28 @@ export interface Found {
   readonly scanned: number;
   /** The search has covered everything up to here. */
   readonly reached: Cursor;
+  /** No row of the whole list lies beyond this. */
+  readonly top: Cursor;
 }
 
 /** Throws `CURSOR_PRUNED`, `NODE_STARTING` and `ARCHIVE_DAMAGED`, but only if it has nothing else to return. */
 export function searchArchive(parts: SearchParts, search: Search): Found {
-  const { from, to, candidates } = walkOf(parts, search);
-  const matches = matcherOf(parts.kernels, search);
+  const { from, to, top, candidates } = walkOf(parts, search);
+  const rowAt = rowsOf(parts, search, top);
   const outcomes: FinalOutcome[] = [];
   let reached = from;
   let [scanned, bytes, proofs] = [0, 0, 0];
   try {
     for (const decision of candidates) {
-      if (scanned >= MAX_SCANNED_DECISIONS) return { outcomes, hasMore: true, scanned, reached };
-      if (matches(decision)) {
+      if (scanned >= MAX_SCANNED_DECISIONS) return { outcomes, hasMore: true, scanned, reached, top };
+      const row = rowAt(decision);
+      if (row !== undefined) {
         if (outcomes.length >= search.count || proofs >= MAX_PAGE_PROOFS)
-          return { outcomes, hasMore: true, scanned, reached };
-        const outcome = parts.outcomeOf(decision);
+          return { outcomes, hasMore: true, scanned, reached, top };
+        const outcome = parts.outcomeOf(row);
         bytes += bytesOf(outcome);
-        if (bytes > MAX_PAGE_BYTES && outcomes.length > 0) return { outcomes, hasMore: true, scanned, reached };
-        if (outcome.proof !== undefined) proofs += 1;
+        if (bytes > MAX_PAGE_BYTES && outcomes.length > 0) return { outcomes, hasMore: true, scanned, reached, top };
+        proofs += proofsIn(outcome).length;
         outcomes.push(outcome);
       }
       reached = decision.cursor;
@@ -65,16 +85,16 @@ export function searchArchive(parts: SearchParts, search: Search): Found {
   } catch (error) {
     // The next search begins at the place of the error, and throws it.
     if (outcomes.length === 0) throw error;
-    return { outcomes, hasMore: true, scanned, reached };
+    return { outcomes, hasMore: true, scanned, reached, top };
   }
-  return { outcomes, hasMore: false, scanned, reached: to };
+  return { outcomes, hasMore: false, scanned, reached: to, top };
 }
 
 /** The decisions within the cursors and times of a search, in its order. */
 function walkOf(
   parts: SearchParts,
   search: Search,
-): { from: Cursor; to: Cursor; candidates: Iterable<ArchivedDecision> } {
+): { from: Cursor; to: Cursor; top: Cursor; candidates: Iterable<ArchivedDecision> } {
   const { archive } = parts;
   const { after, before, startMs, endMs } = search;
   const bounds = (...cursors: (Cursor | undefined)[]): Cursor[] =>
@@ -83,15 +103,16 @@ function walkOf(
   const start = startMs === undefined ? undefined : bounds(archive.startAt(startMs), final)[0];
   const low = bounds({ commit: 0, position: 0 }, after, start).at(-1)!;
   const high = bounds(final, before, endMs === undefined ? undefined : archive.cursorAt(endMs))[0]!;
+  const top = bounds(high, search.top).at(-1)!;
   const isAbove = ({ cursor }: ArchivedDecision): boolean => compareCursors(cursor, low) > 0;
   const isBelow = ({ cursor }: ArchivedDecision): boolean => compareCursors(cursor, high) < 0;
   const indexed = underKey(parts, search)?.filter((decision) => isAbove(decision) && isBelow(decision));
   if (after === undefined)
-    return { from: high, to: low, candidates: indexed ?? takeWhile(archive.before(high), isAbove) };
+    return { from: high, to: low, top, candidates: indexed ?? takeWhile(archive.before(high), isAbove) };
   const candidates = indexed
     ? untilDeleted(archive, indexed.reverse(), low, high)
     : takeWhile(archive.after(low), isBelow);
-  return { from: low, to: bounds(low, high).at(-1)!, candidates };
+  return { from: low, to: bounds(low, high).at(-1)!, top, candidates };
 }
 
 /** Throws `CURSOR_PRUNED` where a walk from `low` to `high` would, because the index does not tell of deleted commits. */
@@ -106,16 +127,46 @@ function* untilDeleted(
   if (deleted !== undefined && deleted.commit <= high.commit) throw deleted.error;
 }
 
-/** The decisions under the kind and key of a filter, the newest first. Undefined if the index cannot give them all. */
-function underKey({ kernels, archive }: SearchParts, { kind, key }: DecisionFilter): ArchivedDecision[] | undefined {
+/** The decisions under the kind and key of a filter, and their rulings, the newest first. Undefined if the index cannot give them all. */
+function underKey({ kernels, archive, standings }: SearchParts, search: Search): ArchivedDecision[] | undefined {
+  const { kind, key, attempts } = search;
   if (kind === undefined || key === undefined || !archive.isComplete) return undefined;
   const found = [...archive.byKey(recordKey(kernels, kind, key)).take(MAX_INDEXED_DECISIONS + 1)];
-  return found.length > MAX_INDEXED_DECISIONS ? undefined : found;
+  if (found.length > MAX_INDEXED_DECISIONS) return undefined;
+  const rulings = attempts ? [] : found.flatMap((decision) => standings?.answerOn(decision)?.decision ?? []);
+  return [...found, ...rulings].sort((a, b) => compareCursors(b.cursor, a.cursor));
 }
 
-/** Keys are compared by their hashes, which stay when a body is deleted. */
-function matcherOf(kernels: Kernels, filter: DecisionFilter): (decision: ArchivedDecision) => boolean {
-  const { kind, key, decision, proposer, startMs = 0 } = filter;
+/** Gives the row at the place of a decision; undefined if the search has none there. */
+function rowsOf(
+  { kernels, standings }: SearchParts,
+  search: Search,
+  top: Cursor,
+): (at: ArchivedDecision) => Row | undefined {
+  const { kind, decision: asked, startMs = 0, attempts, isStream } = search;
+  const matches = matcherOf(kernels, search);
+  return (at) => {
+    if (at.entry.timeMs < startMs) return undefined;
+    const { cursor } = at;
+    const isRaw = standings === undefined || attempts === true || kind === RULING_KIND;
+    if (!isRaw && standings.isRuling(at)) {
+      const decision = standings.ruledBy(at);
+      const answer = decision && matches(decision) ? standings.answerOn(decision)?.content?.answer : undefined;
+      const names = [undefined, 'EXPIRED', answer === 'approve' ? 'APPROVED' : 'REJECTED'];
+      return answer !== undefined && names.includes(asked) ? { decision: decision!, cursor } : undefined;
+    }
+    if ((asked !== undefined && at.decided.decision !== asked) || !matches(at)) return undefined;
+    if (isRaw || at.isCarriedOut) return { decision: at, cursor };
+    const ruling = standings.answerOn(at)?.decision;
+    if (ruling === undefined) return standings.of(at).isClaim ? undefined : { decision: at, cursor };
+    return isStream || compareCursors(ruling.cursor, top) > 0
+      ? { decision: at, cursor, isBeforeRuling: true }
+      : undefined;
+  };
+}
+
+/** Tests the kind, the key and the proposer. Keys are compared by their hashes, which stay when a body is deleted. */
+function matcherOf(kernels: Kernels, { kind, key, proposer }: DecisionFilter): (decision: ArchivedDecision) => boolean {
   const hashes = new Map<string, Uint8Array>();
   const hasKey = (found: ArchivedDecision): boolean => {
     if (found.entry.keyHash === undefined) return false;
@@ -124,8 +175,6 @@ function matcherOf(kernels: Kernels, filter: DecisionFilter): (decision: Archive
     return equalBytes(found.entry.keyHash, hashes.get(named)!);
   };
   return (found) =>
-    found.entry.timeMs >= startMs &&
-    (decision === undefined || found.decided.decision === decision) &&
     (proposer === undefined || found.proposer === proposer) &&
     (key === undefined ? kind === undefined || found.kind === kind : hasKey(found));
 }
@@ -137,10 +186,17 @@ function* takeWhile<Item>(items: Iterable<Item>, test: (item: Item) => boolean):
   }
 }
 
+function proofsIn({ proof, review, evidence }: FinalOutcome): Uint8Array[] {
+  return [proof, review?.evidence?.proof, evidence?.winnerProof, evidence?.rejection?.proof].filter(
+    (each) => each !== undefined,
+  );
+}
+
 /** An upper estimate of an outcome's size, as JSON and as protobuf. */
-function bytesOf({ key, record, votes = [], proof }: FinalOutcome): number {
+function bytesOf(outcome: FinalOutcome): number {
+  const { key, record, votes = [] } = outcome;
   const text = JSON.stringify([key, record]);
   const values = text.split(/[,[{]/).length;
-  const proofBytes = Math.ceil((4 * (proof?.length ?? 0)) / 3);
+  const proofBytes = proofsIn(outcome).reduce((sum, { length }) => sum + Math.ceil((4 * length) / 3), 0);
   return FIELDS_BYTES + Buffer.byteLength(text) + values * VALUE_BYTES + votes.length * VOTE_BYTES + proofBytes;
 }

@@ -16,7 +16,6 @@ import { type ArchivedProposals, CLIENTS } from '../archive/proposals.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
 import type { Epochs } from '../history/epochs.ts';
 import type { EvidenceBook } from '../history/evidence-book.ts';
-import { proofAt } from '../history/proofs.ts';
 import type { NodeLearning } from '../learning/node-learning.ts';
 import type { Reported } from '../learning/private-labels.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
@@ -99,10 +98,11 @@ export class NodeService {
     const freshness = new Freshness(parts);
     const pending = new PendingRecords();
     admission.onSettled = (ids, at) => pending.settled(ids, at);
-    const lookup = new Lookup({ ...parts, archive, keys, pending });
+    const { standings } = parts.reviews;
+    const lookup = new Lookup({ ...parts, archive, keys, pending, standings });
     const outcomes = new Outcomes({
       ...parts,
-      reviewOf: (decision, withEvidence) => this.reviews.of(decision, withEvidence),
+      standings,
       problem: () => status().problem,
     });
     this.freshness = freshness;
@@ -112,7 +112,6 @@ export class NodeService {
     void parts.stopping.then(() => waiting.stop());
     this.reviews = new ReviewQueue({
       ...{ archive, freshness, reviews: parts.reviews },
-      proofAt: (cursor) => proofAt(parts, cursor),
       outcomeOf: (decision, proof) => outcomes.of(lookup.of(decision), { votes: true, proof }),
       label: (id, reject) => this.#labelByFinding(id, reject),
     });
@@ -121,10 +120,10 @@ export class NodeService {
       rules: this.rules,
       saltKey: parts.identity.saltKey,
       queue: new SubmitQueue((proposals, caller) => this.proposals.submit(proposals, caller)),
-      stands: (earlier) => earlier.decided.decision === 'REJECTED' || this.reviews.stands(earlier),
+      stands: (earlier) => standings.stands(earlier),
     });
     this.finder = new DecisionFinder({
-      ...{ kernels, archive },
+      ...{ kernels, archive, standings },
       requireCheckpoint: () => freshness.require('this decision was made'),
       outcomeOf: (decision, details) => outcomes.of(lookup.of(decision), details) as FinalOutcome,
     });
@@ -132,7 +131,7 @@ export class NodeService {
       const { members, validator } = status();
       return members[validator ?? -1]?.name;
     };
-    this.reasons = new ReasonFinder({ agent, archive, freshness, name });
+    this.reasons = new ReasonFinder({ agent, archive, freshness, standings, name });
   }
 
   /** One page of `List`: see {@link DecisionFinder.page}. Throws `NODE_STARTING` while this node catches up. Without a quorum, it only warns. */
@@ -159,7 +158,9 @@ export class NodeService {
     if (held === 'busy')
       throw new PqError('NODE_BUSY', 'This node reads too many old blocks: ask again in some seconds.');
     const proposal = labelledOf(kernels, this.rules, held, publish, submission);
-    return learning.report({ proposal, votes: decision.votes }, reject, publish);
+    // The models have judged the first proposal of a reviewed record, and not the one that claimed its key.
+    const { isClaim, first } = this.#parts.reviews.standings.of(decision);
+    return learning.report({ proposal, votes: (isClaim ? first! : decision).votes }, reject, publish);
   }
 
   /** The kinds that this node's models judge, each with the fields that they read. */

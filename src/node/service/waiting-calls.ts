@@ -1,7 +1,7 @@
 import { MAX_WAIT_MS, MAX_WAITING } from '../../api/limits.ts';
 import type { ProposalId } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';
-import type { Follower } from './followers.ts';
+import type { Follower } from '../notifications/followers.ts';
 import { isFinal } from './lookup.ts';
 import type { ProposalService } from './proposals.ts';
 

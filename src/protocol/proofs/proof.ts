@@ -62,11 +62,14 @@ export async function verifyProof(
   return verifyCertificate(kernels, committee, certificate, verifySignature);
 }
 
-/** The commit time of the decision that an encoded proof is about, with a certificate or a seal. Checks only the encoding. */
-export function decisionTimeOf(bytes: Uint8Array): number {
-  if (!isArchiveProof(bytes)) return decodeProof(bytes).certificate.commits[0]!.timestampMs;
-  const { entry } = decodeArchiveProof(bytes);
-  return decodeEntry(entry, (entry.length - ENTRY_AT.ballots) / 2).timeMs;
+/** The commit and the commit time of the decision that an encoded proof is about, with a certificate or a seal. Checks only the encoding. */
+export function decisionCommitOf(bytes: Uint8Array): { readonly commit: number; readonly timeMs: number } {
+  if (isArchiveProof(bytes)) {
+    const { entry } = decodeArchiveProof(bytes);
+    return decodeEntry(entry, (entry.length - ENTRY_AT.ballots) / 2);
+  }
+  const { index, timestampMs } = decodeProof(bytes).certificate.commits[0]!;
+  return { commit: index, timeMs: timestampMs };
 }
 
 /** SSZ of a proof. Throws `SSZ_LIMIT`, `SSZ_LENGTH`, `SSZ_NUMBER`. */

@@ -1,9 +1,7 @@
-import { afterEach, expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { fromHex } from '../../../src/bytes.ts';
 import { AnswerVerifier } from '../../../src/library/answer-verifier.ts';
 import { loan, reviewNetwork } from './network.ts';
-
-afterEach(() => vi.restoreAllMocks());
 
 test('a ruling verifies under a checkpoint that covers it, and under one that covers only its record', async () => {
   const net = await reviewNetwork();
@@ -20,7 +18,7 @@ test('a ruling verifies under a checkpoint that covers it, and under one that co
   const before = await checkpointAfter(id);
   await net.answer(id, 'APPROVE');
   await net.run(5_000);
-  const after = await checkpointAfter(net.review(id).ruling);
+  const after = await checkpointAfter((await net.review(id)).ruling);
 
   const verify = (checkpoint, answer) =>
     new AnswerVerifier(net.world.kernels, net.world.genesis, checkpoint).verifyAnswer(answer, { id });

@@ -1,11 +1,9 @@
-/** Simulated validators that review loans. Validator 3 lies: it votes on rulings as the test says, and proposes anything. */
+/** Simulated validators that review loans. Validator 3 lies: it votes on rulings as `lie` says, unless that is undefined, and proposes anything. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { vi } from 'vitest';
 import { opinionOf } from '../../../src/agent/opinion.ts';
 import { RULING_KIND, recordProposal } from '../../../src/app/record-format.ts';
-import { fromHex, toHex } from '../../../src/bytes.ts';
+import { fromHex, toHex, utf8 } from '../../../src/bytes.ts';
 import { AnswerVerifier } from '../../../src/library/answer-verifier.ts';
-import { Reviews } from '../../../src/node/review/reviews.ts';
 import { encodeProposal } from '../../../src/protocol/blocks/proposal.ts';
 import { statedKind } from '../../../src/protocol/blocks/stated-kind.ts';
 import { CALM } from '../../../src/sim/settings.ts';
@@ -15,7 +13,6 @@ export const LIAR = 3;
 export const HONEST = [0, 1, 2];
 export const WITHIN_MS = 600_000;
 const P = { a: 0, r: 1, '-': 0.5 };
-const { ruleOn, problemOf } = Reviews.prototype;
 
 /** A loan on which validator i votes `votes[i]`, and on which its slow model says `slow[i]`: a (approve), r (reject) or - (abstain). */
 export function loan(key, votes = '----', slow = '----') {
@@ -24,21 +21,13 @@ export function loan(key, votes = '----', slow = '----') {
 
 /** `terms(i)`: the terms of validator i at each start; null if it has no setting. */
 export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 1, begins = true } = {}) {
-  const net = { lie: '-', judged: [], logs: [[], [], [], []], events: [] };
-  const isLiar = (reviews) => reviews.waitingKinds.includes('lie');
-  vi.spyOn(Reviews.prototype, 'ruleOn').mockImplementation(function (identified, author) {
-    const isRuling = statedKind(identified.proposal.body) === RULING_KIND;
-    return (isLiar(this) || net.doAllLie) && isRuling ? P[net.lie] : ruleOn.call(this, identified, author);
-  });
-  vi.spyOn(Reviews.prototype, 'problemOf').mockImplementation(function (identified) {
-    return isLiar(this) ? null : problemOf.call(this, identified);
-  });
+  const net = { lie: '-', judged: [], logs: [[], [], [], []], lines: [[], [], [], []], events: [] };
   const partsOf = (index, { agent, application, clock, log }) => {
     const models = (field, ms) => async (items) => {
       net.judged.push(...items.map(({ kind }) => ({ index, field, kind })));
       await new Promise((resolve) => clock.after(ms, resolve));
       return opinionOf(
-        Float64Array.from(items, ({ data }) => P[data[field]?.[index] ?? 'a']),
+        Float64Array.from(items, ({ data }) => P[(net[field] ?? data[field])?.[index] ?? 'a']),
         0.7,
       );
     };
@@ -48,11 +37,21 @@ export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 
       agent: {
         ...agent,
         opine: models('votes', 2),
+        modelId: () => new Uint8Array(32).fill(index + 1),
         noteLabel: (_item, reject, _isHeldOut, isFinding) => net.labels.push([index, reject, isFinding]),
       },
-      review: own ? { [index === LIAR ? 'lie' : 'loan']: own } : {},
+      review: own ? { [own.kind ?? 'loan']: own } : {},
+      reviewVoter: (honest) => ({
+        problemOf: (proposal) => (index === LIAR ? null : honest.problemOf(proposal)),
+        ruleOn(identified) {
+          const isRuling = statedKind(identified.proposal.body) === RULING_KIND;
+          const lies = isRuling && net.lie !== undefined && (index === LIAR || net.doAllLie);
+          return lies ? P[net.lie] : honest.ruleOn(identified);
+        },
+      }),
       log: (line) => {
         net.logs[index].push(line.code);
+        net.lines[index].push(line);
         log(line);
       },
       ...(index === LIAR && { application: Object.create(null, lenient(application)) }),
@@ -103,7 +102,25 @@ export async function reviewNetwork({ terms = () => ({}), settings = {}, seed = 
       return id;
     },
     decided: (id, index = 0) => net.archive(index).byId(fromHex(id)).decided,
-    review: (id, index = 0) => net.reviews(index).of(net.archive(index).byId(fromHex(id)), true),
+    get: (which, index = 0, options = {}) => net.wait(validators[index].node.service.records.get(which, options)),
+    review: async (id, index = 0) => (await net.get(id, index)).review,
+    /** Calls as a client does, and lets the case open. */
+    async call(index, record, options = {}) {
+      const outcome = await net.wait(
+        validators[index].node.service.records.propose(record, { timeout: 20_000, ...options }),
+      );
+      await net.run(500);
+      return outcome;
+    },
+    list: (query = {}, index = 0) =>
+      validators[index].node.service.finder.page({ after: '0', ...query }, 1000, '').outcomes,
+    verifier,
+    saltFor(id) {
+      const { cursor, entry } = net.archive().byId(fromHex(id));
+      return world.kernels
+        .sha3_256(utf8(`pq/ruling/1 ${id} ${cursor.commit} ${cursor.position} ${entry.timeMs}`))
+        .subarray(0, 16);
+    },
     /** Checks the answer of validator 0 about a record as a client does. `review` replaces that of the answer. */
     async verify(id, review?) {
       const outcome = await net.wait(validators[0].node.service.records.get(id, { proof: true }));

@@ -4,9 +4,6 @@ import { RULING_KIND, recordKey } from '../../../src/app/record-format.ts';
 import { Records } from '../../../src/app/records.ts';
 import { beginRecord, CLIENT_OVERFLOW, rulingRecord } from '../../../src/app/ruling-format.ts';
 import { fromHex, utf8 } from '../../../src/bytes.ts';
-import { Archivist } from '../../../src/node/archive/archivist.ts';
-import { CaseBook } from '../../../src/node/review/case-book.ts';
-import { MAX_OVERFLOW_CASES } from '../../../src/node/review/limits.ts';
 import { sampleOf } from '../metrics/figures.ts';
 import { HONEST, LIAR, loan, reviewNetwork, WITHIN_MS } from './network.ts';
 
@@ -16,15 +13,11 @@ const RECORDS = Number(process.env.PQ_REVIEW_RECORDS ?? 40);
 afterEach(() => vi.restoreAllMocks());
 
 const ruling = (of, answer, attempt = 0) => rulingRecord({ of, answer, attempt });
-const codes = (net, index = 0) => net.logs[index].filter((code) => code.startsWith('REVIEW_'));
+const codes = (net, index = 0) =>
+  net.logs[index].filter((code) => code.startsWith('REVIEW_') && code !== 'REVIEW_FINDING');
 const metric = async (net, index, name) =>
   sampleOf(await net.validators[index].node.service.metrics.text(), `pq_reviews_${name}`);
 const underKey = (net, key) => [...net.archive().byKey(recordKey(net.world.kernels, 'loan', key))];
-const saltFor = (net, id) => {
-  const { cursor, entry } = net.archive().byId(fromHex(id));
-  const text = `pq/ruling/1 ${id} ${cursor.commit} ${cursor.position} ${entry.timeMs}`;
-  return net.world.kernels.sha3_256(utf8(text)).subarray(0, 16);
-};
 
 test.each([false, true])(
   'findings come from the first vote, slow models and people, and an approved record claims its key (pooled: %s)',
@@ -32,11 +25,12 @@ test.each([false, true])(
     const net = await reviewNetwork({ settings: { pooled } });
     net.lie = 'r';
     const id = await net.propose(0, loan('k', 'a---', '-a--'), 10_000);
-    expect(HONEST.map((i) => net.reviews(i).show(id).finding?.source)).toEqual(['VOTE', 'MODEL', undefined]);
+    const shown = await Promise.all(HONEST.map((i) => net.reviews(i).show(id)));
+    expect(shown.map(({ finding }) => finding?.source)).toEqual(['VOTE', 'MODEL', undefined]);
     expect(net.reviews(2).list({ unanswered: true })).toMatchObject({ open: 1, unanswered: 1, cases: [{ id }] });
     await net.answer(id, 'APPROVE', [2]);
     await net.run(5_000);
-    for (const i of HONEST) expect(net.review(id, i)).toMatchObject({ state: 'RULED', answer: 'APPROVE' });
+    for (const i of HONEST) expect(await net.review(id, i)).toMatchObject({ state: 'RULED', answer: 'APPROVE' });
     expect(net.decided(id)).toMatchObject({ decision: 'EXPIRED', reason: 'SPLIT' });
     const claims = underKey(net, 'k').filter(({ decided }) => decided.decision === 'APPROVED' && decided.receipt === 0);
     expect(claims.map((claim) => claim.record())).toEqual([loan('k', 'a---', '-a--')]);
@@ -51,7 +45,7 @@ test('a rejected ruling is no veto if it is malformed, has other fields or anoth
   const net = await reviewNetwork();
   net.lie = 'r';
   const id = await net.propose(0, loan('k'));
-  const salt = saltFor(net, id);
+  const salt = net.saltFor(id);
   const good = net.proposalOf(ruling(id, 'approve'), salt);
   const spaced = utf8(new TextDecoder().decode(good.body.subarray(16)).replace('{"data":', '{ "data":'));
   const bad = await net.submit(LIAR, [
@@ -101,12 +95,14 @@ test('a liar cannot end a case without findings, nor close it with a bad record 
     [...rulings, loan('k', 'rrrr')].map((record) => net.proposalOf(record)),
   );
   const second = await net.propose(LIAR, loan('k', '---a'));
-  expect([net.review(id).state, net.review(second).state]).toEqual(['OPEN', 'CLOSED']);
-  expect(net.rulings()).toEqual([]);
   await net.propose(0, loan('k', 'rrrr'));
-  const other = await net.propose(0, loan('m'));
-  await net.propose(1, loan('m', 'aaaa'));
-  expect([net.review(id).state, net.review(other).state]).toEqual(['CLOSED', 'CLOSED']);
+  expect([(await net.review(id)).state, (await net.review(second)).state]).toEqual(['OPEN', 'OPEN']);
+  expect(net.rulings()).toEqual([]);
+  const winner = await net.propose(1, loan('k', 'aaaa'));
+  for (const loser of [id, second]) {
+    expect(await net.get(loser)).toMatchObject({ act: 'NO', winner, review: { state: 'CLOSED' } });
+    expect(await net.verify(loser)).toMatchObject({ act: 'NO', winner, verified: true });
+  }
 });
 
 test('reviews begin when every member has announced them, and no model of an unconfigured member judges a ruling', async () => {
@@ -131,7 +127,7 @@ test('reviews begin when every member has announced them, and no model of an unc
   await net.restart(2);
   await net.run(5_000);
   for (const i of HONEST) expect(net.reviews(i).list()).toMatchObject({ kinds: ['loan'], open: 0 });
-  expect(net.review(early)).toBeUndefined();
+  expect(await net.review(early)).toBeUndefined();
 });
 
 test('a record that validators without reviews approve is no ruling, and begins no reviews', async () => {
@@ -180,7 +176,7 @@ test('a case that waits for people adds few records to the archive', async () =>
   expect(await otherExpiries()).toBe(before);
   await net.answer(id, 'APPROVE', [2]);
   await net.run(2_000);
-  expect(net.review(id).answer).toBe('APPROVE');
+  expect((await net.review(id)).answer).toBe('APPROVE');
 });
 
 test('members that remove the setting do not switch reviews off, and a finding survives a power cut', async () => {
@@ -194,7 +190,7 @@ test('members that remove the setting do not switch reviews off, and a finding s
   await net.answer(id, 'APPROVE', [0, 1]);
   await net.answer(later, 'REJECT');
   await net.run(8_000);
-  expect([net.review(id).answer, net.review(later).answer]).toEqual(['APPROVE', 'REJECT']);
+  expect([(await net.review(id)).answer, (await net.review(later)).answer]).toEqual(['APPROVE', 'REJECT']);
 });
 
 test('the first ruling freezes all findings, and an opposite one never counts', async () => {
@@ -203,7 +199,7 @@ test('the first ruling freezes all findings, and an opposite one never counts', 
   const id = await net.propose(0, loan(undefined));
   await net.answer(id, 'APPROVE');
   await net.run(70_000);
-  const first = net.review(id);
+  const first = await net.review(id);
   const refused = await net.propose(LIAR, ruling(id, 'reject'));
   expect(net.decided(refused).decision).toBe('EXPIRED');
   // Members that have not seen the first ruling may vote for the opposite one.
@@ -215,7 +211,7 @@ test('the first ruling freezes all findings, and an opposite one never counts', 
   const evidence = { proof, attempt: 0, salt: opposite.body.slice(0, 16), expiryMs: opposite.expiryMs };
   await expect(net.verify(id, { state: 'RULED', answer: 'REJECT', evidence })).rejects.toThrow('was not carried out');
   await expect(net.reviews(0).answer(id, 'REJECT')).rejects.toMatchObject({ code: 'REVIEW_ENDED' });
-  expect(net.review(id)).toMatchObject({ answer: 'APPROVE', ruling: first.ruling });
+  expect(await net.review(id)).toMatchObject({ answer: 'APPROVE', ruling: first.ruling });
   expect(codes(net)).toEqual([]);
 });
 
@@ -225,13 +221,13 @@ test('a missed deadline ends in a ruling and an alarm, and a fast clock does not
   const id = await net.propose(0, loan('k', 'a---'));
   net.validators[1].clockStepMs = 60_000;
   await net.run(20_000);
-  expect(net.review(id).state).toBe('OPEN');
+  expect((await net.review(id)).state).toBe('OPEN');
   expect(await metric(net, 0, 'open')).toBe(1);
   expect([await metric(net, 0, 'overdue'), await metric(net, 1, 'overdue')]).toEqual([0, 1]);
   net.validators[1].clockStepMs = 0;
   net.lie = 'r';
   await net.run(30_000);
-  expect(net.review(id)).toMatchObject({ state: 'RULED', answer: 'REJECT' });
+  expect(await net.review(id)).toMatchObject({ state: 'RULED', answer: 'REJECT' });
   for (const i of HONEST) expect(codes(net, i)).toEqual(['REVIEW_OVERDUE']);
   expect(await metric(net, 0, 'missed_total{cause="deadline"}')).toBe(1);
   expect(net.events).toContainEqual(expect.objectContaining({ type: 'alarm', code: 'REVIEW_OVERDUE' }));
@@ -244,58 +240,9 @@ test('a deadline moves an idle network', async () => {
   await net.run(WITHIN_MS - 60_000);
   const { signatures } = net.world.counters;
   await net.run(50_000);
-  expect([net.world.counters.signatures, net.review(id).state]).toEqual([signatures, 'OPEN']);
+  expect([net.world.counters.signatures, (await net.review(id)).state]).toEqual([signatures, 'OPEN']);
   await net.run(20_000);
-  expect(net.review(id).answer).toBe('REJECT');
-});
-
-test('a full queue ends in rulings and an alarm, for the share of that member or client alone', async () => {
-  const net = await reviewNetwork({ terms: () => ({ limit: 16 }) });
-  net.lie = 'r';
-  const loans = (name, count) => Array.from({ length: count }, (_, i) => net.proposalOf(loan(`${name} ${i}`)));
-  const states = (ids) =>
-    ids
-      .map((id) => net.review(id, 1).answer ?? 'open')
-      .sort()
-      .join();
-  const flood = await net.submit(LIAR, loans('flood', 6));
-  const executed = vi.spyOn(Archivist.prototype, 'executed');
-  await net.run(8_000);
-  const archivist = executed.mock.contexts.find(({ reader }) => reader === net.archive(0));
-  const from = async (client, count) => {
-    const ids = await net.submit(0, loans(client, count));
-    for (const id of ids) archivist.noteClient(fromHex(id), client);
-    await net.run(8_000);
-    return ids;
-  };
-  const [greedy, modest] = [await from('greedy', 4), await from('modest', 1)];
-  expect([flood, greedy, modest].map(states)).toEqual([
-    'REJECT,REJECT,open,open,open,open',
-    'REJECT,REJECT,open,open',
-    'open',
-  ]);
-  for (const i of HONEST) expect(codes(net, i)).toEqual(['REVIEW_QUEUE_FULL']);
-});
-
-test('records beyond the overflow of a share get no case and an alarm, and may be proposed again', async () => {
-  const { countsOf } = CaseBook.prototype;
-  vi.spyOn(CaseBook.prototype, 'countsOf').mockImplementation(function (share) {
-    const counts = countsOf.call(this, share);
-    return { ...counts, beyond: counts.beyond + MAX_OVERFLOW_CASES - 1 };
-  });
-  const net = await reviewNetwork({ terms: () => ({ limit: 4 }) });
-  const ids = await net.submit(
-    0,
-    ['a', 'b', 'c'].map((key) => net.proposalOf(loan(key))),
-  );
-  await net.run(8_000);
-  for (const i of HONEST) {
-    expect(ids.map((id) => net.review(id, i).state).sort()).toEqual(['CLOSED', 'OPEN', 'RULED']);
-    expect(codes(net, i)).toEqual(['REVIEW_QUEUE_FULL', 'REVIEW_DROPPED']);
-  }
-  expect(await metric(net, 0, 'missed_total{cause="dropped"}')).toBe(1);
-  const dropped = net.archive().byId(fromHex(ids.find((id) => net.review(id).state === 'CLOSED')));
-  expect(net.review(await net.propose(1, dropped.record())).state).toBe('OPEN');
+  expect((await net.review(id)).answer).toBe('REJECT');
 });
 
 test('a member that returns by a snapshot has the cases that opened meanwhile, and not those that ended', async () => {
@@ -318,7 +265,7 @@ test('a member that returns by a snapshot has the cases that opened meanwhile, a
   ).toEqual([opened]);
   await net.answer(opened, 'APPROVE');
   await net.run(5_000);
-  expect([net.review(ended, 2).answer, net.review(opened, 2).answer]).toEqual(['REJECT', 'APPROVE']);
+  expect([(await net.review(ended, 2)).answer, (await net.review(opened, 2)).answer]).toEqual(['REJECT', 'APPROVE']);
 });
 
 test(`with a liar and restarts, ${RECORDS} split records get exactly one verified ruling each`, {
@@ -356,10 +303,10 @@ test(`with a liar and restarts, ${RECORDS} split records get exactly one verifie
   for (const i of HONEST) expect(net.reviews(i).list().open).toBe(0);
   const answers = new Set();
   for (const id of ids) {
-    const { answer, ruling } = net.review(id);
+    const { answer, ruling } = await net.review(id);
     answers.add(answer);
     expect((await net.verify(id)).ruling).toMatchObject({ id: ruling, answer });
-    for (const i of HONEST) expect(net.review(id, i)).toMatchObject({ answer, ruling });
+    for (const i of HONEST) expect(await net.review(id, i)).toMatchObject({ answer, ruling });
     const { key, data } = net.archive().byId(fromHex(id)).record();
     if (!data.slow.includes('aa')) expect(answer).toBe('REJECT');
     if (key)

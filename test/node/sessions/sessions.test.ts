@@ -30,9 +30,9 @@ function setUp() {
   const posted: Input[] = [];
   const hub = new EventHub(() => undefined);
   const backend = {
-    followers: { drop: () => undefined },
-    evidence: () => [],
-    subscribe: hub.subscribe.bind(hub),
+    proposals: { followers: { drop: () => undefined } },
+    evidence: { all: () => [] },
+    events: hub,
   } as never;
   const sessions = new Sessions({
     clock: wallClock(),

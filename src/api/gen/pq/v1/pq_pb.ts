@@ -17,7 +17,7 @@ import type { JsonObject, Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file pq/v1/pq.proto.
  */
 export const file_pq_v1_pq: GenFile = /*@__PURE__*/
-  fileDesc("Cg5wcS92MS9wcS5wcm90bxIFcHEudjEiSgoGUmVjb3JkEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEiUKBGRhdGEYAyABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0IqsBCg5Qcm9wb3NlUmVxdWVzdBIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtleHBpcmVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2FsdBgEIAEoDBISCgpyZWNvbnNpZGVyGAUgASgIIrEBChJQcm9wb3NlTWFueVJlcXVlc3QSHgoHcmVjb3JkcxgBIAMoCzINLnBxLnYxLlJlY29yZBIvCgtleHBpcmVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc2FsdHMYAyADKAwSEgoKcmVjb25zaWRlchgEIAEoCBInCgR3YWl0GAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIvEBChNQcm9wb3NlTWFueVJlc3BvbnNlEjIKB3Jlc3VsdHMYASADKAsyIS5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlLlJlc3VsdBqlAQoGUmVzdWx0EgoKAmlkGAEgASgJEgwKBGNvZGUYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIOCgZ3aW5uZXIYBCABKAkSDAoEc2FsdBgFIAEoDBIvCgtleHBpcmVfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoIcHJvcG9zYWwYByABKAsyDy5wcS52MS5Qcm9wb3NhbCKeAQoKR2V0UmVxdWVzdBIKCgJpZBgBIAEoCRInCgR3YWl0GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBXZvdGVzGAMgASgIEg0KBXByb29mGAQgASgIEg4KBnNlYWxlZBgFIAEoCBISCgpjaGVja3BvaW50GBAgASgJEgwKBGtpbmQYBiABKAkSCwoDa2V5GAcgASgJIpgCCgtMaXN0UmVxdWVzdBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRIqCghkZWNpc2lvbhgDIAEoDjIYLnBxLnYxLlByb3Bvc2FsLkRlY2lzaW9uEhAKCHByb3Bvc2VyGAQgASgJEi4KCnN0YXJ0X3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiwKCGVuZF90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVhZnRlchgHIAEoCRIRCglwYWdlX3NpemUYCCABKAUSEgoKcGFnZV90b2tlbhgJIAEoCRINCgV2b3RlcxgKIAEoCBINCgVwcm9vZhgLIAEoCCJsCgxMaXN0UmVzcG9uc2USIgoJcHJvcG9zYWxzGAEgAygLMg8ucHEudjEuUHJvcG9zYWwSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJEg8KB3dhcm5pbmcYAyABKAkSDgoGY3Vyc29yGAQgASgJIrwFCghQcm9wb3NhbBIKCgJpZBgBIAEoCRIkCgVzdGF0ZRgCIAEoDjIVLnBxLnYxLlByb3Bvc2FsLlN0YXRlEhUKCGFjY2VwdGVkGAMgASgISACIAQESKgoIZGVjaXNpb24YBCABKA4yGC5wcS52MS5Qcm9wb3NhbC5EZWNpc2lvbhIOCgZyZWFzb24YBSABKAkSEgoKY29uZmlkZW5jZRgGIAEoARIRCglleGVjdXRpb24YByABKAkSDgoGY29tbWl0GAggASgEEg4KBndpbm5lchgJIAEoCRIaCgV2b3RlcxgKIAMoCzILLnBxLnYxLlZvdGUSDQoFcHJvb2YYCyABKAwSHQoGcmVjb3JkGAwgASgLMg0ucHEudjEuUmVjb3JkEgwKBHNhbHQYDSABKAwSLwoLZXhwaXJlX3RpbWUYDiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3Byb2JsZW0YDyABKAkSDAoEa2luZBgQIAEoCRILCgNrZXkYESABKAkSLwoLZGVjaWRlX3RpbWUYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBmN1cnNvchgTIAEoCRIQCghwcm9wb3NlchgUIAEoCRIOCgZjbGllbnQYFSABKAkSHQoGcmV2aWV3GBYgASgLMg0ucHEudjEuUmV2aWV3IkMKBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASCwoHUEVORElORxABEgsKB0RFQ0lERUQQAhIJCgVGSU5BTBADIlsKCERlY2lzaW9uEhgKFERFQ0lTSU9OX1VOU1BFQ0lGSUVEEAASDAoIQVBQUk9WRUQQARIMCghSRUpFQ1RFRBACEgwKCENPTkZMSUNUEAMSCwoHRVhQSVJFRBAEQgsKCV9hY2NlcHRlZCKhAwoGUmV2aWV3EiIKBXN0YXRlGAEgASgOMhMucHEudjEuUmV2aWV3LlN0YXRlEiQKBmFuc3dlchgCIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXISLAoIZGVhZGxpbmUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBnJ1bGluZxgEIAEoCRIoCghldmlkZW5jZRgFIAEoCzIWLnBxLnYxLlJldmlldy5FdmlkZW5jZRppCghFdmlkZW5jZRINCgVwcm9vZhgBIAEoDBIPCgdhdHRlbXB0GAIgASgFEgwKBHNhbHQYAyABKAwSLwoLZXhwaXJlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIj8KBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASCAoET1BFThABEgkKBVJVTEVEEAISCgoGQ0xPU0VEEAMiOQoGQW5zd2VyEhYKEkFOU1dFUl9VTlNQRUNJRklFRBAAEgsKB0FQUFJPVkUQARIKCgZSRUpFQ1QQAiKZAgoEQ2FzZRIhCghwcm9wb3NhbBgBIAEoCzIPLnBxLnYxLlByb3Bvc2FsEiQKB2ZpbmRpbmcYAiABKAsyEy5wcS52MS5DYXNlLkZpbmRpbmcaXwoHRmluZGluZxIkCgZhbnN3ZXIYASABKA4yFC5wcS52MS5SZXZpZXcuQW5zd2VyEiIKBnNvdXJjZRgCIAEoDjISLnBxLnYxLkNhc2UuU291cmNlEgoKAmJ5GAMgASgJImcKBlNvdXJjZRIWChJTT1VSQ0VfVU5TUEVDSUZJRUQQABIICgRWT1RFEAESCQoFTU9ERUwQAhIKCgZQRVJTT04QAxIICgRWRVRPEAQSDAoIREVBRExJTkUQBRIMCghPVkVSRkxPVxAGIkYKEkxpc3RSZXZpZXdzUmVxdWVzdBISCgp1bmFuc3dlcmVkGAEgASgIEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJIocBChNMaXN0UmV2aWV3c1Jlc3BvbnNlEhoKBWNhc2VzGAEgAygLMgsucHEudjEuQ2FzZRIMCgRuZXh0GAIgASgJEgwKBG9wZW4YAyABKA0SEgoKdW5hbnN3ZXJlZBgEIAEoDRINCgVraW5kcxgFIAMoCRIVCg13YWl0aW5nX2tpbmRzGAYgAygJIh4KEEdldFJldmlld1JlcXVlc3QSCgoCaWQYASABKAkiRwoTQW5zd2VyUmV2aWV3UmVxdWVzdBIKCgJpZBgBIAEoCRIkCgZhbnN3ZXIYAiABKA4yFC5wcS52MS5SZXZpZXcuQW5zd2VyIqwBCgRWb3RlEhEKCXZhbGlkYXRvchgBIAEoCRINCgVtb2RlbBgCIAEoCRIkCgd2ZXJkaWN0GAMgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0EhIKCmNvbmZpZGVuY2UYBCABKAEiSAoHVmVyZGljdBIXChNWRVJESUNUX1VOU1BFQ0lGSUVEEAASCwoHQVBQUk9WRRABEgoKBlJFSkVDVBACEgsKB0FCU1RBSU4QAyLUAQoMV2F0Y2hSZXF1ZXN0Eg4KBnRvcGljcxgBIAMoCRINCgVhZnRlchgCIAEoCRIMCgRraW5kGAMgASgJEgsKA2tleRgEIAEoCRIqCghkZWNpc2lvbhgFIAEoDjIYLnBxLnYxLlByb3Bvc2FsLkRlY2lzaW9uEhAKCHByb3Bvc2VyGAYgASgJEi4KCnN0YXJ0X3RpbWUYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBXZvdGVzGAggASgIEg0KBXByb29mGAkgASgIIl8KBUV2ZW50EgwKBHR5cGUYASABKAkSJQoEZGF0YRgCIAEoCzIXLmdvb2dsZS5wcm90b2J1Zi5TdHJ1Y3QSIQoIcHJvcG9zYWwYAyABKAsyDy5wcS52MS5Qcm9wb3NhbCIeCg1TdGF0dXNSZXF1ZXN0Eg0KBXZvdGVzGAEgASgIIogCCg5TdGF0dXNSZXNwb25zZRIQCghjaGFpbl9pZBgBIAEoCRIPCgd2ZXJzaW9uGAIgASgJEhIKBXJlYWR5GAMgASgISACIAQESDwoHcHJvYmxlbRgEIAEoCRIRCgljb25uZWN0ZWQYBSABKA0SEgoKdmFsaWRhdG9ycxgGIAEoDRITCgZjb21taXQYByABKARIAYgBARIWCgljZXJ0aWZpZWQYCCABKARIAogBARIUCgxwb29sZWRfa2luZHMYCSADKAkSIQoFdm90ZXMYCiADKAsyEi5wcS52MS5NZW1iZXJWb3Rlc0IICgZfcmVhZHlCCQoHX2NvbW1pdEIMCgpfY2VydGlmaWVkIoYBCgtNZW1iZXJWb3RlcxIRCgl2YWxpZGF0b3IYASABKAkSDgoGYWdyZWVkGAIgASgEEhEKCWRpc2FncmVlZBgDIAEoBBIRCglhYnN0YWluZWQYBCABKAQSEAoIbGFiZWxsZWQYBSABKAQSEgoFYnJpZXIYBiABKAFIAIgBAUIICgZfYnJpZXIi7gEKDVJlcG9ydFJlcXVlc3QSCgoCaWQYASABKAkSKQoFbGFiZWwYAiABKA4yGi5wcS52MS5SZXBvcnRSZXF1ZXN0LkxhYmVsEg8KB3B1Ymxpc2gYAyABKAgSHQoGcmVjb3JkGAQgASgLMg0ucHEudjEuUmVjb3JkEgwKBHNhbHQYBSABKAwSLwoLZXhwaXJlX3RpbWUYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIjcKBUxhYmVsEhUKEUxBQkVMX1VOU1BFQ0lGSUVEEAASCwoHQVBQUk9WRRABEgoKBlJFSkVDVBACIjMKDlJlcG9ydFJlc3BvbnNlEg4KBm1vZGVscxgBIAMoCRIRCglwdWJsaXNoZWQYAiADKAkiHAoORXhwbGFpblJlcXVlc3QSCgoCaWQYASABKAkiyAQKD0V4cGxhaW5SZXNwb25zZRIkCgd2ZXJkaWN0GAEgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0EiEKBHZvdGUYAiABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSDwoHY2hhbmdlZBgDIAEoCBIOCgFwGAQgASgBSACIAQESGgoNYXBwcm92ZV9iZWxvdxgFIAEoAUgBiAEBEhkKDHJlamVjdF9hYm92ZRgGIAEoAUgCiAEBEiwKBm1vZGVscxgHIAMoCzIcLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Nb2RlbBIuCgdtb2R1bGVzGAggAygLMh0ucHEudjEuRXhwbGFpblJlc3BvbnNlLk1vZHVsZRIsCgZmaWVsZHMYCSADKAsyHC5wcS52MS5FeHBsYWluUmVzcG9uc2UuRmllbGQSDQoFbm90ZXMYCiADKAkaOwoFTW9kZWwSDAoEbmFtZRgBIAEoCRIOCgZzaGEyNTYYAiABKAkSDgoBcBgDIAEoAUgAiAEBQgQKAl9wGlwKBk1vZHVsZRIMCgRuYW1lGAEgASgJEiQKB3ZlcmRpY3QYAiABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSDgoGd2VpZ2h0GAMgASgBEg4KBnJlYXNvbhgEIAEoCRo1CgVGaWVsZBINCgVmaWVsZBgBIAEoCRINCgV2YWx1ZRgCIAEoCRIOCgZlZmZlY3QYAyABKAFCBAoCX3BCEAoOX2FwcHJvdmVfYmVsb3dCDwoNX3JlamVjdF9hYm92ZSIzChJTaGFyZWRNb2RlbFJlcXVlc3QSDQoFbW9kZWwYASABKAkSDgoGY29tbWl0GAIgASgEIiQKE1NoYXJlZE1vZGVsUmVzcG9uc2USDQoFcHJvb2YYASABKAwiHgoNRXBvY2hzUmVxdWVzdBINCgVlcG9jaBgBIAEoDSIfCg5FcG9jaHNSZXNwb25zZRINCgVjaGFpbhgBIAEoDCIiChFDaGVja3BvaW50UmVxdWVzdBINCgVyYW5nZRgBIAEoCSJQChJDaGVja3BvaW50UmVzcG9uc2USKwoKY2hlY2twb2ludBgBIAEoCzIXLmdvb2dsZS5wcm90b2J1Zi5TdHJ1Y3QSDQoFZXBvY2gYAiABKA0y1QYKCURlY2lzaW9ucxIxCgdQcm9wb3NlEhUucHEudjEuUHJvcG9zZVJlcXVlc3QaDy5wcS52MS5Qcm9wb3NhbBJECgtQcm9wb3NlTWFueRIZLnBxLnYxLlByb3Bvc2VNYW55UmVxdWVzdBoaLnBxLnYxLlByb3Bvc2VNYW55UmVzcG9uc2USLgoDR2V0EhEucHEudjEuR2V0UmVxdWVzdBoPLnBxLnYxLlByb3Bvc2FsIgOQAgESNAoETGlzdBISLnBxLnYxLkxpc3RSZXF1ZXN0GhMucHEudjEuTGlzdFJlc3BvbnNlIgOQAgESLAoFV2F0Y2gSEy5wcS52MS5XYXRjaFJlcXVlc3QaDC5wcS52MS5FdmVudDABEjoKBlN0YXR1cxIULnBxLnYxLlN0YXR1c1JlcXVlc3QaFS5wcS52MS5TdGF0dXNSZXNwb25zZSIDkAIBEjUKBlJlcG9ydBIULnBxLnYxLlJlcG9ydFJlcXVlc3QaFS5wcS52MS5SZXBvcnRSZXNwb25zZRI9CgdFeHBsYWluEhUucHEudjEuRXhwbGFpblJlcXVlc3QaFi5wcS52MS5FeHBsYWluUmVzcG9uc2UiA5ACARJJCgtMaXN0UmV2aWV3cxIZLnBxLnYxLkxpc3RSZXZpZXdzUmVxdWVzdBoaLnBxLnYxLkxpc3RSZXZpZXdzUmVzcG9uc2UiA5ACARI2CglHZXRSZXZpZXcSFy5wcS52MS5HZXRSZXZpZXdSZXF1ZXN0GgsucHEudjEuQ2FzZSIDkAIBEjcKDEFuc3dlclJldmlldxIaLnBxLnYxLkFuc3dlclJldmlld1JlcXVlc3QaCy5wcS52MS5DYXNlEkkKC1NoYXJlZE1vZGVsEhkucHEudjEuU2hhcmVkTW9kZWxSZXF1ZXN0GhoucHEudjEuU2hhcmVkTW9kZWxSZXNwb25zZSIDkAIBEjoKBkVwb2NocxIULnBxLnYxLkVwb2Noc1JlcXVlc3QaFS5wcS52MS5FcG9jaHNSZXNwb25zZSIDkAIBEkYKCkNoZWNrcG9pbnQSGC5wcS52MS5DaGVja3BvaW50UmVxdWVzdBoZLnBxLnYxLkNoZWNrcG9pbnRSZXNwb25zZSIDkAIBQhpaGHBob3Rvbi1xdWFzYXIvcHEvdjE7cHF2MWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_struct, file_google_protobuf_timestamp]);
+  fileDesc("Cg5wcS92MS9wcS5wcm90bxIFcHEudjEiSgoGUmVjb3JkEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEiUKBGRhdGEYAyABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0IqsBCg5Qcm9wb3NlUmVxdWVzdBIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtleHBpcmVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2FsdBgEIAEoDBISCgpyZWNvbnNpZGVyGAUgASgIIrEBChJQcm9wb3NlTWFueVJlcXVlc3QSHgoHcmVjb3JkcxgBIAMoCzINLnBxLnYxLlJlY29yZBIvCgtleHBpcmVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc2FsdHMYAyADKAwSEgoKcmVjb25zaWRlchgEIAEoCBInCgR3YWl0GAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIvEBChNQcm9wb3NlTWFueVJlc3BvbnNlEjIKB3Jlc3VsdHMYASADKAsyIS5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlLlJlc3VsdBqlAQoGUmVzdWx0EgoKAmlkGAEgASgJEgwKBGNvZGUYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIOCgZ3aW5uZXIYBCABKAkSDAoEc2FsdBgFIAEoDBIvCgtleHBpcmVfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoIcHJvcG9zYWwYByABKAsyDy5wcS52MS5Qcm9wb3NhbCKeAQoKR2V0UmVxdWVzdBIKCgJpZBgBIAEoCRInCgR3YWl0GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBXZvdGVzGAMgASgIEg0KBXByb29mGAQgASgIEg4KBnNlYWxlZBgFIAEoCBISCgpjaGVja3BvaW50GBAgASgJEgwKBGtpbmQYBiABKAkSCwoDa2V5GAcgASgJIrwCCgtMaXN0UmVxdWVzdBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRIqCghkZWNpc2lvbhgDIAEoDjIYLnBxLnYxLlByb3Bvc2FsLkRlY2lzaW9uEhAKCHByb3Bvc2VyGAQgASgJEi4KCnN0YXJ0X3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiwKCGVuZF90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVhZnRlchgHIAEoCRIRCglwYWdlX3NpemUYCCABKAUSEgoKcGFnZV90b2tlbhgJIAEoCRINCgV2b3RlcxgKIAEoCBINCgVwcm9vZhgLIAEoCBIVCghhdHRlbXB0cxgMIAEoCEgAiAEBQgsKCV9hdHRlbXB0cyJsCgxMaXN0UmVzcG9uc2USIgoJcHJvcG9zYWxzGAEgAygLMg8ucHEudjEuUHJvcG9zYWwSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJEg8KB3dhcm5pbmcYAyABKAkSDgoGY3Vyc29yGAQgASgJIoEICghQcm9wb3NhbBIKCgJpZBgBIAEoCRIkCgVzdGF0ZRgCIAEoDjIVLnBxLnYxLlByb3Bvc2FsLlN0YXRlEiAKA2FjdBgXIAEoDjITLnBxLnYxLlByb3Bvc2FsLkFjdBIVCghhY2NlcHRlZBgDIAEoCEgAiAEBEioKCGRlY2lzaW9uGAQgASgOMhgucHEudjEuUHJvcG9zYWwuRGVjaXNpb24SDgoGcmVhc29uGAUgASgJEhIKCmNvbmZpZGVuY2UYBiABKAESEQoJZXhlY3V0aW9uGAcgASgJEg4KBmNvbW1pdBgIIAEoBBIOCgZ3aW5uZXIYCSABKAkSDwoHY29weV9vZhgYIAEoCRIaCgV2b3RlcxgKIAMoCzILLnBxLnYxLlZvdGUSDQoFcHJvb2YYCyABKAwSKgoIZXZpZGVuY2UYGSABKAsyGC5wcS52MS5Qcm9wb3NhbC5FdmlkZW5jZRIdCgZyZWNvcmQYDCABKAsyDS5wcS52MS5SZWNvcmQSDAoEc2FsdBgNIAEoDBIvCgtleHBpcmVfdGltZRgOIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHcHJvYmxlbRgPIAEoCRIMCgRraW5kGBAgASgJEgsKA2tleRgRIAEoCRIvCgtkZWNpZGVfdGltZRgSIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGY3Vyc29yGBMgASgJEhAKCHByb3Bvc2VyGBQgASgJEg4KBmNsaWVudBgVIAEoCRIdCgZyZXZpZXcYFiABKAsyDS5wcS52MS5SZXZpZXcaqQEKCEV2aWRlbmNlEgwKBGhlYWQYASABKAwSFAoMd2lubmVyX3Byb29mGAIgASgMEhMKC3dpbm5lcl9oZWFkGAMgASgMEikKCXJlamVjdGlvbhgEIAEoCzIWLnBxLnYxLlJldmlldy5FdmlkZW5jZRITCgt3aW5uZXJfc2FsdBgFIAEoDBIkCgZhbnN3ZXIYBiABKA4yFC5wcS52MS5SZXZpZXcuQW5zd2VyIkMKBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASCwoHUEVORElORxABEgsKB0RFQ0lERUQQAhIJCgVGSU5BTBADIlsKCERlY2lzaW9uEhgKFERFQ0lTSU9OX1VOU1BFQ0lGSUVEEAASDAoIQVBQUk9WRUQQARIMCghSRUpFQ1RFRBACEgwKCENPTkZMSUNUEAMSCwoHRVhQSVJFRBAEIjgKA0FjdBITCg9BQ1RfVU5TUEVDSUZJRUQQABIHCgNZRVMQARIGCgJOTxACEgsKB05PVF9ZRVQQA0ILCglfYWNjZXB0ZWQivgQKBlJldmlldxIiCgVzdGF0ZRgBIAEoDjITLnBxLnYxLlJldmlldy5TdGF0ZRIkCgZhbnN3ZXIYAiABKA4yFC5wcS52MS5SZXZpZXcuQW5zd2VyEiwKCGRlYWRsaW5lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZydWxpbmcYBCABKAkSKAoIZXZpZGVuY2UYBSABKAsyFi5wcS52MS5SZXZpZXcuRXZpZGVuY2USDAoEY2FzZRgGIAEoCRItCglydWxlX3RpbWUYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBWNhdXNlGAggASgJEg8KB2VhcmxpZXIYCSABKAkSLgoKcmV0cnlfdGltZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAaaQoIRXZpZGVuY2USDQoFcHJvb2YYASABKAwSDwoHYXR0ZW1wdBgCIAEoBRIMCgRzYWx0GAMgASgMEi8KC2V4cGlyZV90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJPCgVTdGF0ZRIVChFTVEFURV9VTlNQRUNJRklFRBAAEggKBE9QRU4QARIJCgVSVUxFRBACEgoKBkNMT1NFRBADEg4KClFVRVVFX0ZVTEwQBCI5CgZBbnN3ZXISFgoSQU5TV0VSX1VOU1BFQ0lGSUVEEAASCwoHQVBQUk9WRRABEgoKBlJFSkVDVBACIocDCgRDYXNlEiEKCHByb3Bvc2FsGAEgASgLMg8ucHEudjEuUHJvcG9zYWwSJAoHZmluZGluZxgCIAEoCzITLnBxLnYxLkNhc2UuRmluZGluZxIlCghmaW5kaW5ncxgDIAMoCzITLnBxLnYxLkNhc2UuRmluZGluZxqlAQoHRmluZGluZxIkCgZhbnN3ZXIYASABKA4yFC5wcS52MS5SZXZpZXcuQW5zd2VyEiIKBnNvdXJjZRgCIAEoDjISLnBxLnYxLkNhc2UuU291cmNlEgoKAmJ5GAMgASgJEigKBHRpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgwKBG5vdGUYBSABKAkSDAoEY2FzZRgGIAEoCSJnCgZTb3VyY2USFgoSU09VUkNFX1VOU1BFQ0lGSUVEEAASCAoEVk9URRABEgkKBU1PREVMEAISCgoGUEVSU09OEAMSCAoEVkVUTxAEEgwKCERFQURMSU5FEAUSDAoIT1ZFUkZMT1cQBiJGChJMaXN0UmV2aWV3c1JlcXVlc3QSEgoKdW5hbnN3ZXJlZBgBIAEoCBINCgVsaW1pdBgCIAEoDRINCgVhZnRlchgDIAEoCSKHAQoTTGlzdFJldmlld3NSZXNwb25zZRIaCgVjYXNlcxgBIAMoCzILLnBxLnYxLkNhc2USDAoEbmV4dBgCIAEoCRIMCgRvcGVuGAMgASgNEhIKCnVuYW5zd2VyZWQYBCABKA0SDQoFa2luZHMYBSADKAkSFQoNd2FpdGluZ19raW5kcxgGIAMoCSIeChBHZXRSZXZpZXdSZXF1ZXN0EgoKAmlkGAEgASgJIlUKE0Fuc3dlclJldmlld1JlcXVlc3QSCgoCaWQYASABKAkSJAoGYW5zd2VyGAIgASgOMhQucHEudjEuUmV2aWV3LkFuc3dlchIMCgRub3RlGAMgASgJIqwBCgRWb3RlEhEKCXZhbGlkYXRvchgBIAEoCRINCgVtb2RlbBgCIAEoCRIkCgd2ZXJkaWN0GAMgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0EhIKCmNvbmZpZGVuY2UYBCABKAEiSAoHVmVyZGljdBIXChNWRVJESUNUX1VOU1BFQ0lGSUVEEAASCwoHQVBQUk9WRRABEgoKBlJFSkVDVBACEgsKB0FCU1RBSU4QAyL4AQoMV2F0Y2hSZXF1ZXN0Eg4KBnRvcGljcxgBIAMoCRINCgVhZnRlchgCIAEoCRIMCgRraW5kGAMgASgJEgsKA2tleRgEIAEoCRIqCghkZWNpc2lvbhgFIAEoDjIYLnBxLnYxLlByb3Bvc2FsLkRlY2lzaW9uEhAKCHByb3Bvc2VyGAYgASgJEi4KCnN0YXJ0X3RpbWUYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBXZvdGVzGAggASgIEg0KBXByb29mGAkgASgIEhUKCGF0dGVtcHRzGAogASgISACIAQFCCwoJX2F0dGVtcHRzIl8KBUV2ZW50EgwKBHR5cGUYASABKAkSJQoEZGF0YRgCIAEoCzIXLmdvb2dsZS5wcm90b2J1Zi5TdHJ1Y3QSIQoIcHJvcG9zYWwYAyABKAsyDy5wcS52MS5Qcm9wb3NhbCIeCg1TdGF0dXNSZXF1ZXN0Eg0KBXZvdGVzGAEgASgIIogCCg5TdGF0dXNSZXNwb25zZRIQCghjaGFpbl9pZBgBIAEoCRIPCgd2ZXJzaW9uGAIgASgJEhIKBXJlYWR5GAMgASgISACIAQESDwoHcHJvYmxlbRgEIAEoCRIRCgljb25uZWN0ZWQYBSABKA0SEgoKdmFsaWRhdG9ycxgGIAEoDRITCgZjb21taXQYByABKARIAYgBARIWCgljZXJ0aWZpZWQYCCABKARIAogBARIUCgxwb29sZWRfa2luZHMYCSADKAkSIQoFdm90ZXMYCiADKAsyEi5wcS52MS5NZW1iZXJWb3Rlc0IICgZfcmVhZHlCCQoHX2NvbW1pdEIMCgpfY2VydGlmaWVkIoYBCgtNZW1iZXJWb3RlcxIRCgl2YWxpZGF0b3IYASABKAkSDgoGYWdyZWVkGAIgASgEEhEKCWRpc2FncmVlZBgDIAEoBBIRCglhYnN0YWluZWQYBCABKAQSEAoIbGFiZWxsZWQYBSABKAQSEgoFYnJpZXIYBiABKAFIAIgBAUIICgZfYnJpZXIi7gEKDVJlcG9ydFJlcXVlc3QSCgoCaWQYASABKAkSKQoFbGFiZWwYAiABKA4yGi5wcS52MS5SZXBvcnRSZXF1ZXN0LkxhYmVsEg8KB3B1Ymxpc2gYAyABKAgSHQoGcmVjb3JkGAQgASgLMg0ucHEudjEuUmVjb3JkEgwKBHNhbHQYBSABKAwSLwoLZXhwaXJlX3RpbWUYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIjcKBUxhYmVsEhUKEUxBQkVMX1VOU1BFQ0lGSUVEEAASCwoHQVBQUk9WRRABEgoKBlJFSkVDVBACIjMKDlJlcG9ydFJlc3BvbnNlEg4KBm1vZGVscxgBIAMoCRIRCglwdWJsaXNoZWQYAiADKAkiHAoORXhwbGFpblJlcXVlc3QSCgoCaWQYASABKAkiyAQKD0V4cGxhaW5SZXNwb25zZRIkCgd2ZXJkaWN0GAEgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0EiEKBHZvdGUYAiABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSDwoHY2hhbmdlZBgDIAEoCBIOCgFwGAQgASgBSACIAQESGgoNYXBwcm92ZV9iZWxvdxgFIAEoAUgBiAEBEhkKDHJlamVjdF9hYm92ZRgGIAEoAUgCiAEBEiwKBm1vZGVscxgHIAMoCzIcLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Nb2RlbBIuCgdtb2R1bGVzGAggAygLMh0ucHEudjEuRXhwbGFpblJlc3BvbnNlLk1vZHVsZRIsCgZmaWVsZHMYCSADKAsyHC5wcS52MS5FeHBsYWluUmVzcG9uc2UuRmllbGQSDQoFbm90ZXMYCiADKAkaOwoFTW9kZWwSDAoEbmFtZRgBIAEoCRIOCgZzaGEyNTYYAiABKAkSDgoBcBgDIAEoAUgAiAEBQgQKAl9wGlwKBk1vZHVsZRIMCgRuYW1lGAEgASgJEiQKB3ZlcmRpY3QYAiABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSDgoGd2VpZ2h0GAMgASgBEg4KBnJlYXNvbhgEIAEoCRo1CgVGaWVsZBINCgVmaWVsZBgBIAEoCRINCgV2YWx1ZRgCIAEoCRIOCgZlZmZlY3QYAyABKAFCBAoCX3BCEAoOX2FwcHJvdmVfYmVsb3dCDwoNX3JlamVjdF9hYm92ZSIzChJTaGFyZWRNb2RlbFJlcXVlc3QSDQoFbW9kZWwYASABKAkSDgoGY29tbWl0GAIgASgEIiQKE1NoYXJlZE1vZGVsUmVzcG9uc2USDQoFcHJvb2YYASABKAwiHgoNRXBvY2hzUmVxdWVzdBINCgVlcG9jaBgBIAEoDSIfCg5FcG9jaHNSZXNwb25zZRINCgVjaGFpbhgBIAEoDCIiChFDaGVja3BvaW50UmVxdWVzdBINCgVyYW5nZRgBIAEoCSJQChJDaGVja3BvaW50UmVzcG9uc2USKwoKY2hlY2twb2ludBgBIAEoCzIXLmdvb2dsZS5wcm90b2J1Zi5TdHJ1Y3QSDQoFZXBvY2gYAiABKA0y1QYKCURlY2lzaW9ucxIxCgdQcm9wb3NlEhUucHEudjEuUHJvcG9zZVJlcXVlc3QaDy5wcS52MS5Qcm9wb3NhbBJECgtQcm9wb3NlTWFueRIZLnBxLnYxLlByb3Bvc2VNYW55UmVxdWVzdBoaLnBxLnYxLlByb3Bvc2VNYW55UmVzcG9uc2USLgoDR2V0EhEucHEudjEuR2V0UmVxdWVzdBoPLnBxLnYxLlByb3Bvc2FsIgOQAgESNAoETGlzdBISLnBxLnYxLkxpc3RSZXF1ZXN0GhMucHEudjEuTGlzdFJlc3BvbnNlIgOQAgESLAoFV2F0Y2gSEy5wcS52MS5XYXRjaFJlcXVlc3QaDC5wcS52MS5FdmVudDABEjoKBlN0YXR1cxIULnBxLnYxLlN0YXR1c1JlcXVlc3QaFS5wcS52MS5TdGF0dXNSZXNwb25zZSIDkAIBEjUKBlJlcG9ydBIULnBxLnYxLlJlcG9ydFJlcXVlc3QaFS5wcS52MS5SZXBvcnRSZXNwb25zZRI9CgdFeHBsYWluEhUucHEudjEuRXhwbGFpblJlcXVlc3QaFi5wcS52MS5FeHBsYWluUmVzcG9uc2UiA5ACARJJCgtMaXN0UmV2aWV3cxIZLnBxLnYxLkxpc3RSZXZpZXdzUmVxdWVzdBoaLnBxLnYxLkxpc3RSZXZpZXdzUmVzcG9uc2UiA5ACARI2CglHZXRSZXZpZXcSFy5wcS52MS5HZXRSZXZpZXdSZXF1ZXN0GgsucHEudjEuQ2FzZSIDkAIBEjcKDEFuc3dlclJldmlldxIaLnBxLnYxLkFuc3dlclJldmlld1JlcXVlc3QaCy5wcS52MS5DYXNlEkkKC1NoYXJlZE1vZGVsEhkucHEudjEuU2hhcmVkTW9kZWxSZXF1ZXN0GhoucHEudjEuU2hhcmVkTW9kZWxSZXNwb25zZSIDkAIBEjoKBkVwb2NocxIULnBxLnYxLkVwb2Noc1JlcXVlc3QaFS5wcS52MS5FcG9jaHNSZXNwb25zZSIDkAIBEkYKCkNoZWNrcG9pbnQSGC5wcS52MS5DaGVja3BvaW50UmVxdWVzdBoZLnBxLnYxLkNoZWNrcG9pbnRSZXNwb25zZSIDkAIBQhpaGHBob3Rvbi1xdWFzYXIvcHEvdjE7cHF2MWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_struct, file_google_protobuf_timestamp]);
 
 /**
  * @generated from message pq.v1.Record
@@ -353,6 +353,14 @@ export type ListRequest = Message<"pq.v1.ListRequest"> & {
    * @generated from field: bool proof = 11;
    */
   proof: boolean;
+
+  /**
+   * Gives every decision as its commit holds it, with the validators' own attempts at rulings, and no row for the answer of a ruling.
+   * Default: false. With `proof` it is true, because clients of release 4606d6c0 cannot check such a row.
+   *
+   * @generated from field: optional bool attempts = 12;
+   */
+  attempts?: boolean | undefined;
 };
 
 /**
@@ -415,7 +423,14 @@ export type Proposal = Message<"pq.v1.Proposal"> & {
   state: Proposal_State;
 
   /**
-   * True only if the proposal is final, approved, and was carried out. Test this field.
+   * Test this field: whether the client may act on the record under this id. It takes rulings and rivals into account.
+   *
+   * @generated from field: pq.v1.Proposal.Act act = 23;
+   */
+  act: Proposal_Act;
+
+  /**
+   * True only if this proposal is final, approved, and was carried out. A ruling does not change it.
    *
    * @generated from field: optional bool accepted = 3;
    */
@@ -455,11 +470,18 @@ export type Proposal = Message<"pq.v1.Proposal"> & {
   commit: bigint;
 
   /**
-   * The proposal that has the key, if the decision is CONFLICT or the execution KEY_EXISTS.
+   * The other proposal that has the key.
    *
    * @generated from field: string winner = 9;
    */
   winner: string;
+
+  /**
+   * The same as `winner`, if that proposal has the same record.
+   *
+   * @generated from field: string copy_of = 24;
+   */
+  copyOf: string;
 
   /**
    * @generated from field: repeated pq.v1.Vote votes = 10;
@@ -472,6 +494,13 @@ export type Proposal = Message<"pq.v1.Proposal"> & {
    * @generated from field: bytes proof = 11;
    */
   proof: Uint8Array;
+
+  /**
+   * With `proof`.
+   *
+   * @generated from field: pq.v1.Proposal.Evidence evidence = 25;
+   */
+  evidence?: Proposal_Evidence | undefined;
 
   /**
    * With `votes`, while the node still has it.
@@ -523,6 +552,7 @@ export type Proposal = Message<"pq.v1.Proposal"> & {
 
   /**
    * The place of the decision in the order of all decisions. It is the same at every node, and later cursors sort later as text.
+   * In a list or a stream, the answer of a ruling has the place of that ruling.
    *
    * @generated from field: string cursor = 19;
    */
@@ -543,7 +573,7 @@ export type Proposal = Message<"pq.v1.Proposal"> & {
   client: string;
 
   /**
-   * The review of an undecided record whose kind is reviewed. It never changes `decision` and `accepted`.
+   * The review of an undecided record whose kind is reviewed. Every id of the record shows it. It never changes `decision` and `accepted`.
    *
    * @generated from field: pq.v1.Review review = 22;
    */
@@ -556,6 +586,60 @@ export type Proposal = Message<"pq.v1.Proposal"> & {
  */
 export const ProposalSchema: GenMessage<Proposal> = /*@__PURE__*/
   messageDesc(file_pq_v1_pq, 7);
+
+/**
+ * The proofs behind `act` and `key`, besides that of the decision. They hold no content of a record.
+ *
+ * @generated from message pq.v1.Proposal.Evidence
+ */
+export type Proposal_Evidence = Message<"pq.v1.Proposal.Evidence"> & {
+  /**
+   * The proposal with the hash of its body in place of the body. It shows the hash of the key.
+   *
+   * @generated from field: bytes head = 1;
+   */
+  head: Uint8Array;
+
+  /**
+   * The proof and the head of the proposal that has the key.
+   *
+   * @generated from field: bytes winner_proof = 2;
+   */
+  winnerProof: Uint8Array;
+
+  /**
+   * @generated from field: bytes winner_head = 3;
+   */
+  winnerHead: Uint8Array;
+
+  /**
+   * The rejecting ruling on this id, where `review` shows the ruling on another id of the record.
+   *
+   * @generated from field: pq.v1.Review.Evidence rejection = 4;
+   */
+  rejection?: Review_Evidence | undefined;
+
+  /**
+   * With `votes` and `copy_of`: the salt of that proposal. It shows that the record is the same.
+   *
+   * @generated from field: bytes winner_salt = 5;
+   */
+  winnerSalt: Uint8Array;
+
+  /**
+   * The answer of the ruling, where `review` leaves it out.
+   *
+   * @generated from field: pq.v1.Review.Answer answer = 6;
+   */
+  answer: Review_Answer;
+};
+
+/**
+ * Describes the message pq.v1.Proposal.Evidence.
+ * Use `create(Proposal_EvidenceSchema)` to create a new message.
+ */
+export const Proposal_EvidenceSchema: GenMessage<Proposal_Evidence> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 7, 0);
 
 /**
  * @generated from enum pq.v1.Proposal.State
@@ -645,6 +729,48 @@ export const Proposal_DecisionSchema: GenEnum<Proposal_Decision> = /*@__PURE__*/
   enumDesc(file_pq_v1_pq, 7, 1);
 
 /**
+ * @generated from enum pq.v1.Proposal.Act
+ */
+export const Proposal_Act = {
+  /**
+   * @generated from enum value: ACT_UNSPECIFIED = 0;
+   */
+  ACT_UNSPECIFIED: 0,
+
+  /**
+   * Act on the record. This never changes, and only one id of a key says it.
+   *
+   * @generated from enum value: YES = 1;
+   */
+  YES: 1,
+
+  /**
+   * Do not act on this id. With `copy_of`, the same record has its YES under that id.
+   *
+   * @generated from enum value: NO = 2;
+   */
+  NO: 2,
+
+  /**
+   * Ask again, or repeat the call.
+   *
+   * @generated from enum value: NOT_YET = 3;
+   */
+  NOT_YET: 3,
+} as const;
+
+/**
+ * @generated from enum pq.v1.Proposal.Act
+ */
+export type Proposal_Act = (typeof Proposal_Act)[keyof typeof Proposal_Act] | UnknownEnum;
+
+/**
+ * Describes the enum pq.v1.Proposal.Act.
+ */
+export const Proposal_ActSchema: GenEnum<Proposal_Act> = /*@__PURE__*/
+  enumDesc(file_pq_v1_pq, 7, 2);
+
+/**
  * @generated from message pq.v1.Review
  */
 export type Review = Message<"pq.v1.Review"> & {
@@ -654,7 +780,7 @@ export type Review = Message<"pq.v1.Review"> & {
   state: Review_State;
 
   /**
-   * The answer of the ruling, while the node has the ruling's body.
+   * The answer of the ruling. With `proof`, only the id that the ruling names has this field and `evidence`.
    *
    * @generated from field: pq.v1.Review.Answer answer = 2;
    */
@@ -680,6 +806,41 @@ export type Review = Message<"pq.v1.Review"> & {
    * @generated from field: pq.v1.Review.Evidence evidence = 5;
    */
   evidence?: Review_Evidence | undefined;
+
+  /**
+   * The id that names the case: that of the record's first undecided proposal.
+   *
+   * @generated from field: string case = 6;
+   */
+  case: string;
+
+  /**
+   * The commit time of the ruling.
+   *
+   * @generated from field: google.protobuf.Timestamp rule_time = 7;
+   */
+  ruleTime?: Timestamp | undefined;
+
+  /**
+   * DEADLINE if a rejection came after the deadline. OVERFLOW if validators of release 4606d6c0 made it for a full queue.
+   *
+   * @generated from field: string cause = 8;
+   */
+  cause: string;
+
+  /**
+   * The id of the ruling that rejected the record before it was reconsidered.
+   *
+   * @generated from field: string earlier = 9;
+   */
+  earlier: string;
+
+  /**
+   * With QUEUE_FULL: the time from which this member's share of the queue has room at the latest.
+   *
+   * @generated from field: google.protobuf.Timestamp retry_time = 10;
+   */
+  retryTime?: Timestamp | undefined;
 };
 
 /**
@@ -747,11 +908,18 @@ export const Review_State = {
   RULED: 2,
 
   /**
-   * It has no case of its own any more, mostly because of another record under its key.
+   * An approval under its key has ended it without a ruling.
    *
    * @generated from enum value: CLOSED = 3;
    */
   CLOSED: 3,
+
+  /**
+   * The record got no case: send it again at `retry_time`.
+   *
+   * @generated from enum value: QUEUE_FULL = 4;
+   */
+  QUEUE_FULL: 4,
 } as const;
 
 /**
@@ -813,6 +981,13 @@ export type Case = Message<"pq.v1.Case"> & {
    * @generated from field: pq.v1.Case.Finding finding = 2;
    */
   finding?: Case_Finding | undefined;
+
+  /**
+   * The findings that people have given on this record at this member, the oldest first. They stay after the case has ended.
+   *
+   * @generated from field: repeated pq.v1.Case.Finding findings = 3;
+   */
+  findings: Case_Finding[];
 };
 
 /**
@@ -842,6 +1017,25 @@ export type Case_Finding = Message<"pq.v1.Case.Finding"> & {
    * @generated from field: string by = 3;
    */
   by: string;
+
+  /**
+   * The time and the note of a person's finding.
+   *
+   * @generated from field: google.protobuf.Timestamp time = 4;
+   */
+  time?: Timestamp | undefined;
+
+  /**
+   * @generated from field: string note = 5;
+   */
+  note: string;
+
+  /**
+   * In `findings`: the id of the case on which it was given.
+   *
+   * @generated from field: string case = 6;
+   */
+  case: string;
 };
 
 /**
@@ -892,7 +1086,7 @@ export const Case_Source = {
   DEADLINE: 5,
 
   /**
-   * The queue had no room.
+   * The queue had no room. Only nodes of release 4606d6c0 say this.
    *
    * @generated from enum value: OVERFLOW = 6;
    */
@@ -1000,7 +1194,7 @@ export const ListReviewsResponseSchema: GenMessage<ListReviewsResponse> = /*@__P
  */
 export type GetReviewRequest = Message<"pq.v1.GetReviewRequest"> & {
   /**
-   * The id of the undecided record.
+   * Any id of the undecided record.
    *
    * @generated from field: string id = 1;
    */
@@ -1019,7 +1213,7 @@ export const GetReviewRequestSchema: GenMessage<GetReviewRequest> = /*@__PURE__*
  */
 export type AnswerReviewRequest = Message<"pq.v1.AnswerReviewRequest"> & {
   /**
-   * The id of the undecided record.
+   * Any id of the undecided record.
    *
    * @generated from field: string id = 1;
    */
@@ -1029,6 +1223,13 @@ export type AnswerReviewRequest = Message<"pq.v1.AnswerReviewRequest"> & {
    * @generated from field: pq.v1.Review.Answer answer = 2;
    */
   answer: Review_Answer;
+
+  /**
+   * The person's reason, in at most 1000 bytes. Only this member keeps it.
+   *
+   * @generated from field: string note = 3;
+   */
+  note: string;
 };
 
 /**
@@ -1168,6 +1369,14 @@ export type WatchRequest = Message<"pq.v1.WatchRequest"> & {
    * @generated from field: bool proof = 9;
    */
   proof: boolean;
+
+  /**
+   * Gives every decision as its commit holds it, with the validators' own attempts at rulings, and no row for the answer of a ruling.
+   * Default: false. With `proof` it is true, because clients of release 4606d6c0 cannot check such a row.
+   *
+   * @generated from field: optional bool attempts = 10;
+   */
+  attempts?: boolean | undefined;
 };
 
 /**

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { Decisions } from '../../../src/node/service/decisions.ts';
-import type { Follower } from '../../../src/node/service/followers.ts';
+import { Decisions } from '../../../src/node/notifications/decisions.ts';
+import type { Follower } from '../../../src/node/notifications/followers.ts';
 import { DecisionList } from '../../../src/protocol/blocks/decisions.ts';
 import type { Decision, ProposalId } from '../../../src/protocol/types.ts';
 import type { Store } from '../../../src/store/store.ts';

@@ -1,0 +1,65 @@
+/** A home with new keys takes over the findings of the home that had the member's previous keys. */
+import { existsSync } from 'node:fs';
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import { join, relative, resolve } from 'node:path';
+import { PqError } from '../errors.ts';
+import { openStoreToRead } from '../store/read-only.ts';
+import { isRevoked } from '../store/signed-record.ts';
+import { decodeText } from '../text.ts';
+import { requireMark } from './chain-mark.ts';
+import { homePaths } from './home.ts';
+import type { Log } from './log.ts';
+import { type PreviousFindings, previousFindingsIn } from './review/finding-log.ts';
+
+const FORMAT = 1;
+
+/** `home` is relative to the new home. `key`: the beginning of the previous public key, hex. */
+interface Pointer {
+  readonly format: number;
+  readonly home: string;
+  readonly key: string;
+}
+
+function pointerOf(home: string): string {
+  return join(home, 'previous-home.json');
+}
+
+/** Names the previous home in a new one. It is read at the first start, because people may give findings there until then. */
+export async function notePreviousHome(home: string, previous: string, key: string): Promise<void> {
+  const pointer: Pointer = { format: FORMAT, home: relative(home, previous), key };
+  await writeFile(pointerOf(home), `${JSON.stringify(pointer, null, 2)}\n`);
+}
+
+/** The findings of the previous home; undefined if none is named, or if it cannot be read. `log` is told why. */
+export async function readPreviousHome(
+  home: string,
+  chainId: Uint8Array,
+  log: Log,
+): Promise<PreviousFindings | undefined> {
+  const file = pointerOf(home);
+  if (!existsSync(file)) return undefined;
+  try {
+    const pointer = JSON.parse(decodeText(await readFile(file), file)) as Partial<Pointer> | null;
+    if (pointer?.format !== FORMAT || typeof pointer.home !== 'string' || typeof pointer.key !== 'string')
+      throw new PqError('FINDINGS_NOT_MOVED', 'The file is not as pq keys rotate has written it.');
+    const paths = homePaths(resolve(home, pointer.home));
+    const { store, close } = await openStoreToRead(paths.data);
+    try {
+      requireMark(store, chainId);
+      const isNewest = existsSync(paths.record) && !isRevoked(paths.record);
+      return previousFindingsIn(store, isNewest ? pointer.key : undefined, Date.now());
+    } finally {
+      await close();
+    }
+  } catch (error) {
+    const cause = error instanceof PqError ? error.code : (error as Error).message;
+    const message = `The findings of the previous home cannot be read (${cause}), so its cases count as unanswered here. Stop the previous validator, check "home" in ${file}, and restart. If its data is lost, delete that file.`;
+    log({ level: 'warn', code: 'FINDINGS_NOT_MOVED', message, data: { file } });
+    return undefined;
+  }
+}
+
+/** Call it when the findings are durable in the new home. */
+export function forgetPreviousHome(home: string): Promise<void> {
+  return rm(pointerOf(home), { force: true });
+}
