@@ -15,6 +15,7 @@ import { HISTORY_MUTANTS } from './mutants/history.ts';
 import { JUDGEMENT_MUTANTS } from './mutants/judgement.ts';
 import { LEARNING_MUTANTS } from './mutants/learning.ts';
 import { PIPELINE_MUTANTS } from './mutants/pipeline.ts';
+import { REVIEW_MUTANTS } from './mutants/reviews.ts';
 import { SERVICE_MUTANTS } from './mutants/service.ts';
 import { STRANGER_MUTANTS } from './mutants/strangers.ts';
 import { type Breakage, ROOT, withBreakage, withCopy } from './mutants/tree.ts';
@@ -32,6 +33,7 @@ const MUTANTS = [
   ...JUDGEMENT_MUTANTS,
   ...LEARNING_MUTANTS,
   ...SERVICE_MUTANTS,
+  ...REVIEW_MUTANTS,
 ];
 
 export interface Mutant extends Breakage {

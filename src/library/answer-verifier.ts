@@ -123,8 +123,8 @@ export class AnswerVerifier extends Verifier {
     const rival = await this.#winnerOver(shown, opened, evidence, record);
     const act = provedAct(shown, opened, ruling, rival.winner);
     if (said.act !== undefined && (said.act === 'YES') !== (act === 'YES')) throw mismatch('act', act);
-    // Other ids of a record show its ruling without that proof. Nothing else may say that it was approved.
-    const isOfCopy = review.answer === 'REJECT' ? review.case !== outcome.id : outcome.accepted || rival.winner;
+    // Other ids of a record show its ruling without that proof. But without an approval under its key, none may say that it was approved.
+    const isOfCopy = review.answer === 'REJECT' || outcome.accepted || rival.winner !== undefined;
     if (review.answer !== undefined && ruling === undefined && !(said.act && isOfCopy)) refuseRuling('has no proof');
     // In a list, the answer of a ruling stands at the place of that ruling.
     const last = ruling?.answer === 'REJECT' || act === 'YES' ? ruling?.shown : undefined;

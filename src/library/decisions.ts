@@ -1,6 +1,6 @@
 /**
  * The library: a validator inside a program, a client of nodes that run elsewhere, and a network for tests. This folder may import every
- * other one but `src/cli`, `src/sim` and `src/consensus`. The package's entry points and `src/cli` import it.
+ * other one but `src/cli`, `src/sim` and `src/consensus`. The package's entry points, `src/cli` and `src/sim` import it.
  */
 import type { FeedbackRecord, Label } from '../agent/training/labelled-records.ts';
 import { LAST_TIME_MS } from '../api/limits.ts';

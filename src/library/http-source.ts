@@ -22,9 +22,11 @@ interface Query extends DecisionQuery {
   readonly first?: (() => string | undefined) | undefined;
 }
 
+export type SourceNode = Pick<HttpNode, 'url' | 'call' | 'events'>;
+
 export class HttpSource implements DecisionSource {
   readonly name: string;
-  readonly #node: HttpNode;
+  readonly #node: SourceNode;
   readonly #query: Query;
   readonly #outcomeOf: (answer: JsonProposal) => Promise<FinalOutcome>;
   /** True if the node is of an earlier release, whose last page does not say how far it has covered. */
@@ -33,7 +35,7 @@ export class HttpSource implements DecisionSource {
   #lacksAttempts = false;
 
   /** `outcomeOf` checks an answer with the details of `query`. */
-  constructor(node: HttpNode, query: Query, outcomeOf: (answer: JsonProposal) => Promise<FinalOutcome>) {
+  constructor(node: SourceNode, query: Query, outcomeOf: (answer: JsonProposal) => Promise<FinalOutcome>) {
     this.name = node.url;
     this.#node = node;
     this.#query = query;

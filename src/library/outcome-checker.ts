@@ -32,8 +32,11 @@ export interface CheckOptions {
 export class OutcomeChecker {
   readonly following: FollowingVerifier<AnswerVerifier>;
   readonly #verifier: AnswerVerifier;
+  readonly #systemMs: () => number;
 
-  constructor(verifier: AnswerVerifier) {
+  /** `systemMs` gives the milliseconds since 1970. */
+  constructor(verifier: AnswerVerifier, systemMs: () => number = Date.now) {
+    this.#systemMs = systemMs;
     this.#verifier = verifier;
     this.following = new FollowingVerifier(verifier);
   }
@@ -80,7 +83,7 @@ export class OutcomeChecker {
 
   /** True if nodes may have deleted the record of a decision with this commit time. */
   mayBeDeleted(decidedMs: number): boolean {
-    return Date.now() + MAX_CLOCK_ERROR_MS >= decidedMs + this.#verifier.keepBodiesMs;
+    return this.#systemMs() + MAX_CLOCK_ERROR_MS >= decidedMs + this.#verifier.keepBodiesMs;
   }
 
   /** Completes an answer with proofs from the node, and checks it. */

@@ -54,7 +54,7 @@ export interface NodeParts {
   readonly review?: ReviewOptions | undefined;
   readonly previousFindings?: PreviousFindings | undefined;
   /** Replaces this node's votes in reviews. The simulator makes liars with it. */
-  readonly reviewVoter?: (honest: ReviewVoter) => ReviewVoter;
+  readonly reviewVoter?: ((honest: ReviewVoter) => ReviewVoter) | undefined;
   /** Default: every client may make every call. */
   readonly access?: Access | undefined;
   readonly log: Log;

@@ -40,6 +40,8 @@ export interface Settings {
   readonly keepBodiesMs: number | null;
   /** The members can train a model together. The script says when they do. */
   readonly learns: boolean;
+  /** Undecided loans are reviewed. It needs four validators. */
+  readonly review?: ReviewSettings;
   /** Payments and records are decided by pooled score. */
   readonly pooled: boolean;
   /** Number of Byzantine validators, which act together. They are the last ones of the committee, and have at most f of the stake. */
@@ -67,6 +69,17 @@ export interface ClientSettings {
   readonly bad: number;
   /** Time from the submission of a proposal to its expiry. */
   readonly expiryMs: Range;
+}
+
+export interface ReviewSettings {
+  /** Records that clients send. Copies and rivals come on top. */
+  readonly records: number;
+  readonly withinMs: number;
+  readonly limit: number;
+  /** The last member lies in reviews and to the follower. `fills`: it also fills its share of the queue. */
+  readonly liar: 'none' | 'votes' | 'fills';
+  /** A member gets the keys of the last process. */
+  readonly newKeys?: { readonly member: number; readonly atMs: number; readonly isHomeLost: boolean };
 }
 
 export interface NetworkSettings {
@@ -138,10 +151,10 @@ export const CALM: Settings = {
   promptMs: null,
 };
 
-/** The same settings with another number of validators. All stakes are 1 then. If there are liars, there are as many as the committee tolerates. */
+/** The same settings with another number of validators. All stakes are 1 then, and nothing is reviewed. If there are liars, there are as many as the committee tolerates. */
 export function withValidators(settings: Settings, validators: number): Settings {
   if (validators === settings.validators) return settings;
-  const { stakes: _, ...rest } = settings;
+  const { stakes: _, review: __, ...rest } = settings;
   const liars = settings.liars > 0 ? Math.floor((validators - 1) / 3) : 0;
   const leadersPerRound = Math.min(settings.leadersPerRound, validators, MAX_LEADERS_PER_ROUND);
   return { ...rest, validators, leadersPerRound, liars };

@@ -26,6 +26,10 @@ const SHARED_BYTES_MIN = 256;
 export interface Counters {
   /** Calls of `propose` and `get`. */
   calls: number;
+  /** Findings of people, proposals of a member that lies in reviews, and rows that the follower got. */
+  findings: number;
+  reviewLies: number;
+  followed: number;
   messages: number;
   bytes: number;
   /** Keys and values that validators wrote to their logs. */
@@ -78,6 +82,9 @@ export type CounterName = keyof Counters;
 function zeroCounters(): Counters {
   return {
     calls: 0,
+    findings: 0,
+    reviewLies: 0,
+    followed: 0,
     messages: 0,
     bytes: 0,
     logBytes: 0,

@@ -101,6 +101,8 @@ test('homes of release 4606d6c0 keep their decisions, clients, cases and finding
     const { proof: _, review: { evidence, ...review } = {}, ...answer } = saved(name);
     expect(await desk('Get', { id: answer.id, votes: true }), name).toMatchObject({
       ...answer,
+      // The release credited the models with the approval that followed a ruling.
+      ...(name === 'claim' && { votes: answer.votes.map(({ model: _, ...vote }) => vote) }),
       ...(review.state && { review }),
     });
     const ruling = evidence && { review: { answer: review.answer, ruling: review.ruling, verified: true } };

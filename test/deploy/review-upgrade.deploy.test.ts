@@ -46,10 +46,10 @@ test('validators of release 4606d6c0 are upgraded one by one, rule on cases toge
   const decide = async (i, key, risk, expected) => {
     let outcome = { id: '' };
     const propose = async () => (outcome = await clients[i].propose({ kind: 'loan', key, data: { risk } }));
-    await expect.poll(propose, POLL).toMatchObject({ ...expected, verified: true });
+    await expect.poll(propose, POLL).toMatchObject({ verified: true, ...expected });
     return outcome.id;
   };
-  const open = (i, key?) => decide(i, key, 0, { reason: 'SPLIT', review: { state: 'OPEN' } });
+  const open = (i, key?) => decide(i, key, 0, { act: 'NOT_YET', verified: false, review: { state: 'OPEN' } });
   const answer = async (id, said, members) => {
     for (const i of members) {
       await expect.poll(async () => (await clients[i].listReviews()).cases.map((each) => each.id), POLL).toContain(id);

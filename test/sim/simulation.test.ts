@@ -69,6 +69,9 @@ describe('what a scenario is for happens in it', () => {
     ['join', ['newcomers', 'epochs', 'crashes', 'snapshotStarts']],
     ['bodies', ['bodyDeletions', 'synced', 'newcomers', 'crashes']],
     ['learning', ['learningRounds', 'newcomers', 'epochs', 'crashes', 'snapshotStarts']],
+    ['callers', ['calls', 'partitions']],
+    ['reviews', ['findings', 'reviewLies', 'followed', 'bodyDeletions']],
+    ['reviews-return', ['findings', 'newcomers', 'snapshotInstalls']],
     ['pruned', ['prunings', 'pruned', 'snapshotStarts', 'synced']],
   ] as const)('%s: %j', async (name, counters) => {
     const seen = new Map<string, number>();

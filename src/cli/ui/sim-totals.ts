@@ -26,6 +26,10 @@ const NAMES: Readonly<Partial<Record<CounterName, string>>> = {
   snapshotStarts: 'starts from a snapshot',
   prunings: 'removals of old history',
   pruned: 'answers that it is removed',
+  calls: 'calls of clients',
+  findings: 'findings of people',
+  reviewLies: 'proposals of a liar in reviews',
+  followed: 'decisions followed',
   epochs: 'epochs that ended',
   newcomers: 'newcomers that signed',
 };

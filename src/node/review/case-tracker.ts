@@ -242,6 +242,7 @@ export class CaseTracker {
    * attempts the ruling gives the place. The deadline begins now, so that no member can have a record rejected in this way.
    */
   #reopen(ruled: ArchivedDecision, attempt: ArchivedDecision): Case | undefined {
+    if (this.#winnerBefore(attempt, this.#rulings.keyOf(idOf(ruled))) !== undefined) return undefined;
     if (this.caseOf(ruled) !== ruled) return this.#book.get(idOf(this.caseOf(ruled) ?? ruled));
     if (this.#book.noteOn(idOf(ruled)).ruled !== undefined || ruled.proposal() === undefined) return undefined;
     if (ruled.entry.keyHash !== undefined && this.#join(ruled)) return this.#book.get(idOf(ruled));

@@ -50,7 +50,8 @@ export class ReviewQueue {
     const decisions = listed.slice(0, limit).flatMap(({ cursor }) => archive.at(cursor) ?? []);
     const figures = reviews.figures();
     return {
-      cases: decisions.map((decision) => this.#caseOf(decision)),
+      // While this node catches up, its archive may show the end of a case that is still in its book.
+      cases: decisions.map((decision) => this.#caseOf(decision)).filter(({ review }) => review.state === 'OPEN'),
       ...(last && { next: `${last.commit}.${last.position}` }),
       ...{ open: figures.open, unanswered: figures.unanswered },
       ...{ kinds: reviews.kinds, waitingKinds: [...reviews.beginning.waiting] },

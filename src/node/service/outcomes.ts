@@ -127,7 +127,7 @@ export class Outcomes {
       const proof = proofAt(this.#parts, decision.cursor, sealed || (needsKey && head === undefined));
       return { ...(proof && proof.length > 0 && { proof }), ...(head && { head }) };
     };
-    const won = isUndecided(archived) || winner?.isCopy ? winner?.decision : undefined;
+    const won = review !== undefined || isUndecided(archived) || winner?.isCopy ? winner?.decision : undefined;
     const hasKey = archived.entry.keyHash !== undefined && (showsKey || archived.proposal() !== undefined);
     const { proof, head } = prove(archived, hasKey || own !== undefined || won !== undefined);
     if (proof === undefined) return {};

@@ -12,6 +12,9 @@ import { SerialModels } from './serial-models.ts';
 export const BAD_ORIGIN = 'bad.example';
 export const GOOD_ORIGIN = 'good.example';
 
+/** A record with the field `votes` chooses the opinion of each process by a letter. Any other letter approves or abstains. */
+const CHOSEN: Readonly<Record<string, number>> = { a: 0.01, r: 0.99, '-': 0.5 };
+
 type SimAgent = NodeParts['agent'];
 
 /** The models of one validator: slow, late, failing or wrong, as the settings say. */
@@ -22,6 +25,8 @@ export function simulatedAgent(world: SimWorld, life: Life, validator: number): 
   const threshold = DEFAULT_AGENT_CONFIG.confidenceThreshold;
 
   function probabilityOfBad(item: ProposalData): number {
+    const { votes } = item.data;
+    if (typeof votes === 'string') return CHOSEN[votes[validator]!] ?? random.pick([CHOSEN.a!, CHOSEN['-']!]);
     if (random.chance(unsure)) return 0.5;
     const isBad = item.data.origin === BAD_ORIGIN;
     const sure = random.between(threshold + 0.01, 1);

@@ -85,9 +85,11 @@ export class AnswerRules {
           ({ isRefused, validator, fromMs, toMs }) =>
             !isRefused && validator === call.validator && fromMs <= call.toMs && toMs >= call.fromMs,
         );
+        // A liar may have proposed a copy.
+        const isOwn = ({ entry, proposer }: ArchivedDecision): boolean =>
+          entry.expiryMs === call.proposes!.expiryMs && proposer === `v${call.validator}`;
         const decisions = this.#decisionsOn({ ...call, service });
-        if (!isShared && decisions.some(({ entry }) => entry.expiryMs === call.proposes!.expiryMs))
-          this.#fail('SIM_REFUSED_AND_DECIDED', call, undefined);
+        if (!isShared && decisions.some(isOwn)) this.#fail('SIM_REFUSED_AND_DECIDED', call, undefined);
       }
     }
   }

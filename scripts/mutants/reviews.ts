@@ -1,0 +1,163 @@
+/** Breakages of reviews and of the answers on records. The simulator's users notice the first group, and tests the second. */
+import type { Mutant } from '../mutants.ts';
+import type { SimulatedMutant } from './simulated.ts';
+
+export const SIMULATED_REVIEW_MUTANTS: readonly SimulatedMutant[] = [
+  {
+    name: 'reviews: an approving ruling says yes beside the approval that takes the key',
+    file: 'node/review/standing.ts',
+    from: ' && decision.entry.keyHash === undefined;\n    const isOver',
+    to: ';\n    const isOver',
+    scenario: 'reviews',
+  },
+  {
+    name: 'reviews: a record looks approved although a rival has its key',
+    file: 'node/review/standing.ts',
+    from: '(!needsKey || (winner !== undefined && winner.isCopy !== false))',
+    to: 'true',
+    scenario: 'reviews',
+  },
+  {
+    name: 'reviews: a copy does not name the id that says yes',
+    file: 'node/service/outcomes.ts',
+    from: 'winner.isCopy && { copyOf',
+    to: 'false && { copyOf',
+    scenario: 'reviews',
+  },
+  {
+    name: 'reviews: a no comes without the proof of the winner',
+    file: 'node/service/outcomes.ts',
+    from: 'const ofWinner = won && prove(won, true);',
+    to: 'const ofWinner = undefined;',
+    scenario: 'reviews',
+  },
+  {
+    name: 'reviews: the answer of a ruling is deleted with its body',
+    file: 'node/review/rulings.ts',
+    from: 'attempt <= MAX_ATTEMPT',
+    to: 'false',
+    scenario: 'reviews',
+  },
+  {
+    name: 'reviews: a member votes for a ruling that cannot be read from its id',
+    file: 'node/review/votes.ts',
+    from: 'isUsual ? FOR : ABSTAIN',
+    to: 'FOR',
+    scenario: 'reviews',
+  },
+  {
+    name: 'reviews: the hash of a body is deleted with the body',
+    file: 'node/archive/segment.ts',
+    from: 'stored.fill(0).set(hash);',
+    to: 'stored.fill(0);',
+    scenario: 'reviews',
+  },
+  {
+    name: 'reviews: a copy gets a case of its own',
+    file: 'node/review/case-tracker.ts',
+    from: 'if (keyHash !== undefined && this.#join(decision)) return;',
+    to: '',
+    scenario: 'reviews',
+  },
+  {
+    name: 'reviews: a rejected record under the key ends a case',
+    file: 'node/review/case-tracker.ts',
+    from: 'if (decision.isCarriedOut) return this.#approved(decision);',
+    to: "if (decision.isCarriedOut || decision.decided.decision === 'REJECTED') return this.#approved(decision);",
+    scenario: 'reviews',
+  },
+  {
+    name: "reviews: the first vote replaces a person's finding in a later case",
+    file: 'node/review/reviews.ts',
+    from: 'const last = this.findings.lastOn(recordName(open));',
+    to: 'const last = undefined;',
+    scenario: 'reviews',
+  },
+  {
+    name: 'reviews: the models approve a record that a person has rejected',
+    file: 'node/review/votes.ts',
+    from: "findings.lastOn(textHash)?.answer !== 'reject'",
+    to: 'true',
+    scenario: 'reviews',
+  },
+  {
+    name: 'reviews: findings do not move to the home with new keys',
+    file: 'node/review/reviews.ts',
+    from: 'this.findings.inherit(previous);',
+    to: 'this.findings.inherit({ ...previous, findings: [] });',
+    scenario: 'reviews-return',
+  },
+  {
+    name: 'reviews: a home that cannot know its findings votes by its first votes',
+    file: 'node/review/reviews.ts',
+    from: 'else fromMs = later.genesisTimeMs;',
+    to: 'else break;',
+    scenario: 'reviews-return',
+  },
+  {
+    name: "reviews: members reject a record on its proposer's word that its share is full",
+    file: 'node/review/votes.ts',
+    from: '    if (own === undefined) return ABSTAIN;\n',
+    to: '    if (attempt < 0) return FOR;\n    if (own === undefined) return ABSTAIN;\n',
+    scenario: 'reviews-full',
+  },
+  {
+    name: 'reviews: a record without room is closed, and not told to come again',
+    file: 'node/review/standing.ts',
+    from: "return { state: 'QUEUE_FULL',",
+    to: "return { state: 'CLOSED',",
+    scenario: 'reviews-full',
+  },
+  {
+    name: 'followers: no second node is asked whether the first one has left a decision out',
+    file: 'library/decision-stream.ts',
+    from: 'const missed = await witness?.missedBefore(source, cursor, outcome.cursor);',
+    to: 'const missed = undefined;',
+    scenario: 'reviews-full',
+  },
+  {
+    name: 'followers: the yes of a ruling comes at the place of the record too',
+    file: 'node/service/search.ts',
+    from: 'if (ruling === undefined) return standings.of(at).isClaim',
+    to: 'if (ruling === undefined || isStream) return standings.of(at).isClaim',
+    scenario: 'reviews',
+  },
+];
+
+export const REVIEW_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'reviews: a kind begins although a member lacks it',
+    file: 'node/review/beginning.ts',
+    from: "kinds === 'any' || kinds.includes(kind)",
+    to: 'true',
+    tests: ['node/review/answers.system'],
+  },
+  {
+    name: 'reviews: the approval after a ruling credits the models',
+    file: 'node/service/outcomes.ts',
+    from: 'standing.isClaim === true',
+    to: 'false',
+    tests: ['node/review/answers.system'],
+  },
+  {
+    name: 'verifier: the winner of another key proves a no',
+    file: 'library/answer-verifier.ts',
+    from: "keyHash === '' || keyHash !== own.keyHash",
+    to: 'false',
+    tests: ['node/review/answers.system'],
+  },
+  {
+    name: 'verifier: an approving ruling proves the yes of a record with a key',
+    file: 'library/answer-verifier.ts',
+    from: "ruling?.answer === 'APPROVE' && keyHash === ''",
+    to: "ruling?.answer === 'APPROVE'",
+    tests: ['node/review/answers.system'],
+  },
+  {
+    name: 'library: a verified outcome has a key that no proof shows',
+    file: 'library/outcome-checker.ts',
+    from: 'isNamed && key &&',
+    to: 'key &&',
+    tests: ['library/unproved-key.system'],
+  },
+];
