@@ -157,7 +157,7 @@ describe('finding decisions', () => {
         data: '{"verdict":"reject"}',
       },
     ]);
-    expect(await pq('--until', '2020-01-01')).toMatch(/^time,kind,key,[a-z,]+\n$/);
+    expect(await pq('--until', '2020-01-01')).toMatch(/^time,kind,key,[a-zA-Z,]+\n$/);
     const line = await pq('--last', '1', '--json');
     expect([JSON.parse(line).key, /^[ -~ü]+\n$/.test(line)]).toEqual([ODD_KEY, true]);
     for (const time of ['yesterday', '1w', '2026-02-30', '2026-01-31T12:00', '7']) {

@@ -244,3 +244,29 @@ it('--out replaces neither the input, nor a foreign file, nor the decisions on a
   expect((await run()).code).toBe('FILE_OUT');
   expect(readFileSync(out, 'utf8')).toBe(written);
 });
+
+it.each(['whole', 'of a killed run'])('an output of release 4606d6c0 is continued: %s', async (state) => {
+  const old = readFileSync(new URL('../compatibility/fixtures/4606d6c0/proposed.csv', import.meta.url), 'utf8');
+  const { run, out } = tableOf('ref,score\ngood,-5\nbad,5\nyes,0\nno,0\nopen,0\n');
+  writeFileSync(out, old);
+  if (state !== 'whole') writeFileSync(`${out}.${process.pid}.partial`, old.slice(0, old.indexOf('\nno,') + 20));
+  const silent = await proxy((method, _, pass) => (method === 'Status' ? pass() : null));
+  const { rows } = await run({ key: 'ref', api: [silent], wait: 1 });
+  const before = parse(old, { columns: true });
+  expect(Object.keys(rows[0]).slice(0, 12)).toEqual(Object.keys(before[0]));
+  expect(rows.map(({ id }) => id)).toEqual(before.map(({ id }) => id));
+  expect(rows.map(({ act, verified }) => `${act} ${verified}`)).toEqual([
+    ...['YES true', 'NO true'],
+    ...Array(3).fill('NOT_YET false'),
+  ]);
+});
+
+it("a node that calls a rejected row the copy of another record's approval gets no yes into the output", async () => {
+  const { id: copyOf } = await network.propose({ kind: 'loan', key: 'other', data: { amount: 1 } });
+  const api = await proxy(async (method, _, pass) => ({
+    ...(await pass()),
+    ...(method === 'Get' && { winner: copyOf, copyOf }),
+  }));
+  const { code, rows } = await tableOf(loans('i', 1)).run({ key: 'ref', api: [api] });
+  expect([code, rows[0]]).toMatchObject([1, { accepted: 'false', act: 'NOT_YET', verified: 'false' }]);
+});

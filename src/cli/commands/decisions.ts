@@ -7,6 +7,7 @@ import { loadKernels } from '../../kernels/load.ts';
 import { Connection } from '../../library/connection.ts';
 import { duration } from '../../library/setting-values.ts';
 import { BEGINNING, parseCursor } from '../../protocol/cursor.ts';
+import { answerCells } from '../answer-cells.ts';
 import { csvText } from '../csv.ts';
 import { UsageError } from '../exit.ts';
 import { integer } from '../options.ts';
@@ -17,6 +18,8 @@ const COLUMNS = [
   ...['time', 'kind', 'key', 'decision', 'accepted', 'reason', 'confidence', 'execution'],
   ...['proposer', 'client', 'id', 'winner', 'cursor', 'verified'],
 ];
+/** These follow `data`, so that no column of an earlier release moves. */
+const ANSWER_COLUMNS = ['act', 'review', 'ruling', 'copyOf', 'unchecked'];
 /** `--last` holds its decisions in memory. */
 const MAX_LAST = 10_000;
 const MAX_AGO_MS = 100 * 365 * 86_400_000;
@@ -34,6 +37,7 @@ interface DecisionsOptions extends TargetOptions {
   readonly last?: number;
   readonly follow?: boolean;
   readonly records?: boolean;
+  readonly attempts?: boolean;
   readonly json?: boolean;
 }
 
@@ -44,7 +48,11 @@ export function addDecisionsCommand(program: Command): void {
     .description('list or follow the final decisions, the oldest first, as CSV or JSON lines')
     .option('--kind <kind>', 'only records of this kind', single('kind', String))
     .option('--key <key>', 'only records with this key; with --kind, it is found at once', single('key', String))
-    .option('--decision <decision>', `only ${DECISIONS.join(', ')}`, single('decision', decisionOf))
+    .option(
+      '--decision <decision>',
+      `only ${DECISIONS.join(', ')}; a ruling counts too`,
+      single('decision', decisionOf),
+    )
     .option('--proposer <name>', "only proposals from this member's blocks", single('proposer', String))
     .option(
       '--since <time>',
@@ -56,6 +64,7 @@ export function addDecisionsCommand(program: Command): void {
     .addOption(last.conflicts(['after', 'follow']))
     .addOption(follow.conflicts('until'))
     .option('--records', "add each record's data; with --json also the votes")
+    .option('--attempts', "every decision as its commit holds it, with the validators' own attempts at rulings")
     .option('--json', 'print one JSON object on each line')
     .option('--genesis <file>', 'genesis document of the network, to check the proof of every decision')
     .action(printDecisions);
@@ -68,7 +77,7 @@ async function printDecisions(options: DecisionsOptions): Promise<void> {
   const target = await findTarget(options);
   // A proof for each decision makes a long list slow, so only --genesis asks for it.
   const { nodes, verifier } = await reachTarget({ ...target, genesis: options.genesis });
-  const columns = options.records === true ? [...COLUMNS, 'data'] : COLUMNS;
+  const columns = [...COLUMNS, ...(options.records === true ? ['data'] : []), ...ANSWER_COLUMNS];
   let header = options.json === true ? '' : `${columns.join(',')}\n`;
   if (options.follow === true) {
     await print(header);
@@ -76,7 +85,7 @@ async function printDecisions(options: DecisionsOptions): Promise<void> {
   }
   // The header waits for the first row, so that a refused call prints nothing.
   for await (const outcome of await select(new Connection(nodes, loadKernels(), verifier), options)) {
-    await print(header + (options.json === true ? jsonLine(outcome) : csvText([cellsOf(outcome)], columns)));
+    await print(header + (options.json === true ? jsonLine(outcome) : csvText([cellsOf(outcome, columns)], columns)));
     header = '';
   }
   await print(header);
@@ -87,7 +96,7 @@ async function select(
   options: DecisionsOptions,
 ): Promise<AsyncIterable<FinalOutcome> | Iterable<FinalOutcome>> {
   const { kind, key, decision, proposer, since: startMs, until: endMs, after, last, records: votes } = options;
-  const query = { kind, key, decision, proposer, startMs, endMs, votes };
+  const query = { kind, key, decision, proposer, startMs, endMs, votes, attempts: options.attempts };
   let warning = '';
   const onWarning = (message: string): void => {
     if (message !== warning) process.stderr.write(`${escapeControls(message)}\n`);
@@ -116,9 +125,10 @@ function jsonLine({ decidedMs, expiryMs, salt, ...outcome }: FinalOutcome): stri
 }
 
 /** Control characters are written as in JSON, because a file or a pipe may end at a terminal too. */
-function cellsOf(outcome: FinalOutcome): Record<string, string> {
-  const { decidedMs, record, verified = false, votes: _, ...fields } = outcome;
-  const cells = { ...fields, time: new Date(decidedMs).toISOString(), verified, data: JSON.stringify(record?.data) };
+function cellsOf(outcome: FinalOutcome, columns: readonly string[]): Record<string, string> {
+  const { decidedMs, record, votes: _, ...fields } = outcome;
+  const time = new Date(decidedMs).toISOString();
+  const cells = { ...fields, ...answerCells(outcome, columns), time, data: JSON.stringify(record?.data) };
   return Object.fromEntries(Object.entries(cells).map(([name, value]) => [name, escapeControls(String(value ?? ''))]));
 }
 

@@ -16,7 +16,6 @@ import { addTargetOptions, findTarget, type Network, reachTarget, type TargetOpt
 import { STREAMED } from '../table/limits.ts';
 import { addTableOptions, TABLE_HELP, type TableFlags } from '../table/options.ts';
 import { openTable } from '../table/table.ts';
-import { plural } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
@@ -60,7 +59,10 @@ export function addProposeCommand(program: Command): void {
     .option('--no-label', 'send all columns')
     .option('--wait <s>', 'stop when no row has got a decision for so many seconds', integer('wait', 1, 86_400), 120);
   addTableOptions(addTargetOptions(command, 'propose', 'several'))
-    .addHelpText('after', '\nExit codes: 0 every row has a final decision; 1 not so; 2 wrong usage or a bad table.')
+    .addHelpText(
+      'after',
+      '\nExit codes: 0 every row has a final decision or waits for a review; 1 not so; 2 wrong usage or a bad table.',
+    )
     .action(async (file: string, options: ProposeOptions) => {
       const abort = new AbortController();
       const terminal = new Terminal(process.stderr, process.env);
@@ -119,7 +121,7 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
       throw error;
     });
     output.close(true);
-    return printReport(say, report, records.count, network, out === undefined ? undefined : options.out);
+    return printReport(say, report, network, out === undefined ? undefined : options.out);
   } catch (error) {
     // Exit code 2 would say that nothing was sent.
     say(errorLine(error));
@@ -182,23 +184,14 @@ async function readingsOf(files: readonly string[], say: (text: string) => void)
 function printReport(
   say: (text: string) => void,
   report: RunReport,
-  rows: number,
   { verifier }: Network,
   out: string | undefined,
 ): ExitCode {
-  const { decisions, verified, splits, problems, stopped } = report;
-  const counts = [...decisions].sort().map(([decision, count]) => `${count} ${decision}`);
-  const proofs = verifier === null ? '' : ` ${plural(verified, 'proof')} verified.`;
-  say(
-    `${plural(rows, 'row')}: ${counts.join(', ')}.${proofs}${out === undefined ? '' : ` The decisions are in ${out}.`}`,
-  );
-  if (splits > 0)
-    say(
-      `EXPIRED with the reason SPLIT: ${plural(splits, 'row')}. The models disagree or are unsure, so a person should decide.`,
-    );
+  const { tally, problems, stopped } = report;
+  for (const line of tally.lines(verifier !== null, out)) say(line);
   for (const problem of problems) say(problem);
   if (stopped === undefined) return problems.length === 0 ? EXIT.OK : EXIT.NEGATIVE;
-  say(decisions.has('PENDING') ? `A row that is PENDING may still be approved. ${RUN_AGAIN}` : RUN_AGAIN);
+  say(tally.hasPending ? `A row that is PENDING may still be approved. ${RUN_AGAIN}` : RUN_AGAIN);
   if (!isPqError(stopped.reason, 'INTERRUPTED')) say(errorLine(stopped.reason));
   return EXIT.NEGATIVE;
 }

@@ -22,7 +22,8 @@ import { UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
 import type { TableRecords } from './records.ts';
 
-const COLUMNS = [
+/** The columns of release 4606d6c0. */
+const FIRST_COLUMNS = [
   'key',
   'id',
   'accepted',
@@ -36,7 +37,9 @@ const COLUMNS = [
   'salt',
   'expireTime',
 ] as const;
+export const COLUMNS = [...FIRST_COLUMNS, 'act', 'review', 'ruling', 'case', 'unchecked'] as const;
 const HEADER = `${COLUMNS.join(',')}\n`;
+const FIRST_HEADER = `${FIRST_COLUMNS.join(',')}\n`;
 /** No row of an output is longer. */
 const MAX_ROW_BYTES = 4096;
 /** The name of the file that a run writes until it has all rows: that of `--out`, and the id of the process. */
@@ -101,15 +104,17 @@ export class OutputFile {
   /** Cuts off a torn row, adds the later rows of the run before, and makes this the file. It can be repeated after a failure. */
   async #complete(partial: string): Promise<void> {
     const whole = { rows: 0, bytes: 0 };
+    let columns: readonly string[] = COLUMNS;
     const parser = parse({ raw: true, skip_records_with_error: true, max_record_size: MAX_ROW_BYTES });
     for await (const { raw } of pipeline(createReadStream(partial), parser, () => {})) {
       if (!raw.endsWith('\n')) break;
+      if (whole.rows === 0 && raw === FIRST_HEADER) columns = FIRST_COLUMNS;
       whole.rows += 1;
       whole.bytes += Buffer.byteLength(raw);
     }
     if (whole.rows <= 1) return rmSync(partial);
     truncateSync(partial, whole.bytes);
-    const output = this.#outputTo(partial, openSync(partial, 'a'));
+    const output = this.#outputTo(partial, openSync(partial, 'a'), columns);
     try {
       let rows = 1;
       for await (const cells of this.earlier()) if (++rows > whole.rows) output.write([cells]);
@@ -145,13 +150,14 @@ export class OutputFile {
       `${this.#path} exists, and is not as pq propose has written it: name another file with --out.`,
     );
     const parser = parse({ bom: true, max_record_size: MAX_ROW_BYTES });
-    let isHeader = true;
+    let header: string | undefined;
     try {
       // An error of the file also ends the parser, which throws it here.
       for await (const cells of pipeline(createReadStream(this.#path), parser, () => {}) as AsyncIterable<string[]>) {
-        if (!isHeader) yield Object.fromEntries(COLUMNS.map((name, i) => [name, cells[i]]));
-        else if (`${cells.join(',')}\n` !== HEADER) throw foreign;
-        isHeader = false;
+        const row: Cells = Object.fromEntries(cells.map((cell, i) => [COLUMNS[i], cell]));
+        if (header !== undefined) yield header === HEADER ? row : withAct(row);
+        header ??= `${cells.join(',')}\n`;
+        if (header !== HEADER && header !== FIRST_HEADER) throw foreign;
       }
     } catch (error) {
       throw error instanceof CsvError ? foreign : error;
@@ -166,14 +172,14 @@ export class OutputFile {
     return this.#outputTo(partial, file);
   }
 
-  #outputTo(partial: string, file: number): Output {
+  #outputTo(partial: string, file: number, columns: readonly string[] = COLUMNS): Output {
     let hasFailed = false;
     return {
       write: (rows) => {
         // Rows behind a gap would not fit the rows of the table.
         if (hasFailed) return;
         hasFailed = true;
-        writeFileSync(file, csvText(rows, COLUMNS));
+        writeFileSync(file, csvText(rows, columns));
         hasFailed = false;
       },
       close: (isWhole) => {
@@ -183,4 +189,10 @@ export class OutputFile {
       },
     };
   }
+}
+
+/** A row of release 4606d6c0, which did not say whether an undecided record has a case. */
+function withAct(row: Cells): Cells {
+  if (row.accepted !== 'true' && row.decision !== 'REJECTED') return { ...row, act: 'NOT_YET', verified: 'false' };
+  return { ...row, act: row.accepted === 'true' ? 'YES' : 'NO', unchecked: row.verified === 'true' ? '' : 'all' };
 }

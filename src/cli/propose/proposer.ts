@@ -2,17 +2,15 @@
  * Gets a decision on each row, however busy the nodes are. Every record has a key, so the network approves it at most once, and any step may
  * be repeated at any node.
  */
-import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { DEFAULT_EXPIRY_MS } from '../../api/limits.ts';
 import type { Outcome } from '../../api/outcome.ts';
-import { SALT_BYTES } from '../../app/record-format.ts';
 import type { HttpNode } from '../../client/http-node.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { PASSING, UNPROVEN } from '../../library/connection.ts';
 import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from '../../library/json-outcome.ts';
 import { OutcomeChecker, otherProposal, requireAbout, withSalt } from '../../library/outcome-checker.ts';
-import type { Row } from './row.ts';
+import { hasLostKey, hasTimedOut, type Row, type RowAnswer } from './row.ts';
 import type { Network } from './target.ts';
 import { Window } from './window.ts';
 
@@ -26,6 +24,8 @@ const STOP_GRACE_MS = 2000;
 const MIN_LIFETIME_MS = 2000;
 /** A row ends after so many proposals without a result. Each of them halves the load, so the last ones run almost alone. */
 const MAX_REPETITIONS = 12;
+/** A row waits so long for room in the queue of reviews. If that takes longer, a later run sends it. Milliseconds. */
+const MAX_QUEUE_WAIT_MS = 5000;
 /** Questions about the rows of one batch that are open at once. */
 const QUESTIONS_AT_ONCE = 4;
 /** Codes of a node or a proxy that is out of order, perhaps only for a moment. */
@@ -142,8 +142,7 @@ export class Proposer {
     for (const [expiryMs, group] of Map.groupBy(rows, (row) =>
       isUsable(row) ? row.proposal!.expiryMs : newExpiryMs,
     )) {
-      for (const row of group)
-        row.follow(isUsable(row) ? row.proposal! : row.proposalWith(randomBytes(SALT_BYTES), expiryMs), 'find');
+      for (const row of group) row.follow(isUsable(row) ? row.proposal! : row.proposalUntil(expiryMs), 'find');
       const request = {
         records: group.map(({ record }) => record),
         salts: group.map(({ proposal }) => toBase64(proposal!.salt)),
@@ -181,7 +180,13 @@ export class Proposer {
       attempt.isOverloaded = true;
       return this.#problem(new PqError(code, message));
     }
-    row.refuse(code, message, winner);
+    const last = row.answer;
+    if (code === 'KEY_TAKEN' && last !== undefined && mayBeApprovedElsewhere(last.outcome)) {
+      // The node knows no other id of this record, so the row keeps its answer.
+      row.decide(last);
+      if (row.cells.act === 'NO') return this.#end(row, last);
+      row.problem = { code, message };
+    } else row.refuse(code, message, winner);
     this.#progressMs = performance.now();
     this.#options.onEnded(row);
   }
@@ -200,7 +205,8 @@ export class Proposer {
 
   async #ask(attempt: Attempt, row: Row): Promise<void> {
     const { node, signal } = attempt;
-    const { id } = row.proposal!;
+    const proposal = row.proposal!;
+    const { id, salt, expiryMs } = proposal;
     // A node would also wait for an id that it does not know.
     const waitMs = row.step === 'wait' ? WAIT_MS : 0;
     const request = {
@@ -219,39 +225,48 @@ export class Proposer {
       return;
     }
     requireAbout(id, answer);
-    const outcome = (await this.#checker?.check(node, answer, id, { signal })) ?? outcomeOf(answer);
-    if (outcome.state === 'FINAL') return this.#final(attempt, row, outcome, answer);
+    // The row has its record, and follows a copy by sending that record again. So the node need not be asked for it.
+    const own = { signal, known: { record: row.record, salt, expiryMs }, hasAskedVotes: true };
+    const outcome = (await this.#checker?.check(node, answer, id, own)) ?? outcomeOf(answer);
+    if (outcome.state === 'FINAL') return this.#final(attempt, row, { proposal, outcome, json: answer });
     row.step = 'wait';
     if (waitMs === 0) return;
     const code = outcome.problem ?? 'NODE_BUSY';
     throw new PqError(code, `${node.url} has no decision after ${WAIT_MS / 1000} s. The records wait there.`);
   }
 
-  #final(attempt: Attempt, row: Row, outcome: Outcome, answer: JsonProposal): void {
-    row.decide(outcome);
-    const { decision, reason, execution } = outcome;
-    // Another proposal has the key. It may be an earlier one of this record: the node says so when the record is sent again.
-    const hasLostKey = decision === 'CONFLICT' || execution === 'KEY_EXISTS';
-    if (hasLostKey || (decision === 'EXPIRED' && reason !== 'SPLIT')) {
-      const problem = {
-        code: hasLostKey ? 'KEY_TAKEN' : reason!,
-        message: `The row has no result after ${MAX_REPETITIONS} proposals.`,
-      };
-      if (!hasLostKey) {
+  async #final(attempt: Attempt, row: Row, answer: RowAnswer): Promise<void> {
+    const { outcome } = answer;
+    const { reason, review, copyOf } = outcome;
+    const isRepeated = row.answer?.outcome.id === outcome.id;
+    row.decide(answer);
+    const mayRepeat = ++row.repetitions < MAX_REPETITIONS;
+    // Another proposal has the key. It may be one of this record: the node says so when the record is sent again.
+    const isTaken = hasLostKey(outcome) || copyOf !== undefined;
+    if (isTaken || hasTimedOut(outcome)) {
+      if (!isTaken) {
         attempt.isOverloaded = true;
         this.#problem(
           new PqError(reason!, 'Some records got too few votes in time. They are sent again, more slowly.'),
         );
       }
-      if (++row.repetitions < MAX_REPETITIONS) {
-        row.step = 'send';
-        return;
+      if (!mayRepeat) {
+        const message = `The row has no result after ${MAX_REPETITIONS} proposals.`;
+        row.problem = { code: isTaken ? 'KEY_TAKEN' : reason!, message };
+        return this.#options.onEnded(row);
       }
-      row.problem = problem;
-    } else {
-      this.#progressMs = performance.now();
-      this.#options.onProof?.(row, answer);
+    } else if (isRepeated || !mayRepeat) return this.#end(row, answer);
+    else if (!mayBeApprovedElsewhere(outcome)) {
+      const waitMs = review?.state === 'QUEUE_FULL' ? (review.retryMs ?? Infinity) - Date.now() : Infinity;
+      if (!(waitMs <= MAX_QUEUE_WAIT_MS)) return this.#end(row, answer);
+      if (waitMs > 0 && !this.#stopped) await delay(waitMs);
     }
+    row.step = 'send';
+  }
+
+  #end(row: Row, answer: RowAnswer): void {
+    this.#progressMs = performance.now();
+    this.#options.onProof?.(row, answer.json);
     this.#options.onEnded(row);
   }
 
@@ -259,4 +274,14 @@ export class Proposer {
     this.#lastProblem = `The last problem was ${problem.code}: ${problem.message}`;
     this.#options.onProblem(problem);
   }
+}
+
+/**
+ * True if a record that was judged may have its yes under another id. A node may be unable to tell whether a winner is a copy, and nodes
+ * of release 4606d6c0 name no winner after a review.
+ */
+function mayBeApprovedElsewhere(outcome: Outcome): boolean {
+  const { act, winner, review } = outcome;
+  if (act === 'YES' || hasLostKey(outcome) || hasTimedOut(outcome)) return false;
+  return winner !== undefined || review?.state === 'CLOSED' || review?.answer === 'APPROVE';
 }

@@ -1,9 +1,12 @@
 /** One row on its way to a decision. */
+import { randomBytes } from 'node:crypto';
 import type { Outcome } from '../../api/outcome.ts';
 import { SALT_BYTES } from '../../app/record-format.ts';
 import { fromHex, toHex } from '../../bytes.ts';
+import type { JsonProposal } from '../../library/json-outcome.ts';
 import { decisionCommitOf } from '../../protocol/proofs/proof.ts';
-import type { Cells } from './output.ts';
+import { answerCells } from '../answer-cells.ts';
+import { type Cells, COLUMNS } from './output.ts';
 import type { KeyedRecord } from './records.ts';
 import type { Network } from './target.ts';
 
@@ -12,6 +15,14 @@ export interface RowProposal {
   readonly id: string;
   readonly salt: Uint8Array;
   readonly expiryMs: number;
+}
+
+/** A final answer of a node on a proposal of a row's record. */
+export interface RowAnswer {
+  readonly proposal: RowProposal;
+  readonly outcome: Outcome;
+  /** The answer as the node has sent it. */
+  readonly json: JsonProposal;
 }
 
 export class Row {
@@ -28,6 +39,8 @@ export class Row {
   step: 'send' | 'find' | 'wait' | 'ended' = 'send';
   /** The number of its proposals that ended without a result. */
   repetitions = 0;
+  /** The newest final answer in this run. */
+  answer: RowAnswer | undefined;
   /** Why it has no decision, if it has ended without one. */
   problem: { readonly code: string; readonly message: string } | undefined;
 
@@ -56,6 +69,7 @@ export class Row {
     const made = id && { id, salt: toHex(salt!), expireTime: new Date(expiryMs!).toISOString() };
     return {
       accepted: 'false',
+      act: 'NOT_YET',
       verified: 'false',
       ...this.#result,
       ...made,
@@ -69,6 +83,11 @@ export class Row {
     return { id: this.#idOf({ record: this.record, salt, expiryMs }), salt, expiryMs };
   }
 
+  /** A new proposal. It keeps the salt, by which a node knows the record after it has deleted its content. */
+  proposalUntil(expiryMs: number): RowProposal {
+    return this.proposalWith(this.#proposal?.salt ?? randomBytes(SALT_BYTES), expiryMs);
+  }
+
   /** From now on the output has the id of this proposal. */
   follow(proposal: RowProposal, step: 'find' | 'wait'): void {
     this.#proposal = proposal;
@@ -76,18 +95,27 @@ export class Row {
     this.step = step;
   }
 
-  /** Its proposal is final. */
-  decide({ accepted, decision, reason, execution = 'OK', confidence, verified, winner = '', proof }: Outcome): void {
+  /** A proposal of its record is final. */
+  decide(answer: RowAnswer): void {
+    const { outcome } = answer;
+    const { accepted, decision, reason, execution = 'OK', confidence, verified, winner = '', proof, review } = outcome;
     const timeMs = proof && verified !== undefined ? decisionCommitOf(proof).timeMs : undefined;
+    // A row stands for its record. The no of this id is not that of the row, if the record may have its yes under another one.
+    const isOpen = outcome.copyOf !== undefined || hasLostKey(outcome) || hasTimedOut(outcome);
+    const isRejected = !isOpen && outcome.act === 'NO' && review?.answer === 'REJECT';
     this.#result = {
       accepted: String(accepted),
       decision: decision ?? '',
       reason: execution === 'OK' ? (reason ?? '') : execution,
       confidence: String(confidence),
       time: timeMs === undefined ? '' : new Date(timeMs).toISOString(),
-      verified: String(verified === true),
       winner,
+      ...answerCells(outcome, COLUMNS),
+      ...(isOpen && { act: 'NOT_YET', verified: 'false' }),
+      ...(isRejected && { decision: 'REJECTED', reason: 'RULING', confidence: '' }),
     };
+    this.#proposal = answer.proposal;
+    this.answer = answer;
     this.step = 'ended';
   }
 
@@ -100,7 +128,18 @@ export class Row {
       this.#result = this.#earlier;
       return;
     }
-    this.#result = { decision: 'REFUSED', reason: code, winner };
+    const isTaken = code === 'KEY_TAKEN';
+    this.#result = { decision: 'REFUSED', reason: code, winner, ...(isTaken && { act: 'NO', unchecked: 'all' }) };
     this.problem = { code, message };
   }
+}
+
+/** True if another proposal took the key before this one was decided. */
+export function hasLostKey({ decision, execution }: Outcome): boolean {
+  return decision === 'CONFLICT' || execution === 'KEY_EXISTS';
+}
+
+/** True if a proposal expired before the models had their say. */
+export function hasTimedOut({ decision, reason }: Outcome): boolean {
+  return decision === 'EXPIRED' && reason !== 'SPLIT';
 }

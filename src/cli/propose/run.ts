@@ -9,6 +9,7 @@ import type { Cells, Output } from './output.ts';
 import { Proposer } from './proposer.ts';
 import type { TableRecords } from './records.ts';
 import { Row } from './row.ts';
+import { Tally } from './tally.ts';
 import type { Network } from './target.ts';
 import { BATCH_RECORDS } from './window.ts';
 
@@ -29,11 +30,7 @@ export interface RunOptions {
 }
 
 export interface RunReport {
-  /** The number of rows for each value of the column `decision`. */
-  readonly decisions: ReadonlyMap<string, number>;
-  readonly verified: number;
-  /** Rows that expired because no majority was possible. */
-  readonly splits: number;
+  readonly tally: Tally;
   /** Lines about the rows that ended without a decision. */
   readonly problems: readonly string[];
   /** Why the run has stopped early, if it has. */
@@ -54,7 +51,7 @@ export async function proposeAll(records: TableRecords, network: Network, option
       told.add(code);
     },
   });
-  const report = { decisions: new Map<string, number>(), verified: 0, splits: 0 };
+  const tally = new Tally();
   const problems = new ProblemSummary();
   const batches: { readonly rows: readonly Row[]; readonly ended: Promise<void> }[] = [];
   const writeFirst = async (): Promise<void> => {
@@ -62,11 +59,7 @@ export async function proposeAll(records: TableRecords, network: Network, option
     await ended;
     const cells = rows.map((row) => row.cells);
     output.write(cells);
-    for (const { decision = '', reason, verified } of cells) {
-      report.decisions.set(decision, (report.decisions.get(decision) ?? 0) + 1);
-      if (verified === 'true') report.verified += 1;
-      if (reason === 'SPLIT') report.splits += 1;
-    }
+    for (const row of cells) tally.add(row);
     for (const { problem, line } of rows) {
       if (problem)
         problems.add({ code: problem.code, message: `Line ${line}: ${problem.message}`, line, column: 0, field: null });
@@ -99,7 +92,7 @@ export async function proposeAll(records: TableRecords, network: Network, option
     terminal.clearStatus();
     signal.removeEventListener('abort', stop);
   }
-  return { ...report, problems: problems.lines(), stopped: proposer.stopped };
+  return { tally, problems: problems.lines(), stopped: proposer.stopped };
 }
 
 /** Writes the answer with its record, as `pq verify` reads it. */
