@@ -37,12 +37,14 @@ interface ChoiceOptions {
   readonly withHome?: boolean;
   /** True if the command needs only the committee. With `--epochs` it then works without a node, and gets no `endpoint`. */
   readonly worksOffline?: boolean;
+  /** True if the command has the option `--api`. With it, the command gets no `endpoint`. */
+  readonly withApi?: boolean;
 }
 
 /** Adds the options of {@link NodeChoice} to a command. */
 export function addNodeChoice(
   command: Command,
-  { withHome = true, worksOffline = false }: ChoiceOptions = {},
+  { withHome = true, worksOffline = false, withApi = false }: ChoiceOptions = {},
 ): Command {
   if (withHome) {
     const what = 'home of a validator that runs on this machine, in place of --endpoint and --genesis';
@@ -59,6 +61,7 @@ export function addNodeChoice(
       const home = withHome ? more.home : undefined;
       if (home !== undefined && genesis === undefined && existsSync(homePaths(home).genesis))
         command.setOptionValue('genesis', homePaths(home).genesis);
+      if (withApi && command.getOptionValue('api') !== undefined) return;
       const hasNode = endpoint !== undefined || (home !== undefined && existsSync(addressFile(home)));
       if (worksOffline && !hasNode && more.epochs !== undefined && command.getOptionValue('genesis') !== undefined)
         return;

@@ -1,36 +1,39 @@
 /** `pq decision`: the decision on a proposal, by its id. */
 import { writeFileSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { fromHex, toHex } from '../../bytes.ts';
 import type { Client } from '../../client/client.ts';
-import { type DecisionAnswer, NO_COMMIT } from '../../client/messages.ts';
+import { NO_COMMIT } from '../../client/messages.ts';
 import { PqError } from '../../errors.ts';
-import { decisionJson, hasFailed } from '../client-report.ts';
+import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
+import { askDecision, type Question, type Told } from '../decision-question.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { integer } from '../options.ts';
-import { addNodeChoice, type NodeChoice, reach } from '../reach.ts';
+import { addNodeChoice } from '../reach.ts';
+import { answerLines, uncheckedOf } from '../ui/answer.ts';
 import { bytes } from '../ui/format.ts';
-import { notesText, verdictText } from '../ui/outcomes.ts';
-import { Terminal } from '../ui/terminal.ts';
+import { decisionText } from '../ui/outcomes.ts';
+import { harmless, Terminal } from '../ui/terminal.ts';
 
-const POLL_MS = 200;
+const MAY_BE_REVIEWED =
+  "A review may have followed. Only a node's API shows it: give --api URL, or the --home of a validator with an API.";
 const MAX_WAIT_SECONDS = 3600;
 
 /** Help text of the commands that end in decisions. */
 export const EXIT_CODES = `
 Exit codes: 0 every decision is final, and every approved proposal was carried out; 1 not so; 2 wrong usage.`;
 
-interface DecisionOptions extends NodeChoice {
-  readonly wait: number;
-  readonly proof?: string;
+interface DecisionOptions extends Question {
   readonly json?: boolean;
 }
 
 export function addDecisionCommand(program: Command): void {
-  addNodeChoice(program.command('decision'))
+  addNodeChoice(program.command('decision'), { withApi: true })
     .description('ask a node for the decision on a proposal')
     .argument('<id>', 'id of the proposal, 64 hex digits: pq client prints it', proposalId)
+    .addOption(
+      new Option('--api <url>', 'API of a node, in place of --endpoint; it shows reviews too').conflicts('endpoint'),
+    )
     .option('--wait <s>', 'seconds to wait for a final decision', integer('wait', 0, MAX_WAIT_SECONDS), 5)
     .option('--proof <file>', 'write the proof of the decision, for pq verify, to this file')
     .option('--json', 'print one JSON object')
@@ -41,19 +44,14 @@ export function addDecisionCommand(program: Command): void {
 }
 
 async function runDecision(id: Uint8Array, options: DecisionOptions): Promise<ExitCode> {
-  const { client } = await reach(options);
-  try {
-    const answer = await finalAnswer(client, id, options.wait);
-    const terminal = new Terminal(options.json === true ? process.stderr : process.stdout, process.env);
-    if (options.json === true) process.stdout.write(`${JSON.stringify(answerJson(id, answer), null, 2)}\n`);
-    else printAnswer(terminal, answer);
-    const final = finalOf(answer);
-    if (final === null) return EXIT.NEGATIVE;
-    if (options.proof !== undefined) await saveProof(terminal, client, { id, index: final.index }, options.proof);
-    return hasFailed(final.decided) ? EXIT.NEGATIVE : EXIT.OK;
-  } finally {
-    await client.close();
-  }
+  const told = await askDecision(id, options);
+  const terminal = new Terminal(options.json === true ? process.stderr : process.stdout, process.env);
+  if (options.json === true) process.stdout.write(`${JSON.stringify(answerJson(id, told), null, 2)}\n`);
+  else printAnswer(terminal, told);
+  const { outcome } = told;
+  if (outcome?.state !== 'FINAL') return EXIT.NEGATIVE;
+  if (options.proof !== undefined) writeProof(terminal, id, outcome.proof ?? null, options.proof);
+  return outcome.decision === 'APPROVED' && !outcome.accepted ? EXIT.NEGATIVE : EXIT.OK;
 }
 
 /** Writes the proof of a decision. Throws `PROOF_NONE` for a proposal that expired before it was in any commit. */
@@ -63,7 +61,10 @@ export async function saveProof(
   { id, index }: { readonly id: Uint8Array; readonly index: number },
   file: string,
 ): Promise<void> {
-  const proof = index === NO_COMMIT ? null : await client.proof(id);
+  writeProof(terminal, id, index === NO_COMMIT ? null : await client.proof(id), file);
+}
+
+function writeProof(terminal: Terminal, id: Uint8Array, proof: Uint8Array | null, file: string): void {
   if (proof === null) {
     throw new PqError(
       'PROOF_NONE',
@@ -74,34 +75,17 @@ export async function saveProof(
   terminal.line(`proof of ${toHex(id)}: ${file}, ${bytes(proof.length)}`);
 }
 
-type FinalAnswer = Extract<DecisionAnswer, { readonly index: number }>;
-
-/** The decision if it is final: its commit is certified, or the proposal expired without being in a commit. */
-function finalOf(answer: DecisionAnswer): FinalAnswer | null {
-  if (!('index' in answer)) return null;
-  return answer.state === 'certified' || answer.index === NO_COMMIT ? answer : null;
-}
-
-/** Asks until the decision is final, the node does not know the proposal, or the time is up. */
-async function finalAnswer(client: Client, id: Uint8Array, seconds: number): Promise<DecisionAnswer> {
-  const deadlineMs = performance.now() + 1000 * seconds;
-  for (;;) {
-    const answer = await client.decision(id);
-    if (finalOf(answer) !== null || answer.state === 'unknown' || performance.now() > deadlineMs) return answer;
-    await delay(POLL_MS);
-  }
-}
-
-function printAnswer(terminal: Terminal, answer: DecisionAnswer): void {
-  const final = finalOf(answer);
-  if (final !== null) {
-    const { decided, index } = final;
-    return terminal.line(`${verdictText(terminal, decided)}  ${notesText(terminal, decided, index)}`);
+function printAnswer(terminal: Terminal, { outcome, mayBeReviewed }: Told): void {
+  if (outcome?.state === 'FINAL') {
+    terminal.line(decisionText(terminal, outcome));
+    for (const [name, text] of answerLines(outcome)) terminal.line(`${name.padEnd(9)} ${harmless(text)}`);
+    if (mayBeReviewed) terminal.line(MAY_BE_REVIEWED);
+    return;
   }
   const say = (word: string, text: string): void => terminal.line(`${terminal.paint('yellow', word)}  ${text}`);
-  if (answer.state === 'pending')
+  if (outcome?.state === 'PENDING')
     say('PENDING', 'this node took the proposal, and there is no decision yet: ask again');
-  else if (answer.state === 'decided') say('PENDING', 'there is a decision, and no certificate yet: ask again');
+  else if (outcome?.state === 'DECIDED') say('PENDING', 'there is a decision, and no certificate yet: ask again');
   else
     say(
       'UNKNOWN',
@@ -109,10 +93,17 @@ function printAnswer(terminal: Terminal, answer: DecisionAnswer): void {
     );
 }
 
-function answerJson(id: Uint8Array, answer: DecisionAnswer): object {
-  const final = finalOf(answer);
-  if (final !== null) return { id: toHex(id), state: 'FINAL', ...decisionJson(final.decided, final.index) };
-  return { id: toHex(id), state: answer.state === 'unknown' ? 'UNKNOWN' : 'PENDING', accepted: false };
+function answerJson(id: Uint8Array, { outcome, mayBeReviewed }: Told): object {
+  if (outcome?.state !== 'FINAL')
+    return { id: toHex(id), state: outcome ? 'PENDING' : 'UNKNOWN', accepted: false, act: 'NOT_YET' };
+  const { accepted, decision, reason, confidence = 0, execution = null, commit, act, winner, copyOf, review } = outcome;
+  return {
+    ...{ id: toHex(id), state: 'FINAL', accepted, decision, reason },
+    ...{ confidence: Math.round(confidence * CONFIDENCE_MAX), execution, commit, act, winner, copyOf },
+    review: review && { ...review, evidence: undefined },
+    ...{ verified: outcome.verified === true, unchecked: uncheckedOf(outcome) },
+    ...(mayBeReviewed && { note: MAY_BE_REVIEWED }),
+  };
 }
 
 /** Throws `USAGE_ID`. */

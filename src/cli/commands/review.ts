@@ -1,13 +1,14 @@
 /** `pq review`: the cases of undecided records at one's own validator, and a person's findings on them. */
 import type { Command } from 'commander';
 import { EXPLANATION_MS } from '../../agent/explanation.ts';
+import { escapeControls } from '../../api/escape.ts';
 import type { ReviewAnswer, ReviewCase } from '../../api/review.ts';
 import { toHex } from '../../bytes.ts';
 import type { HttpNode } from '../../client/http-node.ts';
 import { isPqError } from '../../errors.ts';
 import { caseOf, type JsonCase, type JsonReviewPage, reviewPageOf } from '../../library/json-review.ts';
 import { OutcomeChecker } from '../../library/outcome-checker.ts';
-import { DEFAULT_PAGE_CASES, MAX_PAGE_CASES } from '../../node/review/limits.ts';
+import { DEFAULT_PAGE_CASES, MAX_NOTE_BYTES, MAX_PAGE_CASES } from '../../node/review/limits.ts';
 import { UsageError } from '../exit.ts';
 import { integer } from '../options.ts';
 import { addTargetOptions, findTarget, reachTarget, type Target, type TargetOptions } from '../propose/target.ts';
@@ -19,6 +20,12 @@ import { proposalId } from './decision.ts';
 interface ReviewOptions extends TargetOptions {
   readonly node?: number;
   readonly json?: boolean;
+}
+
+interface Finding {
+  readonly id: string;
+  readonly answer: ReviewAnswer;
+  readonly note?: string;
 }
 
 export function addReviewCommand(program: Command): void {
@@ -33,7 +40,7 @@ export function addReviewCommand(program: Command): void {
         integer('node', 1, 1000),
       )
       .option('--json', 'print JSON');
-  const id = ['<id>', 'id of the undecided record, 64 hex digits', proposalId] as const;
+  const id = ['<id>', 'any id of the undecided record, 64 hex digits', proposalId] as const;
 
   add('list', 'the open cases, the oldest first')
     .option('--unanswered', 'only those on which this validator has no finding')
@@ -46,18 +53,19 @@ export function addReviewCommand(program: Command): void {
       if (options.json === true) printJson(page);
       else showQueue(terminal, reviewPageOf(page));
     });
-  add('show', "a case: its record, the votes, this validator's reasons and finding, and the ruling")
+  add('show', "a case: its record, the votes, this validator's reasons and findings, and the ruling")
     .argument(...id)
     .option('--genesis <file>', 'genesis document, to verify the ruling; default: that of --home or pq testnet')
     .action((bytes: Uint8Array, options: ReviewOptions) => show(terminal, toHex(bytes), options));
   for (const answer of ['APPROVE', 'REJECT'] as const) {
     add(answer.toLowerCase(), `give this validator the finding "${answer.toLowerCase()}", in place of any earlier one`)
       .argument(...id)
-      .action(async (bytes: Uint8Array, options: ReviewOptions) => {
+      .option('--note <text>', `your reason, in at most ${MAX_NOTE_BYTES} bytes; only this member keeps it`)
+      .action(async (bytes: Uint8Array, { note, ...options }: ReviewOptions & { note?: string }) => {
         for (const [i, node] of (await targetOf(options)).nodes.entries()) {
-          const given = await give(node, toHex(bytes), answer, i > 0);
+          const given = await give(node, { id: toHex(bytes), answer, ...(note && { note }) }, i > 0);
           if (given === undefined) continue;
-          if (options.json === true) process.stdout.write(`${JSON.stringify(given)}\n`);
+          if (options.json === true) process.stdout.write(`${escapeControls(JSON.stringify(given))}\n`);
           else terminal.line(`${node.url} has the finding ${answer}.`);
         }
         if (options.json === true) return;
@@ -77,8 +85,8 @@ async function targetOf({ node, ...options }: ReviewOptions): Promise<Target> {
 }
 
 /** Undefined if the findings at earlier nodes of a test network have ended the case already. */
-function give(node: HttpNode, id: string, answer: ReviewAnswer, isLater: boolean): Promise<JsonCase | undefined> {
-  return node.call<JsonCase>('AnswerReview', { id, answer }, 0).catch((error: unknown) => {
+function give(node: HttpNode, finding: Finding, isLater: boolean): Promise<JsonCase | undefined> {
+  return node.call<JsonCase>('AnswerReview', finding, 0).catch((error: unknown) => {
     if (isLater && isPqError(error, 'REVIEW_ENDED')) return undefined;
     throw error;
   });
@@ -91,9 +99,9 @@ async function show(terminal: Terminal, id: string, options: ReviewOptions): Pro
   const { verifier } = await reachTarget({ ...target, nodes: [node] });
   const shown: ReviewCase = caseOf(
     said,
-    verifier ? await new OutcomeChecker(verifier).check(node, said.proposal, id) : undefined,
+    verifier ? await new OutcomeChecker(verifier).check(node, said.proposal, id, { hasAskedVotes: true }) : undefined,
   );
-  if (options.json === true) return printJson({ ...said.proposal, finding: said.finding });
+  if (options.json === true) return printJson({ ...said.proposal, finding: said.finding, findings: said.findings });
   showCase(terminal, shown);
   terminal.line('');
   try {
@@ -105,5 +113,6 @@ async function show(terminal: Terminal, id: string, options: ReviewOptions): Pro
 }
 
 function printJson(value: object): void {
-  process.stdout.write(`${JSON.stringify(value, null, 2)}\n`);
+  const lines = JSON.stringify(value, null, 2).split('\n');
+  process.stdout.write(`${lines.map(escapeControls).join('\n')}\n`);
 }

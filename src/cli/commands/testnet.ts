@@ -414,8 +414,18 @@ export function runningEndpoint(): string | null {
 
 /** The genesis document of the network in this folder, if `endpoint` is one of its nodes and clients cannot guess the document. */
 export function genesisFileAt(endpoint: string): string | undefined {
+  return memberAt(endpoint)?.launch.genesis;
+}
+
+/** The API and the genesis file of the node at `endpoint`, if it belongs to the network in this folder. */
+export function apiAt(endpoint: string): { api: string; genesis: string } | undefined {
+  const port = memberAt(endpoint)?.launch.api;
+  return port === undefined ? undefined : { api: `127.0.0.1:${port}`, genesis: join(FOLDER, 'genesis.json') };
+}
+
+function memberAt(endpoint: string): Member | undefined {
   try {
-    return members().find((member) => isSameEndpoint(member.endpoint, endpoint))?.launch.genesis;
+    return members().find((member) => isSameEndpoint(member.endpoint, endpoint));
   } catch (error) {
     // The endpoint may belong to another network, so a missing or damaged test network is no error here.
     if (error instanceof UsageError) return undefined;

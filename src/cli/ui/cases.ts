@@ -1,6 +1,7 @@
 /** The cases of undecided records, for people. */
 import { escapeControls } from '../../api/escape.ts';
-import type { FindingSource, ReviewCase, ReviewPage } from '../../api/review.ts';
+import type { FindingSource, GivenFinding, ReviewCase, ReviewPage } from '../../api/review.ts';
+import { answerLines, timeOf } from './answer.ts';
 import { harmless, shorten, type Terminal } from './terminal.ts';
 
 /** A longer record is cut in a list. */
@@ -28,6 +29,8 @@ export function showQueue(
     say(each.id);
     say(`  ${nameOf(each)}  ${shorten(JSON.stringify(each.record?.data ?? null), MAX_LISTED_LENGTH)}`);
     say(`  due ${timeOf(each.review.deadlineMs)}, finding: ${findingOf(each)}`);
+    if (each.review.earlier !== undefined)
+      say(`  reconsidered: the ruling ${each.review.earlier} has rejected it before`);
   }
   say(`Open cases: ${open}. Without a finding of this validator: ${unanswered}.`);
   if (next !== undefined) say(`More follow with --after ${next}`);
@@ -36,19 +39,26 @@ export function showQueue(
 }
 
 export function showCase(terminal: Terminal, shown: ReviewCase): void {
-  const { id, record, votes = [], review } = shown;
+  const { id, record, votes = [], review, findings = [] } = shown;
   const say = (name: string, text: string): void => terminal.line(`${name.padEnd(9)} ${harmless(text)}`);
-  say('case', `${id}  ${review.state}`);
-  say('record', `${nameOf(shown)}, undecided since ${timeOf(shown.decidedMs)}`);
+  say('case', `${review.case ?? id}  ${review.state}`);
+  if ((review.case ?? id) !== id) say('id', id);
+  say('record', `${nameOf(shown)}, ${shown.accepted ? 'approved at' : 'undecided since'} ${timeOf(shown.decidedMs)}`);
   say('data', record === undefined ? 'deleted' : escapeControls(JSON.stringify(record.data)));
   say('votes', votes.map(({ validator, verdict }) => `${validator} ${verdict}`).join(', '));
-  if (review.state === 'CLOSED') return say('ruling', 'none: see the other records under its key');
   if (review.state === 'OPEN') {
     say('due', timeOf(review.deadlineMs));
-    return say('finding', findingOf(shown));
+    say('finding', findingOf(shown));
   }
-  const check = review.verified === true ? 'verified' : 'not verified';
-  say('ruling', `${review.answer ?? 'deleted'}, ${check}: ${review.ruling}`);
+  for (const given of findings) say('given', givenText(given, review.case));
+  for (const [name, text] of answerLines(shown))
+    if (name !== 'review' || review.state === 'QUEUE_FULL') say(name, text);
+}
+
+function givenText({ answer, by, atMs, note, case: on }: GivenFinding, present: string | undefined): string {
+  const when = atMs === undefined ? '' : ` at ${timeOf(atMs)}`;
+  const where = on === present ? '' : ', in an earlier case';
+  return `${answer} by ${by || 'a client without a name'}${when}${where}${note === undefined ? '' : `: ${JSON.stringify(note)}`}`;
 }
 
 function nameOf({ kind, key }: ReviewCase): string {
@@ -58,8 +68,4 @@ function nameOf({ kind, key }: ReviewCase): string {
 function findingOf({ finding }: ReviewCase): string {
   if (finding === undefined) return 'none yet';
   return `${finding.answer} ${SOURCES[finding.source]}${finding.by && ` (${finding.by})`}`;
-}
-
-function timeOf(ms: number | undefined): string {
-  return ms === undefined ? 'unknown' : new Date(ms).toISOString().replace(/\.\d+/, '');
 }

@@ -1,6 +1,8 @@
 /** The results of records as lines. */
+import type { Outcome as Answer } from '../../api/outcome.ts';
 import { receiptName } from '../../app/application.ts';
 import { type DecidedProposal, NO_COMMIT } from '../../client/messages.ts';
+import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { countDecisions, countFailures, hasFailed, latenciesOf } from '../client-report.ts';
 import type { Outcome } from '../devnet/replay.ts';
 import { percentiles } from '../statistics.ts';
@@ -27,19 +29,38 @@ export function printOutcome(terminal: Terminal, { record, id, certified, error,
 }
 
 /** The decision and its confidence, in columns. */
-export function verdictText(terminal: Terminal, { decision, confidence: sure }: DecidedProposal): string {
+export function verdictText(
+  terminal: Terminal,
+  { decision, confidence: sure }: Pick<DecidedProposal, 'decision' | 'confidence'>,
+): string {
   const word = terminal.paint(DECISION_STYLES[decision], decision.padEnd(WORD_WIDTH));
   return `${word} ${(decision === 'EXPIRED' ? '–' : confidence(sure)).padStart(7)}`;
 }
 
 /** The other facts about a decision: its reason if it is not a quorum, its execution if that failed, and its commit. */
 export function notesText(terminal: Terminal, decided: DecidedProposal, index: number): string {
-  const { reason, receipt } = decided;
+  return notesOf(terminal, decided.reason, index, hasFailed(decided) ? receiptName(decided.receipt) : 'OK');
+}
+
+/** {@link verdictText} and {@link notesText} of a final answer. */
+export function decisionText(terminal: Terminal, answer: Answer): string {
+  const {
+    decision = 'EXPIRED',
+    confidence: share = 0,
+    reason = 'QUORUM',
+    commit = NO_COMMIT,
+    execution = 'OK',
+  } = answer;
+  const verdict = verdictText(terminal, { decision, confidence: Math.round(share * CONFIDENCE_MAX) });
+  return `${verdict}  ${notesOf(terminal, harmless(reason), commit, harmless(execution))}`;
+}
+
+function notesOf(terminal: Terminal, reason: string, index: number, execution: string): string {
   const notes = [
     ...(reason === 'QUORUM' ? [] : [reason.toLowerCase()]),
     index === NO_COMMIT ? 'in no commit' : `commit ${index}`,
   ];
-  const failure = hasFailed(decided) ? `${terminal.paint('red', `not carried out: ${receiptName(receipt)}`)}, ` : '';
+  const failure = execution === 'OK' ? '' : `${terminal.paint('red', `not carried out: ${execution}`)}, `;
   return `${failure}${terminal.paint('grey', notes.join(', '))}`;
 }
 

@@ -1,0 +1,49 @@
+/** Whether to act on a record, and the review or the winner that this rests on, for people. */
+import type { Outcome } from '../../api/outcome.ts';
+import type { Review } from '../../api/review.ts';
+
+/** The fields that these lines show. */
+const SHOWN = /^(?:act|winner|copyOf|review(?:\..*)?)$/;
+const CAUSES = { DEADLINE: ' because the deadline had passed', OVERFLOW: ' because the queue was full' } as const;
+
+/** Lines of a name and a text. The texts may come from a node, so make them harmless. */
+export function answerLines(outcome: Outcome): [name: string, text: string][] {
+  const { act, verified, review, winner, copyOf } = outcome;
+  const lines: [string, string][] = [['act', `${act}, ${checkOf(verified)}`]];
+  if (review !== undefined) lines.push(['review', reviewText(review)]);
+  if (review?.state === 'CLOSED') lines.push(['ruling', 'none: see the other records under its key']);
+  if (review?.state === 'RULED') {
+    const { answer = 'deleted', cause, ruling, ruledMs } = review;
+    lines.push([
+      'ruling',
+      `${answer}${cause === undefined ? '' : CAUSES[cause]}, ${checkOf(review.verified)}: ${ruling}`,
+    ]);
+    if (ruledMs !== undefined) lines.push(['ruled', timeOf(ruledMs)]);
+  }
+  if (review?.earlier !== undefined)
+    lines.push(['earlier', `rejected by the ruling ${review.earlier}, and then reconsidered`]);
+  if (copyOf !== undefined) lines.push(['copy of', `${copyOf}: the same record has its YES under that id`]);
+  else if (winner !== undefined) lines.push(['winner', `${winner} has the key`]);
+  const unchecked = uncheckedOf(outcome);
+  if (unchecked.length > 0) lines.push(['unchecked', `${unchecked.join(', ')}: only the word of the node`]);
+  return lines;
+}
+
+/** The fields in {@link answerLines} that the checked proofs do not cover. */
+export function uncheckedOf({ unchecked = [] }: Outcome): string[] {
+  return unchecked.filter((field) => SHOWN.test(field));
+}
+
+export function timeOf(ms: number | undefined): string {
+  return ms === undefined || Number.isNaN(ms) ? 'unknown' : new Date(ms).toISOString().replace(/\.\d+/, '');
+}
+
+function reviewText({ state, case: id, deadlineMs, retryMs }: Review): string {
+  if (state === 'QUEUE_FULL') return `QUEUE_FULL: the record got no case. Send it again at ${timeOf(retryMs)}`;
+  const due = state === 'OPEN' ? `, due ${timeOf(deadlineMs)}` : '';
+  return `${state}${due}${id === undefined ? '' : `, case ${id}`}`;
+}
+
+function checkOf(verified: boolean | undefined): string {
+  return verified === true ? 'verified' : 'not verified';
+}
