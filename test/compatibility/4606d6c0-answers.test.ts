@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
 import { openVerifier } from '../../src/verify.ts';
 import { ANSWERS, files, provedBy } from './4606d6c0.ts';
 
@@ -35,4 +36,23 @@ test('a checkpoint of release 4606d6c0 keeps its digest, and covers a ruled reco
   });
   const uncovered = verifier.verifyAnswer(files.json('answers/approved.json'));
   await expect(uncovered).rejects.toMatchObject({ code: 'PROOF_UNCOVERED' });
+});
+
+test('pq verify refuses no answer of release 4606d6c0, and does not call an unproved act or key verified', async () => {
+  const chain = readFileSync(files.path('epochs.bin'));
+  const verify = (answer) =>
+    verifyWithGenesis(Buffer.from(JSON.stringify(answer)), files.json('genesis.json'), { chain });
+  for (const name of Object.keys(ANSWERS)) {
+    // That release names no winner after an approving ruling on a record with a key.
+    const isOpen = ['open', 'ruled-approved', 'sealed'].includes(name);
+    const report = await verify(files.json(`answers/${name}.json`));
+    expect([name, report.verified, report.unproved]).toEqual([name, !isOpen, isOpen ? ['act'] : undefined]);
+  }
+  const renamed = { ...files.json('answers/approved.json'), record: undefined, key: 'other' };
+  expect(await verify(renamed)).toMatchObject({ verified: false, unproved: ['kind', 'key'] });
+  expect(await verify({ ...renamed, act: 'YES' })).toEqual({
+    ...{ verified: false, code: 'PROOF_INCOMPLETE' },
+    reason: expect.any(String),
+  });
+  expect(await verify({ proof: files.json('answers/open.json').proof })).toMatchObject({ verified: true });
 });

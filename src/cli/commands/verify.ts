@@ -52,6 +52,16 @@ export type VerifiedReport = (VerifiedCommit | VerifiedAnswer | ModelReport) & {
   readonly bytes: number;
 };
 
+/** An answer with valid proofs that do not show all of its kind, its key and whether to act. */
+export interface IncompleteReport extends VerifiedAnswer {
+  readonly verified: false;
+  readonly code: 'PROOF_INCOMPLETE';
+  readonly reason: string;
+  /** Some of `kind`, `key` and `act`. */
+  readonly unproved: readonly string[];
+  readonly bytes: number;
+}
+
 export interface RefusedReport {
   readonly verified: false;
   readonly code: string;
@@ -64,6 +74,7 @@ interface VerifyOptions {
   readonly checkpoint?: string;
   readonly id?: string;
   readonly evidence?: boolean;
+  readonly strict?: boolean;
   readonly json?: boolean;
 }
 
@@ -86,15 +97,16 @@ export function addVerifyCommand(program: Command): void {
     )
     .option('--id <hex>', 'id of the proposal that the file must prove')
     .option('--evidence', 'the file is evidence of an equivocation: pq committee evidence writes it')
+    .option('--strict', "exit with 1 unless the proofs show an answer's kind, key and act")
     .option('--json', 'print one JSON object')
     .action(async (file: string, options: VerifyOptions) => {
       process.exitCode = await runVerify(file, options);
     });
 }
 
-/** Exit code 0: the file is valid; 1: it is not, and the report says why; 2: the genesis document or a file cannot be used. */
+/** Exit code 0: the proofs are valid; 1: they are not, or too much is unproved, and the report says why; 2: the genesis document or a file cannot be used. */
 async function runVerify(file: string, options: VerifyOptions): Promise<ExitCode> {
-  const { genesis, epochs, id, evidence, json } = options;
+  const { genesis, epochs, id, evidence, strict, json } = options;
   const document = await readGenesisToRead(genesis);
   const checkpoint = options.checkpoint === undefined ? undefined : (await readCheckpoint(options.checkpoint)).document;
   const chain = epochs === undefined ? undefined : await readBounded(epochs, MAX_CHAIN_BYTES);
@@ -103,7 +115,7 @@ async function runVerify(file: string, options: VerifyOptions): Promise<ExitCode
     evidence === true
       ? await verifyEvidenceWithGenesis(bytes, document, chain, checkpoint)
       : await verifyWithGenesis(bytes, document, { id, chain, checkpoint });
-  const code = report.verified ? EXIT.OK : EXIT.NEGATIVE;
+  const code = report.verified || ('unproved' in report && strict !== true) ? EXIT.OK : EXIT.NEGATIVE;
   // Set before the output begins, because the reader of the output may close it early.
   process.exitCode = code;
   if (json === true) process.stdout.write(`${JSON.stringify(report, null, 2)}\n`);
@@ -123,17 +135,43 @@ export async function verifyWithGenesis(
     chain,
     checkpoint,
   }: { readonly id?: string | undefined; readonly chain?: Uint8Array | undefined; readonly checkpoint?: unknown } = {},
-): Promise<VerifiedReport | RefusedReport> {
+): Promise<VerifiedReport | IncompleteReport | RefusedReport> {
   const verifier = new AnswerVerifier(loadKernels(), genesisJson, checkpoint);
   try {
     if (chain !== undefined) await follow(verifier, chain);
     const content = contentOf(file);
     // Every kind of proof covers the commit.
     const unchecked = Object.keys(content.fields).filter((field) => field !== 'commit');
-    return { unchecked, ...(await shownBy(verifier, content, id)), verified: true, bytes: content.bytes.length };
+    const shown = await shownBy(verifier, content, id);
+    const bytes = content.bytes.length;
+    // A bare proof says nothing that it does not show.
+    const isBare = Object.keys(content.fields).length === 0;
+    if ('decision' in shown && !shown.verified && !isBare) return incomplete(shown, content);
+    return { unchecked, ...shown, verified: true, bytes };
   } catch (error) {
     return refusal(error, chain);
   }
+}
+
+/** Nodes that say `act` prove every key that they name, so such an answer with an unproved key is refused. */
+function incomplete(shown: VerifiedAnswer, { fields, bytes }: Content): IncompleteReport | RefusedReport {
+  const unproved = ['kind', 'key', 'act'].filter(
+    (field) => shown.unchecked.includes(field) || (field === 'act' && shown.act === undefined),
+  );
+  if ('act' in fields && unproved.includes('key')) {
+    const reason = 'No proof shows the key of this answer: do not use it. Get it again, and keep its field "evidence".';
+    return { verified: false, code: 'PROOF_INCOMPLETE', reason };
+  }
+  const remedies = [
+    unproved.some((field) => field !== 'act') &&
+      'Call Get with "votes": true and "proof": true, or add the record with its salt and expiry to the file.',
+    unproved.includes('act') &&
+      (shown.act === undefined
+        ? 'Only a ruling or a winner proves whether to act on an undecided record: call Get with "proof": true after its review.'
+        : `The proofs show the act ${shown.act}.`),
+  ];
+  const reason = [`No proof shows: ${unproved.join(', ')}.`, ...remedies.filter(Boolean)].join(' ');
+  return { ...shown, verified: false, code: 'PROOF_INCOMPLETE', reason, unproved, bytes: bytes.length };
 }
 
 async function shownBy(
@@ -252,8 +290,11 @@ function fromHexText(text: string): Uint8Array {
   return new Uint8Array(Buffer.from(digits, 'hex'));
 }
 
-export function printReport(terminal: Terminal, report: VerifiedReport | EquivocationReport | RefusedReport): void {
-  if (!report.verified) {
+export function printReport(
+  terminal: Terminal,
+  report: VerifiedReport | IncompleteReport | EquivocationReport | RefusedReport,
+): void {
+  if (!report.verified && !('unproved' in report)) {
     terminal.line(`${terminal.paint('red', 'REFUSED')}  ${report.code}: ${harmless(report.reason)}`);
     return;
   }
@@ -263,7 +304,9 @@ export function printReport(terminal: Terminal, report: VerifiedReport | Equivoc
     return terminal.line(`${terminal.paint('green', 'VERIFIED')}  ${said}`);
   }
   const names = report.signers.map((signer) => signer.name).join(', ');
-  terminal.line(`${terminal.paint('green', 'VERIFIED')}  commit ${report.commit.index} is final`);
+  const final = `commit ${report.commit.index} is final`;
+  if (report.verified) terminal.line(`${terminal.paint('green', 'VERIFIED')}  ${final}`);
+  else terminal.line(`${terminal.paint('yellow', 'INCOMPLETE')}  ${final}. ${report.reason}`);
   if ('decision' in report) printDecision(terminal, report);
   if ('model' in report) {
     terminal.line(`  model       ${report.model}`);
@@ -297,11 +340,13 @@ export function printReport(terminal: Terminal, report: VerifiedReport | Equivoc
   terminal.line(`  ${terminal.paint('yellow', 'not checked')} ${fields}: no proof covers these fields of the file`);
 }
 
-function printDecision(terminal: Terminal, { decision: decided, record, archived, ruling }: VerifiedAnswer): void {
+function printDecision(terminal: Terminal, answer: VerifiedAnswer): void {
+  const { decision: decided, record, archived, ruling, act, winner, copyOf } = answer;
   const { id, decision, reason, confidence, receipt } = decided;
   terminal.line(`  proposal    ${id}`);
   const execution = decision === 'APPROVED' ? `, execution ${receiptName(receipt)}` : '';
   terminal.line(`  decision    ${decision} (${reason}), confidence ${sure(confidence)}${execution}`);
+  terminal.line(`  act         ${act ?? 'not proved: the record is undecided, and a review may follow'}`);
   const text =
     record === undefined
       ? 'not in the file: compare the id with that of your record'
@@ -309,6 +354,8 @@ function printDecision(terminal: Terminal, { decision: decided, record, archived
   terminal.line(`  record      ${text}`);
   if (ruling !== undefined)
     terminal.line(`  ruling      ${ruling.answer}, final in commit ${ruling.commit}: ${ruling.id}`);
+  if (winner !== undefined)
+    terminal.line(`  winner      ${winner} has the key${copyOf === undefined ? '' : ', and the same record'}`);
   const votes = archived?.votes.map(({ validator, verdict }) => `${validator} ${verdict}`);
   if (votes !== undefined) terminal.line(`  votes       ${harmless(votes.join(', ')) || 'none'}`);
 }
