@@ -1,0 +1,87 @@
+/** A network whose members have a home and a process each, and the commands that their people run. */
+import { execFile } from 'node:child_process';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { parse } from 'csv-parse/sync';
+import { expect, onTestFinished, vi } from 'vitest';
+import { mainFile } from '../../src/cli/devnet/launch.ts';
+import { connect } from '../../src/connect.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+import { Running } from './running.ts';
+
+export const SOON = { timeout: 90_000, interval: 200 };
+
+/** Runs `pq` in a folder. `words`: a list, or a line without spaces in its words. */
+export async function runPq(cwd, words, program = mainFile()) {
+  const args = [program, ...(Array.isArray(words) ? words : words.split(' '))];
+  const options = { cwd, env: { ...process.env, NO_COLOR: '1' }, maxBuffer: 1 << 26 };
+  const { stdout, stderr, code = 0 } = await promisify(execFile)(process.execPath, args, options).catch((end) => end);
+  return { code, stdout, stderr };
+}
+
+export const rowsOf = (text) => parse(text, { columns: true });
+
+async function freePorts(count) {
+  const servers = Array.from({ length: count }, () => createServer());
+  await Promise.all(servers.map((server) => new Promise((resolve) => server.listen(0, '127.0.0.1', resolve))));
+  const ports = servers.map((server) => (server.address() as AddressInfo).port);
+  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
+  return ports;
+}
+
+/**
+ * Starts one member for each model of the kind `loan`, and waits until reviews have begun. `models`: by the member's name. `genesis`: more
+ * options for `pq genesis create`. `program`: the `pq` of the validators.
+ */
+export async function startMembers(models, { review = '{}', genesis = [], program = mainFile() } = {}) {
+  const folder = temporaryDirectory();
+  vi.stubEnv('PQ_PASSWORD', 'correct horse');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const names = Object.keys(models);
+  const ports = await freePorts(2 * names.length);
+  const apiOf = (name) => `http://127.0.0.1:${ports[names.length + names.indexOf(name)]}`;
+  const pq = (words) => runPq(folder, words);
+  const made = names.map(async (name, i) => {
+    await runPq(folder, `init --home ${name} --name ${name} --address 127.0.0.1:${ports[i]}`, program);
+    const model = join(folder, `${name}.json`);
+    writeFileSync(model, JSON.stringify({ kind: 'loan', ...models[name] }));
+    const config = `api: ${new URL(apiOf(name)).host}\nmodels: [${model}]\nreview: {loan: ${review}}\n`;
+    writeFileSync(join(folder, name, 'config.yaml'), config);
+  });
+  await Promise.all(made);
+  const entries = names.map((name) => `${name}/validator.json`);
+  await runPq(folder, ['genesis', 'create', ...entries, '--chain', 'loans', ...genesis], program);
+  const running = new Map<string, Running>();
+  const members = {
+    ...{ folder, names, pq, apiOf, running },
+    endpointOf: (name) => `127.0.0.1:${ports[names.indexOf(name)]}`,
+    table: (file) => rowsOf(readFileSync(join(folder, file))),
+    client: (name) => connect(apiOf(name)),
+    stop: (name, signal?) => running.get(name).stop(signal),
+    start(name, home = name, own = program) {
+      const node = new Running(['start', '--home', home, '--genesis', 'genesis.json'], folder, own);
+      onTestFinished(() => node.stop('SIGKILL'));
+      running.set(name, node);
+    },
+    async ready(name) {
+      const state = async () => {
+        const client = await connect(apiOf(name));
+        return (await client.status()).ready && (await client.listReviews({ limit: 1 })).kinds.join();
+      };
+      await expect.poll(() => state().catch(() => running.get(name).output), SOON).toBe('loan');
+    },
+    /** Makes the home `to` with new keys, and lets all members agree to them. */
+    async rotate(name, to) {
+      expect(await pq(`keys rotate --home ${name} --to ${to}`)).toMatchObject({ code: 0 });
+      const propose = `committee propose --home ${names[0]} --rotate ${name}=${to}/consent.json`;
+      const [, line] = (await pq(`${propose} --dry-run`)).stdout.split('\n');
+      for (const each of names) appendFileSync(join(folder, each, 'approvals.txt'), `${line}\n`);
+      return async () => expect(await pq(propose)).toMatchObject({ code: 0 });
+    },
+  };
+  for (const name of names) members.start(name);
+  for (const name of names) await members.ready(name);
+  return members;
+}
