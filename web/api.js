@@ -6,11 +6,13 @@
  * @typedef {object} Proposal
  * @property {string} id
  * @property {'PENDING' | 'DECIDED' | 'FINAL'} state
+ * @property {'YES' | 'NO' | 'NOT_YET'} act
  * @property {boolean} accepted
  * @property {string} [decision]
  * @property {string} [reason]
  * @property {string} [execution]
  * @property {string} [winner]
+ * @property {string} [copyOf]
  * @property {string} [problem]
  * @property {string} [commit]
  * @property {string} [kind]
@@ -20,9 +22,23 @@
  * @property {string} [proposer]
  * @property {string} [client]
  * @property {string} [proof]
- * @property {{ state: 'OPEN' | 'RULED' | 'CLOSED', deadline?: string }} [review]
+ * @property {Review} [review]
+ * @property {{ answer?: string }} [evidence]
  * @property {{ kind: string, key?: string, data: object }} [record]
  * @property {{ validator: string, model?: string, verdict: string, confidence?: number }[]} [votes]
+ */
+
+/**
+ * `Review` of the API's schema as JSON.
+ * @typedef {object} Review
+ * @property {'OPEN' | 'RULED' | 'CLOSED' | 'QUEUE_FULL'} state
+ * @property {string} [answer]
+ * @property {string} [case]
+ * @property {string} [deadline]
+ * @property {string} [retryTime]
+ * @property {string} [ruleTime]
+ * @property {string} [cause]
+ * @property {string} [earlier]
  */
 
 /** @typedef {{ kind: string, fields: { path: string, wants: string, categories?: string[] }[] }} Kind */

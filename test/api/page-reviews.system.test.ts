@@ -55,12 +55,63 @@ test('an undecided record is found in the queue with its reasons, answered at th
     if (i === 0) await fits(page, 'queue');
     await page.click('.rows a');
     await reads(page, '[data-section="reasons"]', '1000 speaks for rejecting');
+    await reads(page, '.head', 'Not verified: it has no last answer yet');
+    await page.fill('input[name="note"]', '<i>Payslip checked');
     await page.click('button[value="APPROVE"]');
+    await reads(page, '.findings', '“<i>Payslip checked”');
     if (i < 2) await reads(page, '.finding', 'Approve by a person');
     if (i === 0) await fits(page, 'case');
   }
   await reads(page, '[data-section="review"]', 'Your browser has checked the ruling');
+  await reads(page, '.head', '✓ Verified by your browser');
+  await reads(page, '.findings', '“<i>Payslip checked”');
   await fits(page, 'ruled');
+  const copy = page.url();
+  await page.click('.facts a');
+  await reads(page, '.head', 'Approved in review');
+  await reads(page, '.facts', 'Act on it\nYes');
+  await fits(page, 'approval');
+
+  const { id } = await network.propose({ kind: 'loan', key: 'loan-8', data: { amount: 1001 } });
+  await network.propose({ kind: 'loan', key: 'loan-9', data: { amount: 1002 } });
+  for (const i of [0, 1, 2]) {
+    const answer = () =>
+      network
+        .node(i)
+        .answerReview(id, 'REJECT')
+        .then(
+          () => 'given',
+          ({ code }) => code,
+        );
+    await expect.poll(answer, SOON).toMatch(/given|REVIEW_ENDED/);
+  }
+  await expect.poll(() => network.node(2).get(id), SOON).toMatchObject({ act: 'NO' });
+  await page.click('nav a[href="#/decisions"]');
+  const ends = () => page.locator('.rows td:is(:nth-child(4), :nth-child(6))').allInnerTexts();
+  await expect
+    .poll(ends, SOON)
+    .toEqual([
+      ...['✕ Rejected in review', 'No', '… In review', 'Not yet', '✓ Approved in review', 'Yes'],
+      ...['⇄ Copy', 'No', '✓ Approved', 'Yes'],
+    ]);
+  await fits(page, 'table');
+  await page.goto(network.urls[2]);
+  const counts = () => page.locator('#split button').evaluateAll((bars) => bars.map(({ title }) => title));
+  await expect.poll(counts, SOON).toEqual(['Approved: 2', 'No answer: 3']);
+
+  await page.goto(copy);
+  await reads(page, '.head', 'Verified');
+  await page.route(
+    '**/pq.v1.Decisions/Get?*',
+    async (route) => {
+      const json = await (await route.fetch()).json();
+      await route.fulfill({ json: { ...json, key: 'other', record: undefined, evidence: undefined } });
+    },
+    { times: 1 },
+  );
+  await page.reload();
+  await reads(page, '.head', 'Not verified: no proof shows its kind and key');
+  expect(await page.innerText('.head h1')).not.toContain('other');
   await page.route('**/pq.v1.Decisions/Get?*', async (route) => {
     const json = await (await route.fetch()).json();
     await route.fulfill({ json: { ...json, review: { ...json.review, answer: 'REJECT' } } });

@@ -55,6 +55,7 @@ function quietService() {
     stopping: new Promise(() => {}),
     status: () => ({ epoch: 0, members: [], peers: [], validator: null, problem: null, modelProblems: [] }),
     stats: () => ({ proposalsDecided: {}, mempool: 0 }),
+    isAttempt: () => false,
     learning: { models: [], hallucinations: () => [] },
     events: {
       subscribe: (_: unknown, listener: (event: NodeEvent) => void) => {

@@ -3,14 +3,14 @@
 import { ask, NodeError } from '../api.js';
 import { html, put } from '../markup.js';
 import { percent, REASONS, VERDICTS } from '../words.js';
-import { decisionTag, keyText, one, timeText, visible } from './parts.js';
+import { actText, decisionTag, keyText, linkTo, one, RULING_KIND, timeText, visible } from './parts.js';
 import { drawReasons, drawReview } from './review.js';
 
 /**
  * The arguments of a section. `proof` is the verifier's result, or the reason why there is none.
  * @typedef {object} Shown
  * @property {import('../api.js').Proposal} answer
- * @property {{ commit: { index: number }, signers: { name: string }[], chainId: string, unchecked: string[], ruling?: { id: string, answer: string, commit: number } } | Error} proof
+ * @property {{ commit: { index: number }, signers: { name: string }[], chainId: string, verified: boolean, unchecked: string[], ruling?: { id: string, answer: string, commit: number } } | Error} proof
  * @property {AbortSignal} signal
  */
 
@@ -32,9 +32,13 @@ const BACK = html`<a class="back" href="#/decisions">← All decisions</a>`;
 /** @param {import('./routes.js').Visit} visit */
 export async function drawDecision({ root, parts: [given = ''], signal, proofs }) {
   const id = given.toLowerCase();
-  const answer = await finalAnswer(root, id, signal);
-  if (answer === undefined) return;
-  const unproved = answer.decision === 'EXPIRED' && answer.commit === undefined;
+  const said = await finalAnswer(root, id, signal);
+  if (said === undefined) return;
+  const unproved = said.decision === 'EXPIRED' && said.commit === undefined;
+  // A proposal that no commit holds has no yes and no review, whatever the node says.
+  const { review: _, ...expired } = said;
+  /** @type {import('../api.js').Proposal} */
+  const answer = unproved ? { ...expired, act: 'NO', accepted: false } : said;
   const proof = unproved
     ? new Error('It expired before any commit held it, so there is no proof.')
     : await proofs.verify(id, answer).catch((/** @type {Error} */ error) => error);
@@ -46,7 +50,7 @@ export async function drawDecision({ root, parts: [given = ''], signal, proofs }
   const cards = SECTIONS.map(
     ({ name, title }) => html`<section class="card part" data-section="${name}"><h2>${title}</h2><div></div></section>`,
   );
-  put(root, html`${headOf(answer, proof instanceof Error)}${cards}`);
+  put(root, html`${headOf(answer, proof)}${cards}`);
   await Promise.all(
     SECTIONS.map(async ({ name, draw }) => {
       const body = one(root, `[data-section="${name}"] > div`);
@@ -85,23 +89,44 @@ async function finalAnswer(root, id, signal) {
 const notice = (title, text) =>
   html`<header class="head" role="status">${BACK}<h1>${title}</h1><p>${text}</p></header>`;
 
-/** @param {import('../api.js').Proposal} answer @param {boolean} isUnchecked */
-function headOf(answer, isUnchecked) {
-  const { id, key, kind, reason = '', execution = 'OK', winner, decideTime, proposer, client } = answer;
-  const why = /** @type {Record<string, string>} */ (REASONS)[reason] ?? reason;
+/** @param {import('../api.js').Proposal} answer @param {Shown['proof']} proof */
+function headOf(answer, proof) {
+  const { id, kind, reason = '', execution = 'OK', winner, copyOf, decideTime, proposer, client, review } = answer;
+  /** @param {string} field */
+  const isOpen = (field) => (proof instanceof Error ? field === 'act' : proof.unchecked.includes(field));
+  /** @param {string} field @param {unknown} value */
+  const marked = (field, value) => value && html`${value}${isOpen(field) && ' (not checked)'}`;
+  // A key that no proof shows must not name the page.
+  const key = isOpen('key') ? undefined : answer.key;
+  const isClaim = answer.accepted && review?.state === 'RULED';
+  const rule = /** @type {Record<string, string>} */ (REASONS)[reason] ?? reason;
+  const why = isClaim ? 'a ruling has approved it, and no model' : rule;
   const facts = [
-    ['Kind', kind],
+    ['Act on it', kind !== RULING_KIND && marked('act', html`<b>${actText(answer)}</b>`)],
+    ['Kind', marked('kind', kind)],
     ['Decided', decideTime && `${timeText(decideTime)} UTC`],
     ['Proposer', proposer],
     ['Client', client],
     ['Not carried out', execution !== 'OK' && execution],
-    ['Key held by', winner && html`<a href="#/decisions/${winner}">${winner.slice(0, 12)}…</a>`],
+    ['Its yes is under', marked('copyOf', copyOf && linkTo(copyOf))],
+    ['Key held by', marked('winner', copyOf === undefined && winner && linkTo(winner))],
     ['Id', html`<span class="id">${id}</span>`],
   ].filter(([, value]) => value);
   return html`<header class="head">${BACK}
     <h1><bdi>${key === undefined ? `Proposal ${id.slice(0, 12)}…` : keyText(key)}</bdi> ${decisionTag(answer)}</h1>
-    <p>${why.replace(/^./, (first) => first.toUpperCase())}. ${answer.review?.state === 'RULED' && 'A review has answered it since.'} ${isUnchecked && html`<b>This is only the word of the node.</b>`}</p>
+    <p>${why.replace(/^./, (first) => first.toUpperCase())}. ${review?.state === 'RULED' && !isClaim && 'A review has answered it since.'} <b>${checkText(answer, proof)}</b></p>
     <dl class="facts">${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl></header>`;
+}
+
+/** Verified means that proofs show the id, the kind, the key, the result and whether to act. @param {import('../api.js').Proposal} answer @param {Shown['proof']} proof */
+function checkText({ act }, proof) {
+  if (proof instanceof Error) return 'This is only the word of the node.';
+  if (proof.verified) return '✓ Verified by your browser.';
+  const names = ['kind', 'key'].filter((field) => proof.unchecked.includes(field));
+  if (names.length > 0) return `Not verified: no proof shows its ${names.join(' and ')}.`;
+  return act === 'NOT_YET'
+    ? 'Not verified: it has no last answer yet.'
+    : 'Not verified: no proof shows whether to act.';
 }
 
 /** @param {HTMLElement} body @param {Shown} shown */
@@ -129,7 +154,12 @@ function fieldsIn(data, prefix) {
 }
 
 /** @param {HTMLElement} body @param {Shown} shown */
-function drawVotes(body, { answer: { votes = [] } }) {
+function drawVotes(body, { answer: { votes = [], accepted, review } }) {
+  if (accepted && review?.case !== undefined)
+    return put(
+      body,
+      html`<p>The validators followed the ruling. The votes of the models are in ${linkTo(review.case)}</p>`,
+    );
   const rows = votes.map(({ validator, model, verdict, confidence = 0 }) => {
     const letter = verdict === 'APPROVE' ? 'A' : verdict === 'REJECT' ? 'R' : '-';
     const sure = letter !== '-' && `, ${percent(confidence)} sure`;
@@ -151,10 +181,12 @@ function drawProof(body, { answer, proof, signal }) {
     <p>Check the file anywhere, with your own genesis document: <code>pq verify FILE --genesis genesis.json</code></p>`;
   if (proof instanceof Error) return put(body, html`<p><b>Not checked.</b> ${proof.message}</p>${download}`);
   const { commit, signers, chainId, unchecked } = proof;
-  const words = unchecked.filter((field) => field !== 'cursor').map((field) => field.replace('votes.', "each vote's "));
+  const words = unchecked
+    .filter((field) => field !== 'cursor')
+    .map((field) => field.replace('votes.', "each vote's ").replace('review.', "the review's "));
   put(
     body,
-    html`<p><b>✓ Your browser has checked the decision, its time${answer.record && ' and the record'}.</b></p>
+    html`<p><b>${proof.verified && '✓ '}Your browser has checked the decision, its time${answer.record && ' and the record'}.</b></p>
     <p>Commit ${commit.index} is signed by ${signers.map(({ name }) => name).join(', ')}, in the network ${chainId.slice(0, 8)}…
     ${words.length > 0 && `The proof does not cover: ${words.join(', ')}.`}</p>${download}`,
   );

@@ -3,6 +3,9 @@
 import { html } from '../markup.js';
 import { tag } from '../words.js';
 
+/** The kind of the validators' own records about reviews. Nobody acts on them. */
+export const RULING_KIND = 'pq.ruling';
+
 /** An element that must be there. @param {ParentNode} root @param {string} selector */
 export const one = (root, selector) => /** @type {HTMLElement} */ (root.querySelector(selector));
 
@@ -18,10 +21,32 @@ export const keyText = (key) => visible(key).replace(/(?! )\p{Zs}|^ | $|(?<= ) /
 /** `2026-01-31 12:00:00`, in UTC. @param {string} [time] */
 export const timeText = (time) => time?.slice(0, 19).replace('T', ' ');
 
-/** The tag of a decision. An approval that was not carried out must not look like one that was. @param {import('../api.js').Proposal} proposal */
-export function decisionTag({ decision = '', accepted }) {
-  return decision === 'APPROVED' && !accepted ? html`<span class="tag v-C">⇄ Not carried out</span>` : tag(decision[0]);
+/** @param {string} id */
+export const linkTo = (id) => html`<a href="#/decisions/${id}">${id.slice(0, 12)}…</a>`;
+
+/** The answer of the ruling, as the node names it. @param {import('../api.js').Proposal} proposal */
+export const rulingOf = ({ review, evidence }) => review?.answer ?? evidence?.answer;
+
+/**
+ * The tag that says how a proposal has ended. Only an id with a yes looks like an approval.
+ * @param {import('../api.js').Proposal} proposal
+ */
+export function decisionTag(proposal) {
+  const { decision = '', accepted, act, copyOf, review } = proposal;
+  /** @param {string} letter @param {string} text */
+  const own = (letter, text) => html`<span class="tag v-${letter}">${text}</span>`;
+  if (proposal.kind === RULING_KIND) return own('E', accepted ? 'Ruling' : 'Attempt at a ruling');
+  if (copyOf !== undefined) return own('C', '⇄ Copy');
+  if (review?.state === 'OPEN') return own('E', '… In review');
+  if (review?.state === 'QUEUE_FULL') return own('E', '– Queue full');
+  if (review?.state === 'RULED' && act === 'YES') return own('A', '✓ Approved in review');
+  if (rulingOf(proposal) === 'REJECT') return own('R', '✕ Rejected in review');
+  return decision === 'APPROVED' && !accepted ? own('C', '⇄ Not carried out') : tag(decision[0]);
 }
+
+/** Whether a client may act. @param {import('../api.js').Proposal} proposal */
+export const actText = ({ act, kind }) =>
+  kind === RULING_KIND ? '–' : ({ YES: 'Yes', NO: 'No', NOT_YET: 'Not yet' }[act] ?? 'Not yet');
 
 /** The values of a form that are not empty. @param {HTMLElement} form */
 export function filledIn(form) {

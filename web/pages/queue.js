@@ -38,7 +38,7 @@ function queueOf({ cases = [], next, open = 0, unanswered = 0, kinds = [], waiti
   }
   const rows = cases.map(
     ({ proposal: { id, key, kind, review }, finding }) => html`<tr><td>due ${timeText(review?.deadline)}</td>
-      <td><a href="#/decisions/${id}"><bdi>${key === undefined ? `${id.slice(0, 12)}…` : keyText(key)}</bdi></a></td>
+      <td><a href="#/decisions/${id}"><bdi>${key === undefined ? `${id.slice(0, 12)}…` : keyText(key)}</bdi></a>${review?.earlier && ' (reconsidered)'}</td>
       <td>${kind}</td><td>${findingText(finding, false)}</td></tr>`,
   );
   const table = html`<table class="rows"><thead><tr><th>Deadline (UTC)</th><th>Key or id</th><th>Kind</th><th>Finding here</th></tr></thead>

@@ -2,13 +2,14 @@
 // The sections of a decision's page for reviews: the ruling for everybody, the finding and the reasons for reviewers.
 import { ask, fromNode, NodeError } from '../api.js';
 import { html, put } from '../markup.js';
-import { filledIn, one, timeText, visible } from './parts.js';
+import { filledIn, linkTo, one, rulingOf, timeText, visible } from './parts.js';
 
 /**
  * `Case` of the API's schema as JSON.
  * @typedef {object} Case
  * @property {import('../api.js').Proposal} proposal
  * @property {{ answer: string, source: string, by?: string }} [finding]
+ * @property {{ answer: string, by?: string, time?: string, note?: string, case: string }[]} [findings]
  */
 
 /** @type {Record<string, string>} */
@@ -20,6 +21,8 @@ const SOURCES = {
   DEADLINE: 'because the deadline has passed',
   OVERFLOW: 'because the queue was full',
 };
+/** @type {Record<string, string>} */
+const CAUSES = { DEADLINE: ', because the deadline had passed', OVERFLOW: ', because the queue was full' };
 /** Milliseconds between two questions about an open case. */
 const POLL_MS = 1000;
 
@@ -46,32 +49,62 @@ function askAsReviewer(method, id, signal) {
 }
 
 /** @param {HTMLElement} body @param {import('./decision.js').Shown} shown */
-export async function drawReview(body, { answer: { id, review }, proof, signal }) {
+export async function drawReview(body, shown) {
+  const { id, review } = shown.answer;
   if (review === undefined) return;
-  if (review.state === 'CLOSED') return put(body, html`<p>It has no ruling. See the other records under its key.</p>`);
-  if (review.state === 'RULED') {
-    const ruling = proof instanceof Error ? undefined : proof.ruling;
-    if (ruling === undefined) return put(body, html`<p><b>Not checked.</b> This node says that there is a ruling.</p>`);
-    return put(
-      body,
-      html`<p>Ruling: ${answerTag(ruling.answer)}</p>
-      <p><b>✓ Your browser has checked the ruling, and that it is about this record.</b>
-      <a href="#/decisions/${ruling.id}">The ruling</a> is final in commit ${ruling.commit}.</p>`,
-    );
-  }
+  const earlier =
+    review.earlier && html`<p>It was reconsidered: the ruling ${linkTo(review.earlier)} had rejected it before.</p>`;
+  put(body, html`<div class="state"></div>${earlier}<ul class="findings" aria-label="Findings of people here"></ul>`);
+  const [state, list] = [one(body, '.state'), one(body, '.findings')];
+  if (review.state === 'OPEN') return drawOpenCase(state, list, shown);
+  put(state, endOf(review, shown));
+  const ended = await askAsReviewer('GetReview', id, shown.signal);
+  if (ended !== undefined) put(list, findingsOf(ended));
+}
+
+/** @param {import('../api.js').Review} review @param {import('./decision.js').Shown} shown */
+function endOf(review, { answer, proof }) {
+  if (review.state === 'CLOSED') return html`<p>It has no ruling. See the other records under its key.</p>`;
+  if (review.state === 'QUEUE_FULL')
+    return html`<p>It got no case, because the queue was full. Send it again at ${timeText(review.retryTime)} UTC.</p>`;
+  const ruling = proof instanceof Error ? undefined : proof.ruling;
+  const said = ruling?.answer ?? rulingOf(answer);
+  const first = review.case !== undefined && review.case !== answer.id && html` Its case is ${linkTo(review.case)}`;
+  const check =
+    ruling === undefined
+      ? html`<b>Not checked.</b> Under this id, the ruling is only the word of the node.`
+      : html`<b>✓ Your browser has checked the ruling, and that it is about this record.</b>
+      <a href="#/decisions/${ruling.id}">The ruling</a> is final in commit ${ruling.commit}.`;
+  return html`<p>Ruling: ${said === undefined ? 'deleted' : answerTag(said)}${CAUSES[review.cause ?? '']}</p><p>${check}${first}</p>`;
+}
+
+/** The findings that people have given at this member. @param {Case} given */
+function findingsOf({ proposal, findings = [] }) {
+  const items = findings.map(({ answer, by, time, note, case: on }) => {
+    const when = time && ` at ${timeText(time)} UTC`;
+    return html`<li>${answerTag(answer)} by <bdi>${visible(by ?? 'a client without a name')}</bdi>${when}${on !== proposal.review?.case && ', in an earlier case'}${note && html`: “<bdi>${visible(note)}</bdi>”`}</li>`;
+  });
+  return html`${items}`;
+}
+
+/** @param {HTMLElement} body @param {HTMLElement} list @param {import('./decision.js').Shown} shown */
+async function drawOpenCase(body, list, { answer: { id, review }, signal }) {
   put(
     body,
-    html`<p>The case is open. Without a ruling by ${timeText(review.deadline)} UTC, the record is rejected.</p>
+    html`<p>The case is open. Without a ruling by ${timeText(review?.deadline)} UTC, the record is rejected.</p>
     <p class="finding" role="status"></p>
     <form class="fields" hidden>
-      <label hidden>Your token, to confirm the finding<input type="password" name="token" autocomplete="current-password"></label>
+      <label>Note, if you want one. Only this member keeps it<input name="note" autocomplete="off"></label>
+      <label class="token" hidden>Your token, to confirm the finding<input type="password" name="token" autocomplete="current-password"></label>
       <div class="actions"><button class="primary" value="APPROVE">✓ Approve</button><button class="primary reject" value="REJECT">✕ Reject</button></div>
       <p role="alert"></p>
     </form>`,
   );
   const form = one(body, 'form');
   /** @param {Case} open */
-  const showFinding = ({ finding }) => {
+  const showFinding = (open) => {
+    const { finding } = open;
+    put(list, findingsOf(open));
     put(
       one(body, '.finding'),
       html`This validator's finding: ${findingText(finding, true)}. A ruling needs enough members that agree.`,
@@ -84,7 +117,8 @@ export async function drawReview(body, { answer: { id, review }, proof, signal }
     void give(form, id, value).then((given) => given && showFinding(given));
   });
   // The Enter key in a field would press the first button, and so approve.
-  one(form, 'input').addEventListener('keydown', (event) => event.key === 'Enter' && event.preventDefault());
+  for (const input of form.querySelectorAll('input'))
+    input.addEventListener('keydown', (event) => event.key === 'Enter' && event.preventDefault());
   for (let isReviewer = true; ; await new Promise((resolve) => setTimeout(resolve, POLL_MS))) {
     /** @type {Case | undefined} */
     const open = isReviewer ? await askAsReviewer('GetReview', id, signal) : undefined;
@@ -100,14 +134,15 @@ export async function drawReview(body, { answer: { id, review }, proof, signal }
 async function give(form, id, answer) {
   token = filledIn(form).token?.trim() ?? token;
   const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
-  const [field, alert] = [one(form, 'label'), one(form, '[role="alert"]')];
+  const [field, alert] = [one(form, '.token'), one(form, '[role="alert"]')];
   try {
     const response = await fromNode('pq.v1.Decisions/AnswerReview', {
       method: 'POST',
       headers,
-      body: JSON.stringify({ id, answer }),
+      body: JSON.stringify({ id, answer, note: filledIn(form).note }),
     });
     field.hidden = true;
+    /** @type {HTMLInputElement} */ (one(form, '[name="note"]')).value = '';
     put(alert, html``);
     return await response.json();
   } catch (error) {

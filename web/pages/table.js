@@ -3,7 +3,7 @@
 import { ask, kindsOfNode } from '../api.js';
 import { html, put } from '../markup.js';
 import { DECISION_NAMES, DECISIONS } from '../words.js';
-import { decisionTag, filledIn, keyText, one, timeText } from './parts.js';
+import { actText, decisionTag, filledIn, keyText, one, timeText } from './parts.js';
 
 /** @typedef {import('../api.js').Proposal} Proposal */
 
@@ -20,9 +20,9 @@ export async function drawTable({ root, query, signal }) {
   const kinds = (await kindsOfNode()).map(({ kind }) => kind).filter((kind) => kind !== '*');
   put(
     root,
-    html`<header class="head"><h1>Decisions</h1><p>Every final decision that this node keeps, the newest first.</p></header>
+    html`<header class="head"><h1>Decisions</h1><p>Every final decision that this node keeps, the newest first. Open one, and your browser checks its proof.</p></header>
     <section class="card">${filters(query, kinds)}
-      <table class="rows" hidden><thead><tr><th>Time (UTC)</th><th>Key</th><th>Kind</th><th>Decision</th><th>Proposer</th></tr></thead><tbody></tbody></table>
+      <table class="rows decided" hidden><thead><tr><th>Time (UTC)</th><th>Key</th><th>Kind</th><th>Decision</th><th>Proposer</th><th>Act on it</th></tr></thead><tbody></tbody></table>
       <footer class="actions"><p role="status"></p><button type="button" hidden></button></footer>
     </section>`,
   );
@@ -115,10 +115,12 @@ function filterOf(query) {
 
 /** @param {Proposal} proposal */
 function rowOf(proposal) {
-  const { id, key, kind, decideTime, proposer } = proposal;
+  const { id, key, kind, decideTime, proposer, review, copyOf } = proposal;
+  // A ruled record stands at the place of its ruling. Its copy stays where it was decided.
+  const time = (copyOf === undefined && !proposal.accepted && review?.ruleTime) || decideTime;
   const name = key === undefined ? html`<span class="id">${id.slice(0, 12)}…</span>` : keyText(key);
-  return html`<tr><td>${timeText(decideTime)}</td><td><a href="#/decisions/${id}"><bdi>${name}</bdi></a></td>
-    <td>${kind ?? '–'}</td><td>${decisionTag(proposal)}</td><td>${proposer ?? '–'}</td></tr>`;
+  return html`<tr><td>${timeText(time)}</td><td><a href="#/decisions/${id}"><bdi>${name}</bdi></a></td>
+    <td>${kind ?? '–'}</td><td>${decisionTag(proposal)}</td><td>${proposer ?? '–'}</td><td>${actText(proposal)}</td></tr>`;
 }
 
 /** @param {number} count @param {boolean} isComplete @param {boolean} isFiltered */

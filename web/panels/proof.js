@@ -112,7 +112,8 @@ export const refusedText = ({ code, message }) =>
   code === undefined ? html`not checked: ${message}` : html`✕ refused: ${code}`;
 
 /** The text for the explanation of a decision. */
-export function provedText({ decision, accepted, record, commit, signers, tookMs }) {
+export function provedText({ decision, accepted, record, commit, signers, tookMs, act }) {
+  const open = act === undefined && ' It does not show whether to act: a review may follow.';
   const what = record === undefined ? 'the decision on this id' : 'the decision and the record';
-  return html`✓ checked by your browser in ${duration(tookMs)}: ${what}${failure({ decision, accepted })}. Commit ${commit.index}, signed by ${signers.map(({ name }) => name).join(', ')}. The title, the votes and the times are only the word of this node.`;
+  return html`✓ checked by your browser in ${duration(tookMs)}: ${what}${failure({ decision, accepted })}. Commit ${commit.index}, signed by ${signers.map(({ name }) => name).join(', ')}.${open} The title, the votes and the times are only the word of this node.`;
 }

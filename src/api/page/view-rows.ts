@@ -1,5 +1,6 @@
+import { RULING_KIND } from '../../app/record-format.ts';
 import { BoundedMap } from '../../bounded-map.ts';
-import { LEARNING_SUMMARY, type NodeEvent } from '../../client/events.ts';
+import { type DecisionReport, LEARNING_SUMMARY, type NodeEvent } from '../../client/events.ts';
 import type { Topic } from '../../client/messages.ts';
 
 /** A set of validators: bit i stands for validator i. In hex, because a committee may have 128. */
@@ -25,7 +26,7 @@ export interface Rows {
   /** `round` and `author` are those of the leader. */
   commits?: [ms: number, index: number, round: number, author: number, blocks: number][];
   decisions?: [ms: number, proposal: number, index: number, decision: DecisionLetter, reason: string][];
-  /** All decisions, also those on proposals that the view does not follow. */
+  /** All decisions on clients' proposals, also on those that the view does not follow. */
   decided?: Partial<Record<DecisionLetter, number>>;
   certificates?: [ms: number, index: number, signers: ValidatorSet][];
   /** This validator signed two blocks of that round. */
@@ -43,28 +44,41 @@ const MAX_ROWS = 500;
 const MAX_VOTES = 256;
 /** Blocks and proposals whose votes and decisions are passed on. */
 const MAX_FOLLOWED = 4096;
-/** Stands for the number of every proposal by which the members train a shared model. */
-const LEARNING = 0;
+/** Stands for the number of every proposal by which the members train a shared model, or rule on a case. */
+const OWN = 0;
+/** Summaries of such proposals begin with one of these. */
+const OWN_SUMMARIES = [LEARNING_SUMMARY, `${RULING_KIND} `];
 
 /** Converts the events of a node to rows. On a busy node only some blocks are followed, so that messages stay small. */
 export class ViewRows {
   readonly #nowMs: () => number;
   readonly #blocksAtOnce: number;
+  readonly #isAttempt: (id: string) => boolean;
   #rows: Rows = {};
+  /** The commits since the last message. Their decisions are sorted late, when the archive has them. */
+  #commits: { ms: number; index: number; decisions: readonly DecisionReport[] }[] = [];
   #followedNow = 0;
   #newest = 0;
+  #leftOut = 0;
   /** Numbers of followed proposals, by id. */
   readonly #proposals = new BoundedMap<string, number>(MAX_FOLLOWED);
   readonly #blocks = new BoundedMap<string, true>(MAX_FOLLOWED);
 
-  /** `nowMs`: since the view began. */
-  constructor(nowMs: () => number, validators: number) {
+  /** `nowMs`: since the view began. `isAttempt`: true for a decided ruling, and for a failed claim of a key. */
+  constructor(nowMs: () => number, validators: number, isAttempt: (id: string) => boolean = () => false) {
     this.#nowMs = nowMs;
+    this.#isAttempt = isAttempt;
     this.#blocksAtOnce = Math.max(1, Math.floor(MAX_VOTES / validators));
+  }
+
+  /** The number of decisions on the validators' own proposals so far. */
+  get leftOut(): number {
+    return this.#leftOut;
   }
 
   /** The rows since the last call. */
   take(): Rows {
+    for (const { ms, index, decisions } of this.#commits.splice(0)) this.#decide(ms, index, decisions);
     const rows = this.#rows;
     this.#rows = {};
     this.#followedNow = 0;
@@ -107,10 +121,10 @@ export class ViewRows {
     const parents = setOf(recent.map(([, parent]) => parent));
     this.#push('blocks', [ms, round, author, parents, proposals, links.length - recent.length]);
     if (described.length === 0) return;
-    // Learning proposals are left out: there are many of them, and the page shows learning elsewhere.
-    const shown = [...described.entries()].filter(([, { summary }]) => !summary.startsWith(LEARNING_SUMMARY));
-    for (const { id, summary } of described)
-      if (summary.startsWith(LEARNING_SUMMARY)) this.#proposals.set(id, LEARNING);
+    // Learning proposals and rulings are left out: they are no records of clients, and the page shows them elsewhere.
+    const isOwn = (summary: string): boolean => OWN_SUMMARIES.some((start) => summary.startsWith(start));
+    const shown = [...described.entries()].filter(([, { summary }]) => !isOwn(summary));
+    for (const { id, summary } of described) if (isOwn(summary)) this.#proposals.set(id, OWN);
     if (shown.length === 0 || this.#followedNow >= this.#blocksAtOnce) return;
     this.#followedNow += 1;
     this.#blocks.set(`${round}/${author}`, true);
@@ -123,9 +137,16 @@ export class ViewRows {
 
   #commit(ms: number, { index, leader, blocks, decisions }: Extract<NodeEvent, { type: 'prism' }>): void {
     this.#push('commits', [ms, index, leader.round, leader.author, blocks]);
+    if (decisions.length > 0) this.#commits.push({ ms, index, decisions });
+  }
+
+  #decide(ms: number, index: number, decisions: readonly DecisionReport[]): void {
     for (const { id, decision, reason } of decisions) {
       const number = this.#proposals.get(id);
-      if (number === LEARNING) continue;
+      if (number === OWN || this.#isAttempt(id)) {
+        this.#leftOut += 1;
+        continue;
+      }
       const letter = decision[0] as DecisionLetter;
       this.#rows.decided ??= {};
       this.#rows.decided[letter] = (this.#rows.decided[letter] ?? 0) + 1;

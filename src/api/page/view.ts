@@ -11,7 +11,7 @@ interface Hello extends Pick<NodeStatus, 'chainId' | 'version' | 'epoch' | 'quor
   /** Place of this node in the committee; null if it is no member. */
   readonly self: number | null;
   readonly validators: NodeStatus['members'];
-  /** Proposals that this node saw decided before: in earlier epochs, since its start. */
+  /** Proposals of clients that this node saw decided before: in earlier epochs, since its start. */
   readonly decidedBefore: number;
 }
 
@@ -62,6 +62,8 @@ class View {
   /** Distinguishes the messages of this view from those of an earlier start of the node, whose ids a page may still have. */
   readonly #name = Date.now().toString(36);
   #rows!: ViewRows;
+  /** Decisions on the validators' own proposals in earlier epochs. */
+  #leftOut = 0;
   #hello = '';
   #epoch = -1;
   /** Number of the next message. */
@@ -138,16 +140,24 @@ class View {
   #greet(status: NodeStatus): void {
     const { chainId, version, epoch, quorum, requiredVotes, validator, members } = status;
     const { proposalsDecided } = this.#service.stats();
+    if (this.#epoch >= 0) {
+      this.#rows.take();
+      this.#leftOut += this.#rows.leftOut;
+    }
     const hello: Hello = {
       chainName: this.#service.genesis.chainName,
       ...{ chainId, version, epoch, quorum, requiredVotes },
       self: validator,
       validators: members,
-      decidedBefore: Object.values(proposalsDecided).reduce((sum, count) => sum + count, 0),
+      decidedBefore: Object.values(proposalsDecided).reduce((sum, count) => sum + count, 0) - this.#leftOut,
     };
     this.#hello = `event: hello\ndata: ${JSON.stringify(hello)}\n\n`;
     this.#epoch = epoch;
-    this.#rows = new ViewRows(() => this.#nowMs(), members.length);
+    this.#rows = new ViewRows(
+      () => this.#nowMs(),
+      members.length,
+      (id) => this.#service.isAttempt(id),
+    );
     // No reader has read up to here: all of them get the new hello.
     this.#next += 1;
     this.#first = this.#next;

@@ -163,6 +163,21 @@ export class NodeService {
     return learning.report({ proposal, votes: (isClaim ? first! : decision).votes }, reject, publish);
   }
 
+  /** True for a decided ruling, and for a failed claim of a key: lists leave both out. False too if the archive cannot tell. */
+  isAttempt(id: string): boolean {
+    const { reviews } = this.#parts;
+    if (!reviews.isOn) return false;
+    try {
+      const decision = this.archive.byId(fromHex(id));
+      if (decision === undefined) return false;
+      const { standings } = reviews;
+      return standings.isRuling(decision) || (!decision.isCarriedOut && standings.of(decision).isClaim === true);
+    } catch (error) {
+      if (error instanceof PqError) return false;
+      throw error;
+    }
+  }
+
   /** The kinds that this node's models judge, each with the fields that they read. */
   kinds(): { readonly kind: string; readonly fields: readonly Field[] }[] {
     const byKind = Map.groupBy(this.#parts.agent.models?.() ?? [], ({ kind }) => kind);
