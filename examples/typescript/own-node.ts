@@ -4,8 +4,8 @@ import { Agent, openVerifier, startNode } from 'photon-quasar';
 const agent = new Agent();
 agent.addModule('limit', ({ data }) => ({ verdict: Number(data.amount) > 10_000 ? 'reject' : 'approve', weight: 1 }));
 const node = await startNode({ agent });
-const { id, decision, accepted } = await node.propose({ kind: 'order', data: { amount: 50 } });
-console.log(decision, accepted);
+const { id, decision, act } = await node.propose({ kind: 'order', data: { amount: 50 } });
+console.log(decision, act);
 
 const { proof = new Uint8Array() } = await node.get(id, { proof: true });
 const verifier = await openVerifier(node.genesis);

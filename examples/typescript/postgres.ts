@@ -22,20 +22,23 @@ await database.query(`
   CREATE TABLE IF NOT EXISTS pq_cursors (chain text PRIMARY KEY, cursor text NOT NULL);
   CREATE TABLE IF NOT EXISTS pq_decisions (
     number bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, id text NOT NULL UNIQUE, decided timestamptz NOT NULL,
-    kind text, key text, decision text NOT NULL, accepted boolean NOT NULL, data json)`);
+    kind text, key text, decision text NOT NULL, accepted boolean NOT NULL, data json);
+  -- Act on the rows with YES. It takes rulings into account, which accepted does not.
+  ALTER TABLE pq_decisions ADD COLUMN IF NOT EXISTS act text`);
 await database.query(`INSERT INTO pq_cursors VALUES ($1, '0') ON CONFLICT DO NOTHING`, [chainId]);
 const { rows } = await database.query('SELECT cursor FROM pq_cursors WHERE chain = $1', [chainId]);
 
 const onRetry = ({ message }: Error): void => console.error(message);
 for await (const outcome of network.follow({ after: rows[0].cursor, votes: true, onRetry, onWarning: console.error })) {
-  const { id, decidedMs, kind, key, decision, accepted, record, cursor } = outcome;
+  const { id, decidedMs, kind, key, decision, accepted, act, record, cursor } = outcome;
+  const data = JSON.stringify(record?.data);
   await database.query('BEGIN');
   // The types text and jsonb cannot hold the character 0. One record with it would stop the copy for ever.
   // A reviewed record comes a second time, with its ruling.
   await database.query(
-    `INSERT INTO pq_decisions (id, decided, kind, key, decision, accepted, data) VALUES ($1, $2, $3, $4, $5, $6, $7)
-     ON CONFLICT (id) DO UPDATE SET decided = $2, decision = $5, accepted = $6`,
-    [id, new Date(decidedMs), kind, key?.replaceAll('\0', '\\u0000'), decision, accepted, JSON.stringify(record?.data)],
+    `INSERT INTO pq_decisions (id, decided, kind, key, decision, accepted, data, act) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)
+     ON CONFLICT (id) DO UPDATE SET decided = $2, decision = $5, accepted = $6, act = $8`,
+    [id, new Date(decidedMs), kind, key?.replaceAll('\0', '\\u0000'), decision, accepted, data, act],
   );
   await database.query('UPDATE pq_cursors SET cursor = $2 WHERE chain = $1', [chainId, cursor]);
   await database.query('COMMIT');

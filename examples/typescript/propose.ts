@@ -2,8 +2,8 @@
 import { connect } from 'photon-quasar';
 
 const network = await connect(['http://localhost:8101', 'http://localhost:8102']);
-const { decision, accepted } = await network.propose({
+const { decision, act } = await network.propose({
   kind: 'order',
   data: { amount: 50, origin: 'wikipedia.org' },
 });
-console.log(decision, accepted);
+console.log(decision, act);

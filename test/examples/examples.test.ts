@@ -57,7 +57,7 @@ test.skipIf(!works('python3', '-c', 'import requests'))(
   'python/propose.py prints a certified decision (skipped without Python and requests)',
   async () => {
     const said = await run('python3', ['propose.py'], copyOf('python/propose.py'));
-    expect(said.trim()).toBe('APPROVED True');
+    expect(said.trim()).toBe('APPROVED YES');
   },
 );
 
@@ -71,8 +71,8 @@ test.skipIf(!works('go', 'version'))(
 );
 
 test.each([
-  ['typescript/propose.ts', 'APPROVED true'],
-  ['typescript/own-node.ts', /^APPROVED true\nfinal in commit \d+$/],
+  ['typescript/propose.ts', 'APPROVED YES'],
+  ['typescript/own-node.ts', /^APPROVED YES\nfinal in commit \d+$/],
   ['typescript/publish.ts', 'fx.eur 1.08 from the exchange'],
   ['payment/screen.ts', /^SALARY.* APPROVED 100 %\nINV.* REJECTED 8\d %\nDONATION.* REJECTED 9\d %$/],
   [
@@ -98,7 +98,7 @@ test.skipIf(CHROMIUM === undefined)('page.html shows a certified decision (skipp
     await page.goto(`http://127.0.0.1:${(site.address() as AddressInfo).port}`);
     await page.click('button');
     await page.waitForFunction('document.querySelector("output").value !== ""');
-    expect(await page.evaluate('document.querySelector("output").value')).toBe('APPROVED true');
+    expect(await page.evaluate('document.querySelector("output").value')).toBe('APPROVED YES');
   } finally {
     await browser.close();
   }
