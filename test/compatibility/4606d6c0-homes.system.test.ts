@@ -6,12 +6,14 @@ import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/launch.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { connect } from '../../src/connect.ts';
+import { readPreviousHome } from '../../src/node/previous-home.ts';
 import { remoteSigner } from '../../src/signer/remote-signer.ts';
 import { openVerifier } from '../../src/verify.ts';
 import { PATIENCE, Running } from '../cli/running.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { headerOf } from '../signer/headers.ts';
 import { ANSWERS, files, provedBy } from './4606d6c0.ts';
+import { filesOf } from './release.ts';
 
 /** A few minutes after the homes were stopped. A day later their cases are overdue, and after 30 days their records are deleted. */
 const THEN_MS = Date.parse('2024-06-03T09:10:00Z');
@@ -26,8 +28,8 @@ beforeEach(() => {
   return () => vi.unstubAllEnvs();
 });
 
-function unpack(name) {
-  execFileSync('tar', ['-x', '-C', folder], { input: brotliDecompressSync(readFileSync(files.path(name))) });
+function unpack(name, from = files) {
+  execFileSync('tar', ['-x', '-C', folder], { input: brotliDecompressSync(readFileSync(from.path(name))) });
 }
 
 /** Sets the clock of all processes that start from now on. */
@@ -179,6 +181,28 @@ test('the cases in homes of release 4606d6c0 are rejected after their deadline',
     const review = { state: 'RULED', answer: 'REJECT', verified: true };
     await expect.poll(() => bob.get(proposal.id), POLL).toMatchObject({ review });
   }
+});
+
+test('homes with reviews of format 2 keep their cases and findings, and hand them to new keys', PATIENCE, async () => {
+  const upgraded = filesOf('reviews-2');
+  unpack('homes.tar.br', upgraded);
+  const chainId = Buffer.from((await openVerifier(genesis)).chainId, 'hex');
+  const { findings } = await readPreviousHome(join(folder, 'bob-new'), chainId, () => {});
+  expect(findings.map(({ note }) => note)).toEqual(['Payslip checked', 'Forged payslip', 'First look', 'Second look']);
+
+  setClock(THEN_MS);
+  const { urls } = await startNetwork();
+  const cases = upgraded.json('cases.json');
+  for (const { proposal, ...findings } of cases) {
+    const { proof: _, review: { evidence: __, ...review } = {}, ...answer } = proposal;
+    const shown = await new HttpNode(urls[1]).call('GetReview', { id: proposal.id }, 30_000);
+    expect(shown).toMatchObject({ ...findings, proposal: { ...answer, review } });
+  }
+  // Only alice answers now, so the ruling needs the finding that bob has stored.
+  const alice = await connect(urls[0], { genesis, token: tokens.desk });
+  await alice.answerReview(cases.at(-1).proposal.id, 'APPROVE');
+  const yes = { act: 'YES', verified: true };
+  await expect.poll(() => alice.get({ kind: 'loan', key: 'waiting' }), POLL).toMatchObject(yes);
 });
 
 test('a signer of release 4606d6c0 refuses a round that it has signed', PATIENCE, async () => {
