@@ -202,3 +202,20 @@ describe('a page with a token', () => {
     expect((await ask(session, { headers: { cookie: `${cookie!.split('=')[0]}=x` } })).status).toBe(401);
   });
 });
+
+it("the view neither counts nor shows the validators' rulings and failed claims", () => {
+  const rows = new ViewRows(
+    () => 0,
+    4,
+    (id) => id === '1/2',
+  );
+  rows.add(dagEvent(1, ['pq.ruling 0a', 'loan 0b', 'loan 0c']));
+  const decisions = ['APPROVED', 'REJECTED', 'CONFLICT'].map((decision, i) => ({
+    id: `1/${i}`,
+    decision,
+    reason: 'QUORUM',
+  }));
+  rows.add({ type: 'prism', index: 3, leader: { round: 7, author: 1 }, blocks: 1, decisions });
+  const taken = rows.take();
+  expect([taken.decided, taken.decisions, rows.leftOut]).toEqual([{ R: 1 }, [[0, 1, 3, 'R', 'QUORUM']], 2]);
+});

@@ -238,7 +238,9 @@ test('pq verify accepts the answers and the checkpoint of release 4606d6c0', PAT
   for (const name of Object.keys(ANSWERS)) {
     const checkpoint = name === 'covered' ? ['--checkpoint', files.path('checkpoint.json')] : [];
     const report = await pq('verify', files.path(`answers/${name}.json`), ...trust, ...checkpoint);
-    expect(report, name).toMatchObject({ verified: true, ...provedBy(name) });
+    // These answers have no proof of a last ruling or of a winner.
+    const verified = !['open', 'ruled-approved', 'sealed'].includes(name);
+    expect(report, name).toMatchObject({ verified, ...provedBy(name) });
   }
 });
 

@@ -164,7 +164,7 @@ function incomplete(shown: VerifiedAnswer, { fields, bytes }: Content): Incomple
   }
   const remedies = [
     unproved.some((field) => field !== 'act') &&
-      'Call Get with "votes": true and "proof": true, or add the record with its salt and expiry to the file.',
+      'The record shows kind and key: get it with pq proof ID --votes, or with "votes": true in Get. If it is deleted, ask by kind and key.',
     unproved.includes('act') &&
       (shown.act === undefined
         ? 'Only a ruling or a winner proves whether to act on an undecided record: call Get with "proof": true after its review.'

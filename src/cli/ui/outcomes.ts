@@ -33,7 +33,7 @@ export function verdictText(
   terminal: Terminal,
   { decision, confidence: sure }: Pick<DecidedProposal, 'decision' | 'confidence'>,
 ): string {
-  const word = terminal.paint(DECISION_STYLES[decision], decision.padEnd(WORD_WIDTH));
+  const word = terminal.paint(DECISION_STYLES[decision], harmless(decision).padEnd(WORD_WIDTH));
   return `${word} ${(decision === 'EXPIRED' ? '–' : confidence(sure)).padStart(7)}`;
 }
 
