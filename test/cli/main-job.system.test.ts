@@ -4,7 +4,6 @@ import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { rowsOf, SOON, startMembers } from './members.ts';
-import { PATIENCE } from './running.ts';
 
 const TABLE = fileURLToPath(new URL('../../../shared/data/german-credit.csv.gz', import.meta.url));
 /** Each member weighs the duration of a loan and other columns in its own way. */
@@ -17,7 +16,8 @@ const MODELS = {
 
 test.skipIf(!existsSync(TABLE))(
   'each of 1000 credits gets one verified yes or no, through a restart and new keys (../shared/data; skipped without it)',
-  PATIENCE,
+  // Four validators and their commands are slow on a machine that does other things too.
+  { timeout: 480_000 },
   async () => {
     const members = await startMembers(MODELS);
     const propose = ['propose', TABLE, '--home', 'alice', '--out', 'decisions.csv'];
