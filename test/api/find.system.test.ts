@@ -29,9 +29,10 @@ async function take(decisions, count) {
 
 beforeAll(async () => {
   network = await startTestNetwork({ api: true, judge: ({ data }) => data.verdict, log: () => {} });
-  for (const record of [loan('a', 'reject'), loan('a'), loan('b', 'reject'), loan(ODD_KEY)]) {
-    first.push(await network.get((await network.propose(record)).id));
-  }
+  const ids = [];
+  for (const record of [loan('a', 'reject'), loan('a'), loan('b', 'reject'), loan(ODD_KEY)])
+    ids.push((await network.propose(record)).id);
+  for (const id of ids) first.push(await network.get(id));
   for (const index of [1, 2, 3]) await network.node(index).get(first[3].id, { timeout: 30_000 });
 }, 120_000);
 afterAll(() => network?.stop());
@@ -88,7 +89,9 @@ describe('finding decisions', () => {
 
   it('proves what a client with the genesis document finds', async () => {
     const client = await connect(network.urls, { genesis: network.genesis });
-    const proved = first.map((each) => ({ ...each, verified: true, unchecked: ['proposer'] }));
+    // The no of a rejection needs no winner, so no proof of it is sent.
+    const unchecked = ({ winner }) => [...(winner ? ['winner'] : []), 'proposer'];
+    const proved = first.map((each) => ({ ...each, verified: true, unchecked: unchecked(each) }));
     expect(await client.get({ kind: 'loan', key: 'a' })).toEqual(proved[1]);
     expect(await Array.fromAsync(client.list({ key: 'a' }))).toEqual([proved[1], proved[0]]);
     expect(await take(client.follow({ after: first[0].cursor }), 3)).toEqual(proved.slice(1));
@@ -105,7 +108,8 @@ describe('finding decisions', () => {
     for (const [answer, code] of [
       [json, 'PROOF_ID'],
       [{ ...json, key: 'b' }, 'PROOF_MISMATCH'],
-      [{ ...withoutRecord, key: 'b' }, 'PROOF_ID'],
+      [{ ...withoutRecord, key: 'b' }, 'PROOF_MISMATCH'],
+      [{ ...withoutRecord, evidence: undefined, key: 'b' }, 'PROOF_ID'],
       [{ ...json, decideTime: '2026-01-01T00:00:00Z' }, 'PROOF_MISMATCH'],
       [{ ...json, cursor: first[2].cursor }, 'PROOF_MISMATCH'],
     ]) {

@@ -98,7 +98,7 @@ test('a decision keeps its record, votes and proof when its blocks are deleted',
   const answer = await before.records.get(id, { votes: true, proof: true });
   const verifier = new AnswerVerifier(loadKernels(), network.genesis);
   // Old blocks go only when the commits after them span two seconds.
-  while (before.certificate(answer.commit!).length > 0) {
+  while (before.proposals.certificate(answer.commit!).length > 0) {
     await before.records.propose(loan('approve'), SOON);
     await delay(250);
   }
