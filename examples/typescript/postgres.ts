@@ -24,7 +24,8 @@ await database.query(`
     number bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, id text NOT NULL UNIQUE, decided timestamptz NOT NULL,
     kind text, key text, decision text NOT NULL, accepted boolean NOT NULL, data json);
   -- Act on the rows with YES. It takes rulings into account, which accepted does not.
-  ALTER TABLE pq_decisions ADD COLUMN IF NOT EXISTS act text`);
+  ALTER TABLE pq_decisions ADD COLUMN IF NOT EXISTS act text;
+  CREATE INDEX IF NOT EXISTS pq_waiting ON pq_decisions (kind, key) WHERE act = 'NOT_YET'`);
 await database.query(`INSERT INTO pq_cursors VALUES ($1, '0') ON CONFLICT DO NOTHING`, [chainId]);
 const { rows } = await database.query('SELECT cursor FROM pq_cursors WHERE chain = $1', [chainId]);
 
@@ -40,6 +41,11 @@ for await (const outcome of network.follow({ after: rows[0].cursor, votes: true,
      ON CONFLICT (id) DO UPDATE SET decided = $2, decision = $5, accepted = $6, act = $8`,
     [id, new Date(decidedMs), kind, key?.replaceAll('\0', '\\u0000'), decision, accepted, data, act],
   );
+  // An approval ends the cases of all other ids under its key.
+  if (accepted && key !== undefined) {
+    const others = `UPDATE pq_decisions SET act = 'NO' WHERE kind = $1 AND key = $2 AND act = 'NOT_YET'`;
+    await database.query(others, [kind, key.replaceAll('\0', '\\u0000')]);
+  }
   await database.query('UPDATE pq_cursors SET cursor = $2 WHERE chain = $1', [chainId, cursor]);
   await database.query('COMMIT');
 }

@@ -53,6 +53,13 @@ export const SIMULATED_REVIEW_MUTANTS: readonly SimulatedMutant[] = [
     scenario: 'reviews',
   },
   {
+    name: 'reviews: the hashes of bodies are deleted before their segment is sealed',
+    file: 'node/archive/upkeep.ts',
+    from: 'part.isTallied && !part.isSealed',
+    to: 'false',
+    scenario: 'reviews-return',
+  },
+  {
     name: 'reviews: a copy gets a case of its own',
     file: 'node/review/case-tracker.ts',
     from: 'if (keyHash !== undefined && this.#join(decision)) return;',
@@ -111,7 +118,7 @@ export const SIMULATED_REVIEW_MUTANTS: readonly SimulatedMutant[] = [
   {
     name: 'followers: no second node is asked whether the first one has left a decision out',
     file: 'library/decision-stream.ts',
-    from: 'const missed = await witness?.missedBefore(source, cursor, outcome.cursor);',
+    from: 'const missed = await witness?.missedBefore(source, cursor, outcome, event.outcome.kind);',
     to: 'const missed = undefined;',
     scenario: 'reviews-full',
   },

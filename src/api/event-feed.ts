@@ -101,9 +101,11 @@ export async function* eventFeed(
       unread = [];
       if (events.length > 0) dueMs = performance.now() + HEARTBEAT_MS;
       for (const event of events) if (!signal.aborted) yield event;
+      // The index of a key reads none of the decisions that it passes over.
+      const hasPassed = decisions?.key !== undefined && batch !== undefined && batch.cursor !== cursor;
       cursor = batch?.cursor ?? cursor;
       // The decisions that the filter has left out will be deleted one day. The reader's cursor must have passed them by then.
-      if (batch !== undefined && batch.scanned > batch.outcomes.length)
+      if (hasPassed || (batch !== undefined && batch.scanned > batch.outcomes.length))
         progressDueMs = Math.min(progressDueMs, performance.now() + PROGRESS_MS);
       isArchiveUnread ||= batch?.hasMore === true;
       if (!isArchiveUnread && unread.length === 0 && !isSlow && !signal.aborted) {

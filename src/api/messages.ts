@@ -68,7 +68,7 @@ function evidenceOf({ expiryMs, ...evidence }: RulingEvidence): MessageInitShape
 
 /** In the schema, an empty field is one that was not given. */
 export function queryOf(request: ListRequest | WatchRequest): DecisionQuery {
-  const { kind, key, decision, proposer, startTime, after, votes, proof, attempts } = request;
+  const { kind, key, decision, proposer, startTime, after, votes, proof, attempts, rulings } = request;
   return {
     kind: kind || undefined,
     key: key || undefined,
@@ -83,7 +83,8 @@ export function queryOf(request: ListRequest | WatchRequest): DecisionQuery {
     after: after || undefined,
     votes,
     proof,
-    attempts: attempts ?? proof,
+    attempts: attempts ?? (proof && !rulings),
+    rulings,
   };
 }
 

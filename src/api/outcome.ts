@@ -144,6 +144,8 @@ export interface DecisionQuery extends DecisionFilter, Details {
   readonly after?: string | undefined;
   /** Gives every decision as its commit holds it, with the validators' own attempts at rulings, and no row for the answer of a ruling. */
   readonly attempts?: boolean | undefined;
+  /** `decision` also matches the answers of rulings, although the `decision` of such a row is `EXPIRED`. */
+  readonly rulings?: boolean | undefined;
 }
 
 /** The state of a network, as one node sees it. */

@@ -7,22 +7,22 @@ export type ReviewAnswer = 'APPROVE' | 'REJECT';
 /** The review of a record that ended undecided. Every id of the record shows it. The record's `decision` and `accepted` never change. */
 export interface Review {
   /**
-   * `RULED`: a ruling has ended the case. `CLOSED`: an approval under its key has ended it without one. `QUEUE_FULL`: the record got no
-   * case, so send it again at `retryMs`.
+   * `RULED`: a ruling has ended the case. `CLOSED`: it has ended without one, mostly by an approval under its key. `QUEUE_FULL`: the
+   * record got no case.
    */
   readonly state: 'OPEN' | 'RULED' | 'CLOSED' | 'QUEUE_FULL';
   /** The id that names the case: that of the record's first undecided proposal. */
   readonly case?: string;
   /** The commit time at which this node's finding becomes a rejection, in milliseconds since 1970. */
   readonly deadlineMs?: number;
-  /** With `QUEUE_FULL`: the time from which this member's share of the queue has room at the latest. */
+  /** Present if the record gets no answer unless it is sent again: the time to do so. Its member's share of the queue has room then. */
   readonly retryMs?: number;
   /** The answer of the ruling. */
   readonly answer?: ReviewAnswer;
   /** The id of the ruling, and its commit time. */
   readonly ruling?: string;
   readonly ruledMs?: number;
-  /** Present if a rejection came after the deadline, or from validators of release 4606d6c0 for a full queue. */
+  /** Present if a rejection came after the deadline, or from validators of release 4606d6c0 for a client's full share. */
   readonly cause?: 'DEADLINE' | 'OVERFLOW';
   /** The id of the ruling that rejected the record before it was reconsidered. */
   readonly earlier?: string;

@@ -52,7 +52,7 @@ function watchRequestOf({ url = '/' }: IncomingMessage): WatchRequest {
     if (text === '') return [];
     // A URL turns the plus of a time zone into a space.
     if (name === 'start_time') return [[name, text.replace(/ (?=\d\d:\d\d$)/, '+')]];
-    const isSwitch = /^(?:votes|proof|attempts)$/.test(name) && /^(?:true|false)$/.test(text);
+    const isSwitch = /^(?:votes|proof|attempts|rulings)$/.test(name) && /^(?:true|false)$/.test(text);
     return [[name, name === 'topics' ? text.split(',').filter(Boolean) : isSwitch ? text === 'true' : text]];
   });
   try {

@@ -7,7 +7,7 @@ import { toHex } from '../bytes.ts';
 import { type DecisionAnswer, NO_COMMIT } from '../client/messages.ts';
 import { isPqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
-import { Connection } from '../library/connection.ts';
+import { Connection, UNPROVEN } from '../library/connection.ts';
 import { CONFIDENCE_MAX } from '../protocol/constants.ts';
 import { addressFile, runningAddress } from './own/running.ts';
 import { findTarget, reachTarget, type TargetOptions } from './propose/target.ts';
@@ -39,7 +39,7 @@ export async function askDecision(id: Uint8Array, question: Question): Promise<T
     if (target !== undefined) return await askApi(id, target, question, deadlineMs);
   } catch (error) {
     // An API that nobody has named may be off, or ask for a certificate. The node's QZMQ port still has the decision.
-    if (question.api !== undefined || !isPqError(error)) throw error;
+    if (question.api !== undefined || !isPqError(error) || UNPROVEN.test(error.code)) throw error;
   }
   return askQzmq(id, question, deadlineMs);
 }

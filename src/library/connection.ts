@@ -118,7 +118,7 @@ export class Connection implements Decisions, Reviewing {
 
   #getByKey({ kind, key }: RecordName, options: GetOptions): Promise<Outcome> {
     const { timeout = 0, signal } = options;
-    return this.#ask(timeout, signal, async (node, waitMs) => {
+    const ask: Ask = async (node, waitMs) => {
       const request = {
         kind,
         key,
@@ -130,7 +130,8 @@ export class Connection implements Decisions, Reviewing {
       const outcome = await this.#checked(node, await node.call<JsonProposal>('Get', request, waitMs, signal), options);
       requireUnder({ kind, key }, outcome);
       return outcome;
-    });
+    };
+    return this.#ask(timeout, signal, ask, 'KEY_TAKEN');
   }
 
   /** See {@link Decisions.list}. With a genesis document and two or more URLs, a second node confirms that nothing was left out. */
@@ -299,24 +300,25 @@ export class Connection implements Decisions, Reviewing {
   }
 
   /** Asks until the outcome is final or the time is over. */
-  async #ask(timeoutMs: number, signal: AbortSignal | undefined, ask: Ask): Promise<Outcome> {
+  async #ask(timeoutMs: number, signal: AbortSignal | undefined, ask: Ask, notKept?: string): Promise<Outcome> {
     const untilMs = performance.now() + requireTimeout(timeoutMs);
     const patientUntilMs = performance.now() + Math.max(timeoutMs, TRY_MS);
     for (;;) {
-      const outcome = await this.#try({ untilMs, patientUntilMs }, signal, (node) => {
-        return ask(node, Math.ceil(Math.min(WAIT_MS, Math.max(0, untilMs - performance.now()))));
-      });
+      const call = (node: HttpNode): Promise<Outcome> =>
+        ask(node, Math.ceil(Math.min(WAIT_MS, Math.max(0, untilMs - performance.now()))));
+      const outcome = await this.#try({ untilMs, patientUntilMs }, signal, call, notKept);
       if (outcome.state === 'FINAL' || performance.now() >= untilMs) return outcome;
       this.#current = (this.#current + 1) % this.#nodes.length;
       await pause(0, signal);
     }
   }
 
-  /** Calls one node after the other until one answers. All are called once, whatever the time. */
+  /** Calls one node after the other until one answers. All are called once, whatever the time. `notKept`: a code that holds for one node only. */
   async #try<Answer>(
     { untilMs, patientUntilMs }: Patience,
     signal: AbortSignal | undefined,
     call: (node: HttpNode) => Promise<Answer>,
+    notKept?: string,
   ): Promise<Answer> {
     const first = this.#current;
     for (let tries = 1; ; tries++) {
@@ -328,7 +330,7 @@ export class Connection implements Decisions, Reviewing {
       } catch (error) {
         const code = isPqError(error) ? error.code : '';
         // During an upgrade, some nodes do not know the newer calls yet.
-        const isForOthers = UNPROVEN.test(code) || code === 'API_PATH';
+        const isForOthers = UNPROVEN.test(code) || code === 'API_PATH' || code === notKept;
         if (!PASSING.test(code) && !isForOthers) throw error;
         if (tries % this.#nodes.length !== 0) continue;
         const limitMs = isForOthers ? 0 : code === 'PROPOSAL_UNKNOWN' ? untilMs : patientUntilMs;

@@ -55,7 +55,7 @@ export async function* listNodes(
         continue;
       }
       const outcome = await proved(source, row);
-      const missed = await witness?.missedBefore(source, cursor, outcome.cursor);
+      const missed = await witness?.missedBefore(source, cursor, outcome, row.kind);
       if (cursor === undefined && witness !== undefined) {
         // Each node began with its own newest decision. From now on, a node must have reached this one.
         listings.clear();

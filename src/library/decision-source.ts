@@ -11,6 +11,8 @@ const TEMPORARY =
 /** A decision as a node has sent it. Nothing in it is checked yet. */
 export interface Row {
   readonly cursor: string;
+  readonly id?: string;
+  readonly kind?: string;
 }
 
 export type SourceEvent = { readonly type: 'decision'; readonly outcome: Row } | Heartbeat;

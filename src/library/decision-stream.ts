@@ -110,7 +110,7 @@ async function* stepsOf(source: StreamSource, follower: Follower): AsyncGenerato
     if (event.type === 'decision') {
       if (cursorFrom(source, event.outcome.cursor) <= (cursor ?? '')) throw outOfOrder(source);
       const outcome = await proved(source, event.outcome);
-      const missed = await witness?.missedBefore(source, cursor, outcome.cursor);
+      const missed = await witness?.missedBefore(source, cursor, outcome, event.outcome.kind);
       yield missed ?? outcome;
       if (missed !== undefined) throw behind(source);
       continue;

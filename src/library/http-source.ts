@@ -2,6 +2,7 @@
 import type { Heartbeat } from '../api/event-feed.ts';
 import { FIRST_TIME_MS, LAST_TIME_MS } from '../api/limits.ts';
 import type { DecisionQuery, FinalOutcome } from '../api/outcome.ts';
+import { isRulingKey, RULING_KIND } from '../app/record-format.ts';
 import type { HttpNode } from '../client/http-node.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { BEGINNING, cursorOfToken, pageTokenOf } from '../protocol/cursor.ts';
@@ -18,6 +19,7 @@ interface JsonPage {
 
 interface Query extends DecisionQuery {
   readonly signal?: AbortSignal | undefined;
+  readonly onWarning?: ((message: string) => void) | undefined;
   /** The cursor of the first row that the reader has got. */
   readonly first?: (() => string | undefined) | undefined;
 }
@@ -31,8 +33,9 @@ export class HttpSource implements DecisionSource {
   readonly #outcomeOf: (answer: JsonProposal) => Promise<FinalOutcome>;
   /** True if the node is of an earlier release, whose last page does not say how far it has covered. */
   #lacksCursor = false;
-  /** True if the node is of an earlier release, which refuses the field `attempts` and always shows them. */
+  /** True if the node is of an earlier release, which refuses the fields `attempts` and `rulings`. */
   #lacksAttempts = false;
+  #isWarned = false;
 
   /** `outcomeOf` checks an answer with the details of `query`. */
   constructor(node: SourceNode, query: Query, outcomeOf: (answer: JsonProposal) => Promise<FinalOutcome>) {
@@ -48,7 +51,8 @@ export class HttpSource implements DecisionSource {
     try {
       for await (const { type, data } of eventsIn(chunks)) {
         if (type === 'heartbeat') yield heartbeatOf(data as Heartbeat);
-        else if (type === 'decision') yield { type, outcome: { ...(data as Row) } };
+        else if (type === 'decision' && this.#isAsked(data as Row)) yield { type, outcome: { ...(data as Row) } };
+        else if (type === 'decision') yield heartbeatOf({ type: 'heartbeat', atMs: 0, cursor: (data as Row).cursor });
       }
     } catch (error) {
       this.#fail(error);
@@ -71,7 +75,8 @@ export class HttpSource implements DecisionSource {
     const pageToken = isFirst
       ? ''
       : pageTokenOf(direction, from, direction === 'before' ? this.#query.first?.() : undefined);
-    const page = await this.#list({ ...fields, pageSize: size, pageToken }, direction);
+    const sent = await this.#list({ ...fields, pageSize: size, pageToken }, direction);
+    const page = { ...sent, rows: sent.rows.filter((row) => this.#isAsked(row)) };
     if (!needsEnd || page.hasMore || page.cursor !== undefined) return page;
     if (end !== undefined) return { ...page, cursor: end };
     this.#lacksCursor = true;
@@ -81,6 +86,20 @@ export class HttpSource implements DecisionSource {
   async newest(): Promise<string> {
     const { rows, hasMore, cursor } = await this.#list({ pageSize: 1 }, 'before');
     return rows[0]?.cursor ?? (hasMore ? cursor : undefined) ?? BEGINNING;
+  }
+
+  /** False for an attempt that the reader has not asked for. Nodes of release 4606d6c0 send these, and no rows with the answers of rulings. */
+  #isAsked(row: Row): boolean {
+    const { kind = '', key, act, review } = { ...row } as Partial<JsonProposal>;
+    const { attempts, kind: asked, onWarning } = this.#query;
+    if (attempts === true || asked === RULING_KIND) return true;
+    if (act === undefined && review !== undefined && !this.#isWarned) {
+      this.#isWarned = true;
+      onWarning?.(
+        `${this.name} runs an earlier release, and sends no rulings: get the records that are NOT_YET by id.`,
+      );
+    }
+    return !isRulingKey(kind, key);
   }
 
   async #list(request: object, direction: PageRequest['direction']): Promise<RowPage> {
@@ -95,11 +114,12 @@ export class HttpSource implements DecisionSource {
   }
 
   async #call(request: object): Promise<JsonPage> {
-    const sent = this.#lacksAttempts ? { ...request, attempts: undefined } : request;
+    const sent = this.#lacksAttempts ? { ...request, attempts: undefined, rulings: undefined } : request;
     try {
       return await this.#node.call<JsonPage>('List', sent, 0, this.#query.signal);
     } catch (error) {
-      if (!isPqError(error, 'API_JSON') || this.#lacksAttempts || !('attempts' in request)) throw error;
+      if (!isPqError(error, 'API_JSON') || this.#lacksAttempts || !('attempts' in request || 'rulings' in request))
+        throw error;
       this.#lacksAttempts = true;
       return this.#call(request);
     }
@@ -126,7 +146,7 @@ function heartbeatOf({ atMs, cursor, problem, warning }: Heartbeat): Heartbeat {
 
 /** The given fields of a query, as `List` and `Watch` take them. Throws `LIST_FILTER`. */
 export function requestOf(query: DecisionQuery): Record<string, string | boolean> {
-  const { kind, key, decision, proposer, after, votes, proof, startMs, endMs, attempts } = query;
+  const { kind, key, decision, proposer, after, votes, proof, startMs, endMs, attempts, rulings } = query;
   const fields = {
     kind,
     key,
@@ -137,6 +157,7 @@ export function requestOf(query: DecisionQuery): Record<string, string | boolean
     proof,
     // With a proof, a node's default is that of earlier releases.
     attempts: attempts || (proof ? false : undefined),
+    rulings: (decision !== undefined && rulings) || undefined,
     startTime: timeOf(startMs),
     endTime: timeOf(endMs),
   };

@@ -1,5 +1,6 @@
 /** Holds one row of a list or a stream against the caller's filter. It runs in a browser too. */
 import type { DecisionQuery, FinalOutcome, Outcome } from '../api/outcome.ts';
+import { isRulingKey, RULING_KIND } from '../app/record-format.ts';
 import { PqError } from '../errors.ts';
 import { parseCursor } from '../protocol/cursor.ts';
 import type { JsonProposal } from './json-outcome.ts';
@@ -21,9 +22,11 @@ export function listedOutcome(
   };
   if (outcome.state !== 'FINAL' || outcome.cursor === undefined || !outcome.commit) refuse();
   const row = outcome as FinalOutcome;
-  const { kind, key, decision, proposer, startMs = -Infinity, endMs = Infinity, attempts } = query;
+  const { kind, key, decision, proposer, startMs = -Infinity, endMs = Infinity, attempts, rulings } = query;
   const isRuling = parseCursor(row.cursor).commit !== row.commit;
-  const ruled = isRuling && (row.act === 'YES' ? 'APPROVED' : 'REJECTED');
+  if (isRuling && row.verified === false) refuse();
+  if (!attempts && kind !== RULING_KIND && isRulingKey(row.kind ?? '', row.key)) refuse();
+  const ruled = isRuling && rulings && (row.act === 'YES' ? 'APPROVED' : 'REJECTED');
   const differs = (asked: string | undefined, given: string | undefined): boolean =>
     asked !== undefined && (given ?? (checker === null ? asked : undefined)) !== asked;
   if ((differs(decision, row.decision) && decision !== ruled) || differs(key, row.key)) refuse();
@@ -31,13 +34,12 @@ export function listedOutcome(
   const timeMs = isRuling ? row.review?.ruledMs : row.decidedMs;
   if (timeMs !== undefined && (timeMs >= endMs || (timeMs < startMs && !isRuling))) refuse();
   if (proposer !== undefined && (row.proposer ?? proposer) !== proposer) refuse();
-  if (differs(kind, row.kind)) {
+  // Until a record is deleted, a node can prove its kind.
+  const isHidden = row.kind === undefined && answer.kind && checker?.mayBeDeleted(row.decidedMs) === false;
+  if (differs(kind, row.kind) || isHidden) {
     // Nobody can prove the kind of a deleted record without knowing its key.
-    if (row.kind !== undefined || answer.kind !== kind || !checker?.mayBeDeleted(row.decidedMs)) refuse();
-    return once(
-      { ...row, kind: kind!, verified: false, unchecked: [...(row.unchecked ?? []), 'kind'] },
-      isRuling || attempts,
-    );
+    if (kind !== undefined && (row.kind !== undefined || answer.kind !== kind || isHidden)) refuse();
+    return once({ ...row, verified: false, unchecked: [...(row.unchecked ?? []), 'kind'] }, isRuling || attempts);
   }
   return once(row, isRuling || attempts);
 }

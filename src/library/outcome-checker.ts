@@ -60,8 +60,7 @@ export class OutcomeChecker {
     const { said, shown } = await this.#prove(node, answer, options);
     const { kind, key, act, review, votes, winner, copyOf, ...told } = outcomeOf(said);
     const isNamed = !shown.unchecked.includes('kind') && !shown.unchecked.includes('key');
-    // A node of release 4606d6c0 does not say `act`.
-    const result = said.act === undefined ? (shown.act ?? (act === 'NO' ? act : 'NOT_YET')) : act;
+    const result = shown.act ?? (act === 'NO' ? act : 'NOT_YET');
     const verified = result === shown.act;
     const unchecked = [...(verified ? [] : ['act']), ...shown.unchecked.filter((f) => UNPROVED.test(f) && f !== 'act')];
     return {

@@ -97,19 +97,29 @@ export class Witness {
     }
   }
 
-  /** The first decision that `first` has passed over on its way to the proved decision at `target`; undefined if none is known. */
+  /**
+   * The first decision that `first` has passed over on its way to the proved row `sent`, or the row that it should have sent in that place.
+   * Undefined if none is known.
+   */
   async missedBefore(
     first: StreamSource,
     cursor: string | undefined,
-    target: string,
+    sent: FinalOutcome,
+    saidKind: string | undefined,
   ): Promise<FinalOutcome | undefined> {
     const { clock, signal } = this.#parts;
+    const target = sent.cursor;
+    const isDoubtful = !saidKind || sent.unchecked?.includes('kind') === true;
     if (this.#isResting(first) && this.#outage?.goesOn) return undefined;
     for (let round = 0; ; round++) {
       const found = await this.#ask(first, cursor, async (listing) => {
         await this.#reach(listing, target);
         const [row] = listing.rows;
-        const missed = row && listing.isBeyond(target, row.cursor) ? await fetched(listing.source, row) : undefined;
+        const isPassed = row !== undefined && listing.isBeyond(target, row.cursor);
+        // Without its kind, a row can hide its record, or show a ruling in place of the ruled record.
+        const isOther = row?.cursor === target && (row.id !== sent.id || (row.kind !== undefined && isDoubtful));
+        const other = isPassed || (isOther && sent.kind === undefined) ? await fetched(listing.source, row) : undefined;
+        const missed = isPassed || (other && isFuller(other)) ? other : undefined;
         this.#idleSinceMs = clock.now();
         return { missed };
       });
@@ -246,6 +256,11 @@ export class Witness {
     if (!isPqError(error)) throw error;
     return error;
   }
+}
+
+/** True if a proved row says more than one without a kind in its place. */
+function isFuller({ kind, cursor, commit }: FinalOutcome): boolean {
+  return kind !== undefined || parseCursor(cursor).commit !== commit;
 }
 
 /** A row that a witness has listed, with its proof checked. It is asked for by its cursor, because two rows may have one id. */

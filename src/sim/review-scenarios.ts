@@ -30,13 +30,14 @@ export const REVIEW_SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   'reviews-return': {
     about:
-      'as reviews, while one member gets new keys, with or without its old home, and another one returns by a snapshot',
+      'as reviews, while one member gets new keys, with or without its old home, and another one returns by a snapshot before records are deleted',
     settings: (random) => {
       const newKeys = { member: random.below(2), atMs: random.between(1_500, 3_000), isHomeLost: random.chance(0.4) };
       return {
         ...reviewing(random, { newKeys, withinMs: 25_000 }),
         hostileMs: 12_000,
         newcomers: 1,
+        keepBodiesMs: DAY_MS,
         history: { retain: 20, snapshotEvery: 20 },
         script: (stage) => {
           stage.at(4_500, () => stage.crash(stage.validators[2]!, 'power', 6_000));

@@ -26,7 +26,13 @@ describe('the API', () => {
     });
     const { json: taken } = await call(api, 'Propose', { record: { kind: 'loan', data: judged('reject') } });
     const made = { salt: expect.any(String), expireTime: expect.any(String) };
-    expect(taken).toEqual({ id: expect.stringMatching(/^[0-9a-f]{64}$/), ...made, state: 'PENDING', accepted: false });
+    expect(taken).toEqual({
+      id: expect.stringMatching(/^[0-9a-f]{64}$/),
+      ...made,
+      state: 'PENDING',
+      accepted: false,
+      act: 'NOT_YET',
+    });
     const { json: rejected } = await call(api, 'Get', { id: taken.id, wait: '20s', votes: true, proof: true });
     expect(rejected).toMatchObject({
       accepted: false,

@@ -59,6 +59,12 @@ test('the tables, pq decision, pq review and pq verify show how each case has en
   expect((await pq(`decision ${no.id} --api ${apiOf('alice')} --genesis genesis.json`)).stdout).toMatch(
     /^EXPIRED.*act +NO, verified.*ruling +REJECT, verified/s,
   );
+  await pq(`decision ${no.id} --home alice --proof no.json`);
+  expect((await pq('verify no.json --genesis genesis.json')).stdout).toMatch(/^VERIFIED.*act +NO.*ruling +REJECT/s);
+  expect((await pq(`decision ${no.id} --home alice --proof no.bin`)).stdout).toContain(
+    'lacks the proofs of the review',
+  );
+  expect((await pq('verify no.bin --genesis genesis.json')).stdout).toMatch(/act +not proved/);
   const overQzmq = `--endpoint ${endpointOf('alice')} --genesis genesis.json`;
   expect(await decision(`${yes.id} ${overQzmq}`)).toMatchObject({
     ...{ act: 'NOT_YET', verified: false },

@@ -183,6 +183,18 @@ test('the cases in homes of release 4606d6c0 are rejected after their deadline',
   }
 });
 
+test('rulings of release 4606d6c0 keep their places in lists when their records are deleted', PATIENCE, async () => {
+  unpack('homes.tar.br');
+  setClock(THEN_MS + 40 * 86_400_000);
+  const { urls } = await startNetwork();
+  const bob = await connect(urls[1], { genesis });
+  const { id, review } = saved('ruled-approved-keyless');
+  await expect.poll(async () => (await bob.get(id, { votes: true })).record, POLL).toBeUndefined();
+  const { cursor } = await bob.get(review.ruling);
+  const rows = async () => (await Array.fromAsync(bob.list({ after: '0' }))).filter((row) => row.id === id);
+  await expect.poll(rows, POLL).toMatchObject([{ cursor, act: 'YES', verified: true }]);
+});
+
 test('homes with reviews of format 2 keep their cases and findings, and hand them to new keys', PATIENCE, async () => {
   const upgraded = filesOf('reviews-2');
   unpack('homes.tar.br', upgraded);

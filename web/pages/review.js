@@ -64,6 +64,7 @@ export async function drawReview(body, shown) {
 
 /** @param {import('../api.js').Review} review @param {import('./decision.js').Shown} shown */
 function endOf(review, { answer, proof }) {
+  if (review.state === 'CLOSED' && review.retryTime) return html`<p>It gets no answer unless it is sent again.</p>`;
   if (review.state === 'CLOSED') return html`<p>It has no ruling. See the other records under its key.</p>`;
   if (review.state === 'QUEUE_FULL')
     return html`<p>It got no case, because the queue was full. Send it again at ${timeText(review.retryTime)} UTC.</p>`;

@@ -40,7 +40,7 @@ export async function drawTable({ root, query, signal }) {
   let warning = '';
   /** @param {object} request @returns {Promise<string>} The token of the next page. */
   const addPage = async (request) => {
-    const page = await ask('List', { ...request, pageSize: PAGE_ROWS }, signal);
+    const page = await ask('List', { ...request, rulings: true, pageSize: PAGE_ROWS }, signal);
     const { proposals = [], nextPageToken = '' } = page;
     warning = page.warning ?? '';
     for (const proposal of proposals) rows.set(proposal.cursor, proposal);

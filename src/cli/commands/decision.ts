@@ -1,7 +1,11 @@
 /** `pq decision`: the decision on a proposal, by its id. */
 import { writeFileSync } from 'node:fs';
+import { create, toJsonString } from '@bufbuild/protobuf';
 import { type Command, Option } from 'commander';
-import { fromHex, toHex } from '../../bytes.ts';
+import { ProposalSchema } from '../../api/gen/pq/v1/pq_pb.ts';
+import { proposalOf } from '../../api/messages.ts';
+import type { Outcome } from '../../api/outcome.ts';
+import { fromHex, toHex, utf8 } from '../../bytes.ts';
 import type { Client } from '../../client/client.ts';
 import { NO_COMMIT } from '../../client/messages.ts';
 import { PqError } from '../../errors.ts';
@@ -35,7 +39,10 @@ export function addDecisionCommand(program: Command): void {
       new Option('--api <url>', 'API of a node, in place of --endpoint; it shows reviews too').conflicts('endpoint'),
     )
     .option('--wait <s>', 'seconds to wait for a final decision', integer('wait', 0, MAX_WAIT_SECONDS), 5)
-    .option('--proof <file>', 'write the proof of the decision, for pq verify, to this file')
+    .option(
+      '--proof <file>',
+      'write the proof of the decision, for pq verify, to this file; FILE.json also proves a review',
+    )
     .option('--json', 'print one JSON object')
     .addHelpText('after', EXIT_CODES)
     .action(async (id: Uint8Array, options: DecisionOptions) => {
@@ -50,7 +57,7 @@ async function runDecision(id: Uint8Array, options: DecisionOptions): Promise<Ex
   else printAnswer(terminal, told);
   const { outcome } = told;
   if (outcome?.state !== 'FINAL') return EXIT.NEGATIVE;
-  if (options.proof !== undefined) writeProof(terminal, id, outcome.proof ?? null, options.proof);
+  if (options.proof !== undefined) writeProof(terminal, id, fileOf(terminal, outcome, options.proof), options.proof);
   return outcome.decision === 'APPROVED' && !outcome.accepted ? EXIT.NEGATIVE : EXIT.OK;
 }
 
@@ -62,6 +69,16 @@ export async function saveProof(
   file: string,
 ): Promise<void> {
   writeProof(terminal, id, index === NO_COMMIT ? null : await client.proof(id), file);
+}
+
+/** A binary proof shows one decision, so the proofs of a review need the whole answer. */
+function fileOf(terminal: Terminal, outcome: Outcome, file: string): Uint8Array | null {
+  if (outcome.reason !== 'SPLIT' || outcome.proof === undefined) return outcome.proof ?? null;
+  if (file.endsWith('.json'))
+    return utf8(`${toJsonString(ProposalSchema, create(ProposalSchema, proposalOf(outcome)))}\n`);
+  if (outcome.review !== undefined)
+    terminal.line('This file lacks the proofs of the review: give it a name that ends in .json.');
+  return outcome.proof;
 }
 
 function writeProof(terminal: Terminal, id: Uint8Array, proof: Uint8Array | null, file: string): void {

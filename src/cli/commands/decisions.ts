@@ -96,7 +96,7 @@ async function select(
   options: DecisionsOptions,
 ): Promise<AsyncIterable<FinalOutcome> | Iterable<FinalOutcome>> {
   const { kind, key, decision, proposer, since: startMs, until: endMs, after, last, records: votes } = options;
-  const query = { kind, key, decision, proposer, startMs, endMs, votes, attempts: options.attempts };
+  const query = { kind, key, decision, proposer, startMs, endMs, votes, attempts: options.attempts, rulings: true };
   let warning = '';
   const onWarning = (message: string): void => {
     if (message !== warning) process.stderr.write(`${escapeControls(message)}\n`);

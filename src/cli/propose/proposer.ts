@@ -257,7 +257,7 @@ export class Proposer {
       }
     } else if (isRepeated || !mayRepeat) return this.#end(row, answer);
     else if (!mayBeApprovedElsewhere(outcome)) {
-      const waitMs = review?.state === 'QUEUE_FULL' ? (review.retryMs ?? Infinity) - Date.now() : Infinity;
+      const waitMs = (review?.retryMs ?? Infinity) - Date.now();
       if (!(waitMs <= MAX_QUEUE_WAIT_MS)) return this.#end(row, answer);
       if (waitMs > 0 && !this.#stopped) await delay(waitMs);
     }

@@ -11,7 +11,8 @@ export function answerLines(outcome: Outcome): [name: string, text: string][] {
   const { act, verified, review, winner, copyOf } = outcome;
   const lines: [string, string][] = [['act', `${act}, ${checkOf(verified)}`]];
   if (review !== undefined) lines.push(['review', reviewText(review)]);
-  if (review?.state === 'CLOSED') lines.push(['ruling', 'none: see the other records under its key']);
+  if (review?.state === 'CLOSED' && review.retryMs === undefined)
+    lines.push(['ruling', 'none: see the other records under its key']);
   if (review?.state === 'RULED') {
     const { answer = 'deleted', cause, ruling, ruledMs } = review;
     lines.push([
@@ -40,6 +41,7 @@ export function timeOf(ms: number | undefined): string {
 
 function reviewText({ state, case: id, deadlineMs, retryMs }: Review): string {
   if (state === 'QUEUE_FULL') return `QUEUE_FULL: the record got no case. Send it again at ${timeOf(retryMs)}`;
+  if (retryMs !== undefined) return `${state}: the record gets no answer unless you send it again`;
   const due = state === 'OPEN' ? `, due ${timeOf(deadlineMs)}` : '';
   return `${state}${due}${id === undefined ? '' : `, case ${id}`}`;
 }

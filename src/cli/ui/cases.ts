@@ -27,7 +27,9 @@ export function showQueue(
   }
   for (const each of cases) {
     say(each.id);
-    say(`  ${nameOf(each)}  ${shorten(JSON.stringify(each.record?.data ?? null), MAX_LISTED_LENGTH)}`);
+    say(
+      `  ${nameOf(each)}  ${each.record === undefined ? 'deleted' : shorten(JSON.stringify(each.record.data), MAX_LISTED_LENGTH)}`,
+    );
     say(`  due ${timeOf(each.review.deadlineMs)}, finding: ${findingOf(each)}`);
     if (each.review.earlier !== undefined)
       say(`  reconsidered: the ruling ${each.review.earlier} has rejected it before`);
@@ -51,8 +53,7 @@ export function showCase(terminal: Terminal, shown: ReviewCase): void {
     say('finding', findingOf(shown));
   }
   for (const given of findings) say('given', givenText(given, review.case));
-  for (const [name, text] of answerLines(shown))
-    if (name !== 'review' || review.state === 'QUEUE_FULL') say(name, text);
+  for (const [name, text] of answerLines(shown)) if (name !== 'review' || review.retryMs !== undefined) say(name, text);
 }
 
 function givenText({ answer, by, atMs, note, case: on }: GivenFinding, present: string | undefined): string {
@@ -61,8 +62,8 @@ function givenText({ answer, by, atMs, note, case: on }: GivenFinding, present: 
   return `${answer} by ${by || 'a client without a name'}${when}${where}${note === undefined ? '' : `: ${JSON.stringify(note)}`}`;
 }
 
-function nameOf({ kind, key }: ReviewCase): string {
-  return key === undefined ? `${kind}` : `${kind} ${JSON.stringify(key)}`;
+function nameOf({ kind = 'a record', key }: ReviewCase): string {
+  return key === undefined ? kind : `${kind} ${JSON.stringify(key)}`;
 }
 
 function findingOf({ finding }: ReviewCase): string {

@@ -21,8 +21,8 @@ const DELETED_AT_ONCE = 64;
 /** Merges the indexes, deletes what is too old, and looks for damage. */
 export class Upkeep {
   readonly #context: ArchiveContext;
-  /** The rows of a file whose bodies are overwritten already. */
-  #erased = { first: 0, rows: 0 };
+  /** The number of rows whose bodies are overwritten already, by the first commit of their file. */
+  readonly #erased = new Map<number, number>();
   /** The next row to check. */
   #checked: { readonly part: number; readonly row: number };
 
@@ -43,7 +43,7 @@ export class Upkeep {
     return steps > 0;
   }
 
-  /** Deletes the files whose bodies are all too old. In the next file, overwrites those that are. */
+  /** Deletes the files whose bodies are all too old. In the next file, and in those that await a seal, overwrites the old ones. */
   async deleteBodies(): Promise<void> {
     const { archive, disk, jobs, bodiesUpToMs } = this.#context;
     const upToMs = bodiesUpToMs();
@@ -53,7 +53,13 @@ export class Upkeep {
       next = part;
       if (part.lastTimeMs > upToMs) break;
       next = undefined;
+      // Until the seal is there, only the hashes in this file prove the keys of records.
+      if (part.isTallied && !part.isSealed) {
+        while (this.#erase(part.first, upToMs)) await jobs.pause();
+        continue;
+      }
       part.hasBodies = false;
+      this.#erased.delete(part.first);
       disk.remove(fileOf(part.first, 'bodies'));
       await jobs.pause();
     }
@@ -144,7 +150,7 @@ export class Upkeep {
     const { archive, disk, kernels } = this.#context;
     const segment = archive.segmentAt(first);
     const old = segment?.countWhile((row) => row.readUIntLE(ENTRY_AT.timeMs, 6) <= upToMs) ?? 0;
-    const from = this.#erased.first === first ? this.#erased.rows : 0;
+    const from = this.#erased.get(first) ?? 0;
     if (segment?.head.first !== first || old <= from) return false;
     const places = segment.rows(from, Math.min(old, from + ERASED_ROWS)).map((row) => segment.bodyPlace(row));
     const [file, { start }, last] = [fileOf(first, 'bodies'), places[0]!, places.at(-1)!];
@@ -152,7 +158,7 @@ export class Upkeep {
     if (bytes.length > 0) disk.read(file, start, bytes);
     for (const place of places) erase(kernels, bytes.subarray(place.start - start, place.start - start + place.length));
     if (bytes.length > 0) disk.write(file, start, bytes);
-    this.#erased = { first, rows: from + places.length };
+    this.#erased.set(first, from + places.length);
     return true;
   }
 }

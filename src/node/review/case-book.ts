@@ -77,6 +77,8 @@ export interface Head {
   cursor?: Cursor;
   /** Decisions up to here were read in format 1, and have no notes. */
   unnoted?: Cursor;
+  /** The rulings on undecided records up to here have got their notes since. */
+  renoted?: Cursor;
   /** The kinds whose reviews have begun. They stay, also if the setting is removed. */
   kinds: Record<string, Terms>;
   /** The last decision that was read for a kind, where that lies after {@link cursor}. */

@@ -86,6 +86,28 @@ export class CaseTracker {
     }
   }
 
+  /** Notes which id some more rulings of format 1 name, which only their bodies show. Returns true if none is left. Throws as {@link read}. */
+  noteOldRulings(): boolean {
+    const { head } = this.#book;
+    const { unnoted } = head;
+    if (unnoted === undefined || (head.renoted && compareCursors(head.renoted, unnoted) >= 0)) return true;
+    const begins = Object.keys(head.kinds).flatMap((kind) => this.#rulings.beginOf(kind) ?? []);
+    head.renoted ??= begins.sort(compareCursors)[0] ?? unnoted;
+    try {
+      const decisions = this.#parts.archive.after(head.renoted).take(DECISIONS_PER_TURN).toArray();
+      for (const decision of decisions) {
+        const ruling = this.#rulings.on(decision)?.decision;
+        if (ruling !== undefined) this.#book.note(idOf(ruling), { of: idOf(decision) });
+      }
+      head.renoted = decisions.at(-1)?.cursor ?? unnoted;
+    } catch (error) {
+      if (!isPqError(error, 'CURSOR_PRUNED')) throw error;
+      head.renoted = error.data.oldest as Cursor;
+    }
+    this.#book.saveHead();
+    return false;
+  }
+
   textHashOf(proposal: Proposal): string {
     return toHex(this.#parts.kernels.sha3_256(textIn(proposal)));
   }

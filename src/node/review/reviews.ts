@@ -334,7 +334,7 @@ export class Reviews {
       for (const kind of this.beginning.waiting) this.#begin(kind);
       [this.#isReading, this.#isReadDue] = [true, false];
       this.hasReadAll = this.tracker.read();
-      if (!this.hasReadAll) this.#readSoon();
+      if (!this.hasReadAll || !this.tracker.noteOldRulings()) this.#readSoon();
     });
     this.#isReading = false;
     if (this.hasReadAll && !hadReadAll) this.#lookIn(LOOK_MS);

@@ -56,7 +56,7 @@ export class Standings {
     const ruled = this.#rulingOf(first) ?? own;
     const review = this.#reviewOf(first, ruled, winner);
     const isYes = review.answer === 'APPROVE' && decision.entry.keyHash === undefined;
-    const isOver = winner !== undefined || review.answer === 'REJECT' || review.state === 'CLOSED';
+    const isOver = winner !== undefined || review.answer === 'REJECT';
     return {
       act: isYes ? 'YES' : isOver && isFinal ? 'NO' : 'NOT_YET',
       ...{ review, first },
@@ -98,8 +98,7 @@ export class Standings {
   stands(earlier: ArchivedDecision): boolean {
     const { first, review } = this.of(earlier);
     if (first === undefined) return earlier.decided.decision === 'REJECTED';
-    // Without the body, validators cannot claim the key of an approved record. Its client has to send it again.
-    const isStuck = this.#reviews.book.get(idOf(first))?.isClaiming === true && first.proposal() === undefined;
+    const isStuck = review!.retryMs !== undefined;
     return idOf(first) === idOf(earlier) && !isStuck && (review!.state === 'OPEN' || review!.state === 'RULED');
   }
 
@@ -120,11 +119,16 @@ export class Standings {
       return this.#ruledReview(first, ruled);
     const fields = this.#caseFields(first);
     if (winner !== undefined) return { state: 'CLOSED', ...fields };
-    if (book.get(idOf(first)) !== undefined || !reviews.hasReadAll) return { state: 'OPEN', ...fields };
+    const open = book.get(idOf(first));
+    const atOnce = { ...fields, retryMs: (ruled?.decision ?? first).entry.timeMs };
+    // Without the body, validators cannot claim the key of an approved record. Its client has to send it again.
+    if (open?.isClaiming === true && first.proposal() === undefined) return { state: 'OPEN', ...atOnce };
+    if (open !== undefined || !reviews.hasReadAll) return { state: 'OPEN', ...fields };
     if (!book.hasRead(first.kind, first.cursor)) return { state: 'OPEN', ...fields };
     const { unnoted } = book.head;
+    // Nobody has claimed the key, or release 4606d6c0 has dropped the case. Neither is an answer.
     if (ruled !== undefined || (unnoted && compareCursors(first.cursor, unnoted) <= 0))
-      return { state: 'CLOSED', ...fields };
+      return { state: 'CLOSED', ...atOnce };
     return { state: 'QUEUE_FULL', retryMs: reviews.roomAtMs(first.kind) };
   }
 

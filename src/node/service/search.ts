@@ -42,6 +42,7 @@ export interface Search extends DecisionFilter {
   readonly top?: Cursor | undefined;
   readonly isStream?: boolean;
   readonly attempts?: boolean | undefined;
+  readonly rulings?: boolean | undefined;
   /** The most decisions to return, at least 1. */
   readonly count: number;
 }
@@ -143,7 +144,7 @@ function rowsOf(
   search: Search,
   top: Cursor,
 ): (at: ArchivedDecision) => Row | undefined {
-  const { kind, decision: asked, startMs = 0, attempts, isStream } = search;
+  const { kind, decision: asked, startMs = 0, attempts, rulings, isStream } = search;
   const matches = matcherOf(kernels, search);
   return (at) => {
     if (at.entry.timeMs < startMs) return undefined;
@@ -152,7 +153,7 @@ function rowsOf(
     if (!isRaw && standings.isRuling(at)) {
       const decision = standings.ruledBy(at);
       const answer = decision && matches(decision) ? standings.answerOn(decision)?.content?.answer : undefined;
-      const names = [undefined, 'EXPIRED', answer === 'approve' ? 'APPROVED' : 'REJECTED'];
+      const names = [undefined, 'EXPIRED', rulings && (answer === 'approve' ? 'APPROVED' : 'REJECTED')];
       return answer !== undefined && names.includes(asked) ? { decision: decision!, cursor } : undefined;
     }
     if ((asked !== undefined && at.decided.decision !== asked) || !matches(at)) return undefined;

@@ -159,6 +159,20 @@ describe('the answer on a record', () => {
     expect(await net.verifier.verifyAnswer(json(outcome))).toMatchObject({ act: 'YES', ruling: { answer: 'APPROVE' } });
   });
 
+  test('asks for the record again if people approve it after its deletion, and never becomes a no', async () => {
+    const net = await honestNetwork({ settings: { keepBodiesMs: DAY_MS }, terms: () => ({ withinMs: 3 * DAY_MS }) });
+    const [soon, late] = [await net.call(0, loan('soon')), await net.call(0, loan('late'))];
+    await net.run(2 * DAY_MS);
+    await net.propose(0, loan(undefined, 'aaaa'), 15_000);
+    for (const { id } of [soon, late]) await net.answer(id, 'APPROVE');
+    await net.run(5_000);
+    const again = { act: 'NOT_YET', review: { retryMs: expect.any(Number) } };
+    expect(await net.get(soon.id)).toMatchObject(again);
+    expect(await net.call(0, loan('soon'))).toMatchObject({ act: 'YES' });
+    await net.run(5 * DAY_MS);
+    expect(await net.get(late.id)).toMatchObject({ ...again, review: { ...again.review, state: 'CLOSED' } });
+  });
+
   test('cannot be changed by the node that gives it', async () => {
     const net = await honestNetwork();
     const [open, approved] = [await net.call(0, loan('open')), await net.call(0, loan('approved'))];
@@ -246,8 +260,10 @@ describe('lists and streams', () => {
       '3 NOT_YET',
       ...ends,
     ]);
-    expect(rows(net.list({ decision: 'REJECTED' }))).toEqual(['1 NO', '3 NO']);
-    expect(rows(net.list({ decision: 'APPROVED' }))).toEqual(['approval YES', '2 YES']);
+    expect(rows(net.list({ decision: 'REJECTED', rulings: true }))).toEqual(['1 NO', '3 NO']);
+    expect(rows(net.list({ decision: 'REJECTED' }))).toEqual([]);
+    expect(rows(net.list({ decision: 'APPROVED', rulings: true }))).toEqual(['approval YES', '2 YES']);
+    expect(rows(net.list({ decision: 'APPROVED' }))).toEqual(['approval YES']);
     expect(rows(net.list({ kind: 'loan', key: 'r' }))).toEqual(['1 NO']);
     expect(net.list({ attempts: true }).filter(({ kind }) => kind === 'pq.ruling')).toEqual(
       net.list({ kind: 'pq.ruling' }),
