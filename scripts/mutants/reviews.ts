@@ -53,13 +53,6 @@ export const SIMULATED_REVIEW_MUTANTS: readonly SimulatedMutant[] = [
     scenario: 'reviews',
   },
   {
-    name: 'reviews: the hashes of bodies are deleted before their segment is sealed',
-    file: 'node/archive/upkeep.ts',
-    from: 'part.isTallied && !part.isSealed',
-    to: 'false',
-    scenario: 'reviews-return',
-  },
-  {
     name: 'reviews: a copy gets a case of its own',
     file: 'node/review/case-tracker.ts',
     from: 'if (keyHash !== undefined && this.#join(decision)) return;',
@@ -132,6 +125,13 @@ export const SIMULATED_REVIEW_MUTANTS: readonly SimulatedMutant[] = [
 ];
 
 export const REVIEW_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'reviews: the hashes of bodies are deleted before their segment is sealed',
+    file: 'node/archive/upkeep.ts',
+    from: 'part.isTallied && !part.isSealed',
+    to: 'false',
+    tests: ['node/archive/exchange'],
+  },
   {
     name: 'reviews: a kind begins although a member lacks it',
     file: 'node/review/beginning.ts',

@@ -161,7 +161,8 @@ export class SimDisk {
         const found = this.#table(from[0] as number).last(nameOf(from), nameOf(to));
         return found && Buffer.from(found[0], 'latin1');
       },
-      write: (operations) => this.#write(operations),
+      // A microtask that was queued before a crash still runs, and must not reach the disk.
+      write: (operations) => (life.ended ? undefined : this.#write(operations)),
       sync: () => this.#sync(life),
       stats: () => NO_STATS,
       close: () => this.#sync(life),

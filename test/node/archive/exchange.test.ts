@@ -136,6 +136,20 @@ test.each([0, 1, 2])('a newcomer gets all records although member %i has lost so
   expect(Array.from(withRecord, ({ decided }) => toHex(decided.id))).toEqual(idsOf(1, 14));
 });
 
+test('a deleted record of a fetched segment without a seal still shows its head', async () => {
+  const network = await new Archives().run([0, 1, 2], 4);
+  network.members[3]!.options = { keepBodiesMs: 2 * COMMIT_MS };
+  const newcomer = install(network, 4);
+  await network.wait(1000);
+  await network.run([0, 1, 2, 3], 9);
+  await network.run([0, 1, 2, 3], 9);
+  await network.wait(120_000);
+  newcomer.archivist.certified(9);
+  await network.wait(1000);
+  const deleted = newcomer.reader.byId(proposalOf('a-4').id)!;
+  expect([deleted.record(), deleted.stripped()?.length > 0]).toEqual([undefined, true]);
+});
+
 test('one peer alone is not believed about a segment without a seal', async () => {
   const network = await new Archives().run([0], 12);
   const newcomer = install(network, 12);
