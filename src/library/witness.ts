@@ -258,7 +258,7 @@ export class Witness {
   }
 }
 
-/** True if a proved row says more than one without a kind in its place. */
+/** True if a proved row has a kind, or is the answer of a ruling. It then replaces a row that has no kind. */
 function isFuller({ kind, cursor, commit }: FinalOutcome): boolean {
   return kind !== undefined || parseCursor(cursor).commit !== commit;
 }

@@ -13,7 +13,7 @@ const NO_CASES: ReadonlySet<Case> = new Set();
 export interface Finding {
   readonly answer: Answer;
   readonly source: 'VOTE' | 'MODEL' | 'PERSON';
-  /** Of a person's finding: the client that gave it, its system time, and its note. Format 1 has no time. */
+  /** A person's finding has the name of the client, the system time and a note. Format 1 has no time. */
   readonly by?: string;
   readonly atMs?: number;
   readonly note?: string;
@@ -55,7 +55,7 @@ export interface Note {
   readonly case?: string;
   /** Validators proposed or approved it because of a ruling. */
   readonly isClaim?: boolean;
-  /** Of a ruling: the id that it names. */
+  /** In the note on a ruling, this is the id of the ruled record. */
   readonly of?: string;
   /** The following fields are those of a case's own id. `ruled`: the id that its first ruling names, if that is another one. */
   readonly ruled?: string;
@@ -77,7 +77,7 @@ export interface Head {
   cursor?: Cursor;
   /** Decisions up to here were read in format 1, and have no notes. */
   unnoted?: Cursor;
-  /** The rulings on undecided records up to here have got their notes since. */
+  /** How far the migration from format 1 has added the missing notes on rulings. */
   renoted?: Cursor;
   /** The kinds whose reviews have begun. They stay, also if the setting is removed. */
   kinds: Record<string, Terms>;

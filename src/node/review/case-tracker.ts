@@ -86,7 +86,7 @@ export class CaseTracker {
     }
   }
 
-  /** Notes which id some more rulings of format 1 name, which only their bodies show. Returns true if none is left. Throws as {@link read}. */
+  /** Adds the ruled id to the notes on the next rulings of format 1. Returns true if none is left. Throws as {@link read}. */
   noteOldRulings(): boolean {
     const { head } = this.#book;
     const { unnoted } = head;

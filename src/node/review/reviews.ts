@@ -265,7 +265,7 @@ export class Reviews {
     if (this.#parts.rules[open.kind] !== 'pooled') this.attempts.restart(open, Number.POSITIVE_INFINITY);
   }
 
-  /** The commit time after which this home has all findings of its member. Before, the member had keys whose findings did not come here. */
+  /** The commit time after which this home has all findings of its member. Older ones may be in a home that was not read. */
   #knownFromMs({ name, publicKey }: Committee['validators'][number]): number {
     let later: Committee = this.#parts.consensus.committee;
     if (this.#known?.epoch === later.epoch) return this.#known.fromMs;

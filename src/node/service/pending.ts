@@ -17,7 +17,7 @@ interface Entry {
  * proposal, so the limits of admission bound this table too.
  */
 export class PendingRecords {
-  /** By the hash of the key, the newest last. */
+  /** The pending records under the hash of each key. The newest one is last. */
   readonly #byKey = new Map<string, Entry[]>();
   readonly #byId = new Map<string, Entry>();
 

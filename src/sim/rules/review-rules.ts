@@ -15,7 +15,7 @@ import type { SimWorld } from '../world.ts';
 import type { Call } from './answer-rules.ts';
 import type { Invariants } from './invariants.ts';
 
-/** `votes`: the first vote of each process. `truth`: what people will say; they leave an ignored record to its deadline. */
+/** A simulated record. `votes` has the first vote of each validator, and `truth` says how people answer it, or that they ignore it. */
 export interface Loan extends JsonRecord {
   readonly data: { readonly votes: string; readonly truth: 'good' | 'bad' | 'ignored'; readonly serial: number };
 }
@@ -49,7 +49,7 @@ export class ReviewRules {
   /** The id that has said yes or is named as the winner, and the record that has looked approved, by key. */
   readonly #yes = new Map<string, string>();
   readonly #approved = new Map<string, string>();
-  /** By member and record. */
+  /** The findings that people have given, for each member and record. */
   readonly #findings = new Map<string, Given[]>();
   /** All decisions, and the answers on them, as they were at the first full check. Records may be deleted later. */
   #decided: Decided[] | undefined;
