@@ -36,6 +36,8 @@ export interface ModuleSum {
 export interface UpgradeGuard {
   /** True if the operator has approved this change. Never throws. */
   isApproved(change: ProposalData): boolean;
+  /** Called if a change is rejected because nobody approved it. */
+  onRejected?(change: ProposalData): void;
   /** Called if a change is rejected although this module without kinds approved it. */
   onIgnored(module: string, change: ProposalData): void;
 }
@@ -153,7 +155,8 @@ export class ModuleSet {
   #operatorVerdict(change: ProposalData, ignoredModule: string | undefined): ModuleVerdict {
     if (this.guard?.isApproved(change)) return { verdict: 'approve', weight: 1 };
     if (this.kinds.includes(change.kind)) return { verdict: 'abstain', weight: 0 };
-    if (ignoredModule !== undefined) this.guard?.onIgnored(ignoredModule, change);
+    if (ignoredModule === undefined) this.guard?.onRejected?.(change);
+    else this.guard?.onIgnored(ignoredModule, change);
     return { verdict: 'reject', weight: 1 };
   }
 

@@ -6,6 +6,9 @@ import { PROTOCOL_DATA } from '../agent/proposals.ts';
 import type { Log } from '../node/log.ts';
 import { decodeText } from '../text.ts';
 
+/** Least time between two log lines about the same change. A node may judge one proposal twice. Milliseconds. */
+const SAME_LINE_MS = 1_000;
+
 /** The line that approves one change in one epoch. */
 export function approvalLine(change: { readonly description?: unknown; readonly value?: unknown }): string {
   return `${change.value}, ${change.description}`;
@@ -15,24 +18,36 @@ export function approvalsFile(home: string): string {
   return join(home, 'approvals.txt');
 }
 
+/** True if the text of an approvals.txt has this line. */
+export function hasApproval(text: string, line: string): boolean {
+  return text.split(/\r?\n/).some((each) => each.trim() === line.trim());
+}
+
 /** The operator's say on changes of the committee. The file is read for each change, so it may be written while the validator runs. */
 export function approvals(home: string, log: Log): UpgradeGuard {
   const file = approvalsFile(home);
+  let lacked = { line: '', atMs: 0 };
   return {
     isApproved({ data }) {
       try {
-        const lines = existsSync(file) ? decodeText(readFileSync(file), file).split(/\r?\n/) : [];
-        return lines.some((line) => line.trim() === approvalLine(data));
+        return existsSync(file) && hasApproval(decodeText(readFileSync(file), file), approvalLine(data));
       } catch (error) {
         const message = `Cannot read ${file}, so it approves no change of the committee: ${(error as Error).message}`;
         log({ level: 'warn', code: 'APPROVALS_FILE', message });
         return false;
       }
     },
+    onRejected({ data }) {
+      const line = approvalLine(data);
+      if (line === lacked.line && performance.now() < lacked.atMs + SAME_LINE_MS) return;
+      lacked = { line, atMs: performance.now() };
+      const message = `This validator rejects a change of the committee, because ${file} lacks the line "${line}". If you agree to the change, give this line to pq committee approve.`;
+      log({ level: 'warn', code: 'APPROVAL_MISSING', message, data: { line } });
+    },
     onIgnored(module, { data }) {
       const message =
-        `The module "${module}" names no kinds, so it cannot approve a change of the committee. If you agree to this change, add ` +
-        `the line "${approvalLine(data)}" to ${file}. Or add a module for the kind ${PROTOCOL_DATA.UPGRADE}.`;
+        `The module "${module}" names no kinds, so it cannot approve a change of the committee. If you agree to this change, give ` +
+        `the line "${approvalLine(data)}" to pq committee approve. Or add a module for the kind ${PROTOCOL_DATA.UPGRADE}.`;
       log({ level: 'warn', code: 'APPROVAL_IGNORED', message });
     },
   };

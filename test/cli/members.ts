@@ -1,11 +1,12 @@
 /** A network whose members have a home and a process each, and the commands that their people run. */
 import { execFile } from 'node:child_process';
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { parse } from 'csv-parse/sync';
 import { expect, onTestFinished, vi } from 'vitest';
+import { addApproval } from '../../src/cli/commands/committee-approve.ts';
 import { mainFile } from '../../src/cli/devnet/launch.ts';
 import { connect } from '../../src/connect.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -77,7 +78,7 @@ export async function startMembers(models, { review = '{}', genesis = [], progra
       expect(await pq(`keys rotate --home ${name} --to ${to}`)).toMatchObject({ code: 0 });
       const propose = `committee propose --home ${names[0]} --rotate ${name}=${to}/consent.json`;
       const [, line] = (await pq(`${propose} --dry-run`)).stdout.split('\n');
-      for (const each of names) appendFileSync(join(folder, each, 'approvals.txt'), `${line}\n`);
+      await Promise.all(names.map((each) => addApproval(join(folder, each), line)));
       return async () => expect(await pq(propose)).toMatchObject({ code: 0 });
     },
   };

@@ -1,12 +1,13 @@
 /** The life of a network, as docs/operate.md describes it: each validator has its own home and process. */
 import { execFile } from 'node:child_process';
-import { appendFileSync, cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, expect, test } from 'vitest';
 import { addClient, readClients } from '../../src/api/access/clients-file.ts';
 import { mainFile } from '../../src/cli/devnet/launch.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { runPq } from './members.ts';
 import { PATIENCE, Running } from './running.ts';
 
 const running = new Map<string, Running>();
@@ -116,7 +117,13 @@ test(
     const agree = async (change: string, operators: readonly string[]) => {
       const propose = `committee propose --home alice ${change}`;
       const [, line] = (await pq(`${propose} --dry-run`)).output.split('\n');
-      for (const name of operators) appendFileSync(join(folder, name, 'approvals.txt'), `${line}\n`);
+      const approved = operators.map((name, i) =>
+        i === 0
+          ? runPq(folder, `committee approve --home ${name} ${change}`)
+          : runPq(folder, ['committee', 'approve', '--home', name, line!]),
+      );
+      for (const end of await Promise.all(approved))
+        expect(end).toMatchObject({ code: 0, stdout: expect.stringContaining(line!) });
       return pq(propose);
     };
     const isReady = async (name: string) => {

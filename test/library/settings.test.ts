@@ -95,9 +95,14 @@ describe('a change of the committee', () => {
   const says = (verdict, weight = 1) => ({ verdict, weight });
 
   test.each([
-    ['is rejected without a line or a module', {}, 'reject', []],
+    ['is rejected without a line or a module', {}, 'reject', ['APPROVAL_MISSING']],
     ['is approved by a line, also without any model', { line: LINE }, 'approve', []],
-    ['is not approved by the line of another epoch', { line: 'dave leaves, ends epoch 1' }, 'reject', []],
+    [
+      'is not approved by the line of another epoch',
+      { line: 'dave leaves, ends epoch 1' },
+      'reject',
+      ['APPROVAL_MISSING'],
+    ],
     ['is not approved by a module without kinds', { any: () => says('approve', 10) }, 'reject', ['APPROVAL_IGNORED']],
     ['is not approved by a fixed verdict without kinds', { any: says('approve', 10) }, 'reject', ['APPROVAL_IGNORED']],
     ['is approved by a line beside such a module', { line: LINE, any: says('approve') }, 'approve', []],
@@ -109,7 +114,12 @@ describe('a change of the committee', () => {
     ],
     ['is approved by a module that names its kind', { named: says('approve'), any: says('approve') }, 'approve', []],
     ['is not approved if that module abstains', { named: says('abstain'), any: says('approve') }, 'abstain', []],
-    ['is not approved by a file that is no text', { line: Buffer.from('PK\x03\x04') }, 'reject', ['APPROVALS_FILE']],
+    [
+      'is not approved by a file that is no text',
+      { line: Buffer.from('PK\x03\x04') },
+      'reject',
+      ['APPROVALS_FILE', 'APPROVAL_MISSING'],
+    ],
   ])('%s', async (_, { line, any, named }, verdict, codes) => {
     const [home, agent, lines] = [temporaryDirectory(), new Agent(), []];
     agent.guardUpgrades(approvals(home, (logged) => lines.push(logged)));

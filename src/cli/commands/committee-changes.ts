@@ -1,26 +1,113 @@
-/** Reads the changes for `pq committee propose` from the command line and from files with keys. */
+/** Reads a change of the committee from the command line and from files with keys. */
+import type { Command } from 'commander';
 import { fromHex } from '../../bytes.ts';
+import { loadKernels } from '../../kernels/load.ts';
+import { approvalLine } from '../../library/approvals.ts';
+import { checkUpgrade, describeUpgrade } from '../../node/drive/upgrades.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { PARAMETER_NAMES, type Parameters } from '../../protocol/committee/genesis.ts';
-import type { Join } from '../../protocol/committee/upgrade.ts';
-import type { AuthorIndex } from '../../protocol/types.ts';
+import type { Members } from '../../protocol/committee/members.ts';
+import {
+  applyUpgrade,
+  emptyUpgrade,
+  type Join,
+  UPGRADE_KIND,
+  UPGRADE_VERSION,
+  type Upgrade,
+} from '../../protocol/committee/upgrade.ts';
+import { encodeUpgrade } from '../../protocol/committee/upgrade-codec.ts';
+import type { AuthorIndex, Proposal } from '../../protocol/types.ts';
 import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
+import { collect } from '../options.ts';
 
 const MAX_KEYS_FILE_BYTES = 64 * 1024;
 
-export interface StakeOf {
+interface StakeOf {
   readonly name: string;
   readonly stake: number;
 }
 
-export interface Renewal {
+interface Renewal {
   readonly name: string;
   readonly file: string;
 }
 
+export interface ChangeOptions {
+  readonly join?: string;
+  readonly leave: readonly string[];
+  readonly stake: readonly StakeOf[];
+  readonly rotate?: Renewal;
+  readonly parameter: readonly string[];
+}
+
+export interface Change {
+  /** The members of the next epoch. */
+  readonly next: Members;
+  readonly fields: Proposal;
+  /** The line by which an operator approves the change. */
+  readonly line: string;
+}
+
+export function addChangeOptions(command: Command): Command {
+  return command
+    .option('--join <file>', 'a new validator, with its consent: pq committee consent writes it')
+    .option('--leave <name>', 'a validator that leaves, e.g. node-4; may be given several times', collect(String), [])
+    .option('--stake <name=s>', 'the new stake of a validator; may be given several times', collect(stakeOf), [])
+    .option(
+      '--rotate <name=file>',
+      'new keys of a validator, with the consent: pq committee consent writes it',
+      renewal,
+    )
+    .option('--parameter <name=value>', `one of ${PARAMETER_NAMES.join(', ')}`, collect(String), []);
+}
+
+export function namesChange({ join, leave, stake, rotate, parameter }: ChangeOptions): boolean {
+  return join !== undefined || rotate !== undefined || leave.length + stake.length + parameter.length > 0;
+}
+
+/** The change that the options name, checked against `committee`. Throws `USAGE_…`, `UPGRADE_…`, and the errors of the files with keys. */
+export async function changeOf(committee: Committee, options: ChangeOptions): Promise<Change> {
+  const upgrade = await upgradeOf(committee, options);
+  const next = applyUpgrade(committee, upgrade);
+  const fields = {
+    version: UPGRADE_VERSION,
+    kind: UPGRADE_KIND,
+    // A node accepts an expiry up to half of the agreed maximum ahead. A third of it leaves a margin for clocks that differ.
+    expiryMs: Date.now() + Math.floor(committee.parameters.maxExpiryMs / 3),
+    sender: new Uint8Array(0),
+    body: encodeUpgrade(upgrade),
+    signature: new Uint8Array(0),
+  };
+  // Nobody should approve a change that all validators would refuse.
+  const problem = await checkUpgrade(loadKernels(), { proposal: fields });
+  if (problem !== null) throw problem;
+  return { next, fields, line: approvalLine(describeUpgrade({ proposal: fields }, committee)) };
+}
+
+/** Throws `USAGE_UPGRADE` when nothing would change, `USAGE_VALIDATOR`, and the errors of the files with keys. */
+async function upgradeOf(committee: Committee, options: ChangeOptions): Promise<Upgrade> {
+  const { leave, stake, rotate, parameter } = options;
+  const joins = options.join === undefined ? [] : [await joinOf(options.join)];
+  const author = (name: string) => authorNamed(committee, name);
+  const rotations = rotate === undefined ? [] : [{ ...(await joinOf(rotate.file)), author: author(rotate.name) }];
+  const size = committee.size + joins.length - leave.length;
+  const parameters = parametersOf(committee.parameters, parameter, size);
+  if (!namesChange(options)) {
+    throw new UsageError('USAGE_UPGRADE', 'Say what is to change: --join, --leave, --stake, --rotate or --parameter.');
+  }
+  return {
+    ...emptyUpgrade(committee),
+    joins,
+    rotations,
+    parameters,
+    leaves: leave.map(author).sort((a, b) => a - b),
+    stakes: stake.map(({ name, stake }) => ({ author: author(name), stake })).sort((a, b) => a.author - b.author),
+  };
+}
+
 /** NAME=STAKE. Throws `USAGE_STAKE`. */
-export function stakeOf(text: string): StakeOf {
+function stakeOf(text: string): StakeOf {
   const match = /^(.+)=(\d{1,16})$/.exec(text);
   const stake = Number(match?.[2]);
   if (match !== null && stake >= 1 && Number.isSafeInteger(stake)) return { name: match[1]!, stake };
@@ -28,7 +115,7 @@ export function stakeOf(text: string): StakeOf {
 }
 
 /** NAME=FILE. Throws `USAGE_ROTATE`. */
-export function renewal(text: string): Renewal {
+function renewal(text: string): Renewal {
   const match = /^([^=]+)=(.+)$/.exec(text);
   if (match !== null) return { name: match[1]!, file: match[2]! };
   throw new UsageError('USAGE_ROTATE', `--rotate takes NAME=FILE, e.g. node-3=keys.json, not ${JSON.stringify(text)}.`);
@@ -49,7 +136,7 @@ export function authorNamed({ epoch, validators }: Committee, name: string): Aut
  * The agreed parameters with `changes` (NAME=VALUE each), or null if nothing changes. A round never has more leaders than `size`,
  * the number of validators. Throws `USAGE_PARAMETER`.
  */
-export function parametersOf(agreed: Parameters, changes: readonly string[], size: number): Parameters | null {
+function parametersOf(agreed: Parameters, changes: readonly string[], size: number): Parameters | null {
   if (changes.length === 0 && agreed.leadersPerRound <= size) return null;
   const leadersPerRound = Math.min(agreed.leadersPerRound, size);
   const parameters: Record<keyof Parameters, number> = { ...agreed, leadersPerRound };
@@ -66,7 +153,7 @@ export function parametersOf(agreed: Parameters, changes: readonly string[], siz
 }
 
 /** New keys from a file that `pq committee consent` wrote. Throws `FILE_KEYS`, and the errors of reading the file. */
-export async function joinOf(path: string): Promise<Join> {
+async function joinOf(path: string): Promise<Join> {
   try {
     const json: unknown = JSON.parse(await readText(path, MAX_KEYS_FILE_BYTES));
     const { name = '', stake = 1, ...hex } = json as Readonly<Record<string, unknown>>;

@@ -2,64 +2,27 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { toHex } from '../../bytes.ts';
-import type { Client } from '../../client/client.ts';
-import { RefusedError } from '../../client/followed-proposal.ts';
 import type { Identity } from '../../crypto/identity.ts';
 import { verify } from '../../crypto/verify.ts';
-import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { approvalLine } from '../../library/approvals.ts';
 import { devnetIdentity, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
-import { checkUpgrade, consentTo, describeUpgrade } from '../../node/drive/upgrades.ts';
+import { consentTo } from '../../node/drive/upgrades.ts';
 import { openIdentity } from '../../node/signer.ts';
-import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
-import type { Committee } from '../../protocol/committee/committee.ts';
 import { PARAMETER_NAMES } from '../../protocol/committee/genesis.ts';
-import type { Members } from '../../protocol/committee/members.ts';
-import {
-  applyUpgrade,
-  emptyUpgrade,
-  UPGRADE_KIND,
-  UPGRADE_VERSION,
-  type Upgrade,
-} from '../../protocol/committee/upgrade.ts';
-import { encodeUpgrade } from '../../protocol/committee/upgrade-codec.ts';
 import { decodeEpochChain } from '../../protocol/proofs/epoch-chain.ts';
 import { decodeEvidence, type Equivocation, verifyEvidence } from '../../protocol/proofs/evidence.ts';
-import { decisionJson } from '../client-report.ts';
-import { committeesAlong, followEpochs } from '../epochs.ts';
+import { committeesAlong } from '../epochs.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
-import { networkOf } from '../network.ts';
-import { collect, integer } from '../options.ts';
+import { integer } from '../options.ts';
 import { entryOfHome } from '../own/entry.ts';
 import { keysOfHome, settingsOfHome } from '../own/password.ts';
-import { addNodeChoice, type NodeChoice, reach, sameNode } from '../reach.ts';
-import { bytes, confidence } from '../ui/format.ts';
+import { bytes } from '../ui/format.ts';
 import { fittingTable } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
-import {
-  authorNamed,
-  joinOf,
-  parametersOf,
-  type Renewal,
-  renewal,
-  type StakeOf,
-  stakeOf,
-} from './committee-changes.ts';
-
-interface ReachOptions extends NodeChoice {
-  readonly json?: boolean;
-}
-
-interface ProposeOptions extends ReachOptions {
-  readonly join?: string;
-  readonly leave: readonly string[];
-  readonly stake: readonly StakeOf[];
-  readonly rotate?: Renewal;
-  readonly parameter: readonly string[];
-  readonly dryRun?: boolean;
-}
+import { addApproveCommand } from './committee-approve.ts';
+import { authorNamed } from './committee-changes.ts';
+import { newestCommittee, print, type ReachOptions, reaching, withNode } from './committee-node.ts';
+import { addProposeCommand } from './committee-propose.ts';
 
 export function addCommitteeCommand(program: Command): void {
   const committee = program
@@ -88,23 +51,8 @@ export function addCommitteeCommand(program: Command): void {
   ).action(async (options: ReachOptions & { readonly out?: string }) => {
     process.exitCode = await evidence(options);
   });
-  reaching(
-    committee
-      .command('propose')
-      .description('propose another committee or other parameters, and follow the proposal to its certified decision')
-      .option('--join <file>', 'a new validator, with its consent: pq committee consent writes it')
-      .option('--leave <name>', 'a validator that leaves, e.g. node-4; may be given several times', collect(String), [])
-      .option('--stake <name=s>', 'the new stake of a validator; may be given several times', collect(stakeOf), [])
-      .option(
-        '--rotate <name=file>',
-        'new keys of a validator, with the consent: pq committee consent writes it',
-        renewal,
-      )
-      .option('--parameter <name=value>', `one of ${PARAMETER_NAMES.join(', ')}`, collect(String), [])
-      .option('--dry-run', 'propose nothing; print the line by which the others approve this change'),
-  ).action(async (options: ProposeOptions) => {
-    process.exitCode = await propose(options);
-  });
+  addProposeCommand(committee);
+  addApproveCommand(committee);
   reaching(
     committee
       .command('consent')
@@ -119,37 +67,6 @@ export function addCommitteeCommand(program: Command): void {
   ).action(async (options: ConsentOptions) => {
     process.exitCode = await consent(options);
   });
-}
-
-/** Adds the options that all subcommands have. */
-function reaching(command: Command, choice?: Parameters<typeof addNodeChoice>[1]): Command {
-  return addNodeChoice(command, choice).option('--json', 'print one JSON object');
-}
-
-interface Reached {
-  readonly client: Client;
-  readonly genesis: Committee;
-  /** The committee of the newest epoch, proven from genesis. */
-  readonly committee: Committee;
-  /** The encoded chain of epochs that proves it. */
-  readonly chain: Uint8Array;
-}
-
-async function withNode<Result>(options: ReachOptions, work: (reached: Reached) => Promise<Result>): Promise<Result> {
-  const { client, network } = await reach(options);
-  try {
-    const genesis = network.committee;
-    return await work({ client, genesis, ...(await followEpochs(client, genesis)) });
-  } finally {
-    await client.close();
-  }
-}
-
-/** The newest committee that the node knows. Without a node, it is the last one in the file of `--epochs`. */
-export async function newestCommittee(options: NodeChoice): Promise<Committee> {
-  if (options.endpoint !== undefined) return withNode(options, async ({ committee }) => committee);
-  const { committee, later } = await networkOf(options);
-  return later.at(-1) ?? committee;
 }
 
 function show(options: ReachOptions): Promise<ExitCode> {
@@ -221,98 +138,6 @@ function fileNameOf(name: string): string {
   return name.replace(/[^A-Za-z0-9_-]/g, '_');
 }
 
-function propose(options: ProposeOptions): Promise<ExitCode> {
-  return withNode(options, async ({ client, committee }) => {
-    const upgrade = await upgradeOf(committee, options);
-    const next = applyUpgrade(committee, upgrade);
-    const fields = {
-      version: UPGRADE_VERSION,
-      kind: UPGRADE_KIND,
-      // A node accepts an expiry up to half of the agreed maximum ahead. A third of it leaves a margin for clocks that differ.
-      expiryMs: Date.now() + Math.floor(committee.parameters.maxExpiryMs / 3),
-      sender: new Uint8Array(0),
-      body: encodeUpgrade(upgrade),
-      signature: new Uint8Array(0),
-    };
-    // Nobody should approve a change that all validators would refuse.
-    const problem = await checkUpgrade(loadKernels(), { proposal: fields });
-    if (problem !== null) throw problem;
-    if (options.dryRun === true) return printChange(approvalLine(describeUpgrade({ proposal: fields }, committee)));
-    const proposal = encodeProposal(fields);
-    const id = toHex(identifyProposal(loadKernels(), proposal).id);
-    const terminal = new Terminal(options.json === true ? process.stderr : process.stdout, process.env);
-    terminal.line(`proposal ${id}`);
-    const [handle] = client.submit([proposal]);
-    const { index, decision } = await handle!.certified.catch((error: unknown) => explain(error, id, options));
-    const isApproved = decision.decision === 'APPROVED';
-    const report = { id, ...decisionJson(decision, index), epoch: committee.epoch, validators: next.validators.length };
-    if (options.json === true) print(report);
-    else {
-      const verdict = `${decision.decision} (${decision.reason}), confidence ${confidence(decision.confidence)}`;
-      terminal.line(terminal.paint(isApproved ? 'green' : 'red', verdict));
-      if (isApproved) printNext(terminal, committee, next, { index, node: options });
-      else terminal.line('A validator agrees only if its approvals.txt has the line that --dry-run prints.');
-    }
-    return isApproved ? EXIT.OK : EXIT.NEGATIVE;
-  });
-}
-
-function printChange(line: string): ExitCode {
-  const terminal = new Terminal(process.stdout, process.env);
-  terminal.line('Every operator who agrees adds this line to approvals.txt in the home of the validator:');
-  terminal.line(harmless(line));
-  terminal.line('Then run the same command without --dry-run.');
-  return EXIT.OK;
-}
-
-/** There may still be a decision on the proposal, unless the node refused it. */
-function explain(error: unknown, id: string, node: NodeChoice): never {
-  if (error instanceof RefusedError && error.code === 'CLIENT_DENIED') {
-    const message = `This node takes proposals only from its clients. Give --api-token-file, or let a member's operator run this command with --home.`;
-    throw new PqError(error.code, message, {}, error);
-  }
-  if (!isPqError(error) || error instanceof RefusedError) throw error;
-  const what = `${error.message} The proposal may still be approved: see npx pq decision ${id} ${sameNode(node)}`;
-  throw new PqError(error.code, what, error.data, error);
-}
-
-function printNext(
-  terminal: Terminal,
-  before: Committee,
-  next: Members,
-  { index, node }: { readonly index: number; readonly node: NodeChoice },
-): void {
-  const names = next.validators.map(({ name }) => harmless(name)).join(', ');
-  terminal.line(`commit ${index} ends epoch ${before.epoch}. The next validators: ${names}`);
-  const known = new Set(before.validators.map(({ publicKey }) => toHex(publicKey)));
-  if (next.validators.every(({ publicKey }) => known.has(toHex(publicKey)))) return;
-  terminal.line(
-    'The genesis document does not name the new keys. Clients of this validator need --epochs epochs.bin. This command writes the file:',
-  );
-  terminal.command(`npx pq committee chain ${sameNode(node)} --out epochs.bin`);
-}
-
-/** Throws `USAGE_UPGRADE` when nothing would change, `USAGE_VALIDATOR`, and the errors of the files with keys. */
-async function upgradeOf(committee: Committee, options: ProposeOptions): Promise<Upgrade> {
-  const { leave, stake, rotate, parameter } = options;
-  const joins = options.join === undefined ? [] : [await joinOf(options.join)];
-  const author = (name: string) => authorNamed(committee, name);
-  const rotations = rotate === undefined ? [] : [{ ...(await joinOf(rotate.file)), author: author(rotate.name) }];
-  const size = committee.size + joins.length - leave.length;
-  const parameters = parametersOf(committee.parameters, parameter, size);
-  if (joins.length + rotations.length + leave.length + stake.length === 0 && parameters === null) {
-    throw new UsageError('USAGE_UPGRADE', 'Say what is to change: --join, --leave, --stake, --rotate or --parameter.');
-  }
-  return {
-    ...emptyUpgrade(committee),
-    joins,
-    rotations,
-    parameters,
-    leaves: leave.map(author).sort((a, b) => a - b),
-    stakes: stake.map(({ name, stake }) => ({ author: author(name), stake })).sort((a, b) => a.author - b.author),
-  };
-}
-
 interface ConsentOptions extends ReachOptions {
   readonly node?: number;
   readonly rotate?: string;
@@ -348,8 +173,4 @@ async function newcomer({
   }
   if (node !== undefined) return { identity: devnetIdentity(node - 1), name: `node-${node}` };
   throw new UsageError('USAGE_NEWCOMER', 'Say whose keys: --home FOLDER, or --node N on a development network.');
-}
-
-function print(value: object): void {
-  process.stdout.write(`${JSON.stringify(value, null, 2)}\n`);
 }

@@ -1,0 +1,111 @@
+/** `pq committee approve`: an operator agrees to a change of the committee. */
+
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import type { Command } from 'commander';
+import { approvalsFile, hasApproval } from '../../library/approvals.ts';
+import type { Committee } from '../../protocol/committee/committee.ts';
+import { PARAMETER_NAMES, type Parameters } from '../../protocol/committee/genesis.ts';
+import { applyUpgrade, emptyUpgrade } from '../../protocol/committee/upgrade.ts';
+import { storageError, syncDirectory } from '../../store/durable-file.ts';
+import { decodeText, unicodeEncodingOf } from '../../text.ts';
+import { UsageError } from '../exit.ts';
+import { entryOfHome } from '../own/entry.ts';
+import { harmless, Terminal } from '../ui/terminal.ts';
+import { addChangeOptions, type ChangeOptions, changeOf, namesChange } from './committee-changes.ts';
+import { newestCommittee, print, type ReachOptions, reaching } from './committee-node.ts';
+
+/** A line names new keys only by a hash. These stand for them while the rest of the line is checked. */
+const NO_BYTES = new Uint8Array(0);
+const UNKNOWN_KEYS = { publicKey: NO_BYTES, ed25519Key: NO_BYTES, gateKey: NO_BYTES, consent: NO_BYTES };
+
+export function addApproveCommand(committee: Command): void {
+  const command = addChangeOptions(committee.command('approve'))
+    .description("agree to a change of the committee: add its line to the home's approvals.txt")
+    .argument('[line]', 'the line that pq committee propose --dry-run prints, in place of the options of the change');
+  reaching(command, { worksOffline: true }).action(approve);
+}
+
+async function approve(given: string | undefined, options: ReachOptions & ChangeOptions): Promise<void> {
+  const { home } = options;
+  if (home === undefined) throw new UsageError('USAGE_HOME', 'Name the home of your validator with --home.');
+  if ((given !== undefined) === namesChange(options)) {
+    const message = 'Name the change in one way: by its line in quotes, or by the options of pq committee propose.';
+    throw new UsageError('USAGE_APPROVAL', message);
+  }
+  const { name } = await entryOfHome(home);
+  const committee = await newestCommittee(options);
+  const line = given === undefined ? (await changeOf(committee, options)).line : checkedLine(committee, given);
+  const isNew = await addApproval(home, line);
+  const file = approvalsFile(home);
+  if (options.json === true) return print({ line, epoch: committee.epoch, file, added: isNew });
+  const terminal = new Terminal(process.stdout, process.env);
+  terminal.line(harmless(`${name} approves this change. ${file} ${isNew ? 'now has' : 'already had'} its line:`));
+  terminal.line(harmless(line));
+}
+
+/**
+ * Adds a line to the approvals of a home, in the encoding that the file has. It is durable when this resolves. Returns false if the file had
+ * it already. Throws `FILE_TEXT`, `STORE_DISK_FULL`, `STORE_IO_FAILED`.
+ */
+export async function addApproval(home: string, line: string): Promise<boolean> {
+  const file = approvalsFile(home);
+  const before = existsSync(file) ? readFileSync(file) : NO_BYTES;
+  const text = decodeText(before, file);
+  if (hasApproval(text, line)) return false;
+  const encoding = unicodeEncodingOf(before);
+  const bytes = Buffer.from(`${/[^\n]$/.test(text) ? '\n' : ''}${line}\n`, encoding === 'utf-8' ? 'utf8' : 'utf16le');
+  try {
+    appendFileSync(file, encoding === 'utf-16be' ? bytes.swap16() : bytes, { flush: true });
+  } catch (cause) {
+    throw storageError(cause, file, 'write');
+  }
+  await syncDirectory(home);
+  return true;
+}
+
+/**
+ * The line as validators compare it. An e-mail program may have added spaces and line ends. Throws `USAGE_APPROVAL` if no change of this
+ * committee has the line, and the codes of {@link applyUpgrade}.
+ */
+export function checkedLine(committee: Committee, given: string): string {
+  const { epoch, validators } = committee;
+  const pattern = linePattern(committee);
+  const spellings = [given.trim(), given.trim().replace(/\s+/g, ' ')];
+  const line = spellings.find((text) => pattern.test(text));
+  if (line === undefined) {
+    const named = /, ends epoch (\d+)$/.exec(spellings[1]!)?.[1];
+    const reason =
+      named === undefined || Number(named) === epoch
+        ? 'This line is no change of'
+        : `This line ends epoch ${named}, and the node is in`;
+    const message = `${reason} epoch ${epoch}, with ${validators.map(({ name }) => name).join(', ')}. Copy the whole line from a new run of pq committee propose --dry-run.`;
+    throw new UsageError('USAGE_APPROVAL', message, { epoch });
+  }
+  const parts = pattern.exec(line)!.groups!;
+  const authorsWith = (part: string): number[] => validators.flatMap(({ index }) => (parts[part + index] ? index : []));
+  const values = PARAMETER_NAMES.map((name) => [name, Number(parts[name])]);
+  applyUpgrade(committee, {
+    ...emptyUpgrade(committee),
+    joins: parts.name === undefined ? [] : [{ ...UNKNOWN_KEYS, name: parts.name, stake: Number(parts.stake) }],
+    leaves: authorsWith('leaves'),
+    stakes: authorsWith('stake').map((author) => ({ author, stake: Number(parts[`stake${author}`]) })),
+    rotations: authorsWith('key').map((author) => ({ ...UNKNOWN_KEYS, author })),
+    parameters: parts.openMs === undefined ? null : (Object.fromEntries(values) as Parameters),
+  });
+  return line;
+}
+
+/** Matches the lines that `describeUpgrade` gives for changes of this committee. */
+function linePattern({ epoch, validators }: Committee): RegExp {
+  const [number, key] = ['(?:0|[1-9]\\d*)', '[0-9a-f]{32}'];
+  const names = validators.map(({ name }) => name.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
+  const parts = [
+    // A newcomer's name may have a comma, but must not hide another part that stands in the wrong place.
+    `(?<name>(?:(?! leaves, | is \\d+, | key ${key}, ).)*\\S) joins with stake (?<stake>${number}) and key ${key}`,
+    ...names.map((name, i) => `${name} (?<leaves${i}>leaves)`),
+    ...names.map((name, i) => `stake of ${name} is (?<stake${i}>${number})`),
+    ...names.map((name, i) => `${name} gets the new key (?<key${i}>${key})`),
+    PARAMETER_NAMES.map((name) => `${name} is (?<${name}>${number})`).join(', '),
+  ];
+  return new RegExp(`^${parts.map((part) => `(?:${part}, )?`).join('')}ends epoch ${epoch}$`);
+}

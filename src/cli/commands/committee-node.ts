@@ -1,0 +1,49 @@
+/** How the subcommands of `pq committee` get the newest committee from a node. */
+import type { Command } from 'commander';
+import type { Client } from '../../client/client.ts';
+import type { Committee } from '../../protocol/committee/committee.ts';
+import { followEpochs } from '../epochs.ts';
+import { networkOf } from '../network.ts';
+import { addNodeChoice, type NodeChoice, reach } from '../reach.ts';
+
+export interface ReachOptions extends NodeChoice {
+  readonly json?: boolean;
+}
+
+/** Adds the options that all subcommands have. */
+export function reaching(command: Command, choice?: Parameters<typeof addNodeChoice>[1]): Command {
+  return addNodeChoice(command, choice).option('--json', 'print one JSON object');
+}
+
+interface Reached {
+  readonly client: Client;
+  readonly genesis: Committee;
+  /** The committee of the newest epoch, proven from genesis. */
+  readonly committee: Committee;
+  /** The encoded chain of epochs that proves it. */
+  readonly chain: Uint8Array;
+}
+
+export async function withNode<Result>(
+  options: ReachOptions,
+  work: (reached: Reached) => Promise<Result>,
+): Promise<Result> {
+  const { client, network } = await reach(options);
+  try {
+    const genesis = network.committee;
+    return await work({ client, genesis, ...(await followEpochs(client, genesis)) });
+  } finally {
+    await client.close();
+  }
+}
+
+/** The newest committee that the node knows. Without a node, it is the last one in the file of `--epochs`. */
+export async function newestCommittee(options: NodeChoice): Promise<Committee> {
+  if (options.endpoint !== undefined) return withNode(options, async ({ committee }) => committee);
+  const { committee, later } = await networkOf(options);
+  return later.at(-1) ?? committee;
+}
+
+export function print(value: object): void {
+  process.stdout.write(`${JSON.stringify(value, null, 2)}\n`);
+}
