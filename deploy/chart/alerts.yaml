@@ -5,8 +5,14 @@ groups:
     rules:
       - alert: PqValidatorDown
         # A deleted pod is no longer a target, so the rule remembers the targets of the last hour.
+        # After that, it keeps firing while another validator misses a peer.
         expr: >-
           (max by (job, instance) (max_over_time(up{job="photon-quasar"}[1h])) unless on (job, instance) up == 1)
+          or (
+            max by (job, instance) (max_over_time(ALERTS{alertname="PqValidatorDown", instance!=""}[1h]))
+            unless on (job, instance) up == 1
+            and on (job) pq_peer_connected == 0
+          )
           or absent_over_time(up{job="photon-quasar"}[1h])
         for: 2m
         labels: { severity: critical }
@@ -103,6 +109,14 @@ groups:
         annotations:
           summary: 'A tenth of the signatures of {{ $labels.instance }} take over 50 ms.'
           runbook_url: docs/operate.md#slow-signing
+
+      - alert: PqTlsCertificateExpires
+        expr: pq_tls_expiry_timestamp_seconds - time() < 21 * 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The certificate {{ $labels.certificate }} of {{ $labels.instance }} has less than three weeks left.'
+          runbook_url: docs/operate.md#tls-certificate-expires
 
       - alert: PqDiskAlmostFull
         expr: pq_disk_free_bytes / pq_disk_size_bytes < 0.1

@@ -17,6 +17,7 @@ import {
 import { type Empty, EmptySchema } from '@bufbuild/protobuf/wkt';
 import { type ConnectError, createContextKey, createContextValues, type HandlerContext } from '@connectrpc/connect';
 import { connectNodeAdapter } from '@connectrpc/connect-node';
+import type { Expiry } from '../crypto/tls-files.ts';
 import { PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
 import type { NodeService } from '../node/service/service.ts';
@@ -51,6 +52,8 @@ export interface Api {
   readonly port: number;
   /** Answers from this service from now on. The API closes when the service's node stops. */
   attach(service: NodeService): void;
+  /** The TLS certificates that the next connection gets. */
+  expiries(): readonly Expiry[];
   /** Answers waiting calls with what is known, ends streams, and closes. */
   close(): Promise<void>;
 }
@@ -173,7 +176,13 @@ export async function openApi({
     void opened.stopping.then(close);
   };
   const name = host.includes(':') && !host.startsWith('[') ? `[${host}]` : host;
-  return { url: `${scheme}://${name}:${listener.port}`, port: listener.port, attach, close };
+  return {
+    url: `${scheme}://${name}:${listener.port}`,
+    port: listener.port,
+    attach,
+    expiries: () => tls?.expiries() ?? [],
+    close,
+  };
 }
 
 /** The method of {@link DecisionsService} that has the name of a method of the schema. */

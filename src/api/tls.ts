@@ -1,8 +1,12 @@
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import { createServer, type SecureContextOptions, type Server, type TLSSocket } from 'node:tls';
+import { createSecureContext, createServer, type Server, type TLSSocket } from 'node:tls';
+import { type Expiry, expiryOf, RenewedFiles, requireKeyOf } from '../crypto/tls-files.ts';
 import { PqError } from '../errors.ts';
 import type { Log } from '../node/log.ts';
+
+/** Least time between two log lines about refused handshakes, which any stranger can cause. Milliseconds. */
+const REFUSAL_EVERY_MS = 10_000;
 
 /** Paths of PEM files. */
 export interface TlsFiles {
@@ -13,25 +17,33 @@ export interface TlsFiles {
   readonly clientCa?: string | undefined;
 }
 
+interface TlsContent {
+  readonly options: { readonly cert: string; readonly key: string; readonly ca?: string };
+  readonly expiries: readonly Expiry[];
+}
+
 /** Makes the TLS handshakes of the API. Renewed files are used from the next connection on. */
 export class Tls {
-  readonly #files: TlsFiles;
+  readonly #files: RenewedFiles<TlsContent>;
   readonly #log: Log;
   readonly #server: Server;
-  #version: string;
+  #inUse: TlsContent | undefined;
+  #refusalLoggedMs = Number.NEGATIVE_INFINITY;
 
   /** Throws `API_TLS`. */
   constructor(files: TlsFiles, handshakeTimeout: number, log: Log) {
-    if (files.cert === undefined || files.key === undefined) {
-      throw new PqError('API_TLS', 'TLS needs a certificate and its key: give both --api-cert and --api-key.');
-    }
-    this.#files = files;
     this.#log = log;
+    this.#files = new RenewedFiles(
+      [files.cert, files.key, files.clientCa].filter((path) => path !== undefined),
+      () => readTlsFiles(files),
+      (message) => log({ level: 'warn', code: 'API_TLS', message }),
+    );
     const requestCert = files.clientCa !== undefined;
     this.#server = createServer({ ALPNProtocols: ['h2', 'http/1.1'], handshakeTimeout, requestCert });
-    this.#server.on('tlsClientError', (_, socket) => socket.destroy());
-    this.#version = this.#versionNow();
-    this.#load();
+    this.#server.on('tlsClientError', (error, socket) => {
+      this.#logRefusal(error, socket);
+      socket.destroy();
+    });
   }
 
   /** Calls `serve` with each connection whose handshake has succeeded. */
@@ -40,50 +52,44 @@ export class Tls {
   }
 
   accept(socket: Socket): void {
-    const version = this.#versionNow();
-    if (version !== this.#version) {
-      this.#version = version;
-      try {
-        this.#load();
-      } catch (error) {
-        // A renewal may have written one of two files so far.
-        this.#log({
-          level: 'warn',
-          code: 'API_TLS',
-          message: `${(error as Error).message} The earlier files stay in use.`,
-        });
-      }
-    }
+    const content = this.#files.current();
+    if (content !== this.#inUse) this.#server.setSecureContext(content.options);
+    this.#inUse = content;
     this.#server.emit('connection', socket);
   }
 
-  #load(): void {
-    const { cert, key, clientCa } = this.#files;
-    try {
-      const options: SecureContextOptions = { cert: readFileSync(cert!), key: readFileSync(key!) };
-      if (clientCa !== undefined) options.ca = readFileSync(clientCa);
-      // Node.js ignores other content without an error. For an empty file, it would trust the public authorities.
-      for (const [path, pem] of [
-        [cert, options.cert],
-        [clientCa, options.ca],
-      ] as const) {
-        if (path !== undefined && !String(pem).includes('-----BEGIN CERTIFICATE-----'))
-          throw new Error(`${path} has no certificate`);
-      }
-      if (!String(options.key).includes('PRIVATE KEY-----')) throw new Error(`${key} has no private key`);
-      this.#server.setSecureContext(options);
-    } catch (cause) {
-      const message = `The API cannot use its TLS files (${(cause as Error).message}). Give PEM files: a certificate, and its key without a password.`;
-      throw new PqError('API_TLS', message, {}, cause);
-    }
+  expiries(): readonly Expiry[] {
+    return this.#files.current().expiries;
   }
 
-  #versionNow(): string {
-    const { cert, key, clientCa } = this.#files;
-    try {
-      return [cert, key, clientCa].map((path) => path && statSync(path).ctimeMs).join();
-    } catch {
-      return 'missing';
-    }
+  #logRefusal({ code }: NodeJS.ErrnoException, { authorizationError }: TLSSocket): void {
+    // A load balancer's probe connects and hangs up.
+    if (!authorizationError && code === 'ECONNRESET') return;
+    if (performance.now() < this.#refusalLoggedMs + REFUSAL_EVERY_MS) return;
+    this.#refusalLoggedMs = performance.now();
+    const advice = authorizationError
+      ? "The client's certificate must be valid now, and --api-client-ca must have its authorities up to the root."
+      : "The client must use https, trust the API's certificate, and show its own if --api-client-ca is set.";
+    const message = `A TLS handshake with the API failed (${authorizationError ?? code}). ${advice}`;
+    this.#log({ level: 'warn', code: 'API_HANDSHAKE', message });
+  }
+}
+
+/** Throws `API_TLS`. */
+export function readTlsFiles({ cert, key, clientCa }: TlsFiles): TlsContent {
+  if (cert === undefined || key === undefined) {
+    throw new PqError('API_TLS', 'TLS needs a certificate and its key: give both --api-cert and --api-key.');
+  }
+  try {
+    const read = (path: string): string => readFileSync(path, 'utf8');
+    const options = { cert: read(cert), key: read(key), ...(clientCa !== undefined && { ca: read(clientCa) }) };
+    const expiries = [expiryOf('api', cert, options.cert)];
+    if (clientCa !== undefined) expiries.push(expiryOf('api-client-ca', clientCa, options.ca!));
+    requireKeyOf(options.cert, key, options.key);
+    createSecureContext(options);
+    return { options, expiries };
+  } catch (cause) {
+    const message = `The API cannot use its TLS files (${(cause as Error).message}). Give PEM files: a certificate, and its key without a password.`;
+    throw new PqError('API_TLS', message, {}, cause);
   }
 }

@@ -1,8 +1,10 @@
 /** A validator's keys, all derived from one 32-byte master seed, and its nodeId, the hash of its public keys. */
+
 import { PqError } from '../errors.ts';
 import { hkdfSha384, sha3_256, utf8 } from './bytes.ts';
 import { CURVE_KEY_BYTES, type Ed25519KeyPair, ed25519KeyPair, type X25519KeyPair, x25519KeyPair } from './curves.ts';
 import { ML_DSA_PUBLIC_KEY_BYTES, ML_DSA_SEED_BYTES, mlDsa, type SigningContext } from './mldsa.ts';
+import type { Expiry } from './tls-files.ts';
 
 export const MASTER_SEED_BYTES = 32;
 /** SHA3-256. */
@@ -18,6 +20,8 @@ export interface Signer {
   signHeader?(preimage: Uint8Array): Promise<Uint8Array>;
   /** Rejects if the signer cannot sign now. Only a signer outside this process has this method. */
   check?(): Promise<void>;
+  /** The TLS certificates of the link to a signer outside this process. The signer's own are those of its last answer. */
+  expiries?(): readonly Expiry[];
   /** Wipes the secret key, if the signer can. Nothing can be signed afterwards. */
   close?(): void;
 }

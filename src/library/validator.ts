@@ -5,8 +5,10 @@ import { misspeltThresholds } from '../agent/thresholds.ts';
 import { Access, type AccessOptions, openPortWarning } from '../api/access/access.ts';
 import { type MetricsPort, openMetrics } from '../api/metrics.ts';
 import { type Api, openApi } from '../api/server.ts';
+import type { TlsFiles } from '../api/tls.ts';
 import { toHex } from '../bytes.ts';
 import type { StoredKeys } from '../crypto/identity.ts';
+import { watchExpiry } from '../crypto/tls-files.ts';
 import { PqError } from '../errors.ts';
 import { closeInOrder } from '../node/close-in-order.ts';
 import { isDevnetSeed } from '../node/devnet.ts';
@@ -73,6 +75,8 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     const review = await openReviews(settings, log, (models) => closers.unshift(() => models.close()));
     const identity = openIdentity({ seed, signerKey }, settings.signer, log, settings.signerTls);
     closers.unshift(() => identity.signing.close?.());
+    const expiries = () => [...(api?.expiries() ?? []), ...(identity.signing.expiries?.() ?? [])];
+    closers.unshift(watchExpiry(expiries, log));
     await (config.waitsForSigner === true ? waitForSigner(identity.signing, log) : identity.signing.check?.());
     const publicKey = toHex(identity.signing.publicKey);
     const joining = settings.joining === true && !genesis.validators.some((member) => member.publicKey === publicKey);
@@ -95,6 +99,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     api?.attach(node.service);
     metrics?.attach(node.service);
     node.service.metrics.watchDisk(homePaths(home).data);
+    node.service.metrics.watchTls(expiries);
     const message = access.isQzmqClosed ? null : openPortWarning(home, requireEndpoint(node.clientAddress));
     if (message !== null) log({ level: 'warn', code: 'CLIENTS_OPEN', message });
 
@@ -144,10 +149,14 @@ export function accessOptionsOf(home: string, settings: Settings, token?: string
   return { home, clientAuth, token: isRead ? decodeText(readFileSync(file), file).trim() : token };
 }
 
+/** Undefined for an API without TLS. */
+export function apiTlsOf({ apiCert: cert, apiKey: key, apiClientCa: clientCa }: Settings): TlsFiles | undefined {
+  return (cert ?? key ?? clientCa) === undefined ? undefined : { cert, key, clientCa };
+}
+
 async function openApiOf({ settings, log }: ValidatorConfig, access: Access): Promise<Api | undefined> {
-  const { api, apiOrigins: origins, apiCert: cert, apiKey: key, apiClientCa: clientCa } = settings;
-  const tls = (cert ?? key ?? clientCa) === undefined ? undefined : { cert, key, clientCa };
-  return api && openApi({ ...api, access, origins, tls, log });
+  const { api, apiOrigins: origins } = settings;
+  return api && openApi({ ...api, access, origins, tls: apiTlsOf(settings), log });
 }
 
 async function openMetricsOf({ settings, log }: ValidatorConfig): Promise<MetricsPort | undefined> {

@@ -59,7 +59,8 @@ export function openIdentity(
   const { seed, signerKey } = 'seed' in keys ? keys : { seed: keys, signerKey: undefined };
   const signer = signerSetting(setting);
   if (isSignerAddress(signer)) {
-    if (signerKey !== undefined) return identityFromSeed(seed, () => remoteSigner(signer, tls, signerKey));
+    const warn = ({ code, message }: PqError): void => log({ level: 'warn', code, message });
+    if (signerKey !== undefined) return identityFromSeed(seed, () => remoteSigner(signer, tls, signerKey, warn));
     const message =
       'The signing key of this validator is in its keystore. Move it to a signer with pq keys rotate --signer.';
     throw new PqError('CONFIG_SIGNER', message, { signer });

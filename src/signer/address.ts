@@ -1,14 +1,8 @@
-/** The address of `pq signer`, and the files with which both sides authenticate over TLS. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { createSecureContext } from 'node:tls';
+/** The address of `pq signer`. */
 import { PqError } from '../errors.ts';
 
 /** `unix:PATH` on the same machine, or `tls:HOST:PORT`. */
 export type SignerAddress = `unix:${string}` | `tls:${string}`;
-
-/** Options of `node:tls`, with files in PEM format. The package's declarations must not need the types of Node.js. */
-type TlsFiles = Readonly<Record<'cert' | 'key' | 'ca', string>> & { readonly minVersion: 'TLSv1.3' };
 
 /** The shortest limit of the systems, which is that of macOS. Some versions of Node.js cut a longer path without an error. */
 const SOCKET_PATH_BYTES_MAX = 103;
@@ -35,24 +29,4 @@ export function parseAddress(
 export function signerAddress(text: string): SignerAddress {
   parseAddress(text);
   return text as SignerAddress;
-}
-
-/** Reads this side's certificate and key, and the authority of the other side. No other authority is trusted. Throws `SIGNER_TLS`. */
-export function tlsOptions(folder: string | undefined): TlsFiles {
-  if (folder === undefined) {
-    const message =
-      'An address with tls: needs a folder with tls.crt, tls.key and ca.crt. Give --tls to the signer, and --signer-tls to the validator.';
-    throw new PqError('SIGNER_TLS', message);
-  }
-  try {
-    const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
-    const options = { cert: read('tls.crt'), key: read('tls.key'), ca: read('ca.crt'), minVersion: 'TLSv1.3' } as const;
-    // Node.js would take a ca.crt without any certificate silently.
-    if (!options.ca.includes('-----BEGIN CERTIFICATE-----')) throw new Error('ca.crt has no certificate');
-    createSecureContext(options);
-    return options;
-  } catch (cause) {
-    const message = `${folder} must have tls.crt, tls.key and ca.crt in PEM format: ${(cause as Error).message}`;
-    throw new PqError('SIGNER_TLS', message, { folder }, cause);
-  }
 }

@@ -20,6 +20,9 @@ export type CallName = 'key' | 'check' | 'header' | 'sign';
 /** HTTP header of all calls but `key`. It names the expected key, so that a wrong address never moves the record of another signer. */
 export const KEY_HEADER = 'pq-key';
 
+/** HTTP header of answers over TLS: the time when the first of the signer's certificates expires, in milliseconds since 1970. */
+export const EXPIRY_HEADER = 'pq-tls-expiry';
+
 /** Signatures of one kind that may wait for the key. */
 export const WAITING_MAX = 64;
 const BODY_BYTES_MAX = 64 * 1024;

@@ -1,11 +1,14 @@
 /** The validator's side of `pq signer`. */
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
+import type { TLSSocket } from 'node:tls';
 import { equalBytes } from '../bytes.ts';
 import type { Signer } from '../crypto/identity.ts';
 import { ML_DSA_PUBLIC_KEY_BYTES, ML_DSA_SIGNATURE_BYTES, signingContext } from '../crypto/mldsa.ts';
+import type { Expiry } from '../crypto/tls-files.ts';
 import { PqError } from '../errors.ts';
-import { parseAddress, type SignerAddress, tlsOptions } from './address.ts';
-import { bodyOf, busy, type CallName, KEY_HEADER, keyId, WAITING_MAX } from './calls.ts';
+import { parseAddress, type SignerAddress } from './address.ts';
+import { bodyOf, busy, type CallName, EXPIRY_HEADER, KEY_HEADER, keyId, WAITING_MAX } from './calls.ts';
+import { openLinkTls } from './link-tls.ts';
 
 const ANSWER_MS = 5_000;
 const NOTHING = new Uint8Array(0);
@@ -18,13 +21,20 @@ const REASONS: Readonly<Record<string, string>> = {
   EACCES: 'this user may not use the socket',
   ABORT_ERR: `no answer in ${ANSWER_MS / 1000} seconds`,
 };
+const TLS_FAILURE = /CERT|SSL|TLS|^UNABLE_TO_/;
 
 /**
  * A signer whose key is in the process at `address`. It connects at the first call, and again after each failure. Its calls reject with
  * `SIGNER_UNREACHABLE`, `SIGNER_REFUSED`, `SIGNER_OTHER_KEY`, `SIGNER_REQUEST` or `SIGNER_BUSY`. Throws `SIGNER_ADDRESS`, `SIGNER_TLS`.
+ * `warn` is told of renewed TLS files that cannot be used.
  */
-export function remoteSigner(address: SignerAddress, tls: string | undefined, publicKey: Uint8Array): Required<Signer> {
-  const { call, close } = connect(address, tls, { [KEY_HEADER]: keyId(publicKey) });
+export function remoteSigner(
+  address: SignerAddress,
+  tls: string | undefined,
+  publicKey: Uint8Array,
+  warn?: (error: PqError) => void,
+): Required<Signer> {
+  const { call, expiries, close } = connect(address, tls, { [KEY_HEADER]: keyId(publicKey) }, warn);
   let waiting = 0;
   return {
     publicKey,
@@ -40,6 +50,7 @@ export function remoteSigner(address: SignerAddress, tls: string | undefined, pu
       }
     },
     check: async () => void (await call('check', NOTHING, 0)),
+    expiries,
     close,
   };
 }
@@ -61,19 +72,28 @@ export async function unusedKeyOf(
   throw new PqError('SIGNER_KEY_USED', message, { address });
 }
 
-function connect(address: SignerAddress, tls: string | undefined, headers: OutgoingHttpHeaders) {
+function connect(
+  address: SignerAddress,
+  tls: string | undefined,
+  headers: OutgoingHttpHeaders,
+  warn?: (error: PqError) => void,
+) {
   const place = parseAddress(address);
   // Many commands import this file and call no signer. An import of node:http would add a tenth of a second to their start.
   const [http, https] = [process.getBuiltinModule('node:http'), process.getBuiltinModule('node:https')];
+  const files = 'path' in place ? undefined : openLinkTls(tls, (error) => warn?.(error));
+  // A resumed TLS session would skip the check of the certificates.
   const [request, agent, target] =
     'path' in place
       ? [http.request, new http.Agent({ keepAlive: true }), { socketPath: place.path }]
-      : [https.request, new https.Agent({ keepAlive: true, ...tlsOptions(tls), rejectUnauthorized: true }), place];
+      : [https.request, new https.Agent({ keepAlive: true, maxCachedSessions: 0, rejectUnauthorized: true }), place];
 
   const post = (name: CallName, body: Uint8Array): Promise<IncomingMessage> =>
     new Promise((resolve, reject) => {
       const signal = AbortSignal.timeout(ANSWER_MS);
-      const sent = request({ ...target, agent, headers, signal, method: 'POST', path: `/v1/${name}` }, resolve);
+      // The agent reuses a connection only for the same certificates.
+      const options = { ...target, ...files?.current().options, agent, headers, signal };
+      const sent = request({ ...options, method: 'POST', path: `/v1/${name}` }, resolve);
       // The signer may have closed a connection that was idle. Each call is safe to repeat, and the agent has dropped that connection.
       sent.on('error', (error: NodeJS.ErrnoException) =>
         sent.reusedSocket && (error.code === 'ECONNRESET' || error.code === 'EPIPE') && !isClosed
@@ -91,23 +111,42 @@ function connect(address: SignerAddress, tls: string | undefined, headers: Outgo
       cause,
     );
 
+  let signerExpiry: Expiry | undefined;
+  /** A signer of release 4606d6c0 sends no header, so only its own certificate is known. */
+  const noteExpiry = ({ headers, socket }: IncomingMessage): void => {
+    const atMs =
+      new Date(Number(headers[EXPIRY_HEADER])).getTime() ||
+      (socket as TLSSocket).getPeerX509Certificate()?.validToDate.getTime();
+    if (atMs !== undefined) signerExpiry = { use: 'signer', place: `the TLS folder of the signer at ${address}`, atMs };
+  };
+
   let isClosed = false;
   return {
     async call(name: CallName, body: Uint8Array, answerBytes: number): Promise<Uint8Array> {
       const [status, answer] = await post(name, body)
-        .then(async (response) => [response.statusCode, await bodyOf(response)] as const)
+        .then(async (response) => {
+          if (files !== undefined) noteExpiry(response);
+          return [response.statusCode, await bodyOf(response)] as const;
+        })
         .catch((cause: NodeJS.ErrnoException) => {
-          throw unreachable(REASONS[cause.code ?? ''] ?? cause.message.trim(), cause);
+          throw unreachable(reasonOf(cause), cause);
         });
       if (status === 200 && answer.length === answerBytes) return new Uint8Array(answer);
       const { code, message = 'another program answers there' } = failureIn(answer);
       throw PASSED_ON.includes(code) ? new PqError(code!, message, { address }) : unreachable(message);
     },
+    expiries: (): Expiry[] => [...(files?.current().expiries ?? []), ...(signerExpiry ? [signerExpiry] : [])],
     close(): void {
       isClosed = true;
       agent.destroy();
     },
   };
+}
+
+function reasonOf({ code = '', message }: NodeJS.ErrnoException): string {
+  // The messages of Node.js advise trusting the public authorities, which is wrong here.
+  if (TLS_FAILURE.test(code)) return `TLS failed with ${code}: each side's ca.crt must accept the other's tls.crt`;
+  return REASONS[code] ?? message.trim();
 }
 
 function failureIn(answer: Buffer): { readonly code?: string; readonly message?: string } {

@@ -2,39 +2,30 @@
 import { once } from 'node:events';
 import { chmodSync, lstatSync, rmSync } from 'node:fs';
 import * as http from 'node:http';
-import * as https from 'node:https';
 import { connect } from 'node:net';
 import { isPqError, PqError } from '../errors.ts';
-import { parseAddress, type SignerAddress, tlsOptions } from './address.ts';
+import { parseAddress, type SignerAddress } from './address.ts';
 import { badRequest, bodyOf, KEY_HEADER, keyId } from './calls.ts';
 import type { Guard } from './guard.ts';
+import { type TlsServerOptions, tlsServer } from './tls-server.ts';
 
 const CONNECTIONS_MAX = 512;
 /** Time for a TLS handshake, and for sending a request. */
 const REQUEST_MS = 5_000;
 
-export interface SignerServerOptions {
+export interface SignerServerOptions extends TlsServerOptions {
   readonly listen: SignerAddress;
-  /** Folder with the files for TLS. */
-  readonly tls?: string | undefined;
-  /** Gets the failure of each call and of each TLS handshake. */
-  readonly onFailure: (error: PqError) => void;
 }
 
 /** Listens, and returns the function that stops it. Throws `SIGNER_ADDRESS`, `SIGNER_TLS`, and the system's errors. */
-export async function serve(
-  guard: Guard,
-  { listen, tls, onFailure }: SignerServerOptions,
-): Promise<() => Promise<void>> {
+export async function serve(guard: Guard, options: SignerServerOptions): Promise<() => Promise<void>> {
+  const { listen, onFailure } = options;
   const place = parseAddress(listen);
-  const limits = { requestTimeout: REQUEST_MS, headersTimeout: REQUEST_MS, handshakeTimeout: REQUEST_MS };
-  const server =
-    'path' in place
-      ? http.createServer(limits)
-      : https.createServer({ ...limits, ...tlsOptions(tls), requestCert: true, rejectUnauthorized: true });
-  server.maxConnections = CONNECTIONS_MAX;
+  if ('path' in place && options.callers?.length) {
+    throw new PqError('SIGNER_TLS', 'A socket has no certificates: leave out --caller, or listen at tls:HOST:PORT.');
+  }
   const ownKey = keyId(guard.publicKey);
-  server.on('request', (request: http.IncomingMessage, response: http.ServerResponse) => {
+  const handle: http.RequestListener = (request, response) => {
     answer(guard, ownKey, request).then(
       (body) => response.end(body),
       (cause: unknown) => {
@@ -44,14 +35,10 @@ export async function serve(
         onFailure(error);
       },
     );
-  });
-  server.on(
-    'tlsClientError',
-    (cause: NodeJS.ErrnoException, { authorizationError }: { authorizationError?: unknown }) => {
-      const message = `A TLS handshake failed (${authorizationError ?? cause.code}). If this was the validator, compare the certificates.`;
-      onFailure(new PqError('SIGNER_TLS', message, {}, cause));
-    },
-  );
+  };
+  const limits = { requestTimeout: REQUEST_MS, headersTimeout: REQUEST_MS, handshakeTimeout: REQUEST_MS };
+  const server = 'path' in place ? http.createServer(limits, handle) : tlsServer(limits, options, handle);
+  server.maxConnections = CONNECTIONS_MAX;
   if ('path' in place) await removeStaleSocket(place.path);
   await once(server.listen(place), 'listening').catch((cause: NodeJS.ErrnoException) => {
     const message = `Cannot listen at ${listen} (${cause.code}). The address must be free, and the folder of a socket must exist and be writable.`;

@@ -62,6 +62,8 @@ describe('the API with TLS', () => {
       expect(await askSecurely(api, '/healthz', { ca, ...files })).toBeInstanceOf(Error);
     }
     expect(await askSecurely(api, '/metrics', { ca, ...issue('shop') })).toMatchObject({ statusCode: 401 });
+    // Further refusals are logged only after some seconds.
+    expect(api.lines[0]).toMatchObject({ level: 'warn', code: 'API_HANDSHAKE' });
   });
 
   it('serves connect and pq with a client certificate, and they say so if they lack one', async (context) => {

@@ -33,6 +33,37 @@ tests:
               summary: Prometheus gets no metrics from a.
               runbook_url: docs/operate.md#validator-down
 
+  - name: a pod stays away for hours, until its peer is connected again
+    interval: 1m
+    input_series:
+      - { series: 'up{job="photon-quasar",instance="a"}', values: 1 1 stale }
+      - { series: 'up{job="photon-quasar",instance="b"}', values: 1x250 }
+      - { series: 'pq_peer_connected{job="photon-quasar",instance="b",validator="a"}', values: 1 1 0x200 1x40 }
+    alert_rule_test:
+      - { alertname: PqValidatorDown, eval_time: 205m }
+      - alertname: PqValidatorDown
+        eval_time: 200m
+        exp_alerts:
+          - exp_labels: { instance: a, job: photon-quasar, severity: critical }
+            exp_annotations:
+              summary: Prometheus gets no metrics from a.
+              runbook_url: docs/operate.md#validator-down
+
+  - name: a certificate comes within three weeks of its end, and is renewed
+    interval: 1m
+    input_series:
+      - { series: 'pq_tls_expiry_timestamp_seconds{instance="a",certificate="api"}', values: 1815000x30 9000000x10 }
+    alert_rule_test:
+      - { alertname: PqTlsCertificateExpires, eval_time: 15m }
+      - { alertname: PqTlsCertificateExpires, eval_time: 32m }
+      - alertname: PqTlsCertificateExpires
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { instance: a, certificate: api, severity: warning }
+            exp_annotations:
+              summary: The certificate api of a has less than three weeks left.
+              runbook_url: docs/operate.md#tls-certificate-expires
+
   - name: Prometheus has no job photon-quasar
     interval: 1m
     input_series:

@@ -5,12 +5,14 @@ import { createServer, type ListenOptions } from 'node:net';
 import type { Command } from 'commander';
 import { closesQzmq, openPortWarning } from '../../api/access/access.ts';
 import { readClients } from '../../api/access/clients-file.ts';
+import { readTlsFiles } from '../../api/tls.ts';
 import { fromHex } from '../../bytes.ts';
 import { type Identity, MASTER_SEED_BYTES, nodeIdOf, type StoredKeys } from '../../crypto/identity.ts';
 import { parseKeystore } from '../../crypto/keystore-format.ts';
+import { type Expiry, expiryWarning } from '../../crypto/tls-files.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { parseSettings, type Settings } from '../../library/settings.ts';
-import { accessOptionsOf } from '../../library/validator.ts';
+import { accessOptionsOf, apiTlsOf } from '../../library/validator.ts';
 import { homePaths, readGenesis, readHomeKeys } from '../../node/home.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
 import type { NodeMember } from '../../node/node.ts';
@@ -86,15 +88,25 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   });
   const { passwordFile, models = [], signer = 'openssl', signerTls } = settings;
   const open = (keys: StoredKeys): Identity => openIdentity(keys, signer, () => undefined, signerTls);
+  const expiries: Expiry[] = [];
   await add('signer', async () => {
     // The signer's public key is not encrypted, so this check needs no password.
     const { signerKey } = parseKeystore(readFileSync(paths.keystore, 'utf8'), paths.keystore);
     const seed = new Uint8Array(MASTER_SEED_BYTES);
-    await open({ seed, signerKey: signerKey === undefined ? undefined : fromHex(signerKey) }).signing.check?.();
+    const { signing } = open({ seed, signerKey: signerKey === undefined ? undefined : fromHex(signerKey) });
+    await signing.check?.().finally(() => expiries.push(...(signing.expiries?.() ?? [])));
     return null;
   });
   const canSign = findings.at(-1)!.mend === null;
   if (canSign && !isSignerAddress(signer)) findings.splice(-1, 1, examineSigner(signer));
+  const apiTls = settings.api && apiTlsOf(settings);
+  if (apiTls !== undefined) {
+    await add('TLS files of the API', () => {
+      expiries.push(...readTlsFiles(apiTls).expiries);
+      return null;
+    });
+  }
+  findings.push(...expiries.map(examineExpiry));
   let identity: Identity | undefined;
   if (passwordFile !== undefined || process.env.PQ_PASSWORD !== undefined) {
     await add('password', async () => {
@@ -162,6 +174,13 @@ function keystoreMode(keystore: string): Finding {
     about: 'keystore',
     mend: isPrivate(statSync(keystore)) ? null : `others can read it. Run: chmod 600 ${keystore}`,
   };
+}
+
+/** A list of trusted certificates works with an expired one. If the signer's link does not work, the check `signer` says so. */
+function examineExpiry(expiry: Expiry): Finding {
+  const mend = expiryWarning(expiry, Date.now());
+  const isWrong = (expiry.use === 'api' || expiry.use === 'signer-link') && expiry.atMs < Date.now();
+  return { about: `certificate ${expiry.use}`, mend, ...(mend !== null && !isWrong && { isWarning: true }) };
 }
 
 function examineSigner(signer: SignerName): Finding {

@@ -7,6 +7,7 @@ import type { Log } from '../../node/log.ts';
 import { signerFallback } from '../../node/signer.ts';
 import { type SignerAddress, signerAddress } from '../../signer/address.ts';
 import { initSigner, type OutsideKey, openSigner, requireNewHome, signerPaths } from '../../signer/home.ts';
+import { callerName } from '../../signer/link-tls.ts';
 import { serve } from '../../signer/server.ts';
 import { readKeystore } from '../../store/keystore.ts';
 import { UsageError } from '../exit.ts';
@@ -31,6 +32,7 @@ interface KeyOptions {
 interface StartOptions extends KeyOptions {
   readonly listen: SignerAddress;
   readonly tls?: string;
+  readonly caller?: readonly string[];
 }
 
 export function addSignerCommand(program: Command): void {
@@ -56,6 +58,11 @@ export function addSignerCommand(program: Command): void {
     .description('run the signer of a home')
     .requiredOption('--listen <address>', 'unix:PATH, or tls:HOST:PORT', signerAddress)
     .option('--tls <folder>', "folder with tls.crt, tls.key, and ca.crt for the validator's certificate")
+    .option(
+      '--caller <name>',
+      'name or SHA-256 fingerprint of a certificate that may call; repeat it for several',
+      (text, earlier: string[] = []) => [...earlier, callerName(text)],
+    )
     .action(start);
 }
 
@@ -92,7 +99,7 @@ async function start(options: StartOptions): Promise<void> {
     const onFailure = (error: PqError): void => (FATAL.test(error.code) ? ended.resolve(error) : warn(error));
     // The socket is never open to other users, not even until its mode is set.
     process.umask(0o077);
-    const stopServing = await serve(guard, { listen, tls, onFailure });
+    const stopServing = await serve(guard, { listen, tls, callers: options.caller, onFailure });
     const stop = (): void => ended.resolve(undefined);
     process.once('SIGINT', stop).once('SIGTERM', stop);
     if (isRecordDamaged) {
@@ -127,7 +134,9 @@ async function outsideKey({ key, module, pinFile, plugin }: KeyOptions): Promise
 function limited(log: Log): (error: PqError) => void {
   const loggedMs = new Map<string, number>();
   return ({ code, message }) => {
-    if (performance.now() < (loggedMs.get(code) ?? Number.NEGATIVE_INFINITY) + SAME_CODE_MS) return;
+    // Each file has its own warning of expiry, which comes once a day.
+    const isEarly = performance.now() < (loggedMs.get(code) ?? Number.NEGATIVE_INFINITY) + SAME_CODE_MS;
+    if (isEarly && code !== 'TLS_EXPIRY') return;
     loggedMs.set(code, performance.now());
     log({ level: 'warn', code, message });
   };

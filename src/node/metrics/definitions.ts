@@ -7,6 +7,7 @@ import type { AgentStats } from '../../agent/agent.ts';
 import type { NodeStats } from '../../client/events.ts';
 import { fileNameOf } from '../../client/file-names.ts';
 import type { NodeStatus } from '../../client/messages.ts';
+import type { Expiry } from '../../crypto/tls-files.ts';
 import type { AuthorIndex } from '../../protocol/types.ts';
 import { connectedStake } from '../monitor/quorum-watch.ts';
 import type { ReviewFigures } from '../review/reviews.ts';
@@ -24,6 +25,8 @@ export interface Figures {
   readonly clockOffsetsMs: ReadonlyMap<number, number>;
   /** `NodeMetrics` adds it, if the disk can be read. */
   readonly disk?: DiskUse | undefined;
+  /** `NodeMetrics` adds them. */
+  readonly tls?: readonly Expiry[] | undefined;
 }
 
 /** The values of the labels in their order, and then the value of the series. */
@@ -192,6 +195,11 @@ export const METRICS = {
     'code',
   ]),
   api_waiting_calls: gauge('Calls of the API that wait for a decision.', ({ waitingCalls }) => waitingCalls),
+  tls_expiry_timestamp_seconds: gauge(
+    "Time when the first certificate of a TLS file in use expires. The value signer stands for the signer's own files.",
+    ({ tls }) => tls?.map(({ use, atMs }): Series => [use, atMs / 1000]) ?? [],
+    ['certificate'],
+  ),
   network_bytes_total: counter(
     'Bytes exchanged with validators and QZMQ clients.',
     ({ stats }) => [

@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import type { Caller } from '../../api/access/access.ts';
 import { ID_BYTES, type Submitted } from '../../client/messages.ts';
+import type { Expiry } from '../../crypto/tls-files.ts';
 import { type ClientName, LEARNING_CLIENT, LOCAL_CLIENT, REVIEW_CLIENT } from '../../qzmq/shares.ts';
 import type { Clock } from '../clock.ts';
 import { type Definition, type Figures, METRICS, type MetricName, PREFIX } from './definitions.ts';
@@ -35,6 +36,7 @@ export class NodeMetrics {
   readonly #series = new Map<MetricName, Set<string>>();
   readonly #uncertified: { readonly index: number; readonly takenMs: number }[] = [];
   #directory: string | undefined;
+  #expiries: (() => readonly Expiry[]) | undefined;
   #disk: DiskUse | undefined;
   #diskReading: Promise<void> | undefined;
   #diskReadMs = Number.NEGATIVE_INFINITY;
@@ -53,6 +55,11 @@ export class NodeMetrics {
   /** Reports the size of this folder, and the free space on its disk. */
   watchDisk(directory: string): void {
     this.#directory = directory;
+  }
+
+  /** Reports when these TLS certificates expire. */
+  watchTls(expiries: () => readonly Expiry[]): void {
+    this.#expiries = expiries;
   }
 
   /** Adds to a counter that has no `read`. `labels`: the values, in the order of the definition. */
@@ -105,7 +112,7 @@ export class NodeMetrics {
   async text(): Promise<string> {
     this.#watchLoop();
     await this.#readDisk();
-    const figures = { ...this.#parts.figures(), disk: this.#disk };
+    const figures = { ...this.#parts.figures(), disk: this.#disk, tls: this.#expiries?.() };
     for (const [name, definition] of Object.entries(METRICS)) this.#read(name, definition, figures);
     return this.#registry.metrics();
   }
