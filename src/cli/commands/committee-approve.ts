@@ -18,7 +18,7 @@ import { newestCommittee, print, type ReachOptions, reaching } from './committee
 const NO_BYTES = new Uint8Array(0);
 const UNKNOWN_KEYS = { publicKey: NO_BYTES, ed25519Key: NO_BYTES, gateKey: NO_BYTES, consent: NO_BYTES };
 
-export function addApproveCommand(committee: Command): void {
+export function addApproveChange(committee: Command): void {
   const command = addChangeOptions(committee.command('approve'))
     .description("agree to a change of the committee: add its line to the home's approvals.txt")
     .argument('[line]', 'the line that pq committee propose --dry-run prints, in place of the options of the change');

@@ -19,7 +19,7 @@ interface ProposeOptions extends ReachOptions, ChangeOptions {
   readonly dryRun?: boolean;
 }
 
-export function addProposeCommand(committee: Command): void {
+export function addProposeChange(committee: Command): void {
   const command = addChangeOptions(committee.command('propose'))
     .description('propose another committee or other parameters, and follow the proposal to its certified decision')
     .option('--dry-run', 'propose nothing; print the line by which the others approve this change');

@@ -19,10 +19,10 @@ import { keysOfHome, settingsOfHome } from '../own/password.ts';
 import { bytes } from '../ui/format.ts';
 import { fittingTable } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
-import { addApproveCommand } from './committee-approve.ts';
+import { addApproveChange } from './committee-approve.ts';
 import { authorNamed } from './committee-changes.ts';
 import { newestCommittee, print, type ReachOptions, reaching, withNode } from './committee-node.ts';
-import { addProposeCommand } from './committee-propose.ts';
+import { addProposeChange } from './committee-propose.ts';
 
 export function addCommitteeCommand(program: Command): void {
   const committee = program
@@ -51,8 +51,8 @@ export function addCommitteeCommand(program: Command): void {
   ).action(async (options: ReachOptions & { readonly out?: string }) => {
     process.exitCode = await evidence(options);
   });
-  addProposeCommand(committee);
-  addApproveCommand(committee);
+  addProposeChange(committee);
+  addApproveChange(committee);
   reaching(
     committee
       .command('consent')
