@@ -33,13 +33,19 @@ tls:
 settings: {}
 # The volume at /models, such as { configMap: { name: models } }.
 modelsVolume: {}
+# Variables of the validator, as in a container, such as
+# [{ name: PQ_LLM_KEY, valueFrom: { secretKeyRef: { name: llm, key: key } } }].
+env: []
+# Further volumes of the pod, and the validator's mounts of them.
+volumes: []
+volumeMounts: []
 
 # Uninstalling keeps the volume. Never restore it from a snapshot, and never clone it.
 storage:
   # Leave more room than the setting retainBytes, which is 32 GiB by default.
   size: 50Gi
   className: ''
-  # Use ReadWriteOnce only if the storage driver lacks this mode.
+  # Use ReadWriteOnce only if the storage driver lacks this mode, or before Kubernetes 1.32.
   accessMode: ReadWriteOncePod
 
 # Choose a signer before the first start. Later, a new signer means new keys: install another release, and run
@@ -52,6 +58,14 @@ signer:
   # For a token: the key's pkcs11: URI, and the path of the vendor's library in signer.image.
   key: ''
   module: ''
+  # For a key service: the path of the plug-in, in signer.image or in one of signer.volumeMounts. It needs no Secret.
+  plugin: ''
+  # true: the first start takes a key that exists already and has never signed, as a plug-in's does. Set it to false
+  # after that start: otherwise a signer that has lost its volume would take the used key again.
+  unusedKey: false
+  # The signer's own variables, and its mounts of the pod's volumes. Give the credentials of a key service here.
+  env: []
+  volumeMounts: []
   # Default: the validator's image.
   image: ''
   resources: { requests: { cpu: 100m, memory: 256Mi } }
@@ -62,8 +76,14 @@ signer:
 # The address of the pod's three ports. In a cluster with IPv6, write '[::]'.
 listenHost: 0.0.0.0
 # Use the type LoadBalancer if the other validators are outside the cluster.
-peerService: { type: ClusterIP, annotations: {} }
-apiService: { type: ClusterIP, annotations: {} }
+# For LoadBalancer and NodePort, the policy Local keeps the callers' addresses, which the validator's limits and
+# networkPolicy need. With it, a NodePort answers only on the pod's node.
+peerService: { type: ClusterIP, annotations: {}, externalTrafficPolicy: Local, loadBalancerSourceRanges: [] }
+apiService: { type: ClusterIP, annotations: {}, externalTrafficPolicy: Local, loadBalancerSourceRanges: [] }
+
+# true: a drain evicts only one ready validator of the network at a time. A network is a trial, or all releases of
+# the namespace with the same genesisConfigMap. Set it in only one of them: a pod with two budgets cannot be evicted.
+disruptionBudget: false
 
 networkPolicy:
   enabled: false
@@ -82,7 +102,20 @@ monitoring:
   labels: {}
 
 resources: { requests: { cpu: 500m, memory: 1Gi } }
+# For the identity that a cloud gives to a pod. The validator has this identity too, so it can use a key service
+# without the signer's checks.
+serviceAccountName: ''
+# On OpenShift, set runAsUser, runAsGroup and fsGroup to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []
+# Without a podAntiAffinity here, the validators of a network prefer different nodes.
 affinity: {}

@@ -20,16 +20,37 @@ const MOST = {
   modelsVolume: { persistentVolumeClaim: { claimName: 'models' } },
   storage: { className: 'fast' },
   signer: { enabled: true, secret: 'pin', key: 'pkcs11:token=bank;object=a', module: '/vendor.so', image: 'vendor' },
-  peerService: { type: 'LoadBalancer', annotations: { 'example.org/internal': 'true' } },
+  peerService: {
+    type: 'LoadBalancer',
+    annotations: { 'example.org/internal': 'true' },
+    loadBalancerSourceRanges: ['192.0.2.0/24'],
+  },
+  env: [{ name: 'PQ_LLM_KEY', valueFrom: { secretKeyRef: { name: 'llm', key: 'key' } } }],
+  volumes: [{ name: 'roots', configMap: { name: 'roots' } }],
+  volumeMounts: [{ name: 'roots', mountPath: '/roots' }],
+  serviceAccountName: 'default',
+  podSecurityContext: { runAsUser: null, runAsGroup: null, fsGroup: null },
+  podLabels: { team: 'risk' },
   networkPolicy: { enabled: true, peer: [{ ipBlock: { cidr: '192.0.2.0/24' } }] },
   podAnnotations: { 'example.org/team': 'risk' },
   nodeSelector: { zone: 'a' },
   tolerations: [{ operator: 'Exists' }],
 };
 const REMOTE_SIGNER = { ...LEAST, signer: { address: 'tls:hsm.example:7000', tlsSecret: 'signer-tls' } };
+const PLUGIN_SIGNER = {
+  ...LEAST,
+  volumes: [{ name: 'plugin', configMap: { name: 'plugin' } }],
+  signer: {
+    enabled: true,
+    plugin: '/plugin/kms.mjs',
+    unusedKey: true,
+    env: [{ name: 'REGION', value: 'north' }],
+    volumeMounts: [{ name: 'plugin', mountPath: '/plugin' }],
+  },
+};
 
-function render(context: TestContext, values: object): Promise<string> {
-  const args = ['template', 'alice', 'deploy/chart', '--namespace', NAMESPACE, '--values=-'];
+function render(context: TestContext, values: object, ...more: string[]): Promise<string> {
+  const args = ['template', 'alice', 'deploy/chart', '--namespace', NAMESPACE, '--values=-', ...more];
   return run(installed(context, 'helm', 'kubernetes'), args, JSON.stringify(values));
 }
 
@@ -38,7 +59,7 @@ test('Kubernetes accepts the chart at the level restricted, and uninstalling kee
 }, async (context) => {
   const cluster = await startCluster(context);
   const apply = (manifests: string) => cluster.kubectl('apply --dry-run=server --validate=strict -f -', manifests);
-  for (const values of [LEAST, MOST, REMOTE_SIGNER, { image: 'photon-quasar', trial: true }]) {
+  for (const values of [LEAST, MOST, REMOTE_SIGNER, PLUGIN_SIGNER, { image: 'photon-quasar', trial: true }]) {
     await apply(await render(context, values));
   }
   const privileged = (await render(context, LEAST)).replaceAll('Escalation: false', 'Escalation: true');
@@ -47,11 +68,22 @@ test('Kubernetes accepts the chart at the level restricted, and uninstalling kee
   const install = () => cluster.helm('install', 'alice', 'deploy/chart', '--set-json', JSON.stringify(MOST));
   await install();
   await expect.poll(() => cluster.list('pods'), { ...POLL, interval: 1000 }).toHaveLength(1);
+  const [{ metadata, spec }] = await cluster.list('pods');
+  expect(metadata.labels).toMatchObject(MOST.podLabels);
+  expect(spec.containers).toMatchObject([{ env: MOST.env, volumeMounts: expect.arrayContaining(MOST.volumeMounts) }]);
+  expect(Object.keys(spec.securityContext)).toEqual(['fsGroupChangePolicy', 'runAsNonRoot', 'seccompProfile']);
   const [policy] = await cluster.list('networkpolicies');
   expect(policy.spec.ingress).toMatchObject([{ from: MOST.networkPolicy.peer, ports: [{ port: 'peer' }] }]);
   expect(await cluster.list('services')).toMatchObject([
-    { spec: expect.not.objectContaining({ publishNotReadyAddresses: true }) },
-    { spec: { publishNotReadyAddresses: true, ports: [{ name: 'peer' }] } },
+    { spec: { publishNotReadyAddresses: true, ports: [{ name: 'api' }] } },
+    {
+      spec: {
+        publishNotReadyAddresses: true,
+        ports: [{ name: 'peer' }],
+        externalTrafficPolicy: 'Local',
+        loadBalancerSourceRanges: ['192.0.2.0/24'],
+      },
+    },
   ]);
 
   const claims = await cluster.list('persistentvolumeclaims');
@@ -59,6 +91,65 @@ test('Kubernetes accepts the chart at the level restricted, and uninstalling kee
   await cluster.helm('uninstall', 'alice');
   expect(await cluster.list('persistentvolumeclaims')).toEqual(claims);
   await install();
+
+  // The pods have no kubelet, so the test reports them as ready.
+  await cluster.helm(
+    'install',
+    'trial',
+    'deploy/chart',
+    '--set',
+    'image=photon-quasar,trial=true,disruptionBudget=true',
+  );
+  const trial = () => cluster.list('pods -l photon-quasar/network=trial-genesis');
+  await expect.poll(trial, { ...POLL, interval: 1000 }).toHaveLength(4);
+  const pods = await trial();
+  const [{ podAffinityTerm }] = pods[0].spec.affinity.podAntiAffinity.preferredDuringSchedulingIgnoredDuringExecution;
+  expect(pods[1].metadata.labels).toMatchObject(podAffinityTerm.labelSelector.matchLabels);
+  const names = pods.map((pod) => pod.metadata.name);
+  const report = (name: string, status: string) =>
+    cluster.kubectl(
+      `patch pod ${name} --subresource=status -p ${JSON.stringify({ status: { phase: 'Running', conditions: [{ type: 'Ready', status }] } })}`,
+    );
+  for (const name of names) await report(name, 'True');
+  await expect
+    .poll(() => cluster.list('pdb'), { ...POLL, interval: 1000 })
+    .toMatchObject([{ status: { disruptionsAllowed: 1 } }]);
+  const evict = (name: string) =>
+    cluster.kubectl(
+      `create --raw /api/v1/namespaces/${NAMESPACE}/pods/${name}/eviction -f -`,
+      JSON.stringify({ apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } }),
+    );
+  await evict(names[0]);
+  await expect(evict(names[1])).rejects.toThrow('disruption budget');
+  await report(names[1], 'False');
+  await evict(names[1]);
+});
+
+test("only the signer's container gets the plug-in and its variables", async (context) => {
+  const objects = parseAllDocuments(await render(context, PLUGIN_SIGNER)).map((each) => each.toJS());
+  const { initContainers, containers } = objects.find(({ kind }) => kind === 'StatefulSet').spec.template.spec;
+  const [signer, ...others] = [...initContainers, ...containers];
+  expect([...signer.command, ...signer.args]).toEqual([
+    'sh',
+    '/chart/signer.sh',
+    '--unused-key',
+    '--plugin=/plugin/kms.mjs',
+  ]);
+  expect(signer).toMatchObject({
+    env: PLUGIN_SIGNER.signer.env,
+    volumeMounts: expect.arrayContaining(PLUGIN_SIGNER.signer.volumeMounts),
+  });
+  expect(JSON.stringify(others)).not.toMatch(/REGION|plugin/);
+});
+
+test('before Kubernetes 1.32, a new release needs the access mode ReadWriteOnce', async (context) => {
+  const old = '--kube-version=v1.31.9-eks-1';
+  await expect(render(context, LEAST, old)).rejects.toThrow('storage.accessMode=ReadWriteOnce');
+  expect(await render(context, { ...LEAST, storage: { accessMode: 'ReadWriteOnce' } }, old)).toContain(
+    '[ReadWriteOnce]',
+  );
+  for (const options of [[old, '--is-upgrade'], ['--kube-version=v1.32.0-gke.1']])
+    expect(await render(context, LEAST, ...options)).toContain('[ReadWriteOncePod]');
 });
 
 test.for([
@@ -73,6 +164,9 @@ test.for([
   [{ signer: { enabled: true } }, 'needs signer.secret'],
   [{ signer: { key: 'pkcs11:token=bank' } }, 'need signer.enabled'],
   [{ signer: { ...REMOTE_SIGNER.signer, enabled: true } }, 'not both'],
+  [{ signer: { enabled: true, plugin: '/kms.mjs', key: 'pkcs11:token=bank' } }, 'not both'],
+  [{ signer: { enabled: true, secret: 'password', unusedKey: true } }, 'needs signer.key or signer.plugin'],
+  [{ apiService: { loadBalancerSourceRanges: ['192.0.2.0/24'] } }, 'needs the type LoadBalancer'],
   [{ trial: true, address: 'alice.example:5001' }, 'A trial network takes no'],
 ])('the chart refuses the values %j', async ([values, message], context) => {
   await expect(render(context, { ...LEAST, ...values })).rejects.toThrow(message);

@@ -69,7 +69,7 @@ export async function startCluster(context: TestContext) {
     kubeconfig,
     '--secure-port=0',
     '--leader-elect=false',
-    '--controllers=statefulset,serviceaccount,root-ca-cert-publisher',
+    '--controllers=statefulset,serviceaccount,root-ca-cert-publisher,disruption',
     `--root-ca-file=${certificate}`,
   ]);
   const create = (kind: string, metadata: object, rest = {}) =>

@@ -5,7 +5,7 @@
 {{- define "pq.validators" }}
 {{- $validators := list }}
 {{- if .Values.trial }}
-  {{- if or .Values.name .Values.address .Values.signer.address }}{{ fail "A trial network takes no name, address or signer.address." }}{{ end }}
+  {{- if or .Values.name .Values.address .Values.signer.address .Values.signer.plugin .Values.serviceAccountName }}{{ fail "A trial network takes no name, address, signer.address, signer.plugin or serviceAccountName." }}{{ end }}
   {{- range splitList " " (include "pq.trialNames" .) }}
     {{- $validators = append $validators (dict "name" . "id" (printf "%s-%s" $.Release.Name .)) }}
   {{- end }}
@@ -31,6 +31,23 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/component: {{ (last .).id | quote }}
 {{- end }}
 
+{{/* The ConfigMap with the genesis document. */}}
+{{- define "pq.genesis" }}{{ ternary (printf "%s-genesis" .Release.Name) .Values.genesisConfigMap .Values.trial }}{{ end }}
+
+{{/* The label of all validators of one network in the namespace, whatever their releases are. */}}
+{{- define "pq.network" -}}
+photon-quasar/network: {{ include "pq.genesis" . | trunc 63 | trimAll "-." | quote }}
+{{- end }}
+
+{{/* The operator's affinity, and a preference for a node without another validator of the network. */}}
+{{- define "pq.affinity" }}
+{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "pq.network" . | fromYaml)) }}
+{{- $apart := dict "preferredDuringSchedulingIgnoredDuringExecution" (list (dict "weight" 100 "podAffinityTerm" $term)) }}
+{{- $affinity := deepCopy .Values.affinity }}
+{{- if not (hasKey $affinity "podAntiAffinity") }}{{ $_ := set $affinity "podAntiAffinity" $apart }}{{ end }}
+{{- toJson $affinity }}
+{{- end }}
+
 {{/* The settings that follow from the chart's values, and the operator's other settings. */}}
 {{- define "pq.config" }}
 {{- $v := .Values }}
@@ -54,7 +71,10 @@ app.kubernetes.io/component: {{ (last .).id | quote }}
 {{- define "pq.signerSettings" }}
 {{- with .Values.signer }}
 {{- if and .enabled .address }}{{ fail "Set signer.enabled or signer.address, not both." }}{{ end }}
-{{- if and (not .enabled) (or .secret .key .module) }}{{ fail "signer.secret, signer.key and signer.module need signer.enabled." }}{{ end }}
+{{- if and (not .enabled) (or .secret .key .module .plugin .env .volumeMounts) }}{{ fail "signer.secret, key, module, plugin, env and volumeMounts need signer.enabled." }}{{ end }}
+{{- if and .plugin (or .key .module) }}{{ fail "Set signer.plugin or signer.key, not both." }}{{ end }}
+{{- if and .unusedKey (not (or .plugin .key)) }}{{ fail "signer.unusedKey needs signer.key or signer.plugin." }}{{ end }}
+{{- if and .enabled (not .plugin) }}{{ $_ := required "signer.enabled needs signer.secret." .secret }}{{ end }}
 {{- if .enabled }}
 signer: unix:/socket/signer.sock
 {{- else if .address }}

@@ -1,4 +1,8 @@
 {{- $v := .Values }}
+{{- /* The mode of an existing claim cannot change, so an upgrade is not refused. */}}
+{{- if and .Release.IsInstall (not $v.trial) (eq $v.storage.accessMode "ReadWriteOncePod") (semverCompare "<1.32.0-0" .Capabilities.KubeVersion.Version) }}
+  {{- fail "Before Kubernetes 1.32, the validator cannot write to most ReadWriteOncePod volumes: set storage.accessMode=ReadWriteOnce." }}
+{{- end }}
 {{- $sizes := dict "home" (ternary "2Gi" $v.storage.size $v.trial) }}
 {{- if $v.signer.enabled }}{{ $_ := set $sizes "signer" "1Gi" }}{{ end }}
 {{- range $validator := include "pq.validators" . | fromJsonArray }}

@@ -10,9 +10,14 @@ metadata:
   annotations: {{ toJson $service.annotations }}
 spec:
   type: {{ $service.type }}
-  {{- if eq $name "peer" }}
-  # A validator becomes ready only after its peers have reached it.
+  # A validator becomes ready only after its peers have reached it. Without a quorum, its API still has the old decisions.
   publishNotReadyAddresses: true
+  {{- if ne $service.type "ClusterIP" }}
+  externalTrafficPolicy: {{ $service.externalTrafficPolicy | default "Local" }}
+  {{- end }}
+  {{- with $service.loadBalancerSourceRanges }}
+  {{- if ne $service.type "LoadBalancer" }}{{ fail (printf "%sService.loadBalancerSourceRanges needs the type LoadBalancer." $name) }}{{ end }}
+  loadBalancerSourceRanges: {{ toJson . }}
   {{- end }}
   selector: {{- include "pq.selector" (list $ $validator) | nindent 4 }}
   ports: [{ name: {{ $name }}, port: {{ $port }}, targetPort: {{ $name }} }]

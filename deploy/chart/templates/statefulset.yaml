@@ -17,7 +17,7 @@ spec:
     matchLabels: {{- include "pq.selector" (list $ .) | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "pq.selector" (list $ .) | nindent 8 }}
+      labels: {{ merge (include "pq.selector" (list $ .) | fromYaml) (include "pq.network" $ | fromYaml) $v.podLabels | toJson }}
       annotations:
         checksum/config: {{ include "pq.config" $ | sha256sum | quote }}
         kubectl.kubernetes.io/default-container: validator
@@ -28,14 +28,9 @@ spec:
       {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        fsGroup: 1000
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
-      {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" }}
+      securityContext: {{ toJson $v.podSecurityContext }}
+      affinity: {{ include "pq.affinity" $ }}
+      {{- range $field := list "serviceAccountName" "imagePullSecrets" "nodeSelector" "tolerations" }}
       {{- with get $v $field }}
       {{ $field }}: {{ toJson . }}
       {{- end }}
@@ -46,23 +41,33 @@ spec:
         - name: signer
           restartPolicy: Always
           image: {{ $v.signer.image | default $image | quote }}
-          command: [sh, /chart/signer.sh]
+          command: [sh, /chart/signer.sh{{ if $v.signer.unusedKey }}, --unused-key{{ end }}]
           {{- if or $v.signer.key $v.signer.module }}
           args:
             - --key={{ required "signer.module needs signer.key." $v.signer.key }}
             - --module={{ required "signer.key needs signer.module." $v.signer.module }}
             - --pin-file=/secrets/signer/pin
+          {{- else if $v.signer.plugin }}
+          args: [{{ printf "--plugin=%s" $v.signer.plugin | quote }}]
           {{- else }}
           args: [--password-file=/secrets/signer/password]
+          {{- end }}
+          {{- with $v.signer.env }}
+          env: {{ toJson . }}
           {{- end }}
           startupProbe: { exec: { command: [test, -S, /socket/signer.sock] }, periodSeconds: 2, failureThreshold: 150 }
           resources: {{ toJson $v.signer.resources }}
           {{- include "pq.container" $ | nindent 10 }}
           volumeMounts:
             - { name: signer-home, mountPath: /signer }
+            {{- if $v.signer.secret }}
             - { name: signer-secret, mountPath: /secrets/signer, readOnly: true }
+            {{- end }}
             - { name: socket, mountPath: /socket }
             - { name: chart, mountPath: /chart, readOnly: true }
+            {{- range $v.signer.volumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
         {{- end }}
         - name: prepare
           image: {{ $image | quote }}
@@ -92,6 +97,9 @@ spec:
         - name: validator
           image: {{ $image | quote }}
           command: [sh, /chart/start.sh, {{ $home }}]
+          {{- with $v.env }}
+          env: {{ toJson . }}
+          {{- end }}
           ports:
             - { name: peer, containerPort: 5001 }
             - { name: api, containerPort: 8080 }
@@ -106,12 +114,18 @@ spec:
             {{- if $v.modelsVolume }}
             - { name: models, mountPath: /models, readOnly: true }
             {{- end }}
+            {{- range $v.volumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
+        {{- range $v.volumes }}
+        - {{ toJson . }}
+        {{- end }}
         - { name: home, persistentVolumeClaim: { claimName: {{ .id }}-home } }
         - { name: tmp, emptyDir: {} }
         - { name: chart, configMap: { name: {{ $.Release.Name }}-chart } }
         - name: genesis
-          configMap: { name: {{ ternary (printf "%s-genesis" $.Release.Name) $v.genesisConfigMap $v.trial | quote }}, optional: true }
+          configMap: { name: {{ include "pq.genesis" $ | quote }}, optional: true }
         {{- range $folder, $secret := include "pq.secrets" $ | fromYaml }}
         - { name: {{ $folder }}, secret: { secretName: {{ quote $secret }}, defaultMode: 288 } } # mode 0440
         {{- end }}
@@ -121,8 +135,9 @@ spec:
         {{- if $v.signer.enabled }}
         - { name: socket, emptyDir: {} }
         - { name: signer-home, persistentVolumeClaim: { claimName: {{ .id }}-signer } }
-        - name: signer-secret
-          secret: { secretName: {{ required "signer.enabled needs signer.secret." $v.signer.secret | quote }}, defaultMode: 288 }
+        {{- end }}
+        {{- with $v.signer.secret }}
+        - { name: signer-secret, secret: { secretName: {{ quote . }}, defaultMode: 288 } }
         {{- end }}
         {{- if $v.trial }}
         - name: account
