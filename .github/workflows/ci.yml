@@ -16,7 +16,8 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 22
-      - run: bash .ci/run
+      # The deployment checks need root, Debian 12 and micromamba, which this runner lacks.
+      - run: bash .ci/run --no-deploy
   # The commands that a newcomer types. The docs may name macOS as tested only after this job has passed.
   macos:
     runs-on: macos-latest
