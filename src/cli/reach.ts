@@ -10,13 +10,14 @@ import { loadKernels } from '../kernels/load.ts';
 import { DecisionProver } from '../library/decision-prover.ts';
 import { devnetChainIds, MAX_DEVNET_VALIDATORS } from '../node/devnet.ts';
 import { homePaths } from '../node/home.ts';
+import { chainFile } from '../node/known-network.ts';
 import { findNetwork } from '../qzmq/find-network.ts';
 import { UsageError } from './exit.ts';
 import { readToken } from './files.ts';
 import { type Network, networkOf } from './network.ts';
 import { endpoint, integer } from './options.ts';
 import { entryOfHome } from './own/entry.ts';
-import { addressFile, ownTokenFile, runningAddress } from './own/running.ts';
+import { addressFile, ownTokenFile, runningAddress, runsAt } from './own/running.ts';
 import { shellWord } from './ui/format.ts';
 
 export interface NodeChoice {
@@ -65,6 +66,9 @@ export function addNodeChoice(
       const hasNode = endpoint !== undefined || (home !== undefined && existsSync(addressFile(home)));
       if (worksOffline && !hasNode && more.epochs !== undefined && command.getOptionValue('genesis') !== undefined)
         return;
+      // Another validator may have keys that only the home's chain of epochs proves.
+      if (home !== undefined && endpoint !== undefined && more.epochs === undefined)
+        command.setOptionValue('epochs', chainFile(home));
       const address =
         endpoint ??
         (home === undefined
@@ -88,7 +92,7 @@ export function addNodeChoice(
 
 /** The options with which another command reaches the same node. */
 export function sameNode({ home, endpoint, genesis, epochs, apiTokenFile }: NodeChoice): string {
-  if (home !== undefined && existsSync(addressFile(home))) return `--home ${shellWord(home)}`;
+  if (home !== undefined && runsAt(home, endpoint)) return `--home ${shellWord(home)}`;
   const files = Object.entries({ genesis, epochs, 'api-token-file': apiTokenFile });
   const options = files.flatMap(([name, file]) => (file === undefined ? [] : `--${name} ${shellWord(file)}`));
   return [`--endpoint ${endpoint}`, ...options].join(' ');
@@ -159,7 +163,7 @@ async function networkAt({ endpoint, genesis, epochs, validators }: NodeChoice):
 function notKnown({ endpoint, epochs }: NodeChoice): UsageError {
   const which = epochs === undefined ? 'the genesis document' : `the genesis document and ${epochs}`;
   const message =
-    `The node at ${endpoint} is none of the validators in ${which}. If it joined later, ` +
-    'let an older node write a new chain of epochs (pq committee chain --endpoint OLDER --out epochs.bin), and give --epochs epochs.bin.';
+    `The node at ${endpoint} is none of the validators in ${which}. If it joined later or has new keys, ` +
+    'let a member write a new chain of epochs (pq committee chain --home HOME --out epochs.bin), and give --epochs epochs.bin.';
   return new UsageError('NODE_NOT_KNOWN', message, { endpoint });
 }

@@ -64,7 +64,7 @@ export const SETTINGS = {
     read: read.onOrOff,
   },
   epochs: {
-    what: 'file from pq committee chain; a new validator needs it when no member has its key of genesis any more',
+    what: 'file from pq committee chain; a validator needs it when it knows the keys of no present member',
     example: 'epochs.bin',
     read: read.text,
   },

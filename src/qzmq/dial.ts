@@ -153,7 +153,8 @@ export class Dial {
     if (wanted) this.close();
     const message =
       `nobody at ${this.endpoint} answered as a validator of this chain; check the address, ` +
-      'that it runs the same genesis and protocol version, and that the clocks agree within two minutes';
+      'that it runs the same genesis and protocol version, and that the clocks agree within two minutes. ' +
+      'Or the committee has changed meanwhile: this validator may have left it, or needs the setting epochs';
     this.#backOff(nowMs, new PqError('QZMQ_NO_ANSWER', message, this.#whom));
   }
 

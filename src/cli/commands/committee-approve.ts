@@ -33,7 +33,7 @@ async function approve(given: string | undefined, options: ReachOptions & Change
     throw new UsageError('USAGE_APPROVAL', message);
   }
   const { name } = await entryOfHome(home);
-  const committee = await newestCommittee(options);
+  const { committee } = await newestCommittee(options);
   const line = given === undefined ? (await changeOf(committee, options)).line : checkedLine(committee, given);
   const isNew = await addApproval(home, line);
   const file = approvalsFile(home);

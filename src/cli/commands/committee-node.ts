@@ -2,7 +2,8 @@
 import type { Command } from 'commander';
 import type { Client } from '../../client/client.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
-import { followEpochs } from '../epochs.ts';
+import { followEpochs, MAX_CHAIN_BYTES } from '../epochs.ts';
+import { readBounded } from '../files.ts';
 import { networkOf } from '../network.ts';
 import { addNodeChoice, type NodeChoice, reach } from '../reach.ts';
 
@@ -15,13 +16,16 @@ export function reaching(command: Command, choice?: Parameters<typeof addNodeCho
   return addNodeChoice(command, choice).option('--json', 'print one JSON object');
 }
 
-interface Reached {
-  readonly client: Client;
+export interface Newest {
   readonly genesis: Committee;
   /** The committee of the newest epoch, proven from genesis. */
   readonly committee: Committee;
   /** The encoded chain of epochs that proves it. */
   readonly chain: Uint8Array;
+}
+
+interface Reached extends Newest {
+  readonly client: Client;
 }
 
 export async function withNode<Result>(
@@ -38,10 +42,10 @@ export async function withNode<Result>(
 }
 
 /** The newest committee that the node knows. Without a node, it is the last one in the file of `--epochs`. */
-export async function newestCommittee(options: NodeChoice): Promise<Committee> {
-  if (options.endpoint !== undefined) return withNode(options, async ({ committee }) => committee);
-  const { committee, later } = await networkOf(options);
-  return later.at(-1) ?? committee;
+export async function newestCommittee(options: NodeChoice): Promise<Newest> {
+  if (options.endpoint !== undefined) return withNode(options, async ({ client: _, ...newest }) => newest);
+  const { committee: genesis, later } = await networkOf(options);
+  return { genesis, committee: later.at(-1) ?? genesis, chain: await readBounded(options.epochs!, MAX_CHAIN_BYTES) };
 }
 
 export function print(value: object): void {

@@ -7,6 +7,7 @@ import { verify } from '../../crypto/verify.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { devnetIdentity, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { consentTo } from '../../node/drive/upgrades.ts';
+import { giveNetwork } from '../../node/known-network.ts';
 import { openIdentity } from '../../node/signer.ts';
 import { PARAMETER_NAMES } from '../../protocol/committee/genesis.ts';
 import { decodeEpochChain } from '../../protocol/proofs/epoch-chain.ts';
@@ -15,6 +16,7 @@ import { committeesAlong } from '../epochs.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { integer } from '../options.ts';
 import { entryOfHome } from '../own/entry.ts';
+import { addressesFor, requireHistory } from '../own/new-member.ts';
 import { keysOfHome, settingsOfHome } from '../own/password.ts';
 import { bytes } from '../ui/format.ts';
 import { fittingTable } from '../ui/table.ts';
@@ -60,7 +62,11 @@ export function addCommitteeCommand(program: Command): void {
       .option('--home <folder>', 'its home, from pq init')
       .option('--node <n>', 'or the number of a development validator', integer('node', 1, MAX_DEVNET_VALIDATORS))
       .option('--rotate <name>', 'the keys replace those of this validator')
-      .option('--stake <s>', 'stake of a new validator', integer('stake', 1, Number.MAX_SAFE_INTEGER), 1)
+      .option(
+        '--stake <s>',
+        'stake of a new validator; default: that of its home, or 1',
+        integer('stake', 1, Number.MAX_SAFE_INTEGER),
+      )
       .requiredOption('--out <file>', 'file to write'),
     // A validator that is no member yet does not know the newest epoch, so another one must be asked.
     { withHome: false, worksOffline: true },
@@ -141,15 +147,24 @@ function fileNameOf(name: string): string {
 interface ConsentOptions extends ReachOptions {
   readonly node?: number;
   readonly rotate?: string;
-  readonly stake: number;
+  readonly stake?: number;
   readonly out: string;
 }
 
 async function consent(options: ConsentOptions): Promise<ExitCode> {
-  const committee = await newestCommittee(options);
-  const { identity, name } = await newcomer(options);
+  const newest = await newestCommittee(options);
+  const { committee, chain } = newest;
+  const { identity, name, stake } = await newcomer(options);
+  const { home } = options;
+  if (home !== undefined) {
+    const addresses = await addressesFor(home, options);
+    await requireHistory({ name: options.rotate ?? name, settings: settingsOfHome(home), addresses }, newest, options);
+    giveNetwork(home, { chain, addresses });
+  }
   const place =
-    options.rotate === undefined ? { name, stake: options.stake } : { author: authorNamed(committee, options.rotate) };
+    options.rotate === undefined
+      ? { name, stake: options.stake ?? stake }
+      : { author: authorNamed(committee, options.rotate) };
   const signed = await consentTo(loadKernels(), committee, identity, place);
   writeFileSync(options.out, `${JSON.stringify(signed, null, 2)}\n`);
   const what = { file: options.out, epoch: committee.epoch };
@@ -161,16 +176,16 @@ async function consent(options: ConsentOptions): Promise<ExitCode> {
   return EXIT.OK;
 }
 
-/** The identity and the name of the new validator. Throws `USAGE_NEWCOMER` if the options do not name one. */
+/** The identity, the name and the stake of the new validator. Throws `USAGE_NEWCOMER` if the options do not name one. */
 async function newcomer({
   home,
   node,
-}: ConsentOptions): Promise<{ readonly identity: Identity; readonly name: string }> {
+}: ConsentOptions): Promise<{ readonly identity: Identity; readonly name: string; readonly stake: number }> {
   if (home !== undefined) {
-    const { name } = await entryOfHome(home);
+    const { name, stake } = await entryOfHome(home);
     const { signer, signerTls } = settingsOfHome(home);
-    return { identity: openIdentity(await keysOfHome(home), signer, () => undefined, signerTls), name };
+    return { identity: openIdentity(await keysOfHome(home), signer, () => undefined, signerTls), name, stake };
   }
-  if (node !== undefined) return { identity: devnetIdentity(node - 1), name: `node-${node}` };
+  if (node !== undefined) return { identity: devnetIdentity(node - 1), name: `node-${node}`, stake: 1 };
   throw new UsageError('USAGE_NEWCOMER', 'Say whose keys: --home FOLDER, or --node N on a development network.');
 }

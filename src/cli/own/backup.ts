@@ -6,6 +6,7 @@ import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { approvalsFile } from '../../library/approvals.ts';
 import { copyArchive, StoredArchive } from '../../node/archive/stored-archive.ts';
 import { homePaths } from '../../node/home.ts';
+import { giveNetwork, knownNetwork } from '../../node/known-network.ts';
 import { requireNewFolder } from '../files.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { entryFile, entryOfHome } from './entry.ts';
@@ -47,6 +48,8 @@ async function backup({ home, out, archive: wantsArchive }: BackupOptions): Prom
   );
   for (const file of files) copyFileSync(file, join(out, basename(file)));
   const names = files.map((file) => basename(file));
+  const network = knownNetwork(home);
+  if (network.chain !== undefined || network.addresses.length > 0) names.push(...giveNetwork(out, network));
   if (wantsArchive && existsSync(archive)) {
     copyArchive(archive, join(out, BACKUP_ARCHIVE));
     names.push(`${BACKUP_ARCHIVE}/`);

@@ -6,14 +6,16 @@ import type { Command } from 'commander';
 import { closesQzmq, openPortWarning } from '../../api/access/access.ts';
 import { readClients } from '../../api/access/clients-file.ts';
 import { readTlsFiles } from '../../api/tls.ts';
-import { fromHex } from '../../bytes.ts';
+import { fromHex, toHex } from '../../bytes.ts';
 import { type Identity, MASTER_SEED_BYTES, nodeIdOf, type StoredKeys } from '../../crypto/identity.ts';
 import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { type Expiry, expiryWarning } from '../../crypto/tls-files.ts';
+import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { parseSettings, type Settings } from '../../library/settings.ts';
 import { accessOptionsOf, apiTlsOf } from '../../library/validator.ts';
 import { homePaths, readGenesis, readHomeKeys } from '../../node/home.ts';
+import { addressOf, chainFile, knownAddresses, notedMembers } from '../../node/known-network.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
 import type { NodeMember } from '../../node/node.ts';
 import { isSignerAddress, openIdentity, type SignerName, signerFallback } from '../../node/signer.ts';
@@ -22,10 +24,10 @@ import { requireEndpoint } from '../../qzmq/endpoint.ts';
 import { type Greeted, greet } from '../../qzmq/greet.ts';
 import { isPrivate } from '../../store/keystore.ts';
 import { EXIT } from '../exit.ts';
+import { networkOf } from '../network.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { entryOfHome } from './entry.ts';
 import { listenAddress } from './listen-address.ts';
-import { notedMembers } from './members-file.ts';
 import { unlock } from './password.ts';
 import { addressFile } from './running.ts';
 import { addSettings, givenSettings } from './settings.ts';
@@ -146,7 +148,7 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     return null;
   });
   if (entry === undefined) return findings;
-  const { publicKey, endpoint } = entry;
+  const { endpoint } = entry;
   const listen = await listenAddress(settings.listen, endpoint);
   await add('clients', () => {
     readClients(home);
@@ -165,7 +167,7 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     }
     if (settings.api !== undefined) await add(`port ${settings.api.port} for programs`, () => busy(settings.api!));
   }
-  if (genesis !== undefined) findings.push(...(await examineNetwork(home, genesis, publicKey, identity)));
+  if (genesis !== undefined) findings.push(...(await examineNetwork(home, genesis, entry, identity)));
   return findings;
 }
 
@@ -194,25 +196,29 @@ function examineSigner(signer: SignerName): Finding {
 async function examineNetwork(
   home: string,
   genesis: Genesis,
-  publicKey: string,
+  { name, publicKey }: Pick<NodeMember, 'name' | 'publicKey'>,
   identity: Identity | undefined,
 ): Promise<Finding[]> {
-  const { validators } = genesis;
-  const own = validators.find((validator) => validator.publicKey === publicKey);
+  const addresses = knownAddresses(home, genesis);
+  const members = notedMembers(home) ?? (await membersOfChain(home)) ?? genesis.validators;
   const findings: Finding[] = [];
   const { record, neverSigned } = homePaths(home);
   if (!existsSync(record) && !existsSync(neverSigned)) {
     const mend = `it is lost or out of date, so this validator must not sign. Give it new keys: pq keys rotate --home ${home} --to FOLDER --endpoint HOST:PORT of another validator`;
     findings.push({ about: 'record of what it signed last', mend });
   }
-  if (own === undefined) {
-    findings.push({
-      about: 'membership',
-      mend: 'the genesis document does not name this validator. Unless it has joined since, the members must let it in: see "Join and leave" in docs/operate.md',
-    });
+  const isMember = members.some((member) => member.publicKey === publicKey);
+  const mend =
+    'the newest committee that this home knows lacks its keys. If it has not left, the members must let it in, and then it must run to learn of that: see "Change who decides" in docs/operate.md';
+  findings.push({ about: 'membership', mend: isMember ? null : mend });
+  const peers = members
+    .filter((member) => member.publicKey !== publicKey && member.name !== name)
+    .map((member) => ({ ...member, endpoint: addressOf(addresses, member.name) }));
+  for (const peer of peers.filter(({ endpoint }) => endpoint === undefined)) {
+    const mend = 'its address is unknown. If it runs and stays missing, add its address to the setting peers';
+    findings.push({ about: `validator ${peer.name}`, mend, isWarning: true });
   }
-  const members: readonly NodeMember[] = notedMembers(home) ?? validators;
-  const others = members.filter((member) => member.publicKey !== publicKey && member.endpoint !== undefined);
+  const others = peers.filter(({ endpoint }) => endpoint !== undefined);
   if (identity === undefined && others.length > 0) {
     const mend =
       'not checked, because a handshake needs the keys. Give --password-file or the variable PQ_PASSWORD, and a signer that works';
@@ -220,6 +226,21 @@ async function examineNetwork(
   }
   const chainId = chainIdOf(loadKernels(), genesis);
   return [...findings, ...(await Promise.all(others.map((other) => examinePeer(other, chainId, identity))))];
+}
+
+/** The last committee in the chain of epochs of a home that has not run yet. Undefined without a valid chain. */
+async function membersOfChain(home: string): Promise<NodeMember[] | undefined> {
+  const epochs = chainFile(home);
+  if (epochs === undefined) return undefined;
+  try {
+    const { later } = await networkOf({ genesis: homePaths(home).genesis, epochs });
+    return later.at(-1)?.validators.map(({ name, publicKey, ed25519Key, gateKey }) => {
+      return { name, publicKey: toHex(publicKey), ed25519Key: toHex(ed25519Key), gateKey: toHex(gateKey) };
+    });
+  } catch (error) {
+    if (!isPqError(error)) throw error;
+    return undefined;
+  }
 }
 
 async function examinePeer(peer: NodeMember, chainId: Uint8Array, identity: Identity | undefined): Promise<Finding> {
@@ -239,7 +260,7 @@ function problemOf(greeted: Greeted): string | null {
     case 'other-network':
       return 'belongs to another chain, or speaks another version. Compare the genesis documents and the releases';
     case 'ignored':
-      return `refuses the handshake. The clocks must agree within two minutes, and this one says ${new Date().toISOString()}. If they agree, one of you has keys that the other does not know`;
+      return `refuses the handshake. The clocks must agree within two minutes, and this one says ${new Date().toISOString()}. If they agree, one of you has keys that the other does not know: this validator may have left the committee, or needs a new file of pq committee chain with --epochs`;
   }
 }
 

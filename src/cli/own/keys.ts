@@ -9,6 +9,7 @@ import { loadKernels } from '../../kernels/load.ts';
 import { picked } from '../../library/settings.ts';
 import { consentTo, shortKey } from '../../node/drive/upgrades.ts';
 import { homePaths } from '../../node/home.ts';
+import { giveNetwork } from '../../node/known-network.ts';
 import { notePreviousHome } from '../../node/previous-home.ts';
 import { keyName } from '../../node/review/finding-log.ts';
 import { isSignerAddress } from '../../node/signer.ts';
@@ -22,6 +23,7 @@ import { shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { entryOfHome } from './entry.ts';
 import { addSignerOptions, makeHome, type SignerOptions } from './init.ts';
+import { addressesFor, requireHistory } from './new-member.ts';
 import { keysOfHome, passwordFrom, settingsOfHome, unlock } from './password.ts';
 import { configTemplate } from './settings.ts';
 
@@ -119,8 +121,11 @@ async function rotate(options: RotateOptions): Promise<void> {
     const message = `The key of ${name} is in a signer. Name a new signer with --signer, or give --signer openssl for a key in the keystore.`;
     throw new UsageError('USAGE_SIGNER', message);
   }
-  const committee = await newestCommittee(options);
+  const newest = await newestCommittee(options);
+  const { committee, chain } = newest;
   const author = authorNamed(committee, name);
+  const addresses = await addressesFor(home, options);
+  await requireHistory({ name, settings, addresses }, newest, options);
   const old = homePaths(home).config;
   // The new home has the same settings, so it finds its password in the same file.
   const passwordFile = options.passwordFile ?? settings.passwordFile;
@@ -129,6 +134,7 @@ async function rotate(options: RotateOptions): Promise<void> {
   const signer = { ...picked(settings, 'signerTls'), ...picked(options, 'signer', 'signerTls') };
   const identity = await makeHome(to, { name, stake, endpoint }, { ...signer, passwordFile, config, usedKeys });
   copyFileSync(genesis, homePaths(to).genesis);
+  giveNetwork(to, { chain, addresses });
   if (existsSync(clientsFile(home))) copyFileSync(clientsFile(home), clientsFile(to));
   if (existsSync(homePaths(home).snapshots)) await notePreviousHome(to, home, keyName(publicKey));
   const consent = join(to, 'consent.json');

@@ -23,6 +23,11 @@ export function runningAddress(home: string, otherwise = ''): string {
   throw new UsageError('NODE_NOT_RUNNING', message, { home });
 }
 
+/** True if the validator of this home answers at `endpoint`, or did when it was killed. */
+export function runsAt(home: string, endpoint: string | undefined): boolean {
+  return existsSync(addressFile(home)) && runningAddress(home) === endpoint;
+}
+
 /** The settings of the API that the validator runs with, also those from flags. Undefined if it does not run, or is of an older version. */
 export function runningSettings(home: string): ApiSettings | undefined {
   const file = apiFile(home);

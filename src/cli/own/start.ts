@@ -14,7 +14,6 @@ import { readGenesis } from '../network.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { entryOfHome } from './entry.ts';
 import { listenAddress } from './listen-address.ts';
-import { noteMembers } from './members-file.ts';
 import { operatorLog } from './operator-log.ts';
 import { unlock } from './password.ts';
 import { startReloadable } from './reload.ts';
@@ -65,7 +64,6 @@ async function start(options: StartOptions): Promise<ExitCode> {
   const stop = (): void => void validator.stop();
   process.once('SIGINT', stop).once('SIGTERM', stop);
   try {
-    noteMembers(home, node, log);
     announce(home, node, { ...settings, ...(api && { api: { ...settings.api, port: api.port } }) });
     keepStatusFile(home, node, log);
     const programs = api === undefined ? '' : `, its page and API are at ${api.url}`;

@@ -20,7 +20,7 @@ export interface StatsSources {
   readonly startedMs: number;
   readonly nowMs: number;
   readonly consensus: ConsensusStatus;
-  readonly snapshotSync: Pick<SnapshotSync, 'progress' | 'isAvailable'>;
+  readonly snapshotSync: Pick<SnapshotSync, 'progress' | 'isAvailable' | 'isCutOff'>;
   readonly history: KeptHistory;
   readonly counters: Counters;
   readonly agent: ReturnType<Agent['stats']>;
@@ -110,6 +110,7 @@ function problemOf(
   hasQuorum: boolean,
 ): NodeProblem | null {
   if (snapshotSync.progress !== null) return 'NODE_BEHIND';
+  if (snapshotSync.isCutOff) return 'HISTORY_PRUNED';
   if (consensus.stranded) return snapshotSync.isAvailable ? 'NODE_BEHIND' : 'HISTORY_PRUNED';
   if (consensus.exposed) return 'OWN_EQUIVOCATION';
   if (!signer.isReachable) return 'SIGNER_UNREACHABLE';

@@ -9,6 +9,7 @@ import type { ConsensusEvent } from '../../../consensus/events.ts';
 import { kernelCheck, verify } from '../../../crypto/verify.ts';
 import { isPqError, PqError } from '../../../errors.ts';
 import type { Committee } from '../../../protocol/committee/committee.ts';
+import type { Validator } from '../../../protocol/committee/members.ts';
 import { MAX_VALIDATORS } from '../../../protocol/constants.ts';
 import type { VerifySignature } from '../../../protocol/proofs/certificate.ts';
 import type { TrustedCheckpoint } from '../../../protocol/proofs/checkpoint.ts';
@@ -39,7 +40,7 @@ const LOG_EVERY_MS = 10_000;
 export interface SnapshotSyncParts extends InstallParts, Omit<DownloadParts, 'verifySignature'> {
   readonly options: Pick<HistoryOptions, 'retain' | 'snapshotEvery'>;
   readonly channel: Pick<PeerChannel, 'request' | 'peersWith' | 'onAnnounced'>;
-  readonly consensus: Pick<Consensus, 'status' | 'committee' | 'roster' | 'authorsOf'>;
+  readonly consensus: Pick<Consensus, 'status' | 'self' | 'committee' | 'roster' | 'authorsOf'>;
   readonly epochs: Pick<Epochs, 'close' | 'link'>;
   /** Offers of committees before it do not count. */
   readonly checkpoint?: TrustedCheckpoint | undefined;
@@ -58,7 +59,7 @@ export interface SnapshotSyncParts extends InstallParts, Omit<DownloadParts, 've
 
 export class SnapshotSync {
   readonly #parts: SnapshotSyncParts;
-  readonly #newest: NewestCommittee;
+  readonly newest: NewestCommittee;
   /** A node that must keep its whole history takes no snapshot, because that would leave a gap. */
   readonly #isEnabled: boolean;
   #isRunning = false;
@@ -85,7 +86,7 @@ export class SnapshotSync {
   constructor(parts: SnapshotSyncParts) {
     this.#parts = parts;
     this.#isEnabled = parts.options.retain !== 'all' && parts.options.snapshotEvery > 0;
-    this.#newest = new NewestCommittee({
+    this.newest = new NewestCommittee({
       ...parts,
       current: () => parts.consensus.committee,
       verifySignature: this.#verifySignature,
@@ -105,6 +106,17 @@ export class SnapshotSync {
     return this.#isEnabled && !this.#isUnavailable;
   }
 
+  /** True if this node takes no snapshots, and no member is left that could send it the commits of its epoch. */
+  get isCutOff(): boolean {
+    const { consensus, channel } = this.#parts;
+    const { committee } = this.newest;
+    if (this.#isEnabled || committee.epoch === consensus.committee.epoch) return false;
+    const hasStayed = ({ index, publicKey }: Validator): boolean =>
+      index !== consensus.self && committee.validators.some((member) => equalBytes(member.publicKey, publicKey));
+    const connected = consensus.authorsOf(channel.peersWith(SNAPSHOTS_FEATURE));
+    return connected.length === 0 && !consensus.committee.validators.some(hasStayed);
+  }
+
   /** True from the suspension of the consensus until it has recovered. */
   get isInstalling(): boolean {
     return this.#installing !== undefined;
@@ -113,16 +125,16 @@ export class SnapshotSync {
   /** Call it after recovery. `chain`: encoded closing certificates that the operator has given. Throws `CONFIG_EPOCHS`. */
   async start(chain?: Uint8Array): Promise<void> {
     const { consensus, options } = this.#parts;
-    this.#newest.start();
+    this.newest.start();
     try {
-      if (chain) await this.#newest.follow(chain);
+      if (chain) await this.newest.follow(chain);
     } catch (cause) {
       if (!isPqError(cause)) throw cause;
       const message = `The file of epochs does not prove the committees of this network: make it again with pq committee chain. ${cause.message}`;
-      throw new PqError('CONFIG_EPOCHS', message, { epoch: this.#newest.committee.epoch }, cause);
+      throw new PqError('CONFIG_EPOCHS', message, { epoch: this.newest.committee.epoch }, cause);
     }
     this.#isNew = consensus.status().executedIndex < options.snapshotEvery;
-    this.#isRunning = this.#isEnabled;
+    this.#isRunning = true;
   }
 
   record(event: ConsensusEvent): void {
@@ -144,7 +156,7 @@ export class SnapshotSync {
 
   get #isBehind(): boolean {
     const { behind, syncing, epoch } = this.#parts.consensus.status();
-    return behind || syncing || this.#newest.committee.epoch > epoch;
+    return behind || syncing || this.newest.committee.epoch > epoch;
   }
 
   #wake(): void {
@@ -175,6 +187,7 @@ export class SnapshotSync {
     const { channel, consensus, clock } = this.#parts;
     await Promise.all(channel.peersWith(SNAPSHOTS_FEATURE).map((peer) => this.#followEpochs(peer)));
     if (!this.#isRunning) return;
+    if (!this.#isEnabled) return this.#noteCutOff();
     const { executedIndex, stranded } = consensus.status();
     const isStill = executedIndex === this.#lookedIndex && this.#isBehind;
     this.#lookedIndex = executedIndex;
@@ -198,15 +211,15 @@ export class SnapshotSync {
 
   async #followEpochs(peer: PeerNumber): Promise<void> {
     for (let isNewer = true; isNewer && this.#isRunning; ) {
-      const request = { kind: 'epochs', epoch: this.#newest.committee.epoch } as const;
-      isNewer = (await this.#ask(peer, request, (chain) => this.#newest.follow(chain))) ?? false;
+      const request = { kind: 'epochs', epoch: this.newest.committee.epoch } as const;
+      isNewer = (await this.#ask(peer, request, (chain) => this.newest.follow(chain))) ?? false;
     }
   }
 
   /** The newest offer beyond this node's commits that f + 1 stake of the newest committee shares. */
   async #sharedOffer(): Promise<SharedOffer | undefined> {
     const { channel, consensus, checkpoint } = this.#parts;
-    const { committee } = this.#newest;
+    const { committee } = this.newest;
     if (committee.epoch < (checkpoint?.epoch ?? 0)) return undefined;
     const connected = channel.peersWith(SNAPSHOTS_FEATURE);
     const entries = consensus.roster().filter(({ number }) => connected.includes(number));
@@ -238,6 +251,16 @@ export class SnapshotSync {
       this.#blame(peer, error);
       return undefined;
     }
+  }
+
+  #noteCutOff(): void {
+    const { options, log } = this.#parts;
+    const wasUnavailable = this.#isUnavailable;
+    this.#isUnavailable = this.isCutOff;
+    if (wasUnavailable || !this.#isUnavailable) return;
+    const setting = options.retain === 'all' ? 'retain: all' : 'snapshotEvery: 0';
+    const message = `No member has a key of this validator's epoch any more, so it needs a snapshot. The setting "${setting}" forbids that. Start it once without this setting; it then lacks the blocks before the snapshot.`;
+    log({ level: 'warn', code: 'HISTORY_PRUNED', message, data: { setting } });
   }
 
   #noteAvailability(isOffered: boolean): void {
@@ -307,7 +330,7 @@ export class SnapshotSync {
     if (clock.now() < (this.#blamedMs.get(peer) ?? Number.NEGATIVE_INFINITY) + LOG_EVERY_MS) return;
     this.#blamedMs.set(peer, clock.now());
     const key = consensus.roster().find(({ number }) => number === peer)?.publicKey;
-    const member = this.#newest.committee.validators.find(({ publicKey }) => key && equalBytes(publicKey, key));
+    const member = this.newest.committee.validators.find(({ publicKey }) => key && equalBytes(publicKey, key));
     const text = `${member ? `Validator ${member.name}` : 'A former member'} gave a wrong answer about snapshots, so others are asked. ${message}`;
     log({ level: 'warn', code: 'SNAPSHOT_WRONG_ANSWER', message: text, data: { peer, reason: code } });
   }
