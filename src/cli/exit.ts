@@ -1,4 +1,4 @@
-/** Exit codes: 0 ok, 1 a negative result, 2 wrong usage or configuration. Errors are one line that says what to do. */
+/** Exit codes: 0 ok, 1 a negative result or a fault that can pass, 2 wrong usage or configuration. Errors are one line that says what to do. */
 import { isPqError, PqError } from '../errors.ts';
 import { harmless, Terminal } from './ui/terminal.ts';
 
@@ -12,8 +12,14 @@ export class UsageError<Code extends string = string> extends PqError<Code> {}
 const USAGE_CODES =
   /^(?:USAGE|API|CONFIG|CHECKPOINT_(?:INVALID|VERSION|CHAIN)|GENESIS|RECORD|FILE|NODE_(?:PORT|PEER|INDEX|OTHER_CHAIN)|DEVNET|MODEL|ONNX|HOME|KEYSTORE|ENDPOINT|PKCS11_(?:PIN|URI|MODULE|NO_ML_DSA|KEY)|SIGNER_(?:ADDRESS|TLS|PLUGIN|RECORD|OTHER_KEY|KEY_(?:USED|EXISTS))|QZMQ_(?:PORT|BAD_ADDRESS|OTHER_NETWORK|MEMBERS_ONLY)|STORE_(?:LOCKED|MISSING|FORMAT|RANGE))(?:_|$)/;
 
+/** Faults that can pass without any change of the settings, such as an address that a VPN adds late. Another try makes sense. */
+const PASSING_CODES = /^MODEL_(?:CHILD|ENDPOINT|LATE|UNPROVEN)$/;
+const PASSING_SYSTEM_CODES =
+  /^E(?:NOSPC|DQUOT|IO|STALE|BUSY|AGAIN|MFILE|NFILE|NOMEM|NOBUFS|ADDRNOTAVAIL|NOTFOUND|AI_AGAIN|NETDOWN|TIMEDOUT)$/;
+
 const SYSTEM_HINTS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'the port is in use: choose another one, or stop what listens there',
+  EADDRNOTAVAIL: 'this machine does not have the address: check it, or wait for its interface',
   EACCES: 'permission denied: choose another path or port, or change the permissions',
   ENOENT: 'there is no such file or folder: check the path',
   EISDIR: 'this is a folder where a file is needed',
@@ -36,14 +42,23 @@ export function errorLine(error: unknown): string {
 }
 
 export function exitCodeOf(error: unknown): ExitCode {
+  if (canPass(error)) return EXIT.NEGATIVE;
   if (error instanceof UsageError) return EXIT.USAGE;
   if (isPqError(error)) return USAGE_CODES.test(error.code) ? EXIT.USAGE : EXIT.NEGATIVE;
   return systemCode(error) === null ? EXIT.NEGATIVE : EXIT.USAGE;
 }
 
+function canPass(error: unknown): boolean {
+  if (!isPqError(error)) return PASSING_SYSTEM_CODES.test(systemCode(error) ?? '');
+  // A busy machine can make the probe of a good model late.
+  if (PASSING_CODES.test(error.code) || (error.code === 'MODEL_PROBE' && 'limitMs' in error.data)) return true;
+  // Programs tell a wrong URL from a negative result by the code 2.
+  return error.code !== 'API_UNREACHABLE' && canPass(error.cause);
+}
+
 function systemCode(error: unknown): string | null {
   if (!(error instanceof Error) || !('code' in error) || typeof error.code !== 'string') return null;
-  return /^E[A-Z0-9]+$/.test(error.code) ? error.code : null;
+  return /^E(?:AI_)?[A-Z0-9]+$/.test(error.code) ? error.code : null;
 }
 
 function pathOf(error: unknown): string {

@@ -121,6 +121,24 @@ describe('errors', () => {
     expect(errorLine(new TypeError('x is not a function'))).toContain('error INTERNAL: x is not a function');
     expect(exitCodeOf(new TypeError('x'))).toBe(1);
   });
+
+  it('end with 1 when the fault can pass, so that a service manager tries again', () => {
+    const system = (code: string) => Object.assign(new Error(code), { code });
+    const passing = [
+      ...['ENOSPC', 'EIO', 'EMFILE', 'EADDRNOTAVAIL', 'EAI_AGAIN'].map(system),
+      ...['MODEL_CHILD', 'MODEL_ENDPOINT', 'MODEL_LATE'].map((code) => new PqError(code, '')),
+      new PqError('MODEL_PROBE', '', { limitMs: 1 }),
+      new PqError('QZMQ_BAD_ADDRESS', '', {}, system('EADDRNOTAVAIL')),
+      new PqError('SIGNER_ADDRESS', '', {}, system('ENOTFOUND')),
+      new PqError('KEYSTORE_WRITE', '', {}, system('ENOSPC')),
+    ];
+    const lasting = [
+      ...['ENOENT', 'EACCES', 'EADDRINUSE'].map(system),
+      ...['MODEL_CARD', 'MODEL_PROBE', 'QZMQ_BAD_ADDRESS', 'PKCS11_PIN_WRONG'].map((code) => new PqError(code, '')),
+      new PqError('KEYSTORE_WRITE', '', {}, system('EACCES')),
+    ];
+    expect([passing.map(exitCodeOf), lasting.map(exitCodeOf)]).toEqual([passing.map(() => 1), lasting.map(() => 2)]);
+  });
 });
 
 /** The terminal shows neither single parents nor single votes. */

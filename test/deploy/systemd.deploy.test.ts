@@ -56,6 +56,9 @@ test('the commands of the two units make a validator that is ready', PATIENCE, a
     `init --home pq --name a --address 127.0.0.1:${port} --password-file password --signer unix:pq-signer/signer.sock`,
   );
   await succeeds('genesis create pq/validator.json --chain one --out pq/genesis.json');
+  // This machine lacks the address, as it does before a VPN is up.
+  const early = pq(`${commandOf('pq.service')} --listen 192.0.2.1:${port}`);
+  expect([await early.code(), early.output]).toEqual([1, expect.stringContaining('QZMQ_BAD_ADDRESS')]);
   pq(`${commandOf('pq.service')} --listen 127.0.0.1:${port} --metrics-listen ${metrics}`);
   await expect.poll(async () => (await fetch(`http://127.0.0.1:${metrics}/readyz`)).status, POLL).toBe(200);
 });
