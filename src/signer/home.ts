@@ -1,7 +1,7 @@
 /** The home of a signer: `signer.json` with the public key, the record of the last header, and a keystore if the key is in one. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toHex } from '../bytes.ts';
 import { identityFromSeed, MASTER_SEED_BYTES, type Signer } from '../crypto/identity.ts';
@@ -15,6 +15,8 @@ import { TokenKey, type TokenOptions } from './pkcs11/token-key.ts';
 import { openPlugin } from './plugin.ts';
 
 const VERSION = 1;
+/** Has the public key that an unfinished `initSigner` made in a token. */
+const NEW_KEY = 'new-key';
 
 /** A key that is not in the signer's home. */
 export type OutsideKey = { readonly token: TokenOptions } | { readonly plugin: string };
@@ -42,8 +44,8 @@ export function requireNewHome(home: string): void {
 }
 
 /**
- * Makes the home of a signer, and returns the public key. A key that exists already is taken only if `isUnused` says that it has never signed.
- * Throws `HOME_EXISTS`, `SIGNER_KEY_EXISTS`, and the codes of the key.
+ * Makes the home of a signer, and returns the public key. A key that exists already is taken only if `isUnused` says that it has never signed,
+ * or if an unfinished call made it for this home. Throws `HOME_EXISTS`, `SIGNER_KEY_EXISTS`, and the codes of the key.
  */
 export async function initSigner(
   home: string,
@@ -52,6 +54,7 @@ export async function initSigner(
 ): Promise<Uint8Array> {
   await mkdir(home, { recursive: true, mode: 0o700 });
   const lock = DirectoryLock.acquire(home);
+  const note = join(home, NEW_KEY);
   let key: Key | undefined;
   try {
     requireNewHome(home);
@@ -67,19 +70,26 @@ export async function initSigner(
     } else {
       key = await openToken(home, source.token, async (token) => {
         if (isUnused) return;
-        if (await token.exists()) throw keyExists();
-        await token.generate();
+        if (!(await token.exists())) {
+          await token.generate();
+          return writeFile(note, toHex(await token.select()), { flush: true });
+        }
+        if (!existsSync(note) || (await readFile(note, 'utf8')) !== toHex(await token.select())) throw keyExists();
       });
     }
     await HeaderRecord.create(home);
     await new Guard(key, await HeaderRecord.open(home)).check();
     const text = `${JSON.stringify({ version: VERSION, publicKey: toHex(key.publicKey) }, null, 2)}\n`;
     await writeFile(signerPaths(home).description, text, { flag: 'wx', flush: true });
+    await rm(note, { force: true });
     await syncDirectory(home);
     return key.publicKey;
   } finally {
-    await key?.close?.();
-    lock.release();
+    try {
+      await key?.close?.();
+    } finally {
+      lock.release();
+    }
   }
 }
 
@@ -104,9 +114,12 @@ export async function openSigner(
   let guard: Guard | undefined;
   const close = async (): Promise<void> => {
     await guard?.settled();
-    await key?.close?.();
     await record?.close();
-    lock.release();
+    try {
+      await key?.close?.();
+    } finally {
+      lock.release();
+    }
   };
   try {
     record = await HeaderRecord.open(home);

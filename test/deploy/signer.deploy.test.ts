@@ -1,7 +1,8 @@
-import { execSync } from 'node:child_process';
-import { appendFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { execFileSync, execSync } from 'node:child_process';
+import { appendFileSync, cpSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { verifySync } from '../../src/crypto/verify.ts';
 import { enterNetwork, initHome, initKeys } from '../../src/node/home.ts';
@@ -10,7 +11,7 @@ import { entryOf } from '../../src/node/new-genesis.ts';
 import { openIdentity } from '../../src/node/signer.ts';
 import { initSigner, openSigner } from '../../src/signer/home.ts';
 import { TokenKey } from '../../src/signer/pkcs11/token-key.ts';
-import { unusedKeyOf } from '../../src/signer/remote-signer.ts';
+import { remoteSigner, unusedKeyOf } from '../../src/signer/remote-signer.ts';
 import { serve } from '../../src/signer/server.ts';
 import { PATIENCE } from '../cli/running.ts';
 import { certified, submit } from '../node/network.ts';
@@ -212,6 +213,42 @@ test('a wrong PIN is refused once with exit code 2, and a corrected one works', 
   const again = await run(folder, INIT.replace('--home signer', '--home second'));
   expect(again).toEqual({ code: 2, output: expect.stringMatching(/^error SIGNER_KEY_EXISTS/) });
 });
+
+test(
+  'pq signer init finishes after a failed first signature, and a token that hangs ends the signer with code 1',
+  PATIENCE,
+  async (context) => {
+    const folder = folderWithToken(context);
+    const [module, source] = [join(folder, 'vendor.so'), fileURLToPath(new URL('faulty-token.c', import.meta.url))];
+    const real = realpathSync(module);
+    rmSync(module);
+    execFileSync(installed(context, 'cc', 'kryoptic'), [
+      '-shared',
+      '-fPIC',
+      `-DREAL="${real}"`,
+      '-o',
+      module,
+      source,
+      '-ldl',
+    ]);
+    writeFileSync(join(folder, 'fails'), '');
+    expect(await run(folder, INIT)).toEqual({ code: 1, output: expect.stringMatching(/^error PKCS11_FAILED/) });
+    rmSync(join(folder, 'fails'));
+    expect(await run(folder, INIT)).toMatchObject({ code: 0 });
+
+    const signer = await startSigner(folder);
+    const address = `unix:${folder}/signer.sock` as const;
+    const client = remoteSigner(address, undefined, await unusedKeyOf(address, undefined));
+    onTestFinished(client.close);
+    writeFileSync(join(folder, 'hangs'), '');
+    await expect(client.sign(new Uint8Array(32), 'QZMQ/1')).rejects.toMatchObject({ code: 'SIGNER_UNREACHABLE' });
+    expect(await signer.code()).toBe(1);
+    await signer.says(/error PKCS11_TIMEOUT: .*C_Sign /);
+    rmSync(join(folder, 'hangs'));
+    await startSigner(folder);
+    expect(await client.sign(new Uint8Array(32), 'QZMQ/1')).toHaveLength(3309);
+  },
+);
 
 test('a signer opens a new session after the token has lost the old one', async (context) => {
   const folder = folderWithToken(context);

@@ -1,7 +1,7 @@
 /** `pq signer`: the process that keeps a validator's ML-DSA-65 key, and never signs two headers of one round. */
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
-import type { PqError } from '../../errors.ts';
+import { isPqError, type PqError } from '../../errors.ts';
 import { shortKey } from '../../node/drive/upgrades.ts';
 import type { Log } from '../../node/log.ts';
 import { signerFallback } from '../../node/signer.ts';
@@ -10,15 +10,15 @@ import { initSigner, type OutsideKey, openSigner, requireNewHome, signerPaths } 
 import { callerName } from '../../signer/link-tls.ts';
 import { serve } from '../../signer/server.ts';
 import { readKeystore } from '../../store/keystore.ts';
-import { UsageError } from '../exit.ts';
+import { reportError, UsageError } from '../exit.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { operatorLog } from './operator-log.ts';
 import { passwordFrom, unlock } from './password.ts';
 
 /** Least time between two log lines with one code, in milliseconds. */
 const SAME_CODE_MS = 10_000;
-/** Failures that only the operator can repair. The process ends with them. */
-const FATAL = /^(?:PKCS11_PIN|STORE)_/;
+/** Failures that only the operator or a restart can repair. The process ends with them. */
+const FATAL = /^(?:PKCS11_PIN_|PKCS11_TIMEOUT|STORE_)/;
 
 interface KeyOptions {
   readonly home: string;
@@ -53,7 +53,7 @@ export function addSignerCommand(program: Command): void {
   withKey(signer.command('init'))
     .description('make the home of a signer, and a new key')
     .option('--unused-key', 'take a key that exists already and has never signed')
-    .action(init);
+    .action((options) => init(options).catch(exitIfTokenHangs));
   withKey(signer.command('start', { isDefault: true }))
     .description('run the signer of a home')
     .requiredOption('--listen <address>', 'unix:PATH, or tls:HOST:PORT', signerAddress)
@@ -63,7 +63,13 @@ export function addSignerCommand(program: Command): void {
       'name or SHA-256 fingerprint of a certificate that may call; repeat it for several',
       (text, earlier: string[] = []) => [...earlier, callerName(text)],
     )
-    .action(start);
+    .action((options) => start(options).catch(exitIfTokenHangs));
+}
+
+/** A call that hangs in the token would keep the process alive. */
+function exitIfTokenHangs(error: unknown): never {
+  if (isPqError(error, 'PKCS11_TIMEOUT')) process.exit(reportError(error, process.env));
+  throw error;
 }
 
 async function init(options: KeyOptions & { readonly unusedKey?: boolean }): Promise<void> {

@@ -42,6 +42,10 @@ const RESULTS: Readonly<Record<number, string>> = {
   258: 'CKR_USER_PIN_NOT_INITIALIZED',
 };
 
+/** PKCS#11 has no deadlines. A signature gets twice the time that a validator waits. Milliseconds. */
+const CALL_MS = 30_000;
+const OTHER_CALL_MS: Readonly<Record<string, number>> = { SignInit: 10_000, Sign: 10_000, GenerateKeyPair: 300_000 };
+
 /** koffi's default is too small for code that expects the stack of a thread. */
 const STACK_BYTES = 4 * 1024 * 1024;
 const WORD_BYTES = 8;
@@ -50,7 +54,10 @@ const WORD_BYTES = 8;
 export type Word = number | bigint | Uint8Array | null;
 
 export interface Pkcs11 {
-  /** Rejects with `PKCS11_FAILED`, whose `data.result` names the result. */
+  /**
+   * Rejects with `PKCS11_FAILED`, whose `data.result` names the result. After `PKCS11_TIMEOUT`, all calls reject with that error, and only
+   * `process.exit` ends the process.
+   */
   call(name: keyof typeof FUNCTIONS, ...parameters: Word[]): Promise<void>;
   /** A C structure or array of words. The memory that it points to lives as long as it does. */
   struct(...words: Word[]): Buffer;
@@ -94,10 +101,29 @@ export async function loadModule(path: string): Promise<Pkcs11> {
   );
   /** Keeps the library loaded, and the memory of running calls in place. */
   const inUse = new Set<unknown>([library]);
+  let timeout: PqError | undefined;
+  const inTime = (name: string, running: Promise<number | bigint>): Promise<number | bigint> =>
+    new Promise((resolve, reject) => {
+      const limitMs = OTHER_CALL_MS[name] ?? CALL_MS;
+      const timer = setTimeout(() => {
+        const message = `The token did not answer C_${name} in ${limitMs / 1000} seconds, so the signer ends. Start it again, and check the token.`;
+        timeout = new PqError('PKCS11_TIMEOUT', message, { name });
+        // No call can be cancelled, and an ordinary exit would wait for its thread.
+        process.once('exit', koffi.load(null).func('void _exit(int)'));
+        reject(timeout);
+      }, limitMs);
+      running.then(resolve, reject).finally(() => clearTimeout(timer));
+    });
   return {
     async call(name, ...parameters) {
+      if (timeout !== undefined) throw timeout;
       inUse.add(parameters);
-      const value = Number(await functions.get(name)!(...parameters).finally(() => inUse.delete(parameters)));
+      const value = Number(
+        await inTime(
+          name,
+          functions.get(name)!(...parameters).finally(() => inUse.delete(parameters)),
+        ),
+      );
       if (value === 0) return;
       const result = RESULTS[value] ?? `0x${value.toString(16)}`;
       throw new PqError('PKCS11_FAILED', `The token answered C_${name} with ${result}: check the token and its log.`, {

@@ -159,7 +159,9 @@ export class TokenKey {
 
   /** Ends the session. A token that is gone answers with an error, and has no session either. */
   async close(): Promise<void> {
-    await this.#module.call('Finalize', null).catch(() => undefined);
+    await this.#module.call('Finalize', null).catch((error: unknown) => {
+      if (isPqError(error, 'PKCS11_TIMEOUT')) throw error;
+    });
   }
 
   /** The PIN comes last, so that no other mistake costs a try. */
