@@ -30,7 +30,7 @@ groups:
           runbook_url: docs/operate.md#validator-not-ready
 
       - alert: PqNoSpareStake
-        # A member is missing, and the spare stake is less than that of an average member.
+        # A member is missing or does not sign, and the spare stake is less than that of an average member.
         expr: >-
           pq_stake_connected - pq_stake_needed < pq_stake_committee / pq_validators
           and pq_stake_connected < pq_stake_committee

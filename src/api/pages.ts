@@ -1,6 +1,8 @@
 /** All paths besides the calls of the schema. `Door` protects them too. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { NodeProblem, NodeStatus } from '../client/messages.ts';
+import { signersOf } from '../client/signers.ts';
 import type { NodeService } from '../node/service/service.ts';
 import { PAGE_ANSWERS } from './page/answers.ts';
 import { serveEvents } from './server-sent-events.ts';
@@ -26,8 +28,13 @@ export const PAGES: ReadonlyMap<string, (context: PageContext) => void | Promise
 const PROBLEMS: Readonly<Record<NodeProblem, (status?: NodeStatus) => string>> = {
   NODE_STARTING: () => 'the node is starting, and compares its disk with the blocks of the others',
   NODE_STOPPED: () => 'the node is stopping, or failed: see its log',
-  NODE_NO_QUORUM: (status) =>
-    `only ${(status?.peers.length ?? 0) + 1} of ${status?.validators} validators are connected`,
+  NODE_NO_QUORUM: (status) => {
+    const connected = `only ${(status?.peers.length ?? 0) + 1} of ${status?.validators} validators are connected`;
+    const hasIdlePeer = status?.peers.some((peer) => !signersOf(status).includes(peer));
+    return hasIdlePeer
+      ? `only ${signersOf(status!).length} of ${status?.validators} validators are connected and sign`
+      : connected;
+  },
   NODE_NOT_SIGNING: () => 'this node only follows: propose at another one',
   NODE_BEHIND: () => 'the node is catching up with the network',
   HISTORY_PRUNED: () => 'the node cannot catch up, and gets no snapshot from its peers: see its log',

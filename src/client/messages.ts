@@ -200,6 +200,25 @@ export type NodeProblem =
   | 'OWN_EQUIVOCATION'
   | 'CLOCK_SKEW';
 
+/**
+ * Why a connected member does not sign. It has said so itself: `NO_RECORD` (of what it signed last), `BEHIND`, `STARTING`, `SIGNER`, `DISK`,
+ * `OTHER`. Or this node has seen it: `SILENT`, `NO_BLOCKS`.
+ */
+export type NotSigningReason =
+  | 'NO_RECORD'
+  | 'BEHIND'
+  | 'STARTING'
+  | 'SIGNER'
+  | 'DISK'
+  | 'OTHER'
+  | 'SILENT'
+  | 'NO_BLOCKS';
+
+export interface NotSigning {
+  readonly validator: number;
+  readonly reason: NotSigningReason;
+}
+
 /** A model that scores records after the vote. Brier scores are null before the first label. */
 export interface ShadowStatus {
   readonly name: string;
@@ -257,6 +276,10 @@ export interface NodeStatus {
   readonly problem: NodeProblem | null;
   /** The other validators that this node has a session with. */
   readonly peers: readonly number[];
+  /** The validators that are connected and sign, this one included. Only they count for a quorum. Absent before release 0.2.0. */
+  readonly signers?: readonly number[];
+  /** The validators that are connected and do not sign, this one included. Absent before release 0.2.0. */
+  readonly notSigning?: readonly NotSigning[];
   /** True while there is no {@link problem}. */
   readonly ready: boolean;
   /** True while this node signs blocks, and so takes proposals. False for one that only follows. */

@@ -46,6 +46,8 @@ export interface Consensus {
   wantsOpinion(digest: BlockDigest): boolean;
   /** The number of this node's undecided proposals of a lane that are in blocks already. */
   emittedIn(lane: string): number;
+  /** The round of a member's newest accepted block in this epoch; 0 if it has none. */
+  newestRoundOf(author: AuthorIndex): number;
   /** The committee of the current epoch. */
   readonly committee: Committee;
   /** This node's place in the committee; null for a node that follows and never signs. */
@@ -153,6 +155,10 @@ class EpochConsensus implements Consensus {
 
   wantsOpinion(digest: BlockDigest): boolean {
     return this.#engine.wantsOpinion(digest);
+  }
+
+  newestRoundOf(author: AuthorIndex): number {
+    return this.#engine.newestRoundOf(author);
   }
 
   emittedIn(lane: string): number {

@@ -188,6 +188,10 @@ export class Engine {
     return this.#service.introduction;
   }
 
+  newestRoundOf(author: AuthorIndex): number {
+    return this.#pipeline.dag.newestOf(author)?.block.ref.round ?? 0;
+  }
+
   status(): EngineStatus {
     const { dag, prism, focus, horizon } = this.#pipeline;
     return {

@@ -27,6 +27,8 @@ export interface HomePaths {
   readonly record: string;
   /** Marks a home whose keys have never signed. A copy of the keys alone lacks it, and must not sign. */
   readonly neverSigned: string;
+  /** A file that a running validator writes from time to time, to see that the disk works. */
+  readonly diskCheck: string;
 }
 
 export function homePaths(home: string): HomePaths {
@@ -40,6 +42,7 @@ export function homePaths(home: string): HomePaths {
     archive: join(data, 'archive'),
     record: join(data, 'last-signed'),
     neverSigned: join(data, 'never-signed'),
+    diskCheck: join(data, 'disk-check'),
   };
 }
 

@@ -58,6 +58,8 @@ export interface NodeParts {
   /** Default: every client may make every call. */
   readonly access?: Access | undefined;
   readonly log: Log;
+  /** Writes to the disk, and resolves with false if it is broken. Without it, an idle node checks neither its disk nor its peers. */
+  readonly checkDisk?: () => Promise<boolean>;
   /** Called with every event of the consensus, before the node handles it. */
   readonly observe?: (event: ConsensusEvent) => void;
   /** As in the options of the consensus. */

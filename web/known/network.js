@@ -53,7 +53,7 @@ export class Network {
     return this.hello.self === null ? 'This node' : this.names[this.hello.self];
   }
 
-  /** Stake of the validators that are connected. */
+  /** Stake of the validators that are connected and sign. */
   get here() {
     return this.hello.validators.reduce((sum, { stake }, i) => sum + (this.up[i] ? stake : 0), 0);
   }

@@ -1,7 +1,9 @@
 /** The live view of a node, for its page. All readers share one view. */
+
 import { toHex } from '../../bytes.ts';
 import type { LearnedState } from '../../client/learning.ts';
 import type { NodeStatus } from '../../client/messages.ts';
+import { signersOf } from '../../client/signers.ts';
 import type { NodeService } from '../../node/service/service.ts';
 import { type Rows, setOf, type ValidatorSet, VIEW_TOPICS, ViewRows } from './view-rows.ts';
 
@@ -18,7 +20,7 @@ interface Hello extends Pick<NodeStatus, 'chainId' | 'version' | 'epoch' | 'quor
 interface Message extends Rows {
   /** Milliseconds since the view began. */
   readonly ms: number;
-  /** Validators that are connected, this node included. */
+  /** Validators that are connected and sign, this node included. */
   readonly here: ValidatorSet;
   readonly problem?: NonNullable<NodeStatus['problem']>;
   /** Proposals of clients that wait here for a block. */
@@ -167,13 +169,13 @@ class View {
   #tell(): void {
     const status = this.#service.status();
     if (status.epoch !== this.#epoch) this.#greet(status);
-    const { validator, peers, problem, modelProblems } = status;
+    const { problem, modelProblems } = status;
     const number = this.#next++;
     const news = { ...this.#rows.take(), ...(number % LEARNED_EVERY === 0 && this.#learned()) };
     const waiting = problem === null ? 0 : this.#service.stats().mempool;
     const message: Message = {
       ms: this.#nowMs(),
-      here: setOf(validator === null ? peers : [validator, ...peers]),
+      here: setOf(signersOf(status)),
       ...(problem !== null && { problem }),
       ...(waiting > 0 && { waiting }),
       ...(modelProblems.length > 0 && { modelProblems }),

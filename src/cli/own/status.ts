@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import type { KeptHistory, NodeProblem, NodeStatus, ShadowStatus } from '../../client/messages.ts';
+import type { KeptHistory, NodeProblem, NodeStatus, NotSigningReason, ShadowStatus } from '../../client/messages.ts';
+import { signersOf } from '../../client/signers.ts';
 import { homePaths } from '../../node/home.ts';
 import { EXIT } from '../exit.ts';
 import { reach } from '../reach.ts';
@@ -58,7 +59,7 @@ async function askNode(home: string): Promise<NodeStatus> {
 
 const PROBLEMS: Readonly<Record<NodeProblem, string>> = {
   NODE_STOPPED: 'it is stopping',
-  NODE_NO_QUORUM: 'too few validators are connected: nothing is decided',
+  NODE_NO_QUORUM: 'too few validators are connected and sign: nothing is decided',
   NODE_NOT_SIGNING: 'it follows and does not sign',
   NODE_BEHIND: 'it is catching up',
   NODE_STARTING: 'it is starting, and compares its disk with the blocks of the others',
@@ -67,6 +68,17 @@ const PROBLEMS: Readonly<Record<NodeProblem, string>> = {
   SIGNER_UNREACHABLE: 'its signer does not answer: check pq signer',
   OWN_EQUIVOCATION: 'its key signed two blocks of one round: stop any copy of it, and give it new keys',
   CLOCK_SKEW: 'the clock of this machine differs from those of the others: set it right',
+};
+
+const REASONS: Readonly<Record<NotSigningReason, string>> = {
+  NO_RECORD: 'it lacks the record of what it signed last, and needs new keys',
+  BEHIND: 'it has not caught up',
+  STARTING: 'it has not finished the check after its start',
+  SIGNER: 'its signer does not answer',
+  DISK: 'its disk hangs or fails',
+  OTHER: 'its log says why',
+  SILENT: 'it does not answer',
+  NO_BLOCKS: 'it makes no blocks while others do',
 };
 
 function historyText({ blocksFrom, decisionsFrom, missingCommits, damagedSegments }: KeptHistory): string {
@@ -79,6 +91,8 @@ function describe(status: NodeStatus): string[] {
   const { validator, members, peers, problem, commitIndex, certifiedIndex, modelProblems, snapshot } = status;
   const own = validator === null ? 'a validator that is not a member' : members[validator]!.name;
   const up = new Set([...peers, ...(validator === null ? [] : [validator])]);
+  const { notSigning = [] } = status;
+  const signing = notSigning.length === 0 ? '' : `, ${signersOf(status).length} signing`;
   const away = members.filter((_, index) => !up.has(index)).map(({ name }) => name);
   return [
     `${own}: ${problem === null ? 'ready' : PROBLEMS[problem]}`,
@@ -87,7 +101,10 @@ function describe(status: NodeStatus): string[] {
     ...(snapshot
       ? [`snapshot of commit ${snapshot.commit}: ${bytes(snapshot.bytes)} of ${bytes(snapshot.totalBytes)} fetched`]
       : []),
-    `${up.size} of ${members.length} validators connected${away.length === 0 ? '' : `, missing: ${away.join(', ')}`}`,
+    `${up.size} of ${members.length} validators connected${signing}${away.length === 0 ? '' : `, missing: ${away.join(', ')}`}`,
+    ...notSigning.map(
+      ({ validator, reason }) => `${members[validator]!.name} does not sign: ${REASONS[reason] ?? reason}`,
+    ),
     ...modelProblems,
     ...(status.shadows ?? []).map(shadowText),
   ].map(harmless);

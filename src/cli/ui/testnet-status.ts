@@ -1,6 +1,8 @@
 /** The state of a test network for people: a row for each node, whether anything can be decided, and the next command. */
+
 import type { MemberVotes } from '../../client/learning.ts';
 import type { NodeStatus } from '../../client/messages.ts';
+import { signersOf } from '../../client/signers.ts';
 import type { ProcessState } from '../devnet/testnet-processes.ts';
 import { fittingTable } from './table.ts';
 import { harmless, type Terminal } from './terminal.ts';
@@ -82,7 +84,7 @@ function connectedOf(members: readonly MemberStatus[]): { stake: number; total: 
   const newest = answers.filter((status) => status.epoch === epoch);
   const [first] = newest;
   if (first === undefined) return null;
-  const up = new Set(newest.flatMap(({ validator, peers }) => (validator === null ? peers : [validator, ...peers])));
+  const up = new Set(newest.flatMap(signersOf));
   for (const { validator, signing } of newest) if (validator !== null && !signing) up.delete(validator);
   const paused = new Set(members.flatMap(({ node, state }) => (state === 'paused' ? [`node-${node}`] : [])));
   const stake = first.members.reduce((sum, { name, stake }, index) => {

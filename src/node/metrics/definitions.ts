@@ -7,9 +7,8 @@ import type { AgentStats } from '../../agent/agent.ts';
 import type { NodeStats } from '../../client/events.ts';
 import { fileNameOf } from '../../client/file-names.ts';
 import type { NodeStatus } from '../../client/messages.ts';
+import { signersOf, signingStakeOf } from '../../client/signers.ts';
 import type { Expiry } from '../../crypto/tls-files.ts';
-import type { AuthorIndex } from '../../protocol/types.ts';
-import { connectedStake } from '../monitor/quorum-watch.ts';
 import type { ReviewFigures } from '../review/reviews.ts';
 import type { DiskUse } from './disk-use.ts';
 
@@ -71,8 +70,16 @@ export const METRICS = {
       status.peers.map((i) => [status.members[i]!.name, (clockOffsetsMs.get(i) ?? 0) / 1000]),
     ['validator'],
   ),
-  stake_connected: gauge('Stake of this node and of the validators that it is connected with.', ({ status }) =>
-    stakeOf(status),
+  peer_signing: gauge(
+    '1 if the validator is connected and signs, else 0.',
+    ({ status }) =>
+      status.members.flatMap(({ name }, i): Series[] =>
+        i === status.validator ? [] : [[name, Number(signersOf(status).includes(i))]],
+      ),
+    ['validator'],
+  ),
+  stake_connected: gauge('Stake of the validators that are connected and sign, this node included.', ({ status }) =>
+    signingStakeOf(status),
   ),
   stake_needed: gauge('Stake that a decision needs: the quorum.', ({ status }) => status.quorum),
   stake_committee: gauge('Stake of all validators.', ({ status }) =>
@@ -240,12 +247,4 @@ function counter(help: string, read: Read | undefined, labels: readonly string[]
 /** A histogram of seconds. */
 function histogram(help: string): Definition {
   return { type: 'histogram', help, labels: [] };
-}
-
-function stakeOf({ members, validator, peers }: NodeStatus): number {
-  return connectedStake(
-    { stakes: members.map(({ stake }) => stake) },
-    validator as AuthorIndex | null,
-    peers as AuthorIndex[],
-  );
 }

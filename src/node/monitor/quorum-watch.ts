@@ -13,7 +13,7 @@ export function connectedStake(
   return [...(self === null ? [] : [self]), ...peers].reduce((sum, index) => sum + stakes[index]!, 0);
 }
 
-/** Reports when this node loses the connected quorum that decisions need, and when it has one again. */
+/** Reports when this node loses the quorum of signing members that decisions need, and when it has one again. */
 export class QuorumWatch {
   readonly #log: Log;
   readonly #reporter: Pick<Reporter, 'quorum'>;
@@ -27,21 +27,21 @@ export class QuorumWatch {
     this.#reporter = reporter;
   }
 
-  /** Call it after every change of the connected stake or of the committee. */
-  look({ quorum, total }: Pick<Committee, 'quorum' | 'total'>, stake: number): void {
-    this.#isWhole = stake === total;
+  /** Call it after every change of the committee, of the `stake` that signs, or of the stake that is `connected`. */
+  look({ quorum, total }: Pick<Committee, 'quorum' | 'total'>, stake: number, connected = stake): void {
+    this.#isWhole = connected === total;
     const isReached = stake >= quorum;
     if (isReached === this.#isReached) return;
     this.#isReached = isReached;
     this.#reporter.quorum(isReached, stake, quorum);
-    const counts = `validators with ${stake} of ${total} stake are connected, and decisions need ${quorum}`;
+    const counts = `validators with ${stake} of ${total} stake are connected and sign, and decisions need ${quorum}`;
     if (isReached) {
       // Logged as a warning too, so that everybody who saw the loss also sees its end.
       const [level, again] = this.#wasLost ? (['warn', ' again'] as const) : (['info', ''] as const);
       return this.#log({ level, code: 'QUORUM', message: `There is a quorum${again}: ${counts}.` });
     }
     this.#wasLost = true;
-    const message = `The quorum is lost: ${counts}. Nothing is decided until more validators are back.`;
+    const message = `The quorum is lost: ${counts}. Nothing is decided until more validators are back: pq status names them.`;
     this.#log({ level: 'warn', code: 'QUORUM_LOST', message });
   }
 

@@ -12,6 +12,7 @@ import type { SnapshotSync } from '../history/transfer/snapshot-sync.ts';
 import { packageVersion } from '../version.ts';
 import { connectedStake } from './quorum-watch.ts';
 import type { Counters } from './reporter.ts';
+import type { SignerWatch } from './signer-watch.ts';
 
 /** The sources of a node's figures. */
 export interface StatsSources {
@@ -29,6 +30,8 @@ export interface StatsSources {
   readonly transport: Pick<TransportStats, 'bytesIn' | 'bytesOut'>;
   /** Members of the committee that are connected. */
   readonly peers: readonly AuthorIndex[];
+  readonly signerWatch: Pick<SignerWatch, 'signers' | 'notSigning' | 'stake'>;
+  readonly isDiskStalled: boolean;
   /** False for a node that follows and never signs. */
   readonly signing: boolean;
   readonly signer: SignerStats;
@@ -79,8 +82,7 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
   const snapshot = sources.snapshotSync.progress;
   const models = sources.agent.models.map(({ name }) => name);
   const isWorking = isRunning && !consensus.halted;
-  const hasQuorum = connectedStake(committee, consensus.self, peers) >= committee.quorum;
-  const problem = isWorking ? problemOf(sources, hasQuorum) : 'NODE_STOPPED';
+  const problem = isWorking ? problemOf(sources) : 'NODE_STOPPED';
   return {
     chainId: toHex(committee.chainId),
     version: packageVersion(),
@@ -97,6 +99,8 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
     commitIndex: consensus.commitIndex,
     certifiedIndex: consensus.certifiedIndex,
     peers,
+    signers: sources.signerWatch.signers,
+    notSigning: sources.signerWatch.notSigning,
     ready: problem === null,
     signing: isWorking && sources.signing,
     problem,
@@ -105,18 +109,17 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
   };
 }
 
-function problemOf(
-  { consensus, snapshotSync, signing, signer, isClockWrong }: StatsSources,
-  hasQuorum: boolean,
-): NodeProblem | null {
+function problemOf(sources: StatsSources): NodeProblem | null {
+  const { committee, consensus, snapshotSync, signing, signer, signerWatch, peers, isClockWrong } = sources;
   if (snapshotSync.progress !== null) return 'NODE_BEHIND';
   if (snapshotSync.isCutOff) return 'HISTORY_PRUNED';
   if (consensus.stranded) return snapshotSync.isAvailable ? 'NODE_BEHIND' : 'HISTORY_PRUNED';
   if (consensus.exposed) return 'OWN_EQUIVOCATION';
   if (!signer.isReachable) return 'SIGNER_UNREACHABLE';
-  if (!signing) return 'NODE_NOT_SIGNING';
-  if (!hasQuorum) return 'NODE_NO_QUORUM';
+  if (!signing || sources.isDiskStalled) return 'NODE_NOT_SIGNING';
+  if (connectedStake(committee, consensus.self, peers) < committee.quorum) return 'NODE_NO_QUORUM';
   if (consensus.syncing || consensus.behind) return 'NODE_BEHIND';
   if (consensus.starting) return 'NODE_STARTING';
+  if (signerWatch.stake < committee.quorum) return 'NODE_NO_QUORUM';
   return isClockWrong ? 'CLOCK_SKEW' : null;
 }

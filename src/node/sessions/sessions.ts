@@ -50,6 +50,7 @@ export class Sessions implements TransportHandlers {
   readonly #budgets = new Map<number, TokenBucket>();
   /** Peers that connected before {@link attach}. */
   readonly #early = new Set<number>();
+  #heard = new Set<number>();
   #transport: Transport | undefined;
 
   constructor(parts: SessionsParts) {
@@ -74,6 +75,13 @@ export class Sessions implements TransportHandlers {
 
   get stats(): Pick<TransportStats, 'bytesIn' | 'bytesOut'> {
     return this.#transport?.stats() ?? { bytesIn: 0, bytesOut: 0 };
+  }
+
+  /** The peers that have sent a message since the last call. */
+  takeHeard(): ReadonlySet<number> {
+    const heard = this.#heard;
+    this.#heard = new Set();
+    return heard;
   }
 
   endpointOf(peer: number): string | undefined {
@@ -107,6 +115,7 @@ export class Sessions implements TransportHandlers {
 
   /** Drops the messages of a peer that sends too many. The consensus asks again for missing data. */
   onMessage(peer: number, bytes: Uint8Array): void {
+    this.#heard.add(peer);
     const budget = this.#budgets.get(peer) ?? new TokenBucket(PEER_MESSAGES_PER_SECOND, PEER_MESSAGES_BURST);
     this.#budgets.set(peer, budget);
     if (!budget.hasToken(this.#parts.clock.now())) return;

@@ -11,6 +11,7 @@ export function figuresOf(second = 'bob'): Figures {
       problem: null,
       validator: 0,
       peers: [1],
+      signers: [0, 1],
       members,
       quorum: 5,
       memberVotes: [],

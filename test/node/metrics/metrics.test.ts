@@ -24,6 +24,8 @@ test('stake counts this node and its peers, and a peer that is down has no clock
     'pq_peer_connected{validator="bob"} 1',
     'pq_peer_connected{validator="carol"} 0',
     'pq_peer_clock_offset_seconds{validator="bob"} -2.5',
+    'pq_peer_signing{validator="bob"} 1',
+    'pq_peer_signing{validator="carol"} 0',
   ]);
 });
 
