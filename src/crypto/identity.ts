@@ -18,6 +18,8 @@ export interface Signer {
   sign(message: Uint8Array, context: SigningContext): Promise<Uint8Array>;
   /** Signs the digest of these bytes as a header. A signer that has this method reads the round, and may reject with `SIGNER_REFUSED`. */
   signHeader?(preimage: Uint8Array): Promise<Uint8Array>;
+  /** Signs the digest of an encoded seal. A signer that has this method reads the segment, and may reject with `SIGNER_SEAL_REFUSED`. */
+  signSeal?(digest: Uint8Array, seal: Uint8Array): Promise<Uint8Array>;
   /** Rejects if the signer cannot sign now. Only a signer outside this process has this method. */
   check?(): Promise<void>;
   /** The TLS certificates of the link to a signer outside this process. The signer's own are those of its last answer. */

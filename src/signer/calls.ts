@@ -20,6 +20,12 @@ export type CallName = 'key' | 'check' | 'header' | 'sign';
 /** HTTP header of all calls but `key`. It names the expected key, so that a wrong address never moves the record of another signer. */
 export const KEY_HEADER = 'pq-key';
 
+/**
+ * HTTP header of `sign` for a seal: the encoded seal without signatures, in hex. In `header` it is empty, and promises that each seal will
+ * come with it. Release 4606d6c0 neither sends nor reads it.
+ */
+export const SEAL_HEADER = 'pq-seal';
+
 /** HTTP header of answers over TLS: the time when the first of the signer's certificates expires, in milliseconds since 1970. */
 export const EXPIRY_HEADER = 'pq-tls-expiry';
 

@@ -1,4 +1,4 @@
-/** The rule of `pq signer`: at most one header for each round, whoever asks and however often. */
+/** The rule of `pq signer`: at most one header for each round and one seal for each segment, whoever asks and however often. */
 import { equalBytes, utf8 } from '../bytes.ts';
 import { sha3_256 } from '../crypto/bytes.ts';
 import type { Signer } from '../crypto/identity.ts';
@@ -6,20 +6,18 @@ import { verifySync } from '../crypto/verify.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { HEADER_CONTEXT, HEADER_DIGEST_PREFIX, HEADER_PREIMAGE_BYTES } from '../protocol/blocks/block.ts';
 import { FIELDS_BYTES, readFields } from '../protocol/blocks/header.ts';
+import { decodeSeal, SEAL_CONTEXT, sealDigest } from '../protocol/proofs/seal.ts';
 import { SszReader } from '../protocol/ssz.ts';
 import type { BlockDigest } from '../protocol/types.ts';
 import { PROTOCOL_VERSION } from '../protocol/version.ts';
 import { badRequest, busy, WAITING_MAX } from './calls.ts';
 import type { HeaderRecord } from './header-record.ts';
+import type { SealRecord } from './seal-record.ts';
 
-/** All that a validator signs besides headers: handshakes, its endpoint, its consent to an upgrade, and learning proposals. */
-const OTHER_CONTEXTS = [
-  'QZMQ/1',
-  'QZMQ/1 endpoint',
-  'photon-quasar/upgrade/1',
-  'photon-quasar/learning/1',
-  'photon-quasar/archive/1',
-].map((text) => utf8(text));
+/** All that a validator signs besides headers and seals: handshakes, its endpoint, its consent to an upgrade, and learning proposals. */
+const OTHER_CONTEXTS = ['QZMQ/1', 'QZMQ/1 endpoint', 'photon-quasar/upgrade/1', 'photon-quasar/learning/1'].map(
+  (text) => utf8(text),
+);
 const CHECK_CONTEXT = utf8('photon-quasar/signer-check/1');
 
 type Job = () => Promise<void>;
@@ -28,13 +26,15 @@ type Job = () => Promise<void>;
 export class Guard {
   readonly #key: Signer;
   readonly #record: HeaderRecord;
+  readonly #seals: SealRecord;
   readonly #headers: Job[] = [];
   readonly #others: Job[] = [];
   #work: Promise<void> | undefined;
   /** False before the first signature, and after one has failed. */
   #isWorking = false;
 
-  constructor(key: Signer, record: HeaderRecord) {
+  constructor(key: Signer, record: HeaderRecord, seals: SealRecord) {
+    this.#seals = seals;
     this.#key = key;
     this.#record = record;
   }
@@ -47,8 +47,11 @@ export class Guard {
     return this.#record.hasSigned;
   }
 
-  /** Hashes the header itself, makes its round durable, and then signs. Rejects with `SIGNER_REFUSED`, and as {@link sign} does. */
-  async signHeader(preimage: Uint8Array): Promise<Uint8Array> {
+  /**
+   * Hashes the header itself, makes its round durable, and then signs. Rejects with `SIGNER_REFUSED`, and as {@link sign} does.
+   * `sendsHeads`: the validator uses {@link signSeal}, so that the bare hash of a seal is refused from now on.
+   */
+  async signHeader(preimage: Uint8Array, sendsHeads = false): Promise<Uint8Array> {
     if (preimage.length !== HEADER_PREIMAGE_BYTES || preimage[0] !== PROTOCOL_VERSION)
       throw badRequest('this is no header');
     const reader = new SszReader(preimage);
@@ -57,14 +60,29 @@ export class Guard {
     const digest = sha3_256(HEADER_DIGEST_PREFIX, preimage) as BlockDigest;
     return this.#enqueue(this.#headers, async () => {
       await this.#record.advance(fields, digest);
+      if (sendsHeads) await this.#seals.requireHeads();
       return this.#sign(digest, HEADER_CONTEXT);
     });
   }
 
-  /** Signs anything but a header. Rejects with `SIGNER_REQUEST`, `SIGNER_BUSY`, `SIGNER_KEY_FAILED`, and the codes of the key. */
+  /** Hashes the head of an encoded seal itself, makes its segment durable, and then signs. Rejects as {@link sign} does. */
+  async signSeal(seal: Uint8Array): Promise<Uint8Array> {
+    const { head } = decodeSeal(seal);
+    return this.#enqueue(this.#others, async () => {
+      await this.#seals.add(head);
+      return this.#sign(sealDigest({ sha3_256 }, head), SEAL_CONTEXT);
+    });
+  }
+
+  /** Signs anything but a header. Rejects with `SIGNER_REQUEST`, `SIGNER_SEAL_REFUSED`, `SIGNER_BUSY`, `SIGNER_KEY_FAILED`, and the codes of the key. */
   async sign(message: Uint8Array, context: Uint8Array): Promise<Uint8Array> {
-    if (!OTHER_CONTEXTS.some((known) => equalBytes(known, context))) throw badRequest('the context is not allowed');
-    return this.#enqueue(this.#others, () => this.#sign(message, context));
+    const isSeal = equalBytes(context, SEAL_CONTEXT);
+    if (!isSeal && !OTHER_CONTEXTS.some((known) => equalBytes(known, context)))
+      throw badRequest('the context is not allowed');
+    return this.#enqueue(this.#others, async () => {
+      if (isSeal) this.#seals.allowHash();
+      return this.#sign(message, context);
+    });
   }
 
   /** Rejects if the key cannot sign. It waits in the queue, so that a key that hangs is noticed too. */

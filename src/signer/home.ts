@@ -1,4 +1,4 @@
-/** The home of a signer: `signer.json` with the public key, the record of the last header, and a keystore if the key is in one. */
+/** The home of a signer: `signer.json` with the public key, the records of headers and seals, and a keystore if the key is in one. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -13,6 +13,7 @@ import { Guard } from './guard.ts';
 import { HeaderRecord } from './header-record.ts';
 import { TokenKey, type TokenOptions } from './pkcs11/token-key.ts';
 import { openPlugin } from './plugin.ts';
+import { SealRecord } from './seal-record.ts';
 
 const VERSION = 1;
 /** Has the public key that an unfinished `initSigner` made in a token. */
@@ -78,7 +79,7 @@ export async function initSigner(
       });
     }
     await HeaderRecord.create(home);
-    await new Guard(key, await HeaderRecord.open(home)).check();
+    await new Guard(key, await HeaderRecord.open(home), await SealRecord.open(home)).check();
     const text = `${JSON.stringify({ version: VERSION, publicKey: toHex(key.publicKey) }, null, 2)}\n`;
     await writeFile(signerPaths(home).description, text, { flag: 'wx', flush: true });
     await rm(note, { force: true });
@@ -123,6 +124,7 @@ export async function openSigner(
   };
   try {
     record = await HeaderRecord.open(home);
+    const seals = await SealRecord.open(home);
     const given = await source();
     if ('seed' in given) key = identityFromSeed(given.seed).signing;
     else key = await ('plugin' in given ? openPlugin(given.plugin) : openToken(home, given.token));
@@ -133,7 +135,7 @@ export async function openSigner(
         { home },
       );
     }
-    guard = new Guard(key, record);
+    guard = new Guard(key, record, seals);
     await guard.check();
     return { guard, isRecordDamaged: record.isDamaged, close };
   } catch (error) {

@@ -1,19 +1,31 @@
 /** The validator's side of `pq signer`. */
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { TLSSocket } from 'node:tls';
-import { equalBytes } from '../bytes.ts';
+import { equalBytes, toHex } from '../bytes.ts';
 import type { Signer } from '../crypto/identity.ts';
-import { ML_DSA_PUBLIC_KEY_BYTES, ML_DSA_SIGNATURE_BYTES, signingContext } from '../crypto/mldsa.ts';
+import {
+  ML_DSA_PUBLIC_KEY_BYTES,
+  ML_DSA_SIGNATURE_BYTES,
+  type SigningContext,
+  signingContext,
+} from '../crypto/mldsa.ts';
 import type { Expiry } from '../crypto/tls-files.ts';
 import { PqError } from '../errors.ts';
+import { SEAL_CONTEXT } from '../protocol/proofs/seal.ts';
 import { parseAddress, type SignerAddress } from './address.ts';
-import { bodyOf, busy, type CallName, EXPIRY_HEADER, KEY_HEADER, keyId, WAITING_MAX } from './calls.ts';
+import { bodyOf, busy, type CallName, EXPIRY_HEADER, KEY_HEADER, keyId, SEAL_HEADER, WAITING_MAX } from './calls.ts';
 import { openLinkTls } from './link-tls.ts';
 
 const ANSWER_MS = 5_000;
 const NOTHING = new Uint8Array(0);
 /** Failures that keep the signer's code. All others are `SIGNER_UNREACHABLE`. */
-const PASSED_ON: readonly unknown[] = ['SIGNER_REFUSED', 'SIGNER_OTHER_KEY', 'SIGNER_REQUEST', 'SIGNER_BUSY'];
+const PASSED_ON: readonly unknown[] = [
+  'SIGNER_REFUSED',
+  'SIGNER_SEAL_REFUSED',
+  'SIGNER_OTHER_KEY',
+  'SIGNER_REQUEST',
+  'SIGNER_BUSY',
+];
 
 const REASONS: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such socket',
@@ -25,7 +37,7 @@ const TLS_FAILURE = /CERT|SSL|TLS|^UNABLE_TO_/;
 
 /**
  * A signer whose key is in the process at `address`. It connects at the first call, and again after each failure. Its calls reject with
- * `SIGNER_UNREACHABLE`, `SIGNER_REFUSED`, `SIGNER_OTHER_KEY`, `SIGNER_REQUEST` or `SIGNER_BUSY`. Throws `SIGNER_ADDRESS`, `SIGNER_TLS`.
+ * `SIGNER_UNREACHABLE`, `SIGNER_REFUSED`, `SIGNER_SEAL_REFUSED`, `SIGNER_OTHER_KEY`, `SIGNER_REQUEST` or `SIGNER_BUSY`. Throws `SIGNER_ADDRESS`, `SIGNER_TLS`.
  * `warn` is told of renewed TLS files that cannot be used.
  */
 export function remoteSigner(
@@ -36,19 +48,30 @@ export function remoteSigner(
 ): Required<Signer> {
   const { call, expiries, close } = connect(address, tls, { [KEY_HEADER]: keyId(publicKey) }, warn);
   let waiting = 0;
+  const sign = async (
+    message: Uint8Array,
+    context: SigningContext,
+    headers?: OutgoingHttpHeaders,
+  ): Promise<Uint8Array> => {
+    const bytes = signingContext(context);
+    if (waiting >= WAITING_MAX) throw busy();
+    waiting += 1;
+    try {
+      return await call(
+        'sign',
+        Buffer.concat([Uint8Array.of(bytes.length), bytes, message]),
+        ML_DSA_SIGNATURE_BYTES,
+        headers,
+      );
+    } finally {
+      waiting -= 1;
+    }
+  };
   return {
     publicKey,
-    signHeader: (preimage) => call('header', preimage, ML_DSA_SIGNATURE_BYTES),
-    async sign(message, context) {
-      const bytes = signingContext(context);
-      if (waiting >= WAITING_MAX) throw busy();
-      waiting += 1;
-      try {
-        return await call('sign', Buffer.concat([Uint8Array.of(bytes.length), bytes, message]), ML_DSA_SIGNATURE_BYTES);
-      } finally {
-        waiting -= 1;
-      }
-    },
+    signHeader: (preimage) => call('header', preimage, ML_DSA_SIGNATURE_BYTES, { [SEAL_HEADER]: '' }),
+    signSeal: (digest, seal) => sign(digest, SEAL_CONTEXT, { [SEAL_HEADER]: toHex(seal) }),
+    sign: (message, context) => sign(message, context),
     check: async () => void (await call('check', NOTHING, 0)),
     expiries,
     close,
@@ -88,16 +111,16 @@ function connect(
       ? [http.request, new http.Agent({ keepAlive: true }), { socketPath: place.path }]
       : [https.request, new https.Agent({ keepAlive: true, maxCachedSessions: 0, rejectUnauthorized: true }), place];
 
-  const post = (name: CallName, body: Uint8Array): Promise<IncomingMessage> =>
+  const post = (name: CallName, body: Uint8Array, more?: OutgoingHttpHeaders): Promise<IncomingMessage> =>
     new Promise((resolve, reject) => {
       const signal = AbortSignal.timeout(ANSWER_MS);
       // The agent reuses a connection only for the same certificates.
-      const options = { ...target, ...files?.current().options, agent, headers, signal };
+      const options = { ...target, ...files?.current().options, agent, headers: { ...headers, ...more }, signal };
       const sent = request({ ...options, method: 'POST', path: `/v1/${name}` }, resolve);
       // The signer may have closed a connection that was idle. Each call is safe to repeat, and the agent has dropped that connection.
       sent.on('error', (error: NodeJS.ErrnoException) =>
         sent.reusedSocket && (error.code === 'ECONNRESET' || error.code === 'EPIPE') && !isClosed
-          ? resolve(post(name, body))
+          ? resolve(post(name, body, more))
           : reject(error),
       );
       sent.end(body);
@@ -122,8 +145,8 @@ function connect(
 
   let isClosed = false;
   return {
-    async call(name: CallName, body: Uint8Array, answerBytes: number): Promise<Uint8Array> {
-      const [status, answer] = await post(name, body)
+    async call(name: CallName, body: Uint8Array, answerBytes: number, more?: OutgoingHttpHeaders): Promise<Uint8Array> {
+      const [status, answer] = await post(name, body, more)
         .then(async (response) => {
           if (files !== undefined) noteExpiry(response);
           return [response.statusCode, await bodyOf(response)] as const;

@@ -5,7 +5,7 @@ import * as http from 'node:http';
 import { connect } from 'node:net';
 import { isPqError, PqError } from '../errors.ts';
 import { parseAddress, type SignerAddress } from './address.ts';
-import { badRequest, bodyOf, KEY_HEADER, keyId } from './calls.ts';
+import { badRequest, bodyOf, KEY_HEADER, keyId, SEAL_HEADER } from './calls.ts';
 import type { Guard } from './guard.ts';
 import { type TlsServerOptions, tlsServer } from './tls-server.ts';
 
@@ -58,12 +58,14 @@ async function answer(guard: Guard, ownKey: string, request: http.IncomingMessag
   if (request.headers[KEY_HEADER] !== ownKey) {
     throw new PqError('SIGNER_OTHER_KEY', 'The signer has another key than the validator: check the setting signer.');
   }
+  const seal = request.headers[SEAL_HEADER];
   switch (request.url) {
     case '/v1/check':
       return void (await guard.check());
     case '/v1/header':
-      return guard.signHeader(body);
+      return guard.signHeader(body, seal !== undefined);
     case '/v1/sign': {
+      if (typeof seal === 'string') return guard.signSeal(Buffer.from(seal, 'hex'));
       const end = 1 + (body[0] ?? 0);
       return guard.sign(body.subarray(end), body.subarray(1, end));
     }

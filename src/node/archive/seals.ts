@@ -1,7 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { BoundedMap } from '../../bounded-map.ts';
 import { equalBytes, fromHex, toHex } from '../../bytes.ts';
-import type { Signer } from '../../crypto/identity.ts';
 import { isPqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
@@ -34,7 +33,8 @@ export interface SealsParts {
   readonly committee: () => Committee;
   /** This node's place in that committee; null while it must not sign. */
   readonly author: () => number | null;
-  readonly sign: Signer['sign'];
+  /** `seal`: the encoded seal without signatures, for a signer that checks it. */
+  readonly sign: (digest: Uint8Array, context: Uint8Array, seal: Uint8Array) => Promise<Uint8Array>;
   readonly verify: VerifySignature;
 }
 
@@ -77,8 +77,9 @@ export class Seals {
     const head = this.#headOf(part, this.#parts.committee().epoch);
     const digest = sealDigest(kernels, head);
     const name = toHex(digest);
-    // A signer that is not reachable reports this itself.
-    const signing = this.#signed.get(name) ?? this.#parts.sign(digest, SEAL_CONTEXT).catch(() => undefined);
+    const unsigned = encodeSeal({ head, signatures: [] });
+    // A signer that is not reachable, or that refuses, reports this itself.
+    const signing = this.#signed.get(name) ?? this.#parts.sign(digest, SEAL_CONTEXT, unsigned).catch(() => undefined);
     this.#signed.set(name, signing);
     const signature = await jobs.until(signing);
     if (signature === undefined) this.#signed.delete(name);

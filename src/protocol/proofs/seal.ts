@@ -62,7 +62,7 @@ export interface ArchiveProof extends PagedPaths {
 }
 
 /** The hash that members sign, with {@link SEAL_CONTEXT}. */
-export function sealDigest(kernels: Kernels, head: SealHead): Uint8Array {
+export function sealDigest(kernels: Pick<Kernels, 'sha3_256'>, head: SealHead): Uint8Array {
   return kernels.sha3_256(writeHead(new SszWriter(HEAD_BYTES), head).finish());
 }
 
