@@ -21,6 +21,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<AddCommand>>> = {
   signer: async () => (await import('./own/signer.ts')).addSignerCommand,
   clients: async () => (await import('./own/clients.ts')).addClientsCommand,
   backup: async () => (await import('./own/backup.ts')).addBackupCommand,
+  recover: async () => (await import('./own/recover.ts')).addRecoverCommand,
   doctor: async () => (await import('./own/doctor.ts')).addDoctorCommand,
   node: async () => (await import('./commands/node.ts')).addNodeCommand,
   committee: async () => (await import('./commands/committee.ts')).addCommitteeCommand,

@@ -92,6 +92,8 @@ class EpochConsensus implements Consensus {
   #expected: Committee | null = null;
   /** The last-signed record. After the loss of a store, it may belong to a later epoch than the current one. Null: this node must not sign. */
   #record: SignedRecord | null = null;
+  /** The ends of epochs that operators have signed offline, by epoch. */
+  readonly #recoveries = new Map<number, EpochLink>();
   #started = false;
   #isSuspended = false;
   #systemMs = 0;
@@ -114,6 +116,7 @@ class EpochConsensus implements Consensus {
     this.#guard = new ReplayGuard(kernels, seed);
     this.#mempool = new Mempool(seed);
     this.#previous = null;
+    this.#recoveries.clear();
     this.#seat(committee, firstToken);
   }
 
@@ -213,6 +216,9 @@ class EpochConsensus implements Consensus {
         this.#isSuspended = false;
         this.#record = input.record;
         return this.#start(nowMs, input.unsigned, input.pending);
+      case 'recovery':
+        this.#recoveries.set(input.link.certificate.commits[0]!.epoch, input.link);
+        return this.#expectRecovery(nowMs);
       case 'expect':
         this.#expected = input.committee;
         return;
@@ -274,11 +280,12 @@ class EpochConsensus implements Consensus {
 
   /**
    * The record to start an epoch with. It is empty in a new epoch. In an epoch before that of the stored record it is null, because nothing
-   * may be signed there.
+   * may be signed there. The same holds up to an epoch that a recovery has ended.
    */
   #recordFor(committee: Committee, self: AuthorIndex): SignedRecord | null {
     const record = this.#record;
     if (!record || record.epoch > committee.epoch) return null;
+    if (this.#recoveries.keys().some((epoch) => epoch >= committee.epoch)) return null;
     if (record.epoch === committee.epoch) return record;
     return emptyRecord(committee, self, { index: record.votedIndex, digest: record.votedDigest });
   }
@@ -373,7 +380,13 @@ class EpochConsensus implements Consensus {
     const names = next.validators.map(({ name }) => name);
     this.#guard.decided.reseat(before.committee.validators.map(({ name }) => names.indexOf(name)));
     this.#install(next, before.nextToken, certificate);
+    this.#expectRecovery(nowMs);
     if (this.#started) this.#start(nowMs, null, []);
+  }
+
+  #expectRecovery(nowMs: number): void {
+    const link = this.#recoveries.get(this.committee.epoch);
+    if (link) this.#engine.step(nowMs, { type: 'recovery', link });
   }
 
   /** Continues in the epoch that this node was in before a restart, without a replay of earlier epochs. */

@@ -222,7 +222,8 @@ export class Engine {
         return this.#pipeline.restore(input.snapshot, blocks, input.commits);
       }
       case 'replay': {
-        const { commit, blocks, isCertified } = input.record;
+        const { commit, blocks, isCertified, members } = input.record;
+        if (members) return this.#pipeline.replayRecovery(commit, members);
         return this.#pipeline.replay(commit, blocks as readonly Block[] as readonly VerifiedBlock[], isCertified);
       }
       case 'reload':
@@ -246,6 +247,10 @@ export class Engine {
         return this.#pipeline.executed(input);
       case 'certified':
         return this.#pipeline.adoptCertificate(input.certificate);
+      case 'recovery':
+        return this.#pipeline.expectRecovery(input.link);
+      case 'planRecovery':
+        return this.#pipeline.addRecovery(input.members, null);
       case 'submit':
         return this.#submit(input.submissions);
       case 'makeRounds':

@@ -113,6 +113,10 @@ export class Horizon {
   get lastDigest(): CommitDigest {
     return this.#lastDigest;
   }
+  /** The newest executed commit of this epoch. */
+  get lastCommit(): Commit | undefined {
+    return this.#executed.get(this.#executedIndex)?.commit;
+  }
   get certifiedIndex(): number {
     return this.#certifiedIndex;
   }

@@ -1,7 +1,7 @@
 import type { DecisionList } from '../protocol/blocks/decisions.ts';
 import type { Payload } from '../protocol/blocks/payload.ts';
 import type { Committee } from '../protocol/committee/committee.ts';
-import type { Validator } from '../protocol/committee/members.ts';
+import type { Members, Validator } from '../protocol/committee/members.ts';
 import type { Message } from '../protocol/messages.ts';
 import type { EpochLink } from '../protocol/proofs/epoch-chain.ts';
 import type {
@@ -45,6 +45,8 @@ export interface CommitRecord {
   readonly blocks: readonly SignedBlock[];
   /** True if this node's store has a certificate of this commit or of a later one. */
   readonly isCertified?: boolean;
+  /** The members of the next epoch, if this is a recovery commit. */
+  readonly members?: Members | undefined;
 }
 
 /** The inputs of a consensus. They name a peer by its number in the roster, which stays the same over epochs. */
@@ -93,6 +95,13 @@ type InputOf<Peer> =
     }
   /** The stored certificate of an epoch's last commit. It comes before `start`, and only if no later commit is stored. */
   | { readonly type: 'certified'; readonly certificate: Certificate }
+  /**
+   * A verified end of this epoch or a later one that operators have signed offline. Nothing is signed up to that epoch any more, and nothing
+   * but the link's commit is ordered at its index.
+   */
+  | { readonly type: 'recovery'; readonly link: EpochLink }
+  /** Executes a recovery commit with these members now. Operators compute the commit that they sign with it; a running node never does. */
+  | { readonly type: 'planRecovery'; readonly members: Members }
   | { readonly type: 'message'; readonly peer: Peer; readonly bytes: Uint8Array }
   | { readonly type: 'peerUp'; readonly peer: Peer }
   | { readonly type: 'peerDown'; readonly peer: Peer }

@@ -12,6 +12,8 @@ import { type Committee, committeeHash, type LeaderSchedule } from '../protocol/
 import type { Members } from '../protocol/committee/members.ts';
 import { applyUpgrade, readUpgrade } from '../protocol/committee/upgrade.ts';
 import { MAX_CERTIFICATE_COMMITS } from '../protocol/constants.ts';
+import type { EpochLink } from '../protocol/proofs/epoch-chain.ts';
+import { isRecoveryCommit, recoveryLeader } from '../protocol/proofs/recovery.ts';
 import type {
   AcceptedBlock,
   Block,
@@ -24,7 +26,7 @@ import type {
   SignedRecord,
   VerifiedBlock,
 } from '../protocol/types.ts';
-import { Focus, type Unopened } from './focus/focus.ts';
+import { type DecidedCommit, Focus, type Unopened } from './focus/focus.ts';
 import type { ReplayGuard } from './focus/replay-guard.ts';
 import { type ExecutionResult, Horizon } from './horizon.ts';
 import type { Outbox } from './outbox.ts';
@@ -92,6 +94,10 @@ export class Pipeline {
   /** Snapshots of commits that are not executed yet, in order. */
   readonly #captured: Captured[] = [];
   #closing: Closing | null = null;
+  /** The end of this epoch, if operators have added a recovery commit. */
+  #recovery: { readonly commit: Commit; readonly members: Members } | null = null;
+  /** False between two commits of one leader. */
+  #isLeaderDone = true;
   readonly #gcWindow = new GcWindow();
   /** The commits that are not known to be certified, in order, each with the gcRound that it left. */
   readonly #unproven: { readonly index: number; readonly gcRound: number; readonly leaderRound: number }[] = [];
@@ -148,7 +154,7 @@ export class Pipeline {
    * shows two committed blocks of one slot, more than f of the stake is faulty, and this node halts.
    */
   #nextCommit(): OrderedCommit | undefined {
-    if (this.#halted || this.#closing) return undefined;
+    if (this.#halted || this.#closing || this.prism.index + 1 === this.#recovery?.commit.index) return undefined;
     // One certificate proves at most this many commits. A longer stretch could never be proven to a node that is behind.
     if (this.prism.index >= this.provenIndex + MAX_CERTIFICATE_COMMITS) return undefined;
     try {
@@ -211,6 +217,39 @@ export class Pipeline {
     this.#absorb(ordered, digest);
   }
 
+  /** Takes a verified end of this epoch that operators have signed. A recovery commit is executed as soon as its predecessor is. */
+  expectRecovery({ certificate, members }: EpochLink): void {
+    const commit = certificate.commits[0]!;
+    if (isRecoveryCommit(commit)) this.#recovery = { commit, members };
+    this.adoptCertificate(certificate);
+    this.#recoverIfDue();
+  }
+
+  #recoverIfDue(): void {
+    if (!this.#recovery || this.#halted || this.#closing || this.horizon.lag > 0) return;
+    const { commit, members } = this.#recovery;
+    if (commit.index === this.prism.index + 1) this.addRecovery(members, commitDigest(this.#kernels, commit));
+  }
+
+  /** The same as {@link replay} for a recovery commit. */
+  replayRecovery(commit: Commit, members: Members): void {
+    this.#replayedIndex = commit.index;
+    this.addRecovery(members, commitDigest(this.#kernels, commit));
+  }
+
+  /** Ends the epoch with a commit that orders no block, and expires all open proposals. All earlier commits must be executed. */
+  addRecovery(members: Members, expected: CommitDigest | null): void {
+    const { lastCommit } = this.horizon;
+    // The members with new keys need a snapshot that the others share, and no later one is written without them.
+    if (lastCommit && this.#snapshotEvery > 0 && this.#isLeaderDone) {
+      this.#capture(lastCommit.index);
+      this.#handOut(lastCommit);
+    }
+    const ordered = this.prism.addEmpty(recoveryLeader(lastCommit?.leader.round ?? 0));
+    this.#enqueue(ordered, this.focus.expireAll(), expected, members);
+    this.#execute();
+  }
+
   /** The application has executed the oldest commit that waited for it. */
   executed(result: ExecutionResult): void {
     const done = this.horizon.executed(result);
@@ -237,6 +276,7 @@ export class Pipeline {
     this.#handOut(commit);
     this.#adoptProven();
     this.certify();
+    this.#recoverIfDue();
     this.#execute();
   }
 
@@ -330,19 +370,14 @@ export class Pipeline {
 
   #absorb(ordered: OrderedCommit, expected: CommitDigest | null): void {
     const decided = this.focus.apply(ordered);
-    const { index, timestampMs, blocks } = ordered;
-    if (decided.upgrade) {
-      const members = applyUpgrade(this.#committee, readUpgrade(decided.upgrade.proposal));
-      this.#closing = { index, timestampMs, members, digest: null, certificate: null };
-      this.horizon.enqueue(ordered, decided, expected, committeeHash(this.#kernels, members));
-    } else this.horizon.enqueue(ordered, decided, expected);
-    const replayed = index <= this.#replayedIndex;
-    this.#out.event({ type: 'committed', index, timestampMs, blocks, decisions: decided.decisions, replayed });
-    if (decided.decisions.length > 0) this.#listener.decided(decided.decisions, timestampMs);
+    const { index, timestampMs } = ordered;
+    const members = decided.upgrade && applyUpgrade(this.#committee, readUpgrade(decided.upgrade.proposal));
+    this.#enqueue(ordered, decided, expected, members);
     for (const each of decided.unopened) this.#listener.unopened(each);
     for (const key of decided.settled) this.#freePayload(key);
     // A leader's history may be split into several commits. All of them use the gcRound from before the first.
     const isLast = isWhole(ordered);
+    this.#isLeaderDone = isLast;
     const { round } = ordered.leader;
     const dropped = isLast ? this.dag.collect(round, this.#gcWindow.committed(round, timestampMs)) : [];
     if (dropped.length > 0) this.#listener.dropped(dropped);
@@ -350,8 +385,23 @@ export class Pipeline {
     this.#raiseFloor();
     const isDue = isLast && this.#isSnapshotDue(index);
     // The next epoch starts from the certificate of this commit, so the last commit of an epoch needs no snapshot.
-    if (isDue && !replayed && !this.#closing) this.#capture(index);
+    if (isDue && index > this.#replayedIndex && !this.#closing) this.#capture(index);
     this.#execute();
+  }
+
+  /** Hands a commit to Horizon. `members`: those of the next epoch, if the commit ends this one. */
+  #enqueue(
+    ordered: OrderedCommit,
+    decided: DecidedCommit,
+    expected: CommitDigest | null,
+    members: Members | null,
+  ): void {
+    const { index, timestampMs, blocks } = ordered;
+    if (members) this.#closing = { index, timestampMs, members, digest: null, certificate: null };
+    this.horizon.enqueue(ordered, decided, expected, members ? committeeHash(this.#kernels, members) : undefined);
+    const replayed = index <= this.#replayedIndex;
+    this.#out.event({ type: 'committed', index, timestampMs, blocks, decisions: decided.decisions, replayed });
+    if (decided.decisions.length > 0) this.#listener.decided(decided.decisions, timestampMs);
   }
 
   /** The first commit of a later epoch has a snapshot, because a node can catch up only from members of the epoch that it starts in. */

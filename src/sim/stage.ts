@@ -12,6 +12,7 @@ import {
 import type { Clients } from './clients.ts';
 import type { Lag, SimNetwork, Tamper } from './edges/network.ts';
 import { cheapSignature } from './edges/signatures.ts';
+import { type Disaster, Operators } from './operators.ts';
 import { Pupils } from './pupils.ts';
 import type { SeededRandom } from './random.ts';
 import type { Invariants } from './rules/invariants.ts';
@@ -178,6 +179,12 @@ export class Stage {
     this.#parts.world.note(`v${validator.index} gets an old copy of its disk`);
     this.#parts.clients.release(validator);
     restore();
+  }
+
+  /** Lets the operators recover the network. `then` is told whether the lost members have got new keys. */
+  recover(disaster: Disaster, then: (isDone: boolean) => void): void {
+    const { world, invariants, wait } = this.#parts;
+    wait(new Operators(world, invariants).recover(disaster).then(then));
   }
 
   /** Sets the system clock of a validator `ms` ahead of the right time. */

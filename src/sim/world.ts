@@ -74,6 +74,9 @@ export interface Counters {
   newcomers: number;
   /** Epochs that ended. */
   epochs: number;
+  /** Epochs that operators ended offline, and those in which a lost member had the newest certificate. */
+  recoveries: number;
+  lostCertificates: number;
   /** Rounds in which the members have trained their model. */
   learningRounds: number;
 }
@@ -119,6 +122,8 @@ function zeroCounters(): Counters {
     bodyDeletions: 0,
     newcomers: 0,
     epochs: 0,
+    recoveries: 0,
+    lostCertificates: 0,
     learningRounds: 0,
   };
 }

@@ -72,6 +72,7 @@ describe('what a scenario is for happens in it', () => {
     ['callers', ['calls', 'partitions']],
     ['reviews', ['findings', 'reviewLies', 'followed', 'bodyDeletions']],
     ['reviews-return', ['findings', 'newcomers', 'snapshotInstalls']],
+    ['disaster', ['recoveries', 'lostCertificates', 'newcomers']],
     ['pruned', ['prunings', 'pruned', 'snapshotStarts', 'synced']],
   ] as const)('%s: %j', async (name, counters) => {
     const seen = new Map<string, number>();

@@ -11,6 +11,7 @@ import {
   applyUpgrade,
   emptyUpgrade,
   type Join,
+  type Rotation,
   UPGRADE_KIND,
   UPGRADE_VERSION,
   type Upgrade,
@@ -28,7 +29,7 @@ interface StakeOf {
   readonly stake: number;
 }
 
-interface Renewal {
+export interface Renewal {
   readonly name: string;
   readonly file: string;
 }
@@ -90,7 +91,7 @@ async function upgradeOf(committee: Committee, options: ChangeOptions): Promise<
   const { leave, stake, rotate, parameter } = options;
   const joins = options.join === undefined ? [] : [await joinOf(options.join)];
   const author = (name: string) => authorNamed(committee, name);
-  const rotations = rotate === undefined ? [] : [{ ...(await joinOf(rotate.file)), author: author(rotate.name) }];
+  const rotations = rotate === undefined ? [] : [await rotationOf(committee, rotate)];
   const size = committee.size + joins.length - leave.length;
   const parameters = parametersOf(committee.parameters, parameter, size);
   if (!namesChange(options)) {
@@ -115,7 +116,7 @@ function stakeOf(text: string): StakeOf {
 }
 
 /** NAME=FILE. Throws `USAGE_ROTATE`. */
-function renewal(text: string): Renewal {
+export function renewal(text: string): Renewal {
   const match = /^([^=]+)=(.+)$/.exec(text);
   if (match !== null) return { name: match[1]!, file: match[2]! };
   throw new UsageError('USAGE_ROTATE', `--rotate takes NAME=FILE, e.g. node-3=keys.json, not ${JSON.stringify(text)}.`);
@@ -150,6 +151,11 @@ function parametersOf(agreed: Parameters, changes: readonly string[], size: numb
     parameters[name] = Number(match[2]);
   }
   return parameters;
+}
+
+/** Throws `USAGE_VALIDATOR`, `FILE_KEYS`, and the errors of reading the file. */
+export async function rotationOf(committee: Committee, { name, file }: Renewal): Promise<Rotation> {
+  return { ...(await joinOf(file)), author: authorNamed(committee, name) };
 }
 
 /** New keys from a file that `pq committee consent` wrote. Throws `FILE_KEYS`, and the errors of reading the file. */

@@ -142,6 +142,13 @@ export class Focus {
     return { ...decided, unopened, settled: this.#dropDecidedTargets() };
   }
 
+  /** Ends the epoch: later votes would come from another committee, so all proposals without a verdict expire. */
+  expireAll(upgrade: IdentifiedProposal | null = null): DecidedCommit {
+    const open = this.#open.all();
+    for (const entry of open) entry.verdict ??= { decision: 'EXPIRED', reason: 'EPOCH' };
+    return this.#closeAll(open, upgrade);
+  }
+
   /** A copy of everything that later decisions depend on. */
   capture(): FocusState {
     const open = this.#open.all();
@@ -324,10 +331,12 @@ export class Focus {
     for (let i = 0; i < due.length; i++) due[i]!.verdict = this.#verdict(due[i]!, tallied[i]!, commit);
     this.#resolveConflicts(due);
     const upgrade = approvedUpgrade(due);
-    // The epoch ends here. Later votes would come from another committee, so all open proposals expire.
-    const ending = upgrade ? this.#open.all() : due;
-    if (upgrade) for (const entry of ending) entry.verdict ??= { decision: 'EXPIRED', reason: 'EPOCH' };
-    const decided = ending.filter(({ verdict }) => verdict !== undefined);
+    return upgrade ? this.expireAll(upgrade) : this.#closeAll(due, null);
+  }
+
+  /** Closes those of the proposals that have a verdict. */
+  #closeAll(entries: readonly OpenProposal[], upgrade: IdentifiedProposal | null): DecidedCommit {
+    const decided = entries.filter(({ verdict }) => verdict !== undefined);
     const proposals = decided.map(({ proposal }) => proposal);
     const votes = this.#votesOn(decided);
     const decisions = DecisionList.blank(decided.length);

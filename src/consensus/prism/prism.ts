@@ -109,6 +109,11 @@ export class Prism {
     return { commit: ordered, admissions };
   }
 
+  /** The next commit, without blocks and at the time of the last one. Nothing may be ordered after it. */
+  addEmpty(leader: Ref): OrderedCommit {
+    return this.#record(leader, this.#timestampMs, []);
+  }
+
   /** Continues after a leader, or with the same leader if it has more blocks to order. All later slots are decided again. */
   #goOn(round: number, offset: number, isWhole: boolean): void {
     [this.#round, this.#offset] = [round, offset];

@@ -8,6 +8,7 @@ import {
   encodeEpochChain,
   encodeEpochLink,
 } from '../../protocol/proofs/epoch-chain.ts';
+import { isRecovery } from '../../protocol/proofs/recovery.ts';
 import type { Certificate } from '../../protocol/types.ts';
 import type { Store } from '../../store/store.ts';
 
@@ -64,6 +65,16 @@ export class Epochs {
   /** The certificate of the last commit of an epoch, if it is over. */
   closing(epoch: number): Certificate | undefined {
     return this.link(epoch)?.certificate;
+  }
+
+  /** The stored links from the end of `epoch` on. */
+  *linksFrom(epoch: number): Generator<EpochLink> {
+    for (let [next, link] = [epoch, this.link(epoch)]; link !== undefined; link = this.link(++next)) yield link;
+  }
+
+  /** The links from the end of `epoch` on that operators have signed offline. */
+  recoveriesFrom(epoch: number): EpochLink[] {
+    return [...this.linksFrom(epoch).filter(({ certificate }) => isRecovery(certificate))];
   }
 
   /** The encoded chain from the committee of `epoch` on, as far as it fits one answer. To get the rest, ask again from a later epoch. */

@@ -7,6 +7,7 @@ import { decodeCommit } from '../../protocol/blocks/commit.ts';
 import { REF_BYTES } from '../../protocol/blocks/header.ts';
 import { GC_DEPTH_ROUNDS, MAX_FETCH_REFS, MAX_SYNC_COMMITS, SIGNATURE_BYTES } from '../../protocol/constants.ts';
 import { encodeMessage, type Message, type SyncedCommit } from '../../protocol/messages.ts';
+import { isRecoveryCommit } from '../../protocol/proofs/recovery.ts';
 import { OFFSET_BYTES } from '../../protocol/ssz.ts';
 import type { CommitIndex, PeerNumber, Ref } from '../../protocol/types.ts';
 import { TokenBucket } from '../../qzmq/token-bucket.ts';
@@ -127,9 +128,9 @@ export class HistoryServer {
     return round <= oldest.leaderRound - GC_DEPTH_ROUNDS;
   }
 
-  #sendPruned(peer: PeerNumber): void {
+  #sendPruned(peer: PeerNumber, first = this.#store.firstCommitIndex): void {
     if (!this.#affords(peer)) return;
-    this.#send(peer, encodeMessage({ kind: 'pruned', first: this.#store.firstCommitIndex as CommitIndex }));
+    this.#send(peer, encodeMessage({ kind: 'pruned', first: first as CommitIndex }));
   }
 
   #serveClosing(peer: PeerNumber, epoch: number): void {
@@ -152,6 +153,9 @@ export class HistoryServer {
       if (entry.index > to || (commits.length > 0 && refBytes > MAX_SERVED_REF_BYTES)) break;
       if (!this.#affords(peer)) return;
       const commit = decodeCommit(entry.commit);
+      // A peer gets a recovery commit with the chain of epochs. Earlier releases cannot execute one, and need a later snapshot.
+      if (isRecoveryCommit(commit) && commits.length === 0) return this.#sendPruned(peer, from + 1);
+      if (isRecoveryCommit(commit)) break;
       commits.push({ commit, refs: refsOf(entry) });
       if (!equalBytes(commit.nextCommitteeHash, commit.committeeHash)) break;
     }

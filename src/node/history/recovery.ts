@@ -12,6 +12,7 @@ import { decodeCommit, encodeCommit } from '../../protocol/blocks/commit.ts';
 import { Payload } from '../../protocol/blocks/payload.ts';
 import { isStripped } from '../../protocol/blocks/stripped-block.ts';
 import type { EpochLink } from '../../protocol/proofs/epoch-chain.ts';
+import { isRecoveryCommit } from '../../protocol/proofs/recovery.ts';
 import type {
   Block,
   Certificate,
@@ -47,7 +48,7 @@ export interface RecoveryParts {
   readonly consensus: Pick<Consensus, 'status' | 'isDecided'>;
   /** Steps the consensus. Carries out all its outputs, executions included, before it returns. */
   readonly post: (input: Input) => void;
-  readonly epochs: Pick<Epochs, 'closing' | 'link'>;
+  readonly epochs: Pick<Epochs, 'closing' | 'link' | 'recoveriesFrom'>;
   /** The newest commit that the stored certificates prove. */
   readonly certifiedIndex: number;
   /** The last-signed record. Null: this node has none and must not sign. */
@@ -122,6 +123,7 @@ function startConsensus(
     if (!committed.has(digestKey(block.ref.digest))) blocks.push(block);
   }
   post({ type: 'reload', blocks });
+  for (const link of parts.epochs.recoveriesFrom(epoch)) post({ type: 'recovery', link });
   // The history with a decision may be deleted already, while the consensus remembers it until the proposal's expiry.
   admission.settle(
     undecided
@@ -189,7 +191,8 @@ export async function replayCommits(parts: HistoryParts, after: number, committe
   for (const entry of store.commits(after + 1)) {
     const blocks = blocksOf(kernels, store, entry);
     const commit = decodeCommit(entry.commit);
-    post({ type: 'replay', record: { commit, blocks, isCertified: entry.index <= parts.certifiedIndex } });
+    const members = isRecoveryCommit(commit) ? epochs.link(commit.epoch)?.members : undefined;
+    post({ type: 'replay', record: { commit, blocks, members, isCertified: entry.index <= parts.certifiedIndex } });
     if (consensus.status().executedIndex !== entry.index) {
       throw incomplete(`Commit ${entry.index} cannot be replayed`, { index: entry.index });
     }
@@ -275,7 +278,8 @@ function commitsUpTo(store: HistoryParts['store'], { index, epoch }: Commit): Co
   return commits;
 }
 
-function blocksOf(kernels: Kernels, store: HistoryParts['store'], entry: CommitEntry): SignedBlock[] {
+/** The blocks of a stored commit. Throws `STORE_INCOMPLETE`. */
+export function blocksOf(kernels: Kernels, store: HistoryParts['store'], entry: CommitEntry): SignedBlock[] {
   return blocksAt(kernels, store, refsOf(entry), entry.index);
 }
 

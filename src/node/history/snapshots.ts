@@ -52,11 +52,12 @@ export class Snapshots {
   }
 
   /**
-   * Starts to write a snapshot, unless another one is being written. `consensus`: its state after the commit that the application executed
+   * Starts to write a snapshot, unless another one is being written, or a replay hands out an old one. `consensus`: its state after the commit that the application executed
    * last.
    */
   take(consensus: ConsensusSnapshot): void {
     if (this.#writing !== undefined || this.#stopped) return;
+    if (consensus.commit.index <= (this.#parts.files.indexes[0] ?? 0)) return;
     const state = this.#parts.application.snapshot();
     this.#writing = this.#write(consensus, state).finally(() => {
       state.close();

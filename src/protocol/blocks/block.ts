@@ -104,7 +104,16 @@ export function headerDigest(
 }
 
 /** The bytes that {@link headerDigest} hashes after its prefix. A signer in another process reads the round from them. */
-export function headerPreimage(kernels: Kernels, { header, parentsHash, votesHash }: Block): Uint8Array {
+export function headerPreimage(
+  kernels: Kernels,
+  {
+    header,
+    parentsHash,
+    votesHash,
+  }: Pick<Block, 'parentsHash' | 'votesHash'> & {
+    readonly header: HeaderFields & Pick<Header, 'commitVotes'>;
+  },
+): Uint8Array {
   const writer = new SszWriter(HEADER_PREIMAGE_BYTES);
   writeFields(writer, header);
   const commitVotesHash = kernels.sha3_256(encodeCommitVotes(header.commitVotes));

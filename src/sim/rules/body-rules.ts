@@ -24,6 +24,7 @@ export class BodyRules {
   }
 
   committed(index: number, timestampMs: number, blocks: readonly AcceptedBlock[]): void {
+    if (blocks.length === 0) return;
     const { header, ref } = blocks.at(-1)!;
     this.#commits[index - 1] ??= { epoch: header.epoch, round: ref.round, timestampMs, blocks };
   }

@@ -74,9 +74,10 @@ export class DecisionOracle {
     this.#required = Math.max(total - faulty, Math.ceil((parameters.requiredVotesPerMille * total) / 1000));
   }
 
-  /** The decisions of the next commit. */
+  /** The decisions of the next commit. A recovery commit has no blocks, and ends the epoch. */
   decide(timestampMs: number, blocks: readonly AcceptedBlock[]): Decision[] {
-    const leaderRound = blocks.at(-1)?.ref.round ?? 0;
+    if (blocks.length === 0) return this.#close([], true);
+    const leaderRound = blocks.at(-1)!.ref.round;
     forget(this.memory.decided, timestampMs);
     forget(this.memory.claims, timestampMs);
     const committed = [...this.#leaders, ...blocks];
@@ -89,7 +90,12 @@ export class DecisionOracle {
     const isLast = verdicts.some((verdict, i) => {
       return verdict?.decision === 'APPROVED' && open[i]!.proposal.proposal.kind === UPGRADE_KIND;
     });
-    return open.flatMap(({ proposal }, i): Decision[] => {
+    return this.#close(verdicts, isLast);
+  }
+
+  /** `verdicts` are those of the open proposals, in their order. */
+  #close(verdicts: readonly (Decision | undefined)[], isLast: boolean): Decision[] {
+    return [...this.#open.values()].flatMap(({ proposal }, i): Decision[] => {
       const left: Decision = { id: proposal.id, decision: 'EXPIRED', reason: 'EPOCH', confidence: 0 };
       const decision = verdicts[i] ?? (isLast ? left : undefined);
       if (!decision) return [];

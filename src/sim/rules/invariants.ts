@@ -25,12 +25,13 @@ interface Epoch {
   readonly committee: Committee;
   readonly quorum: number;
   readonly order: OrderOracle;
-  readonly decisions: DecisionOracle;
+  decisions: DecisionOracle;
 }
 
 /** The content of a commit, as the first validator reported it. All others must report the same. */
 interface Agreed {
-  readonly blocks: readonly string[];
+  readonly timestampMs: number;
+  readonly blocks: readonly AcceptedBlock[];
   readonly decisions: string;
 }
 
@@ -42,8 +43,15 @@ export class Invariants {
   readonly #digests: string[] = [];
   readonly #decided = new Map<string, { readonly decision: Decision; readonly index: number }>();
   readonly #proposals = new Map<string, IdentifiedProposal>();
-  readonly #executedNonces = new Set<string>();
+  /** The commit that executed each nonce. */
+  readonly #executedNonces = new Map<string, number>();
+  /** The newest commit that each validator has certified. */
+  readonly #certifiedAt = new Map<number, number>();
+  /** The hash of the snapshot of each commit. */
+  readonly #snapshots: string[] = [];
   #decisiveIndex = 0;
+  /** The newest recovery. Only the commit with this index may have no blocks. */
+  #recovery: { readonly epoch: number; readonly index: number } | undefined;
   #violation: PqError | null = null;
 
   constructor(world: SimWorld, keysOf: KeysOf) {
@@ -76,6 +84,39 @@ export class Invariants {
   }
   decisionOn(id: Uint8Array): { readonly decision: Decision; readonly index: number } | undefined {
     return this.#decided.get(digestKey(id));
+  }
+
+  /** The newest epoch that operators have ended offline; −1 if there is none. */
+  get recoveredEpoch(): number {
+    return this.#recovery?.epoch ?? -1;
+  }
+
+  certifiedAt(validator: number): number {
+    return this.#certifiedAt.get(validator) ?? 0;
+  }
+
+  /** Checks that all snapshots of one commit have the same bytes. */
+  snapshot(validator: number, index: number, digest: Uint8Array): void {
+    this.#snapshots[index] ??= toHex(digest);
+    if (this.#snapshots[index] !== toHex(digest))
+      this.fail('SIM_DISAGREEMENT', { validator, index, on: 'the snapshot' });
+  }
+
+  /** Operators continue the chain after commit `last`. Nobody may have certified a later one, and these are forgotten. */
+  recovered(epoch: number, last: number): void {
+    for (const [validator, index] of this.#certifiedAt) {
+      if (index > last) this.fail('SIM_CERTIFICATE_LOST', { validator, index, last });
+    }
+    this.#recovery = { epoch, index: last + 1 };
+    for (const list of [this.#agreed, this.#digests]) list.splice(last);
+    this.#snapshots.splice(last + 1);
+    for (const [id, { index }] of this.#decided) if (index > last) this.#decided.delete(id);
+    for (const [nonce, index] of this.#executedNonces) if (index > last) this.#executedNonces.delete(nonce);
+    this.#decisiveIndex = this.#agreed.findLastIndex(({ decisions }) => decisions !== '') + 1;
+    for (const each of this.#epochs) each.decisions = this.#decisionOracle(each.committee);
+    for (const [i, { timestampMs, blocks }] of this.#agreed.entries()) {
+      this.#epochOf(i + 1).decisions.decide(timestampMs, blocks);
+    }
   }
 
   /** Records a violation. Only the first one is kept, because later ones may be its consequences. */
@@ -115,20 +156,27 @@ export class Invariants {
   }
 
   #begin(committee: Committee): void {
-    const { stakes, parameters, genesisTimeMs } = committee;
-    const keysOf = keysWithUpgrades(this.#world.kernels, committee, this.#keysOf);
+    const { stakes, genesisTimeMs } = committee;
     this.#epochs.push({
       committee,
       quorum: quorumOf(stakes),
       order: new OrderOracle(stakes, genesisTimeMs),
-      decisions: new DecisionOracle(
-        stakes,
-        parameters,
-        keysOf,
-        this.#epochs.at(-1)?.decisions.memory,
-        this.#world.settings.pooled ? POOLED_KINDS : undefined,
-      ),
+      decisions: this.#decisionOracle(committee),
     });
+  }
+
+  #decisionOracle(committee: Committee): DecisionOracle {
+    return new DecisionOracle(
+      committee.stakes,
+      committee.parameters,
+      keysWithUpgrades(this.#world.kernels, committee, this.#keysOf),
+      this.#epochs[committee.epoch - 1]?.decisions.memory,
+      this.#world.settings.pooled ? POOLED_KINDS : undefined,
+    );
+  }
+
+  #epochOf(index: number): Epoch {
+    return this.#epochs.findLast(({ committee }) => committee.origin.index < index)!;
   }
 
   /** Checks that all validators have the same committee in the same epoch. */
@@ -142,13 +190,13 @@ export class Invariants {
 
   /** Checks that all validators agree on order and decisions, and that both follow the rules. */
   #committed(validator: number, { index, timestampMs, blocks, decisions }: EventOf<'committed'>): void {
-    const said = { blocks: blocks.map(({ ref }) => refKey(ref)), decisions: spelled(decisions) };
+    const said = { timestampMs, blocks, decisions: spelled(decisions) };
     const agreed = this.#agreed[index - 1];
     if (agreed) {
       const isSame =
         agreed.decisions === said.decisions &&
         agreed.blocks.length === said.blocks.length &&
-        agreed.blocks.every((key, i) => key === said.blocks[i]);
+        agreed.blocks.every(({ ref }, i) => refKey(ref) === refKey(blocks[i]!.ref));
       if (!isSame) this.fail('SIM_DISAGREEMENT', { validator, index, on: 'order or decisions' });
       return;
     }
@@ -165,9 +213,10 @@ export class Invariants {
     blocks: readonly AcceptedBlock[],
     decisions: DecisionList,
   ): void {
-    const epoch = this.#epochs[blocks.at(-1)?.header.epoch ?? 0];
+    const isRecovery = blocks.length === 0 && index === this.#recovery?.index;
+    const epoch = isRecovery ? this.#epochOf(index) : this.#epochs[blocks.at(-1)?.header.epoch ?? 0];
     if (!epoch) return this.fail('SIM_COMMIT_OF_NO_EPOCH', { validator, index });
-    const complaint = epoch.order.committed(index, timestampMs, blocks);
+    const complaint = isRecovery ? undefined : epoch.order.committed(index, timestampMs, blocks);
     if (complaint) return this.fail(complaint.code, { validator, ...complaint.data });
     const meant = spelled(epoch.decisions.decide(timestampMs, blocks));
     if (meant !== spelled(decisions)) this.fail('SIM_DECIDED_OTHERWISE', { index, said: spelled(decisions), meant });
@@ -192,12 +241,13 @@ export class Invariants {
       if (decision !== 'APPROVED' || receipt !== 0 || payment?.kind !== TRANSFER_KIND) continue;
       const nonce = `${toHex(payment.account)}/${payment.transfer.nonce}`;
       if (this.#executedNonces.has(nonce)) this.fail('SIM_NONCE_TWICE', { validator, index });
-      this.#executedNonces.add(nonce);
+      this.#executedNonces.set(nonce, index);
     }
   }
 
   #certified(validator: number, { index, digest, certificate }: EventOf<'certified'>): void {
     if (this.#digests[index - 1] !== toHex(digest)) this.fail('SIM_CERTIFIED_OTHER', { validator, index });
+    this.#certifiedAt.set(validator, Math.max(index, this.certifiedAt(validator)));
     const epoch = this.#epochs[certificate.commits.at(-1)?.epoch ?? 0];
     const signers = new Set(certificate.entries.map(({ fields }) => fields.author));
     const stake = [...signers].reduce((sum, author) => sum + (epoch?.committee.stakes[author] ?? 0), 0);

@@ -89,6 +89,7 @@ export class SigningRules {
     const before = signer.signed.get(place) ?? toHex(digest);
     if (before !== toHex(digest)) this.#invariants.fail('SIM_DOUBLE_SIGNATURE', { index, epoch, round });
     signer.signed.set(place, before);
+    if (epoch <= this.#invariants.recoveredEpoch) this.#invariants.fail('SIM_SIGNED_AFTER_RECOVERY', { index, epoch });
     const last = epoch === signer.epoch ? signer.round : 0;
     const isLeftBehind = signer.leaderRound > GC_DEPTH && last <= signer.leaderRound - GC_DEPTH;
     if (round > last + 1 && !signer.mayJump && !isLeftBehind) {

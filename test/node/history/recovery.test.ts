@@ -42,7 +42,7 @@ async function recoverFrom(store: Store, happened: string[] = []) {
     store,
     consensus,
     record: null,
-    epochs: { closing: () => undefined, link: () => undefined },
+    epochs: { closing: () => undefined, link: () => undefined, recoveriesFrom: () => [] },
     certifiedIndex: 0,
     snapshots: new SimSnapshots(),
     application: new EchoApplication(),

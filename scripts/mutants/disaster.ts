@@ -1,0 +1,33 @@
+/** Breakages of the recovery from a disaster. */
+import type { SimulatedMutant } from './simulated.ts';
+
+export const SIMULATED_DISASTER_MUTANTS: readonly SimulatedMutant[] = [
+  {
+    name: 'disaster: a survivor reports only the commits that it has voted for',
+    file: 'node/disaster/survivor.ts',
+    from: 'commit: store.lastCommitIndex, signedEpoch',
+    to: 'commit: record.votedIndex, signedEpoch',
+    scenario: 'disaster',
+  },
+  {
+    name: 'disaster: open proposals stay undecided',
+    file: 'consensus/focus/focus.ts',
+    from: 'for (const entry of open) entry.verdict ??=',
+    to: 'for (const entry of upgrade ? open : []) entry.verdict ??=',
+    scenario: 'disaster',
+  },
+  {
+    name: 'disaster: a survivor orders a commit of its own in place of the recovery commit',
+    file: 'consensus/pipeline.ts',
+    from: ' || this.prism.index + 1 === this.#recovery?.commit.index',
+    to: '',
+    scenario: 'disaster',
+  },
+  {
+    name: 'disaster: a survivor that catches up signs blocks of the ended epoch',
+    file: 'consensus/consensus.ts',
+    from: 'if (this.#recoveries.keys().some((epoch) => epoch >= committee.epoch)) return null;',
+    to: '',
+    scenario: 'disaster',
+  },
+];

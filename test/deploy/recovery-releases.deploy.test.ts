@@ -1,0 +1,39 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { mainFile } from '../../src/cli/devnet/launch.ts';
+import { decideAt, followManual, loseDisks, startFour } from '../cli/disaster.ts';
+import { runPq, SOON } from '../cli/members.ts';
+import { releasedProgram } from '../support/released-program.ts';
+
+test('homes of release 4606d6c0 are recovered, and its verifier and validator follow the recovery', async ({
+  skip,
+}) => {
+  const old = releasedProgram('4606d6c0', skip);
+  const members = await startFour({ program: old });
+  const [before] = await loseDisks(members);
+  await followManual(members, async (command) => (command.includes('--home dave-2') ? 'skip' : undefined));
+  for (const name of ['alice', 'bob']) members.start(name, name, mainFile());
+  members.start('carol', 'carol-2', mainFile());
+  await members.ready('carol');
+  await decideAt(members, 'carol', 'after');
+
+  members.start('dave', 'dave-2', old);
+  await members.running.get('dave').says(/SNAPSHOT_INSTALLED/);
+  await members.stop('bob');
+  await decideAt(members, 'alice', 'with the vote of the released validator');
+
+  await members.pq('committee chain --home alice --out chain.bin');
+  for (const asked of [{ id: before.outcome.id }, { kind: 'loan', key: 'after' }]) {
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' } };
+    const get = () =>
+      fetch(`${members.apiOf('carol')}/pq.v1.Decisions/Get`, {
+        ...request,
+        body: JSON.stringify({ ...asked, proof: true }),
+      });
+    await expect.poll(async () => (await get()).status, SOON).toBe(200);
+    writeFileSync(join(members.folder, 'proof.bin'), Buffer.from((await (await get()).json()).proof, 'base64'));
+    const verified = await runPq(members.folder, 'verify proof.bin --genesis genesis.json --epochs chain.bin', old);
+    expect(verified).toMatchObject({ code: 0 });
+  }
+});
