@@ -309,6 +309,8 @@ export class Archivist {
   #longCertificateOf(index: number): Certificate | undefined {
     const { store, certificates } = this.#parts;
     const near = certificates.of(index);
+    // An earlier removal may have passed this commit meanwhile.
+    if (index < store.firstCommitIndex) return near;
     const between = Math.floor(MAX_CERTIFICATE_COMMITS / 2);
     const far = certificates.of(index + between);
     const isSameEpoch = far !== undefined && far.commits[0]!.epoch === near?.commits[0]?.epoch;
