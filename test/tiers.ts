@@ -34,6 +34,7 @@ export const LONGEST_FILES = [
   'test/deploy/rolling-upgrade.deploy.test.ts',
   'test/package/package.test.ts',
   'test/cli/devnet.test.ts',
+  'test/operations/founders.system.test.ts',
   'test/cli/propose-reviews.system.test.ts',
   'test/cli/main-job.system.test.ts',
   'test/deploy/image.deploy.test.ts',

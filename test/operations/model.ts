@@ -1,0 +1,92 @@
+/** The facts that must be true of the network. Events change them, and checks compare the validators with them. */
+
+export const THIS_RELEASE = 'this';
+export const RELEASES = [THIS_RELEASE, '4606d6c0', '5bab973'] as const;
+export type Release = (typeof RELEASES)[number];
+
+/** `follows`: a copy of its backup runs. `lost`: it is down, and has only its backup. */
+export type Condition = 'signs' | 'follows' | 'signer down' | 'down' | 'lost';
+
+export interface Signer {
+  readonly home: string;
+  readonly address: string;
+  /** The folders with the certificates of both sides. Absent for a socket. */
+  readonly tls?: { readonly signer: string; readonly validator: string };
+}
+
+export interface Member {
+  readonly name: string;
+  readonly port: number;
+  readonly apiPort: number;
+  home: string;
+  release: Release;
+  condition: Condition;
+  /** The first epoch with its present keys. */
+  keyEpoch: number;
+  /** True if its settings have `retain: all`. */
+  retainsAll: boolean;
+  /** True if its home is a copy of its backup. */
+  isRestored?: boolean;
+  signer?: Signer | undefined;
+  /** The result of `pq backup` with its present keys. */
+  backup?: { readonly folder: string; readonly epoch: number };
+}
+
+export interface LoanRecord {
+  readonly kind: 'loan';
+  readonly key: string;
+  readonly data: object;
+}
+
+/** A final answer that a client got. */
+export interface Decided {
+  readonly id: string;
+  readonly record: LoanRecord;
+  readonly decision: string;
+  readonly commit: number;
+}
+
+export class Model {
+  /** Each has a stake of 1. */
+  members: Member[] = [];
+  /** The number of members that there have been. */
+  everJoined = 0;
+  epoch = 0;
+  /** True once the members keep only a few commits in their block logs. */
+  hasShortLogs = false;
+  /** True once the network has passed commit 5 000, where the first segment ends. */
+  hasFullSegment = false;
+  /** The newest commit that must be in a sealed segment. */
+  sealedCommit = 0;
+  /** The newest file of `pq checkpoint`. */
+  checkpoint: { readonly range: string } | undefined;
+  /** Every member must list these. */
+  readonly decided: Decided[] = [];
+  /** Some of {@link decided}, from all times. Every member must prove these. */
+  readonly samples: Decided[] = [];
+
+  get signing(): Member[] {
+    return this.members.filter(({ condition }) => condition === 'signs');
+  }
+
+  get running(): Member[] {
+    return this.members.filter(({ condition }) => condition !== 'down' && condition !== 'lost');
+  }
+
+  get outdated(): Member[] {
+    return this.members.filter(({ release }) => release !== THIS_RELEASE);
+  }
+
+  get hasQuorum(): boolean {
+    return this.signing.length >= quorumOf(this.members.length);
+  }
+
+  /** True if the others that sign are a quorum in a committee of `size` members. */
+  decidesWithout(member: Member | undefined, size = this.members.length): boolean {
+    return this.signing.filter((other) => other !== member).length >= quorumOf(size);
+  }
+}
+
+export function quorumOf(stake: number): number {
+  return Math.floor((2 * stake) / 3) + 1;
+}

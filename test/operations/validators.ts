@@ -1,0 +1,79 @@
+/** The manual's steps for one validator: make its home, start it, stop it, and back it up. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { parse, stringify } from 'yaml';
+import { ask } from './client.ts';
+import { eventually } from './eventually.ts';
+import type { Network } from './machine.ts';
+import type { Member, Release } from './model.ts';
+import { startSigner } from './signers.ts';
+
+const FOUNDERS = 4;
+const NAMES = ['alice', 'bob', 'carol', 'dave', 'erin', 'frank', 'grace', 'heidi', 'ivan', 'judy', 'karl', 'lena'];
+const MODEL = fileURLToPath(new URL('../../examples/loan.json', import.meta.url));
+const SHORT_LOG = { retain: 20, snapshotEvery: 50 };
+
+export function hasNameLeft({ everJoined }: Network['model']): boolean {
+  return everJoined < NAMES.length;
+}
+
+/** Runs `pq init`. The result is no member yet. */
+export async function newValidator({ machine, model }: Network, release: Release): Promise<Member> {
+  const name = NAMES[model.everJoined++]!;
+  const [port, apiPort] = [machine.newPort(), machine.newPort()];
+  await machine.pq(release, `init --home ${name} --name ${name} --address 127.0.0.1:${port}`);
+  return { name, port, apiPort, home: name, release, condition: 'down', keyEpoch: 0, retainsAll: false };
+}
+
+/** Sets up a network of four, and starts it. */
+export async function found(network: Network, release: Release): Promise<void> {
+  const { machine, model } = network;
+  model.members = await Promise.all(Array.from({ length: FOUNDERS }, () => newValidator(network, release)));
+  const entries = model.members.map(({ home }) => `${home}/validator.json`);
+  await machine.pq(release, `genesis create ${entries.join(' ')} --chain loans`);
+  // The manual of this release told one member to keep all blocks.
+  model.members[0]!.retainsAll = release === '5bab973';
+  for (const member of model.members) {
+    await start(network, member, `start --home ${member.home} --genesis genesis.json`);
+  }
+  await Promise.all(model.members.map(ready));
+  await Promise.all(model.members.map((member) => backUp(network, member)));
+}
+
+/** Brings the member's config.yaml up to date. No member ever gets the setting `peers`. */
+export function configure({ machine, model }: Network, { home, port, apiPort, retainsAll }: Member): void {
+  const file = machine.path(home, 'config.yaml');
+  const { retain: _, ...kept } = parse(readFileSync(file, 'utf8')) ?? {};
+  const own = { listen: `127.0.0.1:${port}`, api: `127.0.0.1:${apiPort}`, models: [MODEL] };
+  const history = retainsAll ? { retain: 'all' } : model.hasShortLogs && SHORT_LOG;
+  writeFileSync(file, stringify({ ...kept, ...own, ...history }));
+}
+
+/** Starts the validator, and its signer if that does not run. */
+export async function start(network: Network, member: Member, line = `start --home ${member.home}`): Promise<void> {
+  const { machine } = network;
+  configure(network, member);
+  if (member.signer && !machine.processes.has(member.signer.home)) await startSigner(machine, member.signer);
+  machine.start(member.home, member.release, line);
+  member.condition = member.isRestored ? 'follows' : 'signs';
+}
+
+export function ready(member: Member): Promise<void> {
+  return eventually(`${member.name} is ready`, async () => {
+    const { status, text } = await ask(member, '/readyz');
+    assert.ok(status === 200, text);
+  });
+}
+
+/** Stops the validator and its signer. */
+export async function stop({ machine }: Network, member: Member, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+  if (member.condition !== 'lost') member.condition = 'down';
+  await machine.stop(member.home, signal);
+  if (member.signer) await machine.stop(member.signer.home, signal);
+}
+
+export async function backUp({ machine, model }: Network, member: Member): Promise<void> {
+  member.backup = { folder: machine.newName(`backup-${member.name}`), epoch: model.epoch };
+  await machine.pq(member.release, `backup --home ${member.home} --out ${member.backup.folder}`);
+}
