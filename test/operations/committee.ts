@@ -33,11 +33,12 @@ async function agree(network: Network, change: string, concerned?: Member): Prom
   assert.match(await machine.pq(proposer.release, propose), /^APPROVED/m);
   model.epoch++;
   model.sealedCommit = sealedCommit;
-  await eventually('the chain of epochs has the change', async () => {
-    const written = await machine.pq(
-      proposer.release,
-      `committee chain --home ${proposer.home} --out ${EPOCHS} --json`,
-    );
+  await writeEpochs(network, proposer);
+}
+
+export function writeEpochs({ machine, model }: Network, { home, release }: Member): Promise<void> {
+  return eventually(`the chain of epochs reaches epoch ${model.epoch}`, async () => {
+    const written = await machine.pq(release, `committee chain --home ${home} --out ${EPOCHS} --json`);
     assert.equal(JSON.parse(written).epoch, model.epoch);
   });
 }
@@ -99,7 +100,7 @@ export async function rotate(network: Network, member: Member, transport?: Trans
 }
 
 /** Runs `pq keys rotate`. It may refuse `retain: all`, and the operator then removes this setting. */
-async function makeKeys(network: Network, member: Member, options: string): Promise<string> {
+export async function makeKeys(network: Network, member: Member, options: string): Promise<string> {
   const line = `keys rotate --home ${member.home} ${options}`;
   configure(network, member);
   const { code, stdout, stderr } = await network.machine.attempt(member.release, line);

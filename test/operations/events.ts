@@ -1,6 +1,5 @@
 /** The events of a network's life, and the states in which the manual allows each. A new event is one entry of {@link EVENTS}. */
 import assert from 'node:assert/strict';
-import { cpSync, rmSync } from 'node:fs';
 import { makeCheckpoint } from './checkpoint.ts';
 import { checkMonitoring } from './checks/monitoring.ts';
 import { decide, metricsOf, underLoad } from './client.ts';
@@ -8,8 +7,9 @@ import { changeMembers, EPOCHS, rotate } from './committee.ts';
 import { eventually } from './eventually.ts';
 import type { Network } from './machine.ts';
 import { type Member, type Model, THIS_RELEASE } from './model.ts';
+import { recover } from './recovery.ts';
 import { startSigner, writeCertificates } from './signers.ts';
-import { hasNameLeft, ready, start, stop } from './validators.ts';
+import { hasNameLeft, loseData, ready, start, stop } from './validators.ts';
 
 const MEMBERS = { fewest: 4, most: 5 };
 const SEGMENT_COMMITS = 5000;
@@ -125,6 +125,15 @@ export const EVENTS: Readonly<Record<string, Event>> = {
       await start(network, member, `start --home ${member.home}${knowsNobody ? ` --epochs ${EPOCHS}` : ''}`);
     },
   },
+  'lose-two-disks': {
+    weight: 2,
+    allows: (model, member) => model.outdated.length === 0 && !member.isRestored,
+    run(network, member) {
+      const { members } = network.model;
+      const next = members[(members.indexOf(member) + 1) % members.length]!;
+      return recover(network, [member, members.find(({ isRestored }) => isRestored) ?? next]);
+    },
+  },
   'long-absence': {
     weight: 3,
     allows: (model, member) =>
@@ -177,17 +186,6 @@ async function restartSigner(network: Network, member: Member): Promise<void> {
   await checkMonitoring(network);
   await startSigner(network.machine, member.signer!);
   member.condition = 'signs';
-}
-
-/** The member loses its disk, and copies its backup to a new folder. A signer has its own disk. */
-async function loseData(network: Network, member: Member): Promise<void> {
-  const { machine } = network;
-  await stop(network, member, 'SIGKILL');
-  rmSync(machine.path(member.home), { recursive: true });
-  member.home = machine.newName(`restored-${member.name}`);
-  member.condition = 'lost';
-  member.isRestored = true;
-  cpSync(machine.path(member.backup!.folder), machine.path(member.home), { recursive: true });
 }
 
 /** Stops the members one by one, and looks at the monitoring when the rest is no quorum. */

@@ -6,6 +6,7 @@ import { runSequence } from './sequence.ts';
 const STEPS = [
   'shorten-logs',
   'new-keys:alice',
+  'restore-backup:bob',
   'new-keys:bob',
   'socket-signer:carol',
   'new-keys:dave',

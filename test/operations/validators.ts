@@ -1,6 +1,6 @@
 /** The manual's steps for one validator: make its home, start it, stop it, and back it up. */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parse, stringify } from 'yaml';
 import { ask } from './client.ts';
@@ -77,3 +77,15 @@ export async function backUp({ machine, model }: Network, member: Member): Promi
   member.backup = { folder: machine.newName(`backup-${member.name}`), epoch: model.epoch };
   await machine.pq(member.release, `backup --home ${member.home} --out ${member.backup.folder}`);
 }
+
+/** The member loses its disk, and copies its backup to a new folder. A signer has its own disk. */
+export async function loseData(network: Network, member: Member): Promise<void> {
+  const { machine } = network;
+  await stop(network, member, 'SIGKILL');
+  rmSync(machine.path(member.home), { recursive: true });
+  member.home = machine.newName(`restored-${member.name}`);
+  member.condition = 'lost';
+  member.isRestored = true;
+  cpSync(machine.path(member.backup!.folder), machine.path(member.home), { recursive: true });
+}
+

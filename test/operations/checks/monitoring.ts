@@ -42,6 +42,9 @@ async function checkReadiness(model: Model, member: Member): Promise<void> {
 async function checkMetrics(model: Model, member: Member): Promise<void> {
   const problems = problemsOf(model, member);
   const metrics = await metricsOf(member);
+  const peersSigning = model.members
+    .filter((other) => other !== member)
+    .map(({ name, condition }) => [`pq_peer_signing{validator="${name}"}`, condition === 'signs' ? 1 : 0]);
   const expected = {
     pq_ready: problems.length === 0 ? 1 : 0,
     pq_epoch: model.epoch,
@@ -50,6 +53,7 @@ async function checkMetrics(model: Model, member: Member): Promise<void> {
     pq_stake_needed: quorumOf(model.members.length),
     // The alert PqNoSpareStake reads this. Without its signer, a validator cannot open sessions.
     ...(member.condition !== 'signer down' && { pq_stake_connected: model.signing.length }),
+    ...(member.condition !== 'signer down' && Object.fromEntries(peersSigning)),
     pq_oldest_decision_commit: 1,
     pq_archive_missing_commits: 0,
     pq_archive_damaged_segments: 0,
