@@ -19,6 +19,7 @@ import { found } from './validators.ts';
 /** The temporary folder of the tests does not outlive them, and a failed run keeps its homes. */
 const RUNS = fileURLToPath(new URL('../../.pq/operations', import.meta.url));
 const LOAD_PAUSE_MS = 1000;
+const LOTS_PER_WEIGHT = 12;
 
 export interface Sequence {
   /** The network begins on this release. */
@@ -63,7 +64,11 @@ export async function runSequence(
 function* stepsOf({ steps }: Sequence, model: Model): Generator<string> {
   if (!('seed' in steps)) return yield* steps;
   const random = seeded(steps.seed);
-  for (let i = 0; i < steps.count; i++) yield draw(random, model);
+  const drawn: string[] = [];
+  while (drawn.length < steps.count) {
+    drawn.push(draw(random, model, drawn));
+    yield drawn.at(-1)!;
+  }
 }
 
 function allowedSteps(model: Model, name: string): string[] {
@@ -72,10 +77,14 @@ function allowedSteps(model: Model, name: string): string[] {
   return subjects.map((member) => (event!.isForAll ? name : `${name}:${member.name}`));
 }
 
-function draw(random: Random, model: Model): string {
+/** An event gets rarer each time that it is drawn, so that a sequence has many kinds. */
+function draw(random: Random, model: Model, drawn: readonly string[]): string {
   const lots = Object.entries(EVENTS).flatMap(([name, { weight }]) => {
     const steps = allowedSteps(model, name);
-    return steps.length === 0 ? [] : Array.from({ length: weight }, () => steps);
+    const times = drawn.filter((step) => step.split(':')[0] === name).length;
+    return steps.length === 0
+      ? []
+      : Array.from({ length: Math.ceil((LOTS_PER_WEIGHT * weight) / (1 + times)) }, () => steps);
   });
   const steps = lots[random.below(lots.length)]!;
   return steps[random.below(steps.length)]!;

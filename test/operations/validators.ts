@@ -88,4 +88,3 @@ export async function loseData(network: Network, member: Member): Promise<void> 
   member.isRestored = true;
   cpSync(machine.path(member.backup!.folder), machine.path(member.home), { recursive: true });
 }
-
