@@ -78,7 +78,9 @@ export async function fill(
     execute?.({ ...commit, decisions, proposals, members: [] });
     const isEnd = index % ARCHIVE_SEGMENT_COMMITS === 0;
     const rows = { commit: commit as unknown as Commit, digest: ZEROS, decisions, proposals, votes };
-    archive.append(commit, VALIDATORS, isEnd, (writer) => writeRows(writer, archive.indexes, rows, () => ''));
+    archive.append(commit, VALIDATORS, isEnd, (writer) =>
+      writeRows({ kernels, bodiesUpToMs: () => 0 }, writer, archive.indexes, rows, () => ''),
+    );
     if (isEnd) sealNewest(archive, disk);
     for (const each of archive.indexes.all) while (archive.indexes.mergeStep(each, 1));
     if (index % (SEGMENTS_PER_SYNC * ARCHIVE_SEGMENT_COMMITS) === 0) await archive.sync();

@@ -118,6 +118,14 @@ groups:
           summary: 'The certificate {{ $labels.certificate }} of {{ $labels.instance }} has less than three weeks left.'
           runbook_url: docs/operate.md#tls-certificate-expires
 
+      - alert: PqHistoryWanted
+        expr: max without (what) (pq_archive_wanted_commits) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'The archive of {{ $labels.instance }} lacks a part of its history.'
+          runbook_url: docs/history.md#missing-history
+
       - alert: PqDiskAlmostFull
         expr: pq_disk_free_bytes / pq_disk_size_bytes < 0.1
         for: 5m

@@ -1,7 +1,90 @@
 /** Breakages of the decision archive, of seals and checkpoints, and of snapshots from peers. */
 import type { Mutant } from '../mutants.ts';
+import type { SimulatedMutant } from './simulated.ts';
+
+export const SIMULATED_HISTORY_MUTANTS: readonly SimulatedMutant[] = [
+  {
+    name: 'wanted: a damaged record counts as deleted',
+    file: 'node/archive/archived-decision.ts',
+    from: 'if (error !== undefined) throw error;',
+    to: '',
+    scenario: 'damage-alone',
+  },
+  {
+    name: 'wanted: nobody looks for damage',
+    file: 'node/archive/scrubber.ts',
+    from: 'done < LOOK_WORK;',
+    to: 'false;',
+    scenario: 'damage-alone',
+  },
+  {
+    name: 'wanted: a repair drops the names of clients',
+    file: 'node/archive/rewrite.ts',
+    from: "own?.note.client ?? ''",
+    to: "''",
+    scenario: 'damage-alone',
+  },
+  {
+    name: 'wanted: the votes before a snapshot count as known',
+    file: 'node/archive/commit-rows.ts',
+    from: 'lacksRecord || lacksVotes ? 0',
+    to: 'false ? 0',
+    scenario: 'stranded',
+  },
+  {
+    name: 'wanted: copied segments are never sealed',
+    file: 'node/archive/prover.ts',
+    from: 'seals.agreed.add(part);',
+    to: 'void part;',
+    scenario: 'copied',
+  },
+];
+
+const WANTED = { tests: ['node/archive/wanted'] };
 
 export const HISTORY_MUTANTS: readonly Mutant[] = [
+  {
+    ...WANTED,
+    name: 'wanted: lost keys count as never approved',
+    file: 'node/archive/key-fetcher.ts',
+    from: '>= PREFIXES || wanted.acceptsLostKeys;',
+    to: '>= 0;',
+  },
+  {
+    ...WANTED,
+    name: 'wanted: one peer is believed about models and logits',
+    file: 'node/archive/rewrite.ts',
+    from: 'matching(detailed, this.#validity,',
+    to: 'matching(detailed, 1,',
+  },
+  {
+    ...WANTED,
+    name: 'wanted: one peer is believed about a kind',
+    file: 'node/archive/rewrite.ts',
+    from: 'matching(withKind, this.#validity,',
+    to: 'matching(withKind, 1,',
+  },
+  {
+    ...WANTED,
+    name: 'wanted: only the missing part of a segment is asked for',
+    file: 'node/archive/restorer.ts',
+    from: 'return (await this.#fetcher.fetch(whole)).isFetched;',
+    to: 'return false;',
+  },
+  {
+    ...WANTED,
+    name: 'wanted: the state has no copy',
+    file: 'node/archive/state-file.ts',
+    from: ' ?? readStateFile(disk, STATE_FILES[1])',
+    to: '',
+  },
+  {
+    ...WANTED,
+    name: 'wanted: a file that was cut short counts as whole',
+    file: 'node/archive/salvage.ts',
+    from: 'rows: footer.rows + 1',
+    to: 'rows: footer.rows',
+  },
   {
     name: 'history: a stop saves the state of a failed write',
     file: 'node/archive/archive.ts',
@@ -10,17 +93,17 @@ export const HISTORY_MUTANTS: readonly Mutant[] = [
     tests: ['node/archive/failures'],
   },
   {
-    name: 'history: the keys of a segment that is given up count as never approved',
-    file: 'node/archive/fetcher.ts',
-    from: 'archive.loseKeys();',
-    to: '',
+    name: 'history: the keys of a lost segment count as never approved',
+    file: 'node/archive/archive.ts',
+    from: 'this.loseKeys(...this.#gaps',
+    to: 'Array.of(...this.#gaps',
     tests: ['node/archive/failures'],
   },
   {
     name: 'history: the keys of a damaged old segment count as never approved',
     file: 'node/archive/upkeep.ts',
-    from: 'if (!hasAllKeys) archive.loseKeys();',
-    to: '',
+    from: 'archive.loseKeys(part);',
+    to: 'void part;',
     tests: ['node/archive/failures'],
   },
   {

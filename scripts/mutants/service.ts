@@ -52,14 +52,14 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
   {
     ...FRESHNESS,
     name: 'freshness: a node that is behind knows of no decision',
-    from: 'requireKnown(this.isCurrent);',
-    to: 'undefined;',
+    from: 'requireComplete();\n        return requireKnown(this.isCurrent);',
+    to: 'requireComplete();\n        return undefined;',
   },
   {
     ...FRESHNESS,
     name: 'freshness: a key is free although the archive is not indexed',
-    from: ' && archivist.knowsKeys',
-    to: '',
+    from: '!archivist.knowsKeys',
+    to: 'false',
   },
   {
     ...FRESHNESS,

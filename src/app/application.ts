@@ -146,6 +146,8 @@ export interface ApplicationParts {
   readonly rules?: DecisionRules;
   /** 16 random bytes that spread keys and ids over their tables. They change no result. Default: zeros, which are good enough for tests. */
   readonly seed?: Uint8Array;
+  /** The number of approved keys that the state holds. Only simulations set it, and all validators need the same value. @internal */
+  readonly recordKeys?: number | undefined;
 }
 
 /** The default of {@link ApplicationParts.seed}. */

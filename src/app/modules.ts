@@ -27,7 +27,7 @@ const KINDS_PER_MODULE = 64;
 /** In the order of their places. The order is agreed, because the state root depends on it. */
 const MODULES = [
   { name: 'payments', place: 0, make: (parts: ApplicationParts): Application => new Payments(parts) },
-  { name: 'records', place: 1, make: (parts: ApplicationParts): Application => new Records(parts) },
+  { name: 'records', place: 1, make: (parts: ApplicationParts): Application => new Records(parts, parts.recordKeys) },
   { name: 'learning', place: 2, make: (parts: ApplicationParts): Application => new Learning(parts) },
 ] as const;
 const ROOT_PREFIX = utf8('pq/modules/1');

@@ -229,6 +229,15 @@ export interface ShadowStatus {
   readonly votingBrier: number | null;
 }
 
+/** A part of its history that a node lacks, and asks the members for. */
+export interface WantedHistory {
+  /** `details`: kinds, models and confidences of votes. `keys`: approved keys. */
+  readonly what: 'decisions' | 'records' | 'details' | 'proofs' | 'keys' | 'index';
+  /** The commits. */
+  readonly first: number;
+  readonly last: number;
+}
+
 /** The history that a node keeps. */
 export interface KeptHistory {
   /** The oldest commit whose blocks it has, and the oldest whose decisions it has or fetches. */
@@ -236,8 +245,10 @@ export interface KeptHistory {
   readonly decisionsFrom: number;
   /** Commits whose decisions its archive is still fetching, copying or indexing. */
   readonly missingCommits: number;
-  /** Files of its archive that wait for a copy from a peer. */
+  /** Segments of its archive that lack rows, records or details. */
   readonly damagedSegments: number;
+  /** Absent at nodes of earlier releases. */
+  readonly wanted?: readonly WantedHistory[];
 }
 
 /** How much of a snapshot a node has fetched from its peers. */

@@ -2,6 +2,7 @@ import type { LocalParameters } from '../consensus/options.ts';
 import type { HistoryOptions } from '../node/history/history.ts';
 import type { NodeParts } from '../node/node-parts.ts';
 import { MAX_LEADERS_PER_ROUND } from '../protocol/constants.ts';
+import type { DamageSettings } from './damage.ts';
 import type { Stage } from './stage.ts';
 
 /** A range that values are drawn from. */
@@ -34,10 +35,16 @@ export interface Settings {
   /** Processes whose keys are in no committee of genesis. They are started by the script, or when the network is timely. */
   readonly newcomers: number;
   /** The history that each validator keeps. The first `archives` validators keep all of it. */
-  readonly history: Omit<HistoryOptions, 'retainBytes' | 'keepDecisions'>;
+  readonly history: Omit<HistoryOptions, 'retainBytes' | 'keepDecisions'> & { readonly keepDecisions?: number };
   readonly archives: number;
   /** Commit time after which the bodies of records are deleted; null: never. */
   readonly keepBodiesMs: number | null;
+  /** The number of approved keys that the state holds, if it is not the usual one. */
+  readonly recordKeys?: number;
+  /** Every ended segment must have a seal at the end. That needs a quorum that signs. */
+  readonly sealsAll?: true;
+  /** One validator's archive is damaged. */
+  readonly damage?: DamageSettings;
   /** The members can train a model together. The script says when they do. */
   readonly learns: boolean;
   /** Undecided loans are reviewed. It needs four validators. */

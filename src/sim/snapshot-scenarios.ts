@@ -58,7 +58,7 @@ export function longAbsence(how: 'crash' | 'cut', more?: (stage: Stage, sleeper:
     ...FORGETFUL,
     script: (stage) => {
       const sleeper = stage.validators.at(-1)!;
-      stage.every(120, () => stage.submit());
+      stage.every(120, () => (stage.random.chance(0.5) ? stage.submit() : stage.submitRecord()));
       // It owes decisions when it goes away.
       for (const ms of [120, 170, 195]) stage.at(ms, () => stage.submit(sleeper));
       stage.at(200, () => {
@@ -111,6 +111,8 @@ export const SNAPSHOT_SCENARIOS: Readonly<Record<string, Scenario>> = {
       validators: random.pick([4, 4, 4, 7]),
       leadersPerRound: random.pick([1, 1, 4]),
       pooled: random.chance(0.3),
+      // Late models keep records open, so that a snapshot has some of them with a part of their votes.
+      models: { ...CALM.models, late: random.pick([0, 0.3]) },
       ...(random.chance(0.3) && { network: { ...ROUGH, delayMs: [20, 30], loss: 0.02 } }),
     }),
   },
@@ -125,7 +127,7 @@ export const SNAPSHOT_SCENARIOS: Readonly<Record<string, Scenario>> = {
       history: { retain: 20, snapshotEvery: random.pick([20, 5_000]) },
       script: (stage) => {
         const { validators } = stage;
-        stage.every(400, () => stage.submit());
+        stage.every(400, () => (stage.random.chance(0.5) ? stage.submit() : stage.submitRecord()));
         for (const [i, newcomer] of validators.slice(4).entries()) {
           const atMs = 200 + 2_500 * i;
           stage.at(atMs, () => (i < 4 ? stage.rotate(validators[i]!, newcomer) : stage.join(newcomer)));

@@ -70,6 +70,8 @@ export interface Counters {
   snapshotWrongAnswers: number;
   /** Times that a validator deleted bodies of records. */
   bodyDeletions: number;
+  /** Files of archives in which a bit was changed. */
+  damagedFiles: number;
   /** Newcomers that signed something. */
   newcomers: number;
   /** Epochs that ended. */
@@ -120,6 +122,7 @@ function zeroCounters(): Counters {
     snapshotInstalls: 0,
     snapshotWrongAnswers: 0,
     bodyDeletions: 0,
+    damagedFiles: 0,
     newcomers: 0,
     epochs: 0,
     recoveries: 0,

@@ -27,10 +27,10 @@ export interface ArchiveDisk {
   close(): void;
 }
 
-/** The error for a file of the archive whose bytes are not those that were written. */
-export function archiveDamaged(file: string): PqError {
-  const message = `The file ${file} of the decision archive is damaged: ask another node while this one repairs it, and check the disk.`;
-  return new PqError('ARCHIVE_DAMAGED', message, { file });
+/** The error for a file of the archive whose bytes are not those that were written. `lost`: the part that the reader needs. */
+export function archiveDamaged(file: string, lost = 'a part', data: PqError['data'] = {}): PqError {
+  const message = `The file ${file} of the decision archive lacks ${lost}: ask another node until this one has restored it, and check the disk.`;
+  return new PqError('ARCHIVE_DAMAGED', message, { ...data, file });
 }
 
 /** The archive's files in one directory. Reads and writes block, but only {@link sync} waits for the disk to write. */

@@ -5,7 +5,7 @@
 import { crc32 } from 'node:zlib';
 
 /** Reflected form of 0x04C11DB7. */
-const POLYNOMIAL = 0xedb88320;
+export const POLYNOMIAL = 0xedb88320;
 
 /** The CRC of each byte, without the inversions at the start and the end. */
 const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {

@@ -5,8 +5,10 @@
  *   run     block ‖ block ‖ …, sorted by the first four bytes of the records (big-endian)
  *   block   128 records, or fewer in the last one ‖ crc32 u32
  */
+
 import { crc32 } from 'node:zlib';
 import { type ArchiveDisk, archiveDamaged } from './archive-disk.ts';
+import { correctBit } from './changed-bit.ts';
 
 const BLOCK_RECORDS = 128;
 const CRC_BYTES = 4;
@@ -36,6 +38,17 @@ interface Prefixes {
 /** The first four bytes of a hash, by which the records are sorted. */
 export function prefixOf(bytes: Uint8Array, at = 0): number {
   return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
+}
+
+/** The runs of an index as its files show them. Use it only if the list of runs is lost, because a crash may have left half a run. */
+export function runsOnDisk(disk: ArchiveDisk, name: string, recordBytes: number): Run[] {
+  const blockBytes = BLOCK_RECORDS * recordBytes + CRC_BYTES;
+  return disk.names().flatMap((file) => {
+    const number = Number(new RegExp(`^${name}-(\\d+)\\.index$`).exec(file)?.[1]);
+    const size = Number.isNaN(number) ? 0 : disk.size(file);
+    const records = Math.floor((size - Math.ceil(size / blockBytes) * CRC_BYTES) / recordBytes);
+    return records > 0 ? { number, records } : [];
+  });
 }
 
 export class HashIndex {
@@ -115,9 +128,29 @@ export class HashIndex {
     return false;
   }
 
-  /** Reads every block of a run. Throws `ARCHIVE_DAMAGED`. */
-  check(run: Run): void {
-    for (let number = 0; number * BLOCK_RECORDS < run.records; number++) this.#read(run, number, this.#block);
+  /** Reads the blocks of a run, until it is replaced. Yields after each few milliseconds of work. Throws `ARCHIVE_DAMAGED`. */
+  *check(run: Run): Generator<void> {
+    this.#disk.release(this.#fileOf(run));
+    for (let number = 0; number * BLOCK_RECORDS < run.records && this.#runs.includes(run); number++) {
+      this.#read(run, number, this.#block);
+      if ((number + 1) % STEP_BLOCKS === 0) yield;
+    }
+  }
+
+  /** Replaces the runs in these files with runs of their intact blocks. Yields after each few milliseconds of work. */
+  *dropDamage(files: ReadonlySet<string>): Generator<void> {
+    for (const run of this.#runs.filter((each) => files.has(this.#fileOf(each)))) {
+      const writer = this.#newRun(run.records);
+      const block = Buffer.alloc(this.#block.length);
+      const words = new Uint32Array(block.buffer);
+      for (let number = 0; number * BLOCK_RECORDS < run.records; number++) {
+        const end = this.#readIntact(run, number, block);
+        for (let at = 0; at < end; at += this.#recordBytes) writer.add(words, at / 4, prefixOf(block, at));
+        if ((number + 1) % STEP_BLOCKS === 0) yield;
+      }
+      this.#merge = undefined;
+      this.#replace([run], this.#finish(writer));
+    }
   }
 
   /** As {@link find}, but only among the records in memory. */
@@ -221,13 +254,26 @@ export class HashIndex {
     }
   }
 
-  /** Reads a block. Returns the length of its records in bytes. */
+  /** Reads a block. Returns the length of its records in bytes. One changed bit is corrected in the file, and the error says so. */
   #read(run: Run, number: number, into: Buffer): number {
-    const length = Math.min(BLOCK_RECORDS, run.records - number * BLOCK_RECORDS) * this.#recordBytes;
-    const file = this.#fileOf(run);
-    const isWhole = this.#disk.read(file, number * into.length, into.subarray(0, length + CRC_BYTES));
-    if (isWhole && into.readUInt32LE(length) === crc32(into.subarray(0, length), number)) return length;
-    throw archiveDamaged(file);
+    const length = this.#readIntact(run, number, into);
+    if (length > 0) return length;
+    const [file, position] = [this.#fileOf(run), number * into.length];
+    const block = into.subarray(0, this.#bytesIn(run, number) + CRC_BYTES);
+    const isCorrected = this.#disk.read(file, position, block) && correctBit(block, number);
+    if (isCorrected) this.#disk.write(file, position, block);
+    throw archiveDamaged(file, undefined, { isCorrected });
+  }
+
+  #bytesIn(run: Run, number: number): number {
+    return Math.min(BLOCK_RECORDS, run.records - number * BLOCK_RECORDS) * this.#recordBytes;
+  }
+
+  /** Returns 0 for a damaged block. */
+  #readIntact(run: Run, number: number, into: Buffer): number {
+    const length = this.#bytesIn(run, number);
+    const isWhole = this.#disk.read(this.#fileOf(run), number * into.length, into.subarray(0, length + CRC_BYTES));
+    return isWhole && into.readUInt32LE(length) === crc32(into.subarray(0, length), number) ? length : 0;
   }
 
   *#merged(first: Run, second: Run, keeps: (bytes: Uint8Array, at: number) => boolean): Generator<void> {
@@ -258,10 +304,13 @@ export class HashIndex {
       step(Math.min(left, STEP_BLOCKS * BLOCK_RECORDS));
       if (left > STEP_BLOCKS * BLOCK_RECORDS) yield;
     }
-    const merged = this.#finish(writer);
-    const others = this.#runs.filter((run) => run !== first && run !== second);
-    this.#runs = merged.records > 0 ? [...others, merged] : others;
-    this.#replaced.push(this.#fileOf(first), this.#fileOf(second));
+    this.#replace([first, second], this.#finish(writer));
+  }
+
+  #replace(runs: readonly Run[], by: Run): void {
+    const others = this.#runs.filter((run) => !runs.includes(run));
+    this.#runs = by.records > 0 ? [...others, by] : others;
+    this.#replaced.push(...runs.map((run) => this.#fileOf(run)));
   }
 
   /** `records`: the most that the run will have. */

@@ -25,14 +25,27 @@ test('an archive proof of format 1 verifies, with its record and votes', async (
   });
 });
 
-test('an archive of format 1 opens with all its decisions', () => {
+function opened(name: string) {
   const [kernels, folder] = [loadKernels(), temporaryDirectory()];
-  execFileSync('tar', ['-xzf', fixture('archive.tar.gz'), '-C', folder]);
+  execFileSync('tar', ['-xzf', fixture(name), '-C', folder]);
   const disk = new ArchiveDirectory(join(folder, 'archive'));
   onTestFinished(() => disk.close());
   const archive = new Archive({ kernels, disk, log: (line) => expect.fail(line.message), onDamage: () => undefined });
   const sources = { kernels, committeeOf: () => undefined, bodiesUpToMs: () => 0 };
-  const reader = new ArchiveReader(archive, sources, () => archive.lastCommit);
+  return { kernels, archive, reader: new ArchiveReader(archive, sources, () => archive.lastCommit) };
+}
+
+test('an archive remembers what it wants, and what its operator has given up', () => {
+  const { kernels, archive, reader } = opened('../archive-1-wants/archive.tar.gz');
+  expect([archive.wanted.records.ranges, [...reader.before()].length]).toEqual([[{ first: 11, last: 11 }], 40]);
+  expect(reader.at({ commit: 1, position: 0 })!.record()).toBeUndefined();
+  expect(() => reader.at({ commit: 11, position: 0 })!.record()).toThrow('lacks a record of commit 11');
+  for (const part of archive.catalog.parts) archive.catalog.open(part).checkEnd(kernels);
+});
+
+test('an archive of format 1 opens with all its decisions', () => {
+  const { kernels, archive, reader } = opened('archive.tar.gz');
+  archive.catalog.open(archive.catalog.parts[0]!).checkEnd(kernels);
   const keys = Array.from(reader.after({ commit: 0, position: 0 }), (decision) => decision.record()?.key);
   expect(keys).toEqual(Array.from({ length: 14 }, (_, i) => `loan-${i + 1}`));
   const [found] = reader.byKey(recordKey(kernels, 'loan', 'loan-2'));

@@ -63,6 +63,13 @@ test('a home of release 5bab973 starts, answers as then, decides, and stays whol
   };
   await expect.poll(missingMetrics, { timeout: 30_000 }).toEqual([]);
 
+  // The first epoch was copied from the block log.
+  await pq('checkpoint', '--api', url, '--out', 'checkpoint.json');
+  await pq('proof', id, '--api', url, '--checkpoint', 'checkpoint.json', '--out', 'proof.json');
+  const trust = ['--genesis', released('genesis.json'), '--epochs', released('epochs.bin')];
+  const shown = JSON.parse(await pq('verify', 'proof.json', ...trust, '--checkpoint', 'checkpoint.json', '--json'));
+  expect(shown).toMatchObject({ decision: { id }, checkpoint: { covers: true } });
+
   await node.stop('SIGINT');
   const report = JSON.parse(await pq('store', 'check', '--home', 'home', '--json'));
   expect(report).toMatchObject({ ok: true, commits: { first: 1 }, decisions: 20 });

@@ -318,6 +318,21 @@ tests:
               summary: A tenth of the signatures of a take over 50 ms.
               runbook_url: docs/operate.md#slow-signing
 
+  - name: no member supplies a damaged record
+    interval: 1m
+    input_series:
+      - { series: 'pq_archive_wanted_commits{instance="a",what="records"}', values: 0x5 1x70 }
+      - { series: 'pq_archive_wanted_commits{instance="a",what="keys"}', values: 0x76 }
+    alert_rule_test:
+      - { alertname: PqHistoryWanted, eval_time: 60m }
+      - alertname: PqHistoryWanted
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { instance: a, severity: warning }
+            exp_annotations:
+              summary: The archive of a lacks a part of its history.
+              runbook_url: docs/history.md#missing-history
+
   - name: a disk fills up
     interval: 1m
     input_series:

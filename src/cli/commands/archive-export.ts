@@ -1,4 +1,5 @@
 /** Exports the decision archive of a stopped validator or of a backup as NDJSON. `pq verify` checks each line that has a proof. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { RECEIPT, receiptName } from '../../app/application.ts';
@@ -7,8 +8,9 @@ import type { Kernels } from '../../kernels/kernels.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { toBase64 } from '../../library/json-outcome.ts';
 import { KeptCertificates } from '../../node/archive/kept-certificates.ts';
+import type { Range } from '../../node/archive/ranges.ts';
 import { archiveProofIn, readSeal } from '../../node/archive/seals.ts';
-import { cursorIn, type Range, type Segment } from '../../node/archive/segment.ts';
+import { cursorIn, type Segment } from '../../node/archive/segment.ts';
 import { StoredArchive } from '../../node/archive/stored-archive.ts';
 import { certifiedProof } from '../../node/history/proofs.ts';
 import { homePaths } from '../../node/home.ts';

@@ -1,4 +1,5 @@
-/** `pq store`: checks or exports the store of a stopped validator, and changes nothing in it. */
+/** `pq store`: checks or exports the store of a stopped validator. Only `give-up` changes it. */
+
 import { type Command, Option } from 'commander';
 import { checkStore } from '../../node/check/check-store.ts';
 import type { StoreReport } from '../../node/check/store-report.ts';
@@ -10,6 +11,7 @@ import { integer } from '../options.ts';
 import { reportLines } from '../ui/store-report.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { exportArchive } from './archive-export.ts';
+import { addGiveUpCommand } from './give-up.ts';
 import { EXPORT_KINDS, type ExportKind, exportStore } from './store-export.ts';
 
 interface HomeOptions {
@@ -33,7 +35,9 @@ const HOME = ['--home <folder>', 'home of the validator, e.g. .pq/testnet/node-1
 const GENESIS = ['--genesis <file>', 'genesis document; default: the one in the home'] as const;
 
 export function addStoreCommand(program: Command): void {
-  const store = program.command('store').description('check or export the store of a stopped validator');
+  const store = program
+    .command('store')
+    .description('check or export the store of a stopped validator, or give up lost history');
   store
     .command('check')
     .description(
@@ -68,6 +72,7 @@ export function addStoreCommand(program: Command): void {
       const genesis = await (file === undefined ? genesisOfHome(options.home) : readGenesisToRead(file));
       await exportStore({ ...options, genesis });
     });
+  addGiveUpCommand(store);
 }
 
 /** Exit code 0: the store is whole; 1: it is damaged, and the report says where; 2: it cannot be read. */

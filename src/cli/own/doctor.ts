@@ -1,4 +1,5 @@
 /** `pq doctor`: checks the home of a validator, and names the command that solves each problem. It changes nothing. */
+
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { createServer, type ListenOptions } from 'node:net';
@@ -14,6 +15,8 @@ import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { parseSettings, type Settings } from '../../library/settings.ts';
 import { accessOptionsOf, apiTlsOf } from '../../library/validator.ts';
+import { StoredArchive } from '../../node/archive/stored-archive.ts';
+import { wantedText } from '../../node/archive/wanted.ts';
 import { homePaths, readGenesis, readHomeKeys } from '../../node/home.ts';
 import { addressOf, chainFile, knownAddresses, notedMembers } from '../../node/known-network.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
@@ -142,6 +145,11 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
       ? null
       : 'less than 1 GB is free. Free some space: a full disk stops the validator';
   });
+  await add('archive', () => {
+    const mend = wantedProblem(home);
+    if (mend !== null) findings.push({ about: 'history', mend, isWarning: true });
+    return null;
+  });
   let entry: Awaited<ReturnType<typeof entryOfHome>> | undefined;
   await add('validator.json', async () => {
     entry = await entryOfHome(home);
@@ -169,6 +177,13 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   }
   if (genesis !== undefined) findings.push(...(await examineNetwork(home, genesis, entry, identity)));
   return findings;
+}
+
+function wantedProblem(home: string): string | null {
+  const archive = StoredArchive.open(homePaths(home).archive);
+  archive?.disk.close();
+  if (archive === undefined || archive.wanted.length === 0) return null;
+  return `the archive lacks ${wantedText(archive.wanted)}. A running validator asks every member for them. If no member has them, stop it and run: pq store give-up --home ${home}`;
 }
 
 function keystoreMode(keystore: string): Finding {

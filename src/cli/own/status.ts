@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { KeptHistory, NodeProblem, NodeStatus, NotSigningReason, ShadowStatus } from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
+import { wantedText } from '../../node/archive/wanted.ts';
 import { homePaths } from '../../node/home.ts';
 import { EXIT } from '../exit.ts';
 import { reach } from '../reach.ts';
@@ -81,10 +82,11 @@ const REASONS: Readonly<Record<NotSigningReason, string>> = {
   NO_BLOCKS: 'it makes no blocks while others do',
 };
 
-function historyText({ blocksFrom, decisionsFrom, missingCommits, damagedSegments }: KeptHistory): string {
+function historyText({ blocksFrom, decisionsFrom, missingCommits, damagedSegments, wanted = [] }: KeptHistory): string {
   const missing = missingCommits === 0 ? '' : `; the archive is still filling ${missingCommits} commits`;
   const damaged = damagedSegments === 0 ? '' : `; damaged segments: ${damagedSegments}`;
-  return `blocks from commit ${blocksFrom}, decisions from commit ${decisionsFrom}${missing}${damaged}`;
+  const lacking = wanted.length === 0 ? '' : `; wanted: ${wantedText(wanted)}`;
+  return `blocks from commit ${blocksFrom}, decisions from commit ${decisionsFrom}${missing}${damaged}${lacking}`;
 }
 
 function describe(status: NodeStatus): string[] {

@@ -24,7 +24,7 @@ import { type DecidedId, readDecidedIds } from './decided-ids.ts';
 import { type OpenProposal, OpenProposals, type Verdict, type VotingWindow } from './open-proposals.ts';
 import { type PooledScore, poolScores } from './pooled-score.ts';
 import { exceedsShare, ReplayGuard } from './replay-guard.ts';
-import { type CommitVotes, modelNameOf, VoteNotes } from './vote-notes.ts';
+import { type CommitVotes, modelNameOf, UNKNOWN_LOGIT, VoteNotes } from './vote-notes.ts';
 import { fits, isFirst, type PooledSlot, recast, scoresOf, type TargetSlots, tallyVote } from './votes.ts';
 
 /** The decisions of one commit, in order, each with its proposal. */
@@ -196,7 +196,7 @@ export class Focus {
         const ballot = ballots[i * authors + author]!;
         if (ballot === 0) continue;
         votes.push(recast(slot, author, ballot));
-        this.#notes.note(slot, author, '', 0);
+        this.#notes.note(slot, author, '', UNKNOWN_LOGIT);
       }
       this.#tally.apply(votes);
     }

@@ -4,6 +4,8 @@ import type { TargetSlots } from './votes.ts';
 
 /** Bytes of a model id that are shown with a vote. */
 const MODEL_BYTES = 8;
+/** In place of the logit of a vote that was counted before a restored snapshot. Its model is unknown too. */
+export const UNKNOWN_LOGIT = -1;
 
 /** The origin and the votes of the decisions of one commit. Lists of votes have `validators` items for each decision. */
 export interface CommitVotes {
@@ -16,8 +18,8 @@ export interface CommitVotes {
   readonly rounds: ArrayLike<number>;
   /** The voter's models, see {@link modelNameOf}. */
   readonly models: readonly string[];
-  /** The vote's logit byte plus one; 0 if there is none. */
-  readonly logits: ArrayLike<number>;
+  /** The vote's logit byte plus one; 0 if there is none, or {@link UNKNOWN_LOGIT}. */
+  readonly logits: readonly number[];
 }
 
 /** The first 16 hex digits of a model id; empty for a validator without models. */

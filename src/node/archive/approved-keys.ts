@@ -5,7 +5,6 @@ import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
 import type { ArchivedDecision } from './archived-decision.ts';
-import { without } from './catalog.ts';
 import type { ArchiveContext } from './context.ts';
 import { APPROVED_KEY_BYTES } from './indexes.ts';
 
@@ -51,8 +50,8 @@ export class ApprovedKeys {
   /** True if a key that {@link winner} does not find was never approved. */
   get areComplete(): boolean {
     if (!this.hasForgotten) return true;
-    const { lacksKeys, isIndexed, gaps, copying } = this.#context.archive;
-    return !lacksKeys && isIndexed && gaps.every((gap) => without(gap, copying).length === 0);
+    const { wanted, isIndexed } = this.#context.archive;
+    return wanted.keys.isEmpty && isIndexed;
   }
 
   /** The id of the record that was approved under a key. Throws `ARCHIVE_DAMAGED`. */

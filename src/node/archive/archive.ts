@@ -8,17 +8,20 @@
 import { fromHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
+import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
-import type { HashIndex } from '../../store/hash-index.ts';
+import type { HashIndex, Run } from '../../store/hash-index.ts';
 import type { Log } from '../log.ts';
-import { Catalog, closedFileOf, joined, type Part, without } from './catalog.ts';
+import { Catalog, closedFileOf, type Part } from './catalog.ts';
 import { Indexes } from './indexes.ts';
+import { type Range, RangeSet, without } from './ranges.ts';
+import { salvageRows } from './salvage.ts';
 import {
   type Cursor,
   compareCursors,
   cursorIn,
+  type Damage,
   fileOf,
-  type Range,
   SEGMENT_FORMAT,
   Segment,
   type SegmentHead,
@@ -27,11 +30,13 @@ import { SegmentWriter } from './segment-writer.ts';
 import {
   type ArchiveState,
   type LastDeleted,
-  NEXT_STATE_FILE,
   readState,
-  STATE_FILE,
+  readStateFile,
+  STATE_FILES,
+  useNextState,
   writeNextState,
 } from './state-file.ts';
+import { Wanted } from './wanted.ts';
 
 /** Records of an index that wait in memory. A start reads as many entries again. */
 const MAX_WAITING_RECORDS = 32_768;
@@ -46,9 +51,14 @@ export interface ArchiveParts {
   readonly kernels: Kernels;
   readonly disk: ArchiveDisk;
   readonly log: Log;
-  /** Called when a file turns out to be damaged. */
+  /** Called when more is wanted, or a file is damaged. */
   readonly onDamage: () => void;
+  /** True unless the operator keeps all decisions. */
+  readonly hasRetention?: boolean;
 }
+
+/** The commits in which a new file still lacks something. `keys`: its entries may not show them. */
+export type Lacking = Partial<Record<'records' | 'details' | 'keys', Range>>;
 
 /** The last commit of a file so far. */
 export interface LastCommit {
@@ -68,20 +78,28 @@ interface OpenSegment {
 export class Archive {
   readonly catalog: Catalog;
   readonly indexes: Indexes;
-  /** See {@link ArchiveState}. */
-  lacksKeys: boolean;
+  readonly wanted: Wanted;
   lastDeleted: LastDeleted | undefined;
-  /** Counts the calls of {@link loseKeys}. A search for keys that began before the last one may have missed some. */
+  /** Counts the losses of keys. A search for keys that began before the last one may have missed some. */
   keyLosses = 0;
+  /** The damaged files of approved keys. They stay until the keys are restored. */
+  readonly damagedKeys = new Set<string>();
+  /** Counts the files that {@link publish} has added. */
+  rewrites = 0;
   readonly #parts: ArchiveParts;
   #open: OpenSegment | undefined;
   #lastCommit: number;
-  #skipped: readonly Range[];
-  #copying: readonly Range[];
   #gaps: readonly Range[] = [];
-  #indexed: number;
-  /** Commits whose entries are in files, but not in the indexes. */
-  #unindexed: Range | undefined;
+  /** The commits whose rows are still to be read for the indexes. Damaged rows stay wanted after that. */
+  readonly #toIndex = new RangeSet();
+  /** The last commit at the last flush of the indexes, and the commits up to it that their files lack. */
+  #flushed: number;
+  #unflushed = new RangeSet();
+  /** Files whose rows are lost. They stay until their commits are restored or deleted. */
+  #orphans: string[] = [];
+  /** The `.open` files that were found without a state. */
+  readonly #strays: string[] = [];
+  #hasSynced = false;
   /** Segments that were closed after the last sync began. */
   readonly #closed: Part[] = [];
   #syncing: Promise<void> = Promise.resolve();
@@ -94,26 +112,24 @@ export class Archive {
     this.#parts = parts;
     const names = new Set(disk.names());
     const state = readState(disk);
-    this.catalog = new Catalog(disk, names, (file) => this.#warnOfDamage(file));
+    for (const file of STATE_FILES) if (names.has(file) && !readStateFile(disk, file)) this.warnOfDamage(file);
+    this.wanted = new Wanted(state);
+    this.catalog = new Catalog(parts.kernels, disk, names, this.report);
     this.indexes = new Indexes(disk, state?.runs);
-    this.#skipped = state?.skipped ?? [];
     this.lastDeleted = state?.lastDeleted;
-    this.#copying = state?.copying ?? [];
-    // Without the state, the index of approved keys is lost too.
-    this.lacksKeys = state?.lacksKeys ?? this.catalog.parts.length > 0;
     const closedUpTo = this.catalog.parts.at(-1)?.last ?? 0;
     if (state?.open && state.open.head.first > closedUpTo) this.#resume(state.open);
     const before = state?.open ? state.open.head.first - 1 : (state?.lastCommit ?? 0);
     this.#lastCommit = this.#open?.head.last ?? Math.max(closedUpTo, before);
-    this.#indexed = Math.min(state?.indexed ?? 0, this.#lastCommit);
-    this.#unindexed = { first: this.#indexed + 1, last: this.#lastCommit };
-    const used = new Set([...this.indexes.all.flatMap(({ files }) => files), this.#open?.writer.file]);
-    for (const name of names) if (UNFINISHED_NAME.test(name) && !used.has(name)) disk.remove(name);
-    this.#removeOrphans(names);
+    this.#flushed = Math.min(state?.wants ? state.lastCommit : (state?.indexed ?? 0), this.#lastCommit);
+    this.#reindexLater(...this.wanted.index.ranges, { first: this.#flushed + 1, last: this.#lastCommit });
+    this.#tidy(names, state !== undefined);
+    if (state?.wants === undefined) this.#migrate(state);
     this.#findGaps();
+    this.removeOrphans();
     // A lost index takes longer, and is built in the background.
-    const indexed = this.#indexed;
-    while (this.#indexed === indexed && this.reindexStep());
+    const { runs } = this.indexes.ids;
+    while (this.indexes.ids.runs === runs && this.reindexStep());
   }
 
   /** The newest commit that the archive has taken. */
@@ -121,35 +137,19 @@ export class Archive {
     return this.#lastCommit;
   }
 
-  /** Commits whose entries are missing and expected, ascending. */
+  /** The wanted commits that no file has, ascending. */
   get gaps(): readonly Range[] {
     return this.#gaps;
   }
 
-  /** See {@link ArchiveState}. */
-  get skipped(): readonly Range[] {
-    return this.#skipped;
-  }
-
-  /** The gaps that are filled from the block log, and not from peers. */
-  get copying(): readonly Range[] {
-    return this.#copying;
-  }
-
-  /** The first commit that is not skipped. */
+  /** The first commit that is not deleted. */
   get oldestCommit(): number {
-    return this.#skipped[0]?.first === 1 ? this.#skipped[0].last + 1 : 1;
+    return (this.wanted.deleted.at(1)?.last ?? 0) + 1;
   }
 
   /** True if the indexes have every entry of the files. */
   get isIndexed(): boolean {
-    return this.#unindexed === undefined;
-  }
-
-  /** The number of commits that are in gaps, or not in the indexes. */
-  get missingCommits(): number {
-    const ranges = joined(this.#unindexed === undefined ? this.#gaps : [...this.#gaps, this.#unindexed]);
-    return ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+    return this.wanted.index.isEmpty;
   }
 
   /** The commits of the segment that is being written. */
@@ -157,7 +157,7 @@ export class Archive {
     return this.#open?.head;
   }
 
-  /** The file that has the entries of a commit. Throws `ARCHIVE_DAMAGED`. */
+  /** The file that has the entries of a commit. */
   segmentAt(commit: number): Segment | undefined {
     const open = this.#open;
     if (open === undefined || commit < open.head.first) {
@@ -166,22 +166,54 @@ export class Archive {
     }
     if (commit > open.head.last) return undefined;
     const { writer, head, digest } = open;
-    return new Segment(this.#parts.disk, writer.file, head, writer.footer(digest), () => undefined);
+    return new Segment(this.#parts.disk, writer.file, head, writer.footer(digest), this.report);
   }
 
   /** The row at a cursor, with its file. Throws `ARCHIVE_DAMAGED`. */
   rowAt(cursor: Cursor): readonly [Segment, Buffer] | undefined {
     const segment = this.segmentAt(cursor.commit);
     if (segment === undefined) return undefined;
-    const start = this.#open?.writer.starts.get(cursor.commit);
-    const number = start === undefined ? segment.countBefore(cursor) : start + cursor.position;
-    const [row] = segment.rows(number, Math.min(number + 1, segment.footer.rows));
-    return row !== undefined && compareCursors(cursorIn(row), cursor) === 0 ? [segment, row] : undefined;
+    try {
+      const start = this.#open?.writer.starts.get(cursor.commit);
+      const number = start === undefined ? segment.countBefore(cursor) : start + cursor.position;
+      const [row] = segment.rows(number, Math.min(number + 1, segment.footer.rows));
+      return row !== undefined && compareCursors(cursorIn(row), cursor) === 0 ? [segment, row] : undefined;
+    } catch (error) {
+      if (isPqError(error, 'ARCHIVE_DAMAGED') && this.wanted.deleted.at(cursor.commit)) return undefined;
+      throw error;
+    }
+  }
+
+  /** Takes note of a missing part, and warns of its file once. Returns false if the operator has given it up. */
+  readonly report = ({ what, file, first, last }: Damage): boolean => {
+    const range = { first, last };
+    if (this.wanted.add(what, range).length > 0) {
+      if (file === undefined) queueMicrotask(this.#parts.onDamage);
+      else this.warnOfDamage(file);
+    }
+    return this.wanted[what].overlaps(range);
+  };
+
+  warnOfDamage(file: string): void {
+    const message = `The file ${file} of the decision archive is damaged: check the disk. This node restores it from its other files or from other members, and pq status shows what it still wants.`;
+    this.#parts.log({ level: 'warn', code: 'ARCHIVE_DAMAGED', message, data: { file } });
+    // The caller may still be changing the archive.
+    queueMicrotask(this.#parts.onDamage);
+  }
+
+  /** Warns if a file of the state is damaged or lost. The next sync writes it again. */
+  checkState(): void {
+    const { disk } = this.#parts;
+    for (const file of this.#hasSynced ? STATE_FILES : []) {
+      disk.release(file);
+      if (readStateFile(disk, file) === undefined) this.warnOfDamage(file);
+    }
   }
 
   /** Takes the commit after {@link lastCommit}. `write` adds its rows, and calls {@link Indexes.add} for each. */
   append(commit: LastCommit, validators: number, isEnd: boolean, write: (writer: SegmentWriter) => void): void {
     const { index, epoch, timestampMs, digest } = commit;
+    if (this.#open?.head.epoch !== epoch) this.closeOpen();
     const head = {
       first: this.#open?.head.first ?? index,
       last: index,
@@ -194,30 +226,38 @@ export class Archive {
     writer.flush();
     this.#open = { writer, head, digest };
     this.#lastCommit = index;
-    if (isEnd) this.#closeOpen();
+    if (isEnd) this.closeOpen();
     this.flushFullIndexes();
   }
 
   /** Continues after a commit that this node did not execute. The commits up to it become a gap, which is returned. */
-  jumpTo(index: number): Range {
+  jumpTo(index: number, epochOf: (commit: number) => number): Range {
+    this.closeOpen();
+    for (const file of this.#strays.splice(0)) this.#adopt(file, index, epochOf);
     const gap = { first: this.#lastCommit + 1, last: index };
-    this.#closeOpen();
     this.#lastCommit = index;
     this.#findGaps();
     return gap;
   }
 
-  /** Stops looking for the entries of these commits. */
-  skip(range: Range): void {
-    if (range.first > range.last) return;
-    this.#skipped = joined([...this.#skipped, range]);
+  /** Counts the decisions of these commits as deleted. Their files are the caller's task. */
+  delete(range: Range): void {
+    this.wanted.delete(range);
     this.#findGaps();
+    this.removeOrphans();
   }
 
-  /** Notes that approved keys may be missing. They are taken from the application's state and from peers again. */
-  loseKeys(): void {
-    this.lacksKeys = true;
-    this.keyLosses += 1;
+  /** Notes that approved keys of these commits may be missing. They are taken from the application's state and from peers again. */
+  loseKeys(...ranges: readonly Range[]): void {
+    for (const { first, last } of ranges) this.wanted.add('keys', { first, last });
+    if (ranges.length > 0) this.keyLosses += 1;
+  }
+
+  /** Ends the search for keys. */
+  keysRestored(): void {
+    this.wanted.keys.remove({ first: 1, last: Number.POSITIVE_INFINITY });
+    this.wanted.acceptsLostKeys = false;
+    this.damagedKeys.clear();
   }
 
   /** Call it when a change has failed halfway. No later sync succeeds, so the next start continues from the last whole state. */
@@ -225,86 +265,146 @@ export class Archive {
     this.#failure ??= { error };
   }
 
-  /** Notes that the entries of these commits are to be copied from the block log. */
-  copyLater(range: Range): void {
-    if (range.first <= range.last) this.#copying = joined([...this.#copying, range]);
-  }
-
-  /** Leaves these commits to the peers, because the block log does not have them any more. */
-  stopCopying(range: Range): void {
-    this.#copying = this.#copying.flatMap((each) => without(each, [range]));
-  }
-
   /** A writer for entries that fill a gap or replace files. Add its entries to the indexes, and end with {@link publish} or {@link discard}. */
   newFile(first: number, validators: number): SegmentWriter {
-    return this.#newWriter(first, 'new', 'new-bodies', validators);
+    const writer = this.#newWriter(first, 'new', 'new-bodies', validators);
+    // New bodies without new rows mean that `publish` was interrupted. So the file of rows comes first, and goes last.
+    this.#parts.disk.truncate(writer.file, 0);
+    return writer;
   }
 
   discard({ file, bodiesFile }: SegmentWriter): void {
-    this.#parts.disk.remove(file);
     this.#parts.disk.remove(bodiesFile);
+    this.#parts.disk.remove(file);
   }
 
-  /** Makes a finished file of {@link newFile} a part of the archive, in place of the parts in its range. */
-  async publish(writer: SegmentWriter, head: SegmentHead): Promise<Part> {
+  /** Makes a finished file of {@link newFile} a part of the archive, in place of the parts in its range. `isSealed`: their seal fits it. */
+  async publish(writer: SegmentWriter, head: SegmentHead, lacking: Lacking, isSealed = false): Promise<Part> {
     const { disk } = this.#parts;
-    // The indexes come first. A file that they lack would be taken as complete.
+    // The indexes and the wants come first. A file that they lack would be taken as complete.
     this.flushIndexes();
+    for (const what of ['records', 'details'] as const) if (lacking[what]) this.wanted.add(what, lacking[what]);
     await this.sync();
     const hasBodies = disk.size(writer.bodiesFile) > 0;
-    const part: Part = { ...head, temporary: undefined, isSealed: false, hasBodies };
-    disk.remove(fileOf(head.first, 'seal'));
+    const part: Part = { ...head, temporary: undefined, isSealed, hasBodies };
+    if (!isSealed) disk.remove(fileOf(head.first, 'seal'));
+    disk.rename(writer.file, closedFileOf(part));
     if (hasBodies) disk.rename(writer.bodiesFile, fileOf(head.first, 'bodies'));
     else disk.remove(fileOf(head.first, 'bodies'));
-    disk.rename(writer.file, closedFileOf(part));
     const replaced = this.catalog.put(part);
-    this.#findGaps();
-    if (replaced.length > 0) await this.sync();
+    this.rewrites += 1;
+    this.restored(part, lacking);
+    if (replaced.length > 0 || this.#orphans.length > 0) await this.sync();
     for (const each of replaced) this.catalog.deleteReplaced(each, part);
+    this.removeOrphans();
     return part;
+  }
+
+  /** Notes that all rows of a part are intact, and what they still lack. */
+  restored(part: Part, lacking: Lacking): void {
+    const { wanted } = this;
+    const range = { first: part.first, last: part.last };
+    const lostKeys = lacking.keys === undefined ? [] : wanted.keys.within(lacking.keys);
+    // The indexes may lack the rows that were given up.
+    const unindexed = [...wanted.index.within(range), ...wanted.older.outside(wanted.deleted.within(range))];
+    wanted.restored(range);
+    for (const what of ['records', 'details'] as const) {
+      wanted[what].remove(range);
+      if (lacking[what]) wanted.add(what, lacking[what]);
+    }
+    if (part.isSealed) wanted.proofs.remove(range);
+    wanted.keys.remove(range);
+    wanted.keys.add(...lostKeys);
+    this.#reindexLater(...unindexed);
+    this.#findGaps();
+  }
+
+  /** Notes that the caller has added all rows of a range to the indexes. */
+  indexed(range: Range): void {
+    this.wanted.index.remove(range);
+    this.#toIndex.remove(range);
+  }
+
+  /** Deletes bodies and seals without rows, once their commits are restored or deleted. Bodies also go when the next file's are too old. */
+  removeOrphans(bodiesUpToMs = -1): void {
+    this.#orphans = this.#orphans.filter((name) => {
+      const first = Number.parseInt(name, 10);
+      if (this.catalog.partAt(first)?.first === first || this.#open?.head.first === first) return false;
+      const next = this.catalog.parts[this.catalog.countWhile(({ last }) => last < first)] ?? this.#open?.head;
+      const isOld = name.endsWith('.bodies') && next !== undefined && next.lastTimeMs <= bodiesUpToMs;
+      const isKept = !isOld && (first > this.#lastCommit || this.wanted.decisions.at(first) !== undefined);
+      if (!isKept) this.#parts.disk.remove(name);
+      return isKept;
+    });
   }
 
   /** Writes the indexes' records to files once too many are in memory. */
   flushFullIndexes(): void {
-    const isOld = this.#unindexed === undefined && this.#lastCommit - this.#indexed >= MAX_WAITING_COMMITS;
+    const isOld = this.#toIndex.isEmpty && this.#lastCommit - this.#flushed >= MAX_WAITING_COMMITS;
     if (isOld || this.indexes.all.some(({ waiting }) => waiting >= MAX_WAITING_RECORDS)) this.flushIndexes();
   }
 
   flushIndexes(): void {
     for (const index of this.indexes.all) index.flush();
-    this.#indexed = this.#unindexed === undefined ? this.#lastCommit : this.#unindexed.first - 1;
+    [this.#flushed, this.#unflushed] = [this.#lastCommit, new RangeSet(this.wanted.index.ranges)];
   }
 
-  /** Runs a search in an index. A damaged index is dropped and built again. Throws `ARCHIVE_DAMAGED`. */
+  /** Runs a search in an index. The content of a damaged index is wanted. Throws `ARCHIVE_DAMAGED`. */
   using<Result>(index: HashIndex, search: () => Result): Result {
     try {
       return search();
     } catch (error) {
       if (!isPqError(error, 'ARCHIVE_DAMAGED')) throw error;
-      this.#warnOfDamage(String(error.data.file));
+      const file = String(error.data.file);
+      if (this.damagedKeys.has(file)) throw error;
+      this.warnOfDamage(file);
+      if (error.data.isCorrected === true) throw error;
       if (index === this.indexes.approved) {
-        index.clear();
-        this.loseKeys();
+        this.damagedKeys.add(file);
+        this.keyLosses += 1;
+        this.loseKeys(...this.#withoutKeyEntries());
       } else {
         this.indexes.ids.clear();
         this.indexes.keys.clear();
-        this.#indexed = 0;
-        this.#unindexed = { first: 1, last: this.#lastCommit };
+        this.#reindexLater({ first: 1, last: this.#lastCommit });
       }
       throw error;
     }
   }
 
-  /** Adds some of the entries that the indexes lack. Returns false if they lack none. */
+  /** Reads a run of an index, and reports damage as {@link using} does. Yields after each few milliseconds of work. */
+  *checkRun(index: HashIndex, run: Run): Generator<void> {
+    const steps = index.check(run);
+    try {
+      while (!this.using(index, () => steps.next().done)) yield;
+    } catch (error) {
+      if (!isPqError(error, 'ARCHIVE_DAMAGED')) throw error;
+    }
+  }
+
+  /** Adds some of the entries that the indexes lack. Returns false if they lack none that can be read. */
   reindexStep(): boolean {
-    if (this.#unindexed === undefined) return false;
-    const { first: from, last } = this.#unindexed;
-    const next = this.catalog.parts[this.catalog.countWhile((part) => part.last < from)] ?? this.#open?.head;
-    const first = Math.max(from, next?.first ?? last + 1);
-    const done = first > last ? last : this.#reindex(first, next!.last);
-    this.#unindexed = done < last ? { first: done + 1, last } : undefined;
+    const [range] = this.#toIndex.ranges;
+    if (range === undefined) return false;
+    const next = this.catalog.parts[this.catalog.countWhile((part) => part.last < range.first)] ?? this.#open?.head;
+    const first = Math.max(range.first, next?.first ?? Number.POSITIVE_INFINITY);
+    if (first > range.first) this.indexed({ first: range.first, last: Math.min(range.last, first - 1) });
+    if (first <= range.last) this.#reindex({ first, last: Math.min(range.last, next!.last) });
     this.flushFullIndexes();
     return true;
+  }
+
+  /** Ends the file that is being written, also within its segment. */
+  closeOpen(): void {
+    if (this.#open === undefined) return;
+    const { writer, head, digest } = this.#open;
+    const footer = writer.finish(digest);
+    const hasBodies = this.#parts.disk.size(writer.bodiesFile) > 0;
+    const part: Part = { ...head, temporary: writer.file, isSealed: false, hasBodies };
+    this.catalog.put(part);
+    this.#closed.push(part);
+    this.#open = undefined;
+    if (footer.root === '') this.wanted.add('details', { first: head.first, last: head.last });
   }
 
   /** Resolves when everything that was added so far survives a crash. */
@@ -338,70 +438,104 @@ export class Archive {
       part.temporary = undefined;
     }
     if (closed.length > 0) await disk.sync();
-    disk.rename(NEXT_STATE_FILE, STATE_FILE);
+    useNextState(disk);
+    this.#hasSynced = true;
     await disk.sync();
     for (const file of replaced) disk.remove(file);
   }
 
   #state(): ArchiveState {
     const open = this.#open;
+    const unflushed = new RangeSet([...this.#unflushed.ranges, { first: this.#flushed + 1, last: this.#lastCommit }]);
     return {
       format: SEGMENT_FORMAT,
       lastCommit: this.#lastCommit,
       open: open === undefined ? null : { head: open.head, footer: open.writer.footer(open.digest) },
-      skipped: this.#skipped,
       lastDeleted: this.lastDeleted,
-      copying: this.#copying,
-      indexed: this.#indexed,
       runs: this.indexes.runs,
-      lacksKeys: this.lacksKeys,
+      ...this.wanted.stored(unflushed.ranges),
+      indexed: (unflushed.ranges[0]?.first ?? this.#lastCommit + 1) - 1,
+      lacksKeys: !this.wanted.keys.isEmpty,
     };
   }
 
-  /** Indexes whole commits of one file, from `first` on. Returns the last commit that is done. */
-  #reindex(first: number, last: number): number {
-    try {
-      const segment = this.segmentAt(first)!;
-      let [count, commit] = [0, first];
-      for (const row of segment.walk(segment.countBefore({ commit: first, position: 0 }))) {
-        const next = cursorIn(row).commit;
-        if (next > commit && count >= REINDEX_ENTRIES) return next - 1;
-        this.indexes.add(row);
-        [count, commit] = [count + 1, next];
+  /** Works out the wants of a state of release 4606d6c0, or of a lost one. */
+  #migrate(state: ArchiveState | undefined): void {
+    const { wanted, catalog } = this;
+    const isCopy = !wanted.copying.isEmpty || catalog.parts.some(({ isTallied }) => !isTallied);
+    if (state?.lacksKeys ?? isCopy) this.loseKeys(...this.#withoutKeyEntries());
+    wanted.decisions.add(...wanted.copying.ranges);
+    for (const range of wanted.deleted.ranges) {
+      const isOldest = range.first === 1;
+      if (isOldest && (this.#parts.hasRetention === true || this.lastDeleted !== undefined)) continue;
+      if (isOldest && isCopy) wanted.older.add(range);
+      else {
+        // That release gave up what its peers did not deliver at once. It has fetched the keys.
+        wanted.deleted.remove(range);
+        wanted.decisions.add(range);
+        wanted.unkept.add(range);
       }
-    } catch (error) {
-      // The file counts as a gap now, and is indexed when it is fetched again.
-      if (!isPqError(error, 'ARCHIVE_DAMAGED')) throw error;
-      const part = this.catalog.partAt(first);
-      if (part === undefined) throw error;
-      this.catalog.delete(part);
-      this.#findGaps();
     }
-    return last;
+  }
+
+  /** The commits whose approved keys may be in their index alone. */
+  #withoutKeyEntries(): Range[] {
+    const copied = this.catalog.parts.filter(({ isTallied }) => !isTallied);
+    const { deleted, decisions, copying } = this.wanted;
+    return [...deleted.ranges, ...decisions.ranges, ...copying.ranges, ...copied];
+  }
+
+  #reindexLater(...ranges: readonly Range[]): void {
+    for (const set of [this.wanted.index, this.#toIndex, this.#unflushed]) set.add(...ranges);
+  }
+
+  /** Indexes whole commits of one file, from the start of a range on. */
+  #reindex({ first, last }: Range): void {
+    const segment = this.segmentAt(first)!;
+    const damaged: Range[] = [];
+    let [count, commit, reported] = [0, first, 0];
+    for (const [number, row] of segment.scan(segment.countWhile((each) => cursorIn(each).commit < first))) {
+      if (row === undefined) {
+        if (number < reported) continue;
+        const { next, ...range } = segment.reportRow(number);
+        damaged.push(range);
+        reported = next;
+        if (next === segment.footer.rows) break;
+        continue;
+      }
+      const next = cursorIn(row).commit;
+      if (next > commit && count >= REINDEX_ENTRIES) last = Math.min(last, next - 1);
+      if (next > last) break;
+      this.indexes.add(row);
+      [count, commit] = [count + 1, next];
+    }
+    this.indexed({ first, last });
+    const lost = this.wanted.deleted.outside(damaged);
+    for (const set of [this.wanted.index, this.#unflushed]) set.add(...lost);
+    this.loseKeys(...lost);
   }
 
   #resume({ head, footer }: NonNullable<ArchiveState['open']>): void {
     const { kernels, disk } = this.#parts;
     const file = fileOf(head.first, 'open');
     const writer = new SegmentWriter(kernels, disk, file, fileOf(head.first, 'bodies'), footer.validators);
-    try {
-      writer.resume(new Segment(disk, file, head, footer, () => this.#warnOfDamage(file)));
-      this.#open = { writer, head, digest: fromHex(footer.lastDigest) };
-    } catch (error) {
-      // Its commits become a gap.
-      if (!isPqError(error, 'ARCHIVE_DAMAGED')) throw error;
-    }
+    writer.resume(new Segment(disk, file, head, footer, this.report));
+    this.#open = { writer, head, digest: fromHex(footer.lastDigest) };
   }
 
-  #closeOpen(): void {
-    if (this.#open === undefined) return;
-    const { writer, head, digest } = this.#open;
-    writer.finish(digest);
-    const hasBodies = this.#parts.disk.size(writer.bodiesFile) > 0;
-    const part: Part = { ...head, temporary: writer.file, isSealed: false, hasBodies };
-    this.catalog.put(part);
-    this.#closed.push(part);
-    this.#open = undefined;
+  /** Takes over the rows of an open file that no state describes. They were synced up to the snapshot of commit `index`. */
+  #adopt(file: string, index: number, epochOf: (commit: number) => number): void {
+    const { kernels, disk } = this.#parts;
+    const first = Number.parseInt(file, 10);
+    const { footer, last } = salvageRows(kernels, disk, file, index);
+    if (first <= this.#lastCommit || last < first) return;
+    const head = { first, last, epoch: epochOf(first), lastTimeMs: 0, isTallied: true };
+    const lastTimeMs = new Segment(disk, file, head, footer).intactRow(footer.rows - 1)!.readUIntLE(ENTRY_AT.timeMs, 6);
+    this.#resume({ head: { ...head, lastTimeMs }, footer });
+    this.closeOpen();
+    this.#lastCommit = last;
+    this.wanted.add('details', { first, last });
+    this.#reindexLater({ first, last });
   }
 
   #newWriter(first: number, ending: string, bodiesEnding: string, validators: number): SegmentWriter {
@@ -411,27 +545,30 @@ export class Archive {
     return writer;
   }
 
-  /** Deletes bodies and seals without entries. Nothing else would ever delete these bodies. */
-  #removeOrphans(names: Iterable<string>): void {
-    for (const name of names) {
-      if (!name.endsWith('.bodies') && !name.endsWith('.seal')) continue;
+  /** Finishes or deletes the files that a crash has left. */
+  #tidy(names: ReadonlySet<string>, hasState: boolean): void {
+    const { disk } = this.#parts;
+    const used = new Set([...this.indexes.all.flatMap(({ files }) => files), this.#open?.writer.file]);
+    for (const name of [...names].sort()) {
       const first = Number.parseInt(name, 10);
-      const isUsed = this.catalog.partAt(first)?.first === first || this.#open?.head.first === first;
-      if (!isUsed) this.#parts.disk.remove(name);
+      const part = this.catalog.partAt(first);
+      if (name.endsWith('.new-bodies') && !names.has(fileOf(first, 'new')) && part?.first === first) {
+        disk.rename(name, fileOf(first, 'bodies'));
+        part.hasBodies = true;
+      } else if (name.endsWith('.open') && !hasState && part === undefined) this.#strays.push(name);
+      else if (name.endsWith('.bodies') || name.endsWith('.seal')) this.#orphans.push(name);
+    }
+    // In this order, new bodies go before their rows.
+    for (const name of [...names].sort().reverse()) {
+      if (UNFINISHED_NAME.test(name) && !used.has(name) && !this.#strays.includes(name)) disk.remove(name);
     }
   }
 
   #findGaps(): void {
+    const { wanted } = this;
     const all = { first: 1, last: (this.#open?.head.first ?? this.#lastCommit + 1) - 1 };
-    this.#gaps = without(all, this.catalog.parts).flatMap((gap) => without(gap, this.#skipped));
-    const present = without(all, this.#gaps);
-    this.#copying = this.#copying.flatMap((range) => without(range, present));
-  }
-
-  #warnOfDamage(file: string): void {
-    const message = `The file ${file} of the decision archive is damaged: check the disk. This node builds or fetches it again.`;
-    this.#parts.log({ level: 'warn', code: 'ARCHIVE_DAMAGED', message, data: { file } });
-    // The caller may still be changing the archive.
-    queueMicrotask(this.#parts.onDamage);
+    this.#gaps = wanted.deleted.outside(without(all, this.catalog.parts));
+    this.loseKeys(...this.#gaps.flatMap((gap) => wanted.add('decisions', gap)));
+    for (const present of without(all, this.#gaps)) wanted.copying.remove(present);
   }
 }

@@ -31,6 +31,26 @@ export function proposalWith(kernels: Kernels, entry: ArchiveEntry, body: Uint8A
   return equalBytes(proposal.id, entry.decided.id) ? proposal : undefined;
 }
 
+/** True if a body belongs to an entry. It may be one that no honest node would propose: empty, or under a key whose hash is zero. */
+export function isBodyOf(kernels: Kernels, entry: ArchiveEntry, body: Uint8Array = NOTHING): boolean {
+  const keyHashes = entry.keyHash ? [entry.keyHash] : [undefined, new Uint8Array(DIGEST_BYTES)];
+  return keyHashes.some((keyHash) => proposalWith(kernels, { ...entry, keyHash }, body) !== undefined);
+}
+
+/** True if an entry is that of a record. The entry of a malformed one does not lead to its id, so it counts as none. */
+export function isRecordEntry({ proposalKind, decided }: ArchiveEntry): boolean {
+  return isRecordKind(proposalKind) && decided.reason !== 'MALFORMED';
+}
+
+/** True if the archive should have the body of an entry, and `stored` is not that body. */
+export function lacksBody(
+  { kernels, bodiesUpToMs }: Omit<DecisionSources, 'committeeOf'>,
+  entry: ArchiveEntry,
+  stored: Uint8Array | undefined,
+): boolean {
+  return isRecordEntry(entry) && entry.timeMs > bodiesUpToMs() && !isBodyOf(kernels, entry, stored);
+}
+
 function headOf({ proposalKind, expiryMs, keyHash = NOTHING }: ArchiveEntry) {
   return { version: PROPOSAL_VERSION, kind: proposalKind, expiryMs, sender: keyHash, signature: NOTHING };
 }
@@ -105,12 +125,21 @@ export class ArchivedDecision {
     });
   }
 
-  /** The whole proposal of a record. Undefined for other proposals, and once the body is deleted. */
+  /** False for a record whose kind this node has yet to learn. Throws as {@link proposal}. */
+  get isKindKnown(): boolean {
+    return this.kind !== '' || this.note.round > 0 || !isRecordEntry(this.entry) || this.proposal() !== undefined;
+  }
+
+  /** The whole proposal of a record. Undefined for other proposals, and once the body is deleted. Throws `ARCHIVE_DAMAGED` while it is wanted. */
   proposal(): IdentifiedProposal | undefined {
     const { kernels, bodiesUpToMs } = this.#sources;
     if (!isRecordKind(this.entry.proposalKind) || this.entry.timeMs <= bodiesUpToMs()) return undefined;
-    const body = this.#proposal ? undefined : this.#segment.bodyOf(this.#row);
-    this.#proposal ??= body && proposalWith(kernels, this.entry, body);
+    if (this.#proposal !== undefined) return this.#proposal;
+    const body = this.#segment.bodyOf(this.#row);
+    this.#proposal = body && proposalWith(kernels, this.entry, body);
+    const isLost = this.#proposal === undefined && lacksBody(this.#sources, this.entry, body);
+    const error = isLost ? this.#segment.reportRecord(this.#row) : undefined;
+    if (error !== undefined) throw error;
     return this.#proposal;
   }
 

@@ -13,31 +13,42 @@ import type { DecisionEntry, Store } from '../../store/store.ts';
 import type { PeerChannel } from '../peer-channel.ts';
 import { ApprovedKeys } from './approved-keys.ts';
 import { Archive } from './archive.ts';
-import { without } from './catalog.ts';
 import { Checkpoints } from './checkpoints.ts';
 import { type DecidedRows, endsSegment, writeRows } from './commit-rows.ts';
-import { type ArchiveContext, nextDecided, rowsFrom } from './context.ts';
-import { Exchange } from './exchange.ts';
+import { type ArchiveContext, nextDecided, rowsFrom, segmentOf } from './context.ts';
 import { Jobs } from './jobs.ts';
 import { KeptCertificates } from './kept-certificates.ts';
+import { KeyFetcher } from './key-fetcher.ts';
 import { copyFromLog, EARLIER_COMMITS } from './log-copy.ts';
 import { ARCHIVE_FEATURE } from './messages.ts';
 import { ArchivePeers, type PeersParts } from './peers.ts';
 import { withBodies } from './proposals.ts';
+import { Prover } from './prover.ts';
+import { countOf, only } from './ranges.ts';
 import { ArchiveReader } from './reader.ts';
+import { Restorer } from './restorer.ts';
+import { Scrubber } from './scrubber.ts';
 import { Seals, type SealsParts } from './seals.ts';
 import { ArchiveServer } from './server.ts';
 import { Upkeep } from './upkeep.ts';
+import { wantedText } from './wanted.ts';
 
 /** Milliseconds from a new entry to the next sync. A crash loses only the names of clients since the last one. */
 const SYNC_AFTER_MS = 3000;
-/** Milliseconds between two looks for old bodies, old segments and damage, while the network commits. */
+/** Milliseconds between two looks for old bodies and old segments while the network commits, and between two looks for damage. */
 const LOOK_EVERY_MS = 10_000;
+/** In an idle network, the search for damage rests after each pass for this share of the idle time, and for an hour at most. */
+const REST_SHARE = 1 / 20;
+const LONGEST_REST_MS = 60 * 60_000;
 /** Milliseconds until peers are asked again. The time doubles with each round that leaves work. */
 const FIRST_RETRY_MS = 250;
 const LAST_RETRY_MS = 60_000;
+/** Milliseconds that something may be wanted without a warning, and between two warnings. Peers must connect first. */
+const WARN_AFTER_MS = 5000;
 /** Set in the store once its node has an archive. A store without it was written by an older release. */
 const HAS_ARCHIVE = 'archive';
+
+type JobName = 'sync' | 'index' | 'look' | 'scrub' | 'copy' | 'fetch' | 'seal' | 'warn';
 
 export interface ArchivistParts
   extends Pick<ArchiveContext, 'kernels' | 'clock' | 'log' | 'disk' | 'certificates' | 'committeeOf'>,
@@ -68,7 +79,7 @@ export class Archivist {
   readonly #committees = new Map<number, Committee>();
   /** The names of the clients of undecided proposals, by id. */
   readonly #clients = new BoundedMap<string, string>(MAX_MEMPOOL_PROPOSALS);
-  readonly #wake: Readonly<Record<'sync' | 'index' | 'look' | 'copy' | 'fetch' | 'seal', (delayMs?: number) => void>>;
+  readonly #wake: Readonly<Record<JobName, (delayMs?: number) => void>>;
   /** The time of the newest executed commit. */
   #nowMs = 0;
   /** The last commit of the newest closed segment, until it is certified. */
@@ -76,14 +87,23 @@ export class Archivist {
   /** Rounds of each exchange in a row that have left work. */
   #retries = { fetch: 0, seal: 0 };
   #isStarted = false;
+  /** The time of the start, or of the last certificate. */
+  #busyMs = 0;
+  /** The wants that the last warning has named. */
+  #warned = '';
 
   /** Opens the archive. Throws `STORE_FORMAT` and the codes of the disk. */
   constructor(parts: ArchivistParts) {
     const { kernels, clock, disk, channel, certificates, keepBodiesMs = Number.POSITIVE_INFINITY } = parts;
     const { segmentCommits = ARCHIVE_SEGMENT_COMMITS } = parts;
     this.#parts = parts;
-    const archive = new Archive({ ...parts, onDamage: () => this.#wakeAll() });
+    const archive = new Archive({
+      ...parts,
+      hasRetention: parts.keepDecisions !== 'all',
+      onDamage: () => this.#wakeAll(),
+    });
     this.#archive = archive;
+    this.#nowMs = (archive.openHead ?? archive.catalog.parts.at(-1))?.lastTimeMs ?? 0;
     const sources = {
       kernels,
       committeeOf: (epoch: number) => this.#committeeOf(epoch),
@@ -97,7 +117,7 @@ export class Archivist {
     const kept = new KeptCertificates(disk, segmentCommits);
     this.#context = { ...parts, ...sources, archive, reader: this.reader, jobs, kept, segmentCommits };
     this.keys = new ApprovedKeys(this.#context, parts.recordKeys);
-    this.seals = new Seals(this.#context, parts, () => this.#wakeAll());
+    this.seals = new Seals(this.#context, parts, () => this.#wake.fetch());
     this.checkpoints = new Checkpoints(this.#context, this.seals);
     const server = new ArchiveServer(this.#context, this.seals);
     channel.offer(ARCHIVE_FEATURE, (peer, request) => jobs.track(() => server.answer(peer, request)));
@@ -108,18 +128,19 @@ export class Archivist {
   /** Call it after recovery, and after a snapshot from peers was installed. The application must be in the state of this commit. */
   reached(index: number): void {
     const stored = this.#parts.store.commit(index);
-    if (stored !== undefined) this.#nowMs = decodeCommit(stored.commit).timestampMs;
+    if (stored !== undefined) this.#nowMs = Math.max(this.#nowMs, decodeCommit(stored.commit).timestampMs);
     this.#change(() => this.#jumpTo(index));
-    this.#isStarted = true;
+    [this.#isStarted, this.#busyMs] = [true, this.#parts.clock.now()];
     this.#wakeAll();
     this.#wake.sync();
+    this.#wake.scrub(LOOK_EVERY_MS);
   }
 
   /** Call it when a commit was executed, also when it is executed again. */
   executed(rows: DecidedRows): void {
     const { commit, digest, decisions, votes } = rows;
     const archive = this.#archive;
-    this.#nowMs = commit.timestampMs;
+    this.#nowMs = Math.max(this.#nowMs, commit.timestampMs);
     if (commit.index <= archive.lastCommit) return;
     const isEnd = endsSegment(commit, this.#context.segmentCommits);
     const clientOf = (i: number): string => (this.#clients.size === 0 ? '' : this.#takeClient(rows, i));
@@ -127,7 +148,10 @@ export class Archivist {
     this.#change(() => {
       this.#jumpTo(commit.index - 1);
       archive.append({ ...commit, digest }, votes.validators, isEnd, (writer) => {
-        writeRows(writer, archive.indexes, withBodies(this.#parts, rows), clientOf);
+        // A node that catches up may get blocks whose bodies are deleted. It still wants their kinds.
+        const sources = { kernels: this.#parts.kernels, bodiesUpToMs: () => -1 };
+        const lacking = writeRows(sources, writer, archive.indexes, withBodies(this.#parts, rows), clientOf);
+        for (const what of lacking) archive.report({ what, file: undefined, ...only(commit.index) });
       });
     });
     if (isEnd) this.#uncertified = commit.index;
@@ -141,9 +165,12 @@ export class Archivist {
     this.reader.notify();
     if (!this.#isStarted) return;
     this.#wake.look(LOOK_EVERY_MS);
+    this.#busyMs = this.#parts.clock.now();
+    this.#wake.scrub(LOOK_EVERY_MS);
     if (this.#uncertified === undefined || index < this.#uncertified) return;
     this.#uncertified = undefined;
     this.#retries.seal = 0;
+    this.#wake.fetch();
     this.#wake.seal(FIRST_RETRY_MS);
   }
 
@@ -169,20 +196,25 @@ export class Archivist {
 
   /** True if a search under a key finds all that this node must know before it proposes a record with this key. */
   get knowsKeys(): boolean {
-    const { gaps, copying, isIndexed } = this.#archive;
-    // The release that wrote the block log did not remember rejections either, so its copy need not be waited for.
-    return isIndexed && this.keys.areComplete && gaps.every((gap) => without(gap, copying).length === 0);
+    const { gaps, wanted, isIndexed } = this.#archive;
+    // The release that wrote the block log did not remember rejections either, and neither do members that have deleted them.
+    return isIndexed && this.keys.areComplete && wanted.unkept.outside(wanted.copying.outside(gaps)).length === 0;
   }
 
   get history(): KeptHistory {
-    const { oldestCommit, missingCommits, catalog } = this.#archive;
-    const blocksFrom = this.#parts.store.firstCommitIndex;
-    return { blocksFrom, decisionsFrom: oldestCommit, missingCommits, damagedSegments: catalog.damaged.size };
+    const { oldestCommit, gaps, catalog, openHead, wanted } = this.#archive;
+    const flawed = [wanted.decisions, wanted.records, wanted.details];
+    const damaged = new Set<unknown>(flawed.flatMap(({ ranges }) => ranges.flatMap((range) => catalog.within(range))));
+    if (openHead !== undefined && flawed.some((set) => set.overlaps(openHead))) damaged.add(openHead);
+    return {
+      ...{ blocksFrom: this.#parts.store.firstCommitIndex, decisionsFrom: oldestCommit, wanted: wanted.list },
+      ...{ missingCommits: countOf([...gaps, ...wanted.index.ranges]), damagedSegments: damaged.size },
+    };
   }
 
   /** The oldest commit that the block log must keep for the archive. */
   get neededFrom(): number {
-    return (this.#archive.copying[0]?.first ?? Number.POSITIVE_INFINITY) - EARLIER_COMMITS;
+    return (this.#archive.wanted.copying.ranges[0]?.first ?? Number.POSITIVE_INFINITY) - EARLIER_COMMITS;
   }
 
   /** The certificate and the decision leaves of a commit that the block log no longer has; undefined if no certificate is kept. */
@@ -191,6 +223,11 @@ export class Archivist {
     if (certificate === undefined) return undefined;
     const rows = rowsFrom(this.#archive, { commit, position: 0 }, commit);
     return { certificate, leaves: Array.from(rows, ([, row]) => row.subarray(0, DECISION_LEAF_BYTES)) };
+  }
+
+  /** Call it when a decision has no proof. Throws `NODE_STARTING` if the block log cannot give one later, unless the operator has given it up. */
+  requireProof(commit: number): void {
+    if (commit < this.#parts.store.firstCommitIndex) this.reader.requireWhole('proofs', commit);
   }
 
   /** Resolves when all entries so far survive a crash. */
@@ -227,20 +264,33 @@ export class Archivist {
 
   #scheduleJobs() {
     const { jobs, archive } = this.#context;
-    const { store, keepDecisions, verify } = this.#parts;
+    const { clock, store, keepDecisions, verify } = this.#parts;
     const upkeep = new Upkeep(this.#context);
     const onChanged = (): void => {
       this.#wake.index();
       this.#wake.seal();
       this.#wake.sync(SYNC_AFTER_MS);
-      if (archive.copying.length > 0) this.#wake.copy();
+      this.#wake.warn(WARN_AFTER_MS);
+      if (!archive.wanted.copying.isEmpty) this.#wake.copy();
       this.reader.notify();
     };
     const peers = new ArchivePeers(this.#parts, jobs);
-    const exchange = new Exchange(this.#context, { peers, seals: this.seals, keys: this.keys, verify, onChanged });
+    const { seals } = this;
+    const keys = new KeyFetcher(this.#context, peers, this.keys);
+    const restorer = new Restorer(this.#context, {
+      peers,
+      seals,
+      keys,
+      hasRetention: keepDecisions !== 'all',
+      onChanged,
+    });
+    const rounds = { fetch: restorer, seal: new Prover(this.#context, { peers, seals, verify }) };
+    const scrubber = new Scrubber(this.#context, seals);
     const retried = (name: 'fetch' | 'seal') =>
       jobs.scheduled(async () => {
-        if (!(await exchange[name]())) return Math.min(LAST_RETRY_MS, FIRST_RETRY_MS * 2 ** this.#retries[name]++);
+        const isDone = await rounds[name].round();
+        this.#wake.warn(WARN_AFTER_MS);
+        if (!isDone) return Math.min(LAST_RETRY_MS, FIRST_RETRY_MS * 2 ** this.#retries[name]++);
         this.#retries[name] = 0;
         return undefined;
       });
@@ -259,10 +309,17 @@ export class Archivist {
       look: jobs.scheduled(async () => {
         await upkeep.deleteBodies();
         while (keepDecisions !== 'all' && (await upkeep.deleteSegments(this.#nowMs - keepDecisions))) onChanged();
-        if (archive.lacksKeys) this.#wake.fetch();
-        upkeep.checkSome(this.seals);
       }),
-      copy: jobs.scheduled(() => copyFromLog(this.#context, onChanged)),
+      scrub: jobs.scheduled(async () => {
+        const restMs = Math.min(LONGEST_REST_MS, REST_SHARE * (clock.now() - this.#busyMs));
+        return Math.max(LOOK_EVERY_MS, (await scrubber.look()) ? restMs : 0);
+      }),
+      warn: jobs.scheduled(async () => this.#warn()),
+      copy: jobs.scheduled(async () => {
+        if (archive.wanted.copying.isEmpty) return;
+        await copyFromLog(this.#context, onChanged);
+        this.#wake.fetch(FIRST_RETRY_MS);
+      }),
     };
   }
 
@@ -270,6 +327,27 @@ export class Archivist {
     if (!this.#isStarted) return;
     this.#retries = { fetch: 0, seal: 0 };
     for (const job of ['index', 'look', 'copy', 'fetch', 'seal'] as const) this.#wake[job]();
+    this.#wake.sync(SYNC_AFTER_MS);
+  }
+
+  /** Says what is wanted, whenever that has changed. The copy of a block log and a new index need nobody's help. */
+  #warn(): void {
+    const { wanted } = this.#archive;
+    const list = wanted.list.filter(
+      ({ what, ...range }) => what !== 'index' && wanted.copying.outside([range]).length > 0,
+    );
+    const text = wantedText(list);
+    if (text === this.#warned) return;
+    this.#warned = text;
+    this.#wake.sync();
+    if (text === '')
+      return this.#parts.log({
+        level: 'info',
+        code: 'ARCHIVE_RESTORED',
+        message: 'The archive lacks nothing any more.',
+      });
+    const message = `The archive lacks ${text}. This node asks every member that connects, and answers 503 where it needs them. If no member has them, stop it and run pq store give-up.`;
+    this.#parts.log({ level: 'warn', code: 'ARCHIVE_WANTED', message, data: { wanted: list } });
   }
 
   /** Continues after commit `index`, if the archive has not come so far by executing commits. */
@@ -277,11 +355,14 @@ export class Archivist {
     const { store } = this.#parts;
     const archive = this.#archive;
     if (index <= archive.lastCommit) return;
-    const gap = archive.jumpTo(index);
+    const gap = archive.jumpTo(index, (commit) => segmentOf(this.#context, commit).committee.epoch);
     if (store.getMeta(HAS_ARCHIVE) === undefined && !this.#isStarted) {
       this.keys.copyState();
-      archive.skip({ first: gap.first, last: Math.min(index, store.firstCommitIndex - 1) });
-      archive.copyLater({ first: Math.max(gap.first, store.firstCommitIndex), last: index });
+      const older = { first: gap.first, last: Math.min(index, store.firstCommitIndex - 1) };
+      archive.delete(older);
+      if (this.#parts.keepDecisions === 'all') archive.wanted.older.add(older);
+      archive.wanted.keys.remove(gap);
+      archive.wanted.copying.add({ first: Math.max(gap.first, store.firstCommitIndex), last: index });
     }
     this.#wakeAll();
   }

@@ -1,7 +1,10 @@
 import { BoundedMap } from '../../bounded-map.ts';
-import { isPqError } from '../../errors.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
-import { type Footer, fileOf, type Range, readFooter, Segment, type SegmentHead } from './segment.ts';
+import { type Footer, readFooter, searchFooter } from './footer.ts';
+import type { Range } from './ranges.ts';
+import { salvageFooter } from './salvage.ts';
+import { fileOf, type OnDamage, Segment, type SegmentHead } from './segment.ts';
 
 const CLOSED_NAME = /^(\d{12,})-(\d+)-(\d+)-(\d+)\.(segment|copied)$/;
 const CACHED_FOOTERS = 128;
@@ -20,40 +23,17 @@ export function closedFileOf({ first, last, epoch, lastTimeMs, isTallied }: Segm
   return fileOf(first, isTallied ? 'segment' : 'copied').replace('.', `-${last}-${epoch}-${lastTimeMs}.`);
 }
 
-/** The parts of `range` that lie outside the ranges of `others`, which must ascend. */
-export function without(range: Range, others: Iterable<Range>): Range[] {
-  const rest: Range[] = [];
-  let next = range.first;
-  for (const { first, last } of others) {
-    if (first > range.last) break;
-    if (first > next) rest.push({ first: next, last: first - 1 });
-    next = Math.max(next, last + 1);
-  }
-  return next <= range.last ? [...rest, { first: next, last: range.last }] : rest;
-}
-
-/** Ascending ranges that cover the same commits and do not touch each other. */
-export function joined(ranges: readonly Range[]): Range[] {
-  const all: Range[] = [];
-  for (const range of ranges.toSorted((a, b) => a.first - b.first)) {
-    const before = all.at(-1);
-    if (before === undefined || range.first > before.last + 1) all.push({ first: range.first, last: range.last });
-    else all[all.length - 1] = { first: before.first, last: Math.max(before.last, range.last) };
-  }
-  return all;
-}
-
 /** The closed files of the archive, in the order of their commits. */
 export class Catalog {
-  /** Parts with a damaged file. Their other rows can still be read. */
-  readonly damaged = new Set<Part>();
+  readonly #kernels: Kernels;
   readonly #disk: ArchiveDisk;
-  readonly #onDamage: (file: string) => void;
+  readonly #onDamage: OnDamage;
   readonly #parts: Part[] = [];
   readonly #footers = new BoundedMap<Part, Footer>(CACHED_FOOTERS);
 
-  /** `names`: the files on the disk. `onDamage`: called once for each damaged file. */
-  constructor(disk: ArchiveDisk, names: ReadonlySet<string>, onDamage: (file: string) => void) {
+  /** `names`: the files on the disk. */
+  constructor(kernels: Kernels, disk: ArchiveDisk, names: ReadonlySet<string>, onDamage: OnDamage) {
+    this.#kernels = kernels;
     this.#disk = disk;
     this.#onDamage = onDamage;
     const found: Part[] = [];
@@ -107,34 +87,22 @@ export class Catalog {
     return part !== undefined && part.first <= commit ? part : undefined;
   }
 
-  /** Throws `ARCHIVE_DAMAGED`. */
+  /** A file without a whole footer is opened too, so that its intact rows can be read. */
   open(part: Part): Segment {
     const file = part.temporary ?? closedFileOf(part);
-    let footer = this.#footers.get(part);
+    let footer = this.#footers.get(part) ?? readFooter(this.#disk, file);
     if (footer === undefined) {
-      try {
-        footer = readFooter(this.#disk, file);
-      } catch (error) {
-        if (isPqError(error, 'ARCHIVE_DAMAGED')) this.markDamaged(part);
-        throw error;
-      }
-      this.#footers.set(part, footer);
+      footer = searchFooter(this.#disk, file) ?? salvageFooter(this.#kernels, this.#disk, file);
+      this.#onDamage({ what: 'details', file, first: part.first, last: part.last });
     }
-    return new Segment(this.#disk, file, part, footer, () => this.markDamaged(part));
-  }
-
-  markDamaged(part: Part): void {
-    if (this.damaged.has(part)) return;
-    this.damaged.add(part);
-    this.#onDamage(closedFileOf(part));
+    this.#footers.set(part, footer);
+    return new Segment(this.#disk, file, part, footer, this.#onDamage);
   }
 
   /** Adds a part in place of those within its range, and returns these. Their files stay until {@link deleteReplaced}. */
   put(part: Part): Part[] {
     const at = this.countWhile(({ last }) => last < part.first);
-    const replaced = this.#parts.splice(at, this.within(part).length, part);
-    for (const each of replaced) this.damaged.delete(each);
-    return replaced;
+    return this.#parts.splice(at, this.within(part).length, part);
   }
 
   /** Deletes the files of a part that `by` has replaced, except those that `by` has taken over. */
@@ -145,7 +113,6 @@ export class Catalog {
   /** Deletes a part with its files. */
   delete(part: Part): void {
     this.#parts.splice(this.#parts.indexOf(part), 1);
-    this.damaged.delete(part);
     this.#delete(part, true);
   }
 

@@ -1,43 +1,26 @@
-import { crc32 } from 'node:zlib';
 import { BoundedMap } from '../../bounded-map.ts';
 import { toHex } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
-import type { Kernels } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import {
   CHECKPOINT_PAGE_SEGMENTS,
   CHECKPOINT_VERSION,
   type Checkpoint,
   hasCommit,
-  leafOf,
   MAX_RANGE_SPANS,
   rangeOf,
   spansOf,
 } from '../../protocol/proofs/checkpoint.ts';
 import { merklePath } from '../../protocol/proofs/merkle-path.ts';
-import { decodeArchiveProof, encodeArchiveProof, isArchiveProof, type SealHead } from '../../protocol/proofs/seal.ts';
-import type { ArchiveDisk } from '../../store/archive-disk.ts';
-import { joined } from './catalog.ts';
+import { decodeArchiveProof, encodeArchiveProof, isArchiveProof } from '../../protocol/proofs/seal.ts';
 import type { ArchiveContext } from './context.ts';
+import { AT, sealedSegments } from './leaves.ts';
+import { joined } from './ranges.ts';
 import type { Seals } from './seals.ts';
-import type { Range } from './segment.ts';
 
-/**
- * This file has a record for each sealed segment, in any order: first u48 ‖ last u48 ‖ last digest ‖ leaf ‖ crc32 u32. It outlives deleted
- * segments, because the proofs of later ones need their leaves.
- */
-const LEAVES_FILE = 'leaves';
-const AT = { first: 0, last: 6, lastDigest: 12, leaf: 44, crc: 76 } as const;
-const RECORD_BYTES = 80;
-/** Records that are read or hashed between two pauses, and seals that are read. */
+/** Leaves that are hashed between two pauses. */
 const STEP_RECORDS = 4096;
-const STEP_SEALS = 64;
 const CACHED_TREES = 4;
-
-/** A sealed segment. `record`: the position of its record in the file. */
-interface Listed extends Range {
-  readonly record: number;
-}
 
 interface Tree {
   readonly checkpoint: Checkpoint;
@@ -45,17 +28,6 @@ interface Tree {
   readonly firsts: Float64Array;
   readonly leaves: Uint8Array;
   readonly pageRoots: readonly Uint8Array[];
-}
-
-/** Appends the record of a sealed segment. It replaces a record that a crash has cut off. */
-export function listSegment(kernels: Kernels, disk: ArchiveDisk, head: SealHead): void {
-  const record = Buffer.alloc(RECORD_BYTES);
-  record.writeUIntLE(head.first, AT.first, 6);
-  record.writeUIntLE(head.last, AT.last, 6);
-  record.set(head.lastDigest, AT.lastDigest);
-  record.set(leafOf(kernels, head), AT.leaf);
-  record.writeUInt32LE(crc32(record.subarray(0, AT.crc)), AT.crc);
-  disk.write(LEAVES_FILE, wholeBytes(disk), record);
 }
 
 /** Makes checkpoints of the sealed segments, and the proofs that lead to them. The same range gives the same checkpoint at every node. */
@@ -73,7 +45,7 @@ export class Checkpoints {
 
   /** The checkpoint of a range; if it is empty, of all sealed segments. Throws `CHECKPOINT_INVALID`, `…_NONE`, `…_RANGE`, `NODE_STARTING`, `NODE_BUSY`. */
   async of(range = ''): Promise<Checkpoint> {
-    if (range === '') this.#context.reader.requireComplete();
+    if (range === '') this.#context.reader.requireSettled();
     else spansOf(range);
     return (await this.#tree(range)).checkpoint;
   }
@@ -116,7 +88,7 @@ export class Checkpoints {
 
   async #build(asked: string): Promise<Tree> {
     const { kernels, jobs } = this.#context;
-    const { records, segments: all } = await this.#sealedSegments();
+    const { records, segments: all } = await sealedSegments(this.#context, this.#seals);
     if (asked === '' && all.length === 0) {
       const message =
         'This node has no sealed segment yet. One is sealed every 5 000 commits, and at the end of an epoch: try again then.';
@@ -155,43 +127,6 @@ export class Checkpoints {
     }
     return { chainId: toHex(committee.chainId), epochs, committee: toHex(committee.hash) };
   }
-
-  /** All sealed segments in the order of their commits, and the bytes of the file. A lost or damaged record is made again from its seal. */
-  async #sealedSegments(): Promise<{ readonly records: Buffer; readonly segments: readonly Listed[] }> {
-    const { kernels, archive, disk, jobs } = this.#context;
-    let { records, byFirst } = await this.#read();
-    const unlisted = archive.catalog.parts.filter(({ isSealed, first }) => isSealed && !byFirst.has(first));
-    for (const [i, part] of unlisted.entries()) {
-      if (i % STEP_SEALS === 0) await jobs.pause();
-      const seal = this.#seals.of(part);
-      if (seal !== undefined) listSegment(kernels, disk, seal.head);
-    }
-    if (unlisted.length > 0) ({ records, byFirst } = await this.#read());
-    return { records, segments: [...byFirst.values()].sort((a, b) => a.first - b.first) };
-  }
-
-  /** The newest valid record of each segment. */
-  async #read(): Promise<{ readonly records: Buffer; readonly byFirst: ReadonlyMap<number, Listed> }> {
-    const { disk, jobs } = this.#context;
-    const records = Buffer.alloc(wholeBytes(disk));
-    const byFirst = new Map<number, Listed>();
-    const stepBytes = STEP_RECORDS * RECORD_BYTES;
-    for (let record = 0; record < records.length; record += RECORD_BYTES) {
-      if (record % stepBytes === 0) {
-        await jobs.pause();
-        disk.read(LEAVES_FILE, record, records.subarray(record, record + stepBytes));
-      }
-      if (crc32(records.subarray(record, record + AT.crc)) !== records.readUInt32LE(record + AT.crc)) continue;
-      const first = records.readUIntLE(record + AT.first, 6);
-      byFirst.set(first, { first, last: records.readUIntLE(record + AT.last, 6), record });
-    }
-    return { records, byFirst };
-  }
-}
-
-function wholeBytes(disk: ArchiveDisk): number {
-  const size = disk.size(LEAVES_FILE);
-  return size - (size % RECORD_BYTES);
 }
 
 function pageOf(leaves: Uint8Array, page: number): Uint8Array[] {

@@ -1,12 +1,14 @@
 import { equalBytes } from '../../bytes.ts';
-import type { CommitVotes } from '../../consensus/focus/vote-notes.ts';
+import { type CommitVotes, UNKNOWN_LOGIT } from '../../consensus/focus/vote-notes.ts';
 import type { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
-import { entryBytes, writeEntry } from '../../protocol/proofs/archive-entry.ts';
+import { decodeEntry, entryBytes, writeEntry } from '../../protocol/proofs/archive-entry.ts';
 import type { Commit, IdentifiedProposal } from '../../protocol/types.ts';
+import { type DecisionSources, lacksBody, UNKNOWN_PROPOSER } from './archived-decision.ts';
 import type { Indexes } from './indexes.ts';
 import type { SegmentWriter } from './segment-writer.ts';
+import type { Want } from './wanted.ts';
 
 /** An executed commit, with everything that the archive keeps of it. */
 export interface DecidedRows {
@@ -22,29 +24,42 @@ export function endsSegment({ index, committeeHash, nextCommitteeHash }: Commit,
   return index % segmentCommits === 0 || !equalBytes(committeeHash, nextCommitteeHash);
 }
 
-/** Writes and indexes the decisions of a commit. `clientOf` gives the name of the client of decision `i`, or an empty one. */
+/**
+ * Writes and indexes the decisions of a commit. `clientOf` gives the name of the client of decision `i`, or an empty one. Returns what the
+ * rows lack, because a snapshot has neither the bodies of open records nor the notes on their votes.
+ */
 export function writeRows(
-  writer: SegmentWriter,
-  indexes: Indexes,
+  sources: Omit<DecisionSources, 'committeeOf'>,
+  writer: Pick<SegmentWriter, 'add'>,
+  indexes: Pick<Indexes, 'add'>,
   { commit, decisions, proposals, votes }: DecidedRows,
   clientOf: (i: number) => string,
-): void {
-  if (decisions.length === 0) return;
+): Set<Want> {
+  const lacking = new Set<Want>();
+  if (decisions.length === 0) return lacking;
   const { validators, proposers, ballots, rounds, models, logits } = votes;
   const { index, timestampMs } = commit;
   const entries = { index, timestampMs, validators, proposers, ballots, leaves: decisions.leaves };
   const entry = new Uint8Array(entryBytes(validators));
   const view = new DataView(entry.buffer);
-  const note = { round: 0, kind: '', client: '', models, logits };
+  const hasAllVotes = !logits.includes(UNKNOWN_LOGIT);
+  const known = hasAllVotes ? logits : logits.map((logit) => Math.max(0, logit));
+  const note = { round: 0, kind: '', client: '', models, logits: known };
   for (let i = 0; i < decisions.length; i++) {
     const { proposal } = proposals[i]!;
     // Other proposals stay in the block log alone. Gradients, for example, would fill the disk.
     const body = isRecordKind(proposal.kind) && proposal.body.length > 0 ? proposal.body : undefined;
     writeEntry(entry, view, entries, i, proposal);
-    note.round = rounds[i]!;
+    const bodiless = isRecordKind(proposal.kind) && body === undefined ? decodeEntry(entry, validators) : undefined;
+    const lacksRecord = bodiless !== undefined && lacksBody(sources, bodiless, undefined);
+    const lacksVotes = !hasAllVotes && logits.slice(i * validators, (i + 1) * validators).includes(UNKNOWN_LOGIT);
+    note.round = lacksRecord || lacksVotes ? 0 : rounds[i]!;
+    if (lacksRecord) lacking.add('records');
+    if (note.round === 0 && proposers[i] !== UNKNOWN_PROPOSER) lacking.add('details');
     note.kind = (body && statedKind(body)) ?? '';
     note.client = clientOf(i);
     writer.add(entry, note, body, i * validators);
     indexes.add(entry);
   }
+  return lacking;
 }

@@ -8,8 +8,9 @@ import type { Log } from '../log.ts';
 import type { Archive } from './archive.ts';
 import type { Jobs } from './jobs.ts';
 import type { KeptCertificates } from './kept-certificates.ts';
+import type { Range } from './ranges.ts';
 import type { ArchiveReader } from './reader.ts';
-import { type Cursor, cursorIn, type Range, type Segment } from './segment.ts';
+import { type Cursor, cursorIn, type Segment } from './segment.ts';
 
 /** Rows that a job reads between two pauses. */
 const STEP_ROWS = 2048;

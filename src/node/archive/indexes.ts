@@ -3,7 +3,7 @@ import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { ENTRY_AT, hasKey } from '../../protocol/proofs/archive-entry.ts';
 import { DECISION } from '../../protocol/types.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
-import { HashIndex, prefixOf, type Run } from '../../store/hash-index.ts';
+import { HashIndex, prefixOf, type Run, runsOnDisk } from '../../store/hash-index.ts';
 import { type Cursor, compareCursors } from './segment.ts';
 
 /** A place: the first bytes of a hash ‖ commit u48 ‖ position u24 ‖ 1 if the entry took its key, else 0. */
@@ -40,11 +40,13 @@ export class Indexes {
   readonly all: readonly HashIndex[];
   readonly #place = new Uint8Array(PLACE_BYTES);
 
+  /** Without `runs`, the approved keys are taken from their files. The other two indexes can be built again. */
   constructor(disk: ArchiveDisk, runs: IndexRuns | undefined) {
     this.ids = new HashIndex(disk, 'ids', PLACE_BYTES, runs?.ids ?? []);
     // Each new record is a search without a result in these two.
     this.keys = new HashIndex(disk, 'keys', PLACE_BYTES, runs?.keys ?? [], true);
-    this.approved = new HashIndex(disk, 'approved', APPROVED_KEY_BYTES, runs?.approved ?? [], true);
+    const approved = runs?.approved ?? runsOnDisk(disk, 'approved', APPROVED_KEY_BYTES);
+    this.approved = new HashIndex(disk, 'approved', APPROVED_KEY_BYTES, approved, true);
     this.all = [this.ids, this.keys, this.approved];
   }
 

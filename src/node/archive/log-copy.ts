@@ -12,10 +12,13 @@ import { POOLED_RECORD_KIND } from '../../protocol/constants.ts';
 import type { Block, IdentifiedProposal, Vote } from '../../protocol/types.ts';
 import type { CommitEntry, Store } from '../../store/store.ts';
 import { refsOf } from '../history/history-server.ts';
+import type { Lacking } from './archive.ts';
 import { UNKNOWN_PROPOSER } from './archived-decision.ts';
 import { type DecidedRows, writeRows } from './commit-rows.ts';
 import { type ArchiveContext, segmentOf } from './context.ts';
-import type { Range } from './segment.ts';
+import type { Row } from './messages.ts';
+import type { Range } from './ranges.ts';
+import type { Cursor } from './segment.ts';
 
 /** A proposal is forgotten after so many commits without a decision. It was never opened then, or was decided before. */
 const MAX_OPEN_COMMITS = 8000;
@@ -42,47 +45,93 @@ const UNSEEN: Seen = {
 /** Copies all commits that wait for it, a segment at a time. Calls `onChanged` after each. */
 export async function copyFromLog(context: ArchiveContext, onChanged: () => void): Promise<void> {
   const { archive, log } = context;
-  for (let range = archive.copying[0]; range !== undefined; range = archive.copying[0]) {
+  const { copying } = archive.wanted;
+  for (let range = copying.ranges[0]; range !== undefined; range = copying.ranges[0]) {
     const message = `The decisions of commits ${range.first} to ${range.last} are being copied from the block log into the archive.`;
     log({ level: 'info', code: 'ARCHIVE_COPYING', message, data: { ...range } });
     await copyRange(context, range, onChanged);
-    archive.stopCopying(range);
+    copying.remove(range);
   }
 }
 
 /** Ends early if the block log loses the commits meanwhile. */
 async function copyRange(context: ArchiveContext, range: Range, onChanged: () => void): Promise<void> {
-  const { kernels, store, archive, jobs, committeeOf } = context;
-  const copy = new LogCopy(kernels, store);
-  const read = async (index: number): Promise<DecidedRows | undefined> => {
-    if (copy.readBytes >= STEP_BYTES) {
-      copy.readBytes = 0;
-      await jobs.pause();
-    }
-    const stored = store.commit(index);
-    return stored && copy.read(stored, (epoch) => committeeOf(epoch)!.size);
-  };
-  for (let index = Math.max(1, range.first - EARLIER_COMMITS); index < range.first; index++) await read(index);
+  const { archive } = context;
+  const log = new LogRows(context);
   for (let first = range.first; first <= range.last; ) {
     const { committee, last: end } = segmentOf(context, first);
     const last = Math.min(range.last, end);
     const writer = archive.newFile(first, committee.size);
     try {
       let rows: DecidedRows | undefined;
+      const lacking: Lacking = {};
       for (let index = first; index <= last; index++) {
-        rows = await read(index);
+        rows = await log.read(index);
         if (rows === undefined) return;
-        writeRows(writer, archive.indexes, rows, () => '');
+        writeRows(context, writer, archive.indexes, rows, () => '');
+        // The entry of a proposal whose block is gone does not show its key.
+        if (Array.from(rows.votes.proposers).includes(UNKNOWN_PROPOSER)) lacking.keys = { first, last: index };
         archive.flushFullIndexes();
       }
       writer.finish(rows!.digest);
       const lastTimeMs = rows!.commit.timestampMs;
-      await archive.publish(writer, { first, last, epoch: committee.epoch, lastTimeMs, isTallied: false });
+      await archive.publish(writer, { first, last, epoch: committee.epoch, lastTimeMs, isTallied: false }, lacking);
     } finally {
       archive.discard(writer);
     }
     onChanged();
     first = last + 1;
+  }
+}
+
+/** Reads the decisions of ascending commits from the block log. */
+export class LogRows {
+  readonly #context: ArchiveContext;
+  #copy: LogCopy;
+  /** The last commit that was read, and its rows once {@link at} has needed them. */
+  #index = 0;
+  #rows: Row[] = [];
+
+  constructor(context: ArchiveContext) {
+    this.#context = context;
+    this.#copy = new LogCopy(context.kernels, context.store);
+  }
+
+  /** Undefined if the log lacks the commit. */
+  async read(index: number): Promise<DecidedRows | undefined> {
+    const { kernels, store, jobs, committeeOf } = this.#context;
+    if (index < store.firstCommitIndex) return undefined;
+    const from = Math.max(store.firstCommitIndex, index - EARLIER_COMMITS);
+    if (from > this.#index + 1) [this.#copy, this.#index] = [new LogCopy(kernels, store), from - 1];
+    let rows: DecidedRows | undefined;
+    while (this.#index < index) {
+      if (this.#copy.readBytes >= STEP_BYTES) {
+        this.#copy.readBytes = 0;
+        await jobs.pause();
+      }
+      const stored = store.commit(++this.#index);
+      rows = stored && this.#copy.read(stored, (epoch) => committeeOf(epoch)!.size);
+    }
+    return rows;
+  }
+
+  /** The row of one decision, as far as the log shows it. */
+  async at({ commit, position }: Cursor): Promise<Row | undefined> {
+    if (commit > this.#index) {
+      const read = await this.read(commit);
+      const rows: Row[] = [];
+      const add = (entry: Uint8Array, note: Row['note'], body: Uint8Array | undefined, at = 0): void => {
+        const ofVotes = <Item>(all: ArrayLike<Item>): Item[] =>
+          Array.from({ length: read!.votes.validators }, (_, i) => all[at + i]!);
+        const votes = { models: ofVotes(note.models), logits: ofVotes(note.logits) };
+        rows.push({ entry: entry.slice(), note: { ...note, ...votes }, body });
+      };
+      // A record whose body is deleted has a kind all the same, so its row must not count as complete.
+      const sources = { kernels: this.#context.kernels, bodiesUpToMs: () => -1 };
+      if (read !== undefined) writeRows(sources, { add }, { add: () => undefined }, read, () => '');
+      this.#rows = rows;
+    }
+    return this.#rows[position];
   }
 }
 

@@ -9,7 +9,7 @@ import { SszReader, SszWriter } from '../../protocol/ssz.ts';
 import type { Note } from './segment.ts';
 
 export const ARCHIVE_FEATURE = 'archive/1';
-/** An answer has at least so many rows, unless the range ends before. A peer that sends fewer is stalling. */
+/** An answer has at least so many rows, unless the range ends before. Release 4606d6c0 takes fewer for a stall. */
 export const MIN_ANSWER_ROWS = 64;
 
 const REQUEST_TYPES = ['seal', 'offer', 'rows', 'certificate', 'keys'] as const;
@@ -21,7 +21,7 @@ const MODEL_NAME = /^([0-9a-f]{16})?$/;
 export const HOLDING = {
   /** The peer has what was asked for. */
   HELD: 0,
-  /** An offer: the peer will never have the first commit. A list of keys: the range has too many. */
+  /** An offer: the peer has deleted some of the commits, or knows that others have. A list of keys: the range has too many. */
   REFUSED: 1,
   /** The peer is looking for it too. */
   LACKING: 2,

@@ -19,9 +19,12 @@ export interface PeersParts {
   readonly authorOf: (peer: PeerNumber) => number | undefined;
 }
 
-export interface Answer<Value> {
+export interface Peer {
   readonly peer: PeerNumber;
   readonly stake: number;
+}
+
+export interface Answer<Value> extends Peer {
   readonly value: Value;
 }
 
@@ -42,6 +45,8 @@ export function matching<Value>(
 export class ArchivePeers {
   readonly #parts: PeersParts;
   readonly #jobs: Jobs;
+  /** How often each peer has not delivered rows. */
+  readonly #failures = new Map<PeerNumber, number>();
 
   constructor(parts: PeersParts, jobs: Jobs) {
     this.#parts = parts;
@@ -56,6 +61,25 @@ export class ArchivePeers {
   get otherStake(): number {
     const { total, stakes } = this.committee;
     return total - (stakes[this.#parts.self() ?? -1] ?? 0);
+  }
+
+  /** The connected members that have an archive, those with the fewest failures first. */
+  connected(): Peer[] {
+    const { channel, authorOf } = this.#parts;
+    const { stakes } = this.committee;
+    const all = channel.peersWith(ARCHIVE_FEATURE).flatMap((peer) => {
+      const stake = stakes[authorOf(peer) ?? -1];
+      return stake === undefined ? [] : { peer, stake };
+    });
+    return all.sort((a, b) => this.failuresOf(a.peer) - this.failuresOf(b.peer));
+  }
+
+  failuresOf(peer: PeerNumber): number {
+    return this.#failures.get(peer) ?? 0;
+  }
+
+  failed(peer: PeerNumber): void {
+    this.#failures.set(peer, this.failuresOf(peer) + 1);
   }
 
   /** A peer's answer; undefined if there is none in time, or if `decode` throws a coded error. */
@@ -82,15 +106,11 @@ export class ArchivePeers {
    */
   async askAll<Value, Result>(
     request: Request,
-    decode: (bytes: Uint8Array) => Value,
+    decode: (bytes: Uint8Array) => Value | undefined,
     conclude: (answers: readonly Answer<Value>[]) => Result | undefined | Promise<Result | undefined>,
   ): Promise<{ readonly result: Result | undefined; readonly answers: readonly Answer<Value>[] }> {
-    const { channel, authorOf } = this.#parts;
-    const { stakes } = this.committee;
     const waiting = new Map<PeerNumber, Promise<Answer<Value | undefined>>>();
-    for (const peer of channel.peersWith(ARCHIVE_FEATURE)) {
-      const stake = stakes[authorOf(peer) ?? -1];
-      if (stake === undefined) continue;
+    for (const { peer, stake } of this.connected()) {
       const asked = this.ask(peer, request, decode).then((value) => ({ peer, stake, value }));
       // Nobody may wait for it any more when the node stops.
       asked.catch(() => undefined);

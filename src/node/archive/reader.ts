@@ -5,10 +5,14 @@ import { type HashIndex, prefixOf } from '../../store/hash-index.ts';
 import type { Archive } from './archive.ts';
 import { ArchivedDecision, type DecisionSources } from './archived-decision.ts';
 import { type Place, placesOf } from './indexes.ts';
+import { only, type Range } from './ranges.ts';
 import { type Cursor, compareCursors, cursorIn, type Segment } from './segment.ts';
+import { commitsText, wantedText } from './wanted.ts';
 
 /** A position behind all decisions of a commit. */
 const LAST_POSITION = 2 ** 24 - 1;
+/** Ranges that a message names. */
+const NAMED_RANGES = 4;
 const NO_DECISIONS = ([] as ArchivedDecision[]).values();
 
 /** The cursor between a commit and the next one. */
@@ -47,21 +51,56 @@ export class ArchiveReader {
     return cursorBehind(this.#archive.oldestCommit - 1);
   }
 
-  /** Throws `NODE_STARTING` unless the archive {@link isComplete}. */
-  requireComplete(): void {
-    if (!this.isComplete) throw incomplete();
+  /** As {@link isComplete}, but for the decisions that other members have deleted. Work that cannot wait for ever does without those. */
+  get isSettled(): boolean {
+    const { wanted, gaps, isIndexed } = this.#archive;
+    return isIndexed && wanted.unkept.outside(gaps).length === 0;
   }
 
-  /** True unless decisions since this commit time may have been deleted or skipped. Throws as {@link cursorAt}. */
+  /** A sentence for an answer without a result. It names the decisions that count as deleted, and is empty if there are none. */
+  get deletedText(): string {
+    const { ranges } = this.#archive.wanted.deleted;
+    const named = ranges.slice(0, NAMED_RANGES).map(commitsText).join(', ');
+    return named && ` It does not keep the decisions of ${named}${ranges.length > NAMED_RANGES ? ' and more' : ''}.`;
+  }
+
+  /** Throws `NODE_STARTING` unless the archive {@link isComplete}. */
+  requireComplete(): void {
+    if (!this.isComplete) throw this.wanting();
+  }
+
+  /** As {@link requireComplete}, for the decisions since a commit time. */
+  requireCompleteSince(timeMs: number): void {
+    const { gaps, isIndexed } = this.#archive;
+    if (!isIndexed || gaps.some(({ last }) => last > this.cursorAt(timeMs).commit)) throw this.wanting();
+  }
+
+  /** Throws `NODE_STARTING` unless the archive {@link isSettled}. */
+  requireSettled(): void {
+    if (!this.isSettled) throw this.wanting();
+  }
+
+  /** Throws `NODE_STARTING` if the archive may lack a decision of this commit, unless it is still copying the block log. */
+  requireCommit(commit: number): void {
+    const { decisions, index, copying } = this.#archive.wanted;
+    if ((decisions.at(commit) ?? index.at(commit)) && !copying.at(commit)) throw this.wanting();
+  }
+
+  /** Call it when a final decision has no proof, or an unknown kind. Throws `NODE_STARTING` unless the operator has given that up. */
+  requireWhole(what: 'proofs' | 'details', commit: number): void {
+    if (this.#archive.report({ what, file: undefined, ...only(commit) })) throw this.wanting();
+  }
+
+  /** True unless decisions since this commit time may have been deleted. Throws as {@link cursorAt}. */
   keepsAllSince(timeMs: number): boolean {
-    const last = this.#archive.skipped.at(-1)?.last;
+    const last = this.#archive.wanted.deleted.ranges.at(-1)?.last;
     return last === undefined || (timeMs > 0 && this.startAt(timeMs).commit >= last);
   }
 
   /** As {@link cursorAt}, but before deleted commits that may have had a decision at this time or later. */
   startAt(timeMs: number): Cursor {
     const cursor = this.cursorAt(timeMs);
-    const skipped = this.#skippedAt(cursor.commit);
+    const skipped = this.#deletedAt(cursor.commit);
     const { lastDeleted } = this.#archive;
     if (skipped === undefined || (lastDeleted?.upTo === skipped.last && lastDeleted.timeMs < timeMs)) return cursor;
     return cursorBehind(skipped.first - 1);
@@ -70,7 +109,7 @@ export class ArchiveReader {
   /** The first deleted commit that {@link after} reaches from a cursor, and the error that it throws there. */
   deletedAfter(cursor: Cursor): { readonly commit: number; readonly error: PqError } | undefined {
     const next = this.#next(cursor).commit;
-    const skipped = this.#archive.skipped.find(({ last }) => last >= next);
+    const skipped = this.#deletedFrom(next);
     if (skipped === undefined) return undefined;
     const commit = Math.max(next, skipped.first);
     return { commit, error: this.#pruned(commit) };
@@ -123,30 +162,38 @@ export class ArchiveReader {
 
   /**
    * The final decisions after a cursor, in order. Commit 0 stands for the oldest that this node keeps. Throws `CURSOR_PRUNED` when it
-   * reaches deleted commits, and `NODE_STARTING` when it reaches commits that are still being fetched.
+   * reaches deleted commits, and `NODE_STARTING` when it reaches wanted ones. It may end after commit `upTo`.
    */
-  *after(cursor: Cursor): Generator<ArchivedDecision> {
+  *after(cursor: Cursor, upTo = this.finalCommit): Generator<ArchivedDecision> {
     let next = this.#next(cursor);
-    for (const last = this.finalCommit; next.commit <= last; ) {
+    for (const last = Math.min(upTo, this.finalCommit); next.commit <= last; ) {
       const segment = this.#segmentAt(next.commit);
       if (segment === undefined) throw this.#pruned(next.commit);
+      // A file may have damaged rows that the operator has given up.
+      const end = Math.min(last, segment.head.last, (this.#deletedFrom(next.commit)?.first ?? Infinity) - 1);
       for (const row of segment.walk(segment.countBefore(next))) {
-        if (cursorIn(row).commit > last) return;
+        if (cursorIn(row).commit > end) break;
         yield new ArchivedDecision(this.#sources, segment, row);
       }
-      next = { commit: segment.head.last + 1, position: 0 };
+      next = { commit: end + 1, position: 0 };
     }
   }
 
-  /** The final decisions before a cursor (default: all), the newest first. Leaves out deleted commits. Throws `NODE_STARTING`. */
-  *before(cursor?: Cursor): Generator<ArchivedDecision> {
+  /**
+   * The final decisions before a cursor (default: all), the newest first. Leaves out deleted commits, and may end before commit `downTo`.
+   * Throws `NODE_STARTING`.
+   */
+  *before(cursor?: Cursor, downTo = 1): Generator<ArchivedDecision> {
     let end = cursor !== undefined && cursor.commit <= this.finalCommit ? cursor : cursorBehind(this.finalCommit);
-    while (end.commit > 0) {
+    while (end.commit >= Math.max(1, downTo)) {
       const segment = this.#segmentAt(end.commit);
+      const deleted = this.#archive.wanted.deleted.ranges.findLast(({ first }) => first <= end.commit);
+      const first = segment === undefined ? deleted!.first : Math.max(segment.head.first, (deleted?.last ?? 0) + 1);
       for (const row of segment?.walk(segment.countBefore(end), true) ?? []) {
+        if (cursorIn(row).commit < first) break;
         yield new ArchivedDecision(this.#sources, segment!, row);
       }
-      end = cursorBehind((segment?.head ?? this.#skippedAt(end.commit)!).first - 1);
+      end = cursorBehind(first - 1);
     }
   }
 
@@ -162,7 +209,7 @@ export class ArchiveReader {
       commit = head.first - 1;
     }
     // The time may lie within the missing commits.
-    if (gaps.some(({ last }) => last === commit)) throw incomplete();
+    if (gaps.some(({ last }) => last === commit)) throw this.wanting();
     return cursorBehind(commit);
   }
 
@@ -210,26 +257,32 @@ export class ArchiveReader {
     }
   }
 
-  /** Undefined for a skipped commit. Throws `NODE_STARTING` for a commit in a gap. */
+  /** Undefined for a deleted commit. Throws `NODE_STARTING` for a commit in a gap. */
   #segmentAt(commit: number): Segment | undefined {
-    if (this.#skippedAt(commit) !== undefined) return undefined;
+    if (this.#deletedAt(commit) !== undefined) return undefined;
     const segment = this.#archive.segmentAt(commit);
-    if (segment === undefined) throw incomplete();
+    if (segment === undefined) throw this.wanting(this.#archive.wanted.unkept.at(commit));
     return segment;
   }
 
-  #skippedAt(commit: number) {
-    return this.#archive.skipped.find(({ first, last }) => first <= commit && commit <= last);
+  #deletedAt(commit: number): Range | undefined {
+    return this.#archive.wanted.deleted.at(commit);
+  }
+
+  /** The first deleted range that ends at this commit or later. */
+  #deletedFrom(commit: number): Range | undefined {
+    return this.#archive.wanted.deleted.ranges.find(({ last }) => last >= commit);
+  }
+
+  /** The error that names what is wanted. `unkept`: the reader has reached commits that other members have deleted. The error then names their end. */
+  wanting(unkept?: Range): PqError {
+    const message = `This node lacks ${wantedText(this.#archive.wanted.list)}, so it cannot say: ask another node, or try later.`;
+    return new PqError('NODE_STARTING', message, unkept && { unkeptUpTo: unkept.last });
   }
 
   #pruned(commit: number): PqError {
-    const { last } = this.#skippedAt(commit)!;
+    const { last } = this.#deletedAt(commit)!;
     const message = `This node does not keep the decisions of commits ${commit} to ${last}: ask another node, or continue after them.`;
     return new PqError('CURSOR_PRUNED', message, { oldest: cursorBehind(last) });
   }
-}
-
-function incomplete(): PqError {
-  const message = 'This node is still filling its decision archive, so it cannot say: ask another node, or try later.';
-  return new PqError('NODE_STARTING', message);
 }

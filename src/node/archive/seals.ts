@@ -20,9 +20,11 @@ import {
   verifySeal,
 } from '../../protocol/proofs/seal.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
-import { type Part, without } from './catalog.ts';
-import { listSegment } from './checkpoints.ts';
+import { closedFileOf, type Part } from './catalog.ts';
 import { type ArchiveContext, segmentOf } from './context.ts';
+import { isUnknown } from './footer.ts';
+import { listSegment } from './leaves.ts';
+import { without } from './ranges.ts';
 import { type Cursor, fileOf, type Segment } from './segment.ts';
 
 /** This node's signatures that are kept, so that it need not sign again for each peer. */
@@ -40,14 +42,17 @@ export interface SealsParts {
 
 /** The seals of the archive's segments. Each is in a file of its own: crc32 u32 ‖ seal. */
 export class Seals {
+  /** Parts for which the other members have other entries. */
+  readonly disputed = new WeakSet<Part>();
+  /** Parts from a block log that a quorum has with the same entries. No others are signed, because a signer signs one version only. */
+  readonly agreed = new WeakSet<Part>();
   readonly #context: ArchiveContext;
   readonly #parts: SealsParts;
-  readonly #onLost: () => void;
+  readonly #onDispute: () => void;
   readonly #signed = new BoundedMap<string, Promise<Uint8Array | undefined>>(CACHED_SIGNATURES);
 
-  /** `onLost`: called when the file of a seal turns out to be damaged. */
-  constructor(context: ArchiveContext, parts: SealsParts, onLost: () => void) {
-    this.#onLost = onLost;
+  constructor(context: ArchiveContext, parts: SealsParts, onDispute: () => void) {
+    this.#onDispute = onDispute;
     this.#context = context;
     this.#parts = parts;
   }
@@ -55,25 +60,41 @@ export class Seals {
   /** The seal of a part. If its file is damaged, the part has none until the peers are asked again. */
   of(part: Part): Seal | undefined {
     if (!part.isSealed) return undefined;
-    const seal = readSeal(this.#context.disk, part.first);
+    const { archive, disk } = this.#context;
+    const seal = readSeal(disk, part.first);
     part.isSealed = seal !== undefined;
-    if (!part.isSealed) this.#onLost();
-    return seal;
+    if (seal !== undefined) return seal;
+    const file = fileOf(part.first, 'seal');
+    // A crash may have left the file empty.
+    archive.report({
+      what: 'proofs',
+      file: disk.size(file) > 0 ? file : undefined,
+      first: part.first,
+      last: part.last,
+    });
+    return undefined;
+  }
+
+  dispute(part: Part): void {
+    this.disputed.add(part);
+    this.#onDispute();
   }
 
   /** True if a part is a whole certified segment that waits for its seal. */
   isDue(part: Part): boolean {
     const { archive, certificates } = this.#context;
-    if (part.isSealed || !part.isTallied || part.last > certificates.newestIndex) return false;
+    if (part.isSealed || part.last > certificates.newestIndex) return false;
     const { first, last } = segmentOf(this.#context, part.first);
-    return part.first === first && part.last === last && !archive.catalog.damaged.has(part);
+    if (part.first !== first || part.last !== last) return false;
+    const { root, lastDigest } = archive.catalog.open(part).footer;
+    return !isUnknown(root) && !isUnknown(lastDigest) && !archive.wanted.decisions.overlaps(part);
   }
 
   /** A seal of the present epoch with this node's signature alone; undefined if it cannot sign. The part must be {@link isDue}. */
   async signed(part: Part): Promise<Seal | undefined> {
     const { kernels, jobs } = this.#context;
     const author = this.#parts.author();
-    if (author === null) return undefined;
+    if (author === null || !(part.isTallied || this.agreed.has(part))) return undefined;
     const head = this.#headOf(part, this.#parts.committee().epoch);
     const digest = sealDigest(kernels, head);
     const name = toHex(digest);
@@ -121,12 +142,14 @@ export class Seals {
     return equalBytes(sealDigest(kernels, this.#headOf(part, head.signingEpoch)), sealDigest(kernels, head));
   }
 
-  /** Stores a valid seal of a part's commits. If it is about other entries, marks the part as damaged and returns false. */
+  /** Stores a valid seal of a part's commits. If it is about other entries, these are wanted, and it returns false. */
   async store(part: Part, seal: Seal): Promise<boolean> {
     const { kernels, archive, disk, kept } = this.#context;
     if (archive.catalog.partAt(part.first) !== part) return false;
     if (!this.fits(part, seal)) {
-      archive.catalog.markDamaged(part);
+      const file = part.isTallied ? closedFileOf(part) : undefined;
+      archive.report({ what: 'decisions', file, first: part.first, last: part.last });
+      this.dispute(part);
       return false;
     }
     const bytes = Buffer.concat([Buffer.alloc(4), encodeSeal(seal)]);
@@ -137,6 +160,7 @@ export class Seals {
     // The block log and the kept certificates give up their proofs only for a durable seal.
     await archive.sync();
     part.isSealed = true;
+    archive.wanted.proofs.remove(part);
     const window = kept.windowOf(part.first);
     const sealed = archive.catalog.within(window).filter(({ isSealed }) => isSealed);
     if (without(window, sealed).length === 0) kept.delete(part.first);
@@ -179,12 +203,12 @@ export function archiveProofIn(kernels: Kernels, segment: Segment, seal: Seal, n
   const start = page * ARCHIVE_PAGE_ENTRIES;
   const rows = segment.rows(start, Math.min(segment.footer.rows, start + ARCHIVE_PAGE_ENTRIES));
   const entries = rows.map((row) => segment.entryOf(row));
-  const all = segment.pageRoots(kernels, ARCHIVE_PAGE_ENTRIES);
+  const all = segment.pageRoots(kernels);
   const roots = Array.from({ length: all.length / DIGEST_BYTES }, (_, i) => {
     return all.subarray(i * DIGEST_BYTES, (i + 1) * DIGEST_BYTES);
   });
   const isSealed = toHex(seal.head.root) === segment.footer.root;
-  if (!isSealed || !equalBytes(kernels.merkleRoot(entries), roots[page]!)) segment.damaged();
+  if (!isSealed || !equalBytes(kernels.merkleRoot(entries), roots[page]!)) segment.damaged('decisions');
   const inPage = merklePath(kernels, entries, number - start);
   return { seal, entry: entries[number - start]!, inPage, ofPage: merklePath(kernels, roots, page) };
 }

@@ -5,16 +5,8 @@ import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { ARCHIVE_PAGE_ENTRIES } from '../../protocol/constants.ts';
 import { ENTRY_AT, entryBytes } from '../../protocol/proofs/archive-entry.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
-import {
-  CRC_BYTES,
-  cursorIn,
-  type Footer,
-  NOTE_AT,
-  type Note,
-  rowBytes,
-  SEGMENT_FORMAT,
-  type Segment,
-} from './segment.ts';
+import { encodeFooters, type Footer } from './footer.ts';
+import { CRC_BYTES, cursorIn, NOTE_AT, type Note, rowBytes, SEGMENT_FORMAT, type Segment } from './segment.ts';
 
 /** Names in one file. Further names are stored as unknown. */
 const MAX_NAMES = 2 ** 16;
@@ -35,8 +27,9 @@ export class PageRoots {
     this.#page = new Uint8Array(ARCHIVE_PAGE_ENTRIES * this.#entryBytes);
   }
 
+  /** Takes an entry, or a row that begins with one. */
   add(entry: Uint8Array): void {
-    this.#page.set(entry, this.#end);
+    this.#page.set(entry.length > this.#entryBytes ? entry.subarray(0, this.#entryBytes) : entry, this.#end);
     this.#end += this.#entryBytes;
     if (this.#end === this.#page.length) this.#endPage();
   }
@@ -75,6 +68,8 @@ export class SegmentWriter {
   #bodyEnd = 0;
   #rows = 0;
   #bodyBytes = 0;
+  /** False if the file had damaged rows when this writer took it over. */
+  #knowsRoot = true;
 
   constructor(kernels: Kernels, disk: ArchiveDisk, file: string, bodiesFile: string, validators: number) {
     this.file = file;
@@ -87,12 +82,20 @@ export class SegmentWriter {
     this.#view = new DataView(this.#rowBuffer.buffer);
   }
 
-  /** Continues behind the rows that this writer's file has. Cuts off what a crash left after them. Throws `ARCHIVE_DAMAGED`. */
+  /** Continues behind the rows that this writer's file has, and reports the damaged ones. Cuts off what a crash left after them. */
   resume(segment: Segment): void {
     for (const name of segment.footer.names) this.#placeOf(name);
-    for (const row of segment.walk(0)) {
+    let reported = 0;
+    for (const [number, row] of segment.scan(0)) {
+      if (row === undefined) {
+        if (number >= reported) reported = segment.reportRow(number).next;
+        [this.#knowsRoot, this.#bodyBytes] = [false, this.#disk.size(this.bodiesFile)];
+        this.#rows += 1;
+        continue;
+      }
       this.#take(segment.entryOf(row));
-      this.#bodyBytes += segment.bodyPlace(row).length;
+      const { start, length } = segment.bodyPlace(row);
+      this.#bodyBytes = start + length;
     }
     this.#disk.truncate(this.file, this.#rows * this.#rowBytes);
     if (this.#disk.size(this.bodiesFile) > this.#bodyBytes) this.#disk.truncate(this.bodiesFile, this.#bodyBytes);
@@ -147,12 +150,8 @@ export class SegmentWriter {
   finish(lastDigest: Uint8Array): Footer {
     this.flush();
     const { pages, root } = this.#pages.finish();
-    const footer = { ...this.footer(lastDigest), root: toHex(root) };
-    const text = Buffer.from(JSON.stringify(footer));
-    const tail = Buffer.alloc(8);
-    tail.writeUInt32LE(text.length, 0);
-    tail.writeUInt32LE(crc32(text), 4);
-    this.#disk.write(this.file, this.#rows * this.#rowBytes, concatBytes(pages, text, tail));
+    const footer = { ...this.footer(lastDigest), root: this.#knowsRoot ? toHex(root) : '' };
+    this.#disk.write(this.file, this.#rows * this.#rowBytes, concatBytes(pages, encodeFooters(footer)));
     return footer;
   }
 

@@ -6,8 +6,9 @@ import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
 import { encodeSeal } from '../../protocol/proofs/seal.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
 import type { HashIndex } from '../../store/hash-index.ts';
-import { joined, type Part, without } from './catalog.ts';
+import type { Part } from './catalog.ts';
 import { type ArchiveContext, forEachRow, rowsFrom, segmentOf } from './context.ts';
+import { isUnknown } from './footer.ts';
 import { placeIn } from './indexes.ts';
 import {
   decodeRequest,
@@ -18,8 +19,9 @@ import {
   type Offer,
   type Summary,
 } from './messages.ts';
+import { joined, type Range, without } from './ranges.ts';
 import type { Seals } from './seals.ts';
-import type { Cursor, Range } from './segment.ts';
+import type { Cursor } from './segment.ts';
 import { PageRoots } from './segment-writer.ts';
 
 /** An answer with rows ends after this many bytes, if it has {@link MIN_ANSWER_ROWS}. */
@@ -47,9 +49,10 @@ export class ArchiveServer {
   /** Undefined: this node has no answer now. Throws a coded error for a request that cannot be read. */
   async answer(peer: PeerNumber, bytes: Uint8Array): Promise<Uint8Array | undefined> {
     const { type, extra, ...range } = decodeRequest(bytes);
-    const { reader, certificates, kept } = this.#context;
+    const { archive, certificates, kept } = this.#context;
     if (type === 'keys') return this.#alone(peer, () => this.#keys(range, extra));
-    if (range.first < 1 || range.last > reader.finalCommit) return undefined;
+    // The last commits of an idle network have no certificate, and a peer's damaged file may end with them.
+    if (range.first < 1 || range.last > archive.lastCommit) return undefined;
     if (type === 'certificate') {
       const certificate = certificates.of(range.first) ?? kept.of(range.first);
       return certificate && encodeCertificate(certificate);
@@ -70,12 +73,13 @@ export class ArchiveServer {
 
   async #offer(peer: PeerNumber, range: Range): Promise<Offer | undefined> {
     const { archive } = this.#context;
-    const copied = archive.catalog.parts.filter(({ isTallied }) => !isTallied);
-    const never = joined([...archive.skipped, ...archive.copying, ...copied]).find(({ last }) => last >= range.first);
+    const { deleted, unkept, decisions } = archive.wanted;
+    const never = joined([...deleted.ranges, ...unkept.ranges]).find(({ last }) => last >= range.first);
     if (never !== undefined && never.first <= range.last) return { holding: HOLDING.REFUSED, next: never.last + 1 };
     const parts = archive.catalog.within(range);
     const held = archive.openHead === undefined ? parts : [...parts, archive.openHead];
-    const isDamaged = parts.some((part) => archive.catalog.damaged.has(part));
+    const isDamaged =
+      decisions.overlaps(range) || parts.some((part) => isUnknown(archive.catalog.open(part).footer.root));
     if (isDamaged || without(range, held).length > 0) return { holding: HOLDING.LACKING };
     const part = this.#partOf(range);
     const summary = part === undefined ? await this.#computed(peer, range) : this.#summaryOf(range, part);
@@ -93,7 +97,7 @@ export class ArchiveServer {
   }
 
   async #computed(peer: PeerNumber, range: Range): Promise<Summary | undefined> {
-    const name = `${range.first} ${range.last}`;
+    const name = `${range.first} ${range.last} ${this.#context.archive.rewrites}`;
     const known = this.#summaries.get(name);
     if (known !== undefined) return known;
     return this.#alone(peer, async () => {
@@ -130,8 +134,8 @@ export class ArchiveServer {
   async #keys({ first, last }: Range, upTo: number): Promise<Uint8Array | undefined> {
     const { archive, reader, jobs } = this.#context;
     const { approved, keys } = archive.indexes;
-    if (archive.lacksKeys) return Uint8Array.of(HOLDING.LACKING);
-    if (!reader.isComplete || upTo > reader.finalCommit || last >= 2 ** 32) return undefined;
+    if (!archive.wanted.keys.isEmpty) return Uint8Array.of(HOLDING.LACKING);
+    if (!archive.isIndexed || upTo > reader.finalCommit || last >= 2 ** 32) return undefined;
     const records = [approved, keys].flatMap(({ runs }) => runs).reduce((sum, run) => sum + run.records, keys.waiting);
     if ((records * (last - first + 1)) / 2 ** 32 > MAX_READ_KEYS) return Uint8Array.of(HOLDING.REFUSED);
     const find = (index: HashIndex): Uint8Array[] => archive.using(index, () => index.find(first, last));

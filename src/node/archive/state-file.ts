@@ -1,12 +1,17 @@
-/** The file `state` of the archive says how much of the files that still change is durable: crc32 u32 ‖ JSON. */
+/**
+ * The file `state` of the archive says how much of the files that still change is durable, and what is missing: crc32 u32 ‖ JSON. It has a
+ * copy, because no peer can replace it.
+ */
 import { crc32 } from 'node:zlib';
 import { PqError } from '../../errors.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
+import type { Footer } from './footer.ts';
 import type { IndexRuns } from './indexes.ts';
-import { type Cursor, type Footer, type Range, SEGMENT_FORMAT, type SegmentHead } from './segment.ts';
+import { type Cursor, SEGMENT_FORMAT, type SegmentHead } from './segment.ts';
+import type { StoredWants } from './wanted.ts';
 
 export const STATE_FILE = 'state';
-export const NEXT_STATE_FILE = 'state.new';
+export const STATE_FILES = [STATE_FILE, 'state.copy'] as const;
 
 /** The end of the deleted decisions. A reader that has passed it misses nothing up to commit `upTo`. */
 export interface LastDeleted {
@@ -16,28 +21,28 @@ export interface LastDeleted {
   readonly upTo: number;
 }
 
-export interface ArchiveState {
+export interface ArchiveState extends StoredWants {
   readonly format: number;
   readonly lastCommit: number;
   /** The segment that is being written. */
   readonly open: { readonly head: SegmentHead; readonly footer: Footer } | null;
-  /** Commits whose entries this node does not look for: they were deleted, or nobody has them. */
-  readonly skipped: readonly Range[];
   /** Absent until this version has deleted a segment. */
   readonly lastDeleted?: LastDeleted | undefined;
-  /** Commits whose entries are still to be copied from the block log. */
-  readonly copying: readonly Range[];
-  /** The runs have all entries up to this commit. */
-  readonly indexed: number;
   readonly runs: IndexRuns;
-  /** True if approved keys of commits without entries may be missing from the index. */
+  /** Release 4606d6c0 has these two in place of `wants`. The runs have all entries up to commit `indexed`. */
+  readonly indexed: number;
   readonly lacksKeys: boolean;
 }
 
-/** Undefined if the file is missing or damaged. Throws `STORE_FORMAT`. */
+/** The state from its file, or else from the copy. Undefined if both are missing or damaged. Throws `STORE_FORMAT`. */
 export function readState(disk: ArchiveDisk): ArchiveState | undefined {
-  const bytes = Buffer.alloc(disk.size(STATE_FILE));
-  if (bytes.length <= 4 || !disk.read(STATE_FILE, 0, bytes)) return undefined;
+  return readStateFile(disk, STATE_FILES[0]) ?? readStateFile(disk, STATE_FILES[1]);
+}
+
+/** As {@link readState}, for one of the two files. */
+export function readStateFile(disk: ArchiveDisk, file: string): ArchiveState | undefined {
+  const bytes = Buffer.alloc(disk.size(file));
+  if (bytes.length <= 4 || !disk.read(file, 0, bytes)) return undefined;
   if (bytes.readUInt32LE(0) !== crc32(bytes.subarray(4))) return undefined;
   const state = JSON.parse(bytes.toString('utf8', 4)) as ArchiveState;
   if (state.format === SEGMENT_FORMAT) return state;
@@ -45,10 +50,16 @@ export function readState(disk: ArchiveDisk): ArchiveState | undefined {
   throw new PqError('STORE_FORMAT', message, { found: state.format, expected: SEGMENT_FORMAT });
 }
 
-/** Writes {@link NEXT_STATE_FILE}. Rename it once it is durable. */
+/** Writes the next state beside the present one. Call {@link useNextState} once it is durable. */
 export function writeNextState(disk: ArchiveDisk, state: ArchiveState): void {
   const bytes = Buffer.from(`crc:${JSON.stringify(state)}`);
   bytes.writeUInt32LE(crc32(bytes.subarray(4)), 0);
-  disk.remove(NEXT_STATE_FILE);
-  disk.write(NEXT_STATE_FILE, 0, bytes);
+  for (const file of STATE_FILES) {
+    disk.remove(`${file}.new`);
+    disk.write(`${file}.new`, 0, bytes);
+  }
+}
+
+export function useNextState(disk: ArchiveDisk): void {
+  for (const file of STATE_FILES) disk.rename(`${file}.new`, file);
 }

@@ -1,11 +1,16 @@
 /** Reads and copies the files of an archive without its node. Nothing in the archive changes. */
+
 import { constants, copyFileSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import type { WantedHistory } from '../../client/messages.ts';
+import { loadKernels } from '../../kernels/load.ts';
 import { ArchiveDirectory, type ArchiveDisk } from '../../store/archive-disk.ts';
 import { storageError } from '../../store/durable-file.ts';
-import { Catalog, closedFileOf, type Part, without } from './catalog.ts';
-import { fileOf, type Range, Segment, type SegmentHead } from './segment.ts';
+import { Catalog, closedFileOf, type Part } from './catalog.ts';
+import { type Range, without } from './ranges.ts';
+import { fileOf, Segment, type SegmentHead } from './segment.ts';
 import { type ArchiveState, readState, STATE_FILE } from './state-file.ts';
+import { Wanted } from './wanted.ts';
 
 /** The files with decisions and their proofs. Bodies must not outlive their time, and indexes can be built again. */
 const LASTING_NAME = /\.(segment|copied|seal|certificates)$/;
@@ -15,13 +20,13 @@ export interface StoredFile {
   readonly name: string;
   readonly head: SegmentHead;
   readonly part: Part | undefined;
-  /** Throws `ARCHIVE_DAMAGED`. */
   open(): Segment;
 }
 
-/** The catalog deletes the files that a crash has left, and must not do so here. */
+/** The catalog deletes the files that a crash has left, and an index corrects a changed bit. Neither must happen here. */
 class UnchangedDirectory extends ArchiveDirectory {
   override remove(): void {}
+  override write(): void {}
 }
 
 export class StoredArchive {
@@ -36,14 +41,14 @@ export class StoredArchive {
     this.disk = disk;
     this.names = new Set(disk.names());
     this.state = readState(disk);
-    const catalog = new Catalog(disk, this.names, () => undefined);
+    const catalog = new Catalog(loadKernels(), disk, this.names, () => true);
     const files: StoredFile[] = catalog.parts.map((part) => {
       return { name: closedFileOf(part), head: part, part, open: () => catalog.open(part) };
     });
     const { head, footer } = this.state?.open ?? {};
     if (head && footer && head.first > (catalog.parts.at(-1)?.last ?? 0)) {
       const name = fileOf(head.first, 'open');
-      files.push({ name, head, part: undefined, open: () => new Segment(disk, name, head, footer, () => undefined) });
+      files.push({ name, head, part: undefined, open: () => new Segment(disk, name, head, footer) });
     }
     this.files = files;
   }
@@ -51,6 +56,13 @@ export class StoredArchive {
   /** Undefined if the directory is missing. Close {@link disk} afterwards. Throws `STORE_FORMAT` and the codes of the disk. */
   static open(directory: string): StoredArchive | undefined {
     return existsSync(directory) ? new StoredArchive(new UnchangedDirectory(directory)) : undefined;
+  }
+
+  /** Everything that the node wanted at its last sync, and the files that were lost since. A start restores the indexes by itself. */
+  get wanted(): WantedHistory[] {
+    const wanted = new Wanted(this.state);
+    wanted.decisions.add(...this.gaps);
+    return wanted.list.filter(({ what }) => what !== 'index');
   }
 
   /** Commits whose entries are missing, although the node wants to keep them. */

@@ -1,43 +1,44 @@
 import { concatBytes } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
-import { ARCHIVE_PAGE_ENTRIES } from '../../protocol/constants.ts';
 import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
-import { closedFileOf, type Part } from './catalog.ts';
-import { type ArchiveContext, forEachRow } from './context.ts';
+import type { HashIndex } from '../../store/hash-index.ts';
+import type { Part } from './catalog.ts';
+import type { ArchiveContext } from './context.ts';
 import { tookKey } from './indexes.ts';
 import { cursorBehind } from './reader.ts';
-import type { Seals } from './seals.ts';
 import { cursorIn, erase, fileOf } from './segment.ts';
 import type { LastDeleted } from './state-file.ts';
 
 /** Old bodies that are overwritten in one step. */
 const ERASED_ROWS = 128;
-/** Rows whose checksums are checked at each look. */
-const CHECKED_ROWS = 4096;
+/** Rows whose keys are copied in one step. */
+const COPIED_ROWS = 2048;
 /** Segments that are deleted after one sync. */
 const DELETED_AT_ONCE = 64;
 
-/** Merges the indexes, deletes what is too old, and looks for damage. */
+/** Merges the indexes, and deletes what is too old. */
 export class Upkeep {
   readonly #context: ArchiveContext;
   /** The number of rows whose bodies are overwritten already, by the first commit of their file. */
   readonly #erased = new Map<number, number>();
-  /** The next row to check. */
-  #checked: { readonly part: number; readonly row: number };
+  /** `Archive.rewrites` when these numbers were counted. */
+  #rewrites = 0;
 
   constructor(context: ArchiveContext) {
     this.#context = context;
-    // A node that is restarted often must not check the same segments each time.
-    this.#checked = { part: context.clock.systemMs(), row: 0 };
   }
 
   /** Brings the indexes up to date. Returns true if it has changed them. */
   async index(): Promise<boolean> {
     const { archive, jobs } = this.#context;
     const { indexes } = archive;
+    const oldest = (): number => Math.min(archive.oldestCommit, archive.wanted.older.ranges[0]?.first ?? Infinity);
+    // A damaged run of keys stays until its replacement is there.
+    const mergeable = (): HashIndex[] =>
+      indexes.all.filter((index) => index !== indexes.approved || archive.damagedKeys.size === 0);
     const merge = (): boolean =>
-      indexes.all.some((index) => archive.using(index, () => indexes.mergeStep(index, archive.oldestCommit)));
+      mergeable().some((index) => archive.using(index, () => indexes.mergeStep(index, oldest())));
     let steps = 0;
     for (; merge() || archive.reindexStep(); steps++) await jobs.pause();
     return steps > 0;
@@ -48,13 +49,14 @@ export class Upkeep {
     const { archive, disk, jobs, bodiesUpToMs } = this.#context;
     const upToMs = bodiesUpToMs();
     if (upToMs < 0) return;
+    archive.removeOrphans(upToMs);
     let next: Part | undefined;
     for (const part of archive.catalog.parts.filter(({ hasBodies }) => hasBodies)) {
       next = part;
       if (part.lastTimeMs > upToMs) break;
       next = undefined;
       // Until the seal is there, only the hashes in this file prove the keys of records.
-      if (part.isTallied && !part.isSealed) {
+      if (!part.isSealed) {
         while (this.#erase(part.first, upToMs)) await jobs.pause();
         continue;
       }
@@ -70,18 +72,17 @@ export class Upkeep {
   /** Deletes the oldest segments that ended before a commit time. Their approved keys stay. Returns true if there may be more. */
   async deleteSegments(beforeMs: number): Promise<boolean> {
     const { archive, kept, reader, log } = this.#context;
-    const end = Math.min(archive.gaps[0]?.first ?? Number.POSITIVE_INFINITY, reader.finalCommit + 1);
-    const old = archive.catalog.parts
-      .slice(0, DELETED_AT_ONCE)
-      .filter(({ lastTimeMs, last, temporary }) => lastTimeMs < beforeMs && last < end && temporary === undefined);
-    const last = old.at(-1)?.last;
-    if (last === undefined) return false;
-    let hasAllKeys = true;
-    for (const part of old) hasAllKeys = (await this.#keepKeys(part)) && hasAllKeys;
+    const isOld = ({ lastTimeMs, last, temporary }: Part): boolean =>
+      lastTimeMs < beforeMs && last <= reader.finalCommit && temporary === undefined;
+    const parts = archive.catalog.parts.slice(0, DELETED_AT_ONCE);
+    const young = parts.findIndex((part) => !isOld(part));
+    const old = young < 0 ? parts : parts.slice(0, young);
+    const last = old.at(-1)?.last ?? this.#oldGapEnd(beforeMs);
+    if (last === undefined || archive.wanted.copying.overlaps({ first: 1, last })) return false;
+    for (const part of old) if (!(await this.#keepKeys(part))) archive.loseKeys(part);
     archive.flushIndexes();
     for (const part of old) archive.lastDeleted = this.#lastDeletedWith(part);
-    archive.skip({ first: 1, last });
-    if (!hasAllKeys) archive.loseKeys();
+    archive.delete({ first: 1, last });
     await archive.sync();
     for (const part of archive.catalog.within({ first: 1, last })) {
       archive.catalog.delete(part);
@@ -92,21 +93,14 @@ export class Upkeep {
     return true;
   }
 
-  /** Checks some rows and the seal of a closed segment, so that damage is found while peers still have the entries. */
-  checkSome(seals: Pick<Seals, 'of'>): void {
-    const { archive, kernels, disk } = this.#context;
-    const { parts } = archive.catalog;
-    const { part, row } = this.#checked;
-    if (parts.length === 0) return;
-    this.#checked = { part: part + 1, row: 0 };
-    const checked = parts[part % parts.length]!;
-    for (const name of [closedFileOf(checked), fileOf(checked.first, 'seal')]) disk.release(name);
-    seals.of(checked);
-    const segment = archive.catalog.open(checked);
-    const end = Math.min(segment.footer.rows, row + CHECKED_ROWS);
-    segment.rows(row, end);
-    if (end < segment.footer.rows) this.#checked = { part: part % parts.length, row: end };
-    else segment.pageRoots(kernels, ARCHIVE_PAGE_ENTRIES);
+  /** The last commit of the gap before the first file, if that file's first decision was made before a commit time. */
+  #oldGapEnd(beforeMs: number): number | undefined {
+    const { archive } = this.#context;
+    const head = archive.catalog.parts[0] ?? archive.openHead;
+    if (head === undefined || head.first <= archive.oldestCommit) return undefined;
+    const segment = archive.segmentAt(head.first)!;
+    const timeMs = segment.footer.rows > 0 ? segment.intactRow(0)?.readUIntLE(ENTRY_AT.timeMs, 6) : undefined;
+    return (timeMs ?? head.lastTimeMs) < beforeMs ? head.first - 1 : undefined;
   }
 
   /** The end of the deleted decisions once this part is deleted too. If it is not known, the end of the part stands for it. */
@@ -128,21 +122,30 @@ export class Upkeep {
     }
   }
 
-  /** Copies the approved keys of a part into their index. Returns false if it is damaged: a repair may never come, because peers delete it too. */
+  /** Copies the approved keys of a part into their index. Returns false if some rows are damaged, and their keys are not given up yet. */
   async #keepKeys(part: Part): Promise<boolean> {
-    const { archive } = this.#context;
-    try {
-      await forEachRow(this.#context, part, (_, row) => {
-        if (!tookKey(row)) return;
-        const keyHash = row.subarray(ENTRY_AT.keyHash, ENTRY_AT.keyHash + DIGEST_BYTES);
-        archive.indexes.approved.add(concatBytes(keyHash, row.subarray(0, DIGEST_BYTES)));
-      });
-    } catch (error) {
-      if (isPqError(error, 'ARCHIVE_DAMAGED')) return false;
-      throw error;
+    const { archive, jobs } = this.#context;
+    let hasAll = true;
+    for (let from = 0; ; from += COPIED_ROWS) {
+      const segment = archive.segmentAt(part.first);
+      if (segment?.head.last !== part.last) return false;
+      if (from >= segment.footer.rows) return hasAll;
+      let reported = 0;
+      for (const [number, stored] of segment.scan(from).take(COPIED_ROWS)) {
+        if (number < reported) continue;
+        const row = stored ?? segment.corrected(number);
+        if (row === undefined) {
+          const { next, ...lost } = segment.reportRow(number);
+          hasAll &&= archive.wanted.deleted.outside([lost]).length === 0;
+          reported = next;
+        } else if (tookKey(row)) {
+          const keyHash = row.subarray(ENTRY_AT.keyHash, ENTRY_AT.keyHash + DIGEST_BYTES);
+          archive.indexes.approved.add(concatBytes(keyHash, row.subarray(0, DIGEST_BYTES)));
+        }
+      }
+      archive.flushFullIndexes();
+      await jobs.pause();
     }
-    archive.flushFullIndexes();
-    return true;
   }
 
   /** Overwrites some old bodies of one file. Returns false if there are none. */
@@ -150,15 +153,33 @@ export class Upkeep {
     const { archive, disk, kernels } = this.#context;
     const segment = archive.segmentAt(first);
     const old = segment?.countWhile((row) => row.readUIntLE(ENTRY_AT.timeMs, 6) <= upToMs) ?? 0;
+    if (this.#rewrites !== archive.rewrites) this.#erased.clear();
+    this.#rewrites = archive.rewrites;
     const from = this.#erased.get(first) ?? 0;
     if (segment?.head.first !== first || old <= from) return false;
-    const places = segment.rows(from, Math.min(old, from + ERASED_ROWS)).map((row) => segment.bodyPlace(row));
-    const [file, { start }, last] = [fileOf(first, 'bodies'), places[0]!, places.at(-1)!];
-    const bytes = new Uint8Array(last.start + last.length - start);
-    if (bytes.length > 0) disk.read(file, start, bytes);
-    for (const place of places) erase(kernels, bytes.subarray(place.start - start, place.start - start + place.length));
+    const rows = segment
+      .scan(from)
+      .take(Math.min(old - from, ERASED_ROWS))
+      .toArray();
+    const places = rows.flatMap(([, row]) => (row === undefined ? [] : segment.bodyPlace(row)));
+    const [file, before, last] = [
+      fileOf(first, 'bodies'),
+      from > 0 ? segment.intactRow(from - 1) : undefined,
+      places.at(-1),
+    ];
+    // The bodies of damaged rows lie between the others, and become zeros.
+    const previous = before && segment.bodyPlace(before);
+    const start = from === 0 ? 0 : previous ? previous.start + previous.length : (places[0]?.start ?? 0);
+    const stored = new Uint8Array(last === undefined ? 0 : last.start + last.length - start);
+    const bytes = new Uint8Array(stored.length);
+    if (stored.length > 0) disk.read(file, start, stored);
+    for (const place of places) {
+      const body = stored.subarray(place.start - start, place.start - start + place.length);
+      erase(kernels, body);
+      bytes.set(body, place.start - start);
+    }
     if (bytes.length > 0) disk.write(file, start, bytes);
-    this.#erased.set(first, from + places.length);
+    this.#erased.set(first, from + rows.length);
     return true;
   }
 }

@@ -1,22 +1,24 @@
 /** Checks the decision archive: checksums, Merkle roots, seals, bodies, kept certificates and indexes. */
+
 import { equalBytes, toHex } from '../../bytes.ts';
 import { kernelCheck, verify } from '../../crypto/verify.ts';
 import { isPqError } from '../../errors.ts';
-import { ARCHIVE_PAGE_ENTRIES, ARCHIVE_SEGMENT_COMMITS, MAX_VALIDATORS } from '../../protocol/constants.ts';
+import { ARCHIVE_SEGMENT_COMMITS, MAX_VALIDATORS } from '../../protocol/constants.ts';
 import { decodeEntry } from '../../protocol/proofs/archive-entry.ts';
 import type { VerifySignature } from '../../protocol/proofs/certificate.ts';
 import { sealDigest, verifySeal } from '../../protocol/proofs/seal.ts';
-import { proposalWith } from '../archive/archived-decision.ts';
+import { lacksBody } from '../archive/archived-decision.ts';
 import { Indexes } from '../archive/indexes.ts';
 import { KeptCertificates } from '../archive/kept-certificates.ts';
+import { RangeSet } from '../archive/ranges.ts';
 import { orFalse, readSeal, sealHeadOf } from '../archive/seals.ts';
 import { fileOf, type Segment } from '../archive/segment.ts';
 import { PageRoots } from '../archive/segment-writer.ts';
-import { STATE_FILE } from '../archive/state-file.ts';
+import { readStateFile, STATE_FILE, STATE_FILES } from '../archive/state-file.ts';
 import { StoredArchive, type StoredFile } from '../archive/stored-archive.ts';
 import type { CheckedStore } from './checked-store.ts';
 
-const REPAIRED = 'A running validator builds or fetches it again when it reads it.';
+const REPAIRED = 'A running validator restores it, as far as its own files or other members have the data.';
 
 export interface ArchiveCounts {
   /** The oldest and the newest commit in its files; 0 without any. */
@@ -53,6 +55,7 @@ class ArchiveCheck {
   readonly #archive: StoredArchive;
   readonly #options: ArchiveOptions;
   readonly #verify: VerifySignature;
+  readonly #givenUp: RangeSet;
   #decisions = 0;
   #sealed = 0;
 
@@ -60,23 +63,26 @@ class ArchiveCheck {
     this.#checked = checked;
     this.#archive = archive;
     this.#options = options;
+    this.#givenUp = new RangeSet(archive.state?.wants?.givenUp);
     this.#verify = kernelCheck(checked.kernels, MAX_VALIDATORS) ?? verify;
   }
 
   async run(): Promise<ArchiveCounts> {
     const { disk, names, state, files, gaps } = this.#archive;
-    if (state === undefined && (names.has(STATE_FILE) || files.length > 0)) this.#damaged(STATE_FILE);
+    for (const name of STATE_FILES) {
+      const isExpected = names.has(name) || (name === STATE_FILE && files.length > 0);
+      if (isExpected && readStateFile(disk, name) === undefined) this.#damaged(name);
+    }
     for (const file of files) {
       this.#options.onCommit(file.head.first);
       await this.#reading(() => this.#checkFile(file));
     }
     for (const index of new Indexes(disk, state?.runs).all) {
-      for (const run of index.runs) await this.#reading(() => index.check(run));
+      for (const run of index.runs) await this.#reading(() => void index.check(run).toArray());
     }
     const kept = new KeptCertificates(disk, ARCHIVE_SEGMENT_COMMITS);
     for (const name of names) {
-      if (name.endsWith('.certificates') && !kept.isWhole(name))
-        this.#damaged(name, 'Other nodes may have its proofs.');
+      if (name.endsWith('.certificates') && !kept.isWhole(name)) this.#damaged(name);
     }
     // A gap is normal after a snapshot from peers. But a seal is written only after its segment.
     for (const { first } of gaps) {
@@ -104,21 +110,20 @@ class ArchiveCheck {
       hasBodies &&= this.#hasBody(segment, row);
     }
     this.#decisions += segment.footer.rows;
-    if (!hasBodies) this.#damaged(fileOf(segment.head.first, 'bodies'), 'Other nodes may have its records.');
+    if (!hasBodies) this.#damaged(fileOf(segment.head.first, 'bodies'));
     if (part === undefined) return;
-    segment.pageRoots(kernels, ARCHIVE_PAGE_ENTRIES);
-    if (toHex(pages.finish().root) !== segment.footer.root) segment.damaged();
+    segment.checkEnd(kernels);
+    if (toHex(pages.finish().root) !== segment.footer.root) segment.damaged('decisions');
     // A crash may have left the file of a seal empty.
     if (this.#archive.disk.size(fileOf(part.first, 'seal')) > 0) await this.#checkSeal(segment);
   }
 
-  /** True unless a body that must still be there is missing or changed. The entry of a malformed record does not lead to its id. */
+  /** True unless a body that must still be there is missing or changed. */
   #hasBody(segment: Segment, row: Buffer): boolean {
     if (segment.bodyPlace(row).length === 0) return true;
     const entry = decodeEntry(segment.entryOf(row), segment.footer.validators);
-    if (entry.timeMs <= this.#options.bodiesUpToMs || entry.decided.reason === 'MALFORMED') return true;
-    const body = segment.bodyOf(row);
-    return body !== undefined && proposalWith(this.#checked.kernels, entry, body) !== undefined;
+    const sources = { kernels: this.#checked.kernels, bodiesUpToMs: () => this.#options.bodiesUpToMs };
+    return this.#givenUp.at(entry.commit) !== undefined || !lacksBody(sources, entry, segment.bodyOf(row));
   }
 
   async #checkSeal(segment: Segment): Promise<void> {
@@ -129,7 +134,7 @@ class ArchiveCheck {
       return this.#damaged(fileOf(segment.head.first, 'seal'));
     }
     const head = sealHeadOf(segment, committee.chainId, committee.epoch);
-    if (!equalBytes(sealDigest(kernels, head), sealDigest(kernels, seal.head))) segment.damaged();
+    if (!equalBytes(sealDigest(kernels, head), sealDigest(kernels, seal.head))) segment.damaged('decisions');
     this.#sealed += 1;
   }
 
@@ -142,10 +147,10 @@ class ArchiveCheck {
     }
   }
 
-  #damaged(file: string, remedy = REPAIRED): void {
+  #damaged(file: string): void {
     this.#checked.findings.add(
       'ARCHIVE_DAMAGED',
-      `The file ${file} of the archive is damaged: check the disk. ${remedy}`,
+      `The file ${file} of the archive is damaged: check the disk. ${REPAIRED}`,
     );
   }
 }

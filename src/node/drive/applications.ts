@@ -19,10 +19,10 @@ import type { ExecutionAnswer } from './driver.ts';
 /** Hex digits of an id or account in a summary. */
 const SHORT_HEX = 8;
 
-/** The application that a genesis document names, in its genesis state, as a node uses it. */
-export function createApplication(genesis: Genesis, kernels: Kernels): NodeApplication {
+/** The application that a genesis document names, in its genesis state, as a node uses it. Only simulations set `recordKeys`. */
+export function createApplication(genesis: Genesis, kernels: Kernels, recordKeys?: number): NodeApplication {
   const { decide: rules = {} } = genesis.application;
-  const parts = { kernels, chainId: chainIdOf(kernels, genesis), rules, seed: randomBytes(16) };
+  const parts = { kernels, chainId: chainIdOf(kernels, genesis), rules, seed: randomBytes(16), recordKeys };
   const application: Application = genesis.application.name === 'kv' ? new KeyValue(parts) : new Modules(parts);
   application.initChain(genesis.application.state);
   const behaviourOf = (id: string) =>

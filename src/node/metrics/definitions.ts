@@ -9,6 +9,8 @@ import { fileNameOf } from '../../client/file-names.ts';
 import type { NodeStatus } from '../../client/messages.ts';
 import { signersOf, signingStakeOf } from '../../client/signers.ts';
 import type { Expiry } from '../../crypto/tls-files.ts';
+import { countOf } from '../archive/ranges.ts';
+import { WANTS } from '../archive/wanted.ts';
 import type { ReviewFigures } from '../review/reviews.ts';
 import type { DiskUse } from './disk-use.ts';
 
@@ -96,8 +98,14 @@ export const METRICS = {
     ({ status }) => status.history?.missingCommits,
   ),
   archive_damaged_segments: gauge(
-    'Damaged files of the archive that no peer has replaced yet.',
+    'Segments of the archive that lack rows, records or details.',
     ({ status }) => status.history?.damagedSegments,
+  ),
+  archive_wanted_commits: gauge(
+    'Commits in which the archive lacks decisions, records, details, proofs, keys or its index.',
+    ({ status }) =>
+      WANTS.map((what) => [what, countOf(status.history?.wanted?.filter((each) => each.what === what) ?? [])]),
+    ['what'],
   ),
 
   epoch: gauge('The current epoch.', ({ stats }) => stats.epoch),

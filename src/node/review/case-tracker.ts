@@ -65,7 +65,7 @@ export class CaseTracker {
     if (head.cursor === undefined) return true;
     let count = 0;
     try {
-      archive.requireComplete();
+      archive.requireSettled();
       for (const decision of archive.after(head.cursor)) {
         this.#take(decision);
         head.cursor = decision.cursor;
@@ -74,8 +74,7 @@ export class CaseTracker {
       if (archive.finalCommit >= head.cursor.commit) head.cursor = cursorBehind(archive.finalCommit);
       return true;
     } catch (error) {
-      if (!isPqError(error, 'CURSOR_PRUNED')) throw error;
-      head.cursor = error.data.oldest as Cursor;
+      head.cursor = cursorPast(error);
       this.#removeEnded();
       return false;
     } finally {
@@ -101,8 +100,7 @@ export class CaseTracker {
       }
       head.renoted = decisions.at(-1)?.cursor ?? unnoted;
     } catch (error) {
-      if (!isPqError(error, 'CURSOR_PRUNED')) throw error;
-      head.renoted = error.data.oldest as Cursor;
+      head.renoted = cursorPast(error);
     }
     this.#book.saveHead();
     return false;
@@ -328,4 +326,11 @@ export class CaseTracker {
     if (open !== undefined) this.#book.remove(open);
     this.#isChanged = true;
   }
+}
+
+/** The end of the decisions that this node or other members have deleted. Throws all other errors again. */
+function cursorPast(error: unknown): Cursor {
+  if (isPqError(error, 'CURSOR_PRUNED')) return error.data.oldest as Cursor;
+  if (isPqError(error) && typeof error.data.unkeptUpTo === 'number') return cursorBehind(error.data.unkeptUpTo);
+  throw error;
 }

@@ -46,7 +46,7 @@ export class Rulings {
     const id = keys.winner(recordKey(kernels, RULING_KIND, beginRecord(kind).key));
     if (id === undefined) return undefined;
     const found = archive.byId(id);
-    if (found === undefined) archive.requireComplete();
+    if (found === undefined) archive.requireSettled();
     const cursor = found?.cursor ?? OLDEST;
     if (cursor.commit > archive.finalCommit) return undefined;
     this.#begins.set(kind, cursor);

@@ -31,6 +31,7 @@ export interface FreshnessParts {
 export type Claim =
   | 'this decision was made'
   | 'no decision has this id'
+  | 'no other decision has this key'
   | 'this key is free'
   | 'this is the newest decision under its key'
   | 'this list is whole'
@@ -65,8 +66,12 @@ export class Freshness {
       case 'no decision has this id':
         archive.requireComplete();
         return requireKnown(this.isCurrent);
+      case 'no other decision has this key':
+        archive.requireSettled();
+        return requireKnown(this.isCurrent);
       case 'this key is free':
-        return requireKnown(this.isCurrent && archivist.knowsKeys);
+        if (!archivist.knowsKeys) throw archive.wanting();
+        return requireKnown(this.isCurrent);
       case 'this is the newest decision under its key':
         return requireKnown(this.#knowsNewest && keys.areComplete);
       case 'this list is whole':
@@ -76,7 +81,7 @@ export class Freshness {
         throw starting('This node is behind the others: ask another node, or try later.');
       default:
         requireKnown(this.#isPast(claim.undecidedAtMs));
-        archive.requireComplete();
+        archive.requireCompleteSince(claim.undecidedAtMs - LONGEST_OPEN_MS);
         if (archive.keepsAllSince(claim.undecidedAtMs - LONGEST_OPEN_MS)) return undefined;
         throw new PqError(
           'PROPOSAL_EXPIRED',

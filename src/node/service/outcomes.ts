@@ -62,7 +62,8 @@ export class Outcomes {
     };
     const { votes = false, proof = details.sealed === true } = details;
     if (archived === undefined) {
-      if (commit > 0 && votes) archivist.reader.requireComplete();
+      if (commit > 0 && votes) archivist.reader.requireSettled();
+      if (commit > 0) archivist.reader.requireCommit(commit);
       return outcome;
     }
     const standing = details.isBeforeRuling ? standings.whileOpen(archived) : standings.of(archived);
@@ -125,6 +126,7 @@ export class Outcomes {
     const prove = (decision: ArchivedDecision, needsKey: boolean): { proof?: Uint8Array; head?: Uint8Array } => {
       const head = needsKey ? decision.stripped() : undefined;
       const proof = proofAt(this.#parts, decision.cursor, sealed || (needsKey && head === undefined));
+      if (proof === undefined) this.#parts.archivist.requireProof(decision.cursor.commit);
       return { ...(proof && proof.length > 0 && { proof }), ...(head && { head }) };
     };
     const won = review !== undefined || isUndecided(archived) || winner?.isCopy ? winner?.decision : undefined;

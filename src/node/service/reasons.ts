@@ -49,7 +49,7 @@ export class ReasonFinder {
     const found = archive.byId(id);
     if (found === undefined) {
       freshness.require('no decision has this id');
-      throw unknownProposal(id);
+      throw unknownProposal(id, archive);
     }
     const record = found.record();
     if (record === undefined || agent.explainItem === undefined)

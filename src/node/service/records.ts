@@ -187,7 +187,7 @@ export class RecordService {
     }
     if (found.state !== 'unknown') return outcomes.of(found, options);
     freshness.require('no decision has this id');
-    throw unknownProposal(id);
+    throw unknownProposal(id, this.#parts.archivist.reader);
   }
 
   /** Throws `KEY_TAKEN` if the key was approved, and this node no longer has the decision. */
@@ -207,12 +207,11 @@ export class RecordService {
       found = lookup.byKey(keyHash) ?? (awaited && { ...lookup.byId(awaited.id), isApproved: false });
     }
     if (found?.isApproved !== true) {
-      freshness.require('no decision has this id');
+      freshness.require(found === undefined ? 'no decision has this id' : 'no other decision has this key');
       if (found?.state === 'decided') freshness.require('this is the newest decision under its key');
     }
     if (found === undefined) {
-      const message =
-        'This node knows of no decision under this kind and key. That is no refusal: check both, and ask the node that took the record.';
+      const message = `This node knows of no decision under this kind and key. That is no refusal: check both, and ask the node that took the record.${archivist.reader.deletedText}`;
       throw new PqError('PROPOSAL_UNKNOWN', message, { kind, key });
     }
     if (found.state === 'unknown') {
@@ -258,7 +257,7 @@ export class RecordService {
     const { reader: archive, keys } = archivist;
     const id = keys.winner(proposal.sender);
     const winner = id && { id, decision: archive.byId(id) };
-    if (winner !== undefined && winner.decision === undefined) archive.requireComplete();
+    if (winner !== undefined && winner.decision === undefined) archive.requireSettled();
     const decisions = reconsider === true || winner !== undefined ? NO_DECISIONS : archive.byKey(proposal.sender);
     return repeatOf(this.#parts, proposal, key, { winner, pending: pending.under(proposal.sender), decisions, stands });
   }

@@ -109,11 +109,20 @@ function walkOf(
   const isBelow = ({ cursor }: ArchivedDecision): boolean => compareCursors(cursor, high) < 0;
   const indexed = underKey(parts, search)?.filter((decision) => isAbove(decision) && isBelow(decision));
   if (after === undefined)
-    return { from: high, to: low, top, candidates: indexed ?? takeWhile(archive.before(high), isAbove) };
+    return {
+      from: high,
+      to: low,
+      top,
+      candidates: indexed ?? takeWhile(archive.before(high, low.commit + Number(isBehind(low))), isAbove),
+    };
   const candidates = indexed
     ? untilDeleted(archive, indexed.reverse(), low, high)
-    : takeWhile(archive.after(low), isBelow);
+    : takeWhile(archive.after(low, high.commit), isBelow);
   return { from: low, to: bounds(low, high).at(-1)!, top, candidates };
+}
+
+function isBehind(cursor: Cursor): boolean {
+  return compareCursors(cursor, cursorBehind(cursor.commit)) >= 0;
 }
 
 /** Throws `CURSOR_PRUNED` where a walk from `low` to `high` would, because the index does not tell of deleted commits. */
@@ -140,12 +149,12 @@ function underKey({ kernels, archive, standings }: SearchParts, search: Search):
 
 /** Gives the row at the place of a decision; undefined if the search has none there. */
 function rowsOf(
-  { kernels, standings }: SearchParts,
+  { kernels, archive, standings }: SearchParts,
   search: Search,
   top: Cursor,
 ): (at: ArchivedDecision) => Row | undefined {
   const { kind, decision: asked, startMs = 0, attempts, rulings, isStream } = search;
-  const matches = matcherOf(kernels, search);
+  const matches = matcherOf({ kernels, archive }, search);
   return (at) => {
     if (at.entry.timeMs < startMs) return undefined;
     const { cursor } = at;
@@ -167,17 +176,24 @@ function rowsOf(
 }
 
 /** Tests the kind, the key and the proposer. Keys are compared by their hashes, which stay when a body is deleted. */
-function matcherOf(kernels: Kernels, { kind, key, proposer }: DecisionFilter): (decision: ArchivedDecision) => boolean {
+function matcherOf(
+  { kernels, archive }: Pick<SearchParts, 'kernels' | 'archive'>,
+  { kind, key, proposer }: DecisionFilter,
+): (decision: ArchivedDecision) => boolean {
   const hashes = new Map<string, Uint8Array>();
+  const kindOf = (found: ArchivedDecision): string => {
+    if (!found.isKindKnown) archive.requireWhole('details', found.cursor.commit);
+    return found.kind;
+  };
   const hasKey = (found: ArchivedDecision): boolean => {
     if (found.entry.keyHash === undefined) return false;
-    const named = kind ?? found.kind;
+    const named = kind ?? kindOf(found);
     if (!hashes.has(named)) hashes.set(named, recordKey(kernels, named, key!));
     return equalBytes(found.entry.keyHash, hashes.get(named)!);
   };
   return (found) =>
     (proposer === undefined || found.proposer === proposer) &&
-    (key === undefined ? kind === undefined || found.kind === kind : hasKey(found));
+    (key === undefined ? kind === undefined || kindOf(found) === kind : hasKey(found));
 }
 
 function* takeWhile<Item>(items: Iterable<Item>, test: (item: Item) => boolean): Generator<Item> {

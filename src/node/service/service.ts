@@ -152,7 +152,7 @@ export class NodeService {
     const decision = this.archive.byId(parseId(id));
     if (decision === undefined) {
       this.freshness.require('no decision has this id');
-      throw unknownProposal(parseId(id));
+      throw unknownProposal(parseId(id), this.archive);
     }
     const held = archivedProposals.of(decision, CLIENTS) ?? decision.withoutBody();
     if (held === 'busy')

@@ -74,6 +74,12 @@ export class SimArchiveDisk implements ArchiveDisk {
     this.#syncedFiles = new Map(this.#files);
   }
 
+  /** Changes one bit of a file, also of its durable content. */
+  flip(name: string, bit: number): void {
+    const { bytes, synced } = this.#files.get(name)!;
+    for (const each of [bytes, synced]) if (each !== null && bit >> 3 < each.length) each[bit >> 3]! ^= 1 << (bit & 7);
+  }
+
   /** Copies the synced files. Returns the function that puts the copy back. */
   copy(): () => void {
     const copies = [...this.#syncedFiles].map(([name, file]) => [name, file.synced ?? contentOf(file)] as const);

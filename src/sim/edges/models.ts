@@ -62,7 +62,7 @@ export function simulatedAgent(world: SimWorld, life: Life, validator: number): 
     config: DEFAULT_AGENT_CONFIG,
     opine: serial === undefined ? opine : opineInTurn,
     ruleFor: () => null,
-    modelId: () => new Uint8Array(32),
+    modelId: () => new Uint8Array(32).fill(validator + 1),
     stats: () => ({
       scored: 0,
       late: 0,

@@ -1,8 +1,10 @@
 /** Checks the answers that callers get from honest nodes about records with keys. */
+
 import type { Outcome } from '../../api/outcome.ts';
 import { RECEIPT } from '../../app/application.ts';
 import { type JsonRecord, recordKey, recordText } from '../../app/record-format.ts';
 import { toHex } from '../../bytes.ts';
+import { isPqError } from '../../errors.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
 import type { NodeService } from '../../node/service/service.ts';
 import type { SimWorld } from '../world.ts';
@@ -10,8 +12,8 @@ import type { Invariants } from './invariants.ts';
 
 /** The codes with which a node says that it has not taken a record. */
 const REFUSALS = /^(?:KEY_TAKEN|NODE_(?:STARTING|BUSY|NOT_SIGNING|STOPPED)|CLOCK_SKEW|PROPOSAL_(?:EXPIR.*|UNKNOWN))$/;
-/** The codes of a failing disk. The node may have taken the record. */
-const FAILURES = /^STORE_/;
+/** The codes of a failing disk, and of a record that the node still wants. The node may have taken the record. */
+const FAILURES = /^(?:STORE_|ARCHIVE_DAMAGED)/;
 
 export interface Call {
   readonly record: JsonRecord;
@@ -110,7 +112,12 @@ export class AnswerRules {
     const isSame = (held: JsonRecord | undefined): boolean =>
       held !== undefined && recordText(held) === recordText(record);
     const decisions = service.archive.byKey(recordKey(this.#world.kernels, record.kind, record.key));
-    return decisions.filter((decision) => isSame(decision.record())).toArray();
+    try {
+      return decisions.filter((decision) => isSame(decision.record())).toArray();
+    } catch (error) {
+      if (isPqError(error, 'ARCHIVE_DAMAGED')) return [];
+      throw error;
+    }
   }
 
   #fail(code: string, { record, validator }: Call, said: Outcome | string | undefined): void {

@@ -1,28 +1,59 @@
+import type { DecisionQuery, FinalOutcome } from '../../api/outcome.ts';
 import { toHex } from '../../bytes.ts';
 import type { NodeService } from '../../node/service/service.ts';
-import type { SimValidator } from '../validator.ts';
+import { BEGINNING } from '../../protocol/cursor.ts';
+import { isArchiveProof } from '../../protocol/proofs/seal.ts';
+import type { Settings } from '../settings.ts';
+import { SEGMENT_COMMITS, type SimValidator } from '../validator.ts';
 import type { Invariants } from './invariants.ts';
 
+/** All answers of a list with votes, the oldest first. */
+export function listedBy({ finder }: NodeService, query: DecisionQuery): FinalOutcome[] {
+  const outcomes: FinalOutcome[] = [];
+  let token = '';
+  do {
+    const page = finder.page({ ...query, after: BEGINNING, votes: true }, 0, token);
+    outcomes.push(...page.outcomes);
+    token = page.nextPageToken;
+  } while (token !== '');
+  return outcomes;
+}
+
 /**
- * Checks the archives when the network is quiet. Each must be complete and have every decision once, in order. All must have the same votes,
- * and prove their first and last decision.
+ * Checks the archives when the network is quiet. None may want anything. Each must have every decision that it keeps once, in order, and
+ * prove the first and the last one. All must give the same answers, except for the names of their clients.
  */
-export function checkArchives(invariants: Invariants, validators: readonly SimValidator[]): void {
-  const expected = invariants.decided.map(({ id }) => toHex(id));
-  const entries = new Map<string, string>();
+export function checkArchives(invariants: Invariants, validators: readonly SimValidator[], settings: Settings): void {
+  const answers = new Map<string, string>();
   for (const { index: validator, node } of validators) {
     const fail = (what: string): void => invariants.fail('SIM_ARCHIVE', { validator, what });
     if (node === null) continue;
     const { service }: { readonly service: NodeService } = node;
-    if (!service.archive.isComplete) return fail('is incomplete');
+    const { history, commitIndex } = node.status();
+    const { wanted = [], decisionsFrom } = history!;
+    if (wanted.length > 0 && settings.damage !== undefined && settings.validators === 1) continue;
+    if (wanted.length > 0) return fail(`wants ${JSON.stringify(wanted)}`);
+    if (decisionsFrom > 1 && settings.history.keepDecisions === undefined) return fail('has deleted decisions');
+    const kept = invariants.decided.filter(({ id }) => invariants.decisionOn(id)!.index >= decisionsFrom);
     const decisions = [...service.archive.after({ commit: 0, position: 0 })];
-    if (decisions.map(({ decided }) => toHex(decided.id)).join() !== expected.join())
+    if (decisions.map(({ decided }) => toHex(decided.id)).join() !== kept.map(({ id }) => toHex(id)).join())
       return fail('has other decisions');
-    for (const { cursor, entry } of decisions) {
-      const [place, text] = [`${cursor.commit} ${cursor.position}`, JSON.stringify(entry)];
-      if ((entries.get(place) ?? text) !== text) return fail(`has another entry at ${place}`);
-      entries.set(place, text);
+    // A member that has left has an earlier time, and so has more records.
+    const time = settings.keepBodiesMs === null ? '' : ` in commit ${commitIndex}`;
+    const shown = [
+      ...decisions.map(({ cursor, entry }) => [`the entry ${cursor.commit} ${cursor.position}`, entry] as const),
+      ...listedBy(service, { attempts: true }).map(({ client: _, ...rest }) => [`${rest.id}${time}`, rest] as const),
+    ];
+    for (const [name, value] of shown) {
+      const text = JSON.stringify(value);
+      if ((answers.get(name) ?? text) !== text) return fail(`shows ${name} as ${text}, not ${answers.get(name)}`);
+      answers.set(name, text);
     }
+    const due = settings.sealsAll
+      ? decisions.filter(({ cursor }) => cursor.commit + SEGMENT_COMMITS < commitIndex)
+      : [];
+    const unsealed = due.find(({ decided }) => !isArchiveProof(service.proposals.proof(decided.id, true)));
+    if (unsealed !== undefined) fail(`has no seal for commit ${unsealed.cursor.commit}`);
     for (const each of [decisions[0], decisions.at(-1)]) {
       if (each !== undefined && service.proposals.proof(each.decided.id).length === 0)
         fail(`cannot prove commit ${each.cursor.commit}`);

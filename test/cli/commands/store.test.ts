@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -169,4 +169,24 @@ test('export takes a range, some kinds, and a file', async () => {
     stderr: expect.stringMatching(/^error STORE_RANGE: This store has commits 1 to \d+/),
   });
   expect((await store('export', '--home', home, '--out', join(folder, 'no', 'such', 'folder'))).code).toBe(2);
+});
+
+test('give-up names a lost segment, and makes it count as deleted only when it is asked to', async () => {
+  const copy = copyOf(home);
+  const { archive } = homePaths(copy);
+  rmSync(join(archive, readdirSync(archive).find((name) => /^0+1-10-/.test(name))!));
+  const wanted = { what: 'decisions', first: 1, last: 10 };
+  const history = async () => {
+    const node = await startHome(copy, { retain: 1, snapshotEvery: 5, segmentCommits: 10 });
+    const status = node.status();
+    await node.stop();
+    return status.history!;
+  };
+  expect((await history()).wanted).toContainEqual(wanted);
+  const shown = await store('give-up', '--home', copy);
+  expect(shown.stdout).toBe('Given up: nothing.\nStill wanted: the decisions of commits 1 to 10.\n');
+  expect(await store('give-up', '--home', copy, '--commits', '10-1')).toMatchObject({ code: 2, stdout: '' });
+  const done = await store('give-up', '--home', copy, '--commits', '1-10');
+  expect(done.stdout).toContain('Given up: the decisions of commits 1 to 10.');
+  expect(await history()).toMatchObject({ decisionsFrom: 11, missingCommits: 0 });
 });

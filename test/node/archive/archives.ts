@@ -99,6 +99,12 @@ export class Member {
     return this.lines.map(({ code }) => code);
   }
 
+  /** What it wants, such as `records 3-4`. These commits have no certificates, so proofs are left out. */
+  get wanted(): string[] {
+    const all = this.archivist.history.wanted!.filter(({ what }) => what !== 'proofs');
+    return all.map(({ what, first, last }) => `${what} ${first}-${last}`);
+  }
+
   /** The ids of all final decisions, in order. */
   get ids(): string[] {
     return Array.from(this.reader.after({ commit: 0, position: 0 }), ({ decided }) => toHex(decided.id));
@@ -186,12 +192,11 @@ export class Member {
     this.disk.crash(survives);
   }
 
-  /** Changes one byte of the file whose name matches. */
-  damage(name: RegExp, position: number): void {
+  /** Changes some bits in one byte of the file whose name matches. A negative position counts from its end. */
+  damage(name: RegExp, position: number, bits = 0xff): void {
     const file = this.disk.names().find((each) => name.test(each))!;
-    const byte = new Uint8Array(1);
-    this.disk.read(file, position, byte);
-    this.disk.write(file, position, Uint8Array.of(byte[0]! ^ 1));
+    const at = position < 0 ? this.disk.size(file) + position : position;
+    for (let bit = 0; bit < 8; bit++) if (bits & (1 << bit)) this.disk.flip(file, 8 * at + bit);
   }
 
   #execute(index: number): DecidedRows {

@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
 import { toHex } from '../../../src/bytes.ts';
-import { listSegment } from '../../../src/node/archive/checkpoints.ts';
+import { listSegment } from '../../../src/node/archive/leaves.ts';
 import { type Checkpoint, spansOf } from '../../../src/protocol/proofs/checkpoint.ts';
 import { decodeArchiveProof, encodeArchiveProof } from '../../../src/protocol/proofs/seal.ts';
 import { Verifier } from '../../../src/protocol/proofs/verifier.ts';

@@ -115,15 +115,19 @@ test.each(Object.entries(LIES))('a newcomer ends with the right archive although
   await verifier.verifyProof(proofAt(newcomer, 'a-11')!);
 });
 
-test('a false body from a peer is left out', async () => {
+test('a false body from a peer is left out, and is wanted until one peer sends the right one', async () => {
   const network = await new Archives().run([0, 1, 2], 4);
   for (const member of network.members) {
     member.tamper = ({ type }, answer) => (type === 'rows' ? flipped(answer!, -30) : answer);
   }
   const newcomer = install(network, 4);
   await network.wait(1000);
-  const records = Array.from(newcomer.reader.before(), (decision) => decision.record()?.key);
-  expect(records.slice(0, 2)).toEqual([undefined, 'a-4']);
+  const [last, other] = newcomer.reader.before();
+  expect(() => last!.record()).toThrow(code('ARCHIVE_DAMAGED'));
+  expect(other!.record()?.key).toBe('a-4');
+  network.members[2]!.tamper = (_, answer) => answer;
+  await network.wait(5000);
+  expect(newcomer.reader.before().next().value!.record()?.key).toBe('r-4');
 });
 
 test.each([0, 1, 2])('a newcomer gets all records although member %i has lost some', async (index) => {

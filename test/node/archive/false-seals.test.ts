@@ -77,7 +77,7 @@ test('a newcomer takes a segment of an ended epoch from the only member that kee
 });
 
 test.each(['a false seal', 'a true seal'])(
-  'a member that offers %s and never delivers does not keep an archive incomplete for ever',
+  'a member that offers %s and never delivers does not hold up new records, and the segment stays wanted',
   async (kind) => {
     const network = await withOneKeeper(20);
     network.members[0]!.tamper = ({ type }, answer) => {
@@ -88,7 +88,9 @@ test.each(['a false seal', 'a true seal'])(
     };
     const newcomer = join(network, 20);
     await network.wait(20 * 60_000);
-    expect(newcomer.reader.isComplete).toBe(true);
-    expect(newcomer.ids).toEqual(idsOf(11, 20));
+    expect([newcomer.archivist.knowsKeys, newcomer.reader.isComplete]).toEqual([true, false]);
+    network.members[0]!.tamper = (_, answer) => answer;
+    await network.wait(61_000);
+    expect(newcomer.ids).toEqual(idsOf(1, 20));
   },
 );

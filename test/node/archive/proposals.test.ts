@@ -39,5 +39,7 @@ test('a record that was open at a snapshot is archived with its body and kind', 
   const restored = rows.proposals.map(({ proposal }) => ({ proposal: { ...proposal, body: new Uint8Array(0) } }));
   member.archivist.executed({ ...rows, proposals: restored });
   const [found, withoutBlock] = rows.proposals.map(({ id }) => member.reader.byId(id)!);
-  expect([found!.kind, found!.record()?.key, withoutBlock!.record()]).toEqual(['loan', 'a-1', undefined]);
+  expect([found!.kind, found!.record()?.key]).toEqual(['loan', 'a-1']);
+  expect(() => withoutBlock!.record()).toThrow('lacks a record of commit 1');
+  expect(member.wanted).toEqual(['records 1-1', 'details 1-1']);
 });

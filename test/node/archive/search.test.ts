@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { toHex } from '../../../src/bytes.ts';
-import { NEXT_STATE_FILE, readState, STATE_FILE, writeNextState } from '../../../src/node/archive/state-file.ts';
+import { readState, useNextState, writeNextState } from '../../../src/node/archive/state-file.ts';
 import { DecisionFinder } from '../../../src/node/service/finder.ts';
 import { cursorText, pageTokenOf } from '../../../src/protocol/cursor.ts';
 import { Archives, COMMIT_MS, idsOf, kernels, type Member, proposalOf } from './archives.ts';
@@ -117,7 +117,7 @@ describe('a search of the archive', () => {
     holed.crash();
     const state = { ...readState(holed.disk), lastCommit: 20, indexed: 20, skipped: [{ first: 11, last: 20 }] };
     writeNextState(holed.disk, state);
-    holed.disk.rename(NEXT_STATE_FILE, STATE_FILE);
+    useNextState(holed.disk);
     holed.start(20, LAST);
     expect(holed.reader.isComplete).toBe(true);
     for (const query of [{ kind: 'loan', key: 'r-22' }, { startMs: 15 * COMMIT_MS }]) {

@@ -22,7 +22,12 @@ function doubted(flaw) {
     clock: { systemMs: () => flaw.startedMs ?? 0 },
     store: { lastCommitIndex: 1, commit: () => ({ commit }) },
     archivist: {
-      reader: { requireComplete, keepsAllSince: () => !flaw.hasDeleted },
+      reader: {
+        requireComplete,
+        requireCompleteSince: requireComplete,
+        wanting: () => new PqError('NODE_STARTING', 'keys'),
+        keepsAllSince: () => !flaw.hasDeleted,
+      },
       keys: { areComplete: !flaw.hasLostKeys },
       knowsKeys: !flaw.isIndexing,
     },

@@ -1,0 +1,114 @@
+import { fromHex, toHex } from '../../bytes.ts';
+import { isPqError } from '../../errors.ts';
+import { commitDigest, decodeCommit } from '../../protocol/blocks/commit.ts';
+import type { Part } from './catalog.ts';
+import { type ArchiveContext, segmentOf } from './context.ts';
+import { type Footer, isUnknown } from './footer.ts';
+import type { Row } from './messages.ts';
+import { rowOf } from './own-rows.ts';
+import type { ArchivePeers } from './peers.ts';
+import { type Range, without } from './ranges.ts';
+import { Rewrite } from './rewrite.ts';
+import { readSeal } from './seals.ts';
+import { cursorIn } from './segment.ts';
+
+/** Rows that are read at once. */
+const READ_ROWS = 512;
+
+/** Writes files again whose entries this node has: to add missing records and details, to correct a changed bit, or to join them. */
+export class Mender {
+  readonly #context: ArchiveContext;
+  readonly #peers: ArchivePeers;
+
+  constructor(context: ArchiveContext, peers: ArchivePeers) {
+    this.#context = context;
+    this.#peers = peers;
+  }
+
+  /** Restores as much of a part as it can. Returns false if its entries must come from a peer. */
+  mend(part: Part): Promise<boolean> {
+    return this.#rewrite([part]);
+  }
+
+  /** Makes one file of the segment that has this commit, if several parts cover it. Only a whole segment can be sealed. */
+  async join(commit: number): Promise<boolean> {
+    const { catalog, wanted } = this.#context.archive;
+    const range: Range = segmentOf(this.#context, commit);
+    const parts = catalog.within(range);
+    const isWhole = without(range, parts).length === 0 && !wanted.decisions.overlaps(range);
+    return parts.length > 1 && isWhole && !wanted.deleted.overlaps(range) && this.#rewrite(parts);
+  }
+
+  async #rewrite(parts: readonly Part[]): Promise<boolean> {
+    const { archive } = this.#context;
+    const [part, end] = [parts[0]!, parts.at(-1)!];
+    const { epoch, last, lastTimeMs } = end;
+    const head = { first: part.first, last, epoch, lastTimeMs, isTallied: parts.every(({ isTallied }) => isTallied) };
+    const segment = archive.catalog.open(end);
+    const before = segment.footer;
+    const lastRow = before.rows > 0 ? segment.intactRow(before.rows - 1) : undefined;
+    const rewrite = new Rewrite(this.#context, this.#peers, head, lastRow && cursorIn(lastRow).commit);
+    try {
+      let isCorrected = false;
+      for (const each of parts) {
+        for (let from = 0; ; from += READ_ROWS) {
+          const read = this.#read(each, from);
+          if (read === undefined) return false;
+          if (read.rows.length === 0) break;
+          for (const row of read.rows) await rewrite.add(row.entry, row);
+          isCorrected ||= read.isCorrected;
+        }
+      }
+      const lastDigest = this.#lastDigestOf(end, before);
+      const footer = rewrite.finish(fromHex(lastDigest));
+      if (parts.length === 1 && before.root !== '' && before.root !== footer.root) {
+        archive.report({ what: 'decisions', file: undefined, first: part.first, last });
+        return false;
+      }
+      const isBetter = parts.length > 1 || isCorrected || rewrite.hasGained || lastDigest !== before.lastDigest;
+      if (isBetter || !this.#hasWholeEnd(part)) await rewrite.publish(head, footer);
+      else archive.restored(part, rewrite.lacking);
+      if (!isUnknown(lastDigest) || last !== segmentOf(this.#context, last).last) return true;
+      // No seal can be made or checked without it.
+      archive.wanted.add('details', head);
+      return false;
+    } finally {
+      rewrite.discard();
+    }
+  }
+
+  /** Some rows of a part. Undefined if one cannot be corrected, or if the part was deleted meanwhile. */
+  #read(part: Part, from: number): { readonly rows: Row[]; readonly isCorrected: boolean } | undefined {
+    const { catalog } = this.#context.archive;
+    if (catalog.partAt(part.first) !== part) return undefined;
+    const segment = catalog.open(part);
+    const read = { rows: [] as Row[], isCorrected: false };
+    for (const [number, stored] of segment.scan(from).take(READ_ROWS)) {
+      const row = stored ?? segment.corrected(number);
+      if (row === undefined) return void segment.reportRow(number);
+      read.rows.push(rowOf(segment, row));
+      read.isCorrected ||= stored === undefined;
+    }
+    return read;
+  }
+
+  #hasWholeEnd(part: Part): boolean {
+    const { archive, kernels } = this.#context;
+    try {
+      archive.catalog.open(part).checkEnd(kernels);
+      return true;
+    } catch (error) {
+      if (isPqError(error, 'ARCHIVE_DAMAGED')) return false;
+      throw error;
+    }
+  }
+
+  /** A footer that was lost took the digest with it. The seal or the block log may still have it. */
+  #lastDigestOf({ first, last }: Part, { lastDigest }: Footer): string {
+    const { kernels, disk, store } = this.#context;
+    if (!isUnknown(lastDigest)) return lastDigest;
+    const [sealed, stored] = [readSeal(disk, first)?.head, store.commit(last)];
+    if (sealed?.last === last) return toHex(sealed.lastDigest);
+    return stored === undefined ? lastDigest : toHex(commitDigest(kernels, decodeCommit(stored.commit)));
+  }
+}
