@@ -6,6 +6,7 @@ import { MessageReader, MessageWriter } from './codec.ts';
 import type { NodeEvent, NodeStats } from './events.ts';
 import type { LearnedState } from './learning.ts';
 import {
+  type CountedVote,
   finishMessage,
   ID_BYTES,
   KIND,
@@ -41,6 +42,8 @@ export function encodeNodeMessage(message: NodeMessage): Uint8Array[] {
       return encodeParts(KIND.STATUS, message.requestId, json(message.status));
     case 'hallucinations':
       return encodeParts(KIND.HALLUCINATIONS, message.requestId, json({ states: message.states }));
+    case 'votes':
+      return encodeParts(KIND.VOTES, message.requestId, json({ votes: message.votes }));
     case 'event':
       return encodeParts(KIND.EVENT, message.requestId, jsonOf(message.event));
     default:
@@ -48,7 +51,16 @@ export function encodeNodeMessage(message: NodeMessage): Uint8Array[] {
   }
 }
 
-type LongKind = 'certificate' | 'proof' | 'epochs' | 'evidence' | 'stats' | 'status' | 'hallucinations' | 'event';
+type LongKind =
+  | 'certificate'
+  | 'proof'
+  | 'epochs'
+  | 'evidence'
+  | 'stats'
+  | 'status'
+  | 'hallucinations'
+  | 'votes'
+  | 'event';
 type ShortMessage = Exclude<NodeMessage, { kind: LongKind }>;
 
 function encodeShort(message: ShortMessage): Uint8Array {
@@ -93,6 +105,7 @@ const LONG: readonly number[] = [
   KIND.STATS,
   KIND.STATUS,
   KIND.HALLUCINATIONS,
+  KIND.VOTES,
   KIND.EVENT,
 ];
 const STATES = ['unknown', 'pending', 'decided', 'certified'] as const;
@@ -153,6 +166,7 @@ function toLongMessage(kind: number, requestId: number, bytes: Uint8Array): Node
   const value = decodeJson(bytes);
   if (kind === KIND.STATS) return { kind: 'stats', requestId, stats: value as unknown as NodeStats };
   if (kind === KIND.STATUS) return { kind: 'status', requestId, status: value as unknown as NodeStatus };
+  if (kind === KIND.VOTES) return { kind: 'votes', requestId, votes: value.votes as unknown as CountedVote[] };
   if (kind === KIND.HALLUCINATIONS) {
     return { kind: 'hallucinations', requestId, states: value.states as unknown as LearnedState[] };
   }

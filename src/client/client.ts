@@ -14,6 +14,7 @@ import { type FollowedProposal, PromisedSteps, RefusedError } from './followed-p
 import type { LearnedState } from './learning.ts';
 import {
   type ClientMessage,
+  type CountedVote,
   type DecisionAnswer,
   encodeClientMessage,
   ID_BYTES,
@@ -155,6 +156,11 @@ export class Client {
   /** The state of the node: its committee, its newest commit, and whether proposals can be decided now. */
   async status(): Promise<NodeStatus> {
     return (await this.#ask('status', (requestId) => ({ kind: 'queryStatus', requestId }))).status;
+  }
+
+  /** The votes that decided a proposal, as the node tells them; they have no proof. Empty if it knows no decision. @internal */
+  async votes(id: Uint8Array): Promise<readonly CountedVote[]> {
+    return (await this.#ask('votes', (requestId) => ({ kind: 'queryVotes', requestId, id }))).votes;
   }
 
   /** The states that the shared models have had, model by model, newest first. */

@@ -66,6 +66,7 @@ export const KIND = {
   QUERY_EVIDENCE: 9,
   QUERY_HALLUCINATIONS: 10,
   SUBMIT: 11,
+  QUERY_VOTES: 12,
   DECIDED: 65,
   CERTIFIED: 66,
   DECISION: 67,
@@ -80,6 +81,7 @@ export const KIND = {
   EVIDENCE: 76,
   HALLUCINATIONS: 77,
   SUBMITTED: 78,
+  VOTES: 79,
 } as const;
 
 /** Questions without parameters. Their answers are JSON. */
@@ -114,6 +116,12 @@ export interface QueryProof {
   readonly requestId: number;
   readonly id: Uint8Array;
 }
+/** Asks how the members voted on a decided proposal. Releases before 0.2.0 answer `CLIENT_KIND`. */
+interface QueryVotes {
+  readonly kind: 'queryVotes';
+  readonly requestId: number;
+  readonly id: Uint8Array;
+}
 /** Asks for the chain of epochs from the committee of `epoch` to later ones. */
 export interface QueryEpochs {
   readonly kind: 'queryEpochs';
@@ -131,6 +139,7 @@ export type ClientMessage =
   | QueryDecision
   | QueryCertificate
   | QueryProof
+  | QueryVotes
   | QueryEpochs
   | QueryEvidence
   | { readonly kind: keyof typeof PLAIN_QUERIES; readonly requestId: number }
@@ -301,6 +310,13 @@ export interface NodeStatus {
   readonly snapshot?: SnapshotProgress;
 }
 
+/** A vote that was counted for a decision. */
+export interface CountedVote {
+  /** The member's name. */
+  readonly validator: string;
+  readonly verdict: 'APPROVE' | 'REJECT' | 'ABSTAIN';
+}
+
 export type NodeMessage =
   | ({ readonly kind: 'submitted'; readonly requestId: number } & Submitted)
   | DecidedPush
@@ -317,6 +333,7 @@ export type NodeMessage =
   | { readonly kind: 'evidence'; readonly requestId: number; readonly evidence: readonly Uint8Array[] }
   | { readonly kind: 'stats'; readonly requestId: number; readonly stats: NodeStats }
   | { readonly kind: 'status'; readonly requestId: number; readonly status: NodeStatus }
+  | { readonly kind: 'votes'; readonly requestId: number; readonly votes: readonly CountedVote[] }
   /** The states that the shared models have had. */
   | { readonly kind: 'hallucinations'; readonly requestId: number; readonly states: readonly LearnedState[] }
   | { readonly kind: 'subscribed'; readonly requestId: number }
@@ -334,6 +351,8 @@ export function encodeClientMessage(message: ClientMessage): Uint8Array {
     writer.u8(KIND.QUERY_DECISION).u32(message.requestId).raw(message.id);
   } else if (message.kind === 'queryProof') {
     writer.u8(KIND.QUERY_PROOF).u32(message.requestId).raw(message.id);
+  } else if (message.kind === 'queryVotes') {
+    writer.u8(KIND.QUERY_VOTES).u32(message.requestId).raw(message.id);
   } else if (message.kind === 'queryEpochs') {
     writer.u8(KIND.QUERY_EPOCHS).u32(message.requestId).u32(message.epoch);
   } else if (message.kind === 'queryEvidence') {
@@ -400,6 +419,8 @@ function readClientBody(kind: number, requestId: number, reader: MessageReader):
       return { kind: 'queryDecision', requestId, id: reader.raw(ID_BYTES) };
     case KIND.QUERY_PROOF:
       return { kind: 'queryProof', requestId, id: reader.raw(ID_BYTES) };
+    case KIND.QUERY_VOTES:
+      return { kind: 'queryVotes', requestId, id: reader.raw(ID_BYTES) };
     case KIND.QUERY_EPOCHS:
       return { kind: 'queryEpochs', requestId, epoch: reader.u32() };
     case KIND.QUERY_EVIDENCE:

@@ -1,3 +1,4 @@
+import { writeSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
 import { hasLeaves, indexDecisions } from './decision-index.ts';
 import { openLmdb } from './lmdb-open.ts';
@@ -35,7 +36,17 @@ function write(batch: Uint8Array): WorkerAnswer {
     return { blocks: root.transactionSync(() => apply(batch)) };
   } catch (error) {
     const { message, code } = error as { message: string; code?: number | string };
+    // LMDB has also printed this error, without a line end. The next line of a log must not continue it.
+    if (message.includes('Attempting to write page')) endStderrLine();
     return { message, code };
+  }
+}
+
+function endStderrLine(): void {
+  try {
+    writeSync(2, '\n');
+  } catch {
+    // The file of stderr is on the full disk too, so it has not got LMDB's text either.
   }
 }
 

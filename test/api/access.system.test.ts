@@ -28,7 +28,7 @@ const ALLOWED = {
   propose: ['Propose', 'ProposeMany', 'submit', ...OUTCOMES],
   read: [
     ...[...OUTCOMES, 'List', 'Watch', 'SharedModel', '/events'],
-    ...['subscribe', 'queryHallucinations', 'queryCertificate', 'queryEvidence'],
+    ...['subscribe', 'queryHallucinations', 'queryCertificate', 'queryEvidence', 'queryVotes'],
     ...['/v1/session', '/v1/view', '/v1/genesis', '/v1/epochs', '/v1/kinds', '/v1/learned', '/v1/proof', '/v1/record'],
   ],
   report: ['Report'],

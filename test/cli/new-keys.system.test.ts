@@ -26,10 +26,10 @@ test(
       expect(end, end.stdout + end.stderr).toMatchObject({ code: 0 });
       return end.stdout;
     };
-    const agree = async (dryRun) => {
+    const agree = async (dryRun, more = '') => {
       const [, line] = (await succeeds(dryRun)).split('\n');
       for (const home of homes.values()) await addApproval(join(folder, home), line);
-      await succeeds(dryRun.replace(' --dry-run', ''));
+      await succeeds(dryRun.replace(' --dry-run', more));
       return line;
     };
     /** Runs the commands that `pq keys rotate` prints. Returns that of the start. */
@@ -79,7 +79,9 @@ test(
     await succeeds(`init --home e --name e --stake 2 --address ${erin}`);
     await succeeds('committee chain --home a2 --out epochs.bin');
     await succeeds('committee consent --home e --out e.json --genesis genesis.json --epochs epochs.bin');
-    expect(await agree('committee propose --home a2 --join e.json --dry-run')).toContain('e joins with stake 2');
+    expect(await agree('committee propose --home a2 --join e.json --dry-run', ' --allow-pause')).toContain(
+      'e joins with stake 2',
+    );
     start('e', 'start --home e --genesis genesis.json');
     await expect.poll(async () => (await pq('status --home e')).stdout, SOON).toMatch(/^e: ready\n.*5 of 5 /s);
     for (const home of ['e', 'd2']) {

@@ -107,7 +107,10 @@ test(
     expect(alone.output).toMatch(/CLIENT_DENIED.*--home/s);
 
     const unwritten = await pq('committee propose --home alice --rotate dave=dave/consent.json');
-    expect(unwritten).toEqual({ code: 1, output: expect.stringMatching(/^REJECTED .*\n.*approvals\.txt/m) });
+    expect(unwritten).toEqual({
+      code: 1,
+      output: expect.stringMatching(/^REJECTED .*\nRejected by .*\n.*approvals\.txt/m),
+    });
     expect(await pq('backup --home nobody --out copy')).toEqual({
       code: 2,
       output: expect.stringContaining('HOME_MISSING'),

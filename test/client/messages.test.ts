@@ -29,7 +29,11 @@ const clientMessages: fc.Arbitrary<ClientMessage> = fc.oneof(
     requestId: u32,
     payload: fc.uint8Array({ maxLength: 300 }),
   }),
-  fc.record({ kind: fc.constantFrom('queryDecision' as const, 'queryProof' as const), requestId: u32, id }),
+  fc.record({
+    kind: fc.constantFrom('queryDecision' as const, 'queryProof' as const, 'queryVotes' as const),
+    requestId: u32,
+    id,
+  }),
   fc.record({ kind: fc.constant('queryCertificate' as const), requestId: u32, index }),
   fc.record({ kind: fc.constant('queryEpochs' as const), requestId: u32, epoch: u32 }),
   fc.record({ kind: fc.constant('queryEvidence' as const), requestId: u32, from: u32 }),

@@ -42,6 +42,7 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ['queryHallucinations', READ],
   ['queryCertificate', READ],
   ['queryEvidence', READ],
+  ['queryVotes', READ],
   ['/v1/session', READ],
   ['/v1/view', READ],
   ['/v1/genesis', READ],

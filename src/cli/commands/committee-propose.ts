@@ -1,6 +1,7 @@
 /** `pq committee propose`: proposes a change of the committee, and follows it to its decision. */
 import type { Command } from 'commander';
-import { toHex } from '../../bytes.ts';
+import { fromHex, toHex } from '../../bytes.ts';
+import type { Client } from '../../client/client.ts';
 import { RefusedError } from '../../client/followed-proposal.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -14,15 +15,18 @@ import { confidence, shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { addChangeOptions, type ChangeOptions, changeOf } from './committee-changes.ts';
 import { print, type ReachOptions, reaching, withNode } from './committee-node.ts';
+import { shortfallAt } from './committee-quorum.ts';
 
 interface ProposeOptions extends ReachOptions, ChangeOptions {
   readonly dryRun?: boolean;
+  readonly allowPause?: boolean;
 }
 
 export function addProposeChange(committee: Command): void {
   const command = addChangeOptions(committee.command('propose'))
     .description('propose another committee or other parameters, and follow the proposal to its certified decision')
-    .option('--dry-run', 'propose nothing; print the line by which the others approve this change');
+    .option('--dry-run', 'propose nothing; print the line by which the others approve this change')
+    .option('--allow-pause', 'propose the change although too little stake would sign after it');
   reaching(command).action(async (options: ProposeOptions) => {
     process.exitCode = await propose(options);
   });
@@ -31,6 +35,13 @@ export function addProposeChange(committee: Command): void {
 function propose(options: ProposeOptions): Promise<ExitCode> {
   return withNode(options, async ({ client, committee }) => {
     const { next, fields, line } = await changeOf(committee, options);
+    const shortfall = await shortfallAt(client, committee, next);
+    if (shortfall !== undefined) {
+      const { error, mayPropose } = shortfall;
+      const isAllowed = mayPropose === 'yes' || (mayPropose === 'with flag' && options.allowPause === true);
+      if (!isAllowed && options.dryRun !== true) throw error;
+      new Terminal(process.stderr, process.env).line(harmless(`warning ${error.code}: ${error.message}`));
+    }
     if (options.dryRun === true) return printChange(line, options);
     const proposal = encodeProposal(fields);
     const id = toHex(identifyProposal(loadKernels(), proposal).id);
@@ -40,18 +51,32 @@ function propose(options: ProposeOptions): Promise<ExitCode> {
     const { index, decision } = await handle!.certified.catch((error: unknown) => explain(error, id, options));
     const isApproved = decision.decision === 'APPROVED';
     const report = { id, ...decisionJson(decision, index), epoch: committee.epoch, validators: next.validators.length };
-    if (options.json === true) print(report);
+    const rejectedBy = isApproved ? undefined : await rejectersOf(client, id);
+    if (options.json === true) print({ ...report, rejectedBy });
     else {
       const verdict = `${decision.decision} (${decision.reason}), confidence ${confidence(decision.confidence)}`;
       terminal.line(terminal.paint(isApproved ? 'green' : 'red', verdict));
       if (isApproved) printNext(terminal, committee, next, { index, node: options });
       else {
+        if (rejectedBy?.length)
+          terminal.line(harmless(`Rejected by ${rejectedBy.join(', ')}. Votes after the decision were not counted.`));
         terminal.line('A validator agrees only if its approvals.txt has this change. Each operator who agrees runs:');
         terminal.command(approveCommand(line));
       }
     }
     return isApproved ? EXIT.OK : EXIT.NEGATIVE;
   });
+}
+
+/** The members whose rejections were counted. Undefined if the node is of an earlier release, or does not show votes to this client. */
+async function rejectersOf(client: Client, id: string): Promise<string[] | undefined> {
+  try {
+    const votes = await client.votes(fromHex(id));
+    return votes.flatMap(({ validator, verdict }) => (verdict === 'REJECT' ? validator : [])).sort();
+  } catch (error) {
+    if (!isPqError(error)) throw error;
+    return undefined;
+  }
 }
 
 function printChange(line: string, { json }: ProposeOptions): ExitCode {

@@ -20,6 +20,7 @@ import { startReloadable } from './reload.ts';
 import { announce } from './running.ts';
 import { addSettings, givenSettings } from './settings.ts';
 import { keepStatusFile } from './status-file.ts';
+import { captureStderr } from './stderr-capture.ts';
 
 interface StartOptions extends Readonly<Record<string, unknown>> {
   readonly home: string;
@@ -46,7 +47,10 @@ async function start(options: StartOptions): Promise<ExitCode> {
     throw new UsageError('HOME_MISSING', `${home} has no keystore: make a home with pq init.`, { home });
   }
   const genesis = await genesisFor(options);
-  const log = operatorLog(new Terminal(process.stdout, process.env), process.stdout.isTTY === true);
+  const log = captureStderr(
+    home,
+    operatorLog(new Terminal(process.stdout, process.env), process.stdout.isTTY === true),
+  );
   const keys = await unlock(settings.passwordFile, (password) => readHomeKeys(home, password));
   const { name, endpoint } = await entryOfHome(home);
   const listen = formatEndpoint(await listenAddress(settings.listen, endpoint));

@@ -32,7 +32,12 @@ const MAX_SUBMITS_IN_FLIGHT = 32;
 const MAX_FOLLOWED_PER_CLIENT = 20_000;
 
 /** The requests whose answers tell a decision. */
-const DECISION_QUERIES: readonly ClientMessage['kind'][] = ['queryDecision', 'queryCertificate', 'queryProof'];
+const DECISION_QUERIES: readonly ClientMessage['kind'][] = [
+  'queryDecision',
+  'queryCertificate',
+  'queryProof',
+  'queryVotes',
+];
 
 /** One client's session, as the transport gives it. */
 export interface ClientSession {
@@ -130,6 +135,14 @@ export class ClientService implements Follower {
         });
       case 'queryProof':
         return this.#send({ kind: 'proof', requestId, proof: this.#service.proposals.proof(message.id) });
+      case 'queryVotes': {
+        const counted = this.#service.archive.byId(message.id)?.votes ?? [];
+        return this.#send({
+          kind: 'votes',
+          requestId,
+          votes: counted.map(({ validator, verdict }) => ({ validator, verdict })),
+        });
+      }
       case 'queryEpochs':
         return this.#send({ kind: 'epochs', requestId, epochs: this.#service.epochs.chainFrom(message.epoch) });
       case 'queryEvidence': {

@@ -1,0 +1,73 @@
+/** Compares the stake that signs with the present and the next quorum, before a change of the committee is proposed. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { equalBytes } from '../../bytes.ts';
+import type { Client } from '../../client/client.ts';
+import type { NodeStatus } from '../../client/messages.ts';
+import { signersOf } from '../../client/signers.ts';
+import { PqError } from '../../errors.ts';
+import { loadKernels } from '../../kernels/load.ts';
+import { type Committee, committeeAfter } from '../../protocol/committee/committee.ts';
+import type { Members, Validator } from '../../protocol/committee/members.ts';
+import { UsageError } from '../exit.ts';
+
+/** How long members that have only just started are awaited, and the time between two looks. Milliseconds. */
+const SETTLE_MS = 3_000;
+const LOOK_MS = 200;
+
+/** A lack of signing stake. */
+export interface Shortfall {
+  readonly error: PqError;
+  /** `never`: nothing can be decided now. `with flag`: the network would pause. `yes`: it pauses as each change of keys makes it do. */
+  readonly mayPropose: 'never' | 'with flag' | 'yes';
+}
+
+/** The shortfall as the node sees it; undefined if there is none. */
+export async function shortfallAt(
+  client: Pick<Client, 'status'>,
+  committee: Committee,
+  next: Members,
+): Promise<Shortfall | undefined> {
+  for (let waitedMs = 0; ; waitedMs += LOOK_MS) {
+    const status = await client.status();
+    const shortfall = shortfallOf(status, committee, next);
+    if (shortfall === undefined || shortfall.mayPropose === 'yes' || waitedMs >= SETTLE_MS) return shortfall;
+    await delay(LOOK_MS);
+  }
+}
+
+export function shortfallOf(status: NodeStatus, committee: Committee, next: Members): Shortfall | undefined {
+  const signing = new Set(signersOf(status).map((index) => status.members[index]!.name));
+  const absent = committee.validators.filter(({ name }) => !signing.has(name));
+  const stakeNow = committee.total - stakeOf(absent);
+  if (stakeNow < committee.quorum) {
+    const message = `Too little stake signs to decide anything: ${stakeNow} of ${committee.total}, and a quorum is ${committee.quorum}. This node sees no signatures of ${namesOf(absent)}, and pq status says why. Bring them back. If their data is lost, see pq recover in docs/recovery.md.`;
+    return { error: new PqError('NODE_NO_QUORUM', message, { missing: namesOf(absent) }), mayPropose: 'never' };
+  }
+  const isNew = ({ publicKey }: Validator): boolean =>
+    !committee.validators.some((each) => equalBytes(each.publicKey, publicKey));
+  const missing = next.validators.filter((member) => isNew(member) || !signing.has(member.name));
+  const { total, quorum } = committeeAfter(loadKernels(), committee, next, committee.origin);
+  const stake = total - stakeOf(missing);
+  if (stake >= quorum) return undefined;
+  const who = missing.map(
+    (member) => `${member.name} (${isNew(member) ? 'its new keys must be started' : 'does not sign'})`,
+  );
+  const text = `After this change, ${stake} of ${total} stake signs, and a quorum is ${quorum}. Nothing is decided until more members sign. Missing: ${who.join(', ')}.`;
+  // Some committees need a certain member for every quorum. They have no way to replace its keys without a pause.
+  const staysAsItIs = ({ name, stake }: Validator): boolean =>
+    committee.validators.some((each) => each.name === name && each.stake === stake);
+  const isOnlyNewKeys = next.validators.length === committee.size && next.validators.every(staysAsItIs);
+  const isUnavoidable = isOnlyNewKeys && total - stakeOf(missing.filter(isNew)) < quorum;
+  const message =
+    isUnavoidable && missing.every(isNew) ? text : `${text} To accept the pause, propose with --allow-pause.`;
+  const error = new UsageError('COMMITTEE_PAUSE', message, { missing: namesOf(missing) });
+  return { error, mayPropose: message === text ? 'yes' : 'with flag' };
+}
+
+function stakeOf(validators: readonly Validator[]): number {
+  return validators.reduce((sum, { stake }) => sum + stake, 0);
+}
+
+function namesOf(validators: readonly Validator[]): string {
+  return validators.map(({ name }) => name).join(', ');
+}

@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import { shortfallOf } from '../../../src/cli/commands/committee-quorum.ts';
+import { publicIdentity } from '../../../src/crypto/identity.ts';
+import { loadKernels } from '../../../src/kernels/load.ts';
+import { devnetGenesis, devnetIdentity } from '../../../src/node/devnet.ts';
+import { committeeOf } from '../../../src/protocol/committee/committee.ts';
+import { applyUpgrade, emptyUpgrade } from '../../../src/protocol/committee/upgrade.ts';
+
+const keys = publicIdentity(devnetIdentity(9));
+const join = (stake) => ({ joins: [{ ...keys, name: 'new', stake }] });
+const rotate = (author) => ({ rotations: [{ ...keys, author }] });
+
+test.each([
+  ['a join while all sign', 4, [0, 1, 2, 3], join(1), undefined, undefined],
+  ['a join while one is down', 4, [0, 1, 2], join(1), 'with flag', 'node-4, new'],
+  ['a join with a large stake', 4, [0, 1, 2, 3], join(2), 'with flag', 'new'],
+  ['a join in place of the member that is down', 4, [0, 1, 2], { ...join(1), leaves: [3] }, undefined, undefined],
+  ['a leave while another member is down', 4, [0, 1, 2], { leaves: [0] }, 'with flag', 'node-4'],
+  [
+    'more stake for the member that is down',
+    4,
+    [0, 1, 2],
+    { stakes: [{ author: 3, stake: 2 }] },
+    'with flag',
+    'node-4',
+  ],
+  ['new keys for the member that is down', 4, [0, 1, 2], rotate(3), undefined, undefined],
+  ['new keys while another member is down', 4, [0, 1, 2], rotate(0), 'with flag', 'node-1, node-4'],
+  ['new keys for a member that every quorum needs', 2, [0, 1], rotate(0), 'yes', 'node-1'],
+  ['new keys while two are down', 4, [0, 1], rotate(3), 'never', 'node-3, node-4'],
+])('the signing stake is compared with the quorum for %s', (_, size, signers, change, mayPropose, missing) => {
+  const genesis = devnetGenesis(size);
+  const validators = genesis.validators.map((validator) => ({ ...validator, stake: 1 }));
+  const committee = committeeOf(loadKernels(), {
+    ...genesis,
+    validators,
+    parameters: { ...genesis.parameters, leadersPerRound: 1 },
+  });
+  const next = applyUpgrade(committee, { ...emptyUpgrade(committee), ...change });
+  // A node of an earlier release tells only its peers.
+  for (const status of [{ signers }, { validator: 0, signing: true, peers: signers.slice(1) }]) {
+    const shortfall = shortfallOf({ ...status, members: validators }, committee, next);
+    expect([shortfall?.mayPropose, shortfall?.error.data.missing]).toEqual([mayPropose, missing]);
+  }
+});
