@@ -76,6 +76,11 @@ test(
     start('d');
     await members.ready('d');
 
+    // Nobody knows the first keys of b any more.
+    const forgotten = start('former', 'start --home b --listen 127.0.0.1:0 --api 0');
+    await forgotten.says(/"QZMQ_NO_ANSWER".*this validator may have left/);
+    await forgotten.stop();
+
     await succeeds(`init --home e --name e --stake 2 --address ${erin}`);
     await succeeds('committee chain --home a2 --out epochs.bin');
     await succeeds('committee consent --home e --out e.json --genesis genesis.json --epochs epochs.bin');

@@ -9,9 +9,9 @@ const START = `import { writeSync } from 'node:fs';
 const { captureStderr } = await import(${source('cli/own/stderr-capture.ts')});
 const log = captureStderr('.', (line) => console.log(JSON.stringify(line)));`;
 const WRITE = `const { openLmdb } = await import(${source('store/lmdb-open.ts')});
-const root = openLmdb('data');
 try {
-  root.transactionSync(() => root.put(Buffer.from('key'), Buffer.alloc(100)));
+  const root = openLmdb('data');
+  root.transactionSync(() => void root.put(Buffer.from('key'), Buffer.alloc(100)));
 } catch {
   log({ code: 'FAILED' });
 }`;
