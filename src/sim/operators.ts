@@ -66,21 +66,24 @@ export class Operators {
     return isDone;
   }
 
-  /** Every survivor tries to plan, in a random order. Only those that have come furthest may succeed. Stranded ones may have to leave. */
+  /** Every survivor tries to plan, in a random order. Only those that have come furthest may succeed. Members without the state may have to leave. */
   async #plan(homes: readonly Survivor[], { lost }: Disaster): Promise<CheckedPlan> {
     const reports = await Promise.all(homes.map(reportOf));
     const leaving = lost.flatMap(([old, successor]) => (successor ? [] : `v${old.index}`));
     const changesFor = async (committee: Committee) => ({
-      rotations: lost.flatMap(([old, successor]) => (successor ? this.rotation(committee, old, successor) : [])),
+      rotations: lost.flatMap(([old, successor]) =>
+        successor && !leaving.includes(`v${old.index}`) ? this.rotation(committee, old, successor) : [],
+      ),
       leaves: committee.validators.filter(({ name }) => leaving.includes(name)).map(({ index }) => index),
     });
-    const first = this.#world.streams.faults.below(homes.length);
+    const { faults } = this.#world.streams;
+    const first = faults.below(homes.length);
     for (let i = 0; ; i++) {
       try {
         return await checkPlan(this.#network, await makePlan(homes[(first + i) % homes.length]!, reports, changesFor));
       } catch (error) {
-        if (i === 2 * homes.length) throw error;
-        if (isPqError(error, 'RECOVERY_NO_SNAPSHOT')) leaving.push(...(error.data.stranded as string[]));
+        if (i === homes.length * this.#world.settings.validators) throw error;
+        if (isPqError(error, 'RECOVERY_NO_SNAPSHOT')) leaving.push(faults.pick(error.data.names as string[]));
         else if (!isPqError(error, 'RECOVERY_BEHIND')) throw error;
       }
     }

@@ -16,6 +16,7 @@ test('two of four members lose their disks under load, follow the manual, and ke
   await followManual(members, async (command, id) => {
     if (command.includes('--to carol-2')) {
       await refuses('start --home bob', 'RECOVERY_REPORTED');
+      expect((await members.pq('doctor --home bob')).stdout).toMatch(/wrong +recovery: .*pq recover cancel/);
       await refuses('recover report --home carol --out carol.json', 'RECOVERY_NO_DATA');
     }
     if (command === `recover sign plan.json --id ${id} --home bob`) {

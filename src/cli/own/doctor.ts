@@ -17,6 +17,7 @@ import { parseSettings, type Settings } from '../../library/settings.ts';
 import { accessOptionsOf, apiTlsOf } from '../../library/validator.ts';
 import { StoredArchive } from '../../node/archive/stored-archive.ts';
 import { wantedText } from '../../node/archive/wanted.ts';
+import { requireNoHold } from '../../node/disaster/hold.ts';
 import { homePaths, readGenesis, readHomeKeys } from '../../node/home.ts';
 import { addressOf, chainFile, knownAddresses, notedMembers } from '../../node/known-network.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
@@ -150,6 +151,11 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     if (mend !== null) findings.push({ about: 'history', mend, isWarning: true });
     return null;
   });
+  try {
+    requireNoHold(home);
+  } catch (error) {
+    findings.push({ about: 'recovery', mend: (error as Error).message });
+  }
   let entry: Awaited<ReturnType<typeof entryOfHome>> | undefined;
   await add('validator.json', async () => {
     entry = await entryOfHome(home);

@@ -185,6 +185,8 @@ async function membersAfter(
     const head = { version: UPGRADE_VERSION, kind: UPGRADE_KIND, expiryMs: 0, sender: nothing, signature: nothing };
     const problem = await checkUpgrade(kernels, { proposal: { ...head, body: encodeUpgrade(upgrade) } }, verifies);
     const { name } = committee.validators[rotation.author]!;
+    if (leaves.includes(rotation.author) || rotations.find(({ author }) => author === rotation.author) !== rotation)
+      throw new PqError('RECOVERY_CHANGE', `Give only one --rotate or --leave for ${name}.`, { name });
     if (problem !== null) throw new PqError(problem.code, `The new keys of ${name}: ${problem.message}`, { name });
     next = { ...next, ...applyUpgrade(next, upgrade) };
   }
@@ -205,12 +207,10 @@ function requireSnapshots(
   const staying = next.validators.filter(({ name }) => survivors.some((each) => each.name === name));
   const stranded = staying.filter(isStranded);
   if (store.firstCommitIndex === 1 || stakeOf(staying) - stakeOf(stranded) >= next.validity) return;
-  const remedy =
-    stranded.length === 0
-      ? 'Let fewer survivors leave.'
-      : `${namesOf(stranded)} cannot catch up without one: give --leave for each, and let them join again afterwards.`;
-  const message = `Too little stake of the next epoch would have the state to offer a snapshot. ${remedy}`;
-  throw new PqError('RECOVERY_NO_SNAPSHOT', message, { stranded: stranded.map(({ name }) => name) });
+  const holders = staying.filter((each) => !isStranded(each));
+  const others = next.validators.filter((each) => !holders.includes(each));
+  const message = `Only survivors that have the state can offer a snapshot, and they need more than a third of the next epoch's stake. Keep them, and give --leave for some of ${namesOf(others)}. These can join again afterwards.`;
+  throw new PqError('RECOVERY_NO_SNAPSHOT', message, { names: others.map(({ name }) => name) });
 }
 
 /** The newest commits after commit `index`, as many as the store has and a plan takes. */

@@ -74,6 +74,7 @@ describe('a plan', () => {
   test('must say what becomes of each lost member, and gives no survivor new keys', async () => {
     await refused(network.plan(undefined, { rotated: [2] }), 'RECOVERY_INCOMPLETE');
     await refused(network.plan(undefined, { rotated: [2, 1], leaves: [3] }), 'RECOVERY_REPORT');
+    await refused(network.plan(undefined, { leaves: [3] }), 'RECOVERY_CHANGE');
     const { members } = await network.plan(undefined, { rotated: [2], leaves: [3] });
     expect(members.validators.map(({ name }) => name)).toEqual(['v0', 'v1', 'v2']);
   });
