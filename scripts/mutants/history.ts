@@ -44,6 +44,13 @@ const WANTED = { tests: ['node/archive/wanted'] };
 
 export const HISTORY_MUTANTS: readonly Mutant[] = [
   {
+    name: 'wanted: the only keeper of a copy can leave out a decision',
+    file: 'node/archive/certified-fetcher.ts',
+    from: '!equalBytes(kernels.merkleRoot(leaves), commit.decisionsRoot)',
+    to: 'false',
+    tests: ['sim/damage'],
+  },
+  {
     ...WANTED,
     name: 'wanted: lost keys count as never approved',
     file: 'node/archive/key-fetcher.ts',

@@ -128,8 +128,8 @@ export const REVIEW_MUTANTS: readonly Mutant[] = [
   {
     name: 'reviews: the hashes of bodies are deleted before their segment is sealed',
     file: 'node/archive/upkeep.ts',
-    from: 'part.isTallied && !part.isSealed',
-    to: 'false',
+    from: 'if (!part.isSealed) {',
+    to: 'if (false) {',
     tests: ['node/archive/exchange'],
   },
   {

@@ -24,8 +24,7 @@ function anyDamage(random: SeededRandom): DamageSettings {
 }
 
 /** Each validator of genesis starts once without an archive, as after an upgrade from release 5bab973. Then a newcomer joins. */
-function copied(random: SeededRandom): Settings {
-  const areTogether = random.chance(0.5);
+export function copied(areTogether: boolean): Settings {
   const upgrading = new Set<number>();
   return {
     ...CALM,
@@ -37,8 +36,6 @@ function copied(random: SeededRandom): Settings {
     clients: { ...CALM.clients, proposals: 0 },
     models: { ...CALM.models, late: 0.1 },
     history: { retain: 20, snapshotEvery: 20 },
-    archives: random.pick([2, 3, 4]),
-    pooled: random.chance(0.3),
     partsOf: (validator, { store }) => {
       if (!upgrading.delete(validator)) return {};
       const getMeta = store.getMeta.bind(store);
@@ -78,6 +75,10 @@ export const ARCHIVE_SCENARIOS: Readonly<Record<string, Scenario>> = {
   copied: {
     about:
       'validators copy their decisions from block logs of different lengths, seal them, and give them to a newcomer',
-    settings: copied,
+    settings: (random) => ({
+      ...copied(random.chance(0.5)),
+      archives: random.pick([2, 3, 4]),
+      pooled: random.chance(0.3),
+    }),
   },
 };

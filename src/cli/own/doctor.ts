@@ -146,11 +146,8 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
       ? null
       : 'less than 1 GB is free. Free some space: a full disk stops the validator';
   });
-  await add('archive', () => {
-    const mend = wantedProblem(home);
-    if (mend !== null) findings.push({ about: 'history', mend, isWarning: true });
-    return null;
-  });
+  await add('archive', () => wantedProblem(home));
+  if (findings.at(-1)!.mend !== null) findings.push({ ...findings.pop()!, isWarning: true });
   try {
     requireNoHold(home);
   } catch (error) {

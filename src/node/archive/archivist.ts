@@ -121,7 +121,6 @@ export class Archivist {
     this.checkpoints = new Checkpoints(this.#context, this.seals);
     const server = new ArchiveServer(this.#context, this.seals);
     channel.offer(ARCHIVE_FEATURE, (peer, request) => jobs.track(() => server.answer(peer, request)));
-    channel.onAnnounced(() => this.#wakeAll());
     this.#wake = this.#scheduleJobs();
   }
 
@@ -244,8 +243,9 @@ export class Archivist {
       for (const head of held) {
         const last = Math.min(range.last, head?.last ?? 0);
         for (let commit = Math.max(range.first, head?.first ?? 1); ; await jobs.pause()) {
-          const first = this.#nextToProve(commit, last);
-          if (first === undefined) break;
+          // A peer takes a copy that only this node has if the certificates leave out no commit.
+          const first = head?.isTallied === false ? commit : this.#nextToProve(commit, last);
+          if (first === undefined || first > last) break;
           const known = kept.of(first);
           const certificate = known ?? this.#longCertificateOf(first);
           if (certificate === undefined) commit = first + 1;
@@ -279,12 +279,17 @@ export class Archivist {
     const keys = new KeyFetcher(this.#context, peers, this.keys);
     const restorer = new Restorer(this.#context, {
       peers,
+      verify,
       seals,
       keys,
       hasRetention: keepDecisions !== 'all',
       onChanged,
     });
     const rounds = { fetch: restorer, seal: new Prover(this.#context, { peers, seals, verify }) };
+    this.#parts.channel.onAnnounced(() => {
+      restorer.forgetFailures();
+      this.#wakeAll();
+    });
     const scrubber = new Scrubber(this.#context, seals);
     const retried = (name: 'fetch' | 'seal') =>
       jobs.scheduled(async () => {

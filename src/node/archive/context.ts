@@ -1,11 +1,13 @@
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
+import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import type { Store } from '../../store/store.ts';
 import type { Clock } from '../clock.ts';
 import type { Certificates } from '../history/certificates.ts';
 import type { Log } from '../log.ts';
 import type { Archive } from './archive.ts';
+import { UNKNOWN_PROPOSER } from './archived-decision.ts';
 import type { Jobs } from './jobs.ts';
 import type { KeptCertificates } from './kept-certificates.ts';
 import type { Range } from './ranges.ts';
@@ -85,4 +87,13 @@ export async function forEachRow(
     }
     if (next !== undefined) await jobs.pause();
   }
+}
+
+/** The number of rows in a range whose proposer and votes are unknown. */
+export async function countUnseen(context: ArchiveContext, range: Range): Promise<number> {
+  let count = 0;
+  await forEachRow(context, range, (_, row) => {
+    if (row.readUInt16LE(ENTRY_AT.proposer) === UNKNOWN_PROPOSER) count += 1;
+  });
+  return count;
 }

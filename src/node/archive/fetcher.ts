@@ -1,10 +1,8 @@
 import { equalBytes, fromHex, toHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
-import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
 import type { Seal } from '../../protocol/proofs/seal.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
-import { UNKNOWN_PROPOSER } from './archived-decision.ts';
-import { type ArchiveContext, forEachRow } from './context.ts';
+import { type ArchiveContext, countUnseen } from './context.ts';
 import { decodeOffer, encodeSummary, HOLDING, type Offer, type Summary } from './messages.ts';
 import { OwnRows } from './own-rows.ts';
 import type { PeerRows } from './peer-rows.ts';
@@ -12,7 +10,7 @@ import { type Answer, type ArchivePeers, matching, stakeOf } from './peers.ts';
 import type { Range } from './ranges.ts';
 import { Rewrite } from './rewrite.ts';
 import { readSeal, type Seals } from './seals.ts';
-import type { Cursor } from './segment.ts';
+import { type Cursor, cursorIn } from './segment.ts';
 
 /** Entries that are known to be right: a quorum has sealed them, or peers with f + 1 stake or this node's own footer have their hash. */
 interface Trusted {
@@ -125,7 +123,7 @@ export class Fetcher {
         log({ level: 'info', code: 'ARCHIVE_PEER_FAILED', message, data: { peer, ...range } });
         return false;
       }
-      if (isOther && seal === undefined && rewrite.unseen > (await this.#unseenIn(range))) return false;
+      if (isOther && seal === undefined && rewrite.unseen > (await countUnseen(this.#context, range))) return false;
       const before = archive.catalog.parts[archive.catalog.countWhile(({ last }) => last <= range.last) - 1];
       const lastTimeMs = summary.lastTimeMs || Math.max(timeMs, before?.lastTimeMs ?? 0);
       const isTallied = rewrite.unseen === 0 && !isOther;
@@ -147,10 +145,9 @@ export class Fetcher {
     const own = new OwnRows(this.#context.archive);
     for (let left = entries; left > 0; left--) {
       const row = await rows.from(next);
-      if (row === undefined) return undefined;
+      if (row === undefined || cursorIn(Buffer.from(row.entry)).commit > range.last) return undefined;
       try {
         const { commit, position, ...entry } = await rewrite.add(row.entry, own.of(row.entry));
-        if (commit > range.last) return undefined;
         [next, timeMs] = [{ commit, position: position + 1 }, entry.timeMs];
       } catch (error) {
         if (isPqError(error) && /^(?:SSZ|LEAF)_/.test(error.code)) return undefined;
@@ -158,14 +155,6 @@ export class Fetcher {
       }
     }
     return timeMs;
-  }
-
-  async #unseenIn(range: Range): Promise<number> {
-    let count = 0;
-    await forEachRow(this.#context, range, (_, row) => {
-      if (row.readUInt16LE(ENTRY_AT.proposer) === UNKNOWN_PROPOSER) count += 1;
-    });
-    return count;
   }
 }
 

@@ -4,7 +4,7 @@ import { decodeCertificate, type VerifySignature, verifyCertificate } from '../.
 import { leafOf } from '../../protocol/proofs/checkpoint.ts';
 import { decodeSeal, type Seal } from '../../protocol/proofs/seal.ts';
 import type { Part } from './catalog.ts';
-import { type ArchiveContext, nextDecided, segmentOf } from './context.ts';
+import { type ArchiveContext, countUnseen, nextDecided, segmentOf } from './context.ts';
 import { decodeOffer, HOLDING } from './messages.ts';
 import { type Answer, type ArchivePeers, matching, stakeOf } from './peers.ts';
 import type { Range } from './ranges.ts';
@@ -37,6 +37,10 @@ export class Prover {
   async round(): Promise<boolean> {
     const { archive, kept } = this.#context;
     const { catalog, wanted } = archive;
+    // A crash may have come between a seal and the next state.
+    for (const part of wanted.proofs.ranges.flatMap((range) => catalog.within(range))) {
+      if (part.isSealed) wanted.proofs.remove(part);
+    }
     const due = catalog.parts.filter((part) => this.#parts.seals.isDue(part));
     const areSealed = await this.#inTurn('seal', due, (part) => this.#seal(part));
     const isUnproven = (part: Part): boolean =>
@@ -101,7 +105,7 @@ export class Prover {
   async #compare(part: Part): Promise<void> {
     const { peers, seals } = this.#parts;
     const { total, quorum, validity } = peers.committee;
-    const { root } = this.#context.archive.catalog.open(part).footer;
+    const { root, rows } = this.#context.archive.catalog.open(part).footer;
     const rootIn = (bytes: Uint8Array): string | undefined => {
       const offer = decodeOffer(bytes);
       return offer.holding === HOLDING.HELD ? toHex(offer.summary.root) : undefined;
@@ -111,7 +115,8 @@ export class Prover {
     const request = { type: 'offer', first: part.first, last: part.last } as const;
     const { answers } = await peers.askAll<string, true>(request, rootIn, isAgreed);
     const others = answers.filter(({ value }) => value !== root);
-    if (isAgreed(answers)) seals.agreed.add(part);
+    // A seal without the votes would make the member that has them give them up.
+    if (isAgreed(answers) && 2 * (await countUnseen(this.#context, part)) <= rows) seals.agreed.add(part);
     else if (matching(others, validity, (value) => value) !== undefined) seals.dispute(part);
   }
 

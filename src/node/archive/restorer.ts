@@ -1,5 +1,7 @@
 import { isPqError } from '../../errors.ts';
+import type { VerifySignature } from '../../protocol/proofs/certificate.ts';
 import type { Part } from './catalog.ts';
+import { CertifiedFetcher } from './certified-fetcher.ts';
 import { type ArchiveContext, segmentOf } from './context.ts';
 import { Fetcher } from './fetcher.ts';
 import type { KeyFetcher } from './key-fetcher.ts';
@@ -12,11 +14,15 @@ import type { Seals } from './seals.ts';
 
 /** Later beginnings of a segment that are tried, if no peer has all of it. */
 const MAX_LATER_STARTS = 8;
+/** Milliseconds until a file is tried again without a new reason. Each try reads the whole file, so the time doubles with each failure. */
+const FIRST_PAUSE_MS = 200;
+const LONGEST_PAUSE_MS = 6 * 60 * 60_000;
 
 export interface RestorerParts {
   readonly peers: ArchivePeers;
   readonly seals: Seals;
   readonly keys: KeyFetcher;
+  readonly verify: VerifySignature;
   /** True unless the operator keeps all decisions. */
   readonly hasRetention: boolean;
   /** Called when files or wants have changed. */
@@ -29,6 +35,9 @@ export class Restorer {
   readonly #parts: RestorerParts;
   readonly #fetcher: Fetcher;
   readonly #mender: Mender;
+  readonly #certified: CertifiedFetcher;
+  /** The last failure with each file, or with the gap that begins with a commit. `wants`: what was wanted there. */
+  readonly #tried = new Map<number, { readonly wants: string; readonly atMs: number; readonly pauseMs: number }>();
   #announced = '';
 
   constructor(context: ArchiveContext, parts: RestorerParts) {
@@ -36,6 +45,12 @@ export class Restorer {
     this.#parts = parts;
     this.#fetcher = new Fetcher(context, parts.peers, parts.seals);
     this.#mender = new Mender(context, parts.peers);
+    this.#certified = new CertifiedFetcher(context, parts.peers, parts.verify);
+  }
+
+  /** Call it when a member has connected. The next round then tries everything. */
+  forgetFailures(): void {
+    this.#tried.clear();
   }
 
   /** Tries everything once. Returns false if something is still wanted. */
@@ -49,7 +64,7 @@ export class Restorer {
     // Only a closed file can be replaced. The next commit begins a new one, and both are joined later.
     if (openHead !== undefined && isFlawed(openHead)) archive.closeOpen();
     const flawed = catalog.parts.filter((part) => isFlawed(part) || seals.disputed.has(part));
-    for (const part of flawed.reverse()) await this.#step(() => this.#repair(part));
+    for (const part of flawed.reverse()) if (this.#takeTurn(part)) await this.#step(() => this.#repair(part));
     const missing = (): Range[] => joined([...wanted.copying.outside(archive.gaps), ...wanted.older.ranges]);
     // A gap that cannot be filled now does not hold up later ones.
     for (let from = 1, gap = missing()[0]; gap !== undefined; gap = missing().find(({ last }) => last >= from)) {
@@ -61,7 +76,22 @@ export class Restorer {
       if (await this.#mender.join(first)) this.#announce();
     }
     if (!wanted.keys.isEmpty || archive.damagedKeys.size > 0) await this.#step(() => keys.fetch());
-    return [...inFiles, wanted.keys].every(({ isEmpty }) => isEmpty) && archive.damagedKeys.size === 0;
+    const isDone = [...inFiles, wanted.keys].every(({ isEmpty }) => isEmpty) && archive.damagedKeys.size === 0;
+    if (isDone && flawed.length === 0) this.forgetFailures();
+    return isDone;
+  }
+
+  /** True if costly work on a range is due. It then counts as failed, until other things are wanted there. */
+  #takeTurn(range: Range): boolean {
+    const { archive, clock } = this.#context;
+    const { decisions, records, details } = archive.wanted;
+    const wants = JSON.stringify([range.last, [decisions, records, details].map((set) => set.within(range))]);
+    const before = this.#tried.get(range.first);
+    const isSame = before?.wants === wants;
+    if (isSame && clock.now() < before.atMs + before.pauseMs) return false;
+    const pauseMs = isSame ? Math.min(LONGEST_PAUSE_MS, 2 * before.pauseMs) : FIRST_PAUSE_MS;
+    this.#tried.set(range.first, { wants, atMs: clock.now(), pauseMs });
+    return true;
   }
 
   /** Damage that a step finds is wanted from then on, and must not hold up the other steps. */
@@ -107,7 +137,7 @@ export class Restorer {
     // The log of an older release begins within a segment. Its first votes are incomplete, so members may agree only on later ones.
     const starts = [...new Set([...nexts, ...nexts.map((next) => next + EARLIER_COMMITS)])].sort((a, b) => a - b);
     for (const first of starts.filter((each) => each > range.first && each <= range.last).slice(0, MAX_LATER_STARTS)) {
-      if ((await this.#fetcher.fetch({ first, last: range.last })).isFetched) break;
+      if ((await this.#fetcher.fetch({ first, last: range.last })).isFetched) return range.first;
     }
     // No segment is passed over that a peer which has answered may have.
     const isRefused = nexts.length === answers.length;
@@ -116,7 +146,20 @@ export class Restorer {
       furthest > range.last && furthest < gap.last ? segmentOf(this.#context, furthest + 1).first - 1 : furthest;
     const tried = { first: range.first, last: Math.max(range.last, last) };
     this.#noteRefusals(tried, answers);
+    await this.#fetchFromOne(range, answers);
     return tried.last + 1;
+  }
+
+  /** Takes a gap without its votes, if so many members have deleted it that f + 1 stake can never agree on them. */
+  async #fetchFromOne(range: Range, answers: readonly Answer<Offer>[]): Promise<void> {
+    const { archive } = this.#context;
+    const { otherStake, committee } = this.#parts.peers;
+    const refusing = stakeOf(answers.filter(({ value }) => value.holding === HOLDING.REFUSED));
+    const holders = answers.filter(({ value }) => value.holding === HOLDING.HELD && value.seal === undefined);
+    const isGap = archive.gaps.some(({ first, last }) => first <= range.first && range.last <= last);
+    const isHopeless = otherStake - refusing < committee.validity && !archive.wanted.copying.overlaps(range);
+    if (!isGap || !isHopeless || holders.length === 0 || !this.#takeTurn(range)) return;
+    for (const { peer } of holders) if (await this.#certified.fetch(range, peer)) return;
   }
 
   /** Draws the conclusions from a range that no peer has delivered. */

@@ -85,7 +85,7 @@ export class Rewrite {
     if (isOld && own?.body !== undefined) erase(kernels, own.body);
     const details = known.details ?? (own && equalBytes(own.entry, bytes) ? own.note : unknownDetails(entry));
     const names = { kind: known.kind ?? '', client: own?.note.client ?? '' };
-    const body = isOld || !isRecord ? own?.body : known.body;
+    const body = known.body ?? own?.body;
     this.#writer.add(bytes, { ...details, ...names, round: isDetailed ? details.round : 0 }, body);
     if (++this.#rows % STEP_ROWS === 0) await jobs.pause();
     return entry;

@@ -212,7 +212,8 @@ export class Segment {
    */
   corrected(number: number, entry?: Uint8Array): Buffer | undefined {
     const row = Buffer.alloc(this.#rowBytes);
-    if (!this.#disk.read(this.file, number * row.length, row)) return undefined;
+    const isOtherSize = entry !== undefined && entry.length !== entryBytes(this.footer.validators);
+    if (isOtherSize || !this.#disk.read(this.file, number * row.length, row)) return undefined;
     if (entry !== undefined) row.set(entry);
     const isCorrected = correctBit(row, number);
     return isCorrected && (entry === undefined || equalBytes(this.entryOf(row), entry)) ? row : undefined;

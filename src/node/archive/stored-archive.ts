@@ -9,7 +9,7 @@ import { storageError } from '../../store/durable-file.ts';
 import { Catalog, closedFileOf, type Part } from './catalog.ts';
 import { type Range, without } from './ranges.ts';
 import { fileOf, Segment, type SegmentHead } from './segment.ts';
-import { type ArchiveState, readState, STATE_FILE } from './state-file.ts';
+import { type ArchiveState, readState, STATE_FILES } from './state-file.ts';
 import { Wanted } from './wanted.ts';
 
 /** The files with decisions and their proofs. Bodies must not outlive their time, and indexes can be built again. */
@@ -39,8 +39,9 @@ export class StoredArchive {
 
   private constructor(disk: ArchiveDisk) {
     this.disk = disk;
-    this.names = new Set(disk.names());
+    // A running node names a file before its state does.
     this.state = readState(disk);
+    this.names = new Set(disk.names());
     const catalog = new Catalog(loadKernels(), disk, this.names, () => true);
     const files: StoredFile[] = catalog.parts.map((part) => {
       return { name: closedFileOf(part), head: part, part, open: () => catalog.open(part) };
@@ -85,7 +86,7 @@ export function copyArchive(from: string, to: string): void {
   };
   mkdirSync(to, { mode: 0o700 });
   // An open file has at least the rows of an earlier state. If it is closed meanwhile, the second listing has its new name.
-  copy(STATE_FILE);
+  for (const name of STATE_FILES) copy(name);
   for (const name of readdirSync(from)) if (name.endsWith('.open')) copy(name);
   for (const name of readdirSync(from)) if (LASTING_NAME.test(name)) copy(name);
 }
