@@ -77,7 +77,8 @@ test(
     await members.ready('d');
 
     // Nobody knows the first keys of b any more.
-    const forgotten = start('former', 'start --home b --listen 127.0.0.1:0 --api 0');
+    const [port, api] = await freePorts(2);
+    const forgotten = start('former', `start --home b --listen 127.0.0.1:${port} --api ${api}`);
     await forgotten.says(/"QZMQ_NO_ANSWER".*this validator may have left/);
     await forgotten.stop();
 
