@@ -60,6 +60,8 @@ async function checkMetrics(model: Model, member: Member): Promise<void> {
     pq_equivocations_total: 0,
   };
   assert.deepEqual(Object.fromEntries(Object.keys(expected).map((name) => [name, metrics[name]])), expected);
+  const wanted = Object.keys(metrics).filter((name) => name.startsWith('pq_archive_wanted') && metrics[name] !== 0);
+  assert.deepEqual(wanted, []);
   const named = Object.keys(metrics).flatMap((name) => /^pq_problem\{code="(\w+)"/.exec(name)?.[1] ?? []);
   assert.ok(problems.length === 0 ? named.length === 0 : problems.includes(named[0]!), `pq_problem has [${named}]`);
 }
@@ -90,13 +92,11 @@ async function checkDoctor({ machine, model }: Network, member: Member): Promise
   const wrong = lines.flatMap(([, sign, about]) => (sign === 'wrong' ? about! : []));
   const others = model.members.filter((other) => other !== member);
   const peers = (members: Member[]): string[] => members.map(({ name }) => `validator ${name}`);
-  // A handshake needs the signers of both sides.
-  const isSilent = ({ condition }: Member): boolean =>
-    condition === 'down' || condition === 'lost' || (condition === 'signer down' && member.condition !== 'signer down');
   const faults = [
     ...(member.condition === 'follows' ? ['record of what it signed last'] : []),
     ...(member.condition === 'signer down' ? ['signer'] : []),
-    ...peers(others.filter(isSilent)),
+    // The doctor asks only whether a peer answers. `pq status` says whether it signs.
+    ...peers(others.filter((other) => !model.running.includes(other))),
   ];
   const tried = lines.map(([, , about]) => about!).filter((about) => about.startsWith('validator '));
   const expected = { code: faults.length === 0 ? 0 : 1, wrong: faults.sort(), tried: peers(others).sort() };
