@@ -1,5 +1,6 @@
 import type { DecisionQuery, FinalOutcome } from '../../api/outcome.ts';
 import { toHex } from '../../bytes.ts';
+import type { WantedHistory } from '../../client/messages.ts';
 import type { NodeService } from '../../node/service/service.ts';
 import { BEGINNING } from '../../protocol/cursor.ts';
 import { isArchiveProof } from '../../protocol/proofs/seal.ts';
@@ -25,12 +26,20 @@ export function listedBy({ finder }: NodeService, query: DecisionQuery): FinalOu
  */
 export function checkArchives(invariants: Invariants, validators: readonly SimValidator[], settings: Settings): void {
   const answers = new Map<string, string>();
+  // In a recovery, all survivors start from snapshots. A short log may then lack the votes on a proposal that was open for long.
+  const isLostEverywhere = ({ what, first }: WantedHistory): boolean =>
+    what === 'details' &&
+    invariants.recoveredEpoch >= 0 &&
+    validators.every(({ node }) =>
+      node?.status().history?.wanted?.some((each) => each.what === what && each.first === first),
+    );
   for (const { index: validator, node } of validators) {
     const fail = (what: string): void => invariants.fail('SIM_ARCHIVE', { validator, what });
     if (node === null) continue;
     const { service }: { readonly service: NodeService } = node;
     const { history, commitIndex } = node.status();
-    const { wanted = [], decisionsFrom } = history!;
+    const { decisionsFrom } = history!;
+    const wanted = (history!.wanted ?? []).filter((each) => !isLostEverywhere(each));
     if (wanted.length > 0 && settings.damage !== undefined && settings.validators === 1) continue;
     if (wanted.length > 0) return fail(`wants ${JSON.stringify(wanted)}`);
     if (decisionsFrom > 1 && settings.history.keepDecisions === undefined) return fail('has deleted decisions');
