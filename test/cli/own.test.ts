@@ -135,4 +135,6 @@ test('init, genesis, start and status make a network that decides on a record, a
   writeFileSync(join(folder, 'alice/data/archive/000000010001-15000-0-1.segment'), '');
   const backup = await pq('backup', '--home', 'alice', '--out', 'copy');
   expect(backup.stderr).toMatch(/^The backup lacks the decisions of commits \d+ to 10000/);
+  const examined = await pq('doctor', '--home', 'alice').catch((failed) => failed);
+  expect(examined.stdout).toMatch(/warn +archive: the archive lacks the decisions of commits \d+ to 10000.*give-up/);
 });

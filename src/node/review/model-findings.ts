@@ -1,8 +1,10 @@
 /** Gets findings from models, outside the voting window. */
+
 import type { Agent } from '../../agent/agent.ts';
 import { OPERATOR } from '../../agent/budget.ts';
 import { VERDICT, VERDICT_NAMES, type Verdict } from '../../agent/opinion.ts';
 import { fromHex } from '../../bytes.ts';
+import { isPqError } from '../../errors.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
 import type { Clock } from '../clock.ts';
 import { recordData } from '../drive/described.ts';
@@ -52,13 +54,22 @@ export class ModelFindings {
         if (!this.#parts.isWanted(open)) continue;
         queue.room -= 1;
         void this.#judge(open)
-          .catch(this.#parts.onFailed)
+          .catch((error: unknown) => this.#failed(open, error))
           .finally(() => {
             queue.room += 1;
             this.#parts.clock.after(0, () => this.run());
           });
       }
     }
+  }
+
+  /** A case whose record is damaged gets another turn, because the archive may restore the record. */
+  #failed(open: Case, error: unknown): void {
+    if (!isPqError(error, 'ARCHIVE_DAMAGED')) return this.#parts.onFailed(error);
+    this.#parts.clock.after(MODEL_PAUSE_MS, () => {
+      this.add(open);
+      this.run();
+    });
   }
 
   async #judge(open: Case): Promise<void> {

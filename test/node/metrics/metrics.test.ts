@@ -29,6 +29,15 @@ test('stake counts this node and its peers, and a peer that is down has no clock
   ]);
 });
 
+test('wanted commits are counted by what they lack', async () => {
+  const figures = figuresOf();
+  const wanted = [3, 20].map((first) => ({ what: 'records', first, last: first + 1 }) as const);
+  const history = { blocksFrom: 1, decisionsFrom: 1, missingCommits: 0, damagedSegments: 2, wanted };
+  const text = await metricsOf({ ...figures, status: { ...figures.status, history } }).metrics.text();
+  const counts = ['records', 'keys'].map((what) => sampleOf(text, `pq_archive_wanted_commits{what="${what}"}`));
+  expect(counts).toEqual([4, 0]);
+});
+
 test('a counter has a limited number of series, and loses no count', async () => {
   const { metrics } = metricsOf();
   for (let i = 0; i < MAX_SERIES + 5; i++) metrics.count('proposals_submitted_total', [`client ${i}`, 'OK']);
