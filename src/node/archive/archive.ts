@@ -99,6 +99,8 @@ export class Archive {
   #orphans: string[] = [];
   /** The `.open` files that were found without a state. */
   readonly #strays: string[] = [];
+  /** The files that were named as damaged since the last repair. */
+  readonly #reported = new Set<string>();
   #hasSynced = false;
   /** Segments that were closed after the last sync began. */
   readonly #closed: Part[] = [];
@@ -188,8 +190,9 @@ export class Archive {
   readonly report = ({ what, file, first, last }: Damage): boolean => {
     const range = { first, last };
     if (this.wanted.add(what, range).length > 0) {
-      if (file === undefined) queueMicrotask(this.#parts.onDamage);
+      if (file === undefined || this.#reported.has(file)) queueMicrotask(this.#parts.onDamage);
       else this.warnOfDamage(file);
+      if (file !== undefined) this.#reported.add(file);
     }
     return this.wanted[what].overlaps(range);
   };
@@ -308,6 +311,7 @@ export class Archive {
     // The indexes may lack the rows that were given up.
     const unindexed = [...wanted.index.within(range), ...wanted.older.outside(wanted.deleted.within(range))];
     wanted.restored(range);
+    this.#reported.clear();
     for (const what of ['records', 'details'] as const) {
       wanted[what].remove(range);
       if (lacking[what]) wanted.add(what, lacking[what]);

@@ -4,6 +4,7 @@ import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import { type Footer, readFooter, searchFooter } from './footer.ts';
 import type { Range } from './ranges.ts';
 import { salvageFooter } from './salvage.ts';
+import { readSeal } from './seal-file.ts';
 import { fileOf, type OnDamage, Segment, type SegmentHead } from './segment.ts';
 
 const CLOSED_NAME = /^(\d{12,})-(\d+)-(\d+)-(\d+)\.(segment|copied)$/;
@@ -95,6 +96,10 @@ export class Catalog {
       footer = searchFooter(this.#disk, file) ?? salvageFooter(this.#kernels, this.#disk, file);
       this.#onDamage({ what: 'details', file, first: part.first, last: part.last });
     }
+    if (footer.rows === 0 && !this.#footers.has(part) && this.#hasSealedRows(part)) {
+      // The file of a quiet segment is in its place. One row is counted, which readers then find damaged.
+      footer = { ...footer, rows: 1, root: '' };
+    }
     this.#footers.set(part, footer);
     return new Segment(this.#disk, file, part, footer, this.#onDamage);
   }
@@ -114,6 +119,10 @@ export class Catalog {
   delete(part: Part): void {
     this.#parts.splice(this.#parts.indexOf(part), 1);
     this.#delete(part, true);
+  }
+
+  #hasSealedRows({ first, isSealed }: Part): boolean {
+    return isSealed && (readSeal(this.#disk, first)?.head.entries ?? 0) > 0;
   }
 
   #delete(part: Part, withOthers: boolean): void {

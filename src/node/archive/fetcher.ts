@@ -9,7 +9,8 @@ import type { PeerRows } from './peer-rows.ts';
 import { type Answer, type ArchivePeers, matching, stakeOf } from './peers.ts';
 import type { Range } from './ranges.ts';
 import { Rewrite } from './rewrite.ts';
-import { readSeal, type Seals } from './seals.ts';
+import { readSeal } from './seal-file.ts';
+import type { Seals } from './seals.ts';
 import { type Cursor, cursorIn } from './segment.ts';
 
 /** Entries that are known to be right: a quorum has sealed them, or peers with f + 1 stake or this node's own footer have their hash. */

@@ -9,7 +9,7 @@ import { rowOf } from './own-rows.ts';
 import type { ArchivePeers } from './peers.ts';
 import { type Range, without } from './ranges.ts';
 import { Rewrite } from './rewrite.ts';
-import { readSeal } from './seals.ts';
+import { readSeal } from './seal-file.ts';
 import { cursorIn } from './segment.ts';
 
 /** Rows that are read at once. */

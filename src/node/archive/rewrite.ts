@@ -17,7 +17,7 @@ import type { Row } from './messages.ts';
 import { PeerRows } from './peer-rows.ts';
 import { type Answer, type ArchivePeers, matching } from './peers.ts';
 import type { Range } from './ranges.ts';
-import { readSeal } from './seals.ts';
+import { readSeal } from './seal-file.ts';
 import { erase, Segment, type SegmentHead } from './segment.ts';
 import type { SegmentWriter } from './segment-writer.ts';
 

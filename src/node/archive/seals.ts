@@ -1,4 +1,3 @@
-import { crc32 } from 'node:zlib';
 import { BoundedMap } from '../../bounded-map.ts';
 import { equalBytes, fromHex, toHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
@@ -10,7 +9,6 @@ import type { VerifySignature } from '../../protocol/proofs/certificate.ts';
 import { merklePath } from '../../protocol/proofs/merkle-path.ts';
 import {
   type ArchiveProof,
-  decodeSeal,
   encodeSeal,
   SEAL_CONTEXT,
   type Seal,
@@ -19,12 +17,12 @@ import {
   signedStake,
   verifySeal,
 } from '../../protocol/proofs/seal.ts';
-import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import { closedFileOf, type Part } from './catalog.ts';
 import { type ArchiveContext, segmentOf } from './context.ts';
 import { isUnknown } from './footer.ts';
 import { listSegment } from './leaves.ts';
 import { without } from './ranges.ts';
+import { readSeal, writeSeal } from './seal-file.ts';
 import { type Cursor, fileOf, type Segment } from './segment.ts';
 
 /** This node's signatures that are kept, so that it need not sign again for each peer. */
@@ -40,7 +38,7 @@ export interface SealsParts {
   readonly verify: VerifySignature;
 }
 
-/** The seals of the archive's segments. Each is in a file of its own: crc32 u32 ‖ seal. */
+/** The seals of the archive's segments. */
 export class Seals {
   /** Parts for which the other members have other entries. */
   readonly disputed = new WeakSet<Part>();
@@ -152,10 +150,7 @@ export class Seals {
       this.dispute(part);
       return false;
     }
-    const bytes = Buffer.concat([Buffer.alloc(4), encodeSeal(seal)]);
-    bytes.writeUInt32LE(crc32(bytes.subarray(4)), 0);
-    disk.remove(fileOf(part.first, 'seal'));
-    disk.write(fileOf(part.first, 'seal'), 0, bytes);
+    writeSeal(disk, seal);
     listSegment(kernels, disk, seal.head);
     // The block log and the kept certificates give up their proofs only for a durable seal.
     await archive.sync();
@@ -180,14 +175,6 @@ export class Seals {
   #headOf(part: Part, signingEpoch: number): SealHead {
     return sealHeadOf(this.#context.archive.catalog.open(part), this.#parts.committee().chainId, signingEpoch);
   }
-}
-
-/** The seal of the segment that begins with a commit; undefined if its file is missing or damaged. */
-export function readSeal(disk: ArchiveDisk, first: number): Seal | undefined {
-  const file = fileOf(first, 'seal');
-  const bytes = Buffer.alloc(disk.size(file));
-  const isWhole = bytes.length > 4 && disk.read(file, 0, bytes) && bytes.readUInt32LE(0) === crc32(bytes.subarray(4));
-  return isWhole ? decodeSeal(bytes.subarray(4)) : undefined;
 }
 
 /** The head that a seal of a closed segment has. */

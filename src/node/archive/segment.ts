@@ -215,7 +215,7 @@ export class Segment {
     const isOtherSize = entry !== undefined && entry.length !== entryBytes(this.footer.validators);
     if (isOtherSize || !this.#disk.read(this.file, number * row.length, row)) return undefined;
     if (entry !== undefined) row.set(entry);
-    const isCorrected = correctBit(row, number);
+    const isCorrected = correctBit(row, number) && this.#isOwn(row);
     return isCorrected && (entry === undefined || equalBytes(this.entryOf(row), entry)) ? row : undefined;
   }
 
@@ -310,7 +310,14 @@ export class Segment {
   }
 
   #read(from: number, to: number): (Buffer | undefined)[] {
-    return readRows(this.#disk, this.file, this.footer.validators, from, to);
+    const rows = readRows(this.#disk, this.file, this.footer.validators, from, to);
+    return rows.map((row) => (row !== undefined && this.#isOwn(row) ? row : undefined));
+  }
+
+  /** The checksum of a row does not show that it is in the right file. */
+  #isOwn(row: Buffer): boolean {
+    const commit = row.readUIntLE(ENTRY_AT.commit, 6);
+    return commit >= this.head.first && commit <= this.head.last;
   }
 
   /** The first intact row from this one on, or the last one before it. */

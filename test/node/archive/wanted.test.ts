@@ -1,6 +1,7 @@
 /** Whatever an archive lacks is wanted until it is restored or given up. */
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../../src/bytes.ts';
+import { encodeFooters } from '../../../src/node/archive/footer.ts';
 import { giveUp, type Loss } from '../../../src/node/archive/give-up.ts';
 import { decodeRows, encodeRow } from '../../../src/node/archive/messages.ts';
 import { rowBytes } from '../../../src/node/archive/segment.ts';
@@ -56,6 +57,59 @@ async function giveUpAt(network: Archives, member: Member, loss: Loss) {
   return result;
 }
 
+function contentOf({ disk }: Member, file: string) {
+  const bytes = Buffer.alloc(disk.size(file));
+  disk.read(file, 0, bytes);
+  return bytes;
+}
+
+function overwrite({ disk }: Member, file: string, bytes: Uint8Array) {
+  disk.truncate(file, 0);
+  disk.write(file, 0, bytes);
+}
+
+function swap(member: Member, ...names: RegExp[]) {
+  const files = names.map((name) => fileOf(member, name));
+  const contents = files.map((file) => contentOf(member, file)).reverse();
+  for (const [i, file] of files.entries()) overwrite(member, file, contents[i]);
+}
+
+/** Puts the file of a segment without decisions in the place of another. */
+function emptySegment(member: Member, name: RegExp) {
+  const root = toHex(kernels.merkleRoot([]));
+  const footer = { format: 1, validators: 4, rows: 0, lastDigest: 'ab'.repeat(32), root, names: [''] };
+  overwrite(member, fileOf(member, name), encodeFooters(footer));
+}
+
+const MISPLACED: Record<string, (member: Member) => void> = {
+  'two segments are swapped': (member) => swap(member, /^0+1-10-/, /^0+11-20-/),
+  'a quiet segment has replaced another': (member) => emptySegment(member, /^0+11-20-/),
+  'two seals are swapped': (member) => swap(member, /^0+1\.seal/, /^0+11\.seal/),
+  'two files of records are swapped': (member) => swap(member, /^0+1\.bodies/, /^0+11\.bodies/),
+};
+
+test.each(Object.entries(MISPLACED))('whole files in wrong places are damage: %s', async (_, harm) => {
+  const network = await new Archives().run([0, 1, 2], 24);
+  const member = network.members[0]!;
+  const before = shown(member);
+  await network.wait(1000);
+  member.crash(() => true);
+  harm(member);
+  member.start();
+  const answers = idsOf(1, 24).map((id) => {
+    try {
+      return (member.reader.byId(Buffer.from(id, 'hex')) ?? member.reader.requireComplete()) !== undefined;
+    } catch (error) {
+      return error.code;
+    }
+  });
+  expect(answers).not.toContain(false);
+  await network.wait(20_000);
+  expect([member.codes.includes('ARCHIVE_DAMAGED'), member.wanted, shown(member)]).toEqual([true, [], before]);
+  for (const first of [1, 11])
+    expect(member.archivist.seals.proofOf({ commit: first, position: 0 }).seal.head).toMatchObject({ first });
+});
+
 const DAMAGES: Record<string, (member: Member) => void> = {
   'an entry of a sealed segment': (member) => member.damage(/^0+11-20-/, 3 * ROW + 33),
   'an entry of the open file': (member) => member.damage(/\.open$/, 3 * ROW + 33),
@@ -102,6 +156,13 @@ test('a damaged record is never shown as deleted, and one peer is enough to rest
 });
 
 describe('a validator without peers', () => {
+  test('warns once of a lost file of records', async () => {
+    const { network, member } = await withClients([0], 24);
+    member.disk.remove('000000000011.bodies');
+    await network.wait(15_000);
+    expect(member.codes.filter((each) => each === 'ARCHIVE_DAMAGED')).toHaveLength(1);
+  });
+
   test.each([0, 7, 15])('keeps its files, and reads all rows but the damaged row %i', async (row) => {
     const { network, member } = await withClients([0], 24);
     member.crash();
