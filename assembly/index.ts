@@ -34,3 +34,4 @@ export {
   networkBackward, networkForward, networkGradientAddress, networkImportancesAddress, networkInit, networkInputsAddress,
   networkLogitsAddress, networkLossAddress, networkTargetsAddress, networkWeightsAddress, networkWidthsAddress,
 } from './network';
+export { leafSums } from './leaf-sums';

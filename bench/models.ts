@@ -2,7 +2,8 @@
  * How fast models judge: `npm run bench:models -- [--json F] [--filter TEXT] [--quick] [--llm URL]`. First each type of model with batches of several sizes.
  * Then payloads under a changing load, with runs of a fixed size and with runs and deadlines that follow the measured pace.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { LLMModel } from '../src/agent/llm/llm-model.ts';
@@ -13,12 +14,14 @@ import { EnsembleModel } from '../src/agent/pooling/ensemble-model.ts';
 import type { ModelPool } from '../src/agent/processes/pool.ts';
 import type { ProposalData } from '../src/agent/proposals.ts';
 import { SimpleModel } from '../src/agent/simple-model.ts';
+import { TreeModel } from '../src/agent/tree-model.ts';
 import { headline, report } from '../src/bench/report.ts';
 import { loadText, readCpu, shareOfOthers } from '../src/cli/machine-load.ts';
 import { percentiles } from '../src/cli/statistics.ts';
 import { table } from '../src/cli/ui/table.ts';
 import { recordData } from '../src/node/drive/described.ts';
 import { underChangingLoad } from './models/changing-load.ts';
+import { treeRecords, writeBothForms } from './models/trees.ts';
 
 const { values: options } = parseArgs({
   options: {
@@ -83,6 +86,32 @@ async function shipped(number: number): Promise<OnnxModel> {
   pools.add(model.pool);
   return model;
 }
+/** Native trees and their ONNX export take turns, so that both meet the same load of the machine. */
+async function besideExport(trees: number): Promise<Row[]> {
+  const folder = mkdtempSync(join(tmpdir(), 'pq-trees-'));
+  const files = writeBothForms(folder, trees);
+  const both = [await TreeModel.open(files[0]), await OnnxModel.open(files[1])];
+  rmSync(folder, { recursive: true });
+  pools.add(both[0]!.pool);
+  const data = treeRecords(BATCHES.at(-1)!);
+  const [own, exported] = await Promise.all(both.map((model) => model.score(data, DEADLINE_MS)));
+  if (!own!.every((p, i) => Math.abs(p - exported![i]!) < 1e-4)) throw new Error('the two forms give different scores');
+  const compared: Row[] = [];
+  for (const batch of BATCHES) {
+    const times: number[][] = [[], []];
+    for (const endMs = performance.now() + 2 * ROW_MS; performance.now() < endMs || times[0]!.length < 9; ) {
+      for (const [i, model] of both.entries()) {
+        const from = performance.now();
+        await model.score(data.slice(0, batch), DEADLINE_MS);
+        times[i]!.push(performance.now() - from);
+      }
+    }
+    const [native, onnx] = times.map((each) => percentiles(each).p50) as [number, number];
+    const values = { native, onnx, 'onnx / native': onnx / native };
+    compared.push({ name: 'TreeModel', params: { trees, batch }, unit: 'median ms per batch', values });
+  }
+  return compared;
+}
 const models: Readonly<Record<string, () => Promise<Model>>> = {
   SimpleModel: () => SimpleModel.train(records, text),
   NeuralModel: () => NeuralModel.train(records, text),
@@ -95,6 +124,7 @@ for (const [name, open] of Object.entries(models)) {
   const model = await open();
   for (const batch of BATCHES) rows.push(await measure(name, model, batch));
 }
+for (const trees of 'TreeModel'.includes(options.filter) ? [100, 2000] : []) rows.push(...(await besideExport(trees)));
 if (options.llm !== undefined && 'LLMModel'.includes(options.filter)) {
   const model = new LLMModel({
     url: options.llm,

@@ -18,6 +18,7 @@ export { SimpleModel, type SimpleModelFile } from './agent/simple-model.ts';
 export type { Thresholds, ThresholdsByKind } from './agent/thresholds.ts';
 export type { TrainingOptions } from './agent/training/fit.ts';
 export type { FeedbackRecord, Label, LabelledRecord } from './agent/training/labelled-records.ts';
+export { TreeModel, type TreeModelOptions } from './agent/tree-model.ts';
 export { type ClientCertificate, fetchWithCertificate } from './client/certificate-fetch.ts';
 export {
   type Act,

@@ -92,3 +92,13 @@ export const MAX_MODULES = 32;
 export const MAX_MODULE_WEIGHT = 10;
 /** Characters of a child's error output that are kept for messages. Older ones are dropped. */
 export const MAX_CHILD_STDERR = 4096;
+/** A file of LightGBM or XGBoost: its bytes, its trees, the nodes of all trees together, and the splits from a root to a leaf. */
+export const MAX_TREE_FILE_BYTES = 128 * 1024 * 1024;
+export const MAX_TREES = 20_000;
+export const MAX_TREE_NODES = 4_000_000;
+export const MAX_TREE_DEPTH = 256;
+/** Columns that trees were trained on, and the codes of one column's categories. */
+export const MAX_TREE_COLUMNS = 4096;
+export const MAX_CATEGORIES = 1 << 20;
+/** Words of 32 bits in the category sets of all splits together. */
+export const MAX_CATEGORY_WORDS = 1 << 23;

@@ -9,9 +9,11 @@ import { readBounded } from './onnx/read-bounded.ts';
 import { OnnxModel, type OnnxModelOptions } from './onnx-model.ts';
 import type { ModelPool } from './processes/pool.ts';
 import { SimpleModel } from './simple-model.ts';
+import { TreeModel } from './tree-model.ts';
+import { treeFormOf } from './trees/forms.ts';
 
 /** Any model that can be stored in a file. */
-export type FileModel = OnnxModel | SimpleModel | NeuralModel | LLMModel;
+export type FileModel = OnnxModel | TreeModel | SimpleModel | NeuralModel | LLMModel;
 
 export interface OpenModelOptions extends Omit<OnnxModelOptions, 'pool'> {
   /**
@@ -22,14 +24,15 @@ export interface OpenModelOptions extends Omit<OnnxModelOptions, 'pool'> {
 }
 
 /**
- * Opens a model's file. The "type" in a `.json` file is `simple` (default), `neural` or `llm`. Any other file is ONNX. Throws
- * `MODEL_TYPE`, and the errors of the model.
+ * Opens a model's file. Files of LightGBM and XGBoost are known by their content. The "type" in another `.json` file is `simple`
+ * (default), `neural` or `llm`. Any other file is ONNX. Throws `MODEL_TYPE`, and the errors of the model.
  */
 export async function openModel(path: string, { pool, ...options }: OpenModelOptions = {}): Promise<FileModel> {
   const file = exampleOr(path);
-  if (!file.endsWith('.json')) {
+  const isTrees = (await treeFormOf(file)) !== undefined;
+  if (isTrees || !file.endsWith('.json')) {
     const own = typeof pool === 'function' ? await pool() : pool;
-    return OnnxModel.open(file, { ...options, ...(own && { pool: own }) });
+    return (isTrees ? TreeModel : OnnxModel).open(file, { ...options, ...(own && { pool: own }) });
   }
   const value = parseJson(decodeText(await readBounded(file, MAX_CARD_BYTES), file), file);
   const { type = 'simple' } = (value ?? {}) as { readonly type?: unknown };

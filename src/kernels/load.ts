@@ -4,11 +4,14 @@ import { readFileSync } from 'node:fs';
 import { PqError } from '../errors.ts';
 import { compose, FASTEST } from './fastest.ts';
 import type { Kernels } from './kernels.ts';
+import type { FlatTrees, LeafSumKernel } from './leaf-sums.ts';
 import { CoreSigner, type SigningKernel } from './signer.ts';
 import { createTwinKernels } from './twin/kernels.ts';
+import { twinLeafSums } from './twin/leaf-sums.ts';
 import { TwinSigner } from './twin/mldsa-signer.ts';
 import { createWasmKernels } from './wasm/create.ts';
 import { WasmInstance } from './wasm/instance.ts';
+import { wasmLeafSums } from './wasm/leaf-sums.ts';
 import { hasWebAssembly, type WasmModule, wasm } from './wasm/webassembly.ts';
 
 const FILES = { wasm: 'core.wasm', 'wasm-scalar': 'core.scalar.wasm', 'wasm-debug': 'core.debug.wasm' } as const;
@@ -50,6 +53,13 @@ export function loadSigner(secretKey: Uint8Array, options: LoadOptions = {}): Si
     throw new PqError('SIGNER_UNAVAILABLE', message);
   }
   return new CoreSigner(new WasmInstance(compiled(kind ?? defaultKind())), secretKey);
+}
+
+/** Loads decision trees, on an instance of the core that does nothing else. `options` and errors are as for {@link loadKernels}. */
+export function loadLeafSums(trees: FlatTrees, options: LoadOptions = {}): LeafSumKernel {
+  const kind = options.kind ?? kindOf(process.env.PQ_KERNELS ?? '');
+  if (kind === 'twin' || !hasWebAssembly) return twinLeafSums(trees);
+  return wasmLeafSums(new WasmInstance(compiled(kind ?? defaultKind())), trees);
 }
 
 /** The implementation that `PQ_KERNELS` names, or undefined if it is not set. */

@@ -97,6 +97,12 @@ export interface Feature {
 /** `log1p(amount)`: name and arguments. */
 export const TRANSFORMATION_CALL = /^([a-z][a-z0-9_]*)\((.*)\)$/s;
 
+/** True if a name has the form of a function of fields. `isKnown`: it must also be one that exists. */
+export function isTransformation(text: string, isKnown: boolean): boolean {
+  const name = TRANSFORMATION_CALL.exec(text)?.[1];
+  return name !== undefined && (!isKnown || Object.hasOwn(TRANSFORMATIONS, name));
+}
+
 function refuse(name: string, message: string): never {
   throw new PqError('MODEL_FEATURE', message, { name });
 }

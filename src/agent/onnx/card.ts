@@ -1,4 +1,5 @@
 /** A model's card: what it judges, which features it reads, how its output becomes P(should be rejected), and where it comes from. */
+import { existsSync } from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
 import type { ModelProto } from 'onnx-buf';
 import { isPqError, PqError } from '../../errors.ts';
@@ -6,6 +7,7 @@ import { decodeText } from '../../text.ts';
 import { type Calibration, type OutputScale, parseCalibration } from '../calibration.ts';
 import { MAX_CARD_BYTES } from '../limits.ts';
 import { ANY_KIND, KIND_NAME, PROTOCOL_DATA } from '../proposals.ts';
+import { treeFormOf } from '../trees/forms.ts';
 import { readBounded } from './read-bounded.ts';
 
 /** - `classifier`: probabilities or a logit; `anomaly`: a score of its own scale; `autoencoder`: the input, rebuilt. */
@@ -140,25 +142,34 @@ function cardOfMetadata(model: ModelProto): Card | null {
 }
 
 /**
- * Looks for a card in `<file>.json`, `<file without extension>.json` and `model.json` beside the file, then in the file's
- * metadata. Returns null if there is none. Throws `MODEL_CARD`.
+ * Looks for a card in `<file>.json`, `<file without extension>.json` and `model.json` beside the file, then in the file's metadata.
+ * `model.json` does not count if it is the card of a `model.onnx` there. Returns null if there is none. Throws `MODEL_CARD`.
  */
 export async function findCard(file: string, model: ModelProto): Promise<FoundCard | null> {
   const folder = dirname(file);
-  const candidates = [
-    `${file}.json`,
-    join(folder, `${basename(file, extname(file))}.json`),
-    join(folder, 'model.json'),
-  ];
-  for (const path of candidates) {
+  const found = await cardBeside(file, existsSync(join(folder, 'model.onnx')) ? [] : [join(folder, 'model.json')]);
+  const card = found === null ? cardOfMetadata(model) : null;
+  return card === null ? found : { card, source: 'metadata' };
+}
+
+/** The card in `<file>.json`, `<file without extension>.json` or one of `others`. A model of XGBoost is no card. Throws `MODEL_CARD`. */
+export async function cardBeside(file: string, others: readonly string[] = []): Promise<FoundCard | null> {
+  for (const path of [`${file}.json`, join(dirname(file), `${basename(file, extname(file))}.json`), ...others]) {
+    if ((await treeFormOf(path)) !== undefined) continue;
     const bytes = await readBounded(path, MAX_CARD_BYTES).catch((error: unknown) => {
       if (isPqError(error, 'MODEL_FILE_MISSING')) return null;
       throw error;
     });
     if (bytes !== null) return { card: cardIn(path, bytes), source: path };
   }
-  const card = cardOfMetadata(model);
-  return card === null ? null : { card, source: 'metadata' };
+  return null;
+}
+
+/** Throws `MODEL_HASH` if the card names another hash than that of the model's file. */
+export function requireHash(card: Card | null | undefined, hash: string, file: string): void {
+  if (card?.sha256 === undefined || card.sha256 === hash) return;
+  const message = `${file} is not the file its card describes: get the right one, or write its hash ${hash} into the card.`;
+  throw new PqError('MODEL_HASH', message, { file, expected: card.sha256, hash });
 }
 
 /** The Brier score on held-out records that a card states in `metrics.brier`. */

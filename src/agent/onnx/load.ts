@@ -1,9 +1,8 @@
 /** Loads an ONNX file from an untrusted source. Every refusal is an error with a code, and says what to change. */
 import { toBinary } from '@bufbuild/protobuf';
 import { ModelProtoSchema } from 'onnx-buf';
-import { PqError } from '../../errors.ts';
 import { MAX_MODEL_BYTES } from '../limits.ts';
-import { type Card, type FoundCard, findCard } from './card.ts';
+import { type Card, type FoundCard, findCard, requireHash } from './card.ts';
 import { classesOf } from './classes.ts';
 import { scaledIntegerWarnings } from './element-types.ts';
 import { inlineExternalData, ModelFolder } from './folder.ts';
@@ -63,13 +62,7 @@ export async function loadOnnx(file: string, options: LoadOptions = {}): Promise
   const tokenizer = written?.input === TOKENS ? await readTokenizer(written.parameters, folder) : null;
   const card = written && tokenizer ? await withClassColumns(written, folder) : written;
   const { sha256 } = folder;
-  if (card?.sha256 !== undefined && card.sha256 !== sha256) {
-    throw new PqError(
-      'MODEL_HASH',
-      `${file} is not the file its card describes: get the right one, or write its hash ${sha256} into the card.`,
-      { file, expected: card.sha256, hash: sha256 },
-    );
-  }
+  requireHash(card, sha256, file);
   const bytes = isChanged || hasExternalData ? toBinary(ModelProtoSchema, model) : raw;
   warnings.push(...patternWarnings(model.graph.node), ...(tokenizer ? tokenizerWarnings(tokenizer, facts.inputs) : []));
   return { file, sha256, bytes, facts, operators, card, cardSource: found?.source ?? null, tokenizer, warnings };

@@ -23,8 +23,7 @@ import {
 } from '../limits.ts';
 import { ModelChild } from './child.ts';
 import { Pace, type RunBounds } from './pace.ts';
-import type { Answer, Feeds, Question } from './protocol.ts';
-import type { ScorePlan } from './scorer.ts';
+import type { Answer, Feeds, Plan, Question } from './protocol.ts';
 
 export interface PoolStats {
   /** Runs that missed their deadline, waiting or running. */
@@ -92,7 +91,7 @@ const ACCOUNTS_PER_OWNER = 256;
 
 export class ModelPool {
   readonly #children = new Set<ModelChild>();
-  readonly #models = new Map<string, { readonly bytes: Uint8Array; readonly plan: ScorePlan | null }>();
+  readonly #models = new Map<string, { readonly bytes: Uint8Array; readonly plan: Plan | null }>();
   /** Owners are charged by the time that their runs take, because models may be slow on some data. */
   readonly #queue = new FairQueue<Job>();
   readonly #running = new Set<Job>();
@@ -141,9 +140,9 @@ export class ModelPool {
 
   /**
    * Loads a model into every child, and into those that replace them later. Without a plan, the model can only be used with
-   * `run`. Throws `MODEL_LOAD` if the runtime refuses the model.
+   * `run`. Trees are in their plan, and have no bytes. Throws `MODEL_LOAD` if the runtime refuses the model.
    */
-  async load(model: string, bytes: Uint8Array, plan: ScorePlan | null = null): Promise<void> {
+  async load(model: string, bytes: Uint8Array, plan: Plan | null = null): Promise<void> {
     this.#models.set(model, { bytes, plan });
     // No run starts meanwhile, because the time to load would count as its own.
     this.#loading += 1;

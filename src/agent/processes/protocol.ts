@@ -1,6 +1,10 @@
 /** Messages between the pool and its child processes. Sent with `advanced` serialization: typed arrays stay typed arrays. */
 import type { Row } from '../features/fields.ts';
+import type { TreePlan } from '../trees/tree-scorer.ts';
 import type { ScorePlan } from './scorer.ts';
+
+/** How a model's rows are scored. */
+export type Plan = ScorePlan | TreePlan;
 
 /** Data of a tensor as the runtime takes it. */
 export type TensorData =
@@ -24,7 +28,7 @@ export type Feeds = Readonly<Record<string, TensorMessage>>;
 
 /** Requests to a child. `run`: raw tensors, one run per batch. `score`: values of proposals, by the model's plan. */
 export type Question =
-  | { readonly op: 'load'; readonly model: string; readonly bytes: Uint8Array; readonly plan: ScorePlan | null }
+  | { readonly op: 'load'; readonly model: string; readonly bytes: Uint8Array; readonly plan: Plan | null }
   | { readonly op: 'unload'; readonly model: string }
   | {
       readonly op: 'run';

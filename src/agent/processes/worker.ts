@@ -8,15 +8,18 @@ import { Worker } from 'node:worker_threads';
 import type { InferenceSession, OnnxValue } from 'onnxruntime-web';
 import { isPqError } from '../../errors.ts';
 import type { Row } from '../features/fields.ts';
+import { TreeScorer } from '../trees/tree-scorer.ts';
 import { loadRuntime } from './load-runtime.ts';
-import type { Answer, Feeds, Question, Reply, Request, TensorData, TensorMessage } from './protocol.ts';
-import { Scorer } from './scorer.ts';
+import type { Answer, Feeds, Plan, Question, Reply, Request, TensorData, TensorMessage } from './protocol.ts';
+import { type RunBatches, Scorer } from './scorer.ts';
 
 const { ort, nativeError } = await loadRuntime(process.argv[2] === 'wasm' ? 'wasm' : 'native');
 
 interface Loaded {
-  readonly session: InferenceSession;
-  readonly scorer: Scorer | null;
+  /** Null for trees. */
+  readonly session: InferenceSession | null;
+  /** Null for a model without a plan. */
+  readonly score: ((rows: readonly Row[]) => Promise<Float64Array>) | null;
 }
 const models = new Map<string, Loaded>();
 
@@ -64,6 +67,20 @@ async function run(session: InferenceSession, batches: readonly Feeds[], outputs
   return results;
 }
 
+async function load(bytes: Uint8Array, plan: Plan | null): Promise<Loaded> {
+  if (plan !== null && 'ensemble' in plan) {
+    const trees = new TreeScorer(plan);
+    // This loads the kernel, which the first vote must not wait for.
+    trees.score([]);
+    return { session: null, score: async (rows) => trees.score(rows) };
+  }
+  const session = await ort.InferenceSession.create(bytes, SESSION_OPTIONS);
+  if (plan === null) return { session, score: null };
+  const scorer = new Scorer(plan);
+  const runs: RunBatches = (batches, outputs) => run(session, batches, outputs);
+  return { session, score: async (rows) => (await scorer.score(rows, runs)) ?? new Float64Array(0) };
+}
+
 function modelNamed(name: string): Loaded {
   const loaded = models.get(name);
   if (loaded === undefined) throw new Error(`no model ${name} is loaded`);
@@ -72,22 +89,21 @@ function modelNamed(name: string): Loaded {
 
 async function answer(id: number, question: Question): Promise<Answer> {
   switch (question.op) {
-    case 'load': {
-      const session = await ort.InferenceSession.create(question.bytes, SESSION_OPTIONS);
-      models.set(question.model, { session, scorer: question.plan && new Scorer(question.plan) });
+    case 'load':
+      models.set(question.model, await load(question.bytes, question.plan));
       return { op: 'done' };
-    }
     case 'unload':
-      await models.get(question.model)?.session.release();
+      await models.get(question.model)?.session?.release();
       models.delete(question.model);
       return { op: 'done' };
-    case 'run':
-      return { op: 'ran', results: await run(modelNamed(question.model).session, question.batches, question.outputs) };
+    case 'run': {
+      const { session } = modelNamed(question.model);
+      if (session === null) throw new Error(`the model ${question.model} has no graph`);
+      return { op: 'ran', results: await run(session, question.batches, question.outputs) };
+    }
     case 'score': {
-      const { session, scorer } = modelNamed(question.model);
-      if (scorer === null) throw new Error(`the model ${question.model} was loaded without a plan`);
-      const score = async (rows: readonly Row[]): Promise<Float64Array> =>
-        (await scorer.score(rows, (batches, outputs) => run(session, batches, outputs))) ?? new Float64Array(0);
+      const { score } = modelNamed(question.model);
+      if (score === null) throw new Error(`the model ${question.model} was loaded without a plan`);
       const { rows, stepwiseMs } = question;
       if (stepwiseMs === undefined) return { op: 'scored', p: await score(rows) };
       const untilMs = performance.now() + stepwiseMs;

@@ -12,7 +12,7 @@ import { type ScoreOptions, scoreRecords } from '../model/score.ts';
 import { collect } from '../options.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table/options.ts';
 
-const FILE = ['<file>', 'an ONNX model with its card, or a .json model'] as const;
+const FILE = ['<file>', 'a file of LightGBM or XGBoost, an ONNX model with its card, or a .json model'] as const;
 const RECORDS = ['<records>', TABLE_HELP] as const;
 const LABEL = [
   '--label <name>',
@@ -45,6 +45,7 @@ export function addModelCommand(program: Command): void {
       '--expect <column>',
       `compare each score with this column; exit with 1 if one is missing or off by more than ${TOLERANCE}`,
     )
+    .option('--contributions', "add each field's share in the log-odds; for the files of LightGBM and XGBoost")
     .action(async (file: string, records: string, options: ScoreOptions) => {
       process.exitCode = await scoreRecords(file, records, options);
     });

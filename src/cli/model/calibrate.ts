@@ -4,6 +4,8 @@ import { LLMModel } from '../../agent/llm/llm-model.ts';
 import { type FileModel, openModel } from '../../agent/model-file.ts';
 import { loadOnnx } from '../../agent/onnx/load.ts';
 import { OnnxModel } from '../../agent/onnx-model.ts';
+import { TreeModel } from '../../agent/tree-model.ts';
+import { treeFormOf } from '../../agent/trees/forms.ts';
 import { UsageError } from '../exit.ts';
 import { KEPT, type Limits, STREAMED } from '../table/limits.ts';
 import { openTable } from '../table/table.ts';
@@ -18,30 +20,31 @@ const MIN_LABELLED = 20;
 const GUESSING_SHARE = 0.8;
 const OLD_THRESHOLDS = 'The model\'s "thresholds" fit its old scores: choose new ones with pq rehearse.';
 
+type Outputs = Parameters<typeof inBatches>[1];
+
 /** Prints the `calibration` that a card needs, fitted by Platt's method. Throws `MODEL_LABELS` without enough labels. */
 export async function calibrateModel(file: string, path: string, options: ScoreOptions): Promise<void> {
-  const jsonModel = file.endsWith('.json') ? await openModel(file) : null;
+  const opened = file.endsWith('.json') || (await treeFormOf(file)) ? await openModel(file) : null;
+  const [trees, jsonModel] = opened instanceof TreeModel ? [opened, null] : [null, opened];
   if (jsonModel instanceof LLMModel) return calibrateLanguageModel(jsonModel, file, path, options);
   if (jsonModel !== null) {
     const message = `${file} is no ONNX model: the weights of a .json model are fitted together with its bias.`;
     throw new UsageError('MODEL_NOT_ONNX', message, { file });
   }
-  const loading = { allowOperators: options.allowOperator };
-  const { card } = await loadOnnx(file, loading);
-  // A model with an anomaly score does not open without a calibration. This one is not used.
-  const placeholder = { method: 'platt', a: 1, b: 0 } as const;
-  const model = await OnnxModel.open(file, { ...loading, card: { facts: {}, ...card, calibration: placeholder } });
+  const [model, outputsOf]: [FileModel, Outputs] = trees
+    ? [trees, (items) => trees.logOdds(items)]
+    : await uncalibrated(file, options);
   const scores: number[] = [];
   const labels: number[] = [];
   const fields = new FieldTally(model.reader);
   for await (const batch of batchesOf(labelledRecords(model, path, options, STREAMED))) {
     const items = batch.map(({ item }) => item);
-    const outputs = await inBatches(items, (some, deadlineMs) => model.outputs(some, deadlineMs));
+    const outputs = await inBatches(items, outputsOf);
     for (const [i, { item, line, label }] of batch.entries()) {
       const output = outputs[i]!;
       fields.add(item, line, Number.isFinite(output));
       if (!Number.isFinite(output)) continue;
-      scores.push(model.head.scale === 'probability' ? logit(output) : output);
+      scores.push(output);
       labels.push(Number(label));
     }
   }
@@ -54,6 +57,18 @@ export async function calibrateModel(file: string, path: string, options: ScoreO
   process.stdout.write(`"calibration": ${JSON.stringify({ method: 'platt', ...fitScaledPlatt(scores, labels) })}\n`);
   process.stderr.write(`Fitted on ${labels.length} records. Put it into ${file}.json.\n`);
   if (model.thresholds !== undefined) printRemarks([OLD_THRESHOLDS]);
+}
+
+/** An ONNX model, and the scores that its calibration would get. */
+async function uncalibrated(file: string, options: ScoreOptions): Promise<[OnnxModel, Outputs]> {
+  const loading = { allowOperators: options.allowOperator };
+  const { card } = await loadOnnx(file, loading);
+  // A model with an anomaly score does not open without a calibration. This one is not used.
+  const placeholder = { method: 'platt', a: 1, b: 0 } as const;
+  const model = await OnnxModel.open(file, { ...loading, card: { facts: {}, ...card, calibration: placeholder } });
+  const scaled = (output: number): number =>
+    model.head.scale === 'probability' && Number.isFinite(output) ? logit(output) : output;
+  return [model, async (items, deadlineMs) => (await model.outputs(items, deadlineMs))?.map(scaled) ?? null];
 }
 
 /** Asks the model about each labelled record, and writes the calibration into its file. */

@@ -7,11 +7,14 @@ import { draftCard } from '../../agent/onnx/draft-card.ts';
 import { loadOnnx } from '../../agent/onnx/load.ts';
 import { OnnxModel } from '../../agent/onnx-model.ts';
 import { ANY_KIND } from '../../agent/proposals.ts';
+import { TreeModel } from '../../agent/tree-model.ts';
+import { treeFormOf } from '../../agent/trees/forms.ts';
 import type { Json, JsonObject } from '../../app/record-format.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { proposalData, recordData } from '../../node/drive/described.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
 import { type MutableObject, put, stepsOf } from '../table/row.ts';
+import { plural } from '../ui/format.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { inBatches, verdictText } from './file.ts';
 
@@ -35,14 +38,14 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
   const terminal = new Terminal(process.stdout, process.env);
   const loading = { allowOperators: allowOperator };
   const model = await openModelFile(file, loading).catch(async (error: unknown) => {
-    if (!isPqError(error) || !CARD_CODES.includes(error.code)) throw error;
+    if (!isPqError(error) || !CARD_CODES.includes(error.code) || (await treeFormOf(exampleOr(file)))) throw error;
     const card = draftCard(await loadOnnx(exampleOr(file), loading), error.data.scale);
     if (card === null) throw error;
     process.stdout.write(`${JSON.stringify(card, null, 2)}\n`);
     const advice = `Save the card above as ${file}.json. Its fields, classes and scale are guesses: correct them, and compare with Python by "pq model score --expect".`;
     throw new PqError(error.code, `${error.message} ${advice}`, { ...error.data, card }, error);
   });
-  const data = exampleData(model.reader.fields, model instanceof OnnxModel ? model.exampleCategories : new Map());
+  const data = exampleData(model.reader.fields, 'exampleCategories' in model ? model.exampleCategories : new Map());
   const record = recordData({ kind: model.kind === ANY_KIND ? 'example' : model.kind, data });
   const [p = Number.NaN] = await inBatches([record], (items, deadlineMs) => model.score(items, deadlineMs));
   if (json === true) {
@@ -70,6 +73,14 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
     say('card', cardSource ?? `none; you may write one into ${file}.json`);
     if (others !== '') say('', `for people only: ${others}`);
     say('says', saysText(model));
+    for (const [i, text] of model.inferred.entries()) say(i === 0 ? 'assumed' : '', text);
+  }
+  if (model instanceof TreeModel) {
+    say('card', model.card?.source ?? `none; you may write one into ${file}.json`);
+    say(
+      'says',
+      `P(reject) from ${plural(model.trees, 'tree')} of ${model.library}; calibration ${model.plan.calibration.method}`,
+    );
     for (const [i, text] of model.inferred.entries()) say(i === 0 ? 'assumed' : '', text);
   }
   const { thresholds }: Model = model;

@@ -1,5 +1,6 @@
 /** The rows of a table as records for a model, with their labels. */
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
+import { withoutSpaces } from '../../agent/features/spaced-names.ts';
 import { scalarOf } from '../../agent/features/values.ts';
 import { exportedName } from '../../agent/onnx/exported-names.ts';
 import { ANY_KIND, type ProposalData } from '../../agent/proposals.ts';
@@ -54,9 +55,9 @@ export function readingFor(
   }
   return {
     // A model without a card knows its fields by the names that the exporter gave them.
-    expects: (name) => types.get(name) ?? types.get(exportedName(name)),
+    expects: (name) => types.get(name) ?? types.get(exportedName(name)) ?? types.get(withoutSpaces(name)),
     needs: (name) => {
-      const names = [WHOLE_RECORD, name, exportedName(name)];
+      const names = [WHOLE_RECORD, name, exportedName(name), withoutSpaces(name)];
       return fields.some(({ path }) => names.includes(path) || name.startsWith(`${path}.`));
     },
   };

@@ -10,6 +10,7 @@ import type { TableFlags } from '../table/options.ts';
 import { listed, ProblemSummary } from '../table/problem.ts';
 import { openTable, type Table } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
+import { contributionColumns } from './contributions.ts';
 import { ExpectedScores, Occurrences } from './expected.ts';
 import { batchesOf, inBatches, verdictText } from './file.ts';
 import { printLines, printRemarks } from './output.ts';
@@ -22,6 +23,7 @@ export interface ScoreOptions extends TableFlags, LabelFlags {
   readonly threshold?: number;
   /** The column with the scores that the model should give. */
   readonly expect?: string;
+  readonly contributions?: boolean;
 }
 
 type Verdict = ReturnType<typeof verdictText>;
@@ -33,6 +35,7 @@ type Verdict = ReturnType<typeof verdictText>;
 export async function scoreRecords(file: string, path: string, options: ScoreOptions): Promise<ExitCode> {
   const model = await openModelFile(file, { allowOperators: options.allowOperator });
   const { reader, kind, thresholds }: Model & Pick<typeof model, 'reader'> = model;
+  const contributions = options.contributions === true ? contributionColumns(model) : undefined;
   const threshold = options.threshold ?? thresholds ?? DEFAULT_AGENT_CONFIG.confidenceThreshold;
   const { expects, needs } = readingFor(reader.fields);
   const number = [...(options.number ?? []), ...(options.expect === undefined ? [] : [options.expect])];
@@ -44,7 +47,7 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
   const fields = new FieldTally(reader);
   const unexplained = new Occurrences();
   const expected = options.expect === undefined ? null : new ExpectedScores(options.expect);
-  let lines = ['line,p,verdict'];
+  let lines = [['line,p,verdict', ...(contributions?.header ?? [])].join()];
   for await (const batch of batchesOf(records)) {
     const items = batch.flatMap((record) => (record.problems.length === 0 ? [record.item] : []));
     const scores = (await inBatches(items, (some, deadlineMs) => model.score(some, deadlineMs))).values();
@@ -53,7 +56,8 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
       const isRead = record.problems.length === 0;
       const p = isRead ? scores.next().value! : Number.NaN;
       const verdict = verdictText(p, threshold);
-      lines.push(`${line},${Number.isNaN(p) ? '' : p.toFixed(6)},${verdict}`);
+      const cells = contributions?.cellsOf(Number.isNaN(p) ? null : item) ?? [];
+      lines.push([line, Number.isNaN(p) ? '' : p.toFixed(6), verdict, ...cells].join());
       verdicts.add(verdict, label);
       expected?.add(record, p);
       for (const problem of record.problems) problems.add(problem);

@@ -108,6 +108,16 @@ export interface WasmExports {
   networkGradientAddress(): number;
   networkForward(rows: number): number;
   networkBackward(rows: number, isGradientWanted: number): void;
+  leafSums(
+    roots: number,
+    trees: number,
+    values: number,
+    isFloat32: number,
+    inputs: number,
+    rowBytes: number,
+    rows: number,
+    sums: number,
+  ): void;
 }
 
 /** `WASM_MEMORY`: the process does not get the memory that the kernel needs. */

@@ -7,6 +7,7 @@ import { sha256 } from '../../agent/onnx/parse.ts';
 import { readBounded } from '../../agent/onnx/read-bounded.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
 import { parseThresholds, type Thresholds } from '../../agent/thresholds.ts';
+import { treeFormOf } from '../../agent/trees/forms.ts';
 import { firstWeights, parseSpecs, type SharedModelSpec } from '../../app/learning/model-spec.ts';
 import { toHex } from '../../bytes.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -82,5 +83,5 @@ export async function openModelFile(file: string, options: OpenModelOptions): Pr
 
 /** The learned model in a file; null if the file holds a model of another type. */
 async function openLearned(file: string): Promise<LearnedModel | null> {
-  return file.endsWith('.json') ? LearnedModel.open(file) : null;
+  return file.endsWith('.json') && (await treeFormOf(file)) === undefined ? LearnedModel.open(file) : null;
 }

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
@@ -22,6 +22,42 @@ function fileOf(name: string, content: string): string {
   writeFileSync(file, content);
   return file;
 }
+
+describe('a file of LightGBM', () => {
+  const folder = fileURLToPath(new URL('../../agent/fixtures/trees/000-lightgbm-plain', import.meta.url));
+  const { rows } = JSON.parse(readFileSync(join(folder, 'python.json'), 'utf8'));
+  const names = ['Loan Amount', 'country', 'days', 'shop', 'grade'];
+  const lines = rows.map(({ data, p }) => [...names.map((name) => data[name]), p, Number(p > 0.4)].join());
+  const table = () =>
+    fileOf('rows.csv', [[...names, 'python_p', 'label'], ...lines, ...lines, ...lines, ...lines].join('\n'));
+
+  test('is scored with a contribution for each field', () => {
+    const { status, stdout, stderr } = model(
+      'score',
+      join(folder, 'model.txt'),
+      table(),
+      '--expect',
+      'python_p',
+      '--contributions',
+    );
+    expect({ status, stderr }).toMatchObject({ status: 0, stderr: expect.stringContaining('All scores agree') });
+    const [header, first] = stdout.split('\n').map((line) => line.split(','));
+    expect(header.slice(3)).toEqual(names.map((name) => `contribution:${name.replace(' ', '_')}`));
+    expect(first.slice(3).map(Number)).toEqual(rows[0].contributions.map((each) => expect.closeTo(each, 4)));
+    const other = model(
+      'score',
+      fileOf('simple.json', JSON.stringify(SIMPLE)),
+      fileOf('a.csv', CSV),
+      '--contributions',
+    );
+    expect(other).toMatchObject({ status: 2, stderr: expect.stringContaining('USAGE_CONTRIBUTIONS') });
+  });
+
+  test('is checked and calibrated', () => {
+    expect(model('check', join(folder, 'model.txt')).stdout).toContain('P(reject) from 5 trees of LightGBM');
+    expect(model('calibrate', join(folder, 'model.txt'), table()).stdout).toMatch(/^"calibration": \{"method":"platt"/);
+  });
+});
 
 describe('pq model check', () => {
   test('tells what a model reads, and a record that it judges', () => {

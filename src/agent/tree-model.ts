@@ -1,0 +1,149 @@
+/** The trees of LightGBM or XGBoost as a judge of proposals, from the library's own file. They run in the pool. */
+import { createHash } from 'node:crypto';
+import { isPqError, PqError } from '../errors.ts';
+import type { Budget } from './budget.ts';
+import { exampleOr } from './example-file.ts';
+import type { Extractor } from './features/extractor.ts';
+import { FieldReader } from './features/fields.ts';
+import { SpacedNameReader } from './features/spaced-names.ts';
+import { MAX_TREE_FILE_BYTES } from './limits.ts';
+import type { Model } from './model.ts';
+import { brierOfCard, type Card, cardBeside, type FoundCard, requireHash } from './onnx/card.ts';
+import { sha256 } from './onnx/parse.ts';
+import { readBounded } from './onnx/read-bounded.ts';
+import type { OnnxModelOptions } from './onnx-model.ts';
+import type { ModelPool } from './processes/pool.ts';
+import { startSharedPool } from './processes/shared-pool.ts';
+import { ANY_KIND, type ProposalData } from './proposals.ts';
+import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
+import type { TrainedTrees } from './trees/trained.ts';
+import { readTrees } from './trees/tree-file.ts';
+import { treePlanOf } from './trees/tree-plan.ts';
+import { type TreePlan, TreeScorer } from './trees/tree-scorer.ts';
+
+/** Options of {@link TreeModel.open}. */
+export type TreeModelOptions = Omit<OnnxModelOptions, 'allowOperators'>;
+
+/** A binary classifier of LightGBM (`model.txt`) or XGBoost (`model.json`, `model.ubj`). It needs no card. */
+export class TreeModel implements Model {
+  readonly name: string;
+  readonly kind: string;
+  readonly sha256: string;
+  readonly brier: number | undefined;
+  readonly thresholds: Thresholds | undefined;
+  readonly library: 'LightGBM' | 'XGBoost';
+  /** The number of trees that count. */
+  readonly trees: number;
+  /** Its features in the order of training. */
+  readonly input: readonly string[];
+  /** Properties that no card states and that were inferred, as text. */
+  readonly inferred: readonly string[];
+  /** @internal */
+  readonly card: FoundCard | null;
+  /** @internal */
+  readonly plan: TreePlan;
+  /** @internal */
+  readonly pool: ModelPool;
+  readonly #key: string;
+  readonly #scorer: TreeScorer;
+  readonly #reader: FieldReader;
+
+  private constructor(name: string, hash: string, trained: TrainedTrees, found: FoundCard | null, pool: ModelPool) {
+    const card: Card = found?.card ?? { facts: {} };
+    this.name = name;
+    this.kind = card.kind ?? ANY_KIND;
+    this.sha256 = hash;
+    this.brier = brierOfCard(card);
+    this.thresholds = thresholdsOfFile(card.facts);
+    this.library = trained.library;
+    this.trees = trained.ensemble.roots.length;
+    this.card = found;
+    this.plan = treePlanOf(trained, card);
+    this.input = this.plan.columns.map((column) => column.name);
+    this.inferred = [
+      ...(card.output?.rejectClasses === undefined ? ['class 1 means "reject"'] : []),
+      'an absent field is a missing value',
+      ...trained.notes,
+    ];
+    this.pool = pool;
+    const { ensemble: _, ...settings } = this.plan;
+    this.#key = createHash('sha256')
+      .update(JSON.stringify([hash, settings]))
+      .digest('hex');
+    this.#scorer = new TreeScorer(this.plan);
+    const { fields, refusal } = this.#scorer.extractor;
+    const isSpaced = trained.library === 'LightGBM' && card.input === undefined;
+    this.#reader = new (isSpaced ? SpacedNameReader : FieldReader)(fields, refusal);
+  }
+
+  /**
+   * Reads a file, and its card if it has one. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`, `MODEL_TREES_DAMAGED`, `MODEL_TREES_UNSUPPORTED`,
+   * `MODEL_NO_CARD`, `MODEL_CARD`, `MODEL_FEATURE`, `MODEL_HASH`.
+   */
+  static async open(path: string, options: TreeModelOptions = {}): Promise<TreeModel> {
+    const file = exampleOr(path);
+    const bytes = await readBounded(file, MAX_TREE_FILE_BYTES);
+    const [trained, hash] = [readTrees(bytes, file), sha256(bytes)];
+    const found = options.card ? { card: options.card, source: 'given' } : await cardBeside(file);
+    requireHash(found?.card, hash, file);
+    const pool = options.pool ?? (await startSharedPool());
+    try {
+      const model = new TreeModel(options.name ?? path, hash, trained, found, pool);
+      await pool.load(model.#key, new Uint8Array(0), model.plan);
+      return model;
+    } catch (error) {
+      if (!isPqError(error)) throw error;
+      throw new PqError(error.code, `${found?.source ?? `${file}.json`}: ${error.message}`, error.data, error);
+    }
+  }
+
+  /** @internal */
+  get extractor(): Extractor {
+    return this.#scorer.extractor;
+  }
+
+  /** A category that the model was trained on, for each field that has categories. @internal */
+  get exampleCategories(): ReadonlyMap<string, string | number> {
+    return new Map(
+      this.plan.columns.flatMap(({ name, categories: [first] = [] }) => (first === undefined ? [] : [[name, first]])),
+    );
+  }
+
+  /** The fields that it reads, and the fields that a proposal lacks. */
+  get reader(): Pick<FieldReader, 'fields' | 'missing'> {
+    return this.#reader;
+  }
+
+  /** See {@link Model}. Throws `MODEL_CHILD`. */
+  score(items: readonly ProposalData[], deadlineMs: number, owner?: number): Promise<Float64Array | null> {
+    return this.#reader.score(items, (rows) => this.pool.score(this.#key, rows, deadlineMs, owner));
+  }
+
+  /** @internal */
+  scoreInBudget(items: readonly ProposalData[], budget: Budget): Promise<Float64Array | null> {
+    return this.#reader.score(items, (rows) => this.pool.scoreEach(this.#key, rows, budget));
+  }
+
+  /** The log-odds of each item before the calibration, or NaN. It runs in this process. @internal */
+  logOdds(items: readonly ProposalData[]): Promise<Float64Array | null> {
+    return this.#reader.score(items, async (rows) => this.#scorer.logOdds(rows));
+  }
+
+  /**
+   * The contribution of each feature of {@link input} to the log-odds of a rejection, by TreeSHAP and before any calibration. Null if the
+   * model cannot judge the item. It runs in this process, and can take some tens of milliseconds for thousands of trees.
+   */
+  contributions(item: ProposalData): Float64Array | null {
+    const row = this.#reader.read(item);
+    const values = row && this.#scorer.contributions([row]);
+    return values === null || values.some(Number.isNaN) ? null : values;
+  }
+
+  expectedMs(waiting: ReadonlyMap<number, number>, owner: number): number {
+    return this.pool.expectedMs(this.#key, waiting, owner);
+  }
+
+  problem(): string | null {
+    return this.#reader.problem();
+  }
+}

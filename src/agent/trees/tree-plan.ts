@@ -1,0 +1,78 @@
+/** Joins the content of a library's file with its card. */
+import { PqError } from '../../errors.ts';
+import { withoutSpaces } from '../features/spaced-names.ts';
+import { isTransformation } from '../features/transformations.ts';
+import { type Card, isRecord } from '../onnx/card.ts';
+import { findMistakes } from '../onnx/card-mistakes.ts';
+import { categoriesIn, type TrainedTrees } from './trained.ts';
+import type { TreeColumn, TreePlan } from './tree-scorer.ts';
+
+/** Throws `MODEL_CARD` for a card that does not fit, and `MODEL_NO_CARD` if the file needs a card that says more. */
+export function treePlanOf(trained: TrainedTrees, card: Card): TreePlan {
+  const { mistakes } = findMistakes(card);
+  if (mistakes.length > 0) throw new PqError('MODEL_CARD', mistakes.join(' '), { mistakes });
+  return {
+    ensemble: trained.ensemble,
+    columns: columnsOf(trained, card),
+    takesUnknown: trained.library === 'LightGBM',
+    sign: signOf(card),
+    calibration: card.calibration ?? { method: 'none' },
+  };
+}
+
+function signOf({ output: { rejectClasses = [1], ...others } = {} }: Card): 1 | -1 {
+  const classes = rejectClasses.join();
+  if (Object.keys(others).length === 0 && (classes === '0' || classes === '1')) return classes === '1' ? 1 : -1;
+  const message =
+    'The "output" of trees has only "rejectClasses", which is [1] or [0]: their file has no names of classes.';
+  throw new PqError('MODEL_CARD', message, { rejectClasses });
+}
+
+function columnsOf({ columns }: TrainedTrees, card: Card): TreeColumn[] {
+  const names = namesOf(
+    columns.map(({ name }) => name),
+    card.input,
+  );
+  const { categories: written = {} } = card.facts;
+  // LightGBM has no spaces in its names, and the card may use those of the table.
+  const entries = Object.entries(isRecord(written) ? written : {});
+  const given = new Map(entries.map(([name, list]) => [names.includes(name) ? name : withoutSpaces(name), list]));
+  const known = [...names, ...columns.map(({ name }) => name)];
+  const isList = ([name, list]: [string, unknown]): boolean =>
+    known.includes(name) && (list === null || categoriesIn(list) !== undefined);
+  if (!isRecord(written) || ![...given].every(isList)) {
+    const message =
+      'The card\'s "categories" must name columns of the model, each with a list of texts or numbers, or with null.';
+    throw new PqError('MODEL_CARD', message, { field: 'categories' });
+  }
+  const keyOf = (i: number): string | undefined =>
+    [names[i], columns[i]!.name].find((name) => name !== undefined && given.has(name));
+  const doubtful = [...columns.keys()].filter((i) => columns[i]!.doubt !== undefined && keyOf(i) === undefined);
+  if (doubtful.length > 0) {
+    const fields = doubtful.map((i) => names[i]!);
+    const message = `The categories of ${fields.join(', ')} are not known: ${columns[doubtful[0]!]!.doubt}. Write them into this card as "categories": {"COLUMN": […]}, with the list of frame["COLUMN"].cat.categories. Give null for a column that was no category in pandas.`;
+    throw new PqError('MODEL_NO_CARD', message, { fields });
+  }
+  return names.map((name, i) => {
+    const key = keyOf(i);
+    const categories = key === undefined ? columns[i]!.categories : categoriesIn(given.get(key));
+    // A column of the file may have any name. In a card, a name with brackets is a function or a mistake.
+    return { name, isFeature: isTransformation(name, card.input === undefined), categories };
+  });
+}
+
+function namesOf(written: readonly (string | undefined)[], input: Card['input']): readonly string[] {
+  if (input === undefined && written.every((name) => name !== undefined)) return written;
+  if (input === undefined) {
+    const message = `The model was trained without names for its ${written.length} columns. List their fields in this card as "input", in the order of training.`;
+    throw new PqError('MODEL_NO_CARD', message, { columns: written.length });
+  }
+  if (typeof input === 'string' || input.length !== written.length) {
+    const message = `The card's "input" must list ${written.length} features, in the order of training.`;
+    throw new PqError('MODEL_INPUT', message, { takes: written.length });
+  }
+  const moved = input.find((name, i) => name !== written[i] && written.includes(name));
+  if (moved === undefined) return input;
+  const message = `The card's "input" has ${moved} in place ${input.indexOf(moved) + 1}, and the model has it in place ${written.indexOf(moved) + 1}. List the features in the order of training.`;
+  throw new PqError('MODEL_INPUT', message, { name: moved });
+}

@@ -1,0 +1,28 @@
+/** The columns of `pq model score --contributions`. */
+import type { Model } from '../../agent/model.ts';
+import type { ProposalData } from '../../agent/proposals.ts';
+import { TreeModel } from '../../agent/tree-model.ts';
+import { csvText } from '../csv.ts';
+import { UsageError } from '../exit.ts';
+import { harmless } from '../ui/terminal.ts';
+
+export interface ContributionColumns {
+  readonly header: readonly string[];
+  /** The cells are empty for null, which stands for a record without a score. */
+  readonly cellsOf: (item: ProposalData | null) => readonly string[];
+}
+
+/** Throws `USAGE_CONTRIBUTIONS` for a model without exact contributions. */
+export function contributionColumns(model: Model): ContributionColumns {
+  if (!(model instanceof TreeModel)) {
+    const message = `--contributions needs the own file of LightGBM or XGBoost, and ${model.name} is none: write one with save_model.`;
+    throw new UsageError('USAGE_CONTRIBUTIONS', message, { file: model.name });
+  }
+  return {
+    header: model.input.map((name) => csvText([{ name: harmless(`contribution:${name}`) }], ['name']).trimEnd()),
+    cellsOf: (item) => {
+      const values = item && model.contributions(item);
+      return values === null ? model.input.map(() => '') : Array.from(values, (value) => value.toFixed(6));
+    },
+  };
+}
