@@ -4,6 +4,7 @@ import { type Budget, batchLimitMs } from './budget.ts';
 import { CallQueue, type Outcome } from './call-queue.ts';
 import type { Model } from './model.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
+import type { Thresholds } from './thresholds.ts';
 
 /** Why the opinion of a model on a proposal is missing. When several models judge it, the highest value counts. */
 export const GAP = {
@@ -23,6 +24,8 @@ export interface Assessment {
   readonly p: Float64Array;
   /** {@link GAP} for each proposal. Absent if all are `NONE`. */
   readonly gaps?: Uint8Array | undefined;
+  /** For each proposal, the thresholds in the files of the models that gave its p. Absent if no file has any. */
+  readonly thresholds?: readonly (Thresholds | undefined)[] | undefined;
 }
 
 /** The calls to models that do not keep a budget themselves. Agents that share a model share its load. */

@@ -102,10 +102,11 @@ export async function explain(judges: Judges, explained: Explained): Promise<Exp
   return {
     verdict: VERDICT_NAMES[vote.verdicts[0] as Verdict],
     p,
-    thresholds: thresholds ?? {
-      approveBelow: Number((1 - confidenceThreshold).toPrecision(12)),
-      rejectAbove: confidenceThreshold,
-    },
+    thresholds: thresholds ??
+      assessment.thresholds?.[0] ?? {
+        approveBelow: Number((1 - confidenceThreshold).toPrecision(12)),
+        rejectAbove: confidenceThreshold,
+      },
     models: models.map(({ name, sha256 }, i) => ({ name, sha256, p: numberIn(scores[i]?.p) })),
     modules: [...verdicts].flatMap(([name, given]) =>
       given === null || given.verdict === 'abstain' ? [] : [{ name, ...shown(given) }],

@@ -11,6 +11,7 @@ import { EnsembleModel, type ModelProblem, type ModelStanding } from './pooling/
 import { SharedOrOwn } from './pooling/shared-or-own.ts';
 import type { TrackedItem } from './pooling/track-record.ts';
 import { ANY_KIND, KIND_NAME, type ProposalData } from './proposals.ts';
+import type { Thresholds } from './thresholds.ts';
 
 interface Lesson extends TrackedItem {
   /** True if no shared model learns from it. */
@@ -85,6 +86,7 @@ export class Jury {
       return judge === undefined ? { p: unknown(items) } : judge.assessInBudget(items, budget);
     }
     const [p, gaps] = [unknown(items), new Uint8Array(items.length)];
+    const thresholds: (Thresholds | undefined)[] = [];
     const judges = new Map(Array.from(new Set(items.map(({ kind }) => kind)), (kind) => [kind, this.#judgeOf(kind)]));
     const scored = await Promise.all(
       [...Map.groupBy(items.keys(), (i) => judges.get(items[i]!.kind))].map(async ([judge, places]) => {
@@ -95,11 +97,12 @@ export class Jury {
         for (const [i, place] of places.entries()) {
           p[place] = answer.p[i]!;
           gaps[place] = answer.gaps?.[i] ?? 0;
+          thresholds[place] = answer.thresholds?.[i];
         }
         return true;
       }),
     );
-    return scored.includes(false) ? null : { p, gaps };
+    return scored.includes(false) ? null : { p, gaps, thresholds };
   }
 
   /** True if a model, own or shared, is for data of this kind. */

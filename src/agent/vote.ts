@@ -10,9 +10,9 @@ export interface Answers {
   readonly sums: readonly ModuleSum[];
 }
 
-/** `thresholdsAt`: the thresholds for the models' score of one proposal. Without them, `confidenceThreshold` counts. */
+/** `thresholdsAt`: the thresholds for the models' score of one proposal. Without them, those of the models' files count, or else `confidenceThreshold`. */
 export function voteOn(
-  { assessment: { p: scores, gaps }, sums }: Answers,
+  { assessment: { p: scores, gaps, thresholds: stated }, sums }: Answers,
   confidenceThreshold: number,
   thresholdsAt: (place: number) => Thresholds | undefined,
 ): Opinion {
@@ -27,7 +27,7 @@ export function voteOn(
       failed ??= new Uint8Array(scores.length);
       failed[i] = 1;
     }
-    const thresholds = Number.isNaN(score) ? undefined : thresholdsAt(i);
+    const thresholds = Number.isNaN(score) ? undefined : (thresholdsAt(i) ?? stated?.[i]);
     const all = poolVerdicts(thresholds === undefined ? score : scaledToVote(score, thresholds), sum);
     const verdict = verdictOf(all, thresholds === undefined ? confidenceThreshold : SCALED_THRESHOLD);
     const isComplete = gap === GAP.NONE || (gap === GAP.SILENT && !Number.isNaN(score));

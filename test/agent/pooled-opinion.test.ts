@@ -78,3 +78,10 @@ test('with f liars of 4 or 10 the pooled Brier score is at most 1.1 times that o
     }
   }
 });
+
+test('voices that all lean to one side are averaged also far from even odds, and one voice alone cannot go there', () => {
+  const pooled = (...odds) => logit(pooledOpinion(voices(...odds.map(sigmoid))));
+  expect([pooled(-12, -14), pooled(12, 14), pooled(2, -16)]).toEqual(
+    [-13, 13, -3].map((odds) => expect.closeTo(odds, 6)),
+  );
+});

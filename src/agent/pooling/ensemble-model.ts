@@ -124,13 +124,26 @@ export class EnsembleModel implements Model {
     const voting = this.#members.filter(({ record }) => !record.hasDrifted);
     const answers = await Promise.all(voting.map((member) => this.#ask(member, items, budget)));
     if (!answers.every((answer) => answer !== null)) return null;
+    const thresholds = this.#thresholdsOf(voting, answers);
     // One voice has nothing to be pooled or compared with.
-    if (answers.length === 1) return answers[0]!;
+    if (answers.length === 1) return { ...answers[0]!, thresholds };
     const p = Float64Array.from(items, (_, i) => {
       this.#compare(answers.map((answer) => answer.p[i]!));
       return pooledOpinion(voting.map(({ record }, place) => ({ p: answers[place]!.p[i]!, loss: record.loss })));
     });
-    return { p, gaps: voting.length === 0 ? new Uint8Array(items.length).fill(GAP.SILENT) : mergeGaps(answers) };
+    const gaps = voting.length === 0 ? new Uint8Array(items.length).fill(GAP.SILENT) : mergeGaps(answers);
+    return { p, gaps, thresholds };
+  }
+
+  /** A model that gave no p for an item has no part in its thresholds. If none gave one, a shared model's p meets those of all. */
+  #thresholdsOf(voting: readonly Member[], answers: readonly Assessment[]): Assessment['thresholds'] {
+    const stated = voting.map(({ model }) => model.thresholds);
+    const ofAll = meanThresholds(stated);
+    if (ofAll === undefined) return undefined;
+    return Array.from(answers[0]!.p, (_, i) => {
+      const heard = stated.filter((_, place) => !Number.isNaN(answers[place]!.p[i]));
+      return heard.length === 0 || heard.length === stated.length ? ofAll : meanThresholds(heard);
+    });
   }
 
   async #ask(member: Member, items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {

@@ -4,7 +4,10 @@
  */
 import { logit, sigmoid } from '../calibration.ts';
 
-/** Largest absolute log-odds of a voice, so that no voice outweighs the others. */
+/**
+ * Largest absolute log-odds of a voice, so that no voice outweighs the others. If all voices lean to one side, it counts from the least
+ * certain of them: where bad records are rare, every threshold lies beyond it.
+ */
 const MAX_LOGIT = 8;
 /** Largest weight of one voice, as a multiple of an equal share. For each voice that may be hostile, this much is trimmed at both ends. */
 const MOST_SHARES = 1.4;
@@ -27,8 +30,10 @@ export function pooledOpinion(voices: readonly Voice[]): number {
   if (heard.length < 2) return heard[0]?.p ?? Number.NaN;
   const weights = weightsOf(heard.map(({ loss }) => loss));
   const trimmed = (MOST_SHARES * Math.floor((heard.length - 1) / 3)) / heard.length;
-  const sorted = heard
-    .map(({ p }, i) => ({ odds: Math.max(-MAX_LOGIT, Math.min(MAX_LOGIT, logit(p))), weight: weights[i]! }))
+  const all = heard.map(({ p }) => logit(p));
+  const [least, most] = [Math.min(0, Math.max(...all)) - MAX_LOGIT, Math.max(0, Math.min(...all)) + MAX_LOGIT];
+  const sorted = all
+    .map((odds, i) => ({ odds: Math.max(least, Math.min(most, odds)), weight: weights[i]! }))
     .sort((a, b) => a.odds - b.odds);
   let [below, sum] = [0, 0];
   for (const { odds, weight } of sorted) {

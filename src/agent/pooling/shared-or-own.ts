@@ -66,7 +66,8 @@ export class SharedOrOwn {
     if (own === null || shared === null) return null;
     // A shared model is silent on records without its fields. The operator did not choose it, so that silence does not bind the modules.
     const failures = { ...shared, gaps: shared.gaps?.map((gap) => (gap === GAP.SILENT ? GAP.NONE : gap)) };
-    return { p: own.p.map((p, i) => pooled({ own: p, shared: shared.p[i]! })), gaps: mergeGaps([own, failures]) };
+    const p = own.p.map((each, i) => pooled({ own: each, shared: shared.p[i]! }));
+    return { ...own, p, gaps: mergeGaps([own, failures]) };
   }
 
   async #assessOwn(items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {

@@ -43,7 +43,7 @@ export function addModelCommand(program: Command): void {
     )
     .option(
       '--expect <column>',
-      `compare each score with this column; exit with 1 if one is missing or off by more than ${TOLERANCE}`,
+      `compare each score with this column; exit with 1 if one is missing or off by more than ${TOLERANCE}, or has clearly other odds`,
     )
     .option('--contributions', "add each field's share in the log-odds; for the files of LightGBM and XGBoost")
     .action(async (file: string, records: string, options: ScoreOptions) => {

@@ -1,10 +1,26 @@
 /** `pq model score --expect`: compares the scores of a model with those that it gave where it was trained. */
+import { logit } from '../../agent/calibration.ts';
 import { valueIn } from '../table/row.ts';
 import { plural } from '../ui/format.ts';
 import type { RowRecord } from './records.ts';
 
 /** An export to float32 stays far below this. */
 export const TOLERANCE = 0.001;
+/** Where bad records are rare, all scores lie within `TOLERANCE` of 0. So their log-odds are compared too. */
+const LOGIT_TOLERANCE = 0.05;
+/** Float32 cannot tell scores near 1, or their complements, apart more finely. */
+const LEAST_DIFFERENCE = 1e-6;
+
+/** The most that rounding to its written digits can have changed a number. */
+function roundingOf(value: number): number {
+  const [digits, exponent] = value.toExponential().split('e');
+  return 0.5 * 10 ** (Number(exponent) - (digits!.split('.')[1]?.length ?? 0));
+}
+
+function differsInOdds(p: number, expected: number): boolean {
+  const isRounding = Math.abs(p - expected) <= LEAST_DIFFERENCE + roundingOf(expected);
+  return !isRounding && Math.abs(logit(p) - logit(expected)) > LOGIT_TOLERANCE;
+}
 
 /** A count of records, with the line of the first. */
 export class Occurrences {
@@ -26,6 +42,7 @@ export class ExpectedScores {
   readonly #unscored = new Occurrences();
   readonly #unexpected = new Occurrences();
   readonly #differing = new Occurrences();
+  readonly #otherOdds = new Occurrences();
   #largest: { difference: number; line: number; p: number; expected: number } | null = null;
 
   constructor(column: string) {
@@ -39,13 +56,14 @@ export class ExpectedScores {
     else {
       const difference = Math.abs(p - expected);
       if (difference > TOLERANCE) this.#differing.add(line);
+      else if (differsInOdds(p, expected)) this.#otherOdds.add(line);
       if (difference > (this.#largest?.difference ?? -1)) this.#largest = { difference, line, p, expected };
     }
   }
 
   /** True if every record was compared, and none differs. */
   get isMet(): boolean {
-    return this.#unscored.count + this.#unexpected.count + this.#differing.count === 0;
+    return this.#unscored.count + this.#unexpected.count + this.#differing.count + this.#otherOdds.count === 0;
   }
 
   lines(): string[] {
@@ -56,6 +74,7 @@ export class ExpectedScores {
     return [
       ...largest,
       ...this.#differing.lines(`with a difference above ${TOLERANCE}`),
+      ...this.#otherOdds.lines(`with a small score whose log-odds differ by more than ${LOGIT_TOLERANCE}`),
       ...this.#unscored.lines('without a score to compare'),
       ...this.#unexpected.lines(`without a number in ${column}`),
       this.isMet ? `All scores agree with ${column}.` : `The scores do not agree with ${column}.`,

@@ -9,6 +9,7 @@ import { OPERATOR } from '../../agent/budget.ts';
 import { MAX_TIMEOUT_PHASE_MS } from '../../agent/limits.ts';
 import { NO_MODULES } from '../../agent/modules.ts';
 import { ANY_KIND } from '../../agent/proposals.ts';
+import type { Thresholds } from '../../agent/thresholds.ts';
 import type { Answers } from '../../agent/vote.ts';
 import { PqError } from '../../errors.ts';
 import { UsageError } from '../exit.ts';
@@ -48,7 +49,12 @@ export async function judgeTable(
   const notes = [...table.notes];
   const named = options.kind ?? kindOf(models);
   const [lines, isBad]: [number[], boolean[]] = [[], []];
-  const columns = new Map(agents.map((agent) => [agent, { p: [] as number[], gaps: [] as number[] }]));
+  const columns = new Map(
+    agents.map((agent) => [
+      agent,
+      { p: [] as number[], gaps: [] as number[], thresholds: [] as (Thresholds | undefined)[] },
+    ]),
+  );
   let kind = named === ANY_KIND ? undefined : named;
   let leftOut = 0;
   for await (const batch of batchesOf(soundRecords(table, { ...options, label, kind: named, needs }, notes))) {
@@ -58,19 +64,20 @@ export async function judgeTable(
     lines.push(...records.map(({ line }) => line));
     isBad.push(...records.map(({ label }) => label === true));
     const items = records.map(({ item }) => item);
-    for (const [agent, { p, gaps }] of columns) {
+    for (const [agent, { p, gaps, thresholds }] of columns) {
       const answers = await agent.ask(items, MAX_TIMEOUT_PHASE_MS, OPERATOR, BATCH_MS);
       if (answers === null) throw new PqError('MODEL_LATE', 'The models are too slow for this table: use fewer rows.');
       p.push(...answers.assessment.p);
       gaps.push(...(answers.assessment.gaps ?? items.map(() => GAP.NONE)));
+      thresholds.push(...items.map((_, i) => answers.assessment.thresholds?.[i]));
     }
   }
   if (leftOut > 0) notes.push(`Left out: ${plural(leftOut, 'row')} without a label, or of another kind than ${kind}.`);
   notes.push(...labelNotes(isBad, label), ...new Set(agents.flatMap((agent) => agent.stats().problems)));
   const sums = lines.map(() => NO_MODULES);
-  const answers = Array.from(columns, ([agent, { p, gaps }]): [Agent, Answers] => [
+  const answers = Array.from(columns, ([agent, { p, gaps, thresholds }]): [Agent, Answers] => [
     agent,
-    { assessment: { p: Float64Array.from(p), gaps: Uint8Array.from(gaps) }, sums },
+    { assessment: { p: Float64Array.from(p), gaps: Uint8Array.from(gaps), thresholds }, sums },
   ]);
   return { kind: kind!, isAnyKind: named === ANY_KIND, lines, isBad, answers: new Map(answers), notes };
 }

@@ -63,7 +63,7 @@ export function rehearse(judged: Judged, plan: Plan): { readonly figures: Rehear
       : chooseThresholds(judged.answers.get(agent)!.assessment.p, isBad, chosen);
   const opinionsAt = (chosen: AlarmBudget | null): Opinion[] =>
     members.map((member) => {
-      const thresholds = thresholdsOf(member, chosen);
+      const thresholds = chosen === null ? member.agent.configuredThresholds(kind) : thresholdsOf(member, chosen);
       return voteOn(judged.answers.get(member.agent)!, member.agent.config.confidenceThreshold, () => thresholds);
     });
   const outcomesAt = (chosen: AlarmBudget | null): Outcomes =>
