@@ -1,8 +1,17 @@
 /** Counts why a model cannot read the records of a file. Its memory does not grow with the number of records. */
 import type { ProposalData } from '../proposals.ts';
 import { type Field, type FieldReader, fieldText, fieldValue, unreadText } from './fields.ts';
+import { withoutSpaces } from './spaced-names.ts';
 
 type Reader = Pick<FieldReader, 'fields' | 'missing'>;
+
+/** LightGBM knows a field without the spaces in its name. */
+function hasField(item: ProposalData, path: string): boolean {
+  return (
+    fieldValue(item, path) !== undefined ||
+    Object.keys(item.data).some((name) => name !== path && withoutSpaces(name) === path)
+  );
+}
 
 export class FieldTally {
   readonly #reader: Reader;
@@ -18,7 +27,7 @@ export class FieldTally {
 
   /** Call it for every record. `isJudged`: true if the model gave a score for it. */
   add(item: ProposalData, line: number, isJudged: boolean): void {
-    for (const field of this.#unseen) if (fieldValue(item, field.path) !== undefined) this.#unseen.delete(field);
+    for (const field of this.#unseen) if (hasField(item, field.path)) this.#unseen.delete(field);
     if (isJudged) return;
     const reasons = this.#reader
       .missing(item)

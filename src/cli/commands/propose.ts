@@ -7,12 +7,14 @@ import { ANY_KIND } from '../../agent/proposals.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
-import { DEFAULT_LABEL, readingFor } from '../model/records.ts';
-import { integer } from '../options.ts';
+import { fieldsWithoutColumn, requireColumns } from '../model/columns.ts';
+import { DEFAULT_KIND, DEFAULT_LABEL, readingFor } from '../model/records.ts';
+import { collect, integer } from '../options.ts';
 import { OutputFile, printedOutput } from '../propose/output.ts';
 import { MAX_ROWS, TableRecords } from '../propose/records.ts';
 import { proposeAll, type RunOptions, type RunReport } from '../propose/run.ts';
 import { addTargetOptions, findTarget, type Network, reachTarget, type TargetOptions } from '../propose/target.ts';
+import { labelColumnOf } from '../table/labels.ts';
 import { STREAMED } from '../table/limits.ts';
 import { addTableOptions, TABLE_HELP, type TableFlags } from '../table/options.ts';
 import { openTable } from '../table/table.ts';
@@ -29,6 +31,7 @@ interface ProposeOptions extends TableFlags, TargetOptions {
   readonly out?: string;
   readonly proofs?: string;
   readonly model?: string;
+  readonly allowMissing?: readonly string[];
   readonly wait: number;
 }
 
@@ -54,6 +57,12 @@ export function addProposeCommand(program: Command): void {
     .option(
       '--model <file>',
       'read the columns as this model expects them; default: the models of the test network or home',
+    )
+    .option(
+      '--allow-missing <field>',
+      'send the rows although a model reads this field and no column has it',
+      collect(String),
+      [],
     )
     .option('--label <column>', `column with known answers, which is not sent; default: ${DEFAULT_LABEL}`)
     .option('--no-label', 'send all columns')
@@ -146,16 +155,37 @@ async function readRecords(
     say(`No model is made for the kind ${kind}, only for ${[...kinds].join(', ')}: check --kind.`);
   }
   const judges = models.filter((model) => model.kind === (kinds.has(kind ?? '') ? kind : ANY_KIND));
-  const { expects } = readingFor((options.model === undefined ? judges : models).flatMap(({ fields }) => fields));
+  const read = (options.model === undefined ? judges : models).map(({ fields }) => fields);
+  const { expects } = readingFor(read.flat());
   // A key keeps its spelling, such as 1.10, unless a model computes with it.
   const text = [...(options.text ?? []), ...(key === undefined || expects(key) === 'number' ? [] : [key])];
   const table = await openTable(file, { ...options, text, expects, limits: { ...STREAMED, rows: MAX_ROWS } });
   for (const note of table.notes) say(note);
   for (const name of [key, options.label]) if (name) table.require(name);
-  if (kind === undefined && !table.envelopeNames.includes('kind')) {
+  const unsent = label === false ? undefined : label;
+  const likelyLabel =
+    options.label === undefined && !table.has(DEFAULT_LABEL) ? labelColumnOf(table, undefined) : undefined;
+  if (likelyLabel !== undefined)
+    say(
+      `The column ${likelyLabel} is sent to all members. If it holds known answers, --label ${likelyLabel} leaves it out.`,
+    );
+  // Rows that name their own kinds may be for other models.
+  const hasKinds = table.envelopeNames.includes('kind');
+  for (const note of hasKinds ? [] : requireColumns(table, read, { ...options, unsent })) say(note);
+  // A model without a card judges every kind, so any name will do if it has its fields.
+  const isAnyKind =
+    kinds.size === 0 && read.some((fields) => fieldsWithoutColumn(table, fields).every(({ isOptional }) => isOptional));
+  if (kind === undefined && !hasKinds && isAnyKind)
+    say(`The records get the kind ${DEFAULT_KIND}: --kind names another one.`);
+  else if (kind === undefined && !hasKinds) {
     throw new UsageError('USAGE_KIND', 'Say which models judge these records: give their kind, such as --kind loan.');
   }
-  const records = new TableRecords(table, { kind, key, sheet, label: label === false ? undefined : label });
+  const records = new TableRecords(table, {
+    kind: kind ?? (hasKinds ? undefined : DEFAULT_KIND),
+    key,
+    sheet,
+    label: unsent,
+  });
   for (const note of await records.check(say)) say(note);
   return records;
 }

@@ -1,8 +1,6 @@
 /** The rows of a table as records for a model, with their labels. */
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
-import { withoutSpaces } from '../../agent/features/spaced-names.ts';
 import { scalarOf } from '../../agent/features/values.ts';
-import { exportedName } from '../../agent/onnx/exported-names.ts';
 import { ANY_KIND, type ProposalData } from '../../agent/proposals.ts';
 import { isPqError } from '../../errors.ts';
 import { recordData } from '../../node/drive/described.ts';
@@ -10,6 +8,7 @@ import { type LabelFlags, labelReader } from '../table/labels.ts';
 import { errorOf, ProblemSummary, problemAt, type RowProblem } from '../table/problem.ts';
 import { type TableOptions, type TableRow, valueIn, without } from '../table/row.ts';
 import type { Table } from '../table/table.ts';
+import { namesOfColumn } from './columns.ts';
 
 export interface ModelRecord {
   readonly item: ProposalData;
@@ -39,7 +38,7 @@ export interface RecordOptions extends LabelFlags {
 }
 
 export const DEFAULT_LABEL = 'label';
-const DEFAULT_KIND = 'record';
+export const DEFAULT_KIND = 'record';
 /** With a larger share of rows that cannot be read, the others are no fair sample of the file. */
 const MAX_SKIPPED_SHARE = 0.05;
 
@@ -55,9 +54,12 @@ export function readingFor(
   }
   return {
     // A model without a card knows its fields by the names that the exporter gave them.
-    expects: (name) => types.get(name) ?? types.get(exportedName(name)) ?? types.get(withoutSpaces(name)),
+    expects: (name) =>
+      namesOfColumn(name)
+        .map((each) => types.get(each))
+        .find((type) => type !== undefined),
     needs: (name) => {
-      const names = [WHOLE_RECORD, name, exportedName(name), withoutSpaces(name)];
+      const names = [WHOLE_RECORD, ...namesOfColumn(name)];
       return fields.some(({ path }) => names.includes(path) || name.startsWith(`${path}.`));
     },
   };

@@ -1,15 +1,15 @@
 /** `pq model score`: the verdict of a model on each row of a table. */
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
-import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import type { Model } from '../../agent/model.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
 import { EXIT, type ExitCode } from '../exit.ts';
 import type { LabelFlags } from '../table/labels.ts';
 import type { TableFlags } from '../table/options.ts';
-import { listed, ProblemSummary } from '../table/problem.ts';
+import { ProblemSummary } from '../table/problem.ts';
 import { openTable, type Table } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
+import { columnsText, fieldsWithoutColumn } from './columns.ts';
 import { contributionColumns } from './contributions.ts';
 import { ExpectedScores, Occurrences } from './expected.ts';
 import { batchesOf, inBatches, verdictText } from './file.ts';
@@ -72,7 +72,7 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
     verdicts.total(),
     ...problems.lines(),
     ...fields.lines(),
-    ...(fields.lines().length > 0 ? columnNotes(table, reader.fields) : []),
+    ...(fields.lines().length > 0 && fieldsWithoutColumn(table, reader.fields).length > 0 ? [columnsText(table)] : []),
     ...unexplained.lines('for which the model gave no number'),
     ...verdicts.byLabel(),
     ...(expected?.lines() ?? []),
@@ -84,14 +84,6 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
 function labelNotes(table: Table, label: string): string[] {
   const isThere = label === DEFAULT_LABEL || table.has(label);
   return isThere ? [] : [`There is no column ${label}, so the records have no labels.`];
-}
-
-/** If the model reads a field that is no column, the names of the columns show the misspelling. */
-function columnNotes({ name, columns }: Table, fields: readonly Field[]): string[] {
-  const names = columns.map((column) => column.name);
-  const isColumn = ({ path }: Field): boolean =>
-    path === WHOLE_RECORD || names.some((one) => one === path || one.startsWith(`${path}.`));
-  return fields.every(isColumn) ? [] : [`The columns of ${name} are: ${listed(names)}`];
 }
 
 class VerdictCounts {
