@@ -47,11 +47,14 @@ export class Operators {
       Math.max(...members.map(({ index }) => this.#invariants.certifiedAt(index)));
     if (certified(lost.map(([old]) => old)) > certified(survivors)) counters.lostCertificates += 1;
     this.#invariants.recovered(plan.committee.epoch, lastOrderedIndex(plan));
-    for (const [i, { index }] of [...survivors, ...lost.map(([old]) => old)].entries()) {
-      if (i >= survivors.length && signedStake(plan) >= plan.committee.quorum) break;
-      const { publicKey } = seats[index]!;
-      const isUnchecked = (homes[i]?.store.lastCommitIndex ?? 0) + 1 < (plan.history[0]?.commit.index ?? 0);
-      const member = await checkSigning(plan, { publicKey, survivor: homes[i], isUnchecked });
+    const placeOf = ({ index }: SimValidator): number =>
+      plan.committee.validators.findIndex(({ publicKey }) => equalBytes(publicKey, seats[index]!.publicKey));
+    for (const signer of [...survivors.toSorted((a, b) => placeOf(a) - placeOf(b)), ...lost.map(([old]) => old)]) {
+      const home = homes[survivors.indexOf(signer)];
+      if (home === undefined && signedStake(plan) >= plan.committee.quorum) break;
+      const { publicKey } = seats[signer.index]!;
+      const isUnchecked = (home?.store.lastCommitIndex ?? 0) + 1 < (plan.history[0]?.commit.index ?? 0);
+      const member = await checkSigning(plan, { publicKey, survivor: home, isUnchecked });
       const signature = await signPlan(kernels, plan, member, cheapSigner(kernels, publicKey));
       plan = await checkPlan(this.#network, {
         ...plan,

@@ -19,6 +19,12 @@ test('two of four members lose their disks under load, follow the manual, and ke
       expect((await members.pq('doctor --home bob')).stdout).toMatch(/wrong +recovery: .*pq recover cancel/);
       await refuses('recover report --home carol --out carol.json', 'RECOVERY_NO_DATA');
     }
+    if (command === `recover sign plan.json --id ${id} --home alice`) {
+      expect((await members.pq('recover show plan.json --home bob')).stdout).toContain(
+        'The plan fits the data of bob.',
+      );
+      await refuses(`recover sign plan.json --id ${id} --home bob`, 'RECOVERY_TOO_EARLY');
+    }
     if (command === `recover sign plan.json --id ${id} --home bob`) {
       await refuses(`recover sign plan.json --id ${id} --home carol`, 'RECOVERY_TOO_EARLY');
       await refuses('recover sign plan.json --id 00 --home bob', 'RECOVERY_OTHER_PLAN');

@@ -148,6 +148,8 @@ async function rotate(options: RotateOptions): Promise<void> {
   const node = options.endpoint === undefined ? '--home HOME' : sameNode(options);
   terminal.command(`npx pq committee propose --rotate ${change} --dry-run ${node}`);
   terminal.line(`Without a token for a running node, send ${consent} to a member, who runs this command with --home.`);
+  if (options.endpoint === undefined)
+    terminal.line('In a recovery, send it to the survivor who makes the plan, and go on with docs/recovery.md.');
   if (settings.privacy !== undefined) terminal.line(terminal.paint('yellow', BUDGETS_STAY));
   terminal.line('After the decision, stop the old validator, and start the new one:');
   terminal.command(`npx pq start --home ${shellWord(to)}`);

@@ -22,8 +22,15 @@ import {
   releaseAfterPlan,
   requireUnsigned,
 } from '../../node/disaster/hold.ts';
-import { type CheckedPlan, checkPlan, linkOf, type Network, type RecoveryPlan } from '../../node/disaster/plan.ts';
-import { makePlan, noData, reportOf, type Survivor } from '../../node/disaster/survivor.ts';
+import {
+  type CheckedPlan,
+  checkPlan,
+  linkOf,
+  type Network,
+  type RecoveryPlan,
+  unsignedSurvivors,
+} from '../../node/disaster/plan.ts';
+import { checkAsSurvivor, makePlan, noData, reportOf, type Survivor } from '../../node/disaster/survivor.ts';
 import { Epochs } from '../../node/history/epochs.ts';
 import { homePaths, readGenesis } from '../../node/home.ts';
 import { openIdentity } from '../../node/signer.ts';
@@ -85,9 +92,9 @@ export function addRecoverCommand(program: Command): void {
     .requiredOption('--out <file>', 'file to write')
     .action(plan);
   step('show')
-    .description('print the id of a plan, its changes and its signatures')
+    .description('print the id of a plan, its changes and its signatures. A survivor also checks it against its data')
     .argument('<plan>', 'file of pq recover plan')
-    .action(async (file: string, { home }: HomeOptions) => print(describePlan(await readPlan(home, [file]))));
+    .action(show);
   step('sign')
     .description("add this member's signature to a plan, with its old key. This cannot be taken back")
     .argument('<plan>', 'file of pq recover plan')
@@ -134,15 +141,29 @@ async function plan(files: readonly string[], { home, out, rotate, leave }: Plan
     }));
     const checked = await checkPlan(survivor, made);
     writePlan(out, checked);
-    print([...describePlan(checked), 'Compare the id and the new keys by telephone. Then each operator signs:']);
+    print([
+      ...describePlan(checked),
+      'Every survivor checks it with pq recover show. Compare the id and the new keys by telephone. Then sign in turn:',
+    ]);
     terminal().command(`pq recover sign ${shellWord(out)} --id ${checked.id} --home HOME`);
+  });
+}
+
+async function show(file: string, { home }: HomeOptions): Promise<void> {
+  const [checked, key] = [await readPlan(home, [file]), await keyOf(home)];
+  print(describePlan(checked));
+  if (!unsignedSurvivors(checked).some(({ publicKey }) => equalBytes(publicKey, key))) return;
+  await withData(home, async (survivor) => {
+    if (survivor === undefined) return;
+    const isChecked = await checkAsSurvivor(survivor, checked);
+    print([isChecked ? `The plan fits the data of ${home}.` : `${home} is too far behind to check the plan.`]);
   });
 }
 
 async function sign(file: string, { home, id, passwordFile, unchecked }: SignOptions): Promise<void> {
   const checked = await readPlan(home, [file]);
   if (checked.id !== id.trim().toLowerCase()) {
-    const message = `${file} is not the plan ${id}. Look at it with pq recover show, and ask the other operators.`;
+    const message = `${file} is not the plan ${id}. Look at it with pq recover show FILE --home HOME, and ask the other operators.`;
     throw new UsageError('RECOVERY_OTHER_PLAN', message, { file });
   }
   requireFolderOf(file);
@@ -178,10 +199,11 @@ async function apply(files: readonly string[], { home }: HomeOptions): Promise<v
     await markStore(store, checked.commit.chainId);
     await applyPlan(checked, store);
     await releaseAfterPlan(home, checked.id);
+    const epoch = [...new Epochs(store).linksFrom(0)].length;
+    print([`${home} has plan ${checked.id}, and continues in epoch ${epoch}:`]);
   } finally {
     await store.close();
   }
-  print([`${home} has plan ${checked.id}, and continues in epoch ${checked.committee.epoch + 1}:`]);
   terminal().command(`pq start --home ${shellWord(home)}`);
 }
 

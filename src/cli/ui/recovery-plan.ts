@@ -1,5 +1,12 @@
 /** A recovery plan in words, for operators who compare it before they sign. */
-import { type CheckedPlan, lastOrderedIndex, namesOf, signedStake } from '../../node/disaster/plan.ts';
+import {
+  type CheckedPlan,
+  isComplete,
+  lastOrderedIndex,
+  namesOf,
+  signedStake,
+  unsignedSurvivors,
+} from '../../node/disaster/plan.ts';
 import { shortKey } from '../../node/drive/upgrades.ts';
 import { isRecoveryCommit } from '../../protocol/proofs/recovery.ts';
 
@@ -25,7 +32,10 @@ export function describePlan(plan: CheckedPlan): string[] {
 }
 
 function describeSignatures(plan: CheckedPlan): string {
-  const { committee, signatures, survivors } = plan;
+  const { committee, signatures } = plan;
   const signers = namesOf(committee.validators.filter(({ name }) => signatures.has(name))) || 'nobody';
-  return `Signed by ${signers}: ${signedStake(plan)} of the ${committee.quorum} stake that it needs. ${namesOf(survivors)} sign first.`;
+  const next = isComplete(plan)
+    ? 'Everybody can now run pq recover apply.'
+    : `The next to sign is ${unsignedSurvivors(plan)[0]?.name ?? 'a lost member'}.`;
+  return `Signed by ${signers}: ${signedStake(plan)} of the ${committee.quorum} stake that it needs. ${next}`;
 }

@@ -11,7 +11,7 @@ import { recoveryEntry } from '../../protocol/proofs/recovery.ts';
 import type { Store } from '../../store/store.ts';
 import { Epochs } from '../history/epochs.ts';
 import { type CheckedPlan, lastOrderedIndex, linkOf, namesOf, unsignedSurvivors } from './plan.ts';
-import { aheadOfPlan, checkAsSurvivor, noData, notAMember, type Survivor } from './survivor.ts';
+import { aheadOfPlan, checkAsSurvivor, notAMember, type Survivor } from './survivor.ts';
 
 export interface Signing {
   readonly publicKey: Uint8Array;
@@ -30,8 +30,13 @@ export async function checkSigning(
   if (member === undefined) throw notAMember(plan.committee.epoch);
   const { name } = member;
   if (plan.survivors.includes(member)) {
-    if (survivor === undefined) throw noData(`the plan has a report of ${name}, but this home lacks its data`);
-    if ((await checkAsSurvivor(survivor, plan)) || isUnchecked === true) return member;
+    if (survivor === undefined) {
+      const message = `The plan has a report of ${name}, and this home has no data. Sign in the home that wrote the report.`;
+      throw new PqError('RECOVERY_OTHER_HOME', message, { name });
+    }
+    const isChecked = await checkAsSurvivor(survivor, plan);
+    requireFirstSignature(plan, member);
+    if (isChecked || isUnchecked === true) return member;
     const message = `This validator is at commit ${survivor.store.lastCommitIndex}, too far behind to check the plan's commit ${lastOrderedIndex(plan)}. If you trust the survivors that can check it, add --unchecked.`;
     throw new PqError('RECOVERY_UNCHECKED', message, { commit: survivor.store.lastCommitIndex });
   }
@@ -43,6 +48,13 @@ export async function checkSigning(
   if (waiting.length === 0) return member;
   const message = `Only survivors can check the plan's history, so they sign first. These have not signed: ${namesOf(waiting)}.`;
   throw new PqError('RECOVERY_TOO_EARLY', message, { names: waiting.map((each) => each.name) });
+}
+
+/** A home signs one plan only. If two survivors could sign different ones, neither would ever be complete. */
+function requireFirstSignature({ survivors: [first], signatures }: CheckedPlan, member: Validator): void {
+  if (first === member || signatures.has(first!.name)) return;
+  const message = `${first!.name} signs first, so that all survivors sign the same plan. Wait for the file with that signature.`;
+  throw new PqError('RECOVERY_TOO_EARLY', message, { names: [first!.name] });
 }
 
 /** Call {@link checkSigning} before. Rejects with the errors of the signer. */

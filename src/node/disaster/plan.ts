@@ -168,11 +168,14 @@ export function signedStake({ committee, signatures }: CheckedPlan): number {
   return stakeOf(committee.validators.filter(({ name }) => signatures.has(name)));
 }
 
+export function isComplete(plan: CheckedPlan): boolean {
+  return signedStake(plan) >= plan.committee.quorum && unsignedSurvivors(plan).length === 0;
+}
+
 /** The end of the epoch, as a signed plan proves it. Throws `RECOVERY_UNSIGNED`. */
 export function linkOf(plan: CheckedPlan): EpochLink {
   const { committee, commit, entries, members, signatures } = plan;
-  if (signedStake(plan) >= committee.quorum && unsignedSurvivors(plan).length === 0)
-    return { certificate: { commits: [commit], entries }, members };
+  if (isComplete(plan)) return { certificate: { commits: [commit], entries }, members };
   const missing = committee.validators.filter(({ name }) => !signatures.has(name));
   const message = `The plan needs the signatures of all survivors, and of ${committee.quorum} stake in all. It has ${signedStake(plan)}. These have not signed: ${namesOf(missing)}.`;
   throw new PqError('RECOVERY_UNSIGNED', message, { stake: signedStake(plan), quorum: committee.quorum });

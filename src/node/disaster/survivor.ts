@@ -107,6 +107,9 @@ export async function checkAsSurvivor(survivor: Survivor, plan: CheckedPlan): Pr
   const replay = await replayed(survivor);
   const known = [...new Epochs(store).linksFrom(0)].length;
   if (store.lastCommitIndex > lastOrderedIndex(plan) || known > plan.committee.epoch) throw aheadOfPlan(store);
+  const { name } = plan.survivors.find(({ publicKey }) => equalBytes(publicKey, survivor.publicKey))!;
+  if (plan.reports.some((report) => report.name === name && report.commit !== store.lastCommitIndex))
+    throw invalidPlan(`its report of ${name} is not that of this home, which has commit ${store.lastCommitIndex}`);
   checkSignedRounds(survivor, plan.committee, plan.reports);
   const missing = plan.history.filter(({ commit }) => commit.index > store.lastCommitIndex);
   if (store.lastCommitIndex + missing.length < lastOrderedIndex(plan)) return false;

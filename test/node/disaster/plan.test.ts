@@ -89,7 +89,7 @@ describe('a plan', () => {
   test('lets a stranded survivor leave, and needs its word if the plan lacks the commits to check', async () => {
     const { plan, sign } = await stopped({ hostileMs: 3_500, history: { retain: 20, snapshotEvery: 20 } });
     await refused(plan(), 'RECOVERY_NO_SNAPSHOT');
-    const checked = await plan(undefined, { leaves: [1] });
+    const checked = await sign(await plan(undefined, { leaves: [1] }), 0);
     await refused(sign(checked, 1), 'RECOVERY_UNCHECKED');
     expect((await sign(checked, 1, undefined, true)).signatures.has('v1')).toBe(true);
   });
@@ -138,6 +138,23 @@ test('nobody accepts a plan that changes a stake or a parameter', async () => {
     await refused(checkPlan(network.homes[0], { ...plan, members, commit }), 'RECOVERY_PLAN');
     await refused(checkPlan(network.homes[0], { ...plan, members }), 'RECOVERY_PLAN');
   }
+});
+
+test('two survivors cannot sign different plans', async () => {
+  const { plan, sign } = network;
+  const [one, other] = [await plan(), await plan(undefined, { rotated: [2], leaves: [3] })];
+  await refused(sign(other, 1), 'RECOVERY_TOO_EARLY');
+  expect([...(await sign(await sign(one, 0), 1)).signatures.keys()]).toEqual(['v0', 'v1']);
+});
+
+test('a survivor signs only in the home of its report, and only a plan that has this report', async () => {
+  const { plan, sign, homes } = network;
+  const signed = await sign(await plan(), 0);
+  await refused(checkSigning(signed, { publicKey: homes[1].publicKey, survivor: undefined }), 'RECOVERY_OTHER_HOME');
+  await refused(
+    sign({ ...signed, reports: signed.reports.with(1, { ...signed.reports[1], commit: 1 }) }, 1),
+    'RECOVERY_PLAN',
+  );
 });
 
 test('lost members sign after all survivors, and a plan counts only with a quorum', async () => {
