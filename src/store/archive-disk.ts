@@ -103,6 +103,11 @@ export class ArchiveDirectory implements ArchiveDisk {
     // One file after the other, so that the syncs of the log find a free thread.
     for (const name of [...this.#unsynced]) {
       if (!this.#unsynced.delete(name)) continue;
+      // Somebody has deleted the file. Readers find that, and the archive restores it.
+      if (!fs.existsSync(this.#path(name))) {
+        this.release(name);
+        continue;
+      }
       const fd = this.#do(name, 'open', () => fs.openSync(this.#path(name), 'r+'));
       try {
         await fdatasync(fd);

@@ -438,6 +438,8 @@ export class Archive {
     await disk.sync();
     // A file has its final name only when it is whole, and before the state names a later file.
     for (const part of closed) {
+      // If somebody has deleted the file, an empty one shows the damage.
+      if (disk.size(part.temporary!) === 0) disk.truncate(part.temporary!, 0);
       disk.rename(part.temporary!, closedFileOf(part));
       part.temporary = undefined;
     }

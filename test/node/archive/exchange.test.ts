@@ -215,6 +215,22 @@ test.each(['.segment', '.seal'])('a %s file that is deleted while it is open com
   expect(readdirSync(directory)).toContain(name);
 });
 
+test.each([/\.open$/, /^0+11\.bodies$/])('the file %s is deleted before its sync, and comes back', async (name) => {
+  const [network, directory] = [new Archives(), temporaryDirectory()];
+  const disk = new ArchiveDirectory(directory);
+  onTestFinished(() => disk.close());
+  // The virtual clock does not wait for a real disk, so the test makes the one real sync.
+  const sync = disk.sync.bind(disk);
+  network.members[0]!.options = { disk: Object.assign(disk, { sync: async () => undefined }) };
+  await network.run([0, 1, 2], 13);
+  rmSync(join(directory, readdirSync(directory).find((each) => name.test(each))!));
+  await sync();
+  await network.run([0, 1, 2], 24);
+  await network.wait(20_000);
+  expect([network.members[0]!.wanted, network.members[0]!.ids]).toEqual([[], idsOf(1, 24)]);
+  expect(network.members[0]!.reader.byId(proposalOf('a-12').id).record().key).toBe('a-12');
+});
+
 test('a newcomer gets the forgotten keys of segments that its peers have deleted, and no key that one peer invents', async () => {
   const network = new Archives();
   for (const member of network.members) member.options = { keepDecisions: 10 * COMMIT_MS };
