@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { DEFAULT_PARAMETERS } from '../../src/protocol/committee/genesis.ts';
 import { SeededRandom } from '../../src/sim/random.ts';
 import { SCENARIOS } from '../../src/sim/scenarios.ts';
 import { HINDRANCES, INSTALL_STEPS, killAt, longAbsence } from '../../src/sim/snapshot-scenarios.ts';
@@ -32,11 +33,21 @@ test('a validator that was cut off for longer than any history is kept says that
 test.each(Object.keys(HINDRANCES))(
   'a validator gets the right snapshot although one peer hinders it: %s',
   async (name) => {
-    const hinder = (stage) => stage.at(4_000, () => HINDRANCES[name](stage, stage.validators[0]));
+    const hinder = (stage) => stage.at(4_000, () => HINDRANCES[name](stage, stage.validators[1]));
     const { snapshotWrongAnswers } = await returns(longAbsence('crash', hinder));
     expect(snapshotWrongAnswers).toBe(name === 'wrong answers' ? 1 : 0);
   },
 );
+
+test('a validator blames nobody for a snapshot of an epoch that it learns of late', async () => {
+  const settings = longAbsence('crash', (stage) => {
+    stage.at(1_000, () => stage.upgrade({ parameters: { ...DEFAULT_PARAMETERS, openMs: 3_000 } }));
+    // The first answers about epochs are lost, and the offers arrive.
+    stage.at(4_000, () => stage.tamper((_from, bytes) => (bytes[0] === 128 && bytes.length > 300 ? null : bytes)));
+    stage.at(6_900, () => stage.tamper((_from, bytes) => bytes));
+  });
+  expect(await returns(settings)).toMatchObject({ snapshotWrongAnswers: 0 });
+});
 
 test('a validator takes no snapshot that only f of the stake offers, and says that it is stranded', async () => {
   const divide = (stage, sleeper) => {

@@ -191,13 +191,21 @@ export class SnapshotSync {
     const { executedIndex, stranded } = consensus.status();
     const isStill = executedIndex === this.#lookedIndex && this.#isBehind;
     this.#lookedIndex = executedIndex;
+    const { committee } = this.newest;
     const shared = stranded || isStill || this.#isNew ? await this.#sharedOffer() : undefined;
     if (!this.#isRunning) return;
     this.#stalledSinceMs = shared && isStill ? (this.#stalledSinceMs ?? clock.now()) : undefined;
     this.#noteAvailability(shared !== undefined);
     if (shared === undefined) return;
-    if (this.#isWanted(shared.offer) && !this.#parts.isLogNeeded()) await this.#fetch(shared);
+    const isWanted = this.#isWanted(shared.offer) && !this.#parts.isLogNeeded();
+    if (isWanted && (await this.#knowsEpochOf(shared, committee))) await this.#fetch(shared);
     else this.#pauseMs = Math.min(this.#pauseMs, ASK_TIMEOUT_MS);
+  }
+
+  /** A peer may have connected, or an epoch may have ended, since the question about epochs. The offers must then be counted again. */
+  async #knowsEpochOf({ peers }: SharedOffer, counted: Committee): Promise<boolean> {
+    await Promise.all(peers.map((peer) => this.#followEpochs(peer)));
+    return this.#isRunning && this.newest.committee.epoch === counted.epoch;
   }
 
   /** Commit sync is preferred, because it also brings the bodies of records. It works only with members of this node's epoch. */
