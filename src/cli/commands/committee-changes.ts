@@ -90,6 +90,10 @@ export async function changeOf(committee: Committee, options: ChangeOptions): Pr
 async function upgradeOf(committee: Committee, options: ChangeOptions): Promise<Upgrade> {
   const { leave, stake, rotate, parameter } = options;
   const joins = options.join === undefined ? [] : [await joinOf(options.join)];
+  if (joins[0]?.name === '') {
+    const message = `${options.join} is a member's consent to new keys. For a join, make one with pq committee consent.`;
+    throw new UsageError('UPGRADE_NAME', message);
+  }
   const author = (name: string) => authorNamed(committee, name);
   const rotations = rotate === undefined ? [] : [await rotationOf(committee, rotate)];
   const size = committee.size + joins.length - leave.length;

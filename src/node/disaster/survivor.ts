@@ -212,7 +212,7 @@ function requireSnapshots(
   if (store.firstCommitIndex === 1 || stakeOf(staying) - stakeOf(stranded) >= next.validity) return;
   const holders = staying.filter((each) => !isStranded(each));
   const others = next.validators.filter((each) => !holders.includes(each));
-  const message = `Only survivors that have the state can offer a snapshot, and they need more than a third of the next epoch's stake. Keep them, and give --leave for some of ${namesOf(others)}. These can join again afterwards.`;
+  const message = `Only survivors that have the state can offer a snapshot, and this plan needs offers from ${next.validity} stake. Keep them, and give --leave for more and more of ${namesOf(others)}, until the plan is made. These can join again afterwards.`;
   throw new PqError('RECOVERY_NO_SNAPSHOT', message, { names: others.map(({ name }) => name) });
 }
 
