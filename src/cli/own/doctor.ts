@@ -16,7 +16,7 @@ import { loadKernels } from '../../kernels/load.ts';
 import { parseSettings, type Settings } from '../../library/settings.ts';
 import { accessOptionsOf, apiTlsOf } from '../../library/validator.ts';
 import { StoredArchive } from '../../node/archive/stored-archive.ts';
-import { wantedText } from '../../node/archive/wanted.ts';
+import { refusalText, wantedText } from '../../node/archive/wanted.ts';
 import { requireNoHold } from '../../node/disaster/hold.ts';
 import { homePaths, readGenesis, readHomeKeys } from '../../node/home.ts';
 import { addressOf, chainFile, knownAddresses, notedMembers } from '../../node/known-network.ts';
@@ -186,7 +186,7 @@ function wantedProblem(home: string): string | null {
   const archive = StoredArchive.open(homePaths(home).archive);
   archive?.disk.close();
   if (archive === undefined || archive.wanted.length === 0) return null;
-  return `the archive lacks ${wantedText(archive.wanted)}. A running validator asks every member for them. If no member has them, stop it and run: pq store give-up --home ${home}`;
+  return `the archive lacks ${wantedText(archive.wanted)}. A running validator asks every member for them.${refusalText(archive.wanted)} If no member has them, stop it and run: pq store give-up --home ${home}`;
 }
 
 function keystoreMode(keystore: string): Finding {

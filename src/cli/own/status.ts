@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { KeptHistory, NodeProblem, NodeStatus, NotSigningReason, ShadowStatus } from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
-import { wantedText } from '../../node/archive/wanted.ts';
+import { refusalText, wantedText } from '../../node/archive/wanted.ts';
 import { homePaths } from '../../node/home.ts';
 import { EXIT } from '../exit.ts';
 import { reach } from '../reach.ts';
@@ -85,7 +85,7 @@ const REASONS: Readonly<Record<NotSigningReason, string>> = {
 function historyText({ blocksFrom, decisionsFrom, missingCommits, damagedSegments, wanted = [] }: KeptHistory): string {
   const missing = missingCommits === 0 ? '' : `; the archive is still filling ${missingCommits} commits`;
   const damaged = damagedSegments === 0 ? '' : `; damaged segments: ${damagedSegments}`;
-  const lacking = wanted.length === 0 ? '' : `; wanted: ${wantedText(wanted)}`;
+  const lacking = wanted.length === 0 ? '' : `; wanted: ${wantedText(wanted)}.${refusalText(wanted)}`;
   return `blocks from commit ${blocksFrom}, decisions from commit ${decisionsFrom}${missing}${damaged}${lacking}`;
 }
 

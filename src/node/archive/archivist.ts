@@ -31,7 +31,7 @@ import { Scrubber } from './scrubber.ts';
 import { Seals, type SealsParts } from './seals.ts';
 import { ArchiveServer } from './server.ts';
 import { Upkeep } from './upkeep.ts';
-import { wantedText } from './wanted.ts';
+import { refusalText, wantedText } from './wanted.ts';
 
 /** Milliseconds from a new entry to the next sync. A crash loses only the names of clients since the last one. */
 const SYNC_AFTER_MS = 3000;
@@ -351,7 +351,7 @@ export class Archivist {
         code: 'ARCHIVE_RESTORED',
         message: 'The archive lacks nothing any more.',
       });
-    const message = `The archive lacks ${text}. This node asks every member that connects, and answers 503 where it needs them. If no member has them, stop it and run pq store give-up.`;
+    const message = `The archive lacks ${text}. This node asks every member that connects, and answers 503 where it needs them.${refusalText(list)} If no member has them, stop it and run pq store give-up.`;
     this.#parts.log({ level: 'warn', code: 'ARCHIVE_WANTED', message, data: { wanted: list } });
   }
 

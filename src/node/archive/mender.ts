@@ -1,6 +1,7 @@
 import { fromHex, toHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
 import { commitDigest, decodeCommit } from '../../protocol/blocks/commit.ts';
+import { BorrowedRows } from './borrowed-rows.ts';
 import type { Part } from './catalog.ts';
 import { type ArchiveContext, segmentOf } from './context.ts';
 import { type Footer, isUnknown } from './footer.ts';
@@ -10,7 +11,7 @@ import type { ArchivePeers } from './peers.ts';
 import { type Range, without } from './ranges.ts';
 import { Rewrite } from './rewrite.ts';
 import { readSeal } from './seal-file.ts';
-import { cursorIn } from './segment.ts';
+import { type Cursor, cursorIn, type Segment } from './segment.ts';
 
 /** Rows that are read at once. */
 const READ_ROWS = 512;
@@ -30,6 +31,18 @@ export class Mender {
     return this.#rewrite([part]);
   }
 
+  /** As {@link mend}, but it takes the entries of damaged rows from peers. */
+  async patch(part: Part): Promise<void> {
+    const { size } = segmentOf(this.#context, part.first).committee;
+    const borrowed = new BorrowedRows(this.#context, this.#peers, part.last, size);
+    const isPatched = await this.#rewrite([part], borrowed).catch((error: unknown) => {
+      if (isPqError(error) && /^(?:SSZ|LEAF)_/.test(error.code)) return false;
+      throw error;
+    });
+    // The next try begins with other peers.
+    for (const peer of isPatched ? [] : borrowed.unconfirmed) this.#peers.failed(peer);
+  }
+
   /** Makes one file of the segment that has this commit, if several parts cover it. Only a whole segment can be sealed. */
   async join(commit: number): Promise<boolean> {
     const { catalog, wanted } = this.#context.archive;
@@ -39,7 +52,7 @@ export class Mender {
     return parts.length > 1 && isWhole && !wanted.deleted.overlaps(range) && this.#rewrite(parts);
   }
 
-  async #rewrite(parts: readonly Part[]): Promise<boolean> {
+  async #rewrite(parts: readonly Part[], borrowed?: BorrowedRows): Promise<boolean> {
     const { archive } = this.#context;
     const [part, end] = [parts[0]!, parts.at(-1)!];
     const { epoch, last, lastTimeMs } = end;
@@ -51,18 +64,14 @@ export class Mender {
     try {
       let isCorrected = false;
       for (const each of parts) {
-        for (let from = 0; ; from += READ_ROWS) {
-          const read = this.#read(each, from);
-          if (read === undefined) return false;
-          if (read.rows.length === 0) break;
-          for (const row of read.rows) await rewrite.add(row.entry, row);
-          isCorrected ||= read.isCorrected;
-        }
+        const copied = await this.#copy(each, rewrite, borrowed);
+        if (copied === undefined) return false;
+        isCorrected ||= copied.isCorrected;
       }
       const lastDigest = this.#lastDigestOf(end, before);
       const footer = rewrite.finish(fromHex(lastDigest));
       if (parts.length === 1 && before.root !== '' && before.root !== footer.root) {
-        archive.report({ what: 'decisions', file: undefined, first: part.first, last });
+        if (borrowed === undefined) archive.report({ what: 'decisions', file: undefined, first: part.first, last });
         return false;
       }
       const isBetter = parts.length > 1 || isCorrected || rewrite.hasGained || lastDigest !== before.lastDigest;
@@ -77,19 +86,29 @@ export class Mender {
     }
   }
 
-  /** Some rows of a part. Undefined if one cannot be corrected, or if the part was deleted meanwhile. */
-  #read(part: Part, from: number): { readonly rows: Row[]; readonly isCorrected: boolean } | undefined {
+  /** Adds the rows of a part. Undefined if one can be neither corrected nor borrowed, or if the part was deleted meanwhile. */
+  async #copy(part: Part, rewrite: Rewrite, borrowed?: BorrowedRows): Promise<{ isCorrected: boolean } | undefined> {
     const { catalog } = this.#context.archive;
-    if (catalog.partAt(part.first) !== part) return undefined;
-    const segment = catalog.open(part);
-    const read = { rows: [] as Row[], isCorrected: false };
-    for (const [number, stored] of segment.scan(from).take(READ_ROWS)) {
-      const row = stored ?? segment.corrected(number);
-      if (row === undefined) return void segment.reportRow(number);
-      read.rows.push(rowOf(segment, row));
-      read.isCorrected ||= stored === undefined;
+    const open = (): Segment | undefined => (catalog.partAt(part.first) === part ? catalog.open(part) : undefined);
+    let next: Cursor = { commit: part.first, position: 0 };
+    let isCorrected = false;
+    for (let from = 0; ; from += READ_ROWS) {
+      const segment = open();
+      if (segment === undefined) return undefined;
+      if (from >= segment.footer.rows) return { isCorrected };
+      const rows = Array.from(segment.scan(from).take(READ_ROWS), ([number, stored]) => {
+        const row = stored ?? segment.corrected(number);
+        isCorrected ||= stored === undefined;
+        return row && rowOf(segment, row);
+      });
+      for (const [i, row] of rows.entries()) {
+        if (row !== undefined) borrowed?.endRun();
+        const entry = row?.entry ?? (await borrowed?.from(next, segment.footer.root !== ''));
+        if (entry === undefined) return void open()?.reportRow(from + i);
+        const { commit, position } = await rewrite.add(entry, row ?? ownRowOf(open(), from + i, entry));
+        next = { commit, position: position + 1 };
+      }
     }
-    return read;
   }
 
   #hasWholeEnd(part: Part): boolean {
@@ -111,4 +130,10 @@ export class Mender {
     if (sealed?.last === last) return toHex(sealed.lastDigest);
     return stored === undefined ? lastDigest : toHex(commitDigest(kernels, decodeCommit(stored.commit)));
   }
+}
+
+/** A damaged row whose note is intact. */
+function ownRowOf(segment: Segment | undefined, number: number, entry: Uint8Array): Row | undefined {
+  const row = segment?.corrected(number, entry);
+  return row && rowOf(segment!, row);
 }

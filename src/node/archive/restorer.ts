@@ -113,7 +113,13 @@ export class Restorer {
       await this.#fetcher.fetch(part, catalog.open(part).footer.root);
       // The next try for a seal finds the dispute again, unless the others have given way.
       if (!this.#context.archive.wanted.decisions.overlaps(part)) disputed.delete(part);
-    } else if (!(await this.#mender.mend(part)) && !(await this.#fetchSegment(part))) await this.#fetcher.fetch(part);
+      return;
+    }
+    if ((await this.#mender.mend(part)) || (await this.#fetchSegment(part))) return;
+    const { isFetched, answers } = await this.#fetcher.fetch(part);
+    const hasDamagedRows = this.#context.archive.wanted.decisions.overlaps(part);
+    if (!isFetched && answers.length > 0 && hasDamagedRows && catalog.partAt(part.first) === part)
+      await this.#mender.patch(part);
   }
 
   /** Fetches the whole segment around a smaller range. Only a whole segment has a seal, with which one peer is enough. */

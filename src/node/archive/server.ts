@@ -1,5 +1,6 @@
 import { BoundedMap } from '../../bounded-map.ts';
 import { compareBytes, concatBytes, equalBytes, fromHex } from '../../bytes.ts';
+import { isPqError } from '../../errors.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { ENTRY_AT } from '../../protocol/proofs/archive-entry.ts';
 import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
@@ -121,11 +122,16 @@ export class ArchiveServer {
     const { archive, bodiesUpToMs } = this.#context;
     const rows: Uint8Array[] = [];
     let bytes = 0;
-    for (const [segment, row] of rowsFrom(archive, from, last)) {
-      const body = row.readUIntLE(ENTRY_AT.timeMs, 6) > bodiesUpToMs() ? segment.bodyOf(row) : undefined;
-      rows.push(encodeRow({ entry: segment.entryOf(row), note: segment.noteOf(row), body }));
-      bytes += rows.at(-1)!.length;
-      if (bytes >= ANSWER_BYTES && rows.length >= MIN_ANSWER_ROWS) break;
+    try {
+      for (const [segment, row] of rowsFrom(archive, from, last)) {
+        const body = row.readUIntLE(ENTRY_AT.timeMs, 6) > bodiesUpToMs() ? segment.bodyOf(row) : undefined;
+        rows.push(encodeRow({ entry: segment.entryOf(row), note: segment.noteOf(row), body }));
+        bytes += rows.at(-1)!.length;
+        if (bytes >= ANSWER_BYTES && rows.length >= MIN_ANSWER_ROWS) break;
+      }
+    } catch (error) {
+      // The peer may need just the rows before a damaged one.
+      if (!isPqError(error, 'ARCHIVE_DAMAGED') || rows.length === 0) throw error;
     }
     return concatBytes(...rows);
   }

@@ -145,6 +145,12 @@ export function wantedText(list: readonly WantedHistory[]): string {
   return [...named, ...(list.length > NAMED_RANGES ? ['and more'] : [])].join(', ');
 }
 
+/** A sentence about new records; empty if these do not depend on what is wanted. */
+export function refusalText(list: readonly WantedHistory[]): string {
+  const isAffected = list.some(({ what }) => what === 'decisions' || what === 'keys' || what === 'index');
+  return isAffected ? ' While they are missing, it may refuse every new record that has a key.' : '';
+}
+
 export function commitsText({ first, last }: Range): string {
   return first === last ? `commit ${first}` : `commits ${first} to ${last}`;
 }

@@ -155,6 +155,35 @@ test('a damaged record is never shown as deleted, and one peer is enough to rest
   expect([shown(member), member.wanted]).toEqual([before, []]);
 });
 
+describe('members with damage in different places of one segment', () => {
+  test.each([
+    ['a sealed one', /^0+11-20-/, [0, 1, 2]],
+    ['the open one', /\.open$/, [0, 1, 2]],
+    ['a sealed one that only two keep', /^0+11-20-/, [0, 1]],
+  ])('repair each other: %s', async (_, file, running) => {
+    const { network, member, before } = await withClients([0, 1, 2], 24);
+    const ids = member.ids;
+    await network.wait(1000);
+    for (const i of [0, 1, 2]) {
+      const each = network.members[i]!;
+      each.crash(() => true);
+      if (running.includes(i)) each.damage(file, (1 + 2 * i) * ROW + 33);
+    }
+    for (const i of running) network.members[i]!.start();
+    await network.wait(60_000);
+    for (const i of running) expect([network.members[i]!.wanted, network.members[i]!.ids]).toEqual([[], ids]);
+    expect(shown(member)).toEqual(before);
+  });
+
+  test('take no entry that a liar has changed', async () => {
+    const { network, member, before } = await withClients([0, 1, 2], 24);
+    for (const i of [0, 1, 2]) network.members[i]!.damage(/^0+11-20-/, (1 + 2 * i) * ROW + 33);
+    network.members[1]!.tamper = ({ type }, answer) => (type === 'rows' ? answer.with(3, answer[3] ^ 1) : answer);
+    await network.wait(60_000);
+    expect([member.wanted, shown(member)]).toEqual([[], before]);
+  });
+});
+
 describe('a validator without peers', () => {
   test('warns once of a lost file of records', async () => {
     const { network, member } = await withClients([0], 24);
