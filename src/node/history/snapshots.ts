@@ -45,6 +45,9 @@ export interface SnapshotsParts {
 export class Snapshots {
   readonly #parts: SnapshotsParts;
   #writing: Promise<void> | undefined;
+  #waiting: { readonly consensus: ConsensusSnapshot; readonly state: StateSnapshot } | undefined;
+  /** The commit of the newest snapshot that waits or is being written. */
+  #takenIndex = 0;
   #stopped = false;
 
   constructor(parts: SnapshotsParts) {
@@ -52,17 +55,16 @@ export class Snapshots {
   }
 
   /**
-   * Starts to write a snapshot, unless another one is being written, or a replay hands out an old one. `consensus`: its state after the commit that the application executed
-   * last.
+   * Starts to write a snapshot, unless a replay hands out an old one. While another is being written, the newest one waits: peers need
+   * equal offers, and there may be no later one. `consensus`: its state after the commit that the application executed last.
    */
   take(consensus: ConsensusSnapshot): void {
-    if (this.#writing !== undefined || this.#stopped) return;
-    if (consensus.commit.index <= (this.#parts.files.indexes[0] ?? 0)) return;
-    const state = this.#parts.application.snapshot();
-    this.#writing = this.#write(consensus, state).finally(() => {
-      state.close();
-      this.#writing = undefined;
-    });
+    if (this.#stopped || consensus.commit.index <= Math.max(this.#takenIndex, this.#parts.files.indexes[0] ?? 0))
+      return;
+    this.#takenIndex = consensus.commit.index;
+    this.#waiting?.state.close();
+    this.#waiting = { consensus, state: this.#parts.application.snapshot() };
+    this.#writing ??= this.#writeWaiting();
   }
 
   /** Resolves when no snapshot is being written. */
@@ -74,6 +76,15 @@ export class Snapshots {
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#writing;
+  }
+
+  async #writeWaiting(): Promise<void> {
+    for (let next = this.#waiting; next !== undefined; next = this.#waiting) {
+      this.#waiting = undefined;
+      if (!this.#stopped) await this.#write(next.consensus, next.state);
+      next.state.close();
+    }
+    [this.#writing, this.#takenIndex] = [undefined, 0];
   }
 
   /** Never rejects, because a missing snapshot only makes the next start longer. */

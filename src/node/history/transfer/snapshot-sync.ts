@@ -272,8 +272,11 @@ export class SnapshotSync {
   }
 
   #noteAvailability(isOffered: boolean): void {
-    const { consensus, clock, log } = this.#parts;
-    const isWaiting = !isOffered && consensus.status().stranded;
+    const { consensus, channel, clock, log } = this.#parts;
+    const peers = channel.peersWith(SNAPSHOTS_FEATURE);
+    const isLater = this.newest.committee.epoch > consensus.committee.epoch;
+    const hasOnlyLaterMembers = isLater && peers.length > 0 && consensus.authorsOf(peers).length === 0;
+    const isWaiting = !isOffered && (consensus.status().stranded || hasOnlyLaterMembers);
     this.#strandedSinceMs = isWaiting ? (this.#strandedSinceMs ?? clock.now()) : undefined;
     const wasUnavailable = this.#isUnavailable;
     this.#isUnavailable = clock.now() >= (this.#strandedSinceMs ?? Number.POSITIVE_INFINITY) + UNAVAILABLE_MS;
