@@ -29,6 +29,7 @@ import {
 import { SegmentWriter } from './segment-writer.ts';
 import {
   type ArchiveState,
+  isOutdated,
   type LastDeleted,
   readState,
   readStateFile,
@@ -55,6 +56,8 @@ export interface ArchiveParts {
   readonly onDamage: () => void;
   /** True unless the operator keeps all decisions. */
   readonly hasRetention?: boolean;
+  /** The commit of the newest snapshot. */
+  readonly snapshotIndex?: number | undefined;
 }
 
 /** The commits in which a new file still lacks something. `keys`: its entries may not show them. */
@@ -113,8 +116,11 @@ export class Archive {
     const { disk } = parts;
     this.#parts = parts;
     const names = new Set(disk.names());
-    const state = readState(disk);
-    for (const file of STATE_FILES) if (names.has(file) && !readStateFile(disk, file)) this.warnOfDamage(file);
+    const stored = readState(disk);
+    // An older state counts as lost. Otherwise the files that it does not name would be deleted.
+    const state = stored && isOutdated(disk, stored, parts.snapshotIndex ?? 0) ? undefined : stored;
+    for (const file of STATE_FILES)
+      if (names.has(file) && !(state && readStateFile(disk, file))) this.warnOfDamage(file);
     this.wanted = new Wanted(state);
     this.catalog = new Catalog(parts.kernels, disk, names, this.report);
     this.indexes = new Indexes(disk, state?.runs);

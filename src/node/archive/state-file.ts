@@ -7,7 +7,7 @@ import { PqError } from '../../errors.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import type { Footer } from './footer.ts';
 import type { IndexRuns } from './indexes.ts';
-import { type Cursor, SEGMENT_FORMAT, type SegmentHead } from './segment.ts';
+import { type Cursor, fileOf, rowBytes, SEGMENT_FORMAT, type SegmentHead } from './segment.ts';
 import type { StoredWants } from './wanted.ts';
 
 export const STATE_FILE = 'state';
@@ -37,6 +37,20 @@ export interface ArchiveState extends StoredWants {
 /** The state from its file, or else from the copy. Undefined if both are missing or damaged. Throws `STORE_FORMAT`. */
 export function readState(disk: ArchiveDisk): ArchiveState | undefined {
   return readStateFile(disk, STATE_FILES[0]) ?? readStateFile(disk, STATE_FILES[1]);
+}
+
+/**
+ * True if somebody has put back an older state. The archive is synced before each snapshot, so rows that the state lacks are otherwise those
+ * of later commits, which a start executes again.
+ */
+export function isOutdated(disk: ArchiveDisk, { lastCommit, open }: ArchiveState, snapshotIndex: number): boolean {
+  if (lastCommit >= snapshotIndex) return false;
+  const known = open === null ? undefined : fileOf(open.head.first, 'open');
+  const knownBytes = open === null ? 0 : open.footer.rows * rowBytes(open.footer.validators);
+  return disk.names().some((name) => {
+    if (name.endsWith('.open')) return disk.size(name) > (name === known ? knownBytes : 0);
+    return Number(/^\d+-(\d+)-.*\.segment$/.exec(name)?.[1]) > lastCommit;
+  });
 }
 
 /** As {@link readState}, for one of the two files. */

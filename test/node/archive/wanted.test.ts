@@ -274,6 +274,22 @@ describe('a validator without peers', () => {
     expect([problemOf(member, 'a-1'), problemOf(member, 'new')]).toEqual(['taken', 'unknown']);
   });
 
+  test.each([5, 42])('deletes no file after its operator has put back the state of commit %i', async (commit) => {
+    const network = new Archives();
+    const member = network.members[0]!;
+    member.options = { keepDecisions: 10 * COMMIT_MS };
+    await network.run([0], commit);
+    const older = contentOf(member, 'state');
+    await network.run([0], 45);
+    member.crash();
+    for (const name of ['state', 'state.copy']) overwrite(member, name, older);
+    member.options = { ...member.options, snapshotIndex: 45 };
+    member.start();
+    await network.wait(5000);
+    expect(readable(member, idsOf(31, 45))).toEqual(idsOf(31, 45));
+    expect([problemOf(member, 'a-1'), member.codes.includes('ARCHIVE_DAMAGED')]).toEqual(['taken', true]);
+  });
+
   test('approves no new key after it has lost some, until its operator allows it', async () => {
     const { network, member } = await withDeletedKeys();
     member.damage(/^approved-/, 5);
