@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/launch.ts';
@@ -69,7 +69,11 @@ test('a validator reloads its models under load, keeps them if a file is broken,
   write('a/config.yaml', `${config}thresholds: {loan: {approveBelow: 0.01, rejectAbove: 0.05}}\n`);
   expect(await pq('model reload --home a')).toEqual({
     code: 0,
-    output: expect.stringMatching(/loan.json for loan \(sha256 \w+\)\.\s*$/),
+    output: expect.stringMatching(
+      /loan.json for loan \(sha256 \w+\)\. .*: loan 0.01 to 0.05.*before: loans .* 0.7\.\s*$/,
+    ),
   });
+  rmSync(join(folder, 'a/config.yaml'));
+  expect(await pq('model reload --home a')).toEqual({ code: 2, output: expect.stringContaining('CONFIG_GONE') });
   expect((await propose(28)).decision).toBe('REJECTED');
 });

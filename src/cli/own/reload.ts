@@ -39,9 +39,17 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
   const { home, agent, log } = config;
   // The listeners are added during the start, so that an early SIGHUP does not end the process.
   const started = startValidator(config);
+  const file = homePaths(home).config;
+  let hadFile = existsSync(file);
+  const readWhole = (): Settings => {
+    if (hadFile && !existsSync(file))
+      throw new PqError('CONFIG_GONE', `${file} is gone. Put it back, or make it empty to use the defaults.`, { file });
+    hadFile = existsSync(file);
+    return readSettings();
+  };
   const reloadNow = async (): Promise<Answer['result']> => {
     await started;
-    const result = await reload(agent, readSettings);
+    const result = await reload(agent, readWhole);
     log({ level: result.code === 'MODEL_KEPT' ? 'error' : 'info', ...result });
     return result;
   };
@@ -70,6 +78,7 @@ async function reload(agent: Agent, readSettings: () => Settings): Promise<NonNu
   try {
     const { models = [], shadowModels = [], allowOperator = [], thresholds = {}, ...more } = readSettings();
     const { confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold } = more;
+    const before = thresholdsText(agent);
     const loaded = await agent.changeModels({
       add: models,
       shadows: shadowModels,
@@ -79,13 +88,21 @@ async function reload(agent: Agent, readSettings: () => Settings): Promise<NonNu
     const lines = loaded.map(
       ({ name, kind, sha256 }) => `${basename(name)} for ${kind} (sha256 ${sha256.slice(0, 12)})`,
     );
+    const after =
+      thresholdsText(agent) === before ? `${before}, as before` : `${thresholdsText(agent)}; before: ${before}`;
     const warning = misspeltThresholds(thresholds, loaded) ?? '';
-    const message = `This validator now judges with ${lines.join(', ') || 'no model'}. ${warning}`.trimEnd();
+    const message =
+      `This validator now judges with ${lines.join(', ') || 'no model'}. Thresholds in its settings: ${after}. ${warning}`.trimEnd();
     return { code: 'MODEL_RELOADED', message };
   } catch (error) {
     const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);
     return { code: 'MODEL_KEPT', message: `The previous models and thresholds stay in use. ${reason}` };
   }
+}
+
+function thresholdsText({ config: { thresholds = {}, confidenceThreshold } }: Agent): string {
+  const pairs = Object.entries(thresholds).map(([kind, each]) => `${kind} ${each.approveBelow} to ${each.rejectAbove}`);
+  return [...pairs, `confidenceThreshold ${confidenceThreshold}`].join(', ');
 }
 
 /** `pq model reload`. Throws `NODE_NOT_RUNNING`, `MODEL_KEPT` and `RELOAD_UNANSWERED`. */
