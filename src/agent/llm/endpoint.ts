@@ -56,7 +56,10 @@ export async function askYesOrNo(
     signal.throwIfAborted();
     if (error instanceof PqError) throw error;
     const reason = withoutSecrets(endpoint, errorText((error as Error).cause ?? error) || errorText(error));
-    const lost = refusal(endpoint, `cannot be reached (${reason}): start it, or correct "url"`);
+    const lost = refusal(
+      endpoint,
+      `cannot be reached (${reason}): start it, or correct "url". A proxy in HTTPS_PROXY is used only with NODE_USE_ENV_PROXY=1`,
+    );
     throw attempt < MAX_RETRIES ? new Retry(lost, backoffMs, 'fault') : lost;
   });
   if (response.ok) return read(endpoint, text);
