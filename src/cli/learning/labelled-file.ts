@@ -50,7 +50,8 @@ export interface FileTask {
 /** Reads labelled records and divides them among members. Throws `RECORD_…`, with the line if a single line is wrong. */
 export async function readTask(path: string, options: FileOptions): Promise<FileTask> {
   const table = await openTable(path, { ...options, limits: KEPT });
-  const label = requireLabelColumn(table, options.label);
+  const tableNotes = [...table.notes];
+  const label = requireLabelColumn(table, options.label, tableNotes);
   const unused = [...options.without, ...(options.by === undefined ? [] : [options.by])];
   for (const name of unused) table.require(name);
   const used = table.columns.filter(({ name, type }) => type !== 'other' && name !== label && !unused.includes(name));
@@ -79,7 +80,7 @@ export async function readTask(path: string, options: FileOptions): Promise<File
     privacy: options.privacy,
   };
   if (task.privacy !== undefined) requirePrivateRows(task);
-  return { task, label, columns, unlabelled: records.length - withLabel.length, notes: table.notes, leftOut };
+  return { task, label, columns, unlabelled: records.length - withLabel.length, notes: tableNotes, leftOut };
 }
 
 function itemOf({ item, label }: ModelRecord): TrainingItem {

@@ -62,7 +62,7 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
       expected?.add(record, p);
       for (const problem of record.problems) problems.add(problem);
       if (labelProblem !== null) problems.add(labelProblem);
-      if (isRead) fields.add(item, line, !Number.isNaN(p));
+      fields.add(item, line, !isRead || !Number.isNaN(p));
       if (isRead && Number.isNaN(p) && reader.missing(item).length === 0) unexplained.add(line);
     }
     await printLines(lines);

@@ -45,8 +45,8 @@ export async function judgeTable(
   const models = agents.flatMap((agent) => agent.models());
   const { expects, needs } = readingFor(models.flatMap(({ reader }) => reader?.fields ?? []));
   const table = await openTable(path, { ...options, expects });
-  const label = requireLabelColumn(table, options.label);
   const notes = [...table.notes];
+  const label = requireLabelColumn(table, options.label, notes);
   const named = options.kind ?? kindOf(models);
   const [lines, isBad]: [number[], boolean[]] = [[], []];
   const columns = new Map(

@@ -1,7 +1,7 @@
 /** Turns the cells of a grid into typed rows. */
 import type { Json } from '../../app/record-format.ts';
 import { ColumnProfile, markNotes, type Notation, notationOf, numberIn, Unreadable } from './column-type.ts';
-import { type Grid, type GridRow, isEmpty, namesOf } from './grid.ts';
+import { type Grid, type GridRow, isEmpty, NOT_CALCULATED, namesOf } from './grid.ts';
 import { refuseRows, STREAMED } from './limits.ts';
 import { errorOf, problemAt, type RowProblem } from './problem.ts';
 import {
@@ -137,6 +137,7 @@ function typedRow({ line, cells }: GridRow, columns: readonly TypedColumn[]): Ta
 
 function typedValue(cell: Json, { type, notation }: TypedColumn): Json | undefined | Unreadable {
   if (typeof cell === 'object') return cell;
+  if (cell === NOT_CALCULATED) return new Unreadable('a formula without a result: open and save the workbook');
   if (type === 'text') return String(cell);
   return typeof cell === 'boolean' ? cell : numberIn(cell, notation);
 }

@@ -4,6 +4,9 @@ import { lineEnds } from './encoding.ts';
 import { MAX_COLUMNS, refuseColumns } from './limits.ts';
 import { type DecimalMark, isMissing, readingsOf } from './numbers.ts';
 
+/** The cell of a formula whose result the file does not have. */
+export const NOT_CALCULATED = '#NOT CALCULATED!';
+
 export interface GridRow {
   readonly line: number;
   /** An empty cell is null or an empty text. */

@@ -42,15 +42,22 @@ export function labelColumnOf(table: Table, wanted: string | undefined): string 
     table.require(wanted);
     return wanted;
   }
+  return usualColumns(table)[0];
+}
+
+function usualColumns(table: Table): string[] {
   const names = [...table.envelopeNames, ...table.columns.map(({ name }) => name)];
   return LABEL_NAMES.flatMap((usual) =>
     table.has(usual) ? [usual] : names.filter((name) => name.toLowerCase() === usual),
-  )[0];
+  );
 }
 
-/** The column of {@link labelColumnOf}. Throws `RECORD_LABEL` if there is none, and `RECORD_HEADER`. */
-export function requireLabelColumn(table: Table, wanted: string | undefined): string {
+/** The column of {@link labelColumnOf}. Throws `RECORD_LABEL` if there is none, and `RECORD_HEADER`. `notes` gets a doubtful choice. */
+export function requireLabelColumn(table: Table, wanted: string | undefined, notes: string[]): string {
   const found = labelColumnOf(table, wanted);
+  const others = wanted === undefined ? usualColumns(table).slice(1) : [];
+  if (others.length > 0)
+    notes.push(`The labels are read from ${found}, not from ${listed(others)}: --label names another column.`);
   if (found !== undefined) return found;
   const names = [...table.envelopeNames, ...table.columns.map(({ name }) => name)];
   const message = `No column has a usual name for labels, such as label or class: name it with --label. There are: ${listed(names)}.`;

@@ -18,6 +18,9 @@ import { contentOf, damaged, type Source } from './source.ts';
 
 /** Cells that are decoded at once. pandas puts a million rows into one row group. */
 const BATCH_CELLS = 500_000;
+/** Every decimal with so many digits survives a 64-bit float. */
+const EXACT_DIGITS = 15;
+const MAX_DECIMAL_SCALE = 1000;
 /** The name that pandas gives to an index without one. */
 const PANDAS_INDEX = /^__index_level_\d+__$/;
 
@@ -111,11 +114,24 @@ function converterOf({ type, converted_type, logical_type, scale = 0 }: SchemaEl
     if (value === null || value === undefined) return null;
     if (converted_type === 'DECIMAL') {
       const digits = value instanceof Uint8Array ? signedOf(value) : BigInt(value as number | bigint);
-      return scale === 0 ? jsonOf(digits) : Number(`${digits}e${-scale}`);
+      return decimalOf(digits, scale);
     }
     if (isUtc && value instanceof Date) return value.toJSON();
     return jsonOf(type === 'FLOAT' && typeof value === 'number' ? shortest(value) : value);
   };
+}
+
+/** A number if that holds all digits, and otherwise the exact text. */
+function decimalOf(digits: bigint, scale: number): Json {
+  if (scale < 0 || scale > MAX_DECIMAL_SCALE) throw new RangeError(`a decimal has the scale ${scale}`);
+  let [rest, places] = [digits, scale];
+  for (; places > 0 && rest % 10n === 0n; places--) rest /= 10n;
+  if (places === 0) return jsonOf(rest);
+  const written = String(rest < 0n ? -rest : rest);
+  if (written.length <= EXACT_DIGITS) return Number(`${rest}e${-places}`);
+  const padded = written.padStart(places + 1, '0');
+  const text = `${rest < 0n ? '-' : ''}${padded.slice(0, -places)}.${padded.slice(-places)}`;
+  return String(Number(text)) === text ? Number(text) : text;
 }
 
 /** Big-endian two's complement. */

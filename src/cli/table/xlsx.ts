@@ -4,7 +4,17 @@ import readWorkbook from 'read-excel-file/node';
 import { Open } from 'unzipper-esm';
 import type { Json } from '../../app/record-format.ts';
 import { UsageError } from '../exit.ts';
-import { dateText, extentOf, type Grid, type GridRow, headerIndex, headerNotes, isBlank, SAMPLE_ROWS } from './grid.ts';
+import {
+  dateText,
+  extentOf,
+  type Grid,
+  type GridRow,
+  headerIndex,
+  headerNotes,
+  isBlank,
+  NOT_CALCULATED,
+  SAMPLE_ROWS,
+} from './grid.ts';
 import { refuseBytes, STREAMED } from './limits.ts';
 import { listed } from './problem.ts';
 import type { TableOptions } from './row.ts';
@@ -18,6 +28,7 @@ const BATCH_ROWS = 1000;
 /** The day of a time that has no date. */
 const DAY_ZERO = Date.UTC(1899, 11, 30);
 const DAY_MS = 24 * 60 * 60 * 1000;
+const EMPTY_OR_ZERO_FORMULA = /<c (r="\w+")([^<>]*)><f\b[^<>]*(?:\/>|>[^<]*<\/f>)(?:<v ?\/>|<v>(0)?<\/v>)?<\/c>/g;
 
 /** Throws `FILE_BIG`, `FILE_DAMAGED`, `FILE_FORMAT` and `FILE_SHEET`. */
 export async function xlsxGrid(source: Source, options: TableOptions, notes: string[]): Promise<Grid> {
@@ -104,9 +115,11 @@ async function checkedWorkbook(source: Source, maxBytes: number): Promise<Buffer
     parts.set(file.path, xml);
   }
   const widths = paddedStyles(parts.get('xl/styles.xml') ?? '');
+  // XlsxWriter stores 0 as the result of every formula, and asks Excel to calculate them.
+  const isStale = /<(?:\w+:)?calcPr\s[^<>]*\bfullCalcOnLoad=["'](?:1|true)["']/.test(parts.get('xl/workbook.xml')!);
   const corrected = [...parts].map(([path, xml]) => [
     path,
-    Buffer.from(withLeadingZeros(withVisibleErrors(xml), widths), 'latin1'),
+    Buffer.from(withLeadingZeros(withVisibleErrors(xml, isStale), widths), 'latin1'),
   ]);
   return Buffer.from(zipSync(Object.fromEntries(corrected), { level: 0 }).buffer);
 }
@@ -149,10 +162,11 @@ function areaOf(xml: string): number {
 }
 
 /** Turns errors such as `#DIV/0!`, and formulas that were never calculated, into texts. As empty cells, they would get a model's default. */
-function withVisibleErrors(xml: string): string {
+function withVisibleErrors(xml: string, isStale: boolean): string {
   return xml
     .replace(/(<(?:\w+:)?c\s[^<>]*?\bt=)["']e["']/g, '$1"str"')
-    .replace(/<c (r="\w+")([^<>]*)><f\b[^<>]*(?:\/>|>[^<]*<\/f>)(?:<v ?\/>|<v><\/v>)?<\/c>/g, (cell, address, rest) =>
-      rest.includes('t="str"') ? cell : `<c ${address} t="str"><v>#NOT CALCULATED!</v></c>`,
-    );
+    .replace(EMPTY_OR_ZERO_FORMULA, (cell, address, rest, zero) => {
+      const isResult = zero === undefined ? rest.includes('t="str"') : !isStale;
+      return isResult ? cell : `<c ${address} t="str"><v>${NOT_CALCULATED}</v></c>`;
+    });
 }

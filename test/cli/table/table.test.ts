@@ -223,6 +223,14 @@ describe('JSON', () => {
   });
 });
 
+test('Parquet keeps every digit of a decimal with a scale', async () => {
+  expect((await readFile(fixture('decimals.parquet'))).data).toEqual([
+    { ref: '4000123456789012345', amount: 1200.5, total: '12345678901234567.89' },
+    { ref: '4000123456789012346', amount: -0.05, total: '-12345678901234567.8' },
+    { ref: '4000123456789012347', amount: 0 },
+  ]);
+});
+
 test('Parquet gives ids, decimals, floats, dates and structs without loss', async () => {
   const { data, columns } = await readFile(fixture('types.parquet'));
   expect(data).toEqual([
@@ -248,6 +256,14 @@ describe('a workbook', () => {
     const { data, lines, problems } = await readFile(fixture('sheets.xlsx'));
     expect([lines[0], data[0]]).toEqual([4, { amount: 1.234, code: '01067', day: '2024-01-31', ok: true }]);
     expect(problems).toMatchObject([6, 7].map((line) => ({ line, column: 2, field: 'amount' })));
+  });
+
+  test('takes the 0 that XlsxWriter stores for a formula as no result, also in a column of texts', async () => {
+    for (const options of [{}, { text: ['amount'] }]) {
+      const { data, problems } = await readFile(fixture('formulas.xlsx'), options);
+      expect(problems).toMatchObject([{ line: 2, field: 'amount', message: expect.stringContaining('open and save') }]);
+      expect(data.slice(1).map(({ amount }) => Number(amount))).toEqual([119, 0]);
+    }
   });
 
   test('gives codes and times as they are shown, also beside a chart', async () => {
