@@ -78,9 +78,7 @@ export class Freshness {
         if (this.#knowsNewest) return undefined;
         if (this.isCurrent || stake().connected < stake().quorum)
           return 'This node is cut off from the others, so the list may lack the newest decisions.';
-        throw starting(
-          'This node may be behind the others. If it does not sign, it learns that only from their next commit: ask another node, or try later.',
-        );
+        throw starting('This node may be behind the others: ask another node, or try later.');
       default:
         requireKnown(this.#isPast(claim.undecidedAtMs));
         archive.requireCompleteSince(claim.undecidedAtMs - LONGEST_OPEN_MS);
