@@ -116,7 +116,7 @@ export class CaseTracker {
     const { unnoted } = book.head;
     const noted = decision.entry.keyHash && book.noteOn(idOf(decision)).case;
     if (noted !== undefined) return this.#parts.archive.byId(fromHex(noted));
-    const own = this.#rulings.isReviewed(decision) ? decision : undefined;
+    const own = this.#rulings.isReviewed(decision) || this.#isRuledWithoutKind(decision) ? decision : undefined;
     if (unnoted === undefined || compareCursors(decision.cursor, unnoted) > 0) return own;
     if (decision.decided.decision === 'REJECTED' || (own !== undefined && this.#hasCase(own))) return own;
     return this.#earlierCopiesOf(decision).find((earlier) => this.#hasCase(earlier)) ?? own;
@@ -125,6 +125,13 @@ export class CaseTracker {
   /** The number of cases that each member of a committee of this size may hold in the queue of a kind. */
   shareSize(kind: string, members: number): number {
     return Math.max(1, Math.floor(this.#book.termsOf(kind)!.limit / members));
+  }
+
+  /** The archive may lack the kind of a deleted record. Once reviews have begun, only validators can have proposed a ruling on it. */
+  #isRuledWithoutKind(decision: ArchivedDecision): boolean {
+    if (!isUndecided(decision) || decision.isKindKnown || this.#rulings.on(decision) === undefined) return false;
+    const begins = Object.keys(this.#book.head.kinds).flatMap((kind) => this.#rulings.beginOf(kind) ?? []);
+    return begins.some((begin) => compareCursors(decision.cursor, begin) > 0);
   }
 
   #hasCase(decision: ArchivedDecision): boolean {

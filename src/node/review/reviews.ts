@@ -160,7 +160,9 @@ export class Reviews {
   /** See {@link CaseTracker.caseOf}. It first reads the decisions that have become final. Throws the codes of the archive. */
   caseOf(decision: ArchivedDecision): ArchivedDecision | undefined {
     if (isUndecided(decision) && decision.kind !== '') this.#begin(decision.kind);
-    if (this.book.head.cursor === undefined || this.book.termsOf(decision.kind) === undefined) return undefined;
+    if (this.book.head.cursor === undefined) return undefined;
+    if (this.book.termsOf(decision.kind) === undefined && !(isUndecided(decision) && !decision.isKindKnown))
+      return undefined;
     if (this.#isReadDue) this.#read();
     return this.tracker.caseOf(decision);
   }

@@ -85,7 +85,9 @@ export class Standings {
     if (!isUndecided(decision) || !this.#reviews.isOn) return undefined;
     const own = this.#reviews.rulings.on(decision);
     const isLast = own?.content?.answer === 'reject' || (own?.content && decision.entry.keyHash === undefined);
-    return isLast && this.ruledBy(own.decision) !== undefined && this.of(decision).own ? own : undefined;
+    return isLast && this.isRuling(own.decision) && this.ruledBy(own.decision) !== undefined && this.of(decision).own
+      ? own
+      : undefined;
   }
 
   /** The decision on the id that a ruling names, if the ruling was carried out. */

@@ -159,6 +159,28 @@ describe('the answer on a record', () => {
     expect(await net.verifier.verifyAnswer(json(outcome))).toMatchObject({ act: 'YES', ruling: { answer: 'APPROVE' } });
   });
 
+  test('stays a yes when every archive has lost the kind of the deleted record', async () => {
+    const net = await honestNetwork({ settings: { keepBodiesMs: DAY_MS } });
+    const { id } = await net.call(0, loan(undefined));
+    await net.answer(id, 'APPROVE');
+    await net.run(2 * DAY_MS);
+    for (let i = 0; i < 20; i++) await net.propose(0, loan(undefined, 'aaaa'));
+    for (const validator of net.validators) {
+      validator.crash('kill');
+      const { archive } = validator.disk;
+      for (const file of archive.names().filter((name) => name.endsWith('.segment'))) {
+        const bytes = Buffer.alloc(archive.size(file));
+        archive.read(file, 0, bytes);
+        archive.truncate(file, bytes.indexOf('{"format"'));
+      }
+    }
+    for (const validator of net.validators) await net.wait(validator.start());
+    await net.propose(0, loan(undefined, 'aaaa'), 15_000);
+    const outcome = await net.get(id, 1);
+    expect([outcome.kind, outcome.act, outcome.review.answer]).toEqual([undefined, 'YES', 'APPROVE']);
+    expect(net.list({}, 1).filter((each) => each.id === id)).toMatchObject([{ act: 'YES' }]);
+  });
+
   test('asks for the record again if people approve it after its deletion, and never becomes a no', async () => {
     const net = await honestNetwork({ settings: { keepBodiesMs: DAY_MS }, terms: () => ({ withinMs: 3 * DAY_MS }) });
     const [soon, late] = [await net.call(0, loan('soon')), await net.call(0, loan('late'))];
