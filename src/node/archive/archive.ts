@@ -133,7 +133,7 @@ export class Archive {
     this.#reindexLater(...this.wanted.index.ranges, { first: this.#flushed + 1, last: this.#lastCommit });
     this.#tidy(names, state !== undefined);
     if (state?.wants === undefined) this.#migrate(state);
-    this.#findGaps();
+    this.wanted.lost.add(...this.#findGaps());
     this.removeOrphans();
     // A lost index takes longer, and is built in the background.
     const { runs } = this.indexes.ids;
@@ -195,7 +195,9 @@ export class Archive {
   /** Takes note of a missing part, and warns of its file once. Returns false if the operator has given it up. */
   readonly report = ({ what, file, first, last }: Damage): boolean => {
     const range = { first, last };
-    if (this.wanted.add(what, range).length > 0) {
+    const added = this.wanted.add(what, range);
+    if (what === 'decisions') this.wanted.lost.add(...added);
+    if (added.length > 0) {
       if (file === undefined || this.#reported.has(file)) queueMicrotask(this.#parts.onDamage);
       else this.warnOfDamage(file);
       if (file !== undefined) this.#reported.add(file);
@@ -576,11 +578,14 @@ export class Archive {
     }
   }
 
-  #findGaps(): void {
+  /** Returns the gaps that were not wanted before. */
+  #findGaps(): Range[] {
     const { wanted } = this;
     const all = { first: 1, last: (this.#open?.head.first ?? this.#lastCommit + 1) - 1 };
     this.#gaps = wanted.deleted.outside(without(all, this.catalog.parts));
-    this.loseKeys(...this.#gaps.flatMap((gap) => wanted.add('decisions', gap)));
+    const added = this.#gaps.flatMap((gap) => wanted.add('decisions', gap));
+    this.loseKeys(...added);
     for (const present of without(all, this.#gaps)) wanted.copying.remove(present);
+    return added;
   }
 }

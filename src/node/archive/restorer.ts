@@ -181,7 +181,9 @@ export class Restorer {
       return { first: range.first, last: Math.min(range.last, next - 1) };
     };
     const gapsIn = (within: Range): Range[] => wanted.decisions.within(within);
-    wanted.unkept.add(...gapsIn(refusedBy(Math.min(committee.validity, otherStake))));
+    // A node that has lost decisions waits for the last member that may have them. One member must not hold up a newcomer in that way.
+    const mostlyDeleted = gapsIn(refusedBy(Math.min(committee.validity, otherStake)));
+    wanted.unkept.add(...wanted.lost.outside(mostlyDeleted), ...gapsIn(refusedBy(otherStake)));
     // With a retention, the operator expects no decisions that are so old that every other member has deleted them.
     const [forgotten] = gapsIn(refusedBy(otherStake));
     if (this.#parts.hasRetention && forgotten?.first === archive.oldestCommit) archive.delete(forgotten);

@@ -33,6 +33,7 @@ export interface StoredWants {
   /** Absent in the state of release 4606d6c0. */
   readonly wants?: Readonly<Record<Want | 'givenUp' | 'unkept' | 'older', readonly Range[]>> & {
     readonly acceptsLostKeys: boolean;
+    readonly lost?: readonly Range[];
   };
 }
 
@@ -56,7 +57,9 @@ export class Wanted implements Record<Want, RangeSet> {
   readonly givenUp: RangeSet;
   /** Wanted decisions that the block log has. */
   readonly copying: RangeSet;
-  /** Wanted decisions that members with f + 1 stake have deleted. New records and reviews do not wait for them. */
+  /** Wanted decisions that this node has had. */
+  readonly lost: RangeSet;
+  /** Wanted decisions that members with f + 1 stake have deleted, or all members if they are {@link lost}. New records and reviews do not wait for them. */
   readonly unkept: RangeSet;
   /** Deleted decisions that only the block log of an older release has dropped. They are fetched if a member has them. */
   readonly older: RangeSet;
@@ -74,6 +77,7 @@ export class Wanted implements Record<Want, RangeSet> {
     this.deleted = new RangeSet(stored?.skipped);
     this.givenUp = new RangeSet(wants?.givenUp);
     this.copying = new RangeSet(stored?.copying);
+    this.lost = new RangeSet(wants?.lost);
     this.unkept = new RangeSet(wants?.unkept);
     this.older = new RangeSet(wants?.older);
     this.acceptsLostKeys = wants?.acceptsLostKeys ?? false;
@@ -86,6 +90,7 @@ export class Wanted implements Record<Want, RangeSet> {
       ...{ decisions: decisions.ranges, records: records.ranges, details: details.ranges, proofs: proofs.ranges },
       ...{ keys: keys.ranges, index, givenUp: givenUp.ranges, unkept: unkept.ranges, older: older.ranges },
       acceptsLostKeys,
+      lost: this.lost.ranges,
     };
     return { skipped: this.deleted.ranges, copying: this.copying.ranges, wants };
   }
@@ -113,7 +118,8 @@ export class Wanted implements Record<Want, RangeSet> {
 
   /** Notes that whole rows of these commits are in a file now. */
   restored(range: Range): void {
-    for (const set of [this.decisions, this.deleted, this.copying, this.unkept, this.older]) set.remove(range);
+    for (const set of [this.decisions, this.deleted, this.copying, this.lost, this.unkept, this.older])
+      set.remove(range);
   }
 
   /** Notes that the decisions of these commits count as deleted. Their keys stay wanted. */

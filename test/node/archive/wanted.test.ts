@@ -320,7 +320,7 @@ describe('decisions that only one member keeps', () => {
       await network.wait(3_600_000);
       expect([member.wanted, member.archivist.history.missingCommits]).toEqual([['decisions 11-20'], 10]);
       expect(() => member.reader.requireComplete()).toThrow('lacks the decisions of commits 11 to 20');
-      expect([member.archivist.knowsKeys, problemOf(member, 'a-11')]).toEqual([true, 'taken']);
+      expect([member.archivist.knowsKeys, problemOf(member, 'a-11')]).toEqual([false, 'taken']);
       member.crash();
     }
     member.start();
@@ -328,6 +328,7 @@ describe('decisions that only one member keeps', () => {
     keeper.start();
     await network.wait(1000);
     expect([member.ids, member.wanted]).toEqual([idsOf(1, 45), ['details 11-19']]);
+    expect(member.archivist.knowsKeys).toBe(true);
   });
 
   test('are fetched by a node that has the beginning of their segment', async () => {
