@@ -7,6 +7,8 @@ import type { Store } from '../store/store.ts';
 const CHAIN = 'chainId';
 /** Stores of protocol version 1 lack this entry. */
 const VERSION = 'protocolVersion';
+/** Stands for the present version during a recovery. Earlier releases know no recovery, and refuse this as an unknown version. */
+const IN_RECOVERY = 255;
 
 /**
  * Refuses the store of another chain, whose blocks and commits would be taken for those of this chain. Accepts an empty store, which names
@@ -15,7 +17,8 @@ const VERSION = 'protocolVersion';
 export function requireMark(store: Pick<Store, 'getMeta'>, chainId: Uint8Array): void {
   if (store.getMeta(CHAIN) === undefined) return;
   const remedy = 'open it with a release of its version, or give the new chain another home directory';
-  requireVersion(store.getMeta(VERSION)?.[0] ?? 1, 'HOME_VERSION', 'The data in this home', remedy);
+  const version = store.getMeta(VERSION)?.[0] ?? 1;
+  if (version !== IN_RECOVERY) requireVersion(version, 'HOME_VERSION', 'The data in this home', remedy);
   requireChain(store, chainId);
 }
 
@@ -33,6 +36,13 @@ export async function markStore(
   if (store.getMeta(CHAIN) !== undefined) return;
   store.setMeta(VERSION, Uint8Array.of(PROTOCOL_VERSION));
   store.setMeta(CHAIN, chainId);
+  await store.sync();
+}
+
+/** Keeps earlier releases from opening a store that has passed {@link requireMark}, or lets them open it again. */
+export async function markRecovery(store: Pick<Store, 'getMeta' | 'setMeta' | 'sync'>, isOn: boolean): Promise<void> {
+  if ((store.getMeta(VERSION)?.[0] === IN_RECOVERY) === isOn) return;
+  store.setMeta(VERSION, Uint8Array.of(isOn ? IN_RECOVERY : PROTOCOL_VERSION));
   await store.sync();
 }
 

@@ -132,7 +132,7 @@ export async function readGenesis(home: string): Promise<Genesis> {
   const bytes = await readFile(path).catch((cause: unknown) => {
     throw new PqError(
       'HOME_MISSING',
-      `Cannot read ${path}: name the home of a node that \`pq node\` was started with.`,
+      `Cannot read ${path}: name the home of a validator that has run, or copy the genesis document there.`,
       { path },
       cause,
     );

@@ -13,6 +13,7 @@ test('homes of release 4606d6c0 are recovered, and its verifier and validator fo
   const members = await startFour({ program: old });
   const [before] = await loseDisks(members);
   await followManual(members, async (command) => (command.includes('--home dave-2') ? 'skip' : undefined));
+  expect((await runPq(members.folder, 'start --home bob', old)).stderr).toContain('HOME_VERSION');
   for (const name of ['alice', 'bob']) members.start(name, name, mainFile());
   members.start('carol', 'carol-2', mainFile());
   await members.ready('carol');

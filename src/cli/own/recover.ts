@@ -5,7 +5,7 @@ import { equalBytes, fromHex } from '../../bytes.ts';
 import { verify } from '../../crypto/verify.ts';
 import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { markStore, requireMark } from '../../node/chain-mark.ts';
+import { markRecovery, markStore, requireMark } from '../../node/chain-mark.ts';
 import { applyPlan, checkSigning, signPlan } from '../../node/disaster/agreement.ts';
 import {
   MAX_PLAN_BYTES,
@@ -112,18 +112,24 @@ export function addRecoverCommand(program: Command): void {
 async function report({ home, out, epochsOut }: ReportOptions): Promise<void> {
   for (const file of [out, epochsOut ?? out]) requireFolderOf(file);
   requireUnsigned(home);
-  await withData(home, async (survivor) => {
+  const { made, links } = await withData(home, async (survivor) => {
     if (survivor === undefined) throw noData('it has no last-signed record');
     const made = await reportOf(survivor);
     await holdAfterReport(home);
-    writeFileSync(out, reportText(made));
-    const links = new Epochs(survivor.store).linksFrom(0).map(encodeEpochLink);
-    if (epochsOut !== undefined) writeFileSync(epochsOut, encodeEpochChain([...links]));
-    print([
-      `${made.name} has commit ${made.commit}, and knows epoch ${made.epoch}. Send ${out} to the survivor with the highest commit.`,
-      'This validator stays stopped until pq recover apply or pq recover cancel.',
-    ]);
+    return { made, links: Array.from(new Epochs(survivor.store).linksFrom(0), encodeEpochLink) };
   });
+  await markHome(home, true);
+  writeFileSync(out, reportText(made));
+  if (epochsOut !== undefined) writeFileSync(epochsOut, encodeEpochChain(links));
+  print([
+    `${made.name} has commit ${made.commit}, and knows epoch ${made.epoch}. Send ${out} to the survivor with the highest commit.`,
+    'This validator stays stopped until pq recover apply or pq recover cancel.',
+  ]);
+}
+
+async function markHome(home: string, isInRecovery: boolean): Promise<void> {
+  const store = await openStore(homePaths(home).data);
+  await markRecovery(store, isInRecovery).finally(() => store.close());
 }
 
 async function plan(files: readonly string[], { home, out, rotate, leave }: PlanOptions): Promise<void> {
@@ -173,7 +179,7 @@ async function sign(file: string, { home, id, passwordFile, unchecked }: SignOpt
     const { signing } = openIdentity(await keysOfHome(home, passwordFile), signer, () => undefined, signerTls);
     try {
       await signing.check?.();
-      await holdForPlan(home, checked.id);
+      await holdForPlan(home, checked);
       const signature = await signPlan(loadKernels(), checked, member, signing);
       const signatures = new Map(checked.signatures).set(member.name, signature);
       const signed = await checkPlan(await networkOf(home), { ...checked, signatures });
@@ -190,7 +196,7 @@ async function apply(files: readonly string[], { home }: HomeOptions): Promise<v
   const { members } = linkOf(checked);
   const key = await keyOf(home);
   if (![...members.validators, ...checked.survivors].some(({ publicKey }) => equalBytes(publicKey, key))) {
-    const message = `The key of ${home} has no place after this plan. A lost member applies it in the new home that pq keys rotate has made.`;
+    const message = `The key of ${home} has no place after this plan. A lost member applies only the plan that gives it new keys, in the home that has these.`;
     throw new UsageError('RECOVERY_OLD_HOME', message, { home });
   }
   const store = await openStore(homePaths(home).data);
@@ -210,11 +216,15 @@ async function apply(files: readonly string[], { home }: HomeOptions): Promise<v
 async function cancel({ home }: HomeOptions): Promise<void> {
   await entryOfHome(home);
   const wasReported = await cancelReport(home);
+  if (wasReported) await markHome(home, false);
   print([wasReported ? `${home} can start again. Tell the others that its report is void.` : `${home} has no report.`]);
 }
 
 /** Runs `work` while no validator can start in the home. Its argument is undefined if the home has no last-signed record. */
-async function withData(home: string, work: (survivor: Survivor | undefined) => Promise<void>): Promise<void> {
+async function withData<Result>(
+  home: string,
+  work: (survivor: Survivor | undefined) => Promise<Result>,
+): Promise<Result> {
   const [network, publicKey, paths] = [await networkOf(home), await keyOf(home), homePaths(home)];
   if (!existsSync(paths.record)) {
     const lock = existsSync(paths.data) ? DirectoryLock.acquire(paths.data) : undefined;
@@ -230,7 +240,7 @@ async function withData(home: string, work: (survivor: Survivor | undefined) => 
     requireMark(store, chainIdOf(network.kernels, network.genesis));
     const [logged, copy] = [store.lastSigned(), (await readSignedRecord(paths.record).catch(unreadable))!.read()!];
     const record = logged === null || isBefore(logged, copy) ? copy : logged;
-    await work({ ...network, publicKey, store, record, snapshots: SnapshotFiles.openToRead(paths.snapshots) });
+    return await work({ ...network, publicKey, store, record, snapshots: SnapshotFiles.openToRead(paths.snapshots) });
   } finally {
     await close();
   }

@@ -41,7 +41,7 @@ export async function checkSigning(
     throw new PqError('RECOVERY_UNCHECKED', message, { commit: survivor.store.lastCommitIndex });
   }
   if (survivor !== undefined) {
-    const message = `The plan counts ${name} as lost, but this home has data/. If that is whole, give its report to a new plan. If it is damaged or an old copy, sign in a copy of the backup.`;
+    const message = `The plan counts ${name} as lost, but this home has data/. If that is whole and nobody has signed yet, give its report to a new plan. Otherwise sign in a copy of the backup, and never start this home again.`;
     throw new PqError('RECOVERY_NOT_LOST', message, { name });
   }
   const waiting = unsignedSurvivors(plan);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { PqError } from '../../errors.ts';
 import { syncDirectory } from '../../store/durable-file.ts';
 import { homePaths } from '../home.ts';
+import type { CheckedPlan } from './plan.ts';
 
 const REPORTED = 'recovery-reported';
 /** Has the id of the plan that this home's key has signed. */
@@ -31,10 +32,14 @@ export function holdAfterReport(home: string): Promise<void> {
   return write(home, REPORTED, 'This validator takes part in a recovery: see pq recover --help.\n');
 }
 
-/** Call it before the signature. Throws `RECOVERY_SIGNED` if this home has signed another plan. */
-export async function holdForPlan(home: string, id: string): Promise<void> {
-  if (signedPlan(home) === id) return;
-  requireUnsigned(home);
+/** Call it before the signature. Throws `RECOVERY_SIGNED` if this home has signed another plan, unless that has ended an earlier epoch. */
+export async function holdForPlan(
+  home: string,
+  { id, earlierIds }: Pick<CheckedPlan, 'id' | 'earlierIds'>,
+): Promise<void> {
+  const signed = signedPlan(home);
+  if (signed === id) return;
+  if (signed !== undefined && !earlierIds.includes(signed)) requireUnsigned(home);
   await write(home, SIGNED, `${id}\n`);
 }
 

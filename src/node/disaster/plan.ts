@@ -56,6 +56,8 @@ export interface Network {
 export interface CheckedPlan extends RecoveryPlan {
   /** The first half of the commit's digest in hex, which covers the history and the next members. */
   readonly id: string;
+  /** The same for the commits that have ended the earlier epochs. */
+  readonly earlierIds: readonly string[];
   /** The committees by epoch. The last one is `committee`, whose epoch the plan ends. */
   readonly committees: readonly Committee[];
   readonly committee: Committee;
@@ -93,8 +95,9 @@ export async function checkPlan(network: Network, plan: RecoveryPlan): Promise<C
     throw invalidPlan('its commit names other members');
   const sides = checkReports(committee, plan.reports, lastOrderedIndex(plan));
   if (isRecoveryCommit(commit)) checkMembers(committee, sides.lost, members);
-  const id = toHex(commitDigest(kernels, commit).subarray(0, ID_BYTES));
-  return { ...plan, ...sides, id, committees, committee, entries: await entriesOf(network, committee, plan) };
+  const idOf = (last: Commit): string => toHex(commitDigest(kernels, last).subarray(0, ID_BYTES));
+  const ids = { id: idOf(commit), earlierIds: plan.links.map(({ certificate }) => idOf(certificate.commits[0]!)) };
+  return { ...plan, ...sides, ...ids, committees, committee, entries: await entriesOf(network, committee, plan) };
 }
 
 /**

@@ -49,9 +49,10 @@ test('a report can be taken back, and only the signed plan ends the hold of a ho
   expect(await hold.cancelReport(home)).toBe(true);
   hold.requireNoHold(home);
   await hold.holdAfterReport(home);
-  await hold.holdForPlan(home, 'aa');
-  await hold.holdForPlan(home, 'aa');
-  for (const step of [hold.holdForPlan, hold.releaseAfterPlan, hold.cancelReport])
+  await hold.holdForPlan(home, { id: 'aa', earlierIds: [] });
+  await hold.holdForPlan(home, { id: 'aa', earlierIds: [] });
+  const signOther = (folder, id) => hold.holdForPlan(folder, { id, earlierIds: [] });
+  for (const step of [signOther, hold.releaseAfterPlan, hold.cancelReport])
     await expect(step(home, 'bb')).rejects.toEqual(withCode('RECOVERY_SIGNED'));
   await hold.releaseAfterPlan(home, 'aa');
   hold.requireNoHold(home);
