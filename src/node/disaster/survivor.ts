@@ -6,7 +6,7 @@ import { decodeOldBlock, HEADER_CONTEXT } from '../../protocol/blocks/block.ts';
 import { decodeCommit, encodeCommit } from '../../protocol/blocks/commit.ts';
 import { checkBlock } from '../../protocol/blocks/validity.ts';
 import { type Committee, committeeOf } from '../../protocol/committee/committee.ts';
-import type { Members, Validator } from '../../protocol/committee/members.ts';
+import type { Members } from '../../protocol/committee/members.ts';
 import {
   applyUpgrade,
   emptyUpgrade,
@@ -23,6 +23,7 @@ import { checkUpgrade } from '../drive/upgrades.ts';
 import { Epochs } from '../history/epochs.ts';
 import { OfflineReplay, type OfflineReplayParts } from '../history/offline-replay.ts';
 import { blocksOf } from '../history/recovery.ts';
+import { requireCatchUp } from './catch-up.ts';
 import {
   type CheckedPlan,
   checkMembers,
@@ -30,11 +31,9 @@ import {
   invalidPlan,
   lastOrderedIndex,
   type Network,
-  namesOf,
   parametersFor,
   type RecoveryPlan,
   type SurvivorReport,
-  stakeOf,
 } from './plan.ts';
 
 /** Bytes of commits and blocks in a plan. A survivor that lacks more cannot check it. */
@@ -76,7 +75,7 @@ export async function makePlan(
   reports: readonly SurvivorReport[],
   changesFor: ChangesFor,
 ): Promise<RecoveryPlan> {
-  const { store } = survivor;
+  const { kernels, genesis, store } = survivor;
   const replay = await replayed(survivor);
   const { committee } = replay.consensus;
   const links = [...new Epochs(store).linksFrom(0)];
@@ -84,13 +83,16 @@ export async function makePlan(
     const message = `This validator knows of epoch ${links.length}, and has not reached it. Make the plan at a survivor that has. If none has, run pq recover cancel at each, and start them until they have.`;
     throw new PqError('RECOVERY_BEHIND', message, { epoch: links.length });
   }
-  const { lost, survivors } = checkReports(committee, reports, store.lastCommitIndex);
+  const { lost } = checkReports(committee, reports, store.lastCommitIndex);
   checkSignedRounds(survivor, committee, reports);
   if (replay.nextCommittee === undefined) {
     const members = await membersAfter(survivor, committee, await changesFor(committee));
     checkMembers(committee, lost, members);
     replay.post({ type: 'planRecovery', members });
-    requireSnapshots(survivor, replay.nextCommittee!, survivors, reports);
+    const [epochs, first] = [new Epochs(store), committeeOf(kernels, genesis)];
+    const committees = [...links.keys(), links.length].map((epoch) => epochs.committee(kernels, first, epoch)!);
+    const { firstCommitIndex, lastCommitIndex } = store;
+    requireCatchUp({ committees, next: replay.nextCommittee!, reports, firstCommitIndex, lastCommitIndex });
   }
   const { validators, parameters } = replay.nextCommittee!;
   const history = historyAfter(survivor, Math.min(...reports.map(({ commit }) => commit)));
@@ -196,24 +198,6 @@ async function membersAfter(
   if (leaves.length === 0) return next;
   const parameters = parametersFor(committee, Math.max(1, committee.size - leaves.length));
   return applyUpgrade({ ...next, parameters }, { ...emptyUpgrade(committee), leaves });
-}
-
-/** Once old commits are deleted, the members with new keys need equal snapshots from more than a third of the stake. */
-function requireSnapshots(
-  { store }: Survivor,
-  next: Committee,
-  survivors: readonly Validator[],
-  reports: readonly SurvivorReport[],
-): void {
-  const isStranded = ({ name }: Validator): boolean =>
-    reports.some((report) => report.name === name && report.commit + 1 < store.firstCommitIndex);
-  const staying = next.validators.filter(({ name }) => survivors.some((each) => each.name === name));
-  const stranded = staying.filter(isStranded);
-  if (store.firstCommitIndex === 1 || stakeOf(staying) - stakeOf(stranded) >= next.validity) return;
-  const holders = staying.filter((each) => !isStranded(each));
-  const others = next.validators.filter((each) => !holders.includes(each));
-  const message = `Only survivors that have the state can offer a snapshot, and this plan needs offers from ${next.validity} stake. Keep them, and give --leave for more and more of ${namesOf(others)}, until the plan is made. These can join again afterwards.`;
-  throw new PqError('RECOVERY_NO_SNAPSHOT', message, { names: others.map(({ name }) => name) });
 }
 
 /** The newest commits after commit `index`, as many as the store has and a plan takes. */
