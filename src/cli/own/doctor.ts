@@ -35,6 +35,7 @@ import { listenAddress } from './listen-address.ts';
 import { unlock } from './password.ts';
 import { addressFile } from './running.ts';
 import { addSettings, givenSettings } from './settings.ts';
+import { troubleOf } from './status.ts';
 
 /** Minimum of free disk space. The log grows by whole segments, and a new snapshot exists beside the old one for a while. */
 const MIN_FREE_BYTES = 1024 ** 3;
@@ -177,6 +178,9 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
       await add(`port ${own.port} for clients`, () => busy(own));
     }
     if (settings.api !== undefined) await add(`port ${settings.api.port} for programs`, () => busy(settings.api!));
+  } else {
+    const mend = await troubleOf(home).catch(() => 'it does not answer: see pq status');
+    findings.push({ about: 'running validator', mend, isWarning: true });
   }
   if (genesis !== undefined) findings.push(...(await examineNetwork(home, genesis, entry, identity)));
   return findings;

@@ -49,6 +49,19 @@ async function ask(home: string): Promise<NodeStatus> {
   }
 }
 
+/** What keeps the running validator of a home from deciding, and the members that do not sign. Null if there is nothing. Throws as `ask`. */
+export async function troubleOf(home: string): Promise<string | null> {
+  const status = await ask(home);
+  const lines = [...(status.problem === null ? [] : [PROBLEMS[status.problem]]), ...notSigningLines(status)];
+  return lines.length === 0 ? null : harmless(lines.join('; '));
+}
+
+function notSigningLines({ notSigning = [], members }: NodeStatus): string[] {
+  return notSigning.map(
+    ({ validator, reason }) => `${members[validator]!.name} does not sign: ${REASONS[reason] ?? reason}`,
+  );
+}
+
 async function askNode(home: string): Promise<NodeStatus> {
   const { client } = await reach({ home, endpoint: runningAddress(home), genesis: homePaths(home).genesis });
   try {
@@ -104,9 +117,7 @@ function describe(status: NodeStatus): string[] {
       ? [`snapshot of commit ${snapshot.commit}: ${bytes(snapshot.bytes)} of ${bytes(snapshot.totalBytes)} fetched`]
       : []),
     `${up.size} of ${members.length} validators connected${signing}${away.length === 0 ? '' : `, missing: ${away.join(', ')}`}`,
-    ...notSigning.map(
-      ({ validator, reason }) => `${members[validator]!.name} does not sign: ${REASONS[reason] ?? reason}`,
-    ),
+    ...notSigningLines(status),
     ...modelProblems,
     ...(status.shadows ?? []).map(shadowText),
   ].map(harmless);

@@ -95,9 +95,11 @@ async function checkDoctor({ machine, model }: Network, member: Member): Promise
   const faults = [
     ...(member.condition === 'follows' ? ['record of what it signed last'] : []),
     ...(member.condition === 'signer down' ? ['signer'] : []),
-    // The doctor asks only whether a peer answers. `pq status` says whether it signs.
+    // A peer that answers and does not sign is only a warning.
     ...peers(others.filter((other) => !model.running.includes(other))),
   ];
+  const isSilent = model.running.some(({ condition, release }) => condition !== 'signs' && release === THIS_RELEASE);
+  if (isSilent) assert.match(stdout, /^warn +running validator: /m);
   const tried = lines.map(([, , about]) => about!).filter((about) => about.startsWith('validator '));
   const expected = { code: faults.length === 0 ? 0 : 1, wrong: faults.sort(), tried: peers(others).sort() };
   const shown = { code, wrong: wrong.sort(), tried: tried.sort() };
