@@ -69,6 +69,15 @@ export class Rulings {
     return { decision, content: this.#contentOf(decision, undecided) };
   }
 
+  /** The id of a ruling whose decision the operator has given up. Throws `NODE_STARTING` while that decision is wanted. */
+  lostOn(undecided: ArchivedDecision): string | undefined {
+    const { keys, archive } = this.#parts;
+    const id = keys.winner(this.keyOf(idOf(undecided)));
+    if (id === undefined || archive.byId(id) !== undefined) return undefined;
+    archive.requireComplete();
+    return toHex(id);
+  }
+
   /** The key of the rulings on an id. */
   keyOf(id: string): Uint8Array {
     return recordKey(this.#parts.kernels, RULING_KIND, id);

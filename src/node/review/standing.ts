@@ -121,6 +121,8 @@ export class Standings {
       return this.#ruledReview(first, ruled);
     const fields = this.#caseFields(first);
     if (winner !== undefined) return { state: 'CLOSED', ...fields };
+    const lost = ruled === undefined ? reviews.rulings.lostOn(first) : undefined;
+    if (lost !== undefined) return { state: 'RULED', ...fields, ruling: lost };
     const open = book.get(idOf(first));
     const atOnce = { ...fields, retryMs: (ruled?.decision ?? first).entry.timeMs };
     // Without the body, validators cannot claim the key of an approved record. Its client has to send it again.

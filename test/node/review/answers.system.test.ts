@@ -181,6 +181,27 @@ describe('the answer on a record', () => {
     expect(net.list({}, 1).filter((each) => each.id === id)).toMatchObject([{ act: 'YES' }]);
   });
 
+  test('is not given, and never becomes an open case, while every archive lacks the ruling', async () => {
+    const net = await honestNetwork({ settings: { history: { retain: 20, snapshotEvery: 20 } } });
+    const { id } = await net.call(0, loan(undefined));
+    const fill = async () => {
+      for (let i = 0; i < 20; i++) await net.propose(0, loan(undefined, 'aaaa'));
+    };
+    await fill();
+    await net.answer(id, 'APPROVE');
+    await fill();
+    const { commit } = await net.get((await net.review(id)).ruling);
+    for (const validator of net.validators) {
+      validator.crash('kill');
+      const { archive } = validator.disk;
+      const files = archive.names().filter((name) => name.endsWith('.segment') && Number.parseInt(name, 10) <= commit);
+      archive.remove(files.sort().at(-1));
+    }
+    for (const validator of net.validators) await net.wait(validator.start());
+    await net.run(5_000);
+    await expect(net.get(id, 1)).rejects.toMatchObject({ code: 'NODE_STARTING' });
+  });
+
   test('asks for the record again if people approve it after its deletion, and never becomes a no', async () => {
     const net = await honestNetwork({ settings: { keepBodiesMs: DAY_MS }, terms: () => ({ withinMs: 3 * DAY_MS }) });
     const [soon, late] = [await net.call(0, loan('soon')), await net.call(0, loan('late'))];
