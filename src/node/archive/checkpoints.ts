@@ -1,6 +1,6 @@
 import { BoundedMap } from '../../bounded-map.ts';
 import { toHex } from '../../bytes.ts';
-import { PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../errors.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import {
   CHECKPOINT_PAGE_SEGMENTS,
@@ -15,7 +15,7 @@ import { merklePath } from '../../protocol/proofs/merkle-path.ts';
 import { decodeArchiveProof, encodeArchiveProof, isArchiveProof } from '../../protocol/proofs/seal.ts';
 import type { ArchiveContext } from './context.ts';
 import { AT, sealedSegments } from './leaves.ts';
-import { joined } from './ranges.ts';
+import { joined, type Range } from './ranges.ts';
 import type { Seals } from './seals.ts';
 
 /** Leaves that are hashed between two pauses. */
@@ -62,8 +62,10 @@ export class Checkpoints {
       const message = `The decision is in commit ${commit}, which the range ${range} leaves out. No proof of it passes this checkpoint.`;
       throw new PqError('PROOF_UNCOVERED', message, { commit, range });
     }
-    const { firsts, leaves, pageRoots } = await this.#tree(range);
-    if (!isArchiveProof(proof)) throw lacking(range);
+    const { firsts, leaves, pageRoots } = await this.#tree(range).catch((error: unknown) => {
+      throw isPqError(error, 'CHECKPOINT_RANGE') && this.#isToCome(spans) ? stillToCome(range) : error;
+    });
+    if (!isArchiveProof(proof)) throw stillToCome(range);
     const archived = decodeArchiveProof(proof);
     const position = firsts.indexOf(archived.seal.head.first);
     const page = Math.floor(position / CHECKPOINT_PAGE_SEGMENTS);
@@ -117,6 +119,14 @@ export class Checkpoints {
     return tree;
   }
 
+  /** True if the range may be right, because this node has yet to get some of its commits or seals. */
+  #isToCome(spans: readonly Range[]): boolean {
+    const { archive, reader } = this.#context;
+    const isOpen = (span: Range): boolean =>
+      archive.wanted.decisions.overlaps(span) || archive.catalog.within(span).some(({ isSealed }) => !isSealed);
+    return spans.at(-1)!.last > reader.finalCommit || spans.some(isOpen);
+  }
+
   #epochsUpTo(commit: number): Pick<Checkpoint, 'chainId' | 'epochs' | 'committee'> {
     const { committeeOf } = this.#context;
     const epochs: Checkpoint['epochs'][number][] = [];
@@ -133,6 +143,11 @@ function pageOf(leaves: Uint8Array, page: number): Uint8Array[] {
   const first = page * CHECKPOINT_PAGE_SEGMENTS;
   const length = Math.min(CHECKPOINT_PAGE_SEGMENTS, leaves.length / DIGEST_BYTES - first);
   return Array.from({ length }, (_, i) => leaves.subarray((first + i) * DIGEST_BYTES, (first + i + 1) * DIGEST_BYTES));
+}
+
+function stillToCome(range: string): PqError {
+  const message = `This node does not have all seals of the commits ${range} yet: ask another node, or try later.`;
+  return new PqError('NODE_STARTING', message, { range });
 }
 
 function lacking(range: string): PqError {

@@ -5,7 +5,7 @@ import { type JsonRecord, recordKey, recordProposal, recordText, saltIn } from '
 import { equalBytes, toHex } from '../../bytes.ts';
 import { clientMessageOf } from '../../client/file-names.ts';
 import { ID_BYTES, type Refusal, type SubmitResult } from '../../client/messages.ts';
-import { isPqError, PqError } from '../../errors.ts';
+import { PqError } from '../../errors.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';
 import { spansOf } from '../../protocol/proofs/checkpoint.ts';
 import type { DecisionRules, Proposal, ProposalId } from '../../protocol/types.ts';
@@ -167,12 +167,7 @@ export class RecordService {
     const { freshness, waiting, outcomes } = this.#parts;
     if (checkpoint !== undefined) {
       spansOf(checkpoint);
-      const sealed = await this.get(which, { ...options, proof: true, sealed: true });
-      return outcomes.covered(sealed, checkpoint).catch((error: unknown) => {
-        // The range may be right while this node catches up.
-        if (isPqError(error, 'CHECKPOINT_RANGE')) freshness.require('no decision has this id');
-        throw error;
-      });
+      return outcomes.covered(await this.get(which, { ...options, proof: true, sealed: true }), checkpoint);
     }
     freshness.require('this decision was made');
     if ((options.timeout ?? 0) > 0 && waiting.isFull) {

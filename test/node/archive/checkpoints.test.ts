@@ -72,6 +72,11 @@ test('a decision before the range, or between its spans, is refused', async () =
   }
 });
 
+test('a node that has yet to reach the end of a range does not call it wrong', async () => {
+  await expect(coveredAt(network, 0, 2, '1-60')).rejects.toEqual(code('NODE_STARTING'));
+  await expect(coveredAt(network, 0, 2, '1-29')).rejects.toEqual(code('CHECKPOINT_RANGE'));
+});
+
 test('a node refuses a range that is not made of its sealed segments', async () => {
   for (const range of ['1-29', '2-30', '1-60', '61-70']) {
     await expect(checkpointAt(network, 0, range), range).rejects.toEqual(code('CHECKPOINT_RANGE'));
