@@ -126,7 +126,7 @@ describe.each(variants)('batches of ML-DSA-65 signatures for $name', (kernels) =
 
   test('more keys in a batch than are held, and keys that begin alike', () => {
     const small = kernels.createVerifier({ maxKeys: 2 });
-    const like = edited(valid[0]!, 'publicKey', (bytes) => bytes.set([1], 1951));
+    const like = edited(valid[0]!, 'publicKey', (bytes) => bytes.set([bytes[1951]! ^ 1], 1951));
     const checks = [valid[0]!, valid[1]!, valid[2]!, like, valid[0]!, like, valid[3]!, valid[0]!, valid[1]!];
     for (let i = 0; i < 2; i++) {
       expect(small.verifyEach(checks)).toEqual([true, true, true, false, true, false, true, true, true]);
