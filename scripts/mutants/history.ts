@@ -102,8 +102,8 @@ export const HISTORY_MUTANTS: readonly Mutant[] = [
   {
     name: 'history: the keys of a lost segment count as never approved',
     file: 'node/archive/archive.ts',
-    from: 'this.loseKeys(...this.#gaps',
-    to: 'Array.of(...this.#gaps',
+    from: 'this.loseKeys(...added',
+    to: 'Array.of(...added',
     tests: ['node/archive/failures'],
   },
   {

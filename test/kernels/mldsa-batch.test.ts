@@ -57,7 +57,7 @@ const cases: readonly SignatureCheck[] = [
   ),
   edited(valid[0]!, 'message', (bytes) => bytes.reverse()),
   edited(valid[0]!, 'context', (bytes) => bytes.fill(1)),
-  edited(valid[3]!, 'publicKey', (bytes) => bytes.set([1], 1900)),
+  edited(valid[3]!, 'publicKey', (bytes) => bytes.set([bytes[1900]! ^ 1], 1900)),
   { ...valid[0]!, publicKey: valid[1]!.publicKey },
   { ...valid[0]!, publicKey: new Uint8Array(1952) },
   // Second encodings of the same hint: places not rising, a place twice, padding that is not zero, ends above ω.
