@@ -119,10 +119,14 @@ export class SignerWatch {
     return this.#current.notSigning;
   }
 
-  /** The places of members change with the epoch, and a caller may ask before the next look. */
+  /** A caller may ask before the next look, when the signer has just come back, or a new epoch has changed the places of members. */
   get #current(): Count {
     if (this.#epoch !== this.#parts.consensus.committee.epoch) {
       this.#advanceProgress(0);
+      this.#count();
+    }
+    if (this.#own === 'SIGNER' && this.#parts.ownReason() === null) {
+      this.#own = null;
       this.#count();
     }
     return this.#counted;
