@@ -19,8 +19,12 @@ const NODES = [0, 1, 2, 3];
 const IDLE_EVALUATIONS = 10;
 
 test('each alert links to a heading of the guide, and uses only metrics that exist', () => {
-  const headings = [...read('docs/operate.md').matchAll(/^#+ (.+)$/gm)];
-  const links = headings.map(([, heading]) => `docs/operate.md#${heading.toLowerCase().replaceAll(' ', '-')}`);
+  const links = ['docs/operate.md', 'docs/history.md'].flatMap((page) =>
+    Array.from(
+      read(page).matchAll(/^#+ (.+)$/gm),
+      ([, title]) => `${page}#${title.toLowerCase().replaceAll(' ', '-')}`,
+    ),
+  );
   for (const { annotations, expr } of RULES) {
     expect(links).toContain(annotations.runbook_url);
     for (const [, name] of expr.matchAll(new RegExp(`${PREFIX}(\\w+?)(?:_bucket)?\\b`, 'g'))) {

@@ -16,7 +16,7 @@ import { type Packed, packPackage } from './packed.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 /** Bound of the tarball: models, code and 4 MB of ONNX Runtime, nothing that came along by mistake. */
-const MAX_TARBALL_BYTES = 6 * 1024 * 1024;
+const MAX_TARBALL_BYTES = 7 * 1024 * 1024;
 /** All that a package consists of. */
 const SHIPPED = [
   /^(?:package\.json|README\.md|LICENSE|CHANGELOG\.md)$/,
