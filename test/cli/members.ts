@@ -69,7 +69,9 @@ export async function startMembers(models, { review = '{}', genesis = [], progra
     async ready(name) {
       const state = async () => {
         const client = await connect(apiOf(name));
-        return (await client.status()).ready && (await client.listReviews({ limit: 1 })).kinds.join();
+        const kinds = (await client.status()).ready && (await client.listReviews({ limit: 1 })).kinds.join();
+        // Reviews wait for every member, so any log may have the cause.
+        return kinds === '' ? Array.from(running.values(), ({ output }) => output).join('\n') : kinds;
       };
       await expect.poll(() => state().catch(() => running.get(name).output), SOON).toBe('loan');
     },

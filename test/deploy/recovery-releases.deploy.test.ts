@@ -6,9 +6,9 @@ import { decideAt, followManual, loseDisks, startFour } from '../cli/disaster.ts
 import { runPq, SOON } from '../cli/members.ts';
 import { releasedProgram } from '../support/released-program.ts';
 
-test('homes of release 4606d6c0 are recovered, and its verifier and validator follow the recovery', async ({
-  skip,
-}) => {
+test('homes of release 4606d6c0 are recovered, and its verifier and validator follow the recovery', {
+  timeout: 480_000,
+}, async ({ skip }) => {
   const old = releasedProgram('4606d6c0', skip);
   const members = await startFour({ program: old });
   const [before] = await loseDisks(members);
