@@ -1,6 +1,8 @@
 /** Causes the faults of a run: those that the settings ask for, at random times, and those of the script, at exact times. */
+
 import { equalBytes } from '../bytes.ts';
 import type { NodeProblem } from '../client/messages.ts';
+import { isPqError, PqError } from '../errors.ts';
 import {
   consentDigest,
   emptyUpgrade,
@@ -184,7 +186,11 @@ export class Stage {
   /** Lets the operators recover the network. `then` is told whether the lost members have got new keys. */
   recover(disaster: Disaster, then: (isDone: boolean) => void): void {
     const { world, invariants, wait } = this.#parts;
-    wait(new Operators(world, invariants).recover(disaster).then(then));
+    const refused = (error: unknown): never => {
+      if (!isPqError(error) || error.code.startsWith('SIM_')) throw error;
+      throw new PqError('SIM_RECOVERY', `Honest operators could not recover: ${error.code}: ${error.message}`);
+    };
+    wait(new Operators(world, invariants).recover(disaster).then(then, refused));
   }
 
   /** Sets the system clock of a validator `ms` ahead of the right time. */
