@@ -103,7 +103,10 @@ export class Mender {
       });
       for (const [i, row] of rows.entries()) {
         if (row !== undefined) borrowed?.endRun();
-        const entry = row?.entry ?? (await borrowed?.from(next, segment.footer.root !== ''));
+        const hasRoot = segment.footer.root !== '';
+        // Without a root, a damaged last row may stand for any number of rows that were cut off.
+        const isCounted = hasRoot || from + i + 1 < segment.footer.rows;
+        const entry = row?.entry ?? (isCounted ? await borrowed?.from(next, hasRoot) : undefined);
         if (entry === undefined) return void open()?.reportRow(from + i);
         const { commit, position } = await rewrite.add(entry, row ?? ownRowOf(open(), from + i, entry));
         next = { commit, position: position + 1 };

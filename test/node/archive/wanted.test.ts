@@ -175,6 +175,19 @@ describe('members with damage in different places of one segment', () => {
     expect(shown(member)).toEqual(before);
   });
 
+  test('take no file that was cut short for whole', async () => {
+    const { network, member } = await withClients([0, 1, 2], 24);
+    await network.wait(1000);
+    for (const i of [0, 1, 2]) network.members[i]!.crash(() => true);
+    member.disk.truncate(fileOf(member, /^0+11-20-/), 8 * ROW);
+    for (const i of [1, 2]) network.members[i]!.damage(/^0+11-20-/, 12 * ROW + 33);
+    for (const i of [0, 1, 2]) network.members[i]!.start();
+    const files = member.disk.names().filter((name) => name.startsWith('000000000011'));
+    await network.wait(60_000);
+    expect(member.wanted).toContain('decisions 14-20');
+    expect(member.disk.names()).toEqual(expect.arrayContaining(files));
+  });
+
   test('take no entry that a liar has changed', async () => {
     const { network, member, before } = await withClients([0, 1, 2], 24);
     for (const i of [0, 1, 2]) network.members[i]!.damage(/^0+11-20-/, (1 + 2 * i) * ROW + 33);
