@@ -11,11 +11,11 @@ export interface FlatTrees {
   readonly isFloat32: boolean;
   /** The first node of each tree. */
   readonly roots: Int32Array;
-  /** By node: its input. For a split by category, it is the bitwise complement of the input. A leaf has 0. */
+  /** The input that each node tests. A split by category stores its bitwise complement. A leaf has 0. */
   readonly inputs: Int32Array;
-  /** By node: its left child. A leaf names itself. */
+  /** The left child of each node. A leaf points to itself. */
   readonly lefts: Int32Array;
-  /** By node: values above it go right. It is infinite at a leaf. A split by category has the place of its set in `sets` here. */
+  /** The threshold of each node: larger values go right. A leaf has infinity. A split by category stores the place of its set in `sets`. */
   readonly thresholds: Float64Array;
   readonly leafValues: Float64Array;
   /**

@@ -24,7 +24,7 @@ export interface KnownAddress {
 export interface KnownNetwork {
   /** The encoded chain of epochs from genesis. */
   readonly chain?: Uint8Array | undefined;
-  /** Of two addresses for one name, the first counts. */
+  /** If a name has two addresses, the first one is used. */
   readonly addresses: readonly KnownAddress[];
 }
 

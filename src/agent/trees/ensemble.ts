@@ -20,10 +20,10 @@ export interface Ensemble extends FlatTrees {
   readonly base: number;
   /** The most splits from a root to a leaf. */
   readonly depth: number;
-  /** By input: its column, and how it is read. Splits share the inputs. */
+  /** The column of each input, and how it is read. Several splits may use one input. */
   readonly inputColumns: Int32Array;
   readonly inputReadings: Uint8Array;
-  /** By node: the weight of the training rows that reached it. */
+  /** The weight of the training rows that reached each node. */
   readonly covers: Float64Array;
 }
 

@@ -15,7 +15,7 @@ export interface ContributionColumns {
 /** Throws `USAGE_CONTRIBUTIONS` for a model without exact contributions. */
 export function contributionColumns(model: Model): ContributionColumns {
   if (!(model instanceof TreeModel)) {
-    const message = `--contributions needs the own file of LightGBM or XGBoost, and ${model.name} is none: write one with save_model.`;
+    const message = `--contributions works only with a file that LightGBM or XGBoost has written with save_model, and not with ${model.name}.`;
     throw new UsageError('USAGE_CONTRIBUTIONS', message, { file: model.name });
   }
   return {

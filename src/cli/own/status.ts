@@ -49,7 +49,7 @@ async function ask(home: string): Promise<NodeStatus> {
   }
 }
 
-/** What keeps the running validator of a home from deciding, and the members that do not sign. Null if there is nothing. Throws as `ask`. */
+/** Says why the running validator of a home cannot decide, and which members do not sign. Null if all is well. Throws as `ask`. */
 export async function troubleOf(home: string): Promise<string | null> {
   const status = await ask(home);
   const lines = [...(status.problem === null ? [] : [PROBLEMS[status.problem]]), ...notSigningLines(status)];

@@ -97,7 +97,7 @@ export class Catalog {
       this.#onDamage({ what: 'details', file, first: part.first, last: part.last });
     }
     if (footer.rows === 0 && !this.#footers.has(part) && this.#hasSealedRows(part)) {
-      // The file of a quiet segment is in its place. One row is counted, which readers then find damaged.
+      // A file without rows has replaced this segment. Counting one row makes readers find the damage.
       footer = { ...footer, rows: 1, root: '' };
     }
     this.#footers.set(part, footer);

@@ -36,7 +36,7 @@ export class Restorer {
   readonly #fetcher: Fetcher;
   readonly #mender: Mender;
   readonly #certified: CertifiedFetcher;
-  /** The last failure with each file, or with the gap that begins with a commit. `wants`: what was wanted there. */
+  /** The last failed repair of each file or gap, keyed by its first commit. `wants` says what was missing then. */
   readonly #tried = new Map<number, { readonly wants: string; readonly atMs: number; readonly pauseMs: number }>();
   #announced = '';
 

@@ -40,8 +40,8 @@ export function readState(disk: ArchiveDisk): ArchiveState | undefined {
 }
 
 /**
- * True if somebody has put back an older state. The archive is synced before each snapshot, so rows that the state lacks are otherwise those
- * of later commits, which a start executes again.
+ * True if somebody has put back an older state. The archive is synced before each snapshot. So a state that is older than the newest snapshot
+ * must still name every row on the disk.
  */
 export function isOutdated(disk: ArchiveDisk, { lastCommit, open }: ArchiveState, snapshotIndex: number): boolean {
   if (lastCommit >= snapshotIndex) return false;

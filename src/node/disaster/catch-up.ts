@@ -6,7 +6,7 @@ import type { Validator } from '../../protocol/committee/members.ts';
 import { namesOf, type SurvivorReport, stakeOf } from './plan.ts';
 
 export interface Positions {
-  /** By epoch, up to the one that the plan ends. */
+  /** The committee of each epoch, up to the one that the plan ends. */
   readonly committees: readonly Pick<Committee, 'validators' | 'origin'>[];
   readonly next: Pick<Committee, 'validators' | 'validity'>;
   readonly reports: readonly Pick<SurvivorReport, 'name' | 'commit'>[];
@@ -37,7 +37,7 @@ export function requireCatchUp({ committees, next, reports, firstCommitIndex, la
   const advice =
     holders.length === 0
       ? 'Keep a survivor that has the last commit.'
-      : `Keep ${namesOf(holders)}, and give --leave for more and more of the others, until the plan is made. These can join again afterwards.`;
+      : `Keep ${namesOf(holders)}, and add --leave for one of the others at a time, until the plan is accepted. These can join again afterwards.`;
   const message = `${namesOf(others)} would need a snapshot, and too little stake could offer one. ${advice}`;
   throw new PqError('RECOVERY_NO_SNAPSHOT', message, { names: others.map(({ name }) => name) });
 }

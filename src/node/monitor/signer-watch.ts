@@ -77,7 +77,7 @@ interface Count {
 export class SignerWatch {
   readonly #parts: SignerWatchParts;
   readonly #sessions = new Map<PeerNumber, Session>();
-  /** By author. It outlasts a session, so a member that connects again must still make a block. */
+  /** The progress of each member. It is kept when a session ends, so a member that connects again must still make a block. */
   #progress: Progress[] = [];
   #epoch = -1;
   #counted: Count = { signers: [], notSigning: [], stake: 0 };
