@@ -11,7 +11,7 @@ export interface Categories {
   readonly isClosed: boolean;
 }
 
-interface Column {
+export interface Column {
   readonly input: string;
   readonly column: number;
 }
@@ -20,11 +20,9 @@ interface Column {
 const MAX_COLUMNS = 4096;
 const KEEPS_COLUMNS = new Set(['Identity', 'Reshape', 'Flatten', 'Squeeze', 'Unsqueeze', 'Imputer']);
 
-/** The categories that the graph's encoders know, for each input's name. `widths`: the number of values in one row of each input. */
-export function categoriesOf(wiring: Wiring, widths: ReadonlyMap<string, number | null>): Record<string, Categories[]> {
+/** The columns of each input. `widths`: the number of values in one row of each input. */
+export function inputColumns(widths: ReadonlyMap<string, number | null>): Map<string | undefined, readonly Column[]> {
   const columns = new Map<string | undefined, readonly Column[]>();
-  const found = new Map<Column, Categories>();
-  const imputed = new Map<Column, number>();
   for (const [input, width] of widths) {
     if (width === null || width > MAX_COLUMNS) continue;
     columns.set(
@@ -32,6 +30,14 @@ export function categoriesOf(wiring: Wiring, widths: ReadonlyMap<string, number 
       Array.from({ length: width }, (_, column) => ({ input, column })),
     );
   }
+  return columns;
+}
+
+/** The categories that the graph's encoders know, for each input's name. `widths`: as for {@link inputColumns}. */
+export function categoriesOf(wiring: Wiring, widths: ReadonlyMap<string, number | null>): Record<string, Categories[]> {
+  const columns = inputColumns(widths);
+  const found = new Map<Column, Categories>();
+  const imputed = new Map<Column, number>();
   // Exporters write a node after the nodes that it reads.
   for (const node of wiring.graph.node) {
     const passed = columnsAfter(node, wiring, columns);
@@ -55,7 +61,7 @@ export function categoriesOf(wiring: Wiring, widths: ReadonlyMap<string, number 
 }
 
 /** The columns of the inputs that a node passes on unchanged; undefined if it computes other values. */
-function columnsAfter(
+export function columnsAfter(
   node: NodeProto,
   wiring: Wiring,
   columns: ReadonlyMap<string | undefined, readonly Column[]>,

@@ -8,17 +8,17 @@ interface EncodedFeature extends Categories {
   readonly tensor: number;
 }
 
-/** The features that go into an encoder. `features`: the list of the extractor. `categories`: those of each of its tensors. */
-export function encodedFeatures(
+/** Adds its feature to each column. `features`: the list of the extractor. `columns`: some of each of its tensors. */
+export function featuresIn<Place extends { readonly column: number }>(
   { tensors }: Extractor,
   features: readonly string[],
-  categories: readonly (readonly Categories[])[],
-): EncodedFeature[] {
+  columns: readonly (readonly Place[])[],
+): (Place & Pick<EncodedFeature, 'feature' | 'tensor'>)[] {
   let next = 0;
   return tensors.flatMap(({ width }, tensor) => {
     const first = next;
     next += width;
-    return categories[tensor]!.map((each) => ({ ...each, tensor, feature: features[first + each.column]! }));
+    return columns[tensor]!.map((each) => ({ ...each, tensor, feature: features[first + each.column]! }));
   });
 }
 

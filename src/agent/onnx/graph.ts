@@ -2,8 +2,9 @@
 import { type GraphProto, type NodeProto, TensorProto_DataType, type ValueInfoProto } from 'onnx-buf';
 import { PqError } from '../../errors.ts';
 import { MAX_ROW_ELEMENTS } from '../limits.ts';
-import { type Categories, categoriesOf } from './categories.ts';
+import { type Categories, type Column, categoriesOf } from './categories.ts';
 import type { Classes } from './classes.ts';
+import { columnsWithoutDirection } from './lossy-exports.ts';
 import { type ScoreKind, scoreKindOf } from './margins.ts';
 import { type TensorFacts, widthOf } from './tensor-facts.ts';
 import { type TextStep, textStepsOf } from './vectorizers.ts';
@@ -35,6 +36,8 @@ export interface GraphFacts {
   readonly scores: Readonly<Record<string, ScoreKind>>;
   /** The columns that an encoder reads, for each input. */
   readonly categories: Readonly<Record<string, readonly Categories[]>>;
+  /** The columns in which a NaN takes other branches of the trees than in Python. */
+  readonly withoutDirection: readonly Column[];
   readonly unusedInputs: readonly string[];
   /** The steps that texts need before the graph gets them, for each input. */
   readonly textSteps: Readonly<Record<string, readonly TextStep[]>>;
@@ -89,6 +92,7 @@ export function graphFacts(graph: GraphProto, classes: Classes, float16: readonl
       );
     }
   }
+  const widths = new Map(inputs.map((input) => [input.name, widthOf(input)]));
   const makers = outputs.map(({ name }) => [name, wiring.sourceOf(name)] as const);
   return {
     inputs,
@@ -97,7 +101,8 @@ export function graphFacts(graph: GraphProto, classes: Classes, float16: readonl
     classes,
     madeBy: Object.fromEntries(makers.map(([name, node]) => [name, node ? operatorOf(node) : ''])),
     scores: Object.fromEntries(makers.map(([name, node]) => [name, scoreKindOf(node, wiring)])),
-    categories: categoriesOf(wiring, new Map(inputs.map((input) => [input.name, widthOf(input)]))),
+    categories: categoriesOf(wiring, widths),
+    withoutDirection: columnsWithoutDirection(wiring, widths),
     unusedInputs: unusedOf(wiring, inputs),
     textSteps: Object.fromEntries(inputs.map(({ name }) => [name, textStepsOf(wiring, name)])),
     mixesRows: graph.node.some(mixesRows),

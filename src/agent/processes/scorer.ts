@@ -13,7 +13,7 @@ import {
   type InputSlot,
 } from '../features/extractor.ts';
 import type { Row } from '../features/fields.ts';
-import { encodedFeatures, refusingUnknown } from '../onnx/encoded-features.ts';
+import { featuresIn, refusingUnknown } from '../onnx/encoded-features.ts';
 import type { GraphFacts } from '../onnx/graph.ts';
 import type { Head } from '../onnx/head.ts';
 import { type TensorFacts, tensorText, widthOf } from '../onnx/tensor-facts.ts';
@@ -60,7 +60,7 @@ function extractorOf(plan: ScorePlan, slots: readonly InputSlot[]): Extractor {
   const extractor = extractorFor(input, parameters, slots);
   if (typeof input === 'string') return extractor;
   const known = inputs.map(({ name }) => categories[name] ?? []);
-  return refusingUnknown(extractor, encodedFeatures(extractor, input, known));
+  return refusingUnknown(extractor, featuresIn(extractor, input, known));
 }
 
 /** Throws `MODEL_INPUT` if the tensors of a named extractor do not fit the graph's inputs. */
