@@ -123,3 +123,14 @@ export function namesOf({ cells }: GridRow, notes: string[]): (string | null)[] 
 export function dateText(date: Date): string {
   return Number.isNaN(date.getTime()) ? 'invalid date' : date.toISOString().replace(/(?:T00:00:00)?\.000Z$|Z$/, '');
 }
+
+/** A time of day or a duration: `08:20:00`, `36:00:00`. A fraction of a second has three, six or nine digits. */
+export function timeText(nanoseconds: bigint): string {
+  if (nanoseconds < 0n) return `-${timeText(-nanoseconds)}`;
+  const seconds = nanoseconds / 1_000_000_000n;
+  const parts = [seconds / 3600n, (seconds / 60n) % 60n, seconds % 60n].map((part) => String(part).padStart(2, '0'));
+  const fraction = String(nanoseconds % 1_000_000_000n)
+    .padStart(9, '0')
+    .replace(/(?:000)+$/, '');
+  return parts.join(':') + (fraction === '' ? '' : `.${fraction}`);
+}

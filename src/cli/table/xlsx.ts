@@ -14,11 +14,13 @@ import {
   isBlank,
   NOT_CALCULATED,
   SAMPLE_ROWS,
+  timeText,
 } from './grid.ts';
 import { refuseBytes, STREAMED } from './limits.ts';
 import { listed } from './problem.ts';
 import type { TableOptions } from './row.ts';
 import { contentOf, damaged, type Source } from './source.ts';
+import { cellFormats, withShownTexts } from './xlsx-formats.ts';
 
 /** All cells of a workbook are in memory at once. */
 const MAX_XML_BYTES = 128 * 1024 * 1024;
@@ -83,11 +85,8 @@ function cellOf(value: unknown): Json {
   if (!(value instanceof Date)) return value as Json;
   // A workbook stores fractions of days, and the library rounds them down: 08:20 would be 08:19:59.999.
   const date = value.getUTCMilliseconds() === 999 ? new Date(value.getTime() + 1) : value;
-  return date.getTime() >= DAY_ZERO && date.getTime() < DAY_ZERO + DAY_MS ? timeText(date) : dateText(date);
-}
-
-function timeText(date: Date): string {
-  return date.toISOString().replace(/^.*T|(?:\.000)?Z$/g, '');
+  const ms = date.getTime() - DAY_ZERO;
+  return ms >= 0 && ms < DAY_MS ? timeText(BigInt(ms) * 1_000_000n) : dateText(date);
 }
 
 /** The library has no limits, and reads errors as empty cells. So it gets a new archive of parts that were measured and corrected. */
@@ -114,33 +113,16 @@ async function checkedWorkbook(source: Source, maxBytes: number): Promise<Buffer
     }
     parts.set(file.path, xml);
   }
-  const widths = paddedStyles(parts.get('xl/styles.xml') ?? '');
+  const formats = cellFormats(parts.get('xl/styles.xml') ?? '');
+  // The library knows only the spelling 1, and LibreOffice writes true.
+  parts.set('xl/workbook.xml', parts.get('xl/workbook.xml')!.replace(/\bdate1904=["']true["']/, 'date1904="1"'));
   // XlsxWriter stores 0 as the result of every formula, and asks Excel to calculate them.
   const isStale = /<(?:\w+:)?calcPr\s[^<>]*\bfullCalcOnLoad=["'](?:1|true)["']/.test(parts.get('xl/workbook.xml')!);
   const corrected = [...parts].map(([path, xml]) => [
     path,
-    Buffer.from(withLeadingZeros(withVisibleErrors(xml, isStale), widths), 'latin1'),
+    Buffer.from(withShownTexts(withVisibleErrors(xml, isStale), formats), 'latin1'),
   ]);
   return Buffer.from(zipSync(Object.fromEntries(corrected), { level: 0 }).buffer);
-}
-
-/** For each style of cells, the number of digits of a format such as `00000`; 0 for other formats. */
-function paddedStyles(xml: string): number[] {
-  const idOf = (tag: string): string | undefined => /\snumFmtId="(\d+)"/.exec(tag)?.[1];
-  const formats = new Map<string | undefined, number>();
-  for (const [tag] of xml.matchAll(/<numFmt\s[^<>]*/g))
-    formats.set(idOf(tag), /\sformatCode="(0{2,20})"/.exec(tag)?.[1]?.length ?? 0);
-  const [, styles = ''] = xml.split(/<\/?cellXfs\b/, 2);
-  return Array.from(styles.matchAll(/<xf\s[^<>]*/g), ([tag]) => formats.get(idOf(tag)) ?? 0);
-}
-
-/** Turns a number that is shown as the postcode 01067 into this text, as saving the sheet as CSV does. */
-function withLeadingZeros(xml: string, widths: readonly number[]): string {
-  if (widths.every((width) => width === 0)) return xml;
-  return xml.replace(/<c (r="\w+") s="(\d+)"(?: t="n")?><v>(\d+)<\/v>/g, (cell, address, style, digits) => {
-    const width = widths[Number(style)] ?? 0;
-    return digits.length < width ? `<c ${address} t="str"><v>${digits.padStart(width, '0')}</v>` : cell;
-  });
 }
 
 /** Rows times columns, up to the last row and the last column that has a value. */

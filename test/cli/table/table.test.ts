@@ -231,6 +231,46 @@ test('Parquet keeps every digit of a decimal with a scale', async () => {
   ]);
 });
 
+test('Parquet gives the same text for a time in every unit, and also inside of lists and maps', async () => {
+  const [time, utc] = ['08:20:00', '2024-03-01T08:20:00.000Z'];
+  const visits = [{ at: time, paid: '12345678901234567.89', share: 0.1 }];
+  expect((await readFile(fixture('times.parquet'))).data).toEqual([
+    { ms: time, us: time, ns: time, seen: [utc, null], visits, opens: { monday: [time] }, single: [{ at: utc }] },
+    { ms: '00:00:01.500', us: '23:59:59.999999', seen: [] },
+  ]);
+});
+
+test.each([1, 2])(
+  'Parquet with pages of version %i is refused if a value does not fit its checksum',
+  async (version) => {
+    const bytes = readFileSync(fixture(`checksums-${version}.parquet`));
+    expect((await read(bytes)).data.map(({ amount }) => amount)).toEqual([48_000, 7, 9]);
+    bytes[bytes.indexOf(Buffer.from(Uint32Array.of(48_000).buffer)) + 1] = 0;
+    await expect(read(bytes)).rejects.toMatchObject({
+      code: 'FILE_DAMAGED',
+      message: expect.stringContaining('amount fails its checksum'),
+    });
+  },
+);
+
+test('Parquet with a type that is not supported is refused with the column and the type', async () => {
+  const error = await readFile(fixture('interval.parquet')).catch((thrown) => thrown);
+  expect(error.code).toBe('FILE_FORMAT');
+  expect(error.message).toMatch(/column term .* INTERVAL/);
+});
+
+test.each([
+  [1900, '1'],
+  [1904, '1'],
+  [1904, 'true'],
+])('a workbook that counts days from %i (flag %s) gives times, dates and durations', async (year, flag) => {
+  const parts = unzipSync(readFileSync(fixture(`times-${year}.xlsx`)));
+  const workbook = Buffer.from(parts['xl/workbook.xml']!).toString();
+  parts['xl/workbook.xml'] = strToU8(workbook.replace('date1904="1"', `date1904="${flag}"`));
+  const durations = { hours: '36:00:00', builtin: '08:20:00', minutes: '-01:30:00', sum: '72:00:00' };
+  expect((await read(zipSync(parts))).data).toEqual([{ time: '08:20:00', day: '2024-03-01T08:20:00', ...durations }]);
+});
+
 test('Parquet gives ids, decimals, floats, dates and structs without loss', async () => {
   const { data, columns } = await readFile(fixture('types.parquet'));
   expect(data).toEqual([

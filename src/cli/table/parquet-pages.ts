@@ -1,0 +1,26 @@
+/** Checks the pages of a Parquet file against their checksums, which the library does not read. */
+import { crc32 } from 'node:zlib';
+import type { FileMetaData } from 'hyparquet';
+import { deserializeTCompactProtocol } from 'hyparquet/src/thrift.js';
+
+/** Throws a `RangeError` that names the column of a changed page. A page need not have a checksum. */
+export function checkPages(file: ArrayBuffer, { row_groups }: FileMetaData): void {
+  // The chunks of a sound file do not overlap, so no byte is checked twice.
+  let unchecked = file.byteLength;
+  for (const { meta_data: chunk } of row_groups.flatMap(({ columns }) => columns)) {
+    if (chunk === undefined || chunk.num_values === 0n) continue;
+    const length = Number(chunk.total_compressed_size);
+    unchecked -= length;
+    if (unchecked < 0) throw new RangeError('its columns are larger than the file');
+    const view = new DataView(file, Number(chunk.dictionary_page_offset || chunk.data_page_offset), length);
+    for (const reader = { view, offset: 0 }; reader.offset < length - 1; ) {
+      const { field_3: size, field_4: checksum } = deserializeTCompactProtocol(reader);
+      const isChanged =
+        !(size >= 0) ||
+        (checksum !== undefined &&
+          crc32(new Uint8Array(file, view.byteOffset + reader.offset, size)) !== checksum >>> 0);
+      if (isChanged) throw new RangeError(`a page of the column ${chunk.path_in_schema.join('.')} fails its checksum`);
+      reader.offset += size;
+    }
+  }
+}
