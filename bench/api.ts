@@ -125,6 +125,7 @@ function stubService(): NodeService {
     identity: { saltKey: new Uint8Array(32) },
     agent: { unjudged: () => null },
     application: {},
+    learning: {},
     clock: wallClock(),
     randomSalt: () => randomBytes(16),
     store: { lastCommitIndex: 0 },

@@ -73,6 +73,7 @@ async function startNode(index: number): Promise<RunningNode> {
     },
     clock: new ProcessClock(world.clock, life, 0),
     store,
+    labels: disk.labels,
     lastSigned: new LastSigned(store, await disk.openRecord(life)),
     agent: {
       ...agent,

@@ -43,6 +43,10 @@ export class BoundedMap<Key, Value> {
     }
   }
 
+  entries(): [Key, Value][] {
+    return [...this.#entries];
+  }
+
   get size(): number {
     return this.#entries.size;
   }

@@ -112,7 +112,8 @@ export class Jury {
 
   /** Stores a label, and processes it soon in the background. If too many are waiting, the oldest are dropped. */
   learn(lesson: Lesson): void {
-    if (lesson.isHeldOut) this.#sharedFor(lesson.item.kind)?.holdOut(lesson);
+    if (lesson.isCorrection) this.#sharedFor(lesson.item.kind)?.correct(lesson);
+    else if (lesson.isHeldOut) this.#sharedFor(lesson.item.kind)?.holdOut(lesson);
     this.#lessons.push(lesson);
     if (this.#lessons.length > 2 * MAX_LESSONS) this.#lessons = this.#lessons.slice(-MAX_LESSONS);
     if (!this.#isStudying) void this.#study();

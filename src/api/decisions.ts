@@ -33,8 +33,9 @@ import {
   type ProposeManyResponseSchema,
   type ProposeRequest,
   type Record as RecordMessage,
+  type ReportManyRequest,
+  type ReportManyResponseSchema,
   type ReportRequest,
-  ReportRequest_Label,
   type ReportResponseSchema,
   Review_Answer,
   type SharedModelRequest,
@@ -44,6 +45,7 @@ import {
   Vote_Verdict,
   type WatchRequest,
 } from './gen/pq/v1/pq_pb.ts';
+import { isReject, labelResultOf, namedLabelOf } from './label-messages.ts';
 import { proposalOf, queryOf } from './messages.ts';
 import type { Outcome } from './outcome.ts';
 import type { ReviewAnswer } from './review.ts';
@@ -146,19 +148,27 @@ export class DecisionsService {
     };
   }
 
-  async report(request: ReportRequest): Promise<MessageInitShape<typeof ReportResponseSchema>> {
+  async report(
+    request: ReportRequest,
+    { caller }: CallContext,
+  ): Promise<MessageInitShape<typeof ReportResponseSchema>> {
     const { id, label, publish, record, salt, expireTime } = request;
     const given = record && { record: recordOf(record), salt, expiryMs: expiryOf(expireTime) ?? 0 };
-    if (label === ReportRequest_Label.LABEL_UNSPECIFIED) {
-      throw new PqError('REPORT_LABEL', 'Say what should have become of the proposal: "label": "APPROVE" or "REJECT".');
-    }
-    const { models, published } = await this.#service().report(
-      id,
-      label === ReportRequest_Label.REJECT,
-      publish,
-      given,
-    );
+    const { models, published } = await this.#service().report(id, isReject(label), publish, given, caller.client);
     return { models: [...models], published: [...published] };
+  }
+
+  async reportMany(
+    { labels, publish, sample }: ReportManyRequest,
+    { caller }: CallContext,
+  ): Promise<MessageInitShape<typeof ReportManyResponseSchema>> {
+    const service = this.#service();
+    const results = await service.labels.reportMany(
+      labels.map(namedLabelOf),
+      { by: caller.client ?? '', publish },
+      sample,
+    );
+    return { results: results.map(labelResultOf), kinds: service.namedKinds() };
   }
 
   async explain({ id }: ExplainRequest): Promise<MessageInitShape<typeof ExplainResponseSchema>> {

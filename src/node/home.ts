@@ -1,5 +1,5 @@
-/** The home directory of a validator. The node owns `data/`, and the operator owns the other files. */
-import { existsSync } from 'node:fs';
+/** The home directory of a validator. The node owns `data/` and `labels/`, and the operator owns the other files. */
+import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toHex } from '../bytes.ts';
@@ -15,11 +15,15 @@ import { decodeText } from '../text.ts';
 /** A genesis document of 128 validators has about 0.5 MB, and an application's first state some more. */
 const MAX_GENESIS_BYTES = 64 * 1024 * 1024;
 
+export const LABELS_FILE = 'labels.jsonl';
+
 export interface HomePaths {
   /** Settings of the operator; may be absent. */
   readonly config: string;
   readonly genesis: string;
   readonly keystore: string;
+  /** The folder of {@link LABELS_FILE}. It is outside `data/`, because a backup restores it. */
+  readonly labels: string;
   readonly data: string;
   readonly snapshots: string;
   readonly archive: string;
@@ -37,6 +41,7 @@ export function homePaths(home: string): HomePaths {
     config: join(home, 'config.yaml'),
     genesis: join(home, 'genesis.json'),
     keystore: join(home, 'keystore.json'),
+    labels: join(home, 'labels'),
     data,
     snapshots: join(data, 'snapshots'),
     archive: join(data, 'archive'),
@@ -44,6 +49,15 @@ export function homePaths(home: string): HomePaths {
     neverSigned: join(data, 'never-signed'),
     diskCheck: join(data, 'disk-check'),
   };
+}
+
+/** Copies the labels to a backup, or to a home with new keys. The validator may run. Returns false if it has none. */
+export function copyLabels(home: string, to: string): boolean {
+  const file = join(homePaths(home).labels, LABELS_FILE);
+  if (!existsSync(file)) return false;
+  mkdirSync(homePaths(to).labels, { recursive: true, mode: 0o700 });
+  copyFileSync(file, join(homePaths(to).labels, LABELS_FILE));
+  return true;
 }
 
 /** The path of the genesis document in a home of protocol version 1 (release 03e62a6). Undefined for any other folder. */

@@ -46,6 +46,8 @@ export interface NodeParts {
   readonly local: Partial<LocalParameters>;
   readonly snapshots: SnapshotStore;
   readonly archive: ArchiveDisk;
+  /** The folder of the labels. */
+  readonly labels: ArchiveDisk;
   readonly history: HistoryOptions;
   /** Encoded closing certificates that lead to a later committee than the store knows. */
   readonly epochs?: Uint8Array | undefined;

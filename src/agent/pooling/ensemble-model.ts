@@ -167,8 +167,8 @@ export class EnsembleModel implements Model {
     await Promise.all(
       this.#members.map(async ({ model, record }) => {
         const answer = await assess(model, items, budget);
-        for (const [i, { reject, isFinding }] of labelled.entries())
-          record.add(answer?.p[i] ?? Number.NaN, reject, isFinding);
+        for (const [i, each] of labelled.entries())
+          record.add(answer?.p[i] ?? Number.NaN, each.reject, each.isFinding, each);
         try {
           await model.learn?.(labelled);
         } catch {

@@ -4,6 +4,7 @@ import { LESSON_ITEMS } from '../limits.ts';
 import type { LabelledItem, Model } from '../model.ts';
 import type { ProposalData } from '../proposals.ts';
 import { pooledOpinion } from './pooled-opinion.ts';
+import type { TrackedItem } from './track-record.ts';
 
 /** Maximum number of held-out proposals of each label that are kept for the comparison. So common ones never displace rare ones. */
 const MAX_HELD_OUT = 250;
@@ -24,7 +25,7 @@ export interface LabelledOpinions extends Opinions {
   readonly reject: boolean;
 }
 
-interface HeldOut extends LabelledItem {
+interface HeldOut extends TrackedItem {
   /** See {@link Opinions}. */
   readonly own: number;
 }
@@ -39,7 +40,7 @@ export class SharedOrOwn {
   readonly #own: () => Model | undefined;
   #heldOut: readonly HeldOut[] = [];
   /** Held-out proposals that the agent's own models have not judged yet. */
-  #waiting: LabelledItem[] = [];
+  #waiting: TrackedItem[] = [];
   /** Number of held-out proposals so far, and of those among them that should be rejected. */
   readonly #seen = { all: 0, bad: 0 };
   #isHelpful = false;
@@ -76,10 +77,19 @@ export class SharedOrOwn {
   }
 
   /** Takes a labelled proposal that no shared model learns from. It counts after {@link study}. */
-  holdOut(labelled: LabelledItem): void {
+  holdOut(labelled: TrackedItem): void {
     this.#seen.all++;
     this.#seen.bad += Number(labelled.reject);
     if (this.#waiting.push(labelled) > 4 * MAX_HELD_OUT) this.#waiting = newestOfEachLabel(this.#waiting);
+  }
+
+  /** Takes the corrected label of a proposal, if that was held out. */
+  correct(labelled: TrackedItem): void {
+    const isOther = ({ id }: TrackedItem): boolean => id !== labelled.id;
+    if (this.#heldOut.every(isOther) && this.#waiting.every(isOther)) return;
+    this.#heldOut = this.#heldOut.filter(isOther);
+    this.#waiting = [...this.#waiting.filter(isOther), labelled];
+    this.#seen.bad += labelled.reject ? 1 : -1;
   }
 
   /** True while {@link study} has something to do. */

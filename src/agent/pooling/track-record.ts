@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../bounded-map.ts';
 import type { LabelledItem } from '../model.ts';
 
 /** Factor for the old loss when a new labelled proposal is added. */
@@ -9,7 +10,29 @@ export const DRIFT_TOLERANCE = 0.05;
 /** Labelled proposals that a model must judge well before it votes again. */
 export const RECOVERY_PROPOSALS = 100;
 
-export interface TrackedItem extends LabelledItem {
+/** Labels that a correction can replace. An older one has no weight left. */
+const REPLACEABLE_LABELS = 2000;
+
+/** Where a person's label comes from. */
+export interface LabelOrigin {
+  /** Names the record. A later label with this name replaces the earlier one. */
+  readonly id?: string | undefined;
+  /** True if the record had the opposite label. */
+  readonly isCorrection?: boolean | undefined;
+  /**
+   * True if the label is not part of a fair sample. On a list of chargebacks, a good model looks bad, and one that rejects everything looks
+   * perfect. So such a label counts neither for weights nor for drift.
+   */
+  readonly isSelected?: boolean | undefined;
+}
+
+interface Entry {
+  score: number;
+  /** The number of earlier labels in the loss; undefined if it is not in the loss. */
+  readonly place: number | undefined;
+}
+
+export interface TrackedItem extends LabelledItem, LabelOrigin {
   /** True for a person's finding in a review. Every model does badly on undecided records, so they say nothing about drift. */
   readonly isFinding?: boolean;
 }
@@ -24,7 +47,12 @@ export class TrackRecord {
   readonly #expected: number | undefined;
   #loss = 0;
   /** The newest Brier scores since the model last started or stopped voting. */
-  #scores: number[] = [];
+  #scores: Entry[] = [];
+  /** The same without selected labels. */
+  #sample: Entry[] = [];
+  readonly #entries = new BoundedMap<string, Entry>(REPLACEABLE_LABELS);
+  /** The number of labels in the loss. */
+  #weighed = 0;
   #hasDrifted = false;
 
   /** `expected`: the Brier score that the model's card promises. Without one, no drift is noticed. */
@@ -48,25 +76,34 @@ export class TrackRecord {
 
   /** Mean Brier score of the newest labelled proposals; null before the first. */
   get brier(): number | null {
-    return this.labels === 0 ? null : this.#mean(this.labels);
+    return this.labels === 0 ? null : meanOf(this.#scores);
   }
 
   /**
    * Takes the p that the model gives for a proposal, and its label. A proposal that the model could not judge does not count. A finding
    * counts only for {@link loss}.
    */
-  add(p: number, reject: boolean, isFinding = false): void {
+  add(p: number, reject: boolean, isFinding = false, { id, isSelected }: LabelOrigin = {}): void {
     if (!Number.isFinite(p)) return;
     const score = (p - Number(reject)) ** 2;
-    this.#loss = MEMORY * this.#loss + score;
+    const former = id === undefined ? undefined : this.#entries.get(id);
+    if (former !== undefined) {
+      if (former.place !== undefined)
+        this.#loss += MEMORY ** (this.#weighed - 1 - former.place) * (score - former.score);
+      former.score = score;
+      return;
+    }
+    const entry = { score, place: isSelected ? undefined : this.#weighed++ };
+    if (id !== undefined) this.#entries.set(id, entry);
+    if (!isSelected) this.#loss = MEMORY * this.#loss + score;
     if (isFinding) return;
-    this.#scores = [...this.#scores, score].slice(-DRIFT_PROPOSALS);
-    if (this.#expected === undefined) return;
-    const needed = this.#hasDrifted ? RECOVERY_PROPOSALS : DRIFT_PROPOSALS;
-    if (this.labels < needed) return;
-    const isBad = this.#mean(needed) > this.#expected + DRIFT_TOLERANCE;
+    if (this.#scores.push(entry) > DRIFT_PROPOSALS) this.#scores.shift();
+    if (this.#expected === undefined || isSelected) return;
+    if (this.#sample.push(entry) > DRIFT_PROPOSALS) this.#sample.shift();
+    if (this.#sample.length < (this.#hasDrifted ? RECOVERY_PROPOSALS : DRIFT_PROPOSALS)) return;
+    const isBad = meanOf(this.#sample) > this.#expected + DRIFT_TOLERANCE;
     // A model that stays bad is judged again after the next hundred proposals.
-    if (isBad || this.#hasDrifted) this.#scores = [];
+    if (isBad || this.#hasDrifted) [this.#scores, this.#sample] = [[], []];
     this.#hasDrifted = isBad;
   }
 
@@ -75,8 +112,8 @@ export class TrackRecord {
     if (!this.#hasDrifted) return null;
     return `is worse than its card says by more than ${DRIFT_TOLERANCE} (Brier score of ${DRIFT_PROPOSALS} labelled proposals): it abstains until it has judged ${RECOVERY_PROPOSALS} well. Train it again`;
   }
+}
 
-  #mean(newest: number): number {
-    return this.#scores.slice(-newest).reduce((sum, score) => sum + score, 0) / newest;
-  }
+function meanOf(entries: readonly Entry[]): number {
+  return entries.reduce((sum, { score }) => sum + score, 0) / entries.length;
 }

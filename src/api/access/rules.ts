@@ -53,6 +53,7 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ['/v1/record', READ],
 
   ['Report', ['report']],
+  ['ReportMany', ['report']],
 
   ['Explain', REVIEW],
   ['ListReviews', REVIEW],

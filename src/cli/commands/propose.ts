@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import type { Field } from '../../agent/features/fields.ts';
 import { ANY_KIND } from '../../agent/proposals.ts';
-import { isPqError, PqError } from '../../errors.ts';
+import { isPqError } from '../../errors.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
 import { fieldsWithoutColumn, requireColumns } from '../model/columns.ts';
@@ -12,15 +12,15 @@ import { DEFAULT_KIND, DEFAULT_LABEL, readingFor } from '../model/records.ts';
 import { collect, integer } from '../options.ts';
 import { OutputFile, printedOutput } from '../propose/output.ts';
 import { MAX_ROWS, TableRecords } from '../propose/records.ts';
-import { proposeAll, type RunOptions, type RunReport } from '../propose/run.ts';
+import { proposeAll, type RunReport } from '../propose/run.ts';
 import { addTargetOptions, findTarget, type Network, reachTarget, type TargetOptions } from '../propose/target.ts';
+import { type Surroundings, withSurroundings } from '../surroundings.ts';
 import { labelColumnOf } from '../table/labels.ts';
 import { STREAMED } from '../table/limits.ts';
 import { addTableOptions, TABLE_HELP, type TableFlags } from '../table/options.ts';
 import { openTable } from '../table/table.ts';
-import { harmless, Terminal } from '../ui/terminal.ts';
+import { harmless } from '../ui/terminal.ts';
 
-const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 const RUN_AGAIN = 'Run the same command again to continue: no row is approved twice.';
 
 interface ProposeOptions extends TableFlags, TargetOptions {
@@ -73,29 +73,8 @@ export function addProposeCommand(program: Command): void {
       '\nExit codes: 0 every row has a final decision or waits for a review; 1 not so; 2 wrong usage or a bad table.',
     )
     .action(async (file: string, options: ProposeOptions) => {
-      const abort = new AbortController();
-      const terminal = new Terminal(process.stderr, process.env);
-      const print = (text: string): void => {
-        if (process.stdout.isTTY) terminal.clearStatus();
-        process.stdout.write(text);
-      };
-      const interrupt = (): void => abort.abort(new PqError('INTERRUPTED', 'Stopped before the end.'));
-      // Until the first record is sent, a signal may end the process at once.
-      const onSending = (): void => {
-        for (const signal of SIGNALS) process.on(signal, interrupt);
-      };
-      try {
-        process.exitCode = await runPropose(file, options, { terminal, print, signal: abort.signal, onSending });
-      } finally {
-        for (const signal of SIGNALS) process.removeListener(signal, interrupt);
-      }
+      process.exitCode = await withSurroundings((around) => runPropose(file, options, around));
     });
-}
-
-interface Surroundings extends Pick<RunOptions, 'terminal' | 'signal'> {
-  /** Writes to standard output. */
-  readonly print: (text: string) => void;
-  readonly onSending?: () => void;
 }
 
 export async function runPropose(file: string, options: ProposeOptions, around: Surroundings): Promise<ExitCode> {

@@ -1,9 +1,13 @@
-/** `pq report`: tells a node whether a proposal should have been approved or rejected. */
-import { Argument, type Command } from 'commander';
+/** `pq report`: tells a node whether a proposal, or each record of a table, should have been approved or rejected. */
+import { Argument, type Command, Option } from 'commander';
 import { toHex } from '../../bytes.ts';
 import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
-import { addTargetOptions, findTarget, type TargetOptions } from '../propose/target.ts';
+import { integer } from '../options.ts';
+import { addTargetOptions, findTarget } from '../propose/target.ts';
+import { type FileOptions, reportFile } from '../report/run.ts';
+import { withSurroundings } from '../surroundings.ts';
+import { addLabelOptions, TABLE_HELP } from '../table/options.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { proposalId } from './decision.ts';
 
@@ -11,10 +15,10 @@ const MAX_RECORD_FILE_BYTES = 1024 * 1024;
 const LABELS = ['approve', 'reject'] as const;
 type Label = (typeof LABELS)[number];
 
-interface ReportOptions extends TargetOptions {
-  readonly publish?: boolean;
+const FILE_OPTIONS = ['key', 'id', 'label', 'all', 'kind', 'sample', 'sheet', 'reject', 'approve', 'wait'];
+
+interface ReportOptions extends FileOptions {
   readonly record?: string;
-  readonly json?: boolean;
 }
 
 /** `ReportResponse` of the API's schema in its JSON form, which leaves out empty lists. */
@@ -24,14 +28,40 @@ interface JsonReported {
 }
 
 export function addReportCommand(program: Command): void {
-  addTargetOptions(program.command('report'), 'report')
-    .description('tell a node the correct decision on a decided proposal: the node learns from it (docs/learning.md)')
-    .argument('<id>', 'id of the proposal, 64 hex digits', proposalId)
-    .addArgument(new Argument('<label>', 'the correct decision').choices(LABELS))
+  const command = program
+    .command('report')
+    .description('tell a node the correct decision on a proposal, or on each record of a table (docs/learning.md)')
+    .argument('<id|file>', `id of the proposal, 64 hex digits; or ${TABLE_HELP}`)
+    .addArgument(new Argument('[label]', 'the correct decision on the id').choices(LABELS))
+    .option('--key <column>', "column with the records' keys; default: key")
+    .addOption(new Option('--id <column>', 'column with ids of proposals, in place of keys').conflicts(['key', 'kind']))
+    .option('--kind <kind>', "kind of the records; default: that of the node's models")
+    .option('--label <column>', 'column with the labels: 1 to reject, 0 to approve')
+    .addOption(
+      new Option('--all <label>', 'the label of every row, in place of a column')
+        .choices(LABELS)
+        .conflicts(['label', 'reject', 'approve']),
+    );
+  addTargetOptions(addLabelOptions(command), 'report')
+    .option('--sample', "the rows are a fair sample in the order of time: they set the models' weights, and show drift")
+    .option('--sheet <name>', 'sheet to read, if a workbook has several tables')
+    .option('--wait <s>', 'stop when the node has not answered for so many seconds', integer('wait', 1, 86_400), 60)
     .option('--publish', 'also sign the label as evidence for all members; it cannot be taken back')
     .option('--record <file>', 'if the node has deleted the record: JSON with record, salt and expireTime')
     .option('--json', 'print one JSON object')
-    .action(report);
+    .addHelpText('after', '\nExit codes: 0 the node has every label; 1 not so; 2 wrong usage or a bad table.')
+    .action(async (first: string, label: Label | undefined, options: ReportOptions) => {
+      const ofFile = FILE_OPTIONS.find((name) => command.getOptionValueSource(name) === 'cli');
+      if (label !== undefined && ofFile === undefined) return report(proposalId(first), label, options);
+      if (label !== undefined)
+        throw new UsageError(
+          'USAGE_LABEL',
+          `--${ofFile} is for a file. To give all its rows one label, write --all ${label}.`,
+        );
+      if (options.record !== undefined || /^[0-9a-f]{64}$/i.test(first))
+        throw new UsageError('USAGE_LABEL', 'Give the correct decision after the id: approve or reject.');
+      process.exitCode = await withSurroundings((around) => reportFile(first, options, around));
+    });
 }
 
 /** The fields of a file that make a record's id. The node checks them. Throws `REPORT_FILE`. */

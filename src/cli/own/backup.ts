@@ -5,7 +5,7 @@ import { clientsFile } from '../../api/access/clients-file.ts';
 import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { approvalsFile } from '../../library/approvals.ts';
 import { copyArchive, StoredArchive } from '../../node/archive/stored-archive.ts';
-import { homePaths } from '../../node/home.ts';
+import { copyLabels, homePaths } from '../../node/home.ts';
 import { giveNetwork, knownNetwork } from '../../node/known-network.ts';
 import { requireNewFolder } from '../files.ts';
 import { Terminal } from '../ui/terminal.ts';
@@ -50,6 +50,7 @@ async function backup({ home, out, archive: wantsArchive }: BackupOptions): Prom
   const names = files.map((file) => basename(file));
   const network = knownNetwork(home);
   if (network.chain !== undefined || network.addresses.length > 0) names.push(...giveNetwork(out, network));
+  if (copyLabels(home, out)) names.push('labels/');
   if (wantsArchive && existsSync(archive)) {
     copyArchive(archive, join(out, BACKUP_ARCHIVE));
     names.push(`${BACKUP_ARCHIVE}/`);

@@ -8,7 +8,7 @@ import { publicKeysOf } from '../../crypto/identity.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { picked } from '../../library/settings.ts';
 import { consentTo, shortKey } from '../../node/drive/upgrades.ts';
-import { homePaths } from '../../node/home.ts';
+import { copyLabels, homePaths } from '../../node/home.ts';
 import { giveNetwork } from '../../node/known-network.ts';
 import { notePreviousHome } from '../../node/previous-home.ts';
 import { keyName } from '../../node/review/finding-log.ts';
@@ -136,6 +136,7 @@ async function rotate(options: RotateOptions): Promise<void> {
   copyFileSync(genesis, homePaths(to).genesis);
   giveNetwork(to, { chain, addresses });
   if (existsSync(clientsFile(home))) copyFileSync(clientsFile(home), clientsFile(to));
+  copyLabels(home, to);
   if (existsSync(homePaths(home).snapshots)) await notePreviousHome(to, home, keyName(publicKey));
   const consent = join(to, 'consent.json');
   const signed = await consentTo(loadKernels(), committee, identity, { author });

@@ -1,11 +1,20 @@
-/** Labels that people give to decided proposals at this node. They are kept on its disk, and leave it only when they are published. */
+/** The rows that the shared models learn from, made of the labels that people give at this node. They outlive a restart. */
 import type { Source } from '../../app/learning/agreed-features.ts';
+import { BoundedMap } from '../../bounded-map.ts';
 import { utf8 } from '../../bytes.ts';
 import type { Store } from '../../store/store.ts';
+import { MAX_ROWS } from './private-labels.ts';
 
-/** Labels that outlive a restart; a new one takes the place of the oldest. */
-const MAX_REPORTS = 10_000;
-const COUNT = 'reports';
+/** Release 4606d6c0 kept so many rows, and their count under this name. */
+const FIRST_ROWS = 10_000;
+const FIRST_COUNT = 'reports';
+const HEAD = 'reports/head';
+
+/** A new row takes the place of the oldest. `shift`: the place of the oldest row that release 4606d6c0 has left. */
+interface Head {
+  readonly count: number;
+  readonly shift: number;
+}
 
 /** A label, with the values that each shared model reads from the proposal. They are kept because the proposal itself may be deleted later. */
 interface Report {
@@ -17,33 +26,51 @@ interface Report {
 }
 
 export class Reports {
-  readonly #store: Pick<Store, 'getMeta' | 'setMeta' | 'sync'>;
+  readonly #store: Pick<Store, 'getMeta' | 'setMeta'>;
+  /** The number of each proposal's newest row. */
+  readonly #numbers = new BoundedMap<string, number>(MAX_ROWS);
+  #head: Head;
 
-  constructor(store: Pick<Store, 'getMeta' | 'setMeta' | 'sync'>) {
+  constructor(store: Pick<Store, 'getMeta' | 'setMeta'>) {
     this.#store = store;
+    const count = this.#read<number>(FIRST_COUNT) ?? 0;
+    const first = { count: Math.min(count, FIRST_ROWS), shift: count < FIRST_ROWS ? 0 : count % FIRST_ROWS };
+    this.#head = this.#read<Head>(HEAD) ?? first;
   }
 
-  /** Resolves when the label is on disk. */
-  async add(report: Report): Promise<void> {
-    const count = this.#count;
-    this.#store.setMeta(nameOf(count), utf8(JSON.stringify(report)));
-    this.#store.setMeta(COUNT, utf8(String(count + 1)));
-    await this.#store.sync();
+  /** The row is durable after the store's next sync. */
+  add(report: Report): void {
+    const { count, shift } = this.#head;
+    this.#store.setMeta(this.#nameOf(count), utf8(JSON.stringify(report)));
+    this.#numbers.set(report.id, count);
+    this.#head = { count: count + 1, shift };
+    this.#store.setMeta(HEAD, utf8(JSON.stringify(this.#head)));
   }
 
-  /** Oldest first. A proposal that was labelled twice is there twice. */
+  /** Oldest first. A proposal whose label was corrected is there twice. */
   *all(): Generator<Report> {
-    const count = this.#count;
-    for (let i = Math.max(0, count - MAX_REPORTS); i < count; i++) {
-      yield JSON.parse(new TextDecoder().decode(this.#store.getMeta(nameOf(i)))) as Report;
+    const { count } = this.#head;
+    for (let number = Math.max(0, count - MAX_ROWS); number < count; number++) {
+      const report = this.#read<Report>(this.#nameOf(number))!;
+      this.#numbers.set(report.id, number);
+      yield report;
     }
   }
 
-  get #count(): number {
-    return Number(new TextDecoder().decode(this.#store.getMeta(COUNT)));
+  /** The values of a proposal's row, if it is still kept. Call {@link all} first. */
+  sourcesOf(id: string): Report['sources'] | undefined {
+    const number = this.#numbers.get(id);
+    const report = number === undefined ? undefined : this.#read<Report>(this.#nameOf(number));
+    return report?.id === id ? report.sources : undefined;
   }
-}
 
-function nameOf(index: number): string {
-  return `reports/${index % MAX_REPORTS}`;
+  #nameOf(number: number): string {
+    const place = number % MAX_ROWS;
+    return `reports/${place < FIRST_ROWS ? (place + this.#head.shift) % FIRST_ROWS : place}`;
+  }
+
+  #read<Value>(name: string): Value | undefined {
+    const bytes = this.#store.getMeta(name);
+    return bytes && (JSON.parse(new TextDecoder().decode(bytes)) as Value);
+  }
 }

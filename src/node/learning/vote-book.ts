@@ -1,17 +1,15 @@
 import { randomBytes } from 'node:crypto';
 import { BoundedMap } from '../../bounded-map.ts';
-import type { MemberVotes } from '../../client/learning.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
 import type { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { IdMap } from '../../protocol/id-map.ts';
 import type { AcceptedBlock, ProposalId } from '../../protocol/types.ts';
 import { type ValidatorVote, verdictOf } from '../archive/votes.ts';
 import { isRuled } from './learner.ts';
+import { MAX_MEMBERS } from './member-tally.ts';
 
 /** Proposals that are followed from their block to their decision: one of each block. */
 const MAX_FOLLOWED = 4096;
-/** Members that are remembered, also of earlier committees. */
-const MAX_MEMBERS = 1024;
 
 interface Followed {
   readonly id: ProposalId;
@@ -26,13 +24,11 @@ interface Counts {
   agreed: number;
   disagreed: number;
   abstained: number;
-  labelled: number;
-  squares: number;
 }
 
-const NONE: Counts = { agreed: 0, disagreed: 0, abstained: 0, labelled: 0, squares: 0 };
+const NONE: Counts = { agreed: 0, disagreed: 0, abstained: 0 };
 
-/** Compares the members' votes with the decisions, for one proposal of each block, and with the labels that people give at this node. */
+/** Compares the members' votes with the decisions, for one proposal of each block. */
 export class VoteBook {
   readonly #nameOf: (author: number) => string;
   /** The newest followed proposals. The next one replaces the oldest. */
@@ -95,21 +91,8 @@ export class VoteBook {
     }
   }
 
-  /** Compares the votes on a proposal with a person's label. */
-  labelled(votes: readonly ValidatorVote[], reject: boolean): void {
-    for (const vote of votes) {
-      const counts = this.#countsOf(vote.validator);
-      counts.labelled++;
-      counts.squares += (rejectionOf(vote) - Number(reject)) ** 2;
-    }
-  }
-
-  /** The figures of these members, in the same order. */
-  figures(validators: readonly { readonly name: string }[]): MemberVotes[] {
-    return validators.map(({ name }) => {
-      const { squares, ...counts } = this.#members.get(name) ?? NONE;
-      return { validator: name, ...counts, brier: counts.labelled === 0 ? null : squares / counts.labelled };
-    });
+  of(member: string): Readonly<Counts> {
+    return this.#members.get(member) ?? NONE;
   }
 
   #compare({ verdicts }: Followed, decision: 'APPROVED' | 'REJECTED'): void {
@@ -126,10 +109,4 @@ export class VoteBook {
     this.#members.set(name, counts);
     return counts;
   }
-}
-
-/** P(should be rejected), as the vote says it. */
-function rejectionOf({ verdict, confidence }: ValidatorVote): number {
-  if (verdict === 'ABSTAIN') return 0.5;
-  return verdict === 'REJECT' ? confidence : 1 - confidence;
 }

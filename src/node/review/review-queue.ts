@@ -24,7 +24,7 @@ export interface ReviewQueueParts {
   /** The outcome of a decision with its votes, its record and its review. */
   readonly outcomeOf: (decision: ArchivedDecision, withProofs: boolean) => Outcome;
   /** Keeps a person's finding as a label to learn from. */
-  readonly label: (id: string, reject: boolean) => Promise<void>;
+  readonly label: (id: string, reject: boolean, by: string) => Promise<void>;
 }
 
 export class ReviewQueue {
@@ -92,7 +92,7 @@ export class ReviewQueue {
     }
     await reviews.answer(open, answer === 'APPROVE' ? 'approve' : 'reject', by, note || undefined);
     const isRepeated = finding?.source === 'PERSON' && finding.answer === answer;
-    if (record !== undefined && !isRepeated) await label(open.id, answer === 'REJECT');
+    if (record !== undefined && !isRepeated) await label(open.id, answer === 'REJECT', by);
     return this.#show(id);
   }
 

@@ -4,6 +4,7 @@ import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
 import type { DecisionRules, IdentifiedProposal } from '../../protocol/types.ts';
+import { unpublishable } from '../learning/labeller.ts';
 
 /** A record with the salt and the expiry that its proposal had. `propose` returns the last two. */
 export interface ReportedRecord {
@@ -39,7 +40,5 @@ export function labelledOf(
     throw new PqError('PROPOSAL_UNKNOWN', message, { id });
   }
   if (!publish) return made;
-  const message =
-    'The members have deleted this record, so they cannot check a published label: report it without publishing.';
-  throw new PqError('REPORT_PRIVATE', message, { id });
+  throw unpublishable(id);
 }

@@ -4,6 +4,7 @@
  * time and chance only from the node's parts, so the simulator runs it.
  */
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
+import { KIND_NAME } from '../../agent/proposals.ts';
 import type { DecisionQuery, FinalOutcome, NetworkStatus } from '../../api/outcome.ts';
 import { fromHex } from '../../bytes.ts';
 import type { NodeStats } from '../../client/events.ts';
@@ -12,7 +13,7 @@ import { PqError } from '../../errors.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
 import type { Checkpoints } from '../archive/checkpoints.ts';
-import { type ArchivedProposals, CLIENTS } from '../archive/proposals.ts';
+import type { ArchivedProposals } from '../archive/proposals.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
 import type { Epochs } from '../history/epochs.ts';
 import type { EvidenceBook } from '../history/evidence-book.ts';
@@ -25,8 +26,9 @@ import { ReviewQueue } from '../review/review-queue.ts';
 import type { Reviews } from '../review/reviews.ts';
 import { DecisionFinder, type Page } from './finder.ts';
 import { Freshness, type FreshnessParts } from './freshness.ts';
-import { labelledOf, type ReportedRecord } from './labelled.ts';
-import { Lookup, parseId, unknownProposal } from './lookup.ts';
+import type { ReportedRecord } from './labelled.ts';
+import { LabelService } from './labels.ts';
+import { Lookup } from './lookup.ts';
 import { Outcomes } from './outcomes.ts';
 import { PendingRecords } from './pending.ts';
 import { ProposalService, type ProposalServiceParts } from './proposals.ts';
@@ -64,6 +66,7 @@ export class NodeService {
   /** Lists and streams of decisions. */
   readonly finder: DecisionFinder;
   readonly reviews: ReviewQueue;
+  readonly labels: LabelService;
   readonly reasons: ReasonFinder;
   readonly freshness: Freshness;
   readonly waiting: Pick<WaitingCalls, 'size'>;
@@ -113,7 +116,7 @@ export class NodeService {
     this.reviews = new ReviewQueue({
       ...{ archive, freshness, reviews: parts.reviews },
       outcomeOf: (decision, proof) => outcomes.of(lookup.of(decision), { votes: true, proof }),
-      label: (id, reject) => this.#labelByFinding(id, reject),
+      label: (id, reject, by) => this.labels.addFinding(id, reject, by),
     });
     this.records = new RecordService({
       ...{ ...parts, freshness, pending, lookup, outcomes, waiting },
@@ -121,6 +124,10 @@ export class NodeService {
       saltKey: parts.identity.saltKey,
       queue: new SubmitQueue((proposals, caller) => this.proposals.submit(proposals, caller)),
       stands: (earlier) => standings.stands(earlier),
+    });
+    this.labels = new LabelService({
+      ...{ ...parts, archive, lookup, freshness, standings },
+      ...{ rules: this.rules, records: this.records, labeller: parts.learning.labeller },
     });
     this.finder = new DecisionFinder({
       ...{ kernels, archive, standings },
@@ -143,24 +150,9 @@ export class NodeService {
     return { ...page, warning: page.warning === undefined ? warning : `${warning} ${page.warning}` };
   }
 
-  /**
-   * Labels a decided proposal: see `NodeLearning.report`. `submission` stands in for a deleted body. Throws `PROPOSAL_ID`, `PROPOSAL_UNKNOWN`,
-   * `NODE_BUSY` when too many proposals that are no records are read from their blocks, and the codes of `labelledOf` too.
-   */
-  async report(id: string, reject: boolean, publish = false, submission?: ReportedRecord): Promise<Reported> {
-    const { kernels, archivedProposals, learning } = this.#parts;
-    const decision = this.archive.byId(parseId(id));
-    if (decision === undefined) {
-      this.freshness.require('no decision has this id');
-      throw unknownProposal(parseId(id), this.archive);
-    }
-    const held = archivedProposals.of(decision, CLIENTS) ?? decision.withoutBody();
-    if (held === 'busy')
-      throw new PqError('NODE_BUSY', 'This node reads too many old blocks: ask again in some seconds.');
-    const proposal = labelledOf(kernels, this.rules, held, publish, submission);
-    // The models have judged the first proposal of a reviewed record, and not the one that claimed its key.
-    const { isClaim, first } = this.#parts.reviews.standings.of(decision);
-    return learning.report({ proposal, votes: (isClaim ? first! : decision).votes }, reject, publish);
+  /** See {@link LabelService.report}. `by`: the name of the client. */
+  report(id: string, reject: boolean, publish = false, submission?: ReportedRecord, by = ''): Promise<Reported> {
+    return this.labels.report(id, reject, { by, publish }, submission);
   }
 
   /** True for a decided ruling, and for a failed claim of a key: lists leave both out. False too if the archive cannot tell. */
@@ -187,18 +179,16 @@ export class NodeService {
     }));
   }
 
+  /** The kinds that this node's models are made for. */
+  namedKinds(): string[] {
+    return this.kinds().flatMap(({ kind }) => (KIND_NAME.test(kind) ? [kind] : []));
+  }
+
   /** The short status for programs. */
   networkStatus(): NetworkStatus {
     const { chainId, version, ready, problem, peers, validator, validators, commitIndex, certifiedIndex } =
       this.status();
     const connected = peers.length + (validator === null ? 0 : 1);
     return { chainId, version, ready, problem, connected, validators, commit: commitIndex, certified: certifiedIndex };
-  }
-
-  async #labelByFinding(id: string, reject: boolean): Promise<void> {
-    const decision = this.archive.byId(fromHex(id));
-    const proposal = decision?.proposal();
-    if (proposal !== undefined)
-      await this.#parts.learning.report({ proposal, votes: decision!.votes }, reject, false, true);
   }
 }

@@ -17,7 +17,7 @@ import type { JsonObject, Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file pq/v1/pq.proto.
  */
 export const file_pq_v1_pq: GenFile = /*@__PURE__*/
-  fileDesc("Cg5wcS92MS9wcS5wcm90bxIFcHEudjEiSgoGUmVjb3JkEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEiUKBGRhdGEYAyABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0IqsBCg5Qcm9wb3NlUmVxdWVzdBIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtleHBpcmVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2FsdBgEIAEoDBISCgpyZWNvbnNpZGVyGAUgASgIIrEBChJQcm9wb3NlTWFueVJlcXVlc3QSHgoHcmVjb3JkcxgBIAMoCzINLnBxLnYxLlJlY29yZBIvCgtleHBpcmVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc2FsdHMYAyADKAwSEgoKcmVjb25zaWRlchgEIAEoCBInCgR3YWl0GAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIvEBChNQcm9wb3NlTWFueVJlc3BvbnNlEjIKB3Jlc3VsdHMYASADKAsyIS5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlLlJlc3VsdBqlAQoGUmVzdWx0EgoKAmlkGAEgASgJEgwKBGNvZGUYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIOCgZ3aW5uZXIYBCABKAkSDAoEc2FsdBgFIAEoDBIvCgtleHBpcmVfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoIcHJvcG9zYWwYByABKAsyDy5wcS52MS5Qcm9wb3NhbCKeAQoKR2V0UmVxdWVzdBIKCgJpZBgBIAEoCRInCgR3YWl0GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBXZvdGVzGAMgASgIEg0KBXByb29mGAQgASgIEg4KBnNlYWxlZBgFIAEoCBISCgpjaGVja3BvaW50GBAgASgJEgwKBGtpbmQYBiABKAkSCwoDa2V5GAcgASgJIs0CCgtMaXN0UmVxdWVzdBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRIqCghkZWNpc2lvbhgDIAEoDjIYLnBxLnYxLlByb3Bvc2FsLkRlY2lzaW9uEhAKCHByb3Bvc2VyGAQgASgJEi4KCnN0YXJ0X3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiwKCGVuZF90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVhZnRlchgHIAEoCRIRCglwYWdlX3NpemUYCCABKAUSEgoKcGFnZV90b2tlbhgJIAEoCRINCgV2b3RlcxgKIAEoCBINCgVwcm9vZhgLIAEoCBIVCghhdHRlbXB0cxgMIAEoCEgAiAEBEg8KB3J1bGluZ3MYDSABKAhCCwoJX2F0dGVtcHRzImwKDExpc3RSZXNwb25zZRIiCglwcm9wb3NhbHMYASADKAsyDy5wcS52MS5Qcm9wb3NhbBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkSDwoHd2FybmluZxgDIAEoCRIOCgZjdXJzb3IYBCABKAkigQgKCFByb3Bvc2FsEgoKAmlkGAEgASgJEiQKBXN0YXRlGAIgASgOMhUucHEudjEuUHJvcG9zYWwuU3RhdGUSIAoDYWN0GBcgASgOMhMucHEudjEuUHJvcG9zYWwuQWN0EhUKCGFjY2VwdGVkGAMgASgISACIAQESKgoIZGVjaXNpb24YBCABKA4yGC5wcS52MS5Qcm9wb3NhbC5EZWNpc2lvbhIOCgZyZWFzb24YBSABKAkSEgoKY29uZmlkZW5jZRgGIAEoARIRCglleGVjdXRpb24YByABKAkSDgoGY29tbWl0GAggASgEEg4KBndpbm5lchgJIAEoCRIPCgdjb3B5X29mGBggASgJEhoKBXZvdGVzGAogAygLMgsucHEudjEuVm90ZRINCgVwcm9vZhgLIAEoDBIqCghldmlkZW5jZRgZIAEoCzIYLnBxLnYxLlByb3Bvc2FsLkV2aWRlbmNlEh0KBnJlY29yZBgMIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GA0gASgMEi8KC2V4cGlyZV90aW1lGA4gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdwcm9ibGVtGA8gASgJEgwKBGtpbmQYECABKAkSCwoDa2V5GBEgASgJEi8KC2RlY2lkZV90aW1lGBIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZjdXJzb3IYEyABKAkSEAoIcHJvcG9zZXIYFCABKAkSDgoGY2xpZW50GBUgASgJEh0KBnJldmlldxgWIAEoCzINLnBxLnYxLlJldmlldxqpAQoIRXZpZGVuY2USDAoEaGVhZBgBIAEoDBIUCgx3aW5uZXJfcHJvb2YYAiABKAwSEwoLd2lubmVyX2hlYWQYAyABKAwSKQoJcmVqZWN0aW9uGAQgASgLMhYucHEudjEuUmV2aWV3LkV2aWRlbmNlEhMKC3dpbm5lcl9zYWx0GAUgASgMEiQKBmFuc3dlchgGIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXIiQwoFU3RhdGUSFQoRU1RBVEVfVU5TUEVDSUZJRUQQABILCgdQRU5ESU5HEAESCwoHREVDSURFRBACEgkKBUZJTkFMEAMiWwoIRGVjaXNpb24SGAoUREVDSVNJT05fVU5TUEVDSUZJRUQQABIMCghBUFBST1ZFRBABEgwKCFJFSkVDVEVEEAISDAoIQ09ORkxJQ1QQAxILCgdFWFBJUkVEEAQiOAoDQWN0EhMKD0FDVF9VTlNQRUNJRklFRBAAEgcKA1lFUxABEgYKAk5PEAISCwoHTk9UX1lFVBADQgsKCV9hY2NlcHRlZCK+BAoGUmV2aWV3EiIKBXN0YXRlGAEgASgOMhMucHEudjEuUmV2aWV3LlN0YXRlEiQKBmFuc3dlchgCIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXISLAoIZGVhZGxpbmUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBnJ1bGluZxgEIAEoCRIoCghldmlkZW5jZRgFIAEoCzIWLnBxLnYxLlJldmlldy5FdmlkZW5jZRIMCgRjYXNlGAYgASgJEi0KCXJ1bGVfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFY2F1c2UYCCABKAkSDwoHZWFybGllchgJIAEoCRIuCgpyZXRyeV90aW1lGAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBppCghFdmlkZW5jZRINCgVwcm9vZhgBIAEoDBIPCgdhdHRlbXB0GAIgASgFEgwKBHNhbHQYAyABKAwSLwoLZXhwaXJlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIk8KBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASCAoET1BFThABEgkKBVJVTEVEEAISCgoGQ0xPU0VEEAMSDgoKUVVFVUVfRlVMTBAEIjkKBkFuc3dlchIWChJBTlNXRVJfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAIihwMKBENhc2USIQoIcHJvcG9zYWwYASABKAsyDy5wcS52MS5Qcm9wb3NhbBIkCgdmaW5kaW5nGAIgASgLMhMucHEudjEuQ2FzZS5GaW5kaW5nEiUKCGZpbmRpbmdzGAMgAygLMhMucHEudjEuQ2FzZS5GaW5kaW5nGqUBCgdGaW5kaW5nEiQKBmFuc3dlchgBIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXISIgoGc291cmNlGAIgASgOMhIucHEudjEuQ2FzZS5Tb3VyY2USCgoCYnkYAyABKAkSKAoEdGltZRgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEbm90ZRgFIAEoCRIMCgRjYXNlGAYgASgJImcKBlNvdXJjZRIWChJTT1VSQ0VfVU5TUEVDSUZJRUQQABIICgRWT1RFEAESCQoFTU9ERUwQAhIKCgZQRVJTT04QAxIICgRWRVRPEAQSDAoIREVBRExJTkUQBRIMCghPVkVSRkxPVxAGIkYKEkxpc3RSZXZpZXdzUmVxdWVzdBISCgp1bmFuc3dlcmVkGAEgASgIEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJIocBChNMaXN0UmV2aWV3c1Jlc3BvbnNlEhoKBWNhc2VzGAEgAygLMgsucHEudjEuQ2FzZRIMCgRuZXh0GAIgASgJEgwKBG9wZW4YAyABKA0SEgoKdW5hbnN3ZXJlZBgEIAEoDRINCgVraW5kcxgFIAMoCRIVCg13YWl0aW5nX2tpbmRzGAYgAygJIh4KEEdldFJldmlld1JlcXVlc3QSCgoCaWQYASABKAkiVQoTQW5zd2VyUmV2aWV3UmVxdWVzdBIKCgJpZBgBIAEoCRIkCgZhbnN3ZXIYAiABKA4yFC5wcS52MS5SZXZpZXcuQW5zd2VyEgwKBG5vdGUYAyABKAkirAEKBFZvdGUSEQoJdmFsaWRhdG9yGAEgASgJEg0KBW1vZGVsGAIgASgJEiQKB3ZlcmRpY3QYAyABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSEgoKY29uZmlkZW5jZRgEIAEoASJICgdWZXJkaWN0EhcKE1ZFUkRJQ1RfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAISCwoHQUJTVEFJThADIokCCgxXYXRjaFJlcXVlc3QSDgoGdG9waWNzGAEgAygJEg0KBWFmdGVyGAIgASgJEgwKBGtpbmQYAyABKAkSCwoDa2V5GAQgASgJEioKCGRlY2lzaW9uGAUgASgOMhgucHEudjEuUHJvcG9zYWwuRGVjaXNpb24SEAoIcHJvcG9zZXIYBiABKAkSLgoKc3RhcnRfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFdm90ZXMYCCABKAgSDQoFcHJvb2YYCSABKAgSFQoIYXR0ZW1wdHMYCiABKAhIAIgBARIPCgdydWxpbmdzGAsgASgIQgsKCV9hdHRlbXB0cyJfCgVFdmVudBIMCgR0eXBlGAEgASgJEiUKBGRhdGEYAiABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0EiEKCHByb3Bvc2FsGAMgASgLMg8ucHEudjEuUHJvcG9zYWwiHgoNU3RhdHVzUmVxdWVzdBINCgV2b3RlcxgBIAEoCCKIAgoOU3RhdHVzUmVzcG9uc2USEAoIY2hhaW5faWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRISCgVyZWFkeRgDIAEoCEgAiAEBEg8KB3Byb2JsZW0YBCABKAkSEQoJY29ubmVjdGVkGAUgASgNEhIKCnZhbGlkYXRvcnMYBiABKA0SEwoGY29tbWl0GAcgASgESAGIAQESFgoJY2VydGlmaWVkGAggASgESAKIAQESFAoMcG9vbGVkX2tpbmRzGAkgAygJEiEKBXZvdGVzGAogAygLMhIucHEudjEuTWVtYmVyVm90ZXNCCAoGX3JlYWR5QgkKB19jb21taXRCDAoKX2NlcnRpZmllZCKGAQoLTWVtYmVyVm90ZXMSEQoJdmFsaWRhdG9yGAEgASgJEg4KBmFncmVlZBgCIAEoBBIRCglkaXNhZ3JlZWQYAyABKAQSEQoJYWJzdGFpbmVkGAQgASgEEhAKCGxhYmVsbGVkGAUgASgEEhIKBWJyaWVyGAYgASgBSACIAQFCCAoGX2JyaWVyIu4BCg1SZXBvcnRSZXF1ZXN0EgoKAmlkGAEgASgJEikKBWxhYmVsGAIgASgOMhoucHEudjEuUmVwb3J0UmVxdWVzdC5MYWJlbBIPCgdwdWJsaXNoGAMgASgIEh0KBnJlY29yZBgEIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GAUgASgMEi8KC2V4cGlyZV90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCI3CgVMYWJlbBIVChFMQUJFTF9VTlNQRUNJRklFRBAAEgsKB0FQUFJPVkUQARIKCgZSRUpFQ1QQAiIzCg5SZXBvcnRSZXNwb25zZRIOCgZtb2RlbHMYASADKAkSEQoJcHVibGlzaGVkGAIgAygJIhwKDkV4cGxhaW5SZXF1ZXN0EgoKAmlkGAEgASgJIsgECg9FeHBsYWluUmVzcG9uc2USJAoHdmVyZGljdBgBIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBIhCgR2b3RlGAIgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0Eg8KB2NoYW5nZWQYAyABKAgSDgoBcBgEIAEoAUgAiAEBEhoKDWFwcHJvdmVfYmVsb3cYBSABKAFIAYgBARIZCgxyZWplY3RfYWJvdmUYBiABKAFIAogBARIsCgZtb2RlbHMYByADKAsyHC5wcS52MS5FeHBsYWluUmVzcG9uc2UuTW9kZWwSLgoHbW9kdWxlcxgIIAMoCzIdLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Nb2R1bGUSLAoGZmllbGRzGAkgAygLMhwucHEudjEuRXhwbGFpblJlc3BvbnNlLkZpZWxkEg0KBW5vdGVzGAogAygJGjsKBU1vZGVsEgwKBG5hbWUYASABKAkSDgoGc2hhMjU2GAIgASgJEg4KAXAYAyABKAFIAIgBAUIECgJfcBpcCgZNb2R1bGUSDAoEbmFtZRgBIAEoCRIkCgd2ZXJkaWN0GAIgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0Eg4KBndlaWdodBgDIAEoARIOCgZyZWFzb24YBCABKAkaNQoFRmllbGQSDQoFZmllbGQYASABKAkSDQoFdmFsdWUYAiABKAkSDgoGZWZmZWN0GAMgASgBQgQKAl9wQhAKDl9hcHByb3ZlX2JlbG93Qg8KDV9yZWplY3RfYWJvdmUiMwoSU2hhcmVkTW9kZWxSZXF1ZXN0Eg0KBW1vZGVsGAEgASgJEg4KBmNvbW1pdBgCIAEoBCIkChNTaGFyZWRNb2RlbFJlc3BvbnNlEg0KBXByb29mGAEgASgMIh4KDUVwb2Noc1JlcXVlc3QSDQoFZXBvY2gYASABKA0iHwoORXBvY2hzUmVzcG9uc2USDQoFY2hhaW4YASABKAwiIgoRQ2hlY2twb2ludFJlcXVlc3QSDQoFcmFuZ2UYASABKAkiUAoSQ2hlY2twb2ludFJlc3BvbnNlEisKCmNoZWNrcG9pbnQYASABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0Eg0KBWVwb2NoGAIgASgNMtUGCglEZWNpc2lvbnMSMQoHUHJvcG9zZRIVLnBxLnYxLlByb3Bvc2VSZXF1ZXN0Gg8ucHEudjEuUHJvcG9zYWwSRAoLUHJvcG9zZU1hbnkSGS5wcS52MS5Qcm9wb3NlTWFueVJlcXVlc3QaGi5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlEi4KA0dldBIRLnBxLnYxLkdldFJlcXVlc3QaDy5wcS52MS5Qcm9wb3NhbCIDkAIBEjQKBExpc3QSEi5wcS52MS5MaXN0UmVxdWVzdBoTLnBxLnYxLkxpc3RSZXNwb25zZSIDkAIBEiwKBVdhdGNoEhMucHEudjEuV2F0Y2hSZXF1ZXN0GgwucHEudjEuRXZlbnQwARI6CgZTdGF0dXMSFC5wcS52MS5TdGF0dXNSZXF1ZXN0GhUucHEudjEuU3RhdHVzUmVzcG9uc2UiA5ACARI1CgZSZXBvcnQSFC5wcS52MS5SZXBvcnRSZXF1ZXN0GhUucHEudjEuUmVwb3J0UmVzcG9uc2USPQoHRXhwbGFpbhIVLnBxLnYxLkV4cGxhaW5SZXF1ZXN0GhYucHEudjEuRXhwbGFpblJlc3BvbnNlIgOQAgESSQoLTGlzdFJldmlld3MSGS5wcS52MS5MaXN0UmV2aWV3c1JlcXVlc3QaGi5wcS52MS5MaXN0UmV2aWV3c1Jlc3BvbnNlIgOQAgESNgoJR2V0UmV2aWV3EhcucHEudjEuR2V0UmV2aWV3UmVxdWVzdBoLLnBxLnYxLkNhc2UiA5ACARI3CgxBbnN3ZXJSZXZpZXcSGi5wcS52MS5BbnN3ZXJSZXZpZXdSZXF1ZXN0GgsucHEudjEuQ2FzZRJJCgtTaGFyZWRNb2RlbBIZLnBxLnYxLlNoYXJlZE1vZGVsUmVxdWVzdBoaLnBxLnYxLlNoYXJlZE1vZGVsUmVzcG9uc2UiA5ACARI6CgZFcG9jaHMSFC5wcS52MS5FcG9jaHNSZXF1ZXN0GhUucHEudjEuRXBvY2hzUmVzcG9uc2UiA5ACARJGCgpDaGVja3BvaW50EhgucHEudjEuQ2hlY2twb2ludFJlcXVlc3QaGS5wcS52MS5DaGVja3BvaW50UmVzcG9uc2UiA5ACAUIaWhhwaG90b24tcXVhc2FyL3BxL3YxO3BxdjFiBnByb3RvMw", [file_google_protobuf_duration, file_google_protobuf_struct, file_google_protobuf_timestamp]);
+  fileDesc("Cg5wcS92MS9wcS5wcm90bxIFcHEudjEiSgoGUmVjb3JkEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEiUKBGRhdGEYAyABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0IqsBCg5Qcm9wb3NlUmVxdWVzdBIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtleHBpcmVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2FsdBgEIAEoDBISCgpyZWNvbnNpZGVyGAUgASgIIrEBChJQcm9wb3NlTWFueVJlcXVlc3QSHgoHcmVjb3JkcxgBIAMoCzINLnBxLnYxLlJlY29yZBIvCgtleHBpcmVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc2FsdHMYAyADKAwSEgoKcmVjb25zaWRlchgEIAEoCBInCgR3YWl0GAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIvEBChNQcm9wb3NlTWFueVJlc3BvbnNlEjIKB3Jlc3VsdHMYASADKAsyIS5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlLlJlc3VsdBqlAQoGUmVzdWx0EgoKAmlkGAEgASgJEgwKBGNvZGUYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIOCgZ3aW5uZXIYBCABKAkSDAoEc2FsdBgFIAEoDBIvCgtleHBpcmVfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoIcHJvcG9zYWwYByABKAsyDy5wcS52MS5Qcm9wb3NhbCKeAQoKR2V0UmVxdWVzdBIKCgJpZBgBIAEoCRInCgR3YWl0GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBXZvdGVzGAMgASgIEg0KBXByb29mGAQgASgIEg4KBnNlYWxlZBgFIAEoCBISCgpjaGVja3BvaW50GBAgASgJEgwKBGtpbmQYBiABKAkSCwoDa2V5GAcgASgJIs0CCgtMaXN0UmVxdWVzdBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRIqCghkZWNpc2lvbhgDIAEoDjIYLnBxLnYxLlByb3Bvc2FsLkRlY2lzaW9uEhAKCHByb3Bvc2VyGAQgASgJEi4KCnN0YXJ0X3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiwKCGVuZF90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVhZnRlchgHIAEoCRIRCglwYWdlX3NpemUYCCABKAUSEgoKcGFnZV90b2tlbhgJIAEoCRINCgV2b3RlcxgKIAEoCBINCgVwcm9vZhgLIAEoCBIVCghhdHRlbXB0cxgMIAEoCEgAiAEBEg8KB3J1bGluZ3MYDSABKAhCCwoJX2F0dGVtcHRzImwKDExpc3RSZXNwb25zZRIiCglwcm9wb3NhbHMYASADKAsyDy5wcS52MS5Qcm9wb3NhbBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkSDwoHd2FybmluZxgDIAEoCRIOCgZjdXJzb3IYBCABKAkigQgKCFByb3Bvc2FsEgoKAmlkGAEgASgJEiQKBXN0YXRlGAIgASgOMhUucHEudjEuUHJvcG9zYWwuU3RhdGUSIAoDYWN0GBcgASgOMhMucHEudjEuUHJvcG9zYWwuQWN0EhUKCGFjY2VwdGVkGAMgASgISACIAQESKgoIZGVjaXNpb24YBCABKA4yGC5wcS52MS5Qcm9wb3NhbC5EZWNpc2lvbhIOCgZyZWFzb24YBSABKAkSEgoKY29uZmlkZW5jZRgGIAEoARIRCglleGVjdXRpb24YByABKAkSDgoGY29tbWl0GAggASgEEg4KBndpbm5lchgJIAEoCRIPCgdjb3B5X29mGBggASgJEhoKBXZvdGVzGAogAygLMgsucHEudjEuVm90ZRINCgVwcm9vZhgLIAEoDBIqCghldmlkZW5jZRgZIAEoCzIYLnBxLnYxLlByb3Bvc2FsLkV2aWRlbmNlEh0KBnJlY29yZBgMIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GA0gASgMEi8KC2V4cGlyZV90aW1lGA4gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdwcm9ibGVtGA8gASgJEgwKBGtpbmQYECABKAkSCwoDa2V5GBEgASgJEi8KC2RlY2lkZV90aW1lGBIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZjdXJzb3IYEyABKAkSEAoIcHJvcG9zZXIYFCABKAkSDgoGY2xpZW50GBUgASgJEh0KBnJldmlldxgWIAEoCzINLnBxLnYxLlJldmlldxqpAQoIRXZpZGVuY2USDAoEaGVhZBgBIAEoDBIUCgx3aW5uZXJfcHJvb2YYAiABKAwSEwoLd2lubmVyX2hlYWQYAyABKAwSKQoJcmVqZWN0aW9uGAQgASgLMhYucHEudjEuUmV2aWV3LkV2aWRlbmNlEhMKC3dpbm5lcl9zYWx0GAUgASgMEiQKBmFuc3dlchgGIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXIiQwoFU3RhdGUSFQoRU1RBVEVfVU5TUEVDSUZJRUQQABILCgdQRU5ESU5HEAESCwoHREVDSURFRBACEgkKBUZJTkFMEAMiWwoIRGVjaXNpb24SGAoUREVDSVNJT05fVU5TUEVDSUZJRUQQABIMCghBUFBST1ZFRBABEgwKCFJFSkVDVEVEEAISDAoIQ09ORkxJQ1QQAxILCgdFWFBJUkVEEAQiOAoDQWN0EhMKD0FDVF9VTlNQRUNJRklFRBAAEgcKA1lFUxABEgYKAk5PEAISCwoHTk9UX1lFVBADQgsKCV9hY2NlcHRlZCK+BAoGUmV2aWV3EiIKBXN0YXRlGAEgASgOMhMucHEudjEuUmV2aWV3LlN0YXRlEiQKBmFuc3dlchgCIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXISLAoIZGVhZGxpbmUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBnJ1bGluZxgEIAEoCRIoCghldmlkZW5jZRgFIAEoCzIWLnBxLnYxLlJldmlldy5FdmlkZW5jZRIMCgRjYXNlGAYgASgJEi0KCXJ1bGVfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFY2F1c2UYCCABKAkSDwoHZWFybGllchgJIAEoCRIuCgpyZXRyeV90aW1lGAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBppCghFdmlkZW5jZRINCgVwcm9vZhgBIAEoDBIPCgdhdHRlbXB0GAIgASgFEgwKBHNhbHQYAyABKAwSLwoLZXhwaXJlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIk8KBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASCAoET1BFThABEgkKBVJVTEVEEAISCgoGQ0xPU0VEEAMSDgoKUVVFVUVfRlVMTBAEIjkKBkFuc3dlchIWChJBTlNXRVJfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAIihwMKBENhc2USIQoIcHJvcG9zYWwYASABKAsyDy5wcS52MS5Qcm9wb3NhbBIkCgdmaW5kaW5nGAIgASgLMhMucHEudjEuQ2FzZS5GaW5kaW5nEiUKCGZpbmRpbmdzGAMgAygLMhMucHEudjEuQ2FzZS5GaW5kaW5nGqUBCgdGaW5kaW5nEiQKBmFuc3dlchgBIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXISIgoGc291cmNlGAIgASgOMhIucHEudjEuQ2FzZS5Tb3VyY2USCgoCYnkYAyABKAkSKAoEdGltZRgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEbm90ZRgFIAEoCRIMCgRjYXNlGAYgASgJImcKBlNvdXJjZRIWChJTT1VSQ0VfVU5TUEVDSUZJRUQQABIICgRWT1RFEAESCQoFTU9ERUwQAhIKCgZQRVJTT04QAxIICgRWRVRPEAQSDAoIREVBRExJTkUQBRIMCghPVkVSRkxPVxAGIkYKEkxpc3RSZXZpZXdzUmVxdWVzdBISCgp1bmFuc3dlcmVkGAEgASgIEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJIocBChNMaXN0UmV2aWV3c1Jlc3BvbnNlEhoKBWNhc2VzGAEgAygLMgsucHEudjEuQ2FzZRIMCgRuZXh0GAIgASgJEgwKBG9wZW4YAyABKA0SEgoKdW5hbnN3ZXJlZBgEIAEoDRINCgVraW5kcxgFIAMoCRIVCg13YWl0aW5nX2tpbmRzGAYgAygJIh4KEEdldFJldmlld1JlcXVlc3QSCgoCaWQYASABKAkiVQoTQW5zd2VyUmV2aWV3UmVxdWVzdBIKCgJpZBgBIAEoCRIkCgZhbnN3ZXIYAiABKA4yFC5wcS52MS5SZXZpZXcuQW5zd2VyEgwKBG5vdGUYAyABKAkirAEKBFZvdGUSEQoJdmFsaWRhdG9yGAEgASgJEg0KBW1vZGVsGAIgASgJEiQKB3ZlcmRpY3QYAyABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSEgoKY29uZmlkZW5jZRgEIAEoASJICgdWZXJkaWN0EhcKE1ZFUkRJQ1RfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAISCwoHQUJTVEFJThADIokCCgxXYXRjaFJlcXVlc3QSDgoGdG9waWNzGAEgAygJEg0KBWFmdGVyGAIgASgJEgwKBGtpbmQYAyABKAkSCwoDa2V5GAQgASgJEioKCGRlY2lzaW9uGAUgASgOMhgucHEudjEuUHJvcG9zYWwuRGVjaXNpb24SEAoIcHJvcG9zZXIYBiABKAkSLgoKc3RhcnRfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFdm90ZXMYCCABKAgSDQoFcHJvb2YYCSABKAgSFQoIYXR0ZW1wdHMYCiABKAhIAIgBARIPCgdydWxpbmdzGAsgASgIQgsKCV9hdHRlbXB0cyJfCgVFdmVudBIMCgR0eXBlGAEgASgJEiUKBGRhdGEYAiABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0EiEKCHByb3Bvc2FsGAMgASgLMg8ucHEudjEuUHJvcG9zYWwiHgoNU3RhdHVzUmVxdWVzdBINCgV2b3RlcxgBIAEoCCKIAgoOU3RhdHVzUmVzcG9uc2USEAoIY2hhaW5faWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRISCgVyZWFkeRgDIAEoCEgAiAEBEg8KB3Byb2JsZW0YBCABKAkSEQoJY29ubmVjdGVkGAUgASgNEhIKCnZhbGlkYXRvcnMYBiABKA0SEwoGY29tbWl0GAcgASgESAGIAQESFgoJY2VydGlmaWVkGAggASgESAKIAQESFAoMcG9vbGVkX2tpbmRzGAkgAygJEiEKBXZvdGVzGAogAygLMhIucHEudjEuTWVtYmVyVm90ZXNCCAoGX3JlYWR5QgkKB19jb21taXRCDAoKX2NlcnRpZmllZCKGAQoLTWVtYmVyVm90ZXMSEQoJdmFsaWRhdG9yGAEgASgJEg4KBmFncmVlZBgCIAEoBBIRCglkaXNhZ3JlZWQYAyABKAQSEQoJYWJzdGFpbmVkGAQgASgEEhAKCGxhYmVsbGVkGAUgASgEEhIKBWJyaWVyGAYgASgBSACIAQFCCAoGX2JyaWVyIu4BCg1SZXBvcnRSZXF1ZXN0EgoKAmlkGAEgASgJEikKBWxhYmVsGAIgASgOMhoucHEudjEuUmVwb3J0UmVxdWVzdC5MYWJlbBIPCgdwdWJsaXNoGAMgASgIEh0KBnJlY29yZBgEIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GAUgASgMEi8KC2V4cGlyZV90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCI3CgVMYWJlbBIVChFMQUJFTF9VTlNQRUNJRklFRBAAEgsKB0FQUFJPVkUQARIKCgZSRUpFQ1QQAiIzCg5SZXBvcnRSZXNwb25zZRIOCgZtb2RlbHMYASADKAkSEQoJcHVibGlzaGVkGAIgAygJIr0BChFSZXBvcnRNYW55UmVxdWVzdBItCgZsYWJlbHMYASADKAsyHS5wcS52MS5SZXBvcnRNYW55UmVxdWVzdC5JdGVtEg8KB3B1Ymxpc2gYAiABKAgSDgoGc2FtcGxlGAMgASgIGlgKBEl0ZW0SCgoCaWQYASABKAkSDAoEa2luZBgCIAEoCRILCgNrZXkYAyABKAkSKQoFbGFiZWwYBCABKA4yGi5wcS52MS5SZXBvcnRSZXF1ZXN0LkxhYmVsIr4CChJSZXBvcnRNYW55UmVzcG9uc2USMQoHcmVzdWx0cxgBIAMoCzIgLnBxLnYxLlJlcG9ydE1hbnlSZXNwb25zZS5SZXN1bHQSDQoFa2luZHMYAiADKAkaoQEKBlJlc3VsdBIKCgJpZBgBIAEoCRIwCgZjaGFuZ2UYAiABKA4yIC5wcS52MS5SZXBvcnRNYW55UmVzcG9uc2UuQ2hhbmdlEg4KBm1vZGVscxgDIAMoCRIRCglwdWJsaXNoZWQYBCADKAkSFwoPcHVibGlzaGVkX3dyb25nGAUgASgIEgwKBGNvZGUYBiABKAkSDwoHbWVzc2FnZRgHIAEoCSJCCgZDaGFuZ2USFgoSQ0hBTkdFX1VOU1BFQ0lGSUVEEAASBwoDTkVXEAESCAoEU0FNRRACEg0KCUNPUlJFQ1RFRBADIhwKDkV4cGxhaW5SZXF1ZXN0EgoKAmlkGAEgASgJIsgECg9FeHBsYWluUmVzcG9uc2USJAoHdmVyZGljdBgBIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBIhCgR2b3RlGAIgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0Eg8KB2NoYW5nZWQYAyABKAgSDgoBcBgEIAEoAUgAiAEBEhoKDWFwcHJvdmVfYmVsb3cYBSABKAFIAYgBARIZCgxyZWplY3RfYWJvdmUYBiABKAFIAogBARIsCgZtb2RlbHMYByADKAsyHC5wcS52MS5FeHBsYWluUmVzcG9uc2UuTW9kZWwSLgoHbW9kdWxlcxgIIAMoCzIdLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Nb2R1bGUSLAoGZmllbGRzGAkgAygLMhwucHEudjEuRXhwbGFpblJlc3BvbnNlLkZpZWxkEg0KBW5vdGVzGAogAygJGjsKBU1vZGVsEgwKBG5hbWUYASABKAkSDgoGc2hhMjU2GAIgASgJEg4KAXAYAyABKAFIAIgBAUIECgJfcBpcCgZNb2R1bGUSDAoEbmFtZRgBIAEoCRIkCgd2ZXJkaWN0GAIgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0Eg4KBndlaWdodBgDIAEoARIOCgZyZWFzb24YBCABKAkaNQoFRmllbGQSDQoFZmllbGQYASABKAkSDQoFdmFsdWUYAiABKAkSDgoGZWZmZWN0GAMgASgBQgQKAl9wQhAKDl9hcHByb3ZlX2JlbG93Qg8KDV9yZWplY3RfYWJvdmUiMwoSU2hhcmVkTW9kZWxSZXF1ZXN0Eg0KBW1vZGVsGAEgASgJEg4KBmNvbW1pdBgCIAEoBCIkChNTaGFyZWRNb2RlbFJlc3BvbnNlEg0KBXByb29mGAEgASgMIh4KDUVwb2Noc1JlcXVlc3QSDQoFZXBvY2gYASABKA0iHwoORXBvY2hzUmVzcG9uc2USDQoFY2hhaW4YASABKAwiIgoRQ2hlY2twb2ludFJlcXVlc3QSDQoFcmFuZ2UYASABKAkiUAoSQ2hlY2twb2ludFJlc3BvbnNlEisKCmNoZWNrcG9pbnQYASABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0Eg0KBWVwb2NoGAIgASgNMpgHCglEZWNpc2lvbnMSMQoHUHJvcG9zZRIVLnBxLnYxLlByb3Bvc2VSZXF1ZXN0Gg8ucHEudjEuUHJvcG9zYWwSRAoLUHJvcG9zZU1hbnkSGS5wcS52MS5Qcm9wb3NlTWFueVJlcXVlc3QaGi5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlEi4KA0dldBIRLnBxLnYxLkdldFJlcXVlc3QaDy5wcS52MS5Qcm9wb3NhbCIDkAIBEjQKBExpc3QSEi5wcS52MS5MaXN0UmVxdWVzdBoTLnBxLnYxLkxpc3RSZXNwb25zZSIDkAIBEiwKBVdhdGNoEhMucHEudjEuV2F0Y2hSZXF1ZXN0GgwucHEudjEuRXZlbnQwARI6CgZTdGF0dXMSFC5wcS52MS5TdGF0dXNSZXF1ZXN0GhUucHEudjEuU3RhdHVzUmVzcG9uc2UiA5ACARI1CgZSZXBvcnQSFC5wcS52MS5SZXBvcnRSZXF1ZXN0GhUucHEudjEuUmVwb3J0UmVzcG9uc2USQQoKUmVwb3J0TWFueRIYLnBxLnYxLlJlcG9ydE1hbnlSZXF1ZXN0GhkucHEudjEuUmVwb3J0TWFueVJlc3BvbnNlEj0KB0V4cGxhaW4SFS5wcS52MS5FeHBsYWluUmVxdWVzdBoWLnBxLnYxLkV4cGxhaW5SZXNwb25zZSIDkAIBEkkKC0xpc3RSZXZpZXdzEhkucHEudjEuTGlzdFJldmlld3NSZXF1ZXN0GhoucHEudjEuTGlzdFJldmlld3NSZXNwb25zZSIDkAIBEjYKCUdldFJldmlldxIXLnBxLnYxLkdldFJldmlld1JlcXVlc3QaCy5wcS52MS5DYXNlIgOQAgESNwoMQW5zd2VyUmV2aWV3EhoucHEudjEuQW5zd2VyUmV2aWV3UmVxdWVzdBoLLnBxLnYxLkNhc2USSQoLU2hhcmVkTW9kZWwSGS5wcS52MS5TaGFyZWRNb2RlbFJlcXVlc3QaGi5wcS52MS5TaGFyZWRNb2RlbFJlc3BvbnNlIgOQAgESOgoGRXBvY2hzEhQucHEudjEuRXBvY2hzUmVxdWVzdBoVLnBxLnYxLkVwb2Noc1Jlc3BvbnNlIgOQAgESRgoKQ2hlY2twb2ludBIYLnBxLnYxLkNoZWNrcG9pbnRSZXF1ZXN0GhkucHEudjEuQ2hlY2twb2ludFJlc3BvbnNlIgOQAgFCGloYcGhvdG9uLXF1YXNhci9wcS92MTtwcXYxYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_struct, file_google_protobuf_timestamp]);
 
 /**
  * @generated from message pq.v1.Record
@@ -1685,6 +1685,190 @@ export const ReportResponseSchema: GenMessage<ReportResponse> = /*@__PURE__*/
   messageDesc(file_pq_v1_pq, 21);
 
 /**
+ * @generated from message pq.v1.ReportManyRequest
+ */
+export type ReportManyRequest = Message<"pq.v1.ReportManyRequest"> & {
+  /**
+   * @generated from field: repeated pq.v1.ReportManyRequest.Item labels = 1;
+   */
+  labels: ReportManyRequest_Item[];
+
+  /**
+   * As in Report. A label is published once.
+   *
+   * @generated from field: bool publish = 2;
+   */
+  publish: boolean;
+
+  /**
+   * The labels are a fair sample of the decided records, in the order of time. Only then do they set the models' weights, and show drift.
+   *
+   * @generated from field: bool sample = 3;
+   */
+  sample: boolean;
+};
+
+/**
+ * Describes the message pq.v1.ReportManyRequest.
+ * Use `create(ReportManyRequestSchema)` to create a new message.
+ */
+export const ReportManyRequestSchema: GenMessage<ReportManyRequest> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 22);
+
+/**
+ * @generated from message pq.v1.ReportManyRequest.Item
+ */
+export type ReportManyRequest_Item = Message<"pq.v1.ReportManyRequest.Item"> & {
+  /**
+   * Either the id of a proposal, or a record's kind and key, as in Get.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * @generated from field: string kind = 2;
+   */
+  kind: string;
+
+  /**
+   * @generated from field: string key = 3;
+   */
+  key: string;
+
+  /**
+   * @generated from field: pq.v1.ReportRequest.Label label = 4;
+   */
+  label: ReportRequest_Label;
+};
+
+/**
+ * Describes the message pq.v1.ReportManyRequest.Item.
+ * Use `create(ReportManyRequest_ItemSchema)` to create a new message.
+ */
+export const ReportManyRequest_ItemSchema: GenMessage<ReportManyRequest_Item> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 22, 0);
+
+/**
+ * @generated from message pq.v1.ReportManyResponse
+ */
+export type ReportManyResponse = Message<"pq.v1.ReportManyResponse"> & {
+  /**
+   * @generated from field: repeated pq.v1.ReportManyResponse.Result results = 1;
+   */
+  results: ReportManyResponse_Result[];
+
+  /**
+   * The kinds that this node's models are made for.
+   *
+   * @generated from field: repeated string kinds = 2;
+   */
+  kinds: string[];
+};
+
+/**
+ * Describes the message pq.v1.ReportManyResponse.
+ * Use `create(ReportManyResponseSchema)` to create a new message.
+ */
+export const ReportManyResponseSchema: GenMessage<ReportManyResponse> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 23);
+
+/**
+ * @generated from message pq.v1.ReportManyResponse.Result
+ */
+export type ReportManyResponse_Result = Message<"pq.v1.ReportManyResponse.Result"> & {
+  /**
+   * The id of the labelled proposal. It is empty, and `change` is unspecified, if the label is not kept.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * @generated from field: pq.v1.ReportManyResponse.Change change = 2;
+   */
+  change: ReportManyResponse_Change;
+
+  /**
+   * As in Report.
+   *
+   * @generated from field: repeated string models = 3;
+   */
+  models: string[];
+
+  /**
+   * @generated from field: repeated string published = 4;
+   */
+  published: string[];
+
+  /**
+   * The members still have the opposite label, which this node has published earlier.
+   *
+   * @generated from field: bool published_wrong = 5;
+   */
+  publishedWrong: boolean;
+
+  /**
+   * Why the label is not kept, or not published. PROPOSAL_UNKNOWN: not found. NODE_STARTING: this node cannot tell yet.
+   *
+   * @generated from field: string code = 6;
+   */
+  code: string;
+
+  /**
+   * @generated from field: string message = 7;
+   */
+  message: string;
+};
+
+/**
+ * Describes the message pq.v1.ReportManyResponse.Result.
+ * Use `create(ReportManyResponse_ResultSchema)` to create a new message.
+ */
+export const ReportManyResponse_ResultSchema: GenMessage<ReportManyResponse_Result> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 23, 0);
+
+/**
+ * @generated from enum pq.v1.ReportManyResponse.Change
+ */
+export const ReportManyResponse_Change = {
+  /**
+   * @generated from enum value: CHANGE_UNSPECIFIED = 0;
+   */
+  CHANGE_UNSPECIFIED: 0,
+
+  /**
+   * @generated from enum value: NEW = 1;
+   */
+  NEW: 1,
+
+  /**
+   * The node had this label.
+   *
+   * @generated from enum value: SAME = 2;
+   */
+  SAME: 2,
+
+  /**
+   * The label replaces the opposite one.
+   *
+   * @generated from enum value: CORRECTED = 3;
+   */
+  CORRECTED: 3,
+} as const;
+
+/**
+ * @generated from enum pq.v1.ReportManyResponse.Change
+ */
+export type ReportManyResponse_Change = (typeof ReportManyResponse_Change)[keyof typeof ReportManyResponse_Change] | UnknownEnum;
+
+/**
+ * Describes the enum pq.v1.ReportManyResponse.Change.
+ */
+export const ReportManyResponse_ChangeSchema: GenEnum<ReportManyResponse_Change> = /*@__PURE__*/
+  enumDesc(file_pq_v1_pq, 23, 0);
+
+/**
  * @generated from message pq.v1.ExplainRequest
  */
 export type ExplainRequest = Message<"pq.v1.ExplainRequest"> & {
@@ -1699,7 +1883,7 @@ export type ExplainRequest = Message<"pq.v1.ExplainRequest"> & {
  * Use `create(ExplainRequestSchema)` to create a new message.
  */
 export const ExplainRequestSchema: GenMessage<ExplainRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 22);
+  messageDesc(file_pq_v1_pq, 24);
 
 /**
  * @generated from message pq.v1.ExplainResponse
@@ -1775,7 +1959,7 @@ export type ExplainResponse = Message<"pq.v1.ExplainResponse"> & {
  * Use `create(ExplainResponseSchema)` to create a new message.
  */
 export const ExplainResponseSchema: GenMessage<ExplainResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 23);
+  messageDesc(file_pq_v1_pq, 25);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Model
@@ -1804,7 +1988,7 @@ export type ExplainResponse_Model = Message<"pq.v1.ExplainResponse.Model"> & {
  * Use `create(ExplainResponse_ModelSchema)` to create a new message.
  */
 export const ExplainResponse_ModelSchema: GenMessage<ExplainResponse_Model> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 23, 0);
+  messageDesc(file_pq_v1_pq, 25, 0);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Module
@@ -1836,7 +2020,7 @@ export type ExplainResponse_Module = Message<"pq.v1.ExplainResponse.Module"> & {
  * Use `create(ExplainResponse_ModuleSchema)` to create a new message.
  */
 export const ExplainResponse_ModuleSchema: GenMessage<ExplainResponse_Module> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 23, 1);
+  messageDesc(file_pq_v1_pq, 25, 1);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Field
@@ -1867,7 +2051,7 @@ export type ExplainResponse_Field = Message<"pq.v1.ExplainResponse.Field"> & {
  * Use `create(ExplainResponse_FieldSchema)` to create a new message.
  */
 export const ExplainResponse_FieldSchema: GenMessage<ExplainResponse_Field> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 23, 2);
+  messageDesc(file_pq_v1_pq, 25, 2);
 
 /**
  * @generated from message pq.v1.SharedModelRequest
@@ -1893,7 +2077,7 @@ export type SharedModelRequest = Message<"pq.v1.SharedModelRequest"> & {
  * Use `create(SharedModelRequestSchema)` to create a new message.
  */
 export const SharedModelRequestSchema: GenMessage<SharedModelRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 24);
+  messageDesc(file_pq_v1_pq, 26);
 
 /**
  * @generated from message pq.v1.SharedModelResponse
@@ -1912,7 +2096,7 @@ export type SharedModelResponse = Message<"pq.v1.SharedModelResponse"> & {
  * Use `create(SharedModelResponseSchema)` to create a new message.
  */
 export const SharedModelResponseSchema: GenMessage<SharedModelResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 25);
+  messageDesc(file_pq_v1_pq, 27);
 
 /**
  * @generated from message pq.v1.EpochsRequest
@@ -1931,7 +2115,7 @@ export type EpochsRequest = Message<"pq.v1.EpochsRequest"> & {
  * Use `create(EpochsRequestSchema)` to create a new message.
  */
 export const EpochsRequestSchema: GenMessage<EpochsRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 26);
+  messageDesc(file_pq_v1_pq, 28);
 
 /**
  * @generated from message pq.v1.EpochsResponse
@@ -1950,7 +2134,7 @@ export type EpochsResponse = Message<"pq.v1.EpochsResponse"> & {
  * Use `create(EpochsResponseSchema)` to create a new message.
  */
 export const EpochsResponseSchema: GenMessage<EpochsResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 27);
+  messageDesc(file_pq_v1_pq, 29);
 
 /**
  * @generated from message pq.v1.CheckpointRequest
@@ -1969,7 +2153,7 @@ export type CheckpointRequest = Message<"pq.v1.CheckpointRequest"> & {
  * Use `create(CheckpointRequestSchema)` to create a new message.
  */
 export const CheckpointRequestSchema: GenMessage<CheckpointRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 28);
+  messageDesc(file_pq_v1_pq, 30);
 
 /**
  * @generated from message pq.v1.CheckpointResponse
@@ -1995,7 +2179,7 @@ export type CheckpointResponse = Message<"pq.v1.CheckpointResponse"> & {
  * Use `create(CheckpointResponseSchema)` to create a new message.
  */
 export const CheckpointResponseSchema: GenMessage<CheckpointResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 29);
+  messageDesc(file_pq_v1_pq, 31);
 
 /**
  * @generated from service pq.v1.Decisions
@@ -2070,6 +2254,16 @@ export const Decisions: GenService<{
     methodKind: "unary";
     input: typeof ReportRequestSchema;
     output: typeof ReportResponseSchema;
+  },
+  /**
+   * Keeps up to 1000 labels, also those that no model reads. One result for each, in order. A repeated label changes nothing.
+   *
+   * @generated from rpc pq.v1.Decisions.ReportMany
+   */
+  reportMany: {
+    methodKind: "unary";
+    input: typeof ReportManyRequestSchema;
+    output: typeof ReportManyResponseSchema;
   },
   /**
    * Gives this validator's reasons for its vote on a decided record. They are computed now, with its present models, and are not certified.

@@ -1,0 +1,177 @@
+/** One run of `pq report FILE`. It holds one batch of rows at a time. */
+import { MAX_BATCH } from '../../api/limits.ts';
+import { isPqError } from '../../errors.ts';
+import { csvText } from '../csv.ts';
+import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
+import { DEFAULT_KIND } from '../model/records.ts';
+import { findTarget, type TargetOptions } from '../propose/target.ts';
+import type { Surroundings } from '../surroundings.ts';
+import { ProblemSummary } from '../table/problem.ts';
+import { progressBar } from '../ui/progress.ts';
+import { harmless } from '../ui/terminal.ts';
+import { type LabelRow, LabelRows, type RowOptions } from './rows.ts';
+import { type JsonResult, LabelSender } from './sender.ts';
+
+/** Labels in one call that publishes them. Each needs a signature. */
+const PUBLISHED_BATCH = 100;
+/** Characters of a key that are sent. The node refuses a much shorter key already, and a batch must fit into a request. */
+const MAX_SENT_KEY = 600;
+const RUN_AGAIN = 'Run the same command again to continue: no label counts twice.';
+
+export interface FileOptions extends RowOptions, TargetOptions {
+  readonly kind?: string;
+  readonly publish?: boolean;
+  readonly sample?: boolean;
+  readonly json?: boolean;
+  /** Seconds. */
+  readonly wait: number;
+}
+
+/** The rows of a run by what became of them. `learned`, `published`, `publishedWrong` and `unpublished` are among the kept ones. */
+class Tally {
+  new = 0;
+  same = 0;
+  corrected = 0;
+  notFound = 0;
+  /** The node cannot tell whether it has the record, or cannot take a label for it. */
+  notTaken = 0;
+  learned = 0;
+  published = 0;
+  publishedWrong = 0;
+  unpublished = 0;
+
+  get kept(): number {
+    return this.new + this.same + this.corrected;
+  }
+
+  get answered(): number {
+    return this.kept + this.notFound + this.notTaken;
+  }
+
+  add({ change, code, models, published, publishedWrong }: JsonResult): void {
+    if (change === undefined) this[code === 'PROPOSAL_UNKNOWN' ? 'notFound' : 'notTaken']++;
+    else this[change === 'NEW' ? 'new' : change === 'SAME' ? 'same' : 'corrected']++;
+    if (change !== undefined && code !== undefined) this.unpublished++;
+    if (models?.length) this.learned++;
+    if (published?.length) this.published++;
+    if (publishedWrong) this.publishedWrong++;
+  }
+}
+
+/** Throws only while nothing is sent. Standard output gets the rows that have a problem. */
+export async function reportFile(file: string, options: FileOptions, around: Surroundings): Promise<ExitCode> {
+  const { terminal, print, signal } = around;
+  const { publish = false, sample = false, json = false } = options;
+  const say = (text: string): void => terminal.line(harmless(text));
+  const [node] = (await findTarget(options)).nodes;
+  const rows = await LabelRows.open(file, options, say);
+  const { kindless, ...counts } = await rows.check(say);
+  if (sample && Math.min(counts.reject, counts.approve) === 0)
+    throw new UsageError(
+      'USAGE_LABEL',
+      'All rows have the same label, so they are no fair sample: leave out --sample.',
+    );
+  const told = new Set<string>();
+  const onWait = (code: string, message: string): void => {
+    if (!told.has(code)) say(`${code}: ${message} Trying again for up to ${options.wait} s.`);
+    told.add(code);
+  };
+  const sender = new LabelSender(node!, { publish, sample, signal, onWait, patienceMs: 1000 * options.wait });
+  const kinds = await sender.kinds();
+  const kind = kindless === 0 ? undefined : (options.kind ?? onlyKindOf(kinds));
+  const total = counts.reject + counts.approve;
+  say(`The file says reject in ${counts.reject} rows, and approve in ${counts.approve}.`);
+  if (counts.unlabelled > 0) say(`Rows without a label are left out: ${counts.unlabelled}.`);
+
+  const nameColumn = options.id === undefined ? 'key' : 'id';
+  const list = json ? jsonList(print) : csvList(print, [nameColumn, 'line', 'problem']);
+  const [tally, problems] = [new Tally(), new ProblemSummary()];
+  const send = async (batch: readonly LabelRow[]): Promise<void> => {
+    const results = await sender.send(
+      batch.map((row) => ({
+        [nameColumn]: row.name.slice(0, MAX_SENT_KEY).toWellFormed(),
+        kind: row.kind ?? kind,
+        label: row.reject ? 'REJECT' : 'APPROVE',
+      })),
+    );
+    for (const result of results) tally.add(result);
+    list.add(
+      batch.flatMap(({ name, line }, i) => {
+        const { code, message } = results[i]!;
+        if (code === undefined) return [];
+        problems.add({ code, message: `Line ${line}: ${message}`, line, column: 0, field: null });
+        return [{ [nameColumn]: json ? name : harmless(name), line, problem: code }];
+      }),
+    );
+    const { answered } = tally;
+    terminal.status(`  ${progressBar(answered, total)}  ${answered} of ${total} labels are sent`, performance.now());
+  };
+
+  around.onSending?.();
+  let stopped: { readonly reason: unknown } | undefined;
+  try {
+    const batch: LabelRow[] = [];
+    for await (const row of rows.all())
+      if (batch.push(row) === (publish ? PUBLISHED_BATCH : MAX_BATCH)) await send(batch.splice(0));
+    if (batch.length > 0) await send(batch);
+  } catch (reason) {
+    stopped = { reason };
+  }
+  terminal.clearStatus();
+  list.end({ ...(kind && { kind }), ...counts, ...tally, unanswered: total - tally.answered });
+  for (const line of [...problems.lines(), ...summaryOf(tally, kind, publish)]) say(line);
+  if (stopped === undefined) return tally.kept === total && tally.unpublished === 0 ? EXIT.OK : EXIT.NEGATIVE;
+  if (!isPqError(stopped.reason, 'INTERRUPTED')) say(errorLine(stopped.reason));
+  say(`${total - tally.answered} labels have no answer. ${RUN_AGAIN}`);
+  return EXIT.NEGATIVE;
+}
+
+/** The kind that `pq propose` gives the rows of a table. Throws `USAGE_KIND`. */
+function onlyKindOf(kinds: readonly string[]): string {
+  if (kinds.length <= 1) return kinds[0] ?? DEFAULT_KIND;
+  throw new UsageError('USAGE_KIND', `A key belongs to a kind: give --kind. This node judges ${kinds.join(', ')}.`);
+}
+
+function summaryOf(tally: Tally, kind: string | undefined, publish: boolean): string[] {
+  const { kept, same, corrected, notFound, notTaken, learned, published, publishedWrong, unpublished } = tally;
+  return [
+    `Your node has ${kept} of the labels: ${tally.new} new, ${corrected} corrected, ${same} as before.`,
+    notFound > 0 && `Not found${kind === undefined ? '' : ` among the records of kind ${kind}`}: ${notFound}.`,
+    notFound > 0 &&
+      kind !== undefined &&
+      'Check --kind, and the spelling of the keys: a spreadsheet may have removed leading zeros.',
+    notTaken > 0 && `Not taken for other reasons: ${notTaken}.`,
+    learned > 0 &&
+      !publish &&
+      `Shared models learn from ${learned}. They are not published, but your node's gradients can reveal them.`,
+    publish && `Proposed to all members: ${published}.${unpublished > 0 ? ` Not published: ${unpublished}.` : ''}`,
+    publishedWrong > 0 && `For ${publishedWrong}, you have published the opposite label: --publish replaces it.`,
+  ].filter((line) => line !== false);
+}
+
+/** The rows with a problem, printed as they come. */
+interface List {
+  add(rows: readonly object[]): void;
+  end(figures: object): void;
+}
+
+function csvList(print: (text: string) => void, columns: readonly string[]): List {
+  let header = `${columns.join(',')}\n`;
+  return {
+    add(rows) {
+      if (rows.length === 0) return;
+      print(header + csvText(rows, columns));
+      header = '';
+    },
+    end: () => undefined,
+  };
+}
+
+function jsonList(print: (text: string) => void): List {
+  let count = 0;
+  print('{\n  "problems": [');
+  return {
+    add: (rows) => print(rows.map((row) => `${count++ === 0 ? '' : ','}\n    ${JSON.stringify(row)}`).join('')),
+    end: (figures) => print(`${count === 0 ? '' : '\n  '}],${JSON.stringify(figures, null, 2).slice(1)}\n`),
+  };
+}

@@ -1,0 +1,236 @@
+/** Takes the labels that people give to decided proposals. A repeated label changes nothing, and a corrected one replaces the former one. */
+import type { Agent } from '../../agent/agent.ts';
+import { fieldText } from '../../agent/features/fields.ts';
+import { ANY_KIND } from '../../agent/proposals.ts';
+import { type Source, sourceOf } from '../../app/learning/agreed-features.ts';
+import { toHex } from '../../bytes.ts';
+import { isPqError, PqError } from '../../errors.ts';
+import type { DecidedVotes } from '../archive/votes.ts';
+import type { Clock } from '../clock.ts';
+import type { NodeApplication } from '../drive/application.ts';
+import { ownData } from '../drive/described.ts';
+import { type KeptLabel, type Label, LabelBook, type LabelBookParts, recordOf } from './label-book.ts';
+import type { Learner } from './learner.ts';
+import type { Reported } from './private-labels.ts';
+import { Reports } from './reports.ts';
+import { fieldsOf } from './source-reader.ts';
+
+export interface LabellerParts extends LabelBookParts {
+  readonly application: Pick<NodeApplication, 'sharedModels' | 'paymentSources' | 'describe'>;
+  readonly agent: Pick<Agent, 'noteLabel'> & Partial<Pick<Agent, 'canScore'>>;
+  readonly clock: Pick<Clock, 'systemMs'>;
+}
+
+/** A label for a decided proposal, whose body may be deleted. */
+export interface GivenLabel extends DecidedVotes {
+  readonly reject: boolean;
+  /** As in {@link Label}. */
+  readonly keyHash: string | undefined;
+  /** False if another proposal under the same key is known to have another record. */
+  readonly hasRecordOf: (id: string) => boolean;
+}
+
+export interface Labelling {
+  /** The name of the client. */
+  readonly by: string;
+  readonly isFinding?: boolean;
+  /** True if the labels are no fair sample of the decided records, as in a list of chargebacks. */
+  readonly isSelected?: boolean;
+  /** Signs the labels as evidence for all members. `stands`: true if a proposal with this id was approved, or may still be. */
+  readonly publish?: { readonly stands: (id: string) => boolean } | undefined;
+}
+
+export interface Labelled extends Reported {
+  readonly change: 'NEW' | 'SAME' | 'CORRECTED';
+  /** True if the members still have the opposite label of this node. */
+  readonly isPublishedWrong: boolean;
+  /** Why the label is kept, but not published. */
+  readonly problem?: PqError | undefined;
+}
+
+type Sources = Readonly<Record<string, Source>>;
+
+/** A proposal's content, and the values that each shared model reads from it. `earlier`: those from the time of a payment. */
+interface Content {
+  readonly item: ReturnType<NodeApplication['describe']>;
+  readonly sources: Sources;
+  readonly earlier: Sources;
+}
+
+/** One given label on its way. `label` is its entry in the book. */
+interface Step {
+  readonly given: GivenLabel;
+  readonly content: Content | undefined;
+  readonly change: Labelled['change'];
+  readonly isTaught: boolean;
+  label: Label;
+  problem?: PqError | undefined;
+}
+
+export class Labeller {
+  readonly book: LabelBook;
+  readonly #parts: LabellerParts;
+  readonly #learner: Learner;
+  readonly #reports: Reports;
+  #last: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+
+  constructor(parts: LabellerParts, learner: Learner) {
+    this.#parts = parts;
+    this.#learner = learner;
+    this.book = new LabelBook(parts);
+    this.#reports = new Reports(parts.store);
+  }
+
+  /** Gives the learner the rows that it had before the restart. */
+  start(): void {
+    for (const { id, reject, sources } of this.#reports.all()) this.#learner.report(id, sources, reject);
+  }
+
+  /** Throws `REPORT_UNUSED` unless a shared model reads the proposal, or one of this node's models does and the label is not to be published. */
+  requireUse({ proposal }: DecidedVotes, publish: boolean): void {
+    const { item, sources } = this.#contentOf(proposal)!;
+    if (Object.keys(sources).length > 0 || (!publish && this.#parts.agent.canScore?.(item) === true)) return;
+    throw this.#unused(toHex(proposal.id), item.kind);
+  }
+
+  /** Resolves when the labels are on disk, with one result for each. Calls take turns. Throws `NODE_STOPPED`, and the codes of the disk. */
+  add(labels: readonly GivenLabel[], labelling: Labelling): Promise<Labelled[]> {
+    const added = this.#last.then(() => this.#add(labels, labelling));
+    this.#last = added.catch(() => undefined);
+    return added;
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#last;
+    this.book.close();
+  }
+
+  async #add(labels: readonly GivenLabel[], labelling: Labelling): Promise<Labelled[]> {
+    if (this.#isClosed) throw new PqError('NODE_STOPPED', 'The node has stopped: report the labels after its start.');
+    const { store } = this.#parts;
+    const planned = new Map<string, readonly KeptLabel[]>();
+    const steps = labels.map((given) => this.#plan(given, labelling, planned));
+    await this.book.add(steps.filter(({ change }) => change !== 'SAME').map(({ label }) => label));
+    for (const step of steps) if (!step.isTaught) this.#teach(step, labelling);
+    await store.sync();
+    if (labelling.publish !== undefined) await this.#publishAll(steps, labelling.publish.stands);
+    return steps.map(({ change, content, label: { published, reject }, problem }) => ({
+      ...{ change, problem, models: Object.keys(content?.sources ?? {}) },
+      published: labelling.publish && !problem && published?.reject === reject ? published.ids : [],
+      isPublishedWrong: published?.reject === !reject,
+    }));
+  }
+
+  /** `planned` has the labels of each record after the earlier steps of the call. */
+  #plan(given: GivenLabel, { by, isFinding }: Labelling, planned: Map<string, readonly KeptLabel[]>): Step {
+    const { proposal, keyHash, reject } = given;
+    const id = toHex(proposal.id);
+    const record = recordOf({ id, keyHash });
+    const kept = planned.get(record) ?? this.book.on(record);
+    const former =
+      kept.find(({ label }) => label.id === id) ?? kept.findLast(({ label }) => given.hasRecordOf(label.id));
+    const change = former === undefined ? 'NEW' : former.label.reject === reject ? 'SAME' : 'CORRECTED';
+    const votes = given.votes.map(({ validator, verdict, confidence }) => [validator, verdict, confidence] as const);
+    const now = { reject, isFinding: isFinding || undefined, atMs: this.#parts.clock.systemMs(), by };
+    const label: Label =
+      former === undefined
+        ? { id, keyHash, ...now, votes }
+        : { ...replacing(former.label), ...(change === 'CORRECTED' && now) };
+    const content = this.#contentOf(proposal);
+    const isTaught = change === 'SAME' && former!.isTaught;
+    planned.set(record, [...kept.filter((each) => each !== former), { label, isTaught: isTaught || !!content }]);
+    return { given, content, change, isTaught, label };
+  }
+
+  /** Undefined once the body is deleted. */
+  #contentOf(proposal: GivenLabel['proposal']): Content | undefined {
+    if (proposal.proposal.deletedBytes !== undefined) return undefined;
+    const { application } = this.#parts;
+    const item = application.describe(proposal);
+    // Models that read how accounts behave learn from the time of the payment.
+    const earlier = { ...application.paymentSources(proposal.id) };
+    return { item, earlier, sources: { ...this.#learner.sourcesOf(item), ...earlier } };
+  }
+
+  #teach({ content, label, change }: Step, { isSelected }: Labelling): void {
+    const { id, reject, isFinding } = label;
+    const isCorrection = change === 'CORRECTED';
+    // The learner may have the record's values although its body is deleted.
+    const sources = content?.sources ?? (isCorrection ? this.#reports.sourcesOf(id) : undefined) ?? {};
+    const isShared = Object.keys(sources).length > 0;
+    const taught = isShared ? this.#learner.report(id, sources, reject) : undefined;
+    if (isShared) this.#reports.add({ id, reject, sources });
+    if (content === undefined) return;
+    const isHeldOut = taught === undefined || (taught.models > 0 && taught.isHeldOut);
+    this.#parts.agent.noteLabel(content.item, reject, isHeldOut, isFinding, { id, isCorrection, isSelected });
+    this.book.noteTaught(label);
+  }
+
+  async #publishAll(steps: readonly Step[], stands: (id: string) => boolean): Promise<void> {
+    const newest = new Map(steps.map((step) => [step.label.id, step]));
+    const due = [...newest.values()].filter(
+      ({ label: { published, reject } }) => published?.reject !== reject || !published.ids.every(stands),
+    );
+    await Promise.all(
+      due.map(async (step) => {
+        try {
+          const published = { reject: step.label.reject, ids: await this.#publish(step) };
+          step.label = { ...replacing(step.label), published };
+        } catch (error) {
+          if (!isPqError(error)) throw error;
+          step.problem = error;
+        }
+      }),
+    );
+    await this.book.add(due.filter(({ problem }) => problem === undefined).map(({ label }) => label));
+    await this.#parts.store.sync();
+    for (const step of steps) {
+      const { label, problem } = newest.get(step.label.id)!;
+      Object.assign(step, { label, problem });
+    }
+  }
+
+  /** Throws `REPORT_PRIVATE`, `REPORT_UNUSED` and the codes of submitting a proposal. */
+  async #publish({ given: { proposal }, content, label: { reject } }: Step): Promise<string[]> {
+    const id = toHex(proposal.id);
+    if (content === undefined) throw unpublishable(id);
+    const { item, sources, earlier } = content;
+    const { kind } = item;
+    if (Object.keys(sources).length === 0) throw this.#unused(id, kind);
+    const data = ownData(item);
+    const local = this.#learner.sourcesOf({ kind, data });
+    // Members check the values with the agreed `sourceOf`. If that takes a value as absent, the published example would be wrong.
+    const checkable = this.#parts.application
+      .sharedModels()
+      .filter(({ spec }) => JSON.stringify(local[spec.name]) === JSON.stringify(sourceOf(spec.features, data)));
+    const agreed = { ...Object.fromEntries(checkable.map(({ spec }) => [spec.name, local[spec.name]!])), ...earlier };
+    if (Object.keys(agreed).length === 0 && Object.keys(local).length > 0) {
+      const message =
+        'This node learns from the label, but cannot publish it: other members cannot check the values of this record. Published values need the agreed type and decimals, and no dots in their names. Report it without publishing.';
+      throw new PqError('REPORT_UNUSED', message, { id, kind });
+    }
+    return this.#learner.publish(proposal.id, agreed, reject);
+  }
+
+  #unused(id: string, kind: string): PqError {
+    const needs = this.#parts.application.sharedModels().map(({ spec }) => {
+      const fields = fieldsOf(spec.features).map(fieldText).join(', ');
+      return ` The model ${spec.name} needs ${fields}${spec.kind === ANY_KIND ? '' : ` in a record of kind ${spec.kind}`}.`;
+    });
+    const message = `No shared model of this network can learn from this ${kind}.${needs.join('')}`;
+    return new PqError('REPORT_UNUSED', message, { id, kind });
+  }
+}
+
+/** The error for a label that is to be published although the record is deleted. */
+export function unpublishable(id: string): PqError {
+  const message =
+    'The members have deleted this record, so they cannot check a published label: report it without publishing.';
+  return new PqError('REPORT_PRIVATE', message, { id });
+}
+
+function replacing(label: Label): Label {
+  return { ...label, was: { reject: label.reject, isFinding: label.isFinding } };
+}

@@ -1,0 +1,162 @@
+/** Answers the calls of clients about labels: finds the decision that each label is about. */
+import { MAX_BATCH } from '../../api/limits.ts';
+import type { RecordName } from '../../api/outcome.ts';
+import { fromHex, toHex } from '../../bytes.ts';
+import { isPqError, PqError } from '../../errors.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
+import { isRecordKind } from '../../protocol/constants.ts';
+import type { DecisionRules, IdentifiedProposal } from '../../protocol/types.ts';
+import type { ArchivedDecision } from '../archive/archived-decision.ts';
+import { type ArchivedProposals, CLIENTS } from '../archive/proposals.ts';
+import type { ArchiveReader } from '../archive/reader.ts';
+import type { Clock } from '../clock.ts';
+import type { GivenLabel, Labelled, Labeller, Labelling } from '../learning/labeller.ts';
+import type { Reported } from '../learning/private-labels.ts';
+import type { Standings } from '../review/standing.ts';
+import type { Freshness } from './freshness.ts';
+import { labelledOf, type ReportedRecord } from './labelled.ts';
+import { type Lookup, parseId, unknownProposal } from './lookup.ts';
+import type { RecordService } from './records.ts';
+
+/** Labels that are handled in one turn of the event loop. The consensus waits meanwhile. */
+const LABELS_PER_TURN = 250;
+
+export interface LabelServiceParts {
+  readonly kernels: Kernels;
+  readonly clock: Clock;
+  readonly rules: DecisionRules;
+  readonly archive: ArchiveReader;
+  readonly archivedProposals: ArchivedProposals;
+  readonly records: Pick<RecordService, 'get'>;
+  readonly lookup: Pick<Lookup, 'byId'>;
+  readonly freshness: Freshness;
+  readonly standings: Pick<Standings, 'of'>;
+  readonly labeller: Labeller;
+}
+
+/** `which` is an id, or a kind with a key. That names the same proposal as in `Get`. */
+export interface NamedLabel {
+  readonly which: string | RecordName;
+  readonly reject: boolean;
+}
+
+export interface ReportOptions {
+  /** The name of the client. */
+  readonly by: string;
+  readonly publish: boolean;
+}
+
+/** A label that is kept, or the reason why it is not. */
+export type LabelResult = (Labelled & { readonly id: string }) | PqError;
+
+export class LabelService {
+  readonly #parts: LabelServiceParts;
+
+  constructor(parts: LabelServiceParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Labels a decided proposal that a model reads. `submission` stands in for a deleted body. Throws `PROPOSAL_ID`, `PROPOSAL_UNKNOWN`,
+   * `REPORT_UNUSED`, `NODE_BUSY` when too many proposals that are no records are read from their blocks, and the codes of `labelledOf` too.
+   */
+  async report(id: string, reject: boolean, options: ReportOptions, submission?: ReportedRecord): Promise<Reported> {
+    const { kernels, rules, archive, freshness, labeller } = this.#parts;
+    const decision = archive.byId(parseId(id));
+    if (decision === undefined) {
+      freshness.require('no decision has this id');
+      throw unknownProposal(parseId(id), archive);
+    }
+    const proposal = labelledOf(kernels, rules, this.#held(decision), options.publish, submission);
+    const given = this.#given(decision, proposal, reject);
+    labeller.requireUse(given, options.publish);
+    const { models, published, problem } = (await labeller.add([given], this.#labelling(options)))[0]!;
+    if (problem !== undefined) throw problem;
+    return { models, published };
+  }
+
+  /**
+   * Keeps up to 1000 labels, also those that no model reads. One result each, in order. `isSample`: they are a fair sample of the decided
+   * records. Throws `BATCH_BIG`, `NODE_STARTING` while this node catches up, and the codes of the disk.
+   */
+  async reportMany(labels: readonly NamedLabel[], options: ReportOptions, isSample: boolean): Promise<LabelResult[]> {
+    const { freshness, labeller, clock } = this.#parts;
+    if (labels.length > MAX_BATCH)
+      throw new PqError('BATCH_BIG', `Send at most ${MAX_BATCH} labels in one call.`, { labels: labels.length });
+    if (labels.length > 0 && !freshness.isCurrent) await freshness.catchUp();
+    const results: LabelResult[] = [];
+    for (let from = 0; from < labels.length; from += LABELS_PER_TURN) {
+      const found: (GivenLabel | PqError)[] = [];
+      for (const label of labels.slice(from, from + LABELS_PER_TURN)) {
+        if (!freshness.isCurrent) freshness.require('no decision has this id');
+        found.push(await this.#find(label).catch(problemOf));
+      }
+      const given = found.filter((each): each is GivenLabel => !isPqError(each));
+      const kept = (await labeller.add(given, { ...this.#labelling(options), isSelected: !isSample })).values();
+      for (const each of found)
+        results.push(each instanceof PqError ? each : { ...kept.next().value!, id: toHex(each.proposal.id) });
+      await new Promise<void>((resolve) => clock.after(0, resolve));
+    }
+    return results;
+  }
+
+  /** Keeps a person's finding in a review as a label. */
+  async addFinding(id: string, reject: boolean, by: string): Promise<void> {
+    const { archive, labeller } = this.#parts;
+    const decision = archive.byId(fromHex(id));
+    const proposal = decision?.proposal();
+    if (proposal !== undefined) await labeller.add([this.#given(decision!, proposal, reject)], { by, isFinding: true });
+  }
+
+  /** Throws `REPORT_EARLY`, `REPORT_DELETED`, and the codes of `Get`. */
+  async #find({ which, reject }: NamedLabel): Promise<GivenLabel> {
+    const { records, archive } = this.#parts;
+    const { id, state } = await records.get(which).catch((error: unknown) => {
+      throw isPqError(error, 'KEY_TAKEN') ? this.#notKept() : error;
+    });
+    if (state === 'PENDING')
+      throw new PqError('REPORT_EARLY', 'This record is not decided yet: report it again in a minute.');
+    const decision = archive.byId(fromHex(id));
+    if (decision === undefined) throw this.#notKept();
+    return this.#given(decision, this.#held(decision), reject);
+  }
+
+  #notKept(): PqError {
+    const message = `This node knows of the record, but has no votes on it, so it cannot take a label.${this.#parts.archive.deletedText}`;
+    return new PqError('REPORT_DELETED', message);
+  }
+
+  #held(decision: ArchivedDecision): IdentifiedProposal {
+    const held = this.#parts.archivedProposals.of(decision, CLIENTS) ?? decision.withoutBody();
+    if (held !== 'busy') return held;
+    throw new PqError('NODE_BUSY', 'This node reads too many old blocks: ask again in some seconds.');
+  }
+
+  #given(decision: ArchivedDecision, proposal: IdentifiedProposal, reject: boolean): GivenLabel {
+    const { archive, standings } = this.#parts;
+    // The models have judged the first proposal of a reviewed record, and not the one that claimed its key.
+    const { isClaim, first } = standings.of(decision);
+    const { keyHash, proposalKind } = decision.entry;
+    return {
+      ...{ proposal, reject, votes: (isClaim ? first! : decision).votes },
+      keyHash: keyHash && isRecordKind(proposalKind) ? toHex(keyHash) : undefined,
+      hasRecordOf: (id) => {
+        const [own, other] = [archive.byId(proposal.id), archive.byId(fromHex(id))];
+        return (other && own?.hasRecordOf(other)) !== false;
+      },
+    };
+  }
+
+  #labelling({ by, publish }: ReportOptions): Labelling {
+    const stands = (id: string): boolean => {
+      const found = this.#parts.lookup.byId(parseId(id));
+      return found.state === 'decided' ? found.decided.decision === 'APPROVED' : found.state === 'pending';
+    };
+    return { by, publish: publish ? { stands } : undefined };
+  }
+}
+
+function problemOf(error: unknown): PqError {
+  if (error instanceof PqError) return error;
+  throw error;
+}
