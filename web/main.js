@@ -57,18 +57,25 @@ function begin(hello) {
   byId('graph').classList.toggle('many', size > MANY);
   byId('door').hidden = true;
   document.body.classList.add('open');
-  put(byId('where'), html`${hello.chainName}, seen from ${self}`);
+  put(byId('where'), html`${hello.chainName}, seen from ${self}${hello.reader && `: ${scopeText(hello.reader)}`}`);
   proofs.reset();
   decisions.reset();
   lens.reset(network);
   minute.resize();
   if (isOtherChain) navigate();
+  if (hello.reader !== undefined) return;
   // Learning is slow, so the messages of the last minute do not contain its history.
   const asked = network;
   fetch('v1/learned').then(
     async (response) => response.ok && asked.learn(await response.json()),
     () => {},
   );
+}
+
+/** Names the records that a client with a scope sees. */
+function scopeText({ client, scope, kinds }) {
+  const whose = { own: ` of ${client}`, member: ' of this member', all: '' }[scope];
+  return `only ${kinds === undefined ? '' : `${kinds.join(', ')} `}records${whose}`;
 }
 
 function navigate() {

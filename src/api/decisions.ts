@@ -4,10 +4,12 @@ import type { JsonRecord } from '../app/record-format.ts';
 import { fileNameOf, withoutFolders } from '../client/file-names.ts';
 import type { MemberVotes } from '../client/learning.ts';
 import { PqError } from '../errors.ts';
+import type { Visibility } from '../node/owners/visibility.ts';
 import type { RecordResult, WaitOptions } from '../node/service/records.ts';
 import type { NodeService } from '../node/service/service.ts';
 import type { Caller } from './access/access.ts';
-import { requireRole } from './access/rules.ts';
+import { readsAll, requireRole } from './access/rules.ts';
+import { hasKind } from './access/scope.ts';
 import { escapeControls } from './escape.ts';
 import { eventFeed, feedRequestOf } from './event-feed.ts';
 import {
@@ -48,7 +50,7 @@ import {
 import { isReject, labelResultOf, namedLabelOf } from './label-messages.ts';
 import { proposalOf, queryOf } from './messages.ts';
 import type { Outcome } from './outcome.ts';
-import type { ReviewAnswer } from './review.ts';
+import type { ReviewAnswer, ReviewCase } from './review.ts';
 import { caseMessageOf } from './review-messages.ts';
 
 const VERDICTS = { approve: Vote_Verdict.APPROVE, reject: Vote_Verdict.REJECT, abstain: Vote_Verdict.ABSTAIN } as const;
@@ -98,7 +100,8 @@ export class DecisionsService {
     const options = { salts: request.salts, reconsider: request.reconsider, expiryMs: expiryOf(request.expireTime) };
     const service = this.#service();
     const results = await service.records.submitMany(request.records.map(recordOf), options, caller);
-    const outcomes = request.wait && (await service.records.outcomesOf(results, this.#waitOf(request.wait, signal)));
+    const outcomes =
+      request.wait && (await service.records.outcomesOf(results, this.#waitOf(request.wait, signal), caller));
     return { results: results.map((result, i) => resultOf(result, outcomes?.[i], caller)) };
   }
 
@@ -113,21 +116,30 @@ export class DecisionsService {
       sealed,
       proof: proof || sealed,
       checkpoint: request.checkpoint || undefined,
+      visibility: this.#visibilityOf(caller),
       ...this.#waitOf(wait, signal),
     };
     return proposalFor(caller, await this.#service().records.get(isByKey ? { kind, key } : id, options));
   }
 
-  async list(request: ListRequest): Promise<MessageInitShape<typeof ListResponseSchema>> {
+  async list(request: ListRequest, { caller }: CallContext): Promise<MessageInitShape<typeof ListResponseSchema>> {
     const { pageSize, pageToken } = request;
-    const { outcomes, ...page } = await this.#service().list(queryOf(request), pageSize, pageToken);
+    const { outcomes, ...page } = await this.#service().list(
+      queryOf(request),
+      pageSize,
+      pageToken,
+      this.#visibilityOf(caller),
+    );
     return { proposals: outcomes.map(proposalOf), ...page };
   }
 
-  async *watch(request: WatchRequest, { signal }: CallContext): AsyncGenerator<MessageInitShape<typeof EventSchema>> {
+  async *watch(
+    request: WatchRequest,
+    { signal, caller }: CallContext,
+  ): AsyncGenerator<MessageInitShape<typeof EventSchema>> {
     const until = AbortSignal.any([signal, this.#stopping]);
     const { topics, decisions } = feedRequestOf(request);
-    for await (const event of eventFeed(this.#service(), topics, until, decisions)) {
+    for await (const event of eventFeed(this.#service(), topics, until, decisions, this.#visibilityOf(caller))) {
       const { type, ...data } = event;
       yield event.type === 'decision'
         ? { type, proposal: proposalOf(event.outcome) }
@@ -135,7 +147,10 @@ export class DecisionsService {
     }
   }
 
-  async status({ votes }: StatusRequest): Promise<MessageInitShape<typeof StatusResponseSchema>> {
+  async status(
+    { votes }: StatusRequest,
+    { caller }: CallContext,
+  ): Promise<MessageInitShape<typeof StatusResponseSchema>> {
     const service = this.#service();
     const { problem, commit, certified, ...status } = service.networkStatus();
     return {
@@ -143,8 +158,10 @@ export class DecisionsService {
       problem: problem ?? '',
       commit: BigInt(commit),
       certified: BigInt(certified),
-      votes: votes ? service.status().memberVotes.map(memberVotesOf) : [],
-      pooledKinds: Object.keys(service.rules).filter((kind) => service.rules[kind] === 'pooled'),
+      votes: votes && readsAll(caller) ? service.status().memberVotes.map(memberVotesOf) : [],
+      pooledKinds: Object.keys(service.rules).filter(
+        (kind) => service.rules[kind] === 'pooled' && hasKind(caller, kind),
+      ),
     };
   }
 
@@ -154,7 +171,8 @@ export class DecisionsService {
   ): Promise<MessageInitShape<typeof ReportResponseSchema>> {
     const { id, label, publish, record, salt, expireTime } = request;
     const given = record && { record: recordOf(record), salt, expiryMs: expiryOf(expireTime) ?? 0 };
-    const { models, published } = await this.#service().report(id, isReject(label), publish, given, caller.client);
+    const options = { by: caller.client ?? '', publish, visibility: this.#visibilityOf(caller) };
+    const { models, published } = await this.#service().labels.report(id, isReject(label), options, given);
     return { models: [...models], published: [...published] };
   }
 
@@ -165,15 +183,21 @@ export class DecisionsService {
     const service = this.#service();
     const results = await service.labels.reportMany(
       labels.map(namedLabelOf),
-      { by: caller.client ?? '', publish },
+      { by: caller.client ?? '', publish, visibility: this.#visibilityOf(caller) },
       sample,
     );
-    return { results: results.map(labelResultOf), kinds: service.namedKinds() };
+    return { results: results.map(labelResultOf), kinds: service.namedKinds().filter((kind) => hasKind(caller, kind)) };
   }
 
-  async explain({ id }: ExplainRequest): Promise<MessageInitShape<typeof ExplainResponseSchema>> {
+  async explain(
+    { id }: ExplainRequest,
+    { caller }: CallContext,
+  ): Promise<MessageInitShape<typeof ExplainResponseSchema>> {
+    const visibility = this.#visibilityOf(caller);
+    // Reasons quote the record. Without the role `read`, a reviewer sees only the records that have a case.
+    if (!caller.roles.includes('read')) await this.#service().reviews.show(id.toLowerCase(), false, visibility);
     const { verdict, vote, changed, p, thresholds, models, modules, fields, notes } =
-      await this.#service().reasons.explain(id);
+      await this.#service().reasons.explain(id, visibility);
     const shown = (note: string): string => withoutFolders(note, { models: models.map(({ name }) => name) });
     return {
       ...{ verdict: VERDICTS[verdict], changed, ...thresholds, fields: [...fields], notes: notes.map(shown) },
@@ -184,18 +208,22 @@ export class DecisionsService {
     };
   }
 
-  async listReviews({
-    unanswered,
-    limit,
-    after,
-  }: ListReviewsRequest): Promise<MessageInitShape<typeof ListReviewsResponseSchema>> {
+  async listReviews(
+    { unanswered, limit, after }: ListReviewsRequest,
+    { caller }: CallContext,
+  ): Promise<MessageInitShape<typeof ListReviewsResponseSchema>> {
     const query = { unanswered, limit: limit || undefined, after: after || undefined };
-    const { cases, kinds, waitingKinds, ...page } = this.#service().reviews.list(query);
-    return { ...page, cases: cases.map(caseMessageOf), kinds: [...kinds], waitingKinds: [...waitingKinds] };
+    const { cases, kinds, waitingKinds, ...page } = this.#service().reviews.list(query, this.#visibilityOf(caller));
+    return {
+      ...page,
+      cases: cases.map((each) => caseFor(caller, each)),
+      kinds: [...kinds],
+      waitingKinds: [...waitingKinds],
+    };
   }
 
-  async getReview({ id }: GetReviewRequest): Promise<MessageInitShape<typeof CaseSchema>> {
-    return caseMessageOf(await this.#service().reviews.show(id, true));
+  async getReview({ id }: GetReviewRequest, { caller }: CallContext): Promise<MessageInitShape<typeof CaseSchema>> {
+    return caseFor(caller, await this.#service().reviews.show(id, true, this.#visibilityOf(caller)));
   }
 
   async answerReview(
@@ -204,7 +232,10 @@ export class DecisionsService {
   ): Promise<MessageInitShape<typeof CaseSchema>> {
     // The queue refuses any other answer than these two.
     const name = Object.entries(Review_Answer).find(([, value]) => value === answer)?.[0] as ReviewAnswer;
-    return caseMessageOf(await this.#service().reviews.answer(id, name, caller.client, note));
+    return caseFor(
+      caller,
+      await this.#service().reviews.answer(id, name, caller.client, note, this.#visibilityOf(caller)),
+    );
   }
 
   async sharedModel({
@@ -226,6 +257,10 @@ export class DecisionsService {
     };
   }
 
+  #visibilityOf(caller: Caller): Visibility | undefined {
+    return this.#service().visibilityOf(caller);
+  }
+
   #waitOf(wait: Duration | undefined, gone: AbortSignal): WaitOptions {
     if (wait === undefined) return {};
     const timeout = Number(wait.seconds) * 1000 + wait.nanos / 1e6;
@@ -234,9 +269,16 @@ export class DecisionsService {
 }
 
 /** Only the role `read` learns the names of other clients. */
+function namedFor<Named extends Outcome>(caller: Caller, outcome: Named): Named {
+  return outcome.client === caller.client || caller.roles.includes('read') ? outcome : { ...outcome, client: '' };
+}
+
 function proposalFor(caller: Caller, outcome: Outcome): MessageInitShape<typeof ProposalSchema> {
-  const isHidden = outcome.client !== caller.client && !caller.roles.includes('read');
-  return { ...proposalOf(outcome), ...(isHidden && { client: '' }) };
+  return proposalOf(namedFor(caller, outcome));
+}
+
+function caseFor(caller: Caller, shown: ReviewCase): MessageInitShape<typeof CaseSchema> {
+  return caseMessageOf(namedFor(caller, shown));
 }
 
 function memberVotesOf({ validator, brier, ...counts }: MemberVotes): MessageInitShape<typeof MemberVotesSchema> {

@@ -5,6 +5,7 @@ import { hostOf } from '../qzmq/endpoint.ts';
 import { type Access, type Caller, isLoopback, type Secret } from './access/access.ts';
 import { cookieOf } from './access/clients-file.ts';
 import { requireRole } from './access/rules.ts';
+import { isSameScope } from './access/scope.ts';
 import { ERROR_HEADERS } from './problems.ts';
 
 const PREFLIGHT_SECONDS = 7200;
@@ -73,12 +74,14 @@ export class Door {
     return caller;
   }
 
-  /** Throws `CLIENT_DENIED` unless `caller` may make this call. Cuts the response off if the caller loses this right later. */
+  /** Throws `CLIENT_DENIED` unless `caller` may make this call. Cuts the response off if the caller loses this right, or if its scope changes. */
   guard(call: string, caller: Caller, request: IncomingMessage, response: ServerResponse): void {
     requireRole(caller, call);
     const unwatch = this.#access.onChange(() => {
       try {
-        requireRole(this.#callerOf(request), call);
+        const now = this.#callerOf(request);
+        requireRole(now, call);
+        if (!isSameScope(now, caller)) response.destroy();
       } catch {
         response.destroy();
       }

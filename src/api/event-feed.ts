@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { NodeEvent } from '../client/events.ts';
 import { type NodeProblem, TOPICS, type Topic } from '../client/messages.ts';
 import { PqError } from '../errors.ts';
+import type { Visibility } from '../node/owners/visibility.ts';
 import type { NodeService } from '../node/service/service.ts';
 import type { WatchRequest } from './gen/pq/v1/pq_pb.ts';
 import { HEARTBEAT_MS, MAX_UNREAD_EVENTS, PROGRESS_MS } from './limits.ts';
@@ -52,30 +53,35 @@ export function feedRequestOf(request: WatchRequest): { topics: readonly Topic[]
  * for a while. Throws `READER_SLOW` when too many events of `topics` are unread, because the node does not wait for slow readers.
  *
  * `decisions` adds the final decisions that match. They are read from the archive at the reader's speed. A query that cannot be
- * answered throws before the first heartbeat: see `DecisionFinder.read`.
+ * answered throws before the first heartbeat: see `DecisionFinder.read`. No event tells of a record that `visibility` hides.
  */
 export async function* eventFeed(
   service: NodeService,
   topics: readonly Topic[],
   signal: AbortSignal,
   decisions?: DecisionQuery,
+  visibility?: Visibility,
 ): AsyncGenerator<FeedEvent> {
   if (signal.aborted) return;
   let cursor = decisions && service.finder.startOf(decisions);
-  let batch = decisions && service.finder.read(decisions, cursor!);
+  let batch = decisions && service.finder.read(decisions, cursor!, visibility);
   let warning = decisions && service.finder.warningFor({ ...decisions, after: cursor });
   let unread: NodeEvent[] = [];
   let isSlow = false;
   let isArchiveUnread = false;
   let wake = (): void => {};
-  const unsubscribe = service.events.subscribe(topics, (event) => {
-    if (unread.length >= MAX_UNREAD_EVENTS) {
-      isSlow = true;
-      unread = [];
-      unsubscribe();
-    } else unread.push(event);
-    wake();
-  });
+  const unsubscribe = service.events.subscribe(
+    topics,
+    (event) => {
+      if (unread.length >= MAX_UNREAD_EVENTS) {
+        isSlow = true;
+        unread = [];
+        unsubscribe();
+      } else unread.push(event);
+      wake();
+    },
+    visibility,
+  );
   const unfollow =
     decisions &&
     service.archive.onFinal(() => {
@@ -111,13 +117,16 @@ export async function* eventFeed(
       if (!isArchiveUnread && unread.length === 0 && !isSlow && !signal.aborted) {
         const { promise, resolve } = Promise.withResolvers<void>();
         wake = resolve;
-        const timer = setTimeout(resolve, Math.min(dueMs, progressDueMs) - performance.now());
+        const isBehind = visibility !== undefined && cursor !== undefined && service.finder.isBehind(cursor);
+        const waitMs = Math.min(dueMs, progressDueMs) - performance.now();
+        const timer = setTimeout(resolve, isBehind ? Math.min(waitMs, PROGRESS_MS) : waitMs);
         await promise;
+        isArchiveUnread ||= isBehind;
         clearTimeout(timer);
       }
       // A long history must not keep the node from its other work.
       if (isArchiveUnread) await nextTurn();
-      batch = isArchiveUnread && !signal.aborted ? service.finder.read(decisions!, cursor!) : undefined;
+      batch = isArchiveUnread && !signal.aborted ? service.finder.read(decisions!, cursor!, visibility) : undefined;
       isArchiveUnread = false;
     }
   } finally {

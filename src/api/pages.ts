@@ -4,6 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { NodeProblem, NodeStatus } from '../client/messages.ts';
 import { signersOf } from '../client/signers.ts';
 import type { NodeService } from '../node/service/service.ts';
+import type { Caller } from './access/access.ts';
 import { PAGE_ANSWERS } from './page/answers.ts';
 import { serveEvents } from './server-sent-events.ts';
 
@@ -12,6 +13,7 @@ export const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 export interface PageContext {
   /** Throws `NODE_STARTING` and `NODE_STOPPED`. */
   readonly serviceNow: () => NodeService;
+  readonly caller: Caller;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   /** Aborts when the node stops. */

@@ -15,7 +15,7 @@ const TEMPORARY = /^(?:NODE_STARTING|NODE_STOPPED|ARCHIVE_DAMAGED)$/;
 /** Names that a reader may take for `after` or `startTime`. If they were ignored, it would lose decisions and never know. */
 const MISTAKEN = ['cursor', 'since', 'from'];
 
-export async function serveEvents({ serviceNow, request, response, stopping }: PageContext): Promise<void> {
+export async function serveEvents({ serviceNow, caller, request, response, stopping }: PageContext): Promise<void> {
   const gone = new AbortController();
   response.once('close', () => gone.abort());
   const { topics, decisions } = feedRequestOf(watchRequestOf(request));
@@ -27,7 +27,8 @@ export async function serveEvents({ serviceNow, request, response, stopping }: P
     return response.write(`${text}retry: ${RECONNECT_MS}\n\n`);
   };
   try {
-    for await (const event of eventFeed(serviceNow(), topics, AbortSignal.any([gone.signal, stopping]), query)) {
+    const [service, until] = [serviceNow(), AbortSignal.any([gone.signal, stopping])];
+    for await (const event of eventFeed(service, topics, until, query, service.visibilityOf(caller))) {
       if (!write(textOf(event))) await once(response, 'drain', { signal: gone.signal }).catch(() => undefined);
     }
   } catch (error) {

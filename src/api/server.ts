@@ -142,7 +142,7 @@ export async function openApi({
     if (request.method === 'GET' && page === undefined && !request.url?.includes('?')) {
       throw new PqError('API_METHOD', 'Send the message as JSON in a POST request, such as {"id": "…"}.');
     }
-    if (page !== undefined) return page({ serviceNow, request, response, stopping: stopping.signal });
+    if (page !== undefined) return page({ serviceNow, caller, request, response, stopping: stopping.signal });
     const method = jsonMethodOf(request);
     received.watch(request, response, method === null ? () => response.destroy() : fail);
     if (method === null) return connect(request, response);

@@ -1,4 +1,4 @@
-/** A home with new keys takes over the findings of the home that had the member's previous keys. */
+/** A home with new keys takes over the findings, and the owners of records, from the home that had the member's previous keys. */
 import { existsSync } from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
@@ -30,6 +30,22 @@ export async function notePreviousHome(home: string, previous: string, key: stri
   await writeFile(pointerOf(home), `${JSON.stringify(pointer, null, 2)}\n`);
 }
 
+/** Throws unless the file is one of {@link notePreviousHome}. */
+async function readPointer(file: string): Promise<Pointer> {
+  const pointer = JSON.parse(decodeText(await readFile(file), file)) as Partial<Pointer> | null;
+  if (pointer?.format === FORMAT && typeof pointer.home === 'string' && typeof pointer.key === 'string')
+    return pointer as Pointer;
+  throw new PqError('FINDINGS_NOT_MOVED', 'The file is not as pq keys rotate has written it.');
+}
+
+/** The folder of the previous home; undefined if no readable file names one. */
+export function previousHomeOf(home: string): Promise<string | undefined> {
+  return readPointer(pointerOf(home)).then(
+    (pointer) => resolve(home, pointer.home),
+    () => undefined,
+  );
+}
+
 /** The findings of the previous home; undefined if none is named, or if it cannot be read. `log` is told why. */
 export async function readPreviousHome(
   home: string,
@@ -39,9 +55,7 @@ export async function readPreviousHome(
   const file = pointerOf(home);
   if (!existsSync(file)) return undefined;
   try {
-    const pointer = JSON.parse(decodeText(await readFile(file), file)) as Partial<Pointer> | null;
-    if (pointer?.format !== FORMAT || typeof pointer.home !== 'string' || typeof pointer.key !== 'string')
-      throw new PqError('FINDINGS_NOT_MOVED', 'The file is not as pq keys rotate has written it.');
+    const pointer = await readPointer(file);
     const paths = homePaths(resolve(home, pointer.home));
     const { store, close } = await openStoreToRead(paths.data);
     try {

@@ -8,6 +8,7 @@ const TABLE = {
   CERTIFICATE: 6,
   PROPOSALS: 7,
   META: 8,
+  OWNERS: 9,
 } as const;
 export type Table = (typeof TABLE)[keyof typeof TABLE];
 
@@ -71,4 +72,4 @@ export const leavesKey = (index: number, chunk: number): Buffer => key(TABLE.LEA
 export const certificateKey = (index: number): Buffer => key(TABLE.CERTIFICATE, u64(index));
 export const proposalsKey = (batch: number): Buffer => key(TABLE.PROPOSALS, u64(batch));
 export const metaKey = (name: string): Buffer => key(TABLE.META, Buffer.from(name, 'utf8'));
-export const { BLOCK, SLOT_OF_DIGEST, COMMIT, LEAVES, DECISION, CERTIFICATE, PROPOSALS } = TABLE;
+export const { BLOCK, SLOT_OF_DIGEST, COMMIT, LEAVES, DECISION, CERTIFICATE, PROPOSALS, OWNERS } = TABLE;

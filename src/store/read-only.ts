@@ -33,6 +33,8 @@ const COMPARED_SEGMENTS = 4;
 export interface ReadOptions {
   /** True: read and check every frame of the log, and not only the newest ones. */
   readonly isWholeLog?: boolean;
+  /** True: take no lock, so that a node may use the store meanwhile. Reads may then see its later writes, or fail. */
+  readonly isShared?: boolean;
 }
 
 export interface StoreOnDisk {
@@ -63,7 +65,7 @@ type Latest = Map<string, { readonly operation: Operation }>;
  * `STORE_IO_FAILED`.
  */
 export async function openStoreToRead(directory: string, options: ReadOptions = {}): Promise<StoreOnDisk> {
-  return openWith(directory, (index, segments) => readStore(index, segments, options));
+  return openWith(directory, (index, segments) => readStore(index, segments, options), options.isShared);
 }
 
 /** As {@link openStoreToRead}, for a store of format 1. Only its commits, blocks, certificates and named values can be read. */
@@ -78,6 +80,7 @@ export function openFormat1Store(directory: string): Promise<Pick<StoreOnDisk, '
 async function openWith<Content>(
   directory: string,
   read: (index: Index, segments: SegmentReads) => Content,
+  isShared = false,
 ): Promise<Content & Pick<StoreOnDisk, 'close'>> {
   if (!fs.existsSync(join(directory, 'lmdb')) && !fs.existsSync(join(directory, 'log'))) {
     const message = `There is no store in ${directory}: name the home of a validator that has run`;
@@ -92,7 +95,7 @@ async function openWith<Content>(
     lock?.release();
   };
   try {
-    lock = DirectoryLock.acquire(directory);
+    if (!isShared) lock = DirectoryLock.acquire(directory);
     index = new Index(join(directory, 'lmdb'));
     return { ...read(index, segments), close };
   } catch (error) {

@@ -6,6 +6,7 @@
  * `src/store` may import the modules of Node.js, lmdb, `src/errors.ts` and types of `src/protocol`. It stores bytes under keys, and does
  * not decode them.
  */
+
 import { PqError } from '../errors.ts';
 import type { SignedRecord } from '../protocol/types.ts';
 import { Database, type DatabaseOptions, type DatabaseStats, type OrderedBytes } from './database.ts';
@@ -13,6 +14,7 @@ import { FORMAT, FORMAT_KEY, migrate, requireFormat } from './format.ts';
 import * as keys from './keys.ts';
 import { LEAF_BYTES, LEAVES_PER_CHUNK, leafAt } from './leaves.ts';
 import type { Operation } from './operation.ts';
+import { OwnerTable } from './owners.ts';
 import { type AcknowledgedBatch, decodeProposals, encodeProposals } from './proposals.ts';
 import { type HistoryStart, Pruning } from './prune.ts';
 import { RecentBlocks } from './recent-blocks.ts';
@@ -82,6 +84,7 @@ export async function openStore(directory: string, options: DatabaseOptions = {}
  * arrays that were passed in or returned must not be changed.
  */
 export class Store {
+  readonly owners: OwnerTable;
   readonly #database: OrderedBytes;
   readonly #pruning: Pruning;
   readonly #recent: RecentBlocks;
@@ -98,6 +101,7 @@ export class Store {
     const format = database.get(FORMAT_KEY);
     requireFormat(format);
     if (!format) database.write([{ key: FORMAT_KEY, value: Uint8Array.of(FORMAT) }]);
+    this.owners = new OwnerTable(database);
     const lastCommit = database.lastKey(keys.tableStart(keys.COMMIT), keys.tableEnd(keys.COMMIT));
     if (lastCommit) this.#lastCommitIndex = keys.readU64(lastCommit, 1);
     for (const key of database.keys(keys.tableStart(keys.COMMIT), keys.tableEnd(keys.COMMIT))) {

@@ -78,7 +78,7 @@ describe('the file of clients', () => {
     expect(codes).toEqual(['CLIENTS_FILE', 'CLIENTS_CHANGED']);
   });
 
-  it.each(['', 'null', '{"version":2,"clients":[]}', '{"version":1,"clients":[{"name":"shop"}]}'])(
+  it.each(['', 'null', '{"version":3,"clients":[]}', '{"version":1,"clients":[{"name":"shop"}]}'])(
     'keeps a node from starting if its content is %j',
     (content) => {
       const home = temporaryDirectory();

@@ -1,4 +1,5 @@
 /** This folder decides who a caller is, and which calls it may make. The API and the QZMQ port both use it. */
+
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { BoundedMap } from '../../bounded-map.ts';
@@ -10,6 +11,7 @@ import type { ClientName } from '../../qzmq/shares.ts';
 import { MAX_CONNECTIONS } from '../limits.ts';
 import { clientsFile, type Fingerprints, fingerprintsOf, hashOf, newToken, readClients } from './clients-file.ts';
 import { ROLES, type Role } from './rules.ts';
+import type { Scoped, Submitter } from './scope.ts';
 
 const MIN_TOKEN_LENGTH = 16;
 /** Time between two looks at the file of clients. Calls look too, so this only delays the end of a removed client's streams. */
@@ -31,10 +33,7 @@ export interface AccessOptions {
   readonly log?: Log | undefined;
 }
 
-/** The author of a call. Its `session` and `host` name its share of the node. */
-export interface Caller extends ClientName {
-  /** The name of a named client. */
-  readonly client?: string;
+export interface Caller extends Submitter {
   /** Empty for a stranger at a closed port. */
   readonly roles: readonly Role[];
 }
@@ -42,7 +41,7 @@ export interface Caller extends ClientName {
 /** A token or the page's cookie, as a caller of the API shows it. */
 export type Secret = { readonly token: string } | { readonly cookie: string };
 
-type Holder = Fingerprints & { readonly name?: string; readonly roles: readonly Role[] };
+type Holder = Fingerprints & Scoped & { readonly name?: string; readonly roles: readonly Role[] };
 
 /** File with the token that commands with `--home` use. It has all roles, and closes no port. */
 export function homeTokenFile(home: string): string {
@@ -156,8 +155,9 @@ export class Access {
   }
 
   /** A named client has one share, whatever its addresses and ports. Behind a proxy, all clients have the same address. */
-  #callerOf({ name, roles }: Holder, unnamed: ClientName): Caller {
-    return name === undefined ? { ...unnamed, roles } : { ...this.#shareOf(`client ${name}`), client: name, roles };
+  #callerOf({ name, roles, scope, kinds, owner }: Holder, unnamed: ClientName): Caller {
+    if (name === undefined) return { ...unnamed, roles };
+    return { ...this.#shareOf(`client ${name}`), client: name, roles, scope, kinds, owner };
   }
 
   #shareOf(host: string): ClientName {

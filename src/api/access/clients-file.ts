@@ -1,4 +1,9 @@
-/** The file `clients.json` of a home. It has the named clients, with hashes in place of their tokens. */
+/**
+ * The file `clients.json` of a home. It has the named clients, with hashes in place of their tokens. Version 2 adds `scope`, `kinds` and
+ * `owner`. Release 4606d6c0 refuses that version, so it never gives everything to a client with a scope. A file that needs none of the three
+ * fields is written as version 1.
+ */
+
 import { randomBytes } from 'node:crypto';
 import {
   closeSync,
@@ -17,10 +22,12 @@ import { toHex } from '../../bytes.ts';
 import { identityOfToken } from '../../client/token.ts';
 import { sha3_256, utf8 } from '../../crypto/bytes.ts';
 import { PqError } from '../../errors.ts';
+import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
 import { decodeText } from '../../text.ts';
 import { ROLES, type Role } from './rules.ts';
+import { isLimited, SCOPES, type Scope } from './scope.ts';
 
-const VERSION = 1;
+const MAX_KINDS = 256;
 const MAX_CLIENTS = 10_000;
 const TOKEN_BYTES = 32;
 /** The file has no secrets, and the validator may run as another user than `pq clients`. */
@@ -28,6 +35,9 @@ const FILE_MODE = 0o644;
 /** Names appear in logs, metrics and answers. */
 const NAME = /^[a-z0-9][a-z0-9._@-]{0,63}$/i;
 const HASH = /^[0-9a-f]{64}$/;
+/** Zeros stand for the callers without a name. */
+const OWNER = /^(?!0{16})[0-9a-f]{16}$/;
+const OWNER_DIGITS = 16;
 const SECRET_PREFIX = utf8('pq/client-secret/1');
 const SESSION_PREFIX = utf8('pq/page-session/1');
 
@@ -42,6 +52,22 @@ export interface Fingerprints {
 export interface NamedClient extends Fingerprints {
   readonly name: string;
   readonly roles: readonly Role[];
+  readonly scope: Scope;
+  /** Undefined for every kind. */
+  readonly kinds: readonly string[] | undefined;
+  /** Stands for the client as the owner of records. It is the beginning of the hash of its first token. */
+  readonly owner: string;
+}
+
+/** The records that a client may see. Default: all, of every kind. */
+export interface ClientScope {
+  readonly scope?: Scope | undefined;
+  readonly kinds?: readonly string[] | 'all' | undefined;
+}
+
+export interface ClientChange extends ClientScope {
+  readonly roles?: readonly Role[] | undefined;
+  readonly hasNewToken?: boolean | undefined;
 }
 
 export function clientsFile(home: string): string {
@@ -72,9 +98,11 @@ export function readClients(home: string): NamedClient[] {
   const path = clientsFile(home);
   try {
     const { version, clients } = JSON.parse(decodeText(readFileSync(path), path));
-    if (version !== VERSION) throw new Error(`its version is not ${VERSION}`);
-    if (!Array.isArray(clients) || !clients.every(isClient)) throw new Error('a client is not complete');
-    return clients;
+    if (version !== 1 && version !== 2) throw new Error('its version is neither 1 nor 2');
+    const read = version === 1 && Array.isArray(clients) ? clients.map(fromVersion1) : clients;
+    if (!Array.isArray(read) || !read.every(isClient)) throw new Error('a client is not complete');
+    if (new Set(read.map(({ owner }) => owner)).size < read.length) throw new Error('two clients have one owner');
+    return read;
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return [];
     const message = `Cannot read ${path} (${(cause as Error).message}). Repair it, or delete it and add the clients again.`;
@@ -82,14 +110,15 @@ export function readClients(home: string): NamedClient[] {
   }
 }
 
-/** Adds a client, and returns its token. Throws `CLIENTS_NAME`, `CLIENTS_EXISTS`, `CLIENTS_FULL`, `CLIENTS_LOCKED`, `CLIENTS_FILE`. */
-export function addClient(home: string, name: string, roles: readonly Role[]): string {
+/** Adds a client, and returns its token. Throws `CLIENTS_NAME`, `CLIENTS_SCOPE`, `CLIENTS_EXISTS`, `CLIENTS_FULL`, `CLIENTS_LOCKED`, `CLIENTS_FILE`. */
+export function addClient(home: string, name: string, roles: readonly Role[], scope: ClientScope = {}): string {
   if (!NAME.test(name)) {
     const message = `A client's name has 1 to 64 characters of a-z A-Z 0-9 . _ @ - and begins with a letter or digit.`;
     throw new PqError('CLIENTS_NAME', message);
   }
   const token = newToken();
-  const added = { name, roles: ROLES.filter((role) => roles.includes(role)), ...fingerprintsOf(token) };
+  const fingerprints = fingerprintsOf(token);
+  const added = changed({ name, roles, ...unlimited(fingerprints), ...fingerprints }, { ...scope, roles });
   change(home, (clients) => {
     const same = clients.find((client) => client.name.toLowerCase() === name.toLowerCase());
     if (same !== undefined) {
@@ -106,15 +135,56 @@ export function addClient(home: string, name: string, roles: readonly Role[]): s
   return token;
 }
 
+/** Changes the given rights of a client, which keeps its records. Returns its new token, if it gets one. Throws as {@link removeClient}, and `CLIENTS_SCOPE`. */
+export function changeClient(home: string, name: string, wanted: ClientChange): string | undefined {
+  const token = wanted.hasNewToken === true ? newToken() : undefined;
+  change(home, (clients) => {
+    const at = placeOf(clients, name);
+    return clients.with(at, { ...changed(clients[at]!, wanted), ...(token && fingerprintsOf(token)) });
+  });
+  return token;
+}
+
 /** Throws `CLIENTS_UNKNOWN`, `CLIENTS_LOCKED`, `CLIENTS_FILE`. */
 export function removeClient(home: string, name: string): void {
   change(home, (clients) => {
-    if (clients.some((client) => client.name === name)) return clients.filter((client) => client.name !== name);
-    throw new PqError(
-      'CLIENTS_UNKNOWN',
-      `There is no client ${JSON.stringify(name)}: pq clients list shows the names.`,
-    );
+    placeOf(clients, name);
+    return clients.filter((client) => client.name !== name);
   });
+}
+
+function placeOf(clients: readonly NamedClient[], name: string): number {
+  const at = clients.findIndex((client) => client.name === name);
+  if (at >= 0) return at;
+  throw new PqError('CLIENTS_UNKNOWN', `There is no client ${JSON.stringify(name)}: pq clients list shows the names.`);
+}
+
+function changed(client: NamedClient, wanted: ClientChange): NamedClient {
+  const { roles = client.roles, scope = client.scope, kinds = client.kinds ?? 'all' } = wanted;
+  const named = kinds === 'all' ? undefined : [...new Set(kinds)].sort();
+  if (SCOPES.includes(scope) && areKinds(named))
+    return { ...client, roles: ROLES.filter((role) => roles.includes(role)), scope, kinds: named };
+  const message = `A scope is one of ${SCOPES.join(', ')}, and a client has 1 to ${MAX_KINDS} kinds, such as loan,lease.`;
+  throw new PqError('CLIENTS_SCOPE', message);
+}
+
+/** The fields of version 2 that every client of version 1 has. */
+function unlimited({ tokenHash }: Partial<Fingerprints>): Pick<NamedClient, 'scope' | 'kinds' | 'owner'> {
+  return { scope: 'all', kinds: undefined, owner: String(tokenHash).slice(0, OWNER_DIGITS) };
+}
+
+function fromVersion1(client: Partial<NamedClient> | null): Partial<NamedClient> {
+  // Release 4606d6c0 would ignore such fields.
+  if (client?.scope !== undefined || client?.kinds !== undefined) throw new Error('a scope needs version 2');
+  return { ...client, ...unlimited(client ?? {}) };
+}
+
+function textOf(clients: readonly NamedClient[]): string {
+  const isVersion1 = clients.every((client) => !isLimited(client) && client.owner === unlimited(client).owner);
+  const content = isVersion1
+    ? { version: 1, clients: clients.map(({ scope, kinds, owner, ...client }) => client) }
+    : { version: 2, clients };
+  return `${JSON.stringify(content, null, 2)}\n`;
 }
 
 /** The new file is also the lock. Without a lock, a command that adds a client could bring back one that another command removes. */
@@ -124,7 +194,7 @@ function change(home: string, edit: (clients: NamedClient[]) => NamedClient[]): 
   const next = `${path}.new`;
   const file = openNew(next);
   try {
-    writeFileSync(file, `${JSON.stringify({ version: VERSION, clients: edit(readClients(home)) }, null, 2)}\n`);
+    writeFileSync(file, textOf(edit(readClients(home))));
     fchmodSync(file, FILE_MODE);
     fsyncSync(file);
     renameSync(next, path);
@@ -157,8 +227,15 @@ function openNew(path: string): number {
 }
 
 function isClient(value: Partial<NamedClient> | null): value is NamedClient {
-  const { name, roles, tokenHash, cookieHash, nodeId } = value ?? {};
+  const { name, roles, tokenHash, cookieHash, nodeId, scope, kinds, owner } = value ?? {};
   const hasRoles = Array.isArray(roles) && roles.every((role) => ROLES.includes(role));
   const hasHashes = [tokenHash, cookieHash, nodeId].every((hash) => typeof hash === 'string' && HASH.test(hash));
-  return typeof name === 'string' && NAME.test(name) && hasRoles && hasHashes;
+  const hasScope = SCOPES.includes(scope!) && areKinds(kinds) && typeof owner === 'string' && OWNER.test(owner);
+  return typeof name === 'string' && NAME.test(name) && hasRoles && hasHashes && hasScope;
+}
+
+function areKinds(kinds: unknown): boolean {
+  if (!Array.isArray(kinds)) return kinds === undefined;
+  const areNames = kinds.every((kind) => typeof kind === 'string' && RECORD_KIND_NAME.test(kind));
+  return areNames && kinds.length > 0 && kinds.length <= MAX_KINDS;
 }

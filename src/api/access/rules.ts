@@ -1,5 +1,7 @@
 /** The roles of clients, and the calls that each role allows at the API and at the QZMQ port. */
+
 import { PqError } from '../../errors.ts';
+import { isLimited, type Scoped } from './scope.ts';
 
 export const ROLES = ['propose', 'read', 'report', 'review', 'metrics'] as const;
 export type Role = (typeof ROLES)[number];
@@ -64,8 +66,29 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ['queryStats', ['metrics']],
 ]);
 
-/** Throws `CLIENT_DENIED` unless the rule of `call` allows one of the caller's roles. */
-export function requireRole({ roles }: { readonly roles: readonly Role[] }, call: string): void {
+/** The calls whose answers come from the records of all clients together. A client with a scope or with kinds may not make them. */
+const ABOUT_ALL_RECORDS: ReadonlySet<string> = new Set([
+  'SharedModel',
+  'queryHallucinations',
+  '/v1/learned',
+  '/metrics',
+  'queryStats',
+]);
+
+type Rights = Scoped & { readonly roles: readonly Role[] };
+
+/** True if a caller may read every record. Only such a caller learns how the members and their models vote. */
+export function readsAll(caller: Rights): boolean {
+  return caller.roles.includes('read') && !isLimited(caller);
+}
+
+/** Throws `CLIENT_DENIED` unless the rule of `call` allows one of the caller's roles, and its scope. */
+export function requireRole(caller: Rights, call: string): void {
+  const { roles } = caller;
+  if (isLimited(caller) && ABOUT_ALL_RECORDS.has(call)) {
+    const message = 'This call tells of all records, so it needs a client with the scope all and every kind.';
+    throw new PqError('CLIENT_DENIED', message, { call });
+  }
   const rule = RULES.get(call);
   if (rule === undefined) throw new PqError('CLIENT_DENIED', `No role allows ${call} at this node.`, { call });
   if (rule === 'anybody' || rule.some((role) => roles.includes(role))) return;

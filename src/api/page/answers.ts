@@ -1,9 +1,12 @@
 /** Answers to the GET requests of the page: see docs/api.md. */
+
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { hasKind } from '../access/scope.ts';
 import { RECONNECT_MS } from '../limits.ts';
+import type { Details, Outcome } from '../outcome.ts';
 import type { PageContext } from '../pages.ts';
-import { viewOf } from './view.ts';
+import { View, viewOf } from './view.ts';
 
 export const PAGE_ANSWERS: Readonly<Record<string, (context: PageContext) => void | Promise<void>>> = {
   '/v1/view': serveView,
@@ -13,23 +16,37 @@ export const PAGE_ANSWERS: Readonly<Record<string, (context: PageContext) => voi
     response.writeHead(204).end();
   },
   '/v1/genesis': ({ serviceNow, response }) => sendJson(response, serviceNow().genesis),
-  '/v1/kinds': ({ serviceNow, response }) => sendJson(response, serviceNow().kinds()),
-  '/v1/learned': ({ serviceNow, response }) => sendJson(response, serviceNow().learning.hallucinations()),
-  '/v1/proof': async ({ serviceNow, request, response }) => {
-    const { proof } = await serviceNow().records.get(parameterOf(request, 'id'), { proof: true });
-    sendBytes(response, proof ?? new Uint8Array(0));
+  '/v1/kinds': ({ serviceNow, caller, response }) => {
+    const kinds = serviceNow().kinds();
+    sendJson(
+      response,
+      kinds.filter(({ kind }) => kind === '*' || hasKind(caller, kind)),
+    );
   },
-  '/v1/record': async ({ serviceNow, request, response }) => {
-    const { record } = await serviceNow().records.get(parameterOf(request, 'id'), { votes: true });
-    sendJson(response, record ?? null);
+  '/v1/learned': ({ serviceNow, response }) => sendJson(response, serviceNow().learning.hallucinations()),
+  '/v1/proof': async (context) => {
+    const { proof } = await outcomeOf(context, { proof: true });
+    sendBytes(context.response, proof ?? new Uint8Array(0));
+  },
+  '/v1/record': async (context) => {
+    const { record } = await outcomeOf(context, { votes: true });
+    sendJson(context.response, record ?? null);
   },
   '/v1/epochs': ({ serviceNow, request, response }) => {
     sendBytes(response, serviceNow().epochs.chainFrom(Number(parameterOf(request, 'from')) >>> 0));
   },
 };
 
-async function serveView({ serviceNow, request, response, stopping }: PageContext): Promise<void> {
-  const view = viewOf(serviceNow());
+function outcomeOf({ serviceNow, caller, request }: PageContext, details: Details): Promise<Outcome> {
+  const service = serviceNow();
+  return service.records.get(parameterOf(request, 'id'), { ...details, visibility: service.visibilityOf(caller) });
+}
+
+async function serveView({ serviceNow, caller, request, response, stopping }: PageContext): Promise<void> {
+  const service = serviceNow();
+  const visibility = service.visibilityOf(caller);
+  const view = visibility === undefined ? viewOf(service) : new View(service, visibility);
+  if (visibility !== undefined) response.once('close', () => view.close());
   const gone = new AbortController();
   response.once('close', () => gone.abort());
   response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });

@@ -1,10 +1,12 @@
-/** The live view of a node, for its page. All readers share one view. */
+/** The live view of a node, for its page. A reader with a scope has a view of its own, and all others share one. */
 
 import { toHex } from '../../bytes.ts';
 import type { LearnedState } from '../../client/learning.ts';
 import type { NodeStatus } from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
+import type { Visibility } from '../../node/owners/visibility.ts';
 import type { NodeService } from '../../node/service/service.ts';
+import type { Submitter } from '../access/scope.ts';
 import { type Rows, setOf, type ValidatorSet, VIEW_TOPICS, ViewRows } from './view-rows.ts';
 
 /** The first message. Its values stay the same until the next `hello`. */
@@ -15,6 +17,8 @@ interface Hello extends Pick<NodeStatus, 'chainId' | 'version' | 'epoch' | 'quor
   readonly validators: NodeStatus['members'];
   /** Proposals of clients that this node saw decided before: in earlier epochs, since its start. */
   readonly decidedBefore: number;
+  /** Present if the reader sees only some records. Its view begins when it connects. */
+  readonly reader?: Pick<Submitter, 'client' | 'scope' | 'kinds'>;
 }
 
 interface Message extends Rows {
@@ -53,13 +57,18 @@ const views = new WeakMap<NodeService, View>();
  * nothing between events.
  */
 export function viewOf(service: NodeService): View {
-  const view = views.get(service) ?? new View(service);
+  const known = views.get(service);
+  if (known !== undefined) return known;
+  const view = new View(service);
   views.set(service, view);
+  void service.stopping.then(() => view.close());
   return view;
 }
 
-class View {
+export class View {
   readonly #service: NodeService;
+  readonly #visibility: Visibility | undefined;
+  readonly #unsubscribe: () => void;
   readonly #startMs = performance.now();
   /** Distinguishes the messages of this view from those of an earlier start of the node, whose ids a page may still have. */
   readonly #name = Date.now().toString(36);
@@ -79,19 +88,25 @@ class View {
   #news = Promise.withResolvers<void>();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(service: NodeService) {
+  constructor(service: NodeService, visibility?: Visibility) {
     this.#service = service;
+    this.#visibility = visibility;
     this.#greet(service.status());
-    const unsubscribe = service.events.subscribe(VIEW_TOPICS, (event) => {
-      this.#rows.add(event);
-      // The node ends right after it.
-      if (event.type === 'alarm' && event.fatal) this.#tell();
-      else this.#tellSoon();
-    });
-    void service.stopping.then(() => {
-      unsubscribe();
-      clearTimeout(this.#timer);
-    });
+    this.#unsubscribe = service.events.subscribe(
+      VIEW_TOPICS,
+      (event) => {
+        this.#rows.add(event);
+        // The node ends right after it.
+        if (event.type === 'alarm' && event.fatal) this.#tell();
+        else this.#tellSoon();
+      },
+      visibility,
+    );
+  }
+
+  close(): void {
+    this.#unsubscribe();
+    clearTimeout(this.#timer);
   }
 
   /**
@@ -146,12 +161,15 @@ class View {
       this.#rows.take();
       this.#leftOut += this.#rows.leftOut;
     }
+    const decided = Object.values(proposalsDecided).reduce((sum, count) => sum + count, 0) - this.#leftOut;
+    const caller = this.#visibility?.caller;
     const hello: Hello = {
       chainName: this.#service.genesis.chainName,
       ...{ chainId, version, epoch, quorum, requiredVotes },
       self: validator,
       validators: members,
-      decidedBefore: Object.values(proposalsDecided).reduce((sum, count) => sum + count, 0) - this.#leftOut,
+      decidedBefore: caller === undefined ? decided : 0,
+      ...(caller && { reader: { client: caller.client!, scope: caller.scope, kinds: caller.kinds } }),
     };
     this.#hello = `event: hello\ndata: ${JSON.stringify(hello)}\n\n`;
     this.#epoch = epoch;
@@ -171,14 +189,15 @@ class View {
     if (status.epoch !== this.#epoch) this.#greet(status);
     const { problem, modelProblems } = status;
     const number = this.#next++;
-    const news = { ...this.#rows.take(), ...(number % LEARNED_EVERY === 0 && this.#learned()) };
-    const waiting = problem === null ? 0 : this.#service.stats().mempool;
+    const seesAll = this.#visibility === undefined;
+    const news = { ...this.#rows.take(), ...(seesAll && number % LEARNED_EVERY === 0 && this.#learned()) };
+    const waiting = problem === null || !seesAll ? 0 : this.#service.stats().mempool;
     const message: Message = {
       ms: this.#nowMs(),
       here: setOf(signersOf(status)),
       ...(problem !== null && { problem }),
       ...(waiting > 0 && { waiting }),
-      ...(modelProblems.length > 0 && { modelProblems }),
+      ...(seesAll && modelProblems.length > 0 && { modelProblems }),
       ...news,
     };
     const text = `id: ${this.#name}-${number}\ndata: ${JSON.stringify(message)}\n\n`;

@@ -7,8 +7,9 @@ import { approvalsFile } from '../../library/approvals.ts';
 import { copyArchive, StoredArchive } from '../../node/archive/stored-archive.ts';
 import { copyLabels, homePaths } from '../../node/home.ts';
 import { giveNetwork, knownNetwork } from '../../node/known-network.ts';
+import { copyOwners, ownersFile } from '../../node/owners/owners-file.ts';
 import { requireNewFolder } from '../files.ts';
-import { Terminal } from '../ui/terminal.ts';
+import { harmless, Terminal } from '../ui/terminal.ts';
 import { entryFile, entryOfHome } from './entry.ts';
 
 /** The folder of a backup that has the decisions. It is outside `data/`, so no validator starts from it. */
@@ -56,7 +57,21 @@ async function backup({ home, out, archive: wantsArchive }: BackupOptions): Prom
     names.push(`${BACKUP_ARCHIVE}/`);
     warnOfGaps(join(out, BACKUP_ARCHIVE));
   }
+  if (await carryOwners(home, out)) names.push(basename(ownersFile(out)));
   new Terminal(process.stdout, process.env).line(`${out} has ${names.join(', ')}. Keep the password elsewhere.`);
+}
+
+/** Copies the owners of records. Keys and settings are worth copying also from a home whose store is damaged, so a failure is only a warning. */
+export async function carryOwners(home: string, to: string): Promise<boolean> {
+  try {
+    return await copyOwners(home, to);
+  } catch (error) {
+    const advice =
+      'Clients with a scope will miss their older records there, unless you copy owners.bin from a backup.';
+    const warning = `${to} lacks the owners of records. ${advice} The cause: ${(error as Error).message}`;
+    new Terminal(process.stderr, process.env).line(harmless(warning));
+    return false;
+  }
 }
 
 /** The validator may still be fetching these decisions, or may have lost them. */

@@ -1,19 +1,23 @@
 /** `pq clients`: the programs and people that may call a validator. */
+
 import { existsSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { parseDocument } from 'yaml';
-import { addClient, readClients, removeClient } from '../../api/access/clients-file.ts';
+import { addClient, type ClientScope, changeClient, readClients, removeClient } from '../../api/access/clients-file.ts';
 import { ROLES, type Role } from '../../api/access/rules.ts';
+import { SCOPES, type Scope } from '../../api/access/scope.ts';
 import { homePaths } from '../../node/home.ts';
 import { UsageError } from '../exit.ts';
 import { readTextSync } from '../files.ts';
+import { kindNamed } from '../kind-options.ts';
 import { fittingTable } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 
-interface ClientsOptions {
+interface ClientsOptions extends ClientScope {
   readonly home: string;
   readonly role: readonly Role[];
   readonly json?: boolean;
+  readonly newToken?: boolean;
 }
 
 export function addClientsCommand(program: Command): void {
@@ -23,12 +27,30 @@ export function addClientsCommand(program: Command): void {
       .command(name)
       .requiredOption('--home <folder>', 'home of the validator')
       .hook('preAction', (command) => requireHome(command.opts<ClientsOptions>().home));
-  ofHome('add')
+  const withScope = (name: string): Command =>
+    ofHome(name)
+      .option(
+        '--scope <scope>',
+        'the records that it sees: own, member (of all clients here), or all. A new client has all',
+        scopeOf,
+      )
+      .option(
+        '--kinds <kinds>',
+        'the kinds that it proposes and sees, such as loan,lease, or * for every kind. A new client has *',
+        kindsOf,
+      );
+  withScope('add')
     .description('print the token of a new client, once. From then on, both ports refuse callers without a token')
     .argument('<name>', 'name of the client')
     .requiredOption('--role <roles>', `one or more of ${ROLES.join(',')}`, rolesOf)
     .action(add);
-  ofHome('list').description('print the clients and their roles').option('--json', 'print JSON').action(list);
+  withScope('change')
+    .description('change the rights or the token of a client. It keeps its records')
+    .argument('<name>', 'name of the client')
+    .option('--role <roles>', `one or more of ${ROLES.join(',')}`, rolesOf)
+    .option('--new-token', 'print a new token, and refuse the old one')
+    .action(change);
+  ofHome('list').description('print the clients and their rights').option('--json', 'print JSON').action(list);
   ofHome('remove')
     .description('refuse the token of a client, and end its streams')
     .argument('<name>', 'name of the client')
@@ -39,8 +61,8 @@ export function addClientsCommand(program: Command): void {
 }
 
 /** Only the token goes to standard output, so that it can be written into a file. */
-function add(name: string, { home, role }: ClientsOptions): void {
-  process.stdout.write(`${addClient(home, name, role)}\n`);
+function add(name: string, { home, role, scope, kinds }: ClientsOptions): void {
+  process.stdout.write(`${addClient(home, name, role, { scope, kinds })}\n`);
   const terminal = new Terminal(process.stderr, process.env);
   terminal.line(`Added ${name}. Keep its token secret; it cannot be shown again. Both ports now ask for a token.`);
   const { config } = homePaths(home);
@@ -52,6 +74,14 @@ function add(name: string, { home, role }: ClientsOptions): void {
   }
 }
 
+function change(name: string, { home, role: roles, scope, kinds, newToken }: ClientsOptions): void {
+  if ((roles ?? scope ?? kinds ?? newToken) === undefined)
+    throw new UsageError('USAGE_CLIENT', 'Say what to change: give --role, --scope, --kinds or --new-token.');
+  const token = changeClient(home, name, { roles, scope, kinds, hasNewToken: newToken });
+  if (token !== undefined) process.stdout.write(`${token}\n`);
+  new Terminal(process.stderr, process.env).line(`Changed ${name}.`);
+}
+
 /** The setting keeps the ports closed if `clients.json` is lost. The operator's other settings and comments stay. */
 function requireCredentials(config: string): void {
   const document = parseDocument(existsSync(config) ? readTextSync(config) : '');
@@ -61,12 +91,12 @@ function requireCredentials(config: string): void {
 }
 
 function list({ home, json }: ClientsOptions): void {
-  const clients = readClients(home).map(({ name, roles }) => ({ name, roles }));
+  const clients = readClients(home).map(({ name, roles, scope, kinds }) => ({ name, roles, scope, kinds }));
   const terminal = new Terminal(process.stdout, process.env);
   if (json === true) return terminal.line(JSON.stringify(clients, null, 2));
   if (clients.length === 0) return terminal.line('There are no named clients: pq clients add makes one.');
-  const rows = clients.map(({ name, roles }) => [name, roles.join(',')]);
-  for (const line of fittingTable(['client', 'roles'], rows, terminal.width)) terminal.line(line);
+  const rows = clients.map(({ name, roles, scope, kinds }) => [name, roles.join(','), scope, kinds?.join(',') ?? '*']);
+  for (const line of fittingTable(['client', 'roles', 'scope', 'kinds'], rows, terminal.width)) terminal.line(line);
 }
 
 function rolesOf(text: string, before: readonly Role[] = []): Role[] {
@@ -76,6 +106,17 @@ function rolesOf(text: string, before: readonly Role[] = []): Role[] {
     throw new UsageError('USAGE_ROLE', `There is no role ${JSON.stringify(name)}: choose from ${ROLES.join(', ')}.`);
   });
   return [...before, ...roles];
+}
+
+function scopeOf(text: string): Scope {
+  const scope = SCOPES.find((known) => known === text.trim().toLowerCase());
+  if (scope !== undefined) return scope;
+  throw new UsageError('USAGE_CLIENT', `There is no scope ${JSON.stringify(text)}: choose from ${SCOPES.join(', ')}.`);
+}
+
+function kindsOf(text: string, before: ClientScope['kinds'] = []): ClientScope['kinds'] {
+  if (text.trim() === '*' || before === 'all') return 'all';
+  return [...before, ...text.split(',').map((kind) => kindNamed(kind.trim()))];
 }
 
 function requireHome(home: string): void {

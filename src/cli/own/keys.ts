@@ -1,4 +1,5 @@
 /** `pq keys`: shows the keys of a validator, takes them out of its home and back, and replaces them by new ones. */
+
 import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
@@ -21,6 +22,7 @@ import { readTextSync } from '../files.ts';
 import { addNodeChoice, type NodeChoice, sameNode } from '../reach.ts';
 import { shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
+import { carryOwners } from './backup.ts';
 import { entryOfHome } from './entry.ts';
 import { addSignerOptions, makeHome, type SignerOptions } from './init.ts';
 import { addressesFor, requireHistory } from './new-member.ts';
@@ -107,7 +109,7 @@ async function importKeys(file: string, { home, passwordFile }: HomeOptions): Pr
   new Terminal(process.stdout, process.env).line(`${keystore} has the keys of ${file}, and its password.`);
 }
 
-/** The new home keeps name, address, settings and clients. Its keys have never signed, so it needs nothing of the old `data/`. */
+/** The new home keeps name, address, settings, clients and the owners of records. Its keys have never signed, so it needs nothing of the old `data/`. */
 async function rotate(options: RotateOptions): Promise<void> {
   const { home, to, genesis } = options;
   if (home === undefined || genesis === undefined) {
@@ -137,6 +139,7 @@ async function rotate(options: RotateOptions): Promise<void> {
   giveNetwork(to, { chain, addresses });
   if (existsSync(clientsFile(home))) copyFileSync(clientsFile(home), clientsFile(to));
   copyLabels(home, to);
+  await carryOwners(home, to);
   if (existsSync(homePaths(home).snapshots)) await notePreviousHome(to, home, keyName(publicKey));
   const consent = join(to, 'consent.json');
   const signed = await consentTo(loadKernels(), committee, identity, { author });

@@ -1,3 +1,4 @@
+import { hasKind, KIND_DENIED, type Submitter } from '../../api/access/scope.ts';
 import type { Refusal, Submitted } from '../../client/messages.ts';
 import type { Input, Submission } from '../../consensus/io.ts';
 import { MAX_LANES, MAX_MEMPOOL_BYTES, MAX_MEMPOOL_PROPOSALS } from '../../consensus/limits.ts';
@@ -33,6 +34,8 @@ export interface AdmissionParts {
   readonly isDecided: (id: ProposalId, expiryMs: number) => boolean;
   /** True if this node knows a decision on this id, however old it is. */
   readonly wasDecided: (id: ProposalId) => boolean;
+  /** Called with the ids of new proposals, before these go to the log. */
+  readonly onTaken?: (ids: Uint8Array, client: Submitter) => void;
   /** Hands proposals to the consensus, and later the confidence of this node's models in them. */
   readonly post: (input: Extract<Input, { readonly type: 'submit' | 'judged' }>) => void;
   /** Called when the log cannot be written any more. */
@@ -192,9 +195,9 @@ export class Admission {
   /**
    * Takes the proposals of a client, encoded as the payload of a block. Rejects if the list itself cannot be read (`SSZ_…`), and when the log
    * fails. Codes of refusals: `PROPOSAL_BIG`, `PROPOSAL_EXPIRED`, `PROPOSAL_EXPIRY_FAR`, `MEMPOOL_FULL`, `NODE_BUSY`, `RATE_LIMITED`,
-   * those of the decoder (`SSZ_…`) and those of the application.
+   * `CLIENT_DENIED`, those of the decoder (`SSZ_…`) and those of the application.
    */
-  async submit(bytes: Uint8Array, client: ClientName = LOCAL_CLIENT): Promise<Submitted> {
+  async submit(bytes: Uint8Array, client: Submitter = LOCAL_CLIENT): Promise<Submitted> {
     const payload = Payload.readWhole(this.#parts.kernels, bytes);
     return payload === undefined ? this.#submitReadable(splitPayload(bytes), client) : this.#submit(payload, client);
   }
@@ -218,7 +221,7 @@ export class Admission {
   async #submit(payload: Payload, client: ClientName): Promise<Submitted> {
     mark(() => ({ point: 'arrived', ids: payload.all().map(({ id }) => id) }));
     const refusals: Refusals = new Map();
-    const all = Array.from({ length: payload.count }, (_, i) => i);
+    const all = withinKinds(payload, client, refusals);
     // The rate comes before the checks: signatures that do not verify cost as much as those that do.
     const affordable = this.#withinRate(this.#unknown(payload, all, client, refusals), client, refusals);
     const { areOpaque, check } = this.#parts;
@@ -320,6 +323,7 @@ export class Admission {
     const isWhole = taken.length === payload.count;
     const entering = isWhole ? payload : Payload.gather(kernels, new Array(taken.length).fill(payload), taken);
     try {
+      this.#parts.onTaken?.(entering.ids, client);
       submit.batch = store.addProposals(entering.bytes);
     } catch (error) {
       // The client may submit them again, and they must not count as known then.
@@ -432,6 +436,14 @@ function unreadable(bytes: Uint8Array): Refusal | null {
     if (!isPqError(error)) throw error;
     return { code: error.code, message: error.message };
   }
+}
+
+/** Returns the proposals whose kinds the client has, and refuses the others. */
+function withinKinds(payload: Payload, client: Submitter, refusals: Refusals): number[] {
+  const all = Array.from({ length: payload.count }, (_, i) => i);
+  if (client.kinds === undefined) return all;
+  for (const i of all) if (!hasKind(client, laneOf(payload, i))) refusals.set(i, KIND_DENIED);
+  return all.filter((i) => !refusals.has(i));
 }
 
 /** Returns the proposals that passed their checks, and refuses the others. `problems[i]` belongs to `places[i]`; none: all passed. */

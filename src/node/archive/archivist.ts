@@ -1,11 +1,7 @@
 import type { RecordKeys } from '../../app/records.ts';
-import { BoundedMap } from '../../bounded-map.ts';
 import type { KeptHistory } from '../../client/messages.ts';
-import { MAX_MEMPOOL_PROPOSALS } from '../../consensus/limits.ts';
 import { isPqError } from '../../errors.ts';
-import { digestKey } from '../../protocol/blocks/block.ts';
 import { DECISION_LEAF_BYTES, decisionLeaf, decodeCommit } from '../../protocol/blocks/commit.ts';
-import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { ARCHIVE_SEGMENT_COMMITS, MAX_CERTIFICATE_COMMITS } from '../../protocol/constants.ts';
 import type { Certificate } from '../../protocol/types.ts';
@@ -33,7 +29,7 @@ import { ArchiveServer } from './server.ts';
 import { Upkeep } from './upkeep.ts';
 import { refusalText, wantedText } from './wanted.ts';
 
-/** Milliseconds from a new entry to the next sync. A crash loses only the names of clients since the last one. */
+/** Milliseconds from a new entry to the next sync. */
 const SYNC_AFTER_MS = 3000;
 /** Milliseconds between two looks for old bodies and old segments while the network commits, and between two looks for damage. */
 const LOOK_EVERY_MS = 10_000;
@@ -79,8 +75,6 @@ export class Archivist {
   readonly #context: ArchiveContext;
   readonly #archive: Archive;
   readonly #committees = new Map<number, Committee>();
-  /** The names of the clients of undecided proposals, by id. */
-  readonly #clients = new BoundedMap<string, string>(MAX_MEMPOOL_PROPOSALS);
   readonly #wake: Readonly<Record<JobName, (delayMs?: number) => void>>;
   /** The time of the newest executed commit. */
   #nowMs = 0;
@@ -137,14 +131,13 @@ export class Archivist {
     this.#wake.scrub(LOOK_EVERY_MS);
   }
 
-  /** Call it when a commit was executed, also when it is executed again. */
-  executed(rows: DecidedRows): void {
+  /** Call it when a commit was executed, also when it is executed again. `clientOf` names the client of decision `i`. */
+  executed(rows: DecidedRows, clientOf: (i: number) => string = () => ''): void {
     const { commit, digest, decisions, votes } = rows;
     const archive = this.#archive;
     this.#nowMs = Math.max(this.#nowMs, commit.timestampMs);
     if (commit.index <= archive.lastCommit) return;
     const isEnd = endsSegment(commit, this.#context.segmentCommits);
-    const clientOf = (i: number): string => (this.#clients.size === 0 ? '' : this.#takeClient(rows, i));
     const runs = archive.indexes.ids.runs;
     this.#change(() => {
       this.#jumpTo(commit.index - 1);
@@ -173,11 +166,6 @@ export class Archivist {
     this.#retries.seal = 0;
     this.#wake.fetch();
     this.#wake.seal(FIRST_RETRY_MS);
-  }
-
-  /** Notes which client has handed in a proposal. Call it before the proposal is decided. The first name counts. */
-  noteClient(id: Uint8Array, name: string): void {
-    if (name !== '' && !this.#clients.has(digestKey(id))) this.#clients.set(digestKey(id), name);
   }
 
   /** The decision on a proposal. While the archive is incomplete or damaged, the block log may still have it. */
@@ -405,13 +393,6 @@ export class Archivist {
     if (!isSameEpoch || between + far.commits.length > MAX_CERTIFICATE_COMMITS) return near;
     const commits = Array.from({ length: between }, (_, i) => decodeCommit(store.commit(index + i)!.commit));
     return { commits: [...commits, ...far.commits], entries: far.entries };
-  }
-
-  #takeClient({ decisions }: DecidedRows, i: number): string {
-    const key = digestKey(decisions.leaves.subarray(decisions.idAt(i), decisions.idAt(i) + DIGEST_BYTES));
-    const name = this.#clients.get(key) ?? '';
-    this.#clients.delete(key);
-    return name;
   }
 
   #committeeOf(epoch: number): Committee | undefined {

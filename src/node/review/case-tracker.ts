@@ -22,6 +22,8 @@ export interface CaseListener {
   disputed(open: Case): void;
   /** The record has its answer: by a ruling, or by an approval under its key. */
   ended(ended: Case, by: ArchivedDecision): void;
+  /** Validators have decided for a record under another id: its ruling, or the claim of its key. */
+  followed(record: ArchivedDecision, by: ArchivedDecision): void;
   /** A record gets no case, because its proposer's share of the queue is full. */
   refused(): void;
 }
@@ -239,6 +241,9 @@ export class CaseTracker {
       if (textHash !== undefined && open.textHash === textHash)
         book.note(idOf(decision), { case: open.id, ...(open.isClaiming === true && { isClaim: true }) });
       else if (textHash !== undefined && open.textHash !== undefined) book.note(open.id, { isLost: true });
+      const isClaim = open.isClaiming === true && textHash !== undefined && open.textHash === textHash;
+      const first = isClaim ? this.#parts.archive.at(open.cursor) : undefined;
+      if (first !== undefined) this.#listener.followed(first, decision);
       book.remove(open);
       this.#isChanged = true;
       this.#listener.ended(open, decision);
@@ -279,6 +284,7 @@ export class CaseTracker {
   #ruled(open: Case | undefined, ruled: ArchivedDecision, ruling: ArchivedDecision): void {
     const [book, of] = [this.#book, idOf(ruled)];
     book.note(idOf(ruling), { of });
+    this.#listener.followed(ruled, ruling);
     if (open === undefined || open.isClaiming) return;
     const isFirst = open.unruled === undefined;
     if (isFirst && of !== open.id) book.note(open.id, { ruled: of });

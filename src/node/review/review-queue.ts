@@ -1,4 +1,5 @@
 /** Answers the calls of clients about reviews. */
+
 import type { Outcome } from '../../api/outcome.ts';
 import type { GivenFinding, ListReviewsOptions, ReviewAnswer, ReviewCase, ReviewPage } from '../../api/review.ts';
 import { fromHex, utf8 } from '../../bytes.ts';
@@ -6,6 +7,7 @@ import { PqError } from '../../errors.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
 import { compareCursors } from '../archive/segment.ts';
+import { type Visibility, visibleById } from '../owners/visibility.ts';
 import type { Freshness } from '../service/freshness.ts';
 import { type Case, recordName } from './case-book.ts';
 import { DEFAULT_PAGE_CASES, MAX_NOTE_BYTES, MAX_PAGE_CASES } from './limits.ts';
@@ -27,6 +29,7 @@ export interface ReviewQueueParts {
   readonly label: (id: string, reject: boolean, by: string) => Promise<void>;
 }
 
+/** In all methods, `visibility` hides the cases of other clients' records. */
 export class ReviewQueue {
   readonly #parts: ReviewQueueParts;
 
@@ -35,7 +38,10 @@ export class ReviewQueue {
   }
 
   /** Throws `REVIEW_QUERY`. */
-  list({ unanswered = false, limit = DEFAULT_PAGE_CASES, after }: ListReviewsOptions = {}): ReviewPage {
+  list(
+    { unanswered = false, limit = DEFAULT_PAGE_CASES, after }: ListReviewsOptions = {},
+    visibility?: Visibility,
+  ): ReviewPage {
     const { reviews, archive, freshness } = this.#parts;
     if (!Number.isInteger(limit) || limit < 1 || limit > MAX_PAGE_CASES)
       throw new PqError('REVIEW_QUERY', `The limit is a whole number from 1 to ${MAX_PAGE_CASES}.`, { limit });
@@ -45,37 +51,47 @@ export class ReviewQueue {
     const start = { commit: Number(place[1]), position: Number(place[2]) };
     const isListed = (open: Case): boolean =>
       reviews.isOpen(open) && compareCursors(open.cursor, start) > 0 && !(unanswered && reviews.findingOn(open));
-    const listed = [...reviews.book.all().filter(isListed)].sort((a, b) => compareCursors(a.cursor, b.cursor));
+    const visible = [...reviews.book.all()].filter((open) => this.#visibleIdOf(open, visibility) !== undefined);
+    const listed = visible.filter(isListed).sort((a, b) => compareCursors(a.cursor, b.cursor));
     const last = listed.length > limit ? listed[limit - 1]!.cursor : undefined;
-    const decisions = listed.slice(0, limit).flatMap(({ cursor }) => archive.at(cursor) ?? []);
-    const figures = reviews.figures();
+    const decisions = listed.slice(0, limit).flatMap((open) => {
+      const id = this.#visibleIdOf(open, visibility)!;
+      return (id === open.id ? archive.at(open.cursor) : archive.byId(fromHex(id))) ?? [];
+    });
+    const counted = visibility && visible.filter((open) => reviews.isOpen(open));
+    const figures = counted
+      ? { open: counted.length, unanswered: counted.filter((open) => !reviews.findingOn(open)).length }
+      : reviews.figures();
+    const hasKind = (kind: string): boolean => visibility?.hasKind(kind) !== false;
     return {
       // While this node catches up, its archive may show the end of a case that is still in its book.
-      cases: decisions.map((decision) => this.#caseOf(decision)).filter(({ review }) => review.state === 'OPEN'),
+      cases: decisions
+        .map((decision) => shownCase(this.#caseOf(decision), visibility))
+        .filter(({ review }) => review.state === 'OPEN'),
       ...(last && { next: `${last.commit}.${last.position}` }),
       ...{ open: figures.open, unanswered: figures.unanswered },
-      ...{ kinds: reviews.kinds, waitingKinds: [...reviews.beginning.waiting] },
+      ...{ kinds: reviews.kinds.filter(hasKind), waitingKinds: [...reviews.beginning.waiting].filter(hasKind) },
     };
   }
 
   /** The case of a record, by any of its ids, also after its end. Throws `PROPOSAL_ID`, `REVIEW_UNKNOWN` and the codes of the archive. */
-  async show(id: string, withProofs = false): Promise<ReviewCase> {
-    await this.#catchUp(id);
-    return this.#show(id, withProofs);
+  async show(id: string, withProofs = false, visibility?: Visibility): Promise<ReviewCase> {
+    await this.#catchUp(id, visibility);
+    return shownCase(this.#show(id, visibility, withProofs), visibility);
   }
 
   /**
    * Gives a person's finding, in place of any earlier one. `by`: the name of the client. Resolves when the finding is on disk. Throws
    * `REVIEW_ANSWER`, `REVIEW_NOTE`, `REVIEW_ENDED`, `NODE_BUSY` and the codes of {@link show}.
    */
-  async answer(id: string, answer: ReviewAnswer, by = '', note = ''): Promise<ReviewCase> {
+  async answer(id: string, answer: ReviewAnswer, by = '', note = '', visibility?: Visibility): Promise<ReviewCase> {
     const { reviews, label } = this.#parts;
     if (answer !== 'APPROVE' && answer !== 'REJECT')
       throw new PqError('REVIEW_ANSWER', 'The answer to a case is "APPROVE" or "REJECT".');
     if (typeof note !== 'string' || !note.isWellFormed() || utf8(note).length > MAX_NOTE_BYTES)
       throw new PqError('REVIEW_NOTE', `A note is text of at most ${MAX_NOTE_BYTES} bytes: shorten it.`);
-    await this.#catchUp(id);
-    const { review, record, finding } = this.#show(id);
+    await this.#catchUp(id, visibility);
+    const { review, record, finding } = this.#show(id, visibility);
     if (review.state === 'QUEUE_FULL') {
       const message = 'This record has no case, because the queue was full. Its client must send it again.';
       throw new PqError('REVIEW_UNKNOWN', message, { id });
@@ -93,19 +109,26 @@ export class ReviewQueue {
     await reviews.answer(open, answer === 'APPROVE' ? 'approve' : 'reject', by, note || undefined);
     const isRepeated = finding?.source === 'PERSON' && finding.answer === answer;
     if (record !== undefined && !isRepeated) await label(open.id, answer === 'REJECT', by);
-    return this.#show(id);
+    return shownCase(this.#show(id, visibility), visibility);
+  }
+
+  /** The first id of a case's record that the client may see. */
+  #visibleIdOf({ id, kind, cursor, copies = [] }: Case, visibility: Visibility | undefined): string | undefined {
+    if (visibility === undefined) return id;
+    if (!visibility.hasKind(kind)) return undefined;
+    return visibility.mayOwn(cursor, fromHex(id)) ? id : copies.find((copy) => visibility.seesId(fromHex(copy)));
   }
 
   /** Waits a little for an id that this node may not know yet. Throws `PROPOSAL_ID`. */
-  async #catchUp(id: string): Promise<void> {
+  async #catchUp(id: string, visibility: Visibility | undefined): Promise<void> {
     const { archive, freshness } = this.#parts;
     if (!/^[0-9a-f]{64}$/.test(id)) throw new PqError('PROPOSAL_ID', 'An id has 64 hex digits, in lower case.', { id });
-    if (!freshness.isCurrent && archive.byId(fromHex(id)) === undefined) await freshness.catchUp();
+    if (!freshness.isCurrent && visibleById(archive, fromHex(id), visibility) === undefined) await freshness.catchUp();
   }
 
-  #show(id: string, withProofs = false): ReviewCase {
+  #show(id: string, visibility: Visibility | undefined, withProofs = false): ReviewCase {
     const { archive, freshness, reviews } = this.#parts;
-    const decision = archive.byId(fromHex(id));
+    const decision = visibleById(archive, fromHex(id), visibility);
     freshness.require(decision === undefined ? 'no decision has this id' : 'this decision was made');
     if (decision !== undefined && reviews.standings.of(decision).review) return this.#caseOf(decision, withProofs);
     const message =
@@ -132,4 +155,15 @@ export class ReviewQueue {
       ...(findings.length > 0 && { findings }),
     };
   }
+}
+
+/** A case without the findings that were given on hidden proposals of the same record. Those on its own case stay. */
+function shownCase(whole: ReviewCase, visibility: Visibility | undefined): ReviewCase {
+  if (visibility === undefined) return whole;
+  const { findings: all = [], ...shown } = visibility.shown(whole);
+  const findings = all.flatMap((each) => {
+    if (each.case === whole.review.case) return { ...each, case: shown.review.case! };
+    return visibility.seesId(fromHex(each.case)) ? each : [];
+  });
+  return { ...shown, ...(findings.length > 0 && { findings }) };
 }

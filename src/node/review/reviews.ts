@@ -2,6 +2,7 @@
  * Reviews give an answer to records that the first vote left undecided. They are made of ordinary records, and change no rule of the
  * consensus. This folder has the cases, this node's findings, and its votes on rulings. It may use the archive and the peer channel.
  */
+
 import type { FindingSource, Review } from '../../api/review.ts';
 import type { Answer } from '../../app/ruling-format.ts';
 import { equalBytes, fromHex, toHex } from '../../bytes.ts';
@@ -12,11 +13,13 @@ import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { Store } from '../../store/store.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
+import { cursorBehind } from '../archive/reader.ts';
+import { compareCursors } from '../archive/segment.ts';
 import { type Alarm, type MissedCause, ReviewAlarms } from './alarms.ts';
 import { Attempts, type AttemptsParts } from './attempts.ts';
 import { Beginning, type BeginningParts } from './beginning.ts';
 import { awaitsRuling, type Case, CaseBook, type Finding, REVIEW_FORMAT, recordName, type Terms } from './case-book.ts';
-import { CaseTracker } from './case-tracker.ts';
+import { type CaseListener, CaseTracker } from './case-tracker.ts';
 import { FindingLog, findingIn, type PreviousFindings } from './finding-log.ts';
 import { AGREED_PAUSES, DEFAULT_CASES, DEFAULT_WITHIN_MS, LOOK_MS } from './limits.ts';
 import { ModelFindings, type Models } from './model-findings.ts';
@@ -37,6 +40,8 @@ export interface ReviewsParts
   readonly previousFindings?: PreviousFindings | undefined;
   /** Called when a case opens or ends. */
   readonly onCase: (changed: Case, review: Review) => void;
+  /** Called when a record gets a ruling, or when validators have claimed its key. */
+  readonly onFollowed: CaseListener['followed'];
   readonly onAlarm: (alarm: Alarm) => void;
 }
 
@@ -93,6 +98,7 @@ export class Reviews {
         this.#lookIn(LOOK_MS);
       },
       ended: (open, by) => this.#ended(open, by),
+      followed: parts.onFollowed,
       refused: () => this.#alarms.count('overflow'),
     });
     this.#models = new ModelFindings({
@@ -165,6 +171,14 @@ export class Reviews {
       return undefined;
     if (this.#isReadDue) this.#read();
     return this.tracker.caseOf(decision);
+  }
+
+  /** Reads the decisions that have become final. Returns the last commit whose rulings and claims are all known. */
+  readCommit(): number {
+    if (this.#isReadDue) this.#read();
+    const { cursor } = this.book.head;
+    if (cursor === undefined) return Number.POSITIVE_INFINITY;
+    return compareCursors(cursor, cursorBehind(cursor.commit)) < 0 ? cursor.commit - 1 : cursor.commit;
   }
 
   isOpen(open: Case): boolean {

@@ -1,4 +1,5 @@
 /** Says what a decision means for its record now: whether a client may act on it, after rulings and rivals. */
+
 import type { Act } from '../../api/outcome.ts';
 import type { Review, ReviewAnswer } from '../../api/review.ts';
 import { RULING_KIND } from '../../app/record-format.ts';
@@ -6,6 +7,7 @@ import { type Answer, CLIENT_OVERFLOW } from '../../app/ruling-format.ts';
 import { fromHex } from '../../bytes.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { compareCursors } from '../archive/segment.ts';
+import type { Visibility } from '../owners/visibility.ts';
 import type { Reviews } from './reviews.ts';
 import { idOf, isUndecided, type Ruled, type RulingsParts } from './rulings.ts';
 
@@ -96,12 +98,22 @@ export class Standings {
     return of !== undefined && /^[0-9a-f]{64}$/.test(of) ? this.#parts.archive.byId(fromHex(of)) : undefined;
   }
 
+  /** The decisions that validators have made for an undecided record so far: the ruling on its id, and the claim of its key. */
+  followersOf(undecided: ArchivedDecision): ArchivedDecision[] {
+    const { own, winner } = this.of(undecided);
+    const { isClaim, first } = (winner?.decision && this.of(winner.decision)) ?? {};
+    const claim = isClaim && idOf(first!) === idOf(undecided) ? winner!.decision : undefined;
+    return [own?.decision, claim].filter((decision) => decision !== undefined);
+  }
+
   /** True if an earlier decision answers a repetition of its record: it is a rejection, or names a case that is open or has a ruling. */
-  stands(earlier: ArchivedDecision): boolean {
+  stands(earlier: ArchivedDecision, visibility?: Pick<Visibility, 'sees'>): boolean {
     const { first, review } = this.of(earlier);
     if (first === undefined) return earlier.decided.decision === 'REJECTED';
     const isStuck = review!.retryMs !== undefined;
-    return idOf(first) === idOf(earlier) && !isStuck && (review!.state === 'OPEN' || review!.state === 'RULED');
+    // For a client that may not see the first id of a case, its copy names the case.
+    const namesCase = idOf(first) === idOf(earlier) || visibility?.sees(first) === false;
+    return namesCase && !isStuck && (review!.state === 'OPEN' || review!.state === 'RULED');
   }
 
   /** The first ruling of a case. */

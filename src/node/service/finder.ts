@@ -1,4 +1,5 @@
 /** Finds decisions for clients: in pages, and in batches for streams. */
+
 import { DEFAULT_PAGE_SIZE, MAX_PAGE_SIZE } from '../../api/limits.ts';
 import type { DecisionQuery, FinalOutcome } from '../../api/outcome.ts';
 import { recordText } from '../../app/record-format.ts';
@@ -8,6 +9,7 @@ import { BEGINNING, cursorOfToken, cursorText, pageTokenOf, parseCursor } from '
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
 import type { Cursor } from '../archive/segment.ts';
+import type { Visibility } from '../owners/visibility.ts';
 import type { OutcomeDetails } from './outcomes.ts';
 import { type Found, type Row, type Search, type SearchParts, searchArchive } from './search.ts';
 
@@ -36,6 +38,7 @@ export interface Page {
   readonly warning?: string;
 }
 
+/** It finds nothing that `visibility` hides. */
 export class DecisionFinder {
   readonly #parts: FinderParts;
 
@@ -44,7 +47,7 @@ export class DecisionFinder {
   }
 
   /** One page of `List`. `size` 0 is the default. Throws `LIST_PAGE`, and as {@link read}. */
-  page(query: DecisionQuery, size: number, token: string): Page {
+  page(query: DecisionQuery, size: number, token: string, visibility?: Visibility): Page {
     const direction = query.after === undefined ? 'before' : 'after';
     const position = cursorOfToken(direction, token);
     if (size < 0 || (token !== '' && position === undefined)) {
@@ -62,6 +65,7 @@ export class DecisionFinder {
       ...(position !== undefined && { [direction]: parseCursor(position) }),
       top: began === undefined ? undefined : parseCursor(began),
       count: Math.min(size || DEFAULT_PAGE_SIZE, MAX_PAGE_SIZE),
+      visibility,
     });
     const cursor = cursorText(reached);
     const ahead = query.after !== undefined && this.isAhead(query.after) ? AHEAD : undefined;
@@ -96,10 +100,19 @@ export class DecisionFinder {
    * The next decisions of a stream, and the cursor to continue from. Throws `LIST_FILTER`, `CURSOR_INVALID`, `ARCHIVE_DAMAGED`,
    * `NODE_STARTING` while the next decisions are still being fetched, and `CURSOR_PRUNED`, whose `oldest` is the cursor after the gap.
    */
-  read(query: DecisionQuery, after: string): Omit<Found, 'reached' | 'top'> & { readonly cursor: string } {
-    const range = { after: parseCursor(after), count: STREAM_BATCH, isStream: true };
+  read(
+    query: DecisionQuery,
+    after: string,
+    visibility?: Visibility,
+  ): Omit<Found, 'reached' | 'top'> & { readonly cursor: string } {
+    const range = { after: parseCursor(after), count: STREAM_BATCH, isStream: true, visibility };
     const { reached, top: _, ...found } = this.#search(query, range);
     return { ...found, cursor: cursorText(reached) };
+  }
+
+  /** True if a stream that has read all it could is still before the last final commit. The index of a scope may need a moment more. */
+  isBehind(cursor: string): boolean {
+    return parseCursor(cursor).commit < this.#parts.archive.finalCommit;
   }
 
   /** True if a cursor names a commit that is not final at this node. */
@@ -107,12 +120,21 @@ export class DecisionFinder {
     return parseCursor(cursor).commit > this.#parts.archive.finalCommit;
   }
 
-  #search(query: DecisionQuery, range: Pick<Search, 'after' | 'before' | 'top' | 'count' | 'isStream'>): Found {
+  #search(
+    query: DecisionQuery,
+    range: Pick<Search, 'after' | 'before' | 'top' | 'count' | 'isStream' | 'visibility'>,
+  ): Found {
     requireFilter(query);
     this.#parts.requireCheckpoint?.();
     const { key, votes, proof } = query;
     const outcomeOf = ({ decision, cursor, isBeforeRuling }: Row): FinalOutcome => ({
-      ...this.#parts.outcomeOf(decision, { votes, proof, isBeforeRuling, showsKey: key !== undefined }),
+      ...this.#parts.outcomeOf(decision, {
+        votes,
+        proof,
+        isBeforeRuling,
+        showsKey: key !== undefined,
+        visibility: range.visibility,
+      }),
       cursor: cursorText(cursor),
       ...(key !== undefined && { key }),
     });

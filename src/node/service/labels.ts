@@ -1,4 +1,5 @@
 /** Answers the calls of clients about labels: finds the decision that each label is about. */
+
 import { MAX_BATCH } from '../../api/limits.ts';
 import type { RecordName } from '../../api/outcome.ts';
 import { fromHex, toHex } from '../../bytes.ts';
@@ -12,6 +13,7 @@ import type { ArchiveReader } from '../archive/reader.ts';
 import type { Clock } from '../clock.ts';
 import type { GivenLabel, Labelled, Labeller, Labelling } from '../learning/labeller.ts';
 import type { Reported } from '../learning/private-labels.ts';
+import { type Visibility, visibleById } from '../owners/visibility.ts';
 import type { Standings } from '../review/standing.ts';
 import type { Freshness } from './freshness.ts';
 import { labelledOf, type ReportedRecord } from './labelled.ts';
@@ -44,6 +46,7 @@ export interface ReportOptions {
   /** The name of the client. */
   readonly by: string;
   readonly publish: boolean;
+  readonly visibility?: Visibility | undefined;
 }
 
 /** A label that is kept, or the reason why it is not. */
@@ -62,7 +65,7 @@ export class LabelService {
    */
   async report(id: string, reject: boolean, options: ReportOptions, submission?: ReportedRecord): Promise<Reported> {
     const { kernels, rules, archive, freshness, labeller } = this.#parts;
-    const decision = archive.byId(parseId(id));
+    const decision = visibleById(archive, parseId(id), options.visibility);
     if (decision === undefined) {
       freshness.require('no decision has this id');
       throw unknownProposal(parseId(id), archive);
@@ -89,7 +92,7 @@ export class LabelService {
       const found: (GivenLabel | PqError)[] = [];
       for (const label of labels.slice(from, from + LABELS_PER_TURN)) {
         if (!freshness.isCurrent) freshness.require('no decision has this id');
-        found.push(await this.#find(label).catch(problemOf));
+        found.push(await this.#find(label, options).catch(problemOf));
       }
       const given = found.filter((each): each is GivenLabel => !isPqError(each));
       const kept = (await labeller.add(given, { ...this.#labelling(options), isSelected: !isSample })).values();
@@ -109,9 +112,9 @@ export class LabelService {
   }
 
   /** Throws `REPORT_EARLY`, `REPORT_DELETED`, and the codes of `Get`. */
-  async #find({ which, reject }: NamedLabel): Promise<GivenLabel> {
+  async #find({ which, reject }: NamedLabel, { visibility }: ReportOptions): Promise<GivenLabel> {
     const { records, archive } = this.#parts;
-    const { id, state } = await records.get(which).catch((error: unknown) => {
+    const { id, state } = await records.get(which, { visibility }).catch((error: unknown) => {
       throw isPqError(error, 'KEY_TAKEN') ? this.#notKept() : error;
     });
     if (state === 'PENDING')

@@ -1,4 +1,5 @@
 /** Finds the state of a proposal, by its id or by its record's key. */
+
 import { fromHex, toHex } from '../../bytes.ts';
 import { type DecidedProposal, type DecisionAnswer, NO_COMMIT } from '../../client/messages.ts';
 import { PqError } from '../../errors.ts';
@@ -8,8 +9,12 @@ import type { ApprovedKeys } from '../archive/approved-keys.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
 import type { Decisions } from '../notifications/decisions.ts';
+import type { Visibility } from '../owners/visibility.ts';
 import type { Standings } from '../review/standing.ts';
 import type { PendingRecords } from './pending.ts';
+
+/** The newest decisions under a key among which a client with a scope finds its own. */
+export const MAX_SEARCHED_UNDER_KEY = 1000;
 
 /** A decision. It has no entry if no commit holds it, or if only the block log has it now. */
 export interface Decided {
@@ -37,7 +42,7 @@ export function isFinal(answer: DecisionAnswer): boolean {
   return answer.state === 'certified' || (answer.state === 'decided' && answer.index === NO_COMMIT);
 }
 
-/** Use each result within one turn of the event loop. Every search may throw `ARCHIVE_DAMAGED`. */
+/** Use each result within one turn of the event loop. Every search may throw `ARCHIVE_DAMAGED`. It does not find what `visibility` hides. */
 export class Lookup {
   readonly #parts: LookupParts;
 
@@ -45,9 +50,11 @@ export class Lookup {
     this.#parts = parts;
   }
 
-  byId(id: ProposalId): Found {
+  byId(id: ProposalId, visibility?: Visibility): Found {
     const { archive, admission, decisions } = this.#parts;
     const archived = archive.byId(id);
+    if ((archived ? visibility?.sees(archived) : visibility?.seesUndecided(id)) === false)
+      return { state: 'unknown', id };
     if (archived !== undefined) return this.of(archived);
     if (admission.isPending(id)) return { state: 'pending', id };
     const answer = decisions.find(id);
@@ -62,15 +69,18 @@ export class Lookup {
   }
 
   /** The approved proposal under a key, or else the newest, or that which names its case. The approved one is `unknown` if its decision is deleted. */
-  byKey(keyHash: Uint8Array): (Found & { readonly isApproved: boolean }) | undefined {
+  byKey(keyHash: Uint8Array, visibility?: Visibility): (Found & { readonly isApproved: boolean }) | undefined {
     const { archive, keys, pending, standings } = this.#parts;
+    const sees = (decision: ArchivedDecision): boolean => visibility?.sees(decision) !== false;
     const approval = keys.approval(keyHash);
-    if (approval !== undefined) return { ...this.of(approval), isApproved: true };
-    const winner = keys.winner(keyHash);
-    const id = winner ?? pending.newestUnder(keyHash);
+    if (approval !== undefined && sees(approval)) return { ...this.of(approval), isApproved: true };
+    const winner = visibility === undefined ? keys.winner(keyHash) : undefined;
+    const id = winner ?? pending.newestUnder(keyHash, (each) => visibility?.seesUndecided(each) !== false);
     if (id !== undefined) return { ...this.byId(id as ProposalId), isApproved: winner !== undefined };
-    const newest = archive.byKey(keyHash).next().value;
-    return newest && { ...this.of(standings.of(newest).first ?? newest), isApproved: false };
+    const newest = archive.byKey(keyHash).take(MAX_SEARCHED_UNDER_KEY).find(sees);
+    if (newest === undefined) return undefined;
+    const { first } = standings.of(newest);
+    return { ...this.of(first !== undefined && sees(first) ? first : newest), isApproved: false };
   }
 
   of(archived: ArchivedDecision): Decided {

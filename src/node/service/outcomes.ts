@@ -1,8 +1,9 @@
 /** Makes the outcomes that clients get from the decisions of a node. */
+
 import type { Details, Evidence, Outcome } from '../../api/outcome.ts';
 import type { Review, RulingEvidence } from '../../api/review.ts';
 import { RECEIPT, receiptName } from '../../app/application.ts';
-import { readRecord, saltIn } from '../../app/record-format.ts';
+import { RULING_KIND, readRecord, saltIn } from '../../app/record-format.ts';
 import { toHex } from '../../bytes.ts';
 import type { NodeProblem } from '../../client/messages.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
@@ -11,6 +12,8 @@ import { decisionCommitOf } from '../../protocol/proofs/proof.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Archivist } from '../archive/archivist.ts';
 import { type ProofSources, proofAt } from '../history/proofs.ts';
+import type { Owners } from '../owners/owners.ts';
+import type { Visibility } from '../owners/visibility.ts';
 import { idOf, isUndecided } from '../review/rulings.ts';
 import type { Standing, Standings } from '../review/standing.ts';
 import type { Found } from './lookup.ts';
@@ -18,6 +21,7 @@ import type { Found } from './lookup.ts';
 export interface OutcomeParts extends ProofSources {
   readonly archivist: Archivist;
   readonly standings: Pick<Standings, 'of' | 'whileOpen'>;
+  readonly owners: Pick<Owners, 'clientAt'>;
   /** The reason why no decision can be made now. */
   readonly problem: () => NodeProblem | null;
 }
@@ -29,6 +33,8 @@ export interface OutcomeDetails extends Details {
   readonly showsKey?: boolean;
   /** Shows the record as it was before its ruling. */
   readonly isBeforeRuling?: boolean | undefined;
+  /** Leaves out what the outcome says about records that are hidden from the caller. */
+  readonly visibility?: Visibility | undefined;
 }
 
 export class Outcomes {
@@ -68,7 +74,7 @@ export class Outcomes {
     }
     const standing = details.isBeforeRuling ? standings.whileOpen(archived) : standings.of(archived);
     const { act, winner, review } = standing;
-    return Object.assign(
+    const whole = Object.assign(
       outcome,
       { act },
       winner && { winner: toHex(winner.id), ...(winner.isCopy && { copyOf: toHex(winner.id) }) },
@@ -76,6 +82,7 @@ export class Outcomes {
       this.#archivedFields(archived, votes, standing.isClaim === true),
       proof && isFinal && this.#proofsOf(archived, standing, details),
     );
+    return details.visibility?.shown(whole) ?? whole;
   }
 
   /** An outcome with archive proofs, whose proofs now lead to the checkpoint of a range. */
@@ -103,7 +110,11 @@ export class Outcomes {
 
   /** `isClaim`: the validators voted by a ruling, so their votes name no model. */
   #archivedFields(archived: ArchivedDecision, withVotes: boolean, isClaim: boolean): Partial<Outcome> {
-    const { kind, proposer, client, entry } = archived;
+    const { kind, proposer, entry } = archived;
+    // A row that came from peers has no name. No client has handed in a claim or a ruling, although they have owners.
+    const isOfClient = !isClaim && kind !== RULING_KIND;
+    const client =
+      archived.client || (isOfClient ? this.#parts.owners.clientAt(archived.cursor, entry.decided.id) : '');
     const proposal = withVotes || entry.keyHash !== undefined ? archived.proposal()?.proposal : undefined;
     const record = proposal && readRecord(this.#parts.kernels, proposal);
     return {

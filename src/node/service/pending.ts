@@ -8,6 +8,8 @@ const NONE: readonly Entry[] = [];
 
 interface Entry {
   readonly proposal: Proposal;
+  /** The owner for whom it was made, if that is a named client. */
+  readonly owner: string | undefined;
   /** Undefined while the proposal is on its way to admission. */
   id: Uint8Array | undefined;
 }
@@ -21,19 +23,21 @@ export class PendingRecords {
   readonly #byKey = new Map<string, Entry[]>();
   readonly #byId = new Map<string, Entry>();
 
-  /** The proposals under a key, also those that are on their way to admission. */
-  under(keyHash: Uint8Array): Proposal[] {
-    return this.#entriesOf(keyHash).map(({ proposal }) => proposal);
+  /** The proposals under a key, also those that are on their way to admission. `only`: those that were made for this owner. */
+  under(keyHash: Uint8Array, only?: string): Proposal[] {
+    return this.#entriesOf(keyHash).flatMap(({ proposal, owner }) =>
+      only === undefined || owner === only ? proposal : [],
+    );
   }
 
   /** The id of the newest proposal under a key that admission has taken. */
-  newestUnder(keyHash: Uint8Array): Uint8Array | undefined {
-    return this.#entriesOf(keyHash).findLast(({ id }) => id !== undefined)?.id;
+  newestUnder(keyHash: Uint8Array, isWanted: (id: Uint8Array) => boolean = () => true): Uint8Array | undefined {
+    return this.#entriesOf(keyHash).findLast(({ id }) => id !== undefined && isWanted(id))?.id;
   }
 
   /** Call it before a new proposal is submitted. */
-  add(proposal: Proposal): void {
-    this.#add(proposal);
+  add(proposal: Proposal, owner?: string): void {
+    this.#add(proposal, owner);
   }
 
   /** Call it when admission has answered. `id`: undefined unless the proposal is pending now. Another call may have submitted it too. */
@@ -56,8 +60,8 @@ export class PendingRecords {
     return this.#byKey.get(digestKey(keyHash)) ?? NONE;
   }
 
-  #add(proposal: Proposal): Entry {
-    const entry: Entry = { proposal, id: undefined };
+  #add(proposal: Proposal, owner?: string): Entry {
+    const entry: Entry = { proposal, owner, id: undefined };
     const entries = [...this.#entriesOf(proposal.sender), entry];
     this.#byKey.set(digestKey(proposal.sender), entries);
     if (entries.length > MAX_PENDING_PER_KEY) this.#remove(entries[0]!);

@@ -1,5 +1,6 @@
 /** Answers the calls about encoded proposals of any kind: those of QZMQ clients, of this node's own parts, and of the record service. */
-import type { Caller } from '../../api/access/access.ts';
+
+import type { Submitter } from '../../api/access/scope.ts';
 import {
   type DecisionAnswer,
   ID_BYTES,
@@ -10,7 +11,7 @@ import {
 import { PqError } from '../../errors.ts';
 import { encodeCertificate } from '../../protocol/proofs/certificate.ts';
 import type { ProposalId } from '../../protocol/types.ts';
-import { type ClientName, LOCAL_CLIENT } from '../../qzmq/shares.ts';
+import { LOCAL_CLIENT } from '../../qzmq/shares.ts';
 import type { Admission } from '../admission/admission.ts';
 import type { Archivist } from '../archive/archivist.ts';
 import type { Certificates } from '../history/certificates.ts';
@@ -19,6 +20,7 @@ import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { ClockWatch } from '../monitor/clock-watch.ts';
 import type { Decisions } from '../notifications/decisions.ts';
 import type { Follower } from '../notifications/followers.ts';
+import type { Owners } from '../owners/owners.ts';
 import { checkExpired } from './expired.ts';
 import type { Freshness } from './freshness.ts';
 import { CLOCK_SKEW, NOT_SIGNING, refuseAll, submitList } from './submit-queue.ts';
@@ -31,6 +33,9 @@ export interface ProposalServiceParts extends ProofSources {
   readonly freshness: Freshness;
   readonly clockWatch: ClockWatch;
   readonly metrics: NodeMetrics;
+  readonly owners: Pick<Owners, 'mayLack'>;
+  /** Makes the caller an owner of proposals that this node knew before. Resolves when that is durable. */
+  readonly own: (ids: readonly Uint8Array[], caller: Submitter) => Promise<void>;
   readonly isServing: () => boolean;
   readonly isSigning: () => boolean;
 }
@@ -46,7 +51,7 @@ export class ProposalService {
   }
 
   /** As {@link submitPayload}, for any number of encoded proposals. Returns one result for each, in order. */
-  submit(proposals: readonly Uint8Array[], caller?: ClientName): Promise<SubmitResult[]> {
+  submit(proposals: readonly Uint8Array[], caller?: Submitter): Promise<SubmitResult[]> {
     return submitList(proposals, (payload) => this.submitPayload(payload, caller));
   }
 
@@ -54,14 +59,16 @@ export class ProposalService {
    * Takes the proposals of an encoded payload. A taken proposal is in the log: even after a restart, it will be decided or expire. Codes of
    * refusals: see `Admission`, `NODE_NOT_SIGNING` and `CLOCK_SKEW`. Rejects with `NODE_STOPPED` or a code of the store.
    */
-  async submitPayload(payload: Uint8Array, caller = LOCAL_CLIENT): Promise<Submitted> {
+  async submitPayload(payload: Uint8Array, caller: Submitter = LOCAL_CLIENT): Promise<Submitted> {
     const submitted = await this.#admit(payload, caller);
     this.#parts.metrics.submitted(caller, submitted);
-    const { client } = caller as Partial<Caller>;
-    for (let at = 0; client !== undefined && at * ID_BYTES < submitted.ids.length; at++) {
-      const id = submitted.ids.subarray(at * ID_BYTES, (at + 1) * ID_BYTES);
-      if (!submitted.refusals.has(at)) this.#parts.archivist.noteClient(id, client);
+    const { ids, refusals } = submitted;
+    const known: Uint8Array[] = [];
+    for (let at = 0; at < ids.length; at += ID_BYTES) {
+      if (!refusals.has(at / ID_BYTES) && this.#parts.owners.mayLack(ids, at, caller))
+        known.push(ids.subarray(at, at + ID_BYTES));
     }
+    if (known.length > 0) await this.#parts.own(known, caller);
     return submitted;
   }
 
@@ -91,7 +98,7 @@ export class ProposalService {
     return proof ?? new Uint8Array(0);
   }
 
-  async #admit(payload: Uint8Array, caller: ClientName): Promise<Submitted> {
+  async #admit(payload: Uint8Array, caller: Submitter): Promise<Submitted> {
     const { clockWatch, isServing, isSigning, admission, freshness, archivist } = this.#parts;
     clockWatch.look();
     if (clockWatch.comparison) await clockWatch.comparison;

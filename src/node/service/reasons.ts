@@ -1,12 +1,14 @@
 /** Explains this validator's vote on a decided record, with its present models. */
+
 import { type Explanation, REFERENCE_RECORDS } from '../../agent/explanation.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
 import { equalBytes } from '../../bytes.ts';
 import { modelNameOf } from '../../consensus/focus/vote-notes.ts';
 import { PqError } from '../../errors.ts';
-import type { ArchiveReader } from '../archive/reader.ts';
+import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
 import { explainedOf } from '../drive/described.ts';
 import type { NodeParts } from '../node-parts.ts';
+import { type Visibility, visibleById } from '../owners/visibility.ts';
 import type { Standings } from '../review/standing.ts';
 import type { Freshness } from './freshness.ts';
 import { parseId, unknownProposal } from './lookup.ts';
@@ -41,12 +43,12 @@ export class ReasonFinder {
   }
 
   /** Throws `PROPOSAL_ID`, `PROPOSAL_UNKNOWN`, `RECORD_GONE`, `NODE_BUSY`, `MODEL_LATE`, and the codes of the archive. */
-  async explain(text: string): Promise<Reasons> {
+  async explain(text: string, visibility?: Visibility): Promise<Reasons> {
     const { agent, archive, freshness, standings, name } = this.#parts;
     const id = parseId(text);
     freshness.require('this decision was made');
-    if (!freshness.isCurrent && archive.byId(id) === undefined) await freshness.catchUp();
-    const found = archive.byId(id);
+    if (!freshness.isCurrent && visibleById(archive, id, visibility) === undefined) await freshness.catchUp();
+    const found = visibleById(archive, id, visibility);
     if (found === undefined) {
       freshness.require('no decision has this id');
       throw unknownProposal(id, archive);
@@ -60,14 +62,17 @@ export class ReasonFinder {
     if (this.#running >= MAX_EXPLANATIONS)
       throw new PqError('NODE_BUSY', 'This node is explaining other records: ask again in a moment.');
     const own = name();
-    const { isClaim, first, review } = standings.of(found);
+    const { isClaim, first, review: whole } = standings.of(found);
+    const review = whole && (visibility?.shownReview(whole, text.toLowerCase()) ?? whole);
     const cast = (isClaim ? first! : found).votes.find(({ validator }) => validator === own);
     const vote = (cast?.verdict.toLowerCase() ?? null) as Reasons['vote'];
     const hasOtherModels = cast !== undefined && cast.model !== modelNameOf(agent.modelId());
     this.#running += 1;
     try {
-      const explanation = await agent.explainItem(explainedOf(record, this.approvedRecords(record.kind, id)));
-      const ruled = `No model approved this record: the ruling ${review?.ruling} did. The vote and the reasons are those of its case ${review?.case}.`;
+      const explanation = await agent.explainItem(
+        explainedOf(record, this.approvedRecords(record.kind, id, visibility)),
+      );
+      const ruled = `No model approved this record: the ruling ${review?.ruling ?? 'of a review'} did. The vote and the reasons are those of its case ${review?.case}.`;
       const notes = isClaim ? [ruled, ...explanation.notes] : explanation.notes;
       return {
         ...explanation,
@@ -80,15 +85,20 @@ export class ReasonFinder {
     }
   }
 
-  /** The newest approved records of a kind, without the one that has the id `except`. */
-  approvedRecords(kind: string, except?: Uint8Array): JsonRecord[] {
+  /** The newest approved records of a kind, without the one that has the id `except`. The effects of fields would reveal the values of hidden ones. */
+  approvedRecords(kind: string, except?: Uint8Array, visibility?: Visibility): JsonRecord[] {
     const { archive } = this.#parts;
     if (!archive.isComplete) return [];
-    const approved = archive
-      .before()
+    const approved = (
+      visibility?.hasIndex
+        ? visibility.between(archive.oldest, cursorBehind(archive.finalCommit), true)
+        : archive.before()
+    )
       .take(MAX_SEARCHED_DECISIONS)
       .filter(({ decided }) => decided.decision === 'APPROVED' && !(except && equalBytes(decided.id, except)));
-    const records = approved.flatMap((found) => (found.kind === kind ? [found.record()] : []));
+    const records = approved.flatMap((found) =>
+      found.kind === kind && visibility?.sees(found) !== false ? [found.record()] : [],
+    );
     return records
       .filter((record) => record !== undefined)
       .take(REFERENCE_RECORDS)

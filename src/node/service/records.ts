@@ -1,4 +1,6 @@
 /** Answers the calls of clients about records: submit, propose and get. */
+import type { Caller } from '../../api/access/access.ts';
+import { hasKind, KIND_DENIED, type Submitter } from '../../api/access/scope.ts';
 import { DEFAULT_EXPIRY_MS, MAX_BATCH, MAX_WAIT_MS } from '../../api/limits.ts';
 import type { Outcome, RecordName } from '../../api/outcome.ts';
 import { type JsonRecord, recordKey, recordProposal, recordText, saltIn } from '../../app/record-format.ts';
@@ -6,21 +8,23 @@ import { equalBytes, toHex } from '../../bytes.ts';
 import { clientMessageOf } from '../../client/file-names.ts';
 import { ID_BYTES, type Refusal, type SubmitResult } from '../../client/messages.ts';
 import { PqError } from '../../errors.ts';
-import { encodeProposal } from '../../protocol/blocks/proposal.ts';
+import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
 import { spansOf } from '../../protocol/proofs/checkpoint.ts';
 import type { DecisionRules, Proposal, ProposalId } from '../../protocol/types.ts';
-import { type ClientName, LOCAL_CLIENT } from '../../qzmq/shares.ts';
+import { LOCAL_CLIENT } from '../../qzmq/shares.ts';
 import type { Admission } from '../admission/admission.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Archivist } from '../archive/archivist.ts';
 import { recordData } from '../drive/described.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { NodeParts } from '../node-parts.ts';
+import type { Owners } from '../owners/owners.ts';
+import type { Visibility } from '../owners/visibility.ts';
 import type { Freshness } from './freshness.ts';
-import { type Found, type Lookup, parseId, unknownProposal } from './lookup.ts';
+import { type Found, type Lookup, MAX_SEARCHED_UNDER_KEY, parseId, unknownProposal } from './lookup.ts';
 import type { OutcomeDetails, Outcomes } from './outcomes.ts';
 import type { PendingRecords } from './pending.ts';
-import { type Repeat, repeatOf, type Salting, saltOf } from './repeats.ts';
+import { keyTakenUnnamed, type Repeat, repeatOf, type Salting, saltingFor, saltOf } from './repeats.ts';
 import type { SubmitQueue } from './submit-queue.ts';
 import type { WaitingCalls } from './waiting-calls.ts';
 
@@ -38,7 +42,21 @@ export interface RecordServiceParts extends Salting, Pick<NodeParts, 'clock' | '
   readonly waiting: WaitingCalls;
   readonly outcomes: Outcomes;
   /** True if an earlier decision answers a repetition of its record. */
-  readonly stands: (earlier: ArchivedDecision) => boolean;
+  readonly stands: (earlier: ArchivedDecision, visibility: Visibility | undefined) => boolean;
+  readonly owners: Pick<Owners, 'at'>;
+  /** Makes the caller an owner of decided proposals. Resolves when that is durable. */
+  readonly own: (ids: readonly Uint8Array[], caller: Submitter) => Promise<void>;
+  readonly visibilityOf: (caller: Submitter) => Visibility | undefined;
+}
+
+/** A caller without `roles` has them all. */
+type RecordCaller = Submitter & Partial<Pick<Caller, 'roles'>>;
+
+/** The caller of a submit, with the things that follow from its scope. */
+interface Sender {
+  readonly caller: RecordCaller;
+  readonly visibility: Visibility | undefined;
+  readonly salting: Salting;
 }
 
 export interface RecordOptions {
@@ -87,9 +105,9 @@ export class RecordService {
 
   /**
    * Submits a record. Resolves with the id of its proposal once it is on disk: it will be decided, or expire. Throws the codes of
-   * `recordProposal`, of the archive and of admission, `KIND_UNJUDGED`, and `KEY_TAKEN`, which names the `winner` in its data.
+   * `recordProposal`, of the archive and of admission, `KIND_UNJUDGED`, and `KEY_TAKEN`, which names the `winner` if the caller may read it.
    */
-  async submit(record: JsonRecord, options: RecordOptions = {}, caller?: ClientName): Promise<string> {
+  async submit(record: JsonRecord, options: RecordOptions = {}, caller?: RecordCaller): Promise<string> {
     return (await this.#submitOne(record, options, caller)).id;
   }
 
@@ -97,7 +115,7 @@ export class RecordService {
   async submitMany(
     records: readonly JsonRecord[],
     { expiryMs, salts = [], reconsider }: BatchOptions = {},
-    caller = LOCAL_CLIENT,
+    caller: RecordCaller = LOCAL_CLIENT,
   ): Promise<RecordResult[]> {
     if (records.length > MAX_BATCH) {
       throw new PqError('BATCH_BIG', `Send at most ${MAX_BATCH} records in one call.`, { records: records.length });
@@ -117,18 +135,24 @@ export class RecordService {
     const lifetimeMs = expiryMs === undefined ? DEFAULT_EXPIRY_MS : expiryMs - clock.systemMs();
     const overload = admission.overloadCheck(caller, lifetimeMs);
     const refusals = new Map<number, Refusal>();
-    const [places, proposals]: [number[], Proposal[]] = [[], []];
+    const [places, proposals, repeated]: [number[], Proposal[], Uint8Array[]] = [[], [], []];
+    const salting = caller.scope === 'own' ? saltingFor(this.#parts, caller.owner!) : this.#parts;
+    const sender = { caller, salting, visibility: this.#parts.visibilityOf(caller) };
     for (const [at, record] of records.entries()) {
       try {
-        const refusal = overload(record?.kind, () => this.#isNew(record, expiryMs));
+        const refusal = hasKind(caller, record?.kind)
+          ? overload(record?.kind, () => this.#isNew(record, expiryMs))
+          : KIND_DENIED;
         if (refusal !== null) {
           refusals.set(refusals.size, refusal);
           results[at] = { taken: false, ...refusal };
           continue;
         }
-        const made = this.#make(record, { expiryMs, salt: salts[at], reconsider });
-        if ('id' in made) results[at] = taken(at, made.id, made.proposal);
-        else proposals[places.push(at) - 1] = made.proposal;
+        const made = this.#make(record, { expiryMs, salt: salts[at], reconsider }, sender);
+        if ('id' in made) {
+          results[at] = taken(at, made.id, made.proposal);
+          repeated.push(made.id);
+        } else proposals[places.push(at) - 1] = made.proposal;
       } catch (error) {
         if (!(error instanceof PqError)) throw error;
         results[at] = refused(error);
@@ -138,21 +162,33 @@ export class RecordService {
     for (const [i, answer] of (await this.#admit(proposals, caller)).entries()) {
       results[places[i]!] = answer.taken ? taken(places[i]!, answer.id, proposals[i]!) : answer;
     }
+    if (repeated.length > 0) await this.#parts.own(repeated, caller);
     return results;
   }
 
   /** {@link submit}, then waits for the decision. When the time is over the outcome says PENDING or DECIDED: ask again with {@link get}. */
-  async propose(record: JsonRecord, options: RecordOptions & WaitOptions = {}, caller?: ClientName): Promise<Outcome> {
-    const [outcome] = await this.outcomesOf([await this.#submitOne(record, options, caller)], options);
+  async propose(
+    record: JsonRecord,
+    options: RecordOptions & WaitOptions = {},
+    caller?: RecordCaller,
+  ): Promise<Outcome> {
+    const [outcome] = await this.outcomesOf([await this.#submitOne(record, options, caller)], options, caller);
     return outcome!;
   }
 
   /** Waits until the taken records of {@link submitMany} are final. Returns an outcome for each of them, at its place. */
-  async outcomesOf(results: readonly RecordResult[], options: WaitOptions): Promise<(Outcome | undefined)[]> {
+  async outcomesOf(
+    results: readonly RecordResult[],
+    options: WaitOptions,
+    caller: RecordCaller = LOCAL_CLIENT,
+  ): Promise<(Outcome | undefined)[]> {
+    const visibility = this.#parts.visibilityOf(caller);
     const leftMs = this.#countdown(options.timeout);
     const ids = results.map((result) => (result.taken ? parseId(result.id) : undefined));
     for (const id of ids) if (id !== undefined) await this.#parts.waiting.wait(id, leftMs(), options.signal);
-    return results.map((result, i) => (result.taken ? this.#outcomeOfRecord(ids[i]!, result.earlier) : undefined));
+    return results.map((result, i) =>
+      result.taken ? this.#outcomeOfRecord(ids[i]!, result.earlier, visibility) : undefined,
+    );
   }
 
   /**
@@ -179,11 +215,16 @@ export class RecordService {
   async #getById(text: string, options: WaitOptions & OutcomeDetails): Promise<Outcome> {
     const { lookup, freshness, waiting, outcomes } = this.#parts;
     const id = parseId(text);
-    let found = lookup.byId(id);
+    const { visibility, signal } = options;
+    const isKnown = (): boolean => lookup.byId(id, visibility).state !== 'unknown';
+    let found = lookup.byId(id, visibility);
     if (!isOver(found)) {
-      await waiting.wait(id, options.timeout ?? 0, options.signal);
-      if (!freshness.isCurrent && lookup.byId(id).state === 'unknown') await freshness.catchUp();
-      found = lookup.byId(id);
+      const leftMs = this.#countdown(options.timeout);
+      // The end of the wait must not tell that a hidden proposal was decided.
+      if (visibility !== undefined) await waiting.until(isKnown, leftMs(), signal);
+      await waiting.wait(id, leftMs(), signal);
+      if (!freshness.isCurrent && !isKnown()) await freshness.catchUp();
+      found = lookup.byId(id, visibility);
     }
     if (found.state !== 'unknown') return outcomes.of(found, options);
     freshness.require('no decision has this id');
@@ -195,16 +236,17 @@ export class RecordService {
     const { kernels, lookup, freshness, waiting, outcomes, archivist } = this.#parts;
     recordText({ kind, key: key ?? '', data: {} });
     const keyHash = recordKey(kernels, kind, key);
-    let found = lookup.byKey(keyHash);
+    const byKey = (): ReturnType<Lookup['byKey']> => lookup.byKey(keyHash, options.visibility);
+    let found = byKey();
     if (found?.isApproved !== true || !isOver(found)) {
       const leftMs = this.#countdown(options.timeout);
       if (found?.isApproved !== true && !freshness.isCurrent) await freshness.catchUp();
-      await waiting.until(() => lookup.byKey(keyHash) !== undefined, leftMs(), options.signal);
-      const awaited = lookup.byKey(keyHash);
+      await waiting.until(() => byKey() !== undefined, leftMs(), options.signal);
+      const awaited = byKey();
       if (awaited !== undefined && awaited.state !== 'unknown')
         await waiting.wait(awaited.id, leftMs(), options.signal);
       // Another record may have won the key meanwhile. One that expired outside any commit is no longer found by its key.
-      found = lookup.byKey(keyHash) ?? (awaited && { ...lookup.byId(awaited.id), isApproved: false });
+      found = byKey() ?? (awaited && { ...lookup.byId(awaited.id), isApproved: false });
     }
     if (found?.isApproved !== true) {
       freshness.require(found === undefined ? 'no decision has this id' : 'no other decision has this key');
@@ -223,7 +265,7 @@ export class RecordService {
     return { ...outcomes.of(found, { ...options, showsKey: true }), kind, key };
   }
 
-  async #submitOne(record: JsonRecord, options: RecordOptions, caller?: ClientName): Promise<Taken> {
+  async #submitOne(record: JsonRecord, options: RecordOptions, caller?: RecordCaller): Promise<Taken> {
     const { salt, expiryMs, reconsider } = options;
     const [result] = await this.submitMany([record], { expiryMs, reconsider, ...(salt && { salts: [salt] }) }, caller);
     if (result!.taken) return result!;
@@ -232,34 +274,62 @@ export class RecordService {
   }
 
   /** The proposal that a record becomes. One with an `id` is decided already. */
-  #make(record: JsonRecord, options: RecordOptions): Exclude<Repeat, { becomes: 'refused' }> {
-    const { kernels, clock, rules, agent, randomSalt, freshness, pending } = this.#parts;
+  #make(record: JsonRecord, options: RecordOptions, sender: Sender): Exclude<Repeat, { becomes: 'refused' }> {
+    const { kernels, clock, rules, randomSalt, freshness, pending } = this.#parts;
     // Without a key and an expiry, nothing marks a call as a repetition: equal records are separate proposals.
     const isRepeatable = record?.key !== undefined || options.expiryMs !== undefined;
-    const salt = options.salt ?? (isRepeatable ? this.#saltOf : randomSalt());
+    const salt = options.salt ?? (isRepeatable ? (text: Uint8Array) => saltOf(sender.salting, text) : randomSalt());
     const expiryMs = options.expiryMs ?? clock.systemMs() + DEFAULT_EXPIRY_MS;
     const proposal = recordProposal(kernels, record, salt, expiryMs, rules);
-    const { key, kind } = record;
-    const repeat: Repeat = key === undefined ? { becomes: 'new', proposal } : this.#repeatOf(proposal, key, options);
-    if (repeat.becomes === 'refused') throw repeat.error;
+    const { key } = record;
+    const repeat: Repeat =
+      key === undefined ? { becomes: 'new', proposal } : this.#repeatOf(proposal, key, options, sender);
+    if (repeat.becomes === 'refused') {
+      // Otherwise a record that no node takes would tell taken keys from free ones.
+      if (repeat.error.data.winner === undefined) this.#requireJudged(record);
+      throw repeat.error;
+    }
     if (repeat.becomes === 'decided') freshness.require('this is the newest decision under its key');
     // An earlier proposal is returned even if this node has no model for its kind any more.
     if (repeat.becomes !== 'new') return repeat;
     if (key !== undefined) freshness.require('this key is free');
-    const unjudged = agent.unjudged(recordData(record));
-    if (unjudged !== null) throw new PqError('KIND_UNJUDGED', unjudged, { kind });
-    if (key !== undefined) pending.add(proposal);
+    this.#requireJudged(record);
+    if (key !== undefined) pending.add(proposal, sender.caller.owner);
     return repeat;
   }
 
-  #repeatOf(proposal: Proposal, key: string, { reconsider }: RecordOptions): Repeat {
-    const { archivist, pending, stands } = this.#parts;
+  #requireJudged(record: JsonRecord): void {
+    const unjudged = this.#parts.agent.unjudged(recordData(record));
+    if (unjudged !== null) throw new PqError('KIND_UNJUDGED', unjudged, { kind: record.kind });
+  }
+
+  /** A hidden proposal is no earlier one of the caller, unless the caller has its very id. */
+  #repeatOf(proposal: Proposal, key: string, { reconsider }: RecordOptions, sender: Sender): Repeat {
+    const { kernels, archivist, stands } = this.#parts;
+    const { caller, visibility, salting } = sender;
     const { reader: archive, keys } = archivist;
     const id = keys.winner(proposal.sender);
     const winner = id && { id, decision: archive.byId(id) };
     if (winner !== undefined && winner.decision === undefined) archive.requireSettled();
-    const decisions = reconsider === true || winner !== undefined ? NO_DECISIONS : archive.byKey(proposal.sender);
-    return repeatOf(this.#parts, proposal, key, { winner, pending: pending.under(proposal.sender), decisions, stands });
+    if (winner !== undefined && visibility !== undefined && !(winner.decision && visibility.sees(winner.decision))) {
+      const isSame = winner.decision && equalBytes(identifyProposal(kernels, encodeProposal(proposal)).id, winner.id);
+      return isSame
+        ? { becomes: 'approved', proposal, id: winner.id }
+        : { becomes: 'refused', error: keyTakenUnnamed(key) };
+    }
+    const all = reconsider === true || winner !== undefined ? NO_DECISIONS : archive.byKey(proposal.sender);
+    const decisions = visibility ? all.take(MAX_SEARCHED_UNDER_KEY).filter((each) => visibility.sees(each)) : all;
+    const pending = this.#parts.pending.under(proposal.sender, caller.scope === 'own' ? caller.owner : undefined);
+    const answers = (earlier: ArchivedDecision): boolean => stands(earlier, visibility);
+    const repeat = repeatOf(salting, proposal, key, { winner, pending, decisions, stands: answers });
+    const isUnnamed = repeat.becomes === 'refused' && !this.#mayName(winner?.decision, caller);
+    return isUnnamed ? { becomes: 'refused', error: keyTakenUnnamed(key) } : repeat;
+  }
+
+  /** Only the role `read` finds a proposal by its key. Other callers learn only the ids of their own. */
+  #mayName(winner: ArchivedDecision | undefined, { roles, owner }: RecordCaller): boolean {
+    if (roles === undefined || roles.includes('read')) return true;
+    return winner !== undefined && this.#parts.owners.at(winner.cursor, winner.decided.id).includes(owner!);
   }
 
   /** True if a call surely repeats no earlier one. This costs much less than making its proposal. */
@@ -271,7 +341,7 @@ export class RecordService {
     return archivist.reader.byKey(hash).next().done === true;
   }
 
-  async #admit(proposals: readonly Proposal[], caller: ClientName): Promise<SubmitResult[]> {
+  async #admit(proposals: readonly Proposal[], caller: RecordCaller): Promise<SubmitResult[]> {
     const { queue, pending, admission } = this.#parts;
     const encoded = proposals.map((proposal) => encodeProposal(proposal));
     let answers: SubmitResult[] = [];
@@ -288,13 +358,13 @@ export class RecordService {
   }
 
   /** If another node took the same record at the same time and its proposal won the key, the outcome is that of the winner. */
-  #outcomeOfRecord(id: ProposalId, earlier: Made | undefined): Outcome {
+  #outcomeOfRecord(id: ProposalId, earlier: Made | undefined, visibility: Visibility | undefined): Outcome {
     const { lookup, outcomes } = this.#parts;
-    const outcome = outcomes.of(lookup.submitted(id));
+    const outcome = outcomes.of(lookup.submitted(id), { visibility });
     const won = outcome.copyOf === undefined ? undefined : lookup.byId(parseId(outcome.copyOf));
     const same = won?.state === 'decided' ? won.archived?.proposal()?.proposal : undefined;
     if (same === undefined) return { ...outcome, ...earlier };
-    return { ...outcomes.of(won!), salt: saltIn(same), expiryMs: same.expiryMs };
+    return { ...outcomes.of(won!, { visibility }), salt: saltIn(same), expiryMs: same.expiryMs };
   }
 
   /** Gives the milliseconds that are left of a call's time. */
@@ -303,8 +373,6 @@ export class RecordService {
     const endMs = clock.now() + Math.min(timeoutMs, MAX_WAIT_MS);
     return () => endMs - clock.now();
   }
-
-  readonly #saltOf = (text: Uint8Array): Uint8Array => saltOf(this.#parts, text);
 }
 
 function isOver(found: Found): boolean {

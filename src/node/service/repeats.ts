@@ -3,7 +3,7 @@
  * a client that did not hear an answer may repeat itself, at any node. This file reads no clock, and keeps no state.
  */
 import { SALT_BYTES, saltIn, textIn } from '../../app/record-format.ts';
-import { concatBytes, equalBytes, toHex } from '../../bytes.ts';
+import { concatBytes, equalBytes, toHex, utf8 } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { Proposal } from '../../protocol/types.ts';
@@ -11,6 +11,7 @@ import { type ArchivedDecision, proposalWith } from '../archive/archived-decisio
 
 /** The newest decisions under a key that are searched for the same record. */
 const MAX_COMPARED_DECISIONS = 100;
+const OWNER_PREFIX = utf8('pq/owner-salt/1');
 
 /** The things that a node knows about the key of a record. */
 export interface KeyFacts {
@@ -33,6 +34,11 @@ export type Repeat =
 export interface Salting {
   readonly kernels: Kernels;
   readonly saltKey: Uint8Array;
+}
+
+/** The salting for one owner. If two owners got the same id for a record, one could find the other's records by guessing their content. */
+export function saltingFor({ kernels, saltKey }: Salting, owner: string): Salting {
+  return { kernels, saltKey: kernels.sha3_256(OWNER_PREFIX, utf8(owner), saltKey).slice() };
 }
 
 /** The salt that this node gives to a record's text. Nobody else can compute it. */
@@ -68,6 +74,12 @@ function sameIn(salting: Salting, earlier: ArchivedDecision, proposal: Proposal)
     if (same !== undefined) return same.proposal;
   }
   return undefined;
+}
+
+/** The refusal for a client that may not learn which proposal has the key. */
+export function keyTakenUnnamed(key: string): PqError {
+  const message = `A record was approved under the key ${JSON.stringify(key)}, and this client may not see it. It may be the same record: ask the node and the client that first sent yours.`;
+  return new PqError('KEY_TAKEN', message);
 }
 
 function keyTaken(key: string, winner: string, isKnownToDiffer: boolean): PqError {

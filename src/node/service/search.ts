@@ -1,4 +1,5 @@
 /** Searches the final decisions of the archive. One search does a bounded amount of work, and says where the next one continues. */
+
 import { MAX_PAGE_BYTES, MAX_PAGE_PROOFS, MAX_SCANNED_DECISIONS } from '../../api/limits.ts';
 import type { DecisionFilter, FinalOutcome } from '../../api/outcome.ts';
 import { RULING_KIND, recordKey } from '../../app/record-format.ts';
@@ -7,6 +8,7 @@ import type { Kernels } from '../../kernels/kernels.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
 import { type Cursor, compareCursors } from '../archive/segment.ts';
+import type { Visibility } from '../owners/visibility.ts';
 import type { Standings } from '../review/standing.ts';
 
 /** A key with more decisions is searched without the index, which gives them only from the newest on. */
@@ -43,6 +45,7 @@ export interface Search extends DecisionFilter {
   readonly isStream?: boolean;
   readonly attempts?: boolean | undefined;
   readonly rulings?: boolean | undefined;
+  readonly visibility?: Visibility | undefined;
   /** The most decisions to return, at least 1. */
   readonly count: number;
 }
@@ -71,7 +74,7 @@ export function searchArchive(parts: SearchParts, search: Search): Found {
     for (const decision of candidates) {
       if (scanned >= MAX_SCANNED_DECISIONS) return { outcomes, hasMore: true, scanned, reached, top };
       const row = rowAt(decision);
-      if (row !== undefined) {
+      if (row !== undefined && search.visibility?.sees(row.decision) !== false) {
         if (outcomes.length >= search.count || proofs >= MAX_PAGE_PROOFS)
           return { outcomes, hasMore: true, scanned, reached, top };
         const outcome = parts.outcomeOf(row);
@@ -100,14 +103,19 @@ function walkOf(
   const { after, before, startMs, endMs } = search;
   const bounds = (...cursors: (Cursor | undefined)[]): Cursor[] =>
     cursors.filter((cursor) => cursor !== undefined).sort(compareCursors);
-  const final = cursorBehind(archive.finalCommit);
+  const owned = search.visibility?.hasIndex === true ? search.visibility : undefined;
+  const final = cursorBehind(owned?.indexedCommit() ?? archive.finalCommit);
   const start = startMs === undefined ? undefined : bounds(archive.startAt(startMs), final)[0];
   const low = bounds({ commit: 0, position: 0 }, after, start).at(-1)!;
   const high = bounds(final, before, endMs === undefined ? undefined : archive.cursorAt(endMs))[0]!;
   const top = bounds(high, search.top).at(-1)!;
   const isAbove = ({ cursor }: ArchivedDecision): boolean => compareCursors(cursor, low) > 0;
   const isBelow = ({ cursor }: ArchivedDecision): boolean => compareCursors(cursor, high) < 0;
-  const indexed = underKey(parts, search)?.filter((decision) => isAbove(decision) && isBelow(decision));
+  const keyed = underKey(parts, search)?.filter(
+    (decision) => isAbove(decision) && isBelow(decision) && search.visibility?.sees(decision) !== false,
+  );
+  const isBackwards = after === undefined;
+  const indexed = (isBackwards ? keyed : keyed?.reverse()) ?? owned?.between(low, high, isBackwards);
   if (after === undefined)
     return {
       from: high,
@@ -116,7 +124,7 @@ function walkOf(
       candidates: indexed ?? takeWhile(archive.before(high, low.commit + Number(isBehind(low))), isAbove),
     };
   const candidates = indexed
-    ? untilDeleted(archive, indexed.reverse(), low, high)
+    ? untilDeleted(archive, indexed, low, high)
     : takeWhile(archive.after(low, high.commit), isBelow);
   return { from: low, to: bounds(low, high).at(-1)!, top, candidates };
 }
@@ -128,7 +136,7 @@ function isBehind(cursor: Cursor): boolean {
 /** Throws `CURSOR_PRUNED` where a walk from `low` to `high` would, because the index does not tell of deleted commits. */
 function* untilDeleted(
   archive: ArchiveReader,
-  ascending: readonly ArchivedDecision[],
+  ascending: Iterable<ArchivedDecision>,
   low: Cursor,
   high: Cursor,
 ): Generator<ArchivedDecision> {

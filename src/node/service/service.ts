@@ -3,12 +3,14 @@
  * parts, and none of them imports it. The folder knows no transport: `src/api` and `sessions/client-service.ts` decode the calls. It reads
  * time and chance only from the node's parts, so the simulator runs it.
  */
+
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import { KIND_NAME } from '../../agent/proposals.ts';
+import { isLimited, type Submitter } from '../../api/access/scope.ts';
 import type { DecisionQuery, FinalOutcome, NetworkStatus } from '../../api/outcome.ts';
 import { fromHex } from '../../bytes.ts';
-import type { NodeStats } from '../../client/events.ts';
-import type { NodeStatus } from '../../client/messages.ts';
+import type { NodeEvent, NodeStats } from '../../client/events.ts';
+import type { NodeStatus, Topic } from '../../client/messages.ts';
 import { PqError } from '../../errors.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
@@ -22,8 +24,12 @@ import type { Reported } from '../learning/private-labels.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { EventHub } from '../monitor/event-hub.ts';
 import type { NodeParts } from '../node-parts.ts';
+import type { Owners } from '../owners/owners.ts';
+import { Visibility } from '../owners/visibility.ts';
+import { subscribeWithin } from '../owners/visible-events.ts';
 import { ReviewQueue } from '../review/review-queue.ts';
 import type { Reviews } from '../review/reviews.ts';
+import { isUndecided } from '../review/rulings.ts';
 import { DecisionFinder, type Page } from './finder.ts';
 import { Freshness, type FreshnessParts } from './freshness.ts';
 import type { ReportedRecord } from './labelled.ts';
@@ -37,15 +43,19 @@ import { RecordService } from './records.ts';
 import { SubmitQueue } from './submit-queue.ts';
 import { WaitingCalls } from './waiting-calls.ts';
 
+/** Milliseconds that a list waits for the index of a scope to reach the newest decisions. */
+const INDEX_WAIT_MS = 3000;
+
 /** The parts of a node that the service answers from. */
 export interface ServiceParts
   extends Pick<NodeParts, 'genesis' | 'identity' | 'store' | 'agent' | 'application' | 'randomSalt'>,
-    Omit<ProposalServiceParts, 'freshness' | 'store'>,
+    Omit<ProposalServiceParts, 'freshness' | 'store' | 'own' | 'owners'>,
     Omit<FreshnessParts, 'archivist' | 'store'> {
   readonly epochs: Epochs;
   readonly evidence: EvidenceBook;
   readonly hub: EventHub;
   readonly learning: NodeLearning;
+  readonly owners: Owners;
   readonly reviews: Reviews;
   readonly archivedProposals: ArchivedProposals;
   readonly stopping: Promise<void>;
@@ -53,7 +63,7 @@ export interface ServiceParts
   readonly stats: () => NodeStats;
 }
 
-/** All calls to a node. Do not change the byte arrays that they return. */
+/** All calls to a node. A call of a client needs the result of {@link visibilityOf}. Do not change the byte arrays that they return. */
 export class NodeService {
   /** The document that the node runs with. */
   readonly genesis: Genesis;
@@ -69,12 +79,15 @@ export class NodeService {
   readonly labels: LabelService;
   readonly reasons: ReasonFinder;
   readonly freshness: Freshness;
-  readonly waiting: Pick<WaitingCalls, 'size'>;
+  readonly waiting: Pick<WaitingCalls, 'size' | 'until'>;
   readonly archive: ArchiveReader;
   readonly checkpoints: Pick<Checkpoints, 'of'>;
   readonly epochs: Pick<Epochs, 'chainFrom'>;
   readonly evidence: Pick<EvidenceBook, 'all'>;
-  readonly events: Pick<EventHub, 'subscribe'>;
+  readonly events: {
+    /** As {@link EventHub.subscribe}. No event tells of a record that `visibility` hides. */
+    subscribe(topics: readonly Topic[], listener: (event: NodeEvent) => void, visibility?: Visibility): () => void;
+  };
   readonly learning: Pick<NodeLearning, 'models' | 'teach' | 'modelProof' | 'hallucinations'>;
   readonly metrics: NodeMetrics;
   readonly status: () => NodeStatus;
@@ -92,7 +105,11 @@ export class NodeService {
     this.checkpoints = archivist.checkpoints;
     this.epochs = parts.epochs;
     this.evidence = parts.evidence;
-    this.events = parts.hub;
+    const { hub } = parts;
+    this.events = {
+      subscribe: (topics, listener, visibility) =>
+        visibility ? subscribeWithin({ hub, archive }, visibility, topics, listener) : hub.subscribe(topics, listener),
+    };
     this.learning = parts.learning;
     this.metrics = parts.metrics;
     this.status = status;
@@ -109,7 +126,8 @@ export class NodeService {
       problem: () => status().problem,
     });
     this.freshness = freshness;
-    this.proposals = new ProposalService({ ...parts, freshness });
+    const own = (ids: readonly Uint8Array[], caller: Submitter): Promise<void> => this.#own(ids, caller);
+    this.proposals = new ProposalService({ ...parts, freshness, own });
     const waiting = new WaitingCalls(clock, this.proposals);
     this.waiting = waiting;
     void parts.stopping.then(() => waiting.stop());
@@ -119,11 +137,12 @@ export class NodeService {
       label: (id, reject, by) => this.labels.addFinding(id, reject, by),
     });
     this.records = new RecordService({
-      ...{ ...parts, freshness, pending, lookup, outcomes, waiting },
+      ...{ ...parts, freshness, pending, lookup, outcomes, waiting, own },
+      visibilityOf: (caller) => this.visibilityOf(caller),
       rules: this.rules,
       saltKey: parts.identity.saltKey,
       queue: new SubmitQueue((proposals, caller) => this.proposals.submit(proposals, caller)),
-      stands: (earlier) => standings.stands(earlier),
+      stands: (earlier, visibility) => standings.stands(earlier, visibility),
     });
     this.labels = new LabelService({
       ...{ ...parts, archive, lookup, freshness, standings },
@@ -141,18 +160,25 @@ export class NodeService {
     this.reasons = new ReasonFinder({ agent, archive, freshness, standings, name });
   }
 
+  /** The records that a caller may see; undefined if it may see all. */
+  visibilityOf(caller: Submitter): Visibility | undefined {
+    const { owners, reviews } = this.#parts;
+    return isLimited(caller) ? new Visibility({ archive: this.archive, owners, reviews }, caller) : undefined;
+  }
+
   /** One page of `List`: see {@link DecisionFinder.page}. Throws `NODE_STARTING` while this node catches up. Without a quorum, it only warns. */
-  async list(query: DecisionQuery, size: number, token: string): Promise<Page> {
+  async list(query: DecisionQuery, size: number, token: string, visibility?: Visibility): Promise<Page> {
     if (token === '' || this.freshness.hasQuorum) await this.freshness.catchUp();
+    if (visibility?.hasIndex === true) await this.#awaitIndex(visibility);
     const warning = this.freshness.require('this list is whole');
-    const page = this.finder.page(query, size, token);
+    const page = this.finder.page(query, size, token, visibility);
     if (warning === undefined) return page;
     return { ...page, warning: page.warning === undefined ? warning : `${warning} ${page.warning}` };
   }
 
-  /** See {@link LabelService.report}. `by`: the name of the client. */
-  report(id: string, reject: boolean, publish = false, submission?: ReportedRecord, by = ''): Promise<Reported> {
-    return this.labels.report(id, reject, { by, publish }, submission);
+  /** See {@link LabelService.report}. */
+  report(id: string, reject: boolean, publish = false, submission?: ReportedRecord): Promise<Reported> {
+    return this.labels.report(id, reject, { by: '', publish }, submission);
   }
 
   /** True for a decided ruling, and for a failed claim of a key: lists leave both out. False too if the archive cannot tell. */
@@ -190,5 +216,23 @@ export class NodeService {
       this.status();
     const connected = peers.length + (validator === null ? 0 : 1);
     return { chainId, version, ready, problem, connected, validators, commit: commitIndex, certified: certifiedIndex };
+  }
+
+  /** Throws `NODE_STARTING` unless the index of a scope soon has all decisions that are final now. */
+  async #awaitIndex(visibility: Visibility): Promise<void> {
+    const { finalCommit } = this.archive;
+    const isReached = (): boolean => visibility.indexedCommit() >= finalCommit;
+    await this.waiting.until(isReached, INDEX_WAIT_MS);
+    if (!isReached()) throw new PqError('NODE_STARTING', 'This node is still reading its reviews: ask again soon.');
+  }
+
+  /** Makes a caller an owner of proposals that it has sent again, and of the rulings and claims that have followed them. */
+  async #own(ids: readonly Uint8Array[], caller: Submitter): Promise<void> {
+    const { owners, reviews, store } = this.#parts;
+    const added = ids.filter((id) => owners.repeat(id, caller));
+    for (const decision of added.flatMap((id) => this.archive.byId(id) ?? []).filter(isUndecided)) {
+      for (const later of reviews.standings.followersOf(decision)) owners.pass(decision, later);
+    }
+    if (added.length > 0) await store.sync(true);
   }
 }

@@ -1,10 +1,10 @@
 /** Turns lists of proposals into the payloads that admission takes. */
+import type { Submitter } from '../../api/access/scope.ts';
 import { ID_BYTES, type Refusal, type SubmitResult, type Submitted, submitEnd } from '../../client/messages.ts';
 import { countProposals, encodePayload } from '../../protocol/blocks/payload.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
-import type { ClientName } from '../../qzmq/shares.ts';
 
-type Submit = (proposals: readonly Uint8Array[], caller: ClientName) => Promise<SubmitResult[]>;
+type Submit = (proposals: readonly Uint8Array[], caller: Submitter) => Promise<SubmitResult[]>;
 
 /**
  * Joins the calls that one caller makes in one turn of the event loop into one submit. Each submit costs a question to the models and a step
@@ -24,8 +24,8 @@ export class SubmitQueue {
   }
 
   /** Returns one result for each proposal, in order. */
-  async submit(proposals: readonly Uint8Array[], caller: ClientName): Promise<SubmitResult[]> {
-    const key = `${caller.session} ${proposals[0] && statedKind(proposals[0])}`;
+  async submit(proposals: readonly Uint8Array[], caller: Submitter): Promise<SubmitResult[]> {
+    const key = `${caller.session} ${caller.owner} ${proposals[0] && statedKind(proposals[0])}`;
     let batch = this.#batches.get(key);
     if (batch === undefined) {
       const all: Uint8Array[] = [];

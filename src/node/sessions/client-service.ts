@@ -1,7 +1,8 @@
 /** Serves clients over their sessions: answers their requests, and pushes decisions and events. Each client has limits. */
 
 import { Access, type Caller } from '../../api/access/access.ts';
-import { requireRole } from '../../api/access/rules.ts';
+import { readsAll, requireRole } from '../../api/access/rules.ts';
+import { isLimited, isSameScope } from '../../api/access/scope.ts';
 import { encodeNodeMessage } from '../../client/answers.ts';
 import { clientMessageOf } from '../../client/file-names.ts';
 import {
@@ -24,6 +25,7 @@ import { countProposals } from '../../protocol/blocks/payload.ts';
 import type { ProposalId } from '../../protocol/types.ts';
 import type { ClientName } from '../../qzmq/shares.ts';
 import type { Follower } from '../notifications/followers.ts';
+import type { Visibility } from '../owners/visibility.ts';
 import type { NodeService } from '../service/service.ts';
 
 /** Submits of one client that are checked and logged at once; one more is refused with `CLIENT_BUSY`. */
@@ -58,8 +60,8 @@ export class ClientService implements Follower {
   readonly #service: NodeService;
   readonly #access: Access;
   readonly #unwatch: () => void;
-  /** The roles that the client had at its last message. */
-  #roles: Caller['roles'] = [];
+  /** The rights that the client had at its last message. */
+  #caller: Caller | undefined;
   #submits = 0;
   #events = 0;
   #unsubscribe: (() => void) | undefined;
@@ -70,9 +72,13 @@ export class ClientService implements Follower {
     this.#service = service;
     this.#access = access;
     this.#unwatch = access.onChange(() => {
-      const { roles } = access.atQzmq(session.name, session.nodeId);
-      if (this.#roles.every((role) => roles.includes(role))) return;
-      this.sendAway(0, new PqError('CLIENT_DENIED', 'This session has lost its rights: connect with a valid token.'));
+      const [before, now] = [this.#caller, access.atQzmq(session.name, session.nodeId)];
+      if (before === undefined || before.roles.length === 0) return;
+      if (before.roles.every((role) => now.roles.includes(role)) && isSameScope(before, now)) return;
+      this.sendAway(
+        0,
+        new PqError('CLIENT_DENIED', 'The rights of this session have changed: connect again, with a valid token.'),
+      );
     });
   }
 
@@ -119,13 +125,16 @@ export class ClientService implements Follower {
   #handle(message: ClientMessage): void {
     const { requestId } = message;
     const caller = this.#access.atQzmq(this.#session.name, this.#session.nodeId);
-    this.#roles = caller.roles;
+    this.#caller = caller;
     requireRole(caller, message.kind);
+    const visibility = isLimited(caller) ? this.#service.visibilityOf(caller) : undefined;
+    const sees = (id: Uint8Array): boolean => visibility?.seesId(id) !== false;
     if (DECISION_QUERIES.includes(message.kind)) this.#service.freshness.require('this decision was made');
     switch (message.kind) {
       case 'submit':
         return this.#submit(requestId, message.payload, caller);
       case 'queryDecision':
+        if (!sees(message.id)) return this.#send({ kind: 'decision', requestId, answer: { state: 'unknown' } });
         return this.#queryDecision(requestId, message.id as ProposalId);
       case 'queryCertificate':
         return this.#send({
@@ -133,10 +142,12 @@ export class ClientService implements Follower {
           requestId,
           certificate: this.#service.proposals.certificate(message.index),
         });
-      case 'queryProof':
-        return this.#send({ kind: 'proof', requestId, proof: this.#service.proposals.proof(message.id) });
+      case 'queryProof': {
+        const proof = sees(message.id) ? this.#service.proposals.proof(message.id) : new Uint8Array(0);
+        return this.#send({ kind: 'proof', requestId, proof });
+      }
       case 'queryVotes': {
-        const counted = this.#service.archive.byId(message.id)?.votes ?? [];
+        const counted = (sees(message.id) ? this.#service.archive.byId(message.id)?.votes : undefined) ?? [];
         return this.#send({
           kind: 'votes',
           requestId,
@@ -151,18 +162,12 @@ export class ClientService implements Follower {
       }
       case 'queryStats':
         return this.#send({ kind: 'stats', requestId, stats: this.#service.stats() });
-      case 'queryStatus': {
-        const status = this.#service.status();
-        return this.#send({
-          kind: 'status',
-          requestId,
-          status: caller.roles.length > 0 ? status : forStrangers(status),
-        });
-      }
+      case 'queryStatus':
+        return this.#send({ kind: 'status', requestId, status: statusFor(caller, this.#service.status()) });
       case 'queryHallucinations':
         return this.#send({ kind: 'hallucinations', requestId, states: this.#service.learning.hallucinations() });
       case 'subscribe':
-        return this.#subscribe(requestId, message.topics);
+        return this.#subscribe(requestId, message.topics, visibility);
     }
   }
 
@@ -211,20 +216,24 @@ export class ClientService implements Follower {
     );
   }
 
-  #subscribe(requestId: number, topics: readonly Topic[]): void {
+  #subscribe(requestId: number, topics: readonly Topic[], visibility: Visibility | undefined): void {
     this.#unsubscribe?.();
     this.#send({ kind: 'subscribed', requestId });
     if (topics.length > 0) this.#session.listen();
-    this.#unsubscribe = this.#service.events.subscribe(topics, (event) => {
-      this.#events = (this.#events + 1) >>> 0;
-      try {
-        this.#send({ kind: 'event', requestId: this.#events, event });
-      } catch (error) {
-        // The event is too long for a message, for example a commit with ten thousand decisions. The next one may fit.
-        if (!isPqError(error)) throw error;
-        this.#refuse(0, error);
-      }
-    });
+    this.#unsubscribe = this.#service.events.subscribe(
+      topics,
+      (event) => {
+        this.#events = (this.#events + 1) >>> 0;
+        try {
+          this.#send({ kind: 'event', requestId: this.#events, event });
+        } catch (error) {
+          // The event is too long for a message, for example a commit with ten thousand decisions. The next one may fit.
+          if (!isPqError(error)) throw error;
+          this.#refuse(0, error);
+        }
+      },
+      visibility,
+    );
   }
 
   #refuse(requestId: number, error: PqError): void {
@@ -241,7 +250,13 @@ export class ClientService implements Follower {
   }
 }
 
-/** Strangers learn nothing about the models and their votes. */
-function forStrangers({ shadows: _, ...status }: NodeStatus): NodeStatus {
-  return { ...status, modelProblems: [], memberVotes: [] };
+/** Only a reader of all records learns how the models vote. A problem of a model may quote a record, so a scope hides it. */
+function statusFor(caller: Caller, whole: NodeStatus): NodeStatus {
+  if (readsAll(caller)) return whole;
+  const { shadows: _, modelProblems, ...status } = whole;
+  return {
+    ...status,
+    modelProblems: caller.roles.length > 0 && !isLimited(caller) ? modelProblems : [],
+    memberVotes: [],
+  };
 }

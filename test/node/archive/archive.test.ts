@@ -17,7 +17,7 @@ async function alone(last: number, options = {}) {
 test('a decision is found by id and by key, with its record, votes and client', async () => {
   const { member } = await alone(20);
   const { id } = proposalOf('r-21');
-  member.archivist.noteClient(id, 'billing');
+  member.clients.set(Buffer.from(id).toString('hex'), 'billing');
   member.run(33);
   const found = member.reader.byId(id)!;
   expect(found).toMatchObject({ cursor: { commit: 21, position: 1 }, kind: 'loan', client: 'billing' });

@@ -176,10 +176,15 @@ export class Member {
     return this;
   }
 
+  /** The names of clients, by the ids of their proposals. */
+  readonly clients = new Map<string, string>();
+
   /** Executes the commits up to `last`. */
   run(last: number): void {
     while (this.executed < last) {
-      this.archivist.executed(this.#execute(++this.executed));
+      const rows = this.#execute(++this.executed);
+      const idOf = (i: number) => Buffer.from(rows.decisions.leaves).toString('hex', 40 * i, 40 * i + 32);
+      this.archivist.executed(rows, (i) => this.clients.get(idOf(i)) ?? '');
       this.archivist.certified(this.executed);
     }
   }

@@ -43,7 +43,7 @@ function install(network: Archives, commit: number): Member {
 async function withClients(indexes: readonly number[], last: number) {
   const network = await new Archives().run(indexes, 0);
   const member = network.members[0]!;
-  for (const [i, id] of idsOf(1, last).entries()) member.archivist.noteClient(Buffer.from(id, 'hex'), `teller-${i}`);
+  for (const [i, id] of idsOf(1, last).entries()) member.clients.set(id, `teller-${i}`);
   await network.run(indexes, last);
   return { network, member, before: shown(member) };
 }

@@ -26,6 +26,8 @@ function nodeOf(secret = 1) {
     ...{ kernels, archivist, pending, rules: {}, clock: wallClock(), saltKey: new Uint8Array(32).fill(secret) },
     randomSalt: () => new Uint8Array(16).fill(++salts),
     agent: { unjudged: ({ kind }) => (kind === 'loan' ? null : 'Nobody judges this.') },
+    own: async () => undefined,
+    visibilityOf: () => undefined,
     metrics: { submitted: () => undefined },
     stands: ({ decided }) => decided.decision === 'REJECTED',
     admission: {
