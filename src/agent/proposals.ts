@@ -46,3 +46,12 @@ export class LazyData implements ProposalData {
     return this.#text;
   }
 }
+
+/** Those of one validator's models that judge records of a kind. */
+export function judgesOf<Model extends { readonly kind: string }>(
+  models: readonly Model[],
+  kind: string | undefined,
+): Model[] {
+  const own = models.filter((model) => model.kind === kind);
+  return own.length > 0 ? own : models.filter((model) => model.kind === ANY_KIND);
+}

@@ -54,6 +54,13 @@ export class HttpNode {
     return (await this.#read(response, signal)) as Answer;
   }
 
+  /** The JSON at a path such as `/v1/kinds`. Throws as {@link call}. */
+  async get(path: string): Promise<unknown> {
+    const init = { headers: this.#headers, signal: AbortSignal.timeout(GRACE_MS) };
+    const response = await this.#fetch(this.url + path, init).catch((cause: unknown) => this.#gone(cause, undefined));
+    return this.#read(response, undefined);
+  }
+
   /** The events of `/events` as text: each chunk is what has arrived. Throws as {@link call}, also when the node falls silent. */
   async *events(query: Readonly<Record<string, string>>, signal?: AbortSignal): AsyncGenerator<string, void> {
     const ended = new AbortController();

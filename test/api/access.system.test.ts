@@ -25,7 +25,7 @@ const LOAN = { kind: 'loan', data: { amount: 5000 } };
 const ANY_CLIENT = ['Status', 'Epochs', 'queryStatus', 'queryEpochs'];
 const OUTCOMES = ['Get', 'Checkpoint', 'queryDecision', 'queryProof'];
 const ALLOWED = {
-  propose: ['Propose', 'ProposeMany', 'submit', ...OUTCOMES],
+  propose: ['Propose', 'ProposeMany', 'submit', '/v1/kinds', ...OUTCOMES],
   read: [
     ...[...OUTCOMES, 'List', 'Watch', 'SharedModel', '/events'],
     ...['subscribe', 'queryHallucinations', 'queryCertificate', 'queryEvidence', 'queryVotes'],

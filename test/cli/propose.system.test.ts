@@ -7,7 +7,7 @@ import { runPropose } from '../../src/cli/commands/propose.ts';
 import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
 import { Terminal } from '../../src/cli/ui/terminal.ts';
 import { PqError } from '../../src/errors.ts';
-import { Agent } from '../../src/index.ts';
+import { Agent, SimpleModel } from '../../src/index.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
@@ -23,6 +23,9 @@ beforeAll(async () => {
       return { verdict: data.amount > 50_000 ? 'reject' : 'approve', weight: 1 };
     };
     judge.addModule('limit', verdictOf, ['loan']);
+    const input = ['default(net_amount, 0)', 'default(risk, 0)'];
+    judge.addModel(SimpleModel.of({ kind: 'lease', input, weights: [0.001, 1], bias: -5 }));
+    judge.addModel(SimpleModel.of({ kind: 'rent', input: ['area', 'default(risk, 0)'], weights: [1, 1], bias: 0 }));
     return judge;
   };
   network = await startTestNetwork({ validators: 2, api: true, agent, log: () => {} });
@@ -52,9 +55,11 @@ const loans = (prefix, count) =>
 const expected = (count) => Array.from({ length: count }, (_, i) => String(i % 3 !== 0));
 const approvals = ({ rows }) => rows.filter(({ accepted }) => accepted === 'true').map(({ key, id }) => [key, id]);
 
-/** Stands before the first node. `handle` may change a call: `pass` gets the true answer, and null ends the connection. */
-async function proxy(handle) {
+/** Stands before the first node. `handle` may change a call: `pass` gets the true answer, and null ends the connection. `kinds`: its answer to GET. */
+async function proxy(handle, kinds?) {
   const server = createServer(async (request, response) => {
+    if (request.method === 'GET')
+      return void response.writeHead(kinds === undefined ? 404 : 200).end(JSON.stringify(kinds));
     const body = Buffer.concat(await Array.fromAsync(request));
     let status = 200;
     const pass = async () => {
@@ -269,4 +274,34 @@ it("a node that calls a rejected row the copy of another record's approval gets 
   }));
   const { code, rows } = await tableOf(loans('i', 1)).run({ key: 'ref', api: [api] });
   expect([code, rows[0]]).toMatchObject([1, { accepted: 'false', act: 'NOT_YET', verified: 'false' }]);
+});
+
+it.each([
+  ['a column with another name', 'Net_Amount,risk\n48000,0'],
+  ['a space that this model does not read as _', 'net amount,risk\n48000,0'],
+  ['rows that name their own kind', '{"kind":"lease","data":{"Net_Amount":48000,"risk":0}}'],
+])('a table with %s is not sent to a node whose model only the node has', async (_, text) => {
+  const { run } = tableOf(text);
+  const kind = text.startsWith('{') ? undefined : 'lease';
+  expect(await run({ kind })).toMatchObject({ code: 'RECORD_FIELD', written: '' });
+  expect(approvals(await run({ kind, allowMissing: ['net_amount'] }))).toHaveLength(1);
+});
+
+it('a table is sent with a note if the model that lacks its columns abstains', async () => {
+  const { code, said } = await tableOf('other\n1').run({ kind: 'rent' });
+  expect(said).toContain('No column is called area, so a model that needs it abstains');
+  expect(code).not.toBe('RECORD_FIELD');
+});
+
+it("the node's models say which columns are numbers", async () => {
+  const { rows } = await tableOf('net_amount,risk\n048000,0\n0100,0').run({ kind: 'lease' });
+  expect(rows.map(({ decision }) => decision)).toEqual(['REJECTED', 'APPROVED']);
+});
+
+it('the joined fields of an earlier release are checked too, and a node that tells none gets a note', async () => {
+  const { run } = tableOf('Amount\n1');
+  const pass = (_method, _body, forward) => forward();
+  const fields = ['amount', 'age'].map((path, i) => ({ path, wants: 'number', isOptional: i === 0 }));
+  expect((await run({ api: [await proxy(pass, [{ kind: 'loan', fields }])] })).code).toBe('RECORD_FIELD');
+  expect((await run({ api: [await proxy(pass)] })).said).toContain('the columns are not checked');
 });

@@ -11,6 +11,8 @@ export interface Field {
   readonly isOptional: boolean;
   /** The texts that the model knows for this field, if its file names them. */
   readonly categories?: readonly string[];
+  /** How a library has changed the field's name into `path`, if the model also finds the field by its first name. */
+  readonly spelling?: 'exported' | 'withoutSpaces';
 }
 
 /** A field, or a feature made of fields, that keeps a model from judging a proposal. */

@@ -1,6 +1,6 @@
 /** LightGBM writes `_` for each space in the name of a column: its `Loan_Amount` may be the field `Loan Amount`. */
 import { LazyData, type ProposalData } from '../proposals.ts';
-import { FieldReader, type Row, type Unread } from './fields.ts';
+import { type Field, FieldReader, type Refusal, type Row, type Unread } from './fields.ts';
 
 export function withoutSpaces(name: string): string {
   return name.replaceAll(' ', '_');
@@ -8,6 +8,13 @@ export function withoutSpaces(name: string): string {
 
 /** A field with exactly the model's name comes first. */
 export class SpacedNameReader extends FieldReader {
+  constructor(fields: readonly Field[], refusal?: Refusal) {
+    super(
+      fields.map((field) => (field.path.includes('_') ? { ...field, spelling: 'withoutSpaces' } : field)),
+      refusal,
+    );
+  }
+
   override missing(item: ProposalData): Unread[] {
     return super.missing(withAliases(item));
   }

@@ -1,5 +1,5 @@
 /** Finds fields by the names that an exporter gave to their inputs: `Loan_Amount` is the field `Loan Amount`. */
-import { FieldReader, fieldValue, type Row, type Unread } from '../features/fields.ts';
+import { type Field, FieldReader, fieldValue, type Refusal, type Row, type Unread } from '../features/fields.ts';
 import { Unusable } from '../features/values.ts';
 import { LazyData, type ProposalData } from '../proposals.ts';
 
@@ -26,6 +26,13 @@ function valuesNamed(data: object, name: string): unknown[] {
 
 /** A reader whose fields are the inputs of a graph. A field with exactly the name of an input comes first. */
 export class ExportedNameReader extends FieldReader {
+  constructor(fields: readonly Field[], refusal?: Refusal) {
+    super(
+      fields.map((field) => (field.path.includes('_') ? { ...field, spelling: 'exported' } : field)),
+      refusal,
+    );
+  }
+
   override missing(item: ProposalData): Unread[] {
     return super.missing(this.#withExportedNames(item));
   }

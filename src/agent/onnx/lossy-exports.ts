@@ -151,6 +151,6 @@ export function directionWarnings(features: readonly string[]): string[] {
   const passing = features.filter((feature) => /,\s*nan\s*\)/.test(feature));
   if (passing.length === 0) return [];
   return [
-    `The export of a tree or forest of scikit-learn has lost the direction of missing values, so records without a value for ${passing.join(', ')} get other scores than in Python: put an imputer into the pipeline, or leave out default(…) so that the model abstains on them.`,
+    `The export of a tree or forest of scikit-learn has lost the direction of missing values, so a record gets another score than in Python where ${passing.join(' or ')} gives nan: put an imputer into the pipeline, or leave out default(…) so that the model abstains on them.`,
   ];
 }

@@ -5,6 +5,7 @@ import { TRANSFORMATION_TEXTS } from '../../agent/features/transformations.ts';
 import { UsageError } from '../exit.ts';
 import { calibrateModel } from '../model/calibrate.ts';
 import { type CheckOptions, checkModelFile } from '../model/check.ts';
+import { allowMissingOption } from '../model/columns.ts';
 import { TOLERANCE } from '../model/expected.ts';
 import { type FeaturesOptions, printFeatures } from '../model/features.ts';
 import { DEFAULT_LABEL } from '../model/records.ts';
@@ -53,6 +54,7 @@ export function addModelCommand(program: Command): void {
     .description('fit the "calibration" of a card on labelled records that the model was not trained on')
     .argument(...FILE)
     .argument(...RECORDS)
+    .addOption(allowMissingOption())
     .action((file: string, records: string, options: ScoreOptions) => calibrateModel(file, records, options));
   model
     .command('reload')

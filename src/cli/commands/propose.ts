@@ -2,15 +2,15 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import type { Field } from '../../agent/features/fields.ts';
-import { ANY_KIND } from '../../agent/proposals.ts';
+import { ANY_KIND, judgesOf } from '../../agent/proposals.ts';
 import { isPqError } from '../../errors.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
-import { fieldsWithoutColumn, requireColumns } from '../model/columns.ts';
+import { allowMissingOption, fieldsWithoutColumn, requireColumns } from '../model/columns.ts';
 import { DEFAULT_KIND, DEFAULT_LABEL, readingFor } from '../model/records.ts';
-import { collect, integer } from '../options.ts';
+import { integer } from '../options.ts';
 import { OutputFile, printedOutput } from '../propose/output.ts';
+import { askForReadings, type Reading, readingOf, readingsOf, willNotTell } from '../propose/readings.ts';
 import { MAX_ROWS, TableRecords } from '../propose/records.ts';
 import { proposeAll, type RunReport } from '../propose/run.ts';
 import { addTargetOptions, findTarget, type Network, reachTarget, type TargetOptions } from '../propose/target.ts';
@@ -35,12 +35,6 @@ interface ProposeOptions extends TableFlags, TargetOptions {
   readonly wait: number;
 }
 
-/** The part of a model that says how to read a table. */
-interface Reading {
-  readonly kind: string;
-  readonly fields: readonly Field[];
-}
-
 export function addProposeCommand(program: Command): void {
   const command = program
     .command('propose')
@@ -54,16 +48,8 @@ export function addProposeCommand(program: Command): void {
       '--genesis <file>',
       'genesis document of the network, to check the proof of every decision; default: that of --home',
     )
-    .option(
-      '--model <file>',
-      'read the columns as this model expects them; default: the models of the test network or home',
-    )
-    .option(
-      '--allow-missing <field>',
-      'send the rows although a model reads this field and no column has it',
-      collect(String),
-      [],
-    )
+    .option('--model <file>', 'read the columns as this model expects them; default: the models of the nodes')
+    .addOption(allowMissingOption())
     .option('--label <column>', `column with known answers, which is not sent; default: ${DEFAULT_LABEL}`)
     .option('--no-label', 'send all columns')
     .option('--wait <s>', 'stop when no row has got a decision for so many seconds', integer('wait', 1, 86_400), 120);
@@ -83,10 +69,15 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
   const out = options.out === undefined || options.out === '-' ? undefined : new OutputFile(options.out, file);
   const target = await findTarget(options);
   const models = options.model === undefined ? await readingsOf(target.models, say) : [await readingOf(options.model)];
-  const records = await readRecords(file, options, models, say);
+  const told = await askForReadings(target.nodes);
+  const records = await readRecords(file, options, { models, nodes: told.nodes }, say);
   await out?.recover();
   await out?.requireOf(records);
   const network = await reachTarget(target);
+  if (told.error !== undefined && models.length === 0) {
+    if (!willNotTell(told.error)) throw told.error;
+    say('The node does not tell this client what its models read, so the columns are not checked: give --model FILE.');
+  }
   if (network.verifier === null)
     say('No proof is checked, so the decisions are the word of the node: give --genesis FILE.');
   if (options.proofs !== undefined) {
@@ -120,11 +111,17 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
   }
 }
 
-/** Throws `USAGE_KIND`, and the errors of the table and its rows. */
+interface Known {
+  /** The user's own model files. Only they choose the kind: a node also has models that the table is not meant for. */
+  readonly models: readonly Reading[];
+  readonly nodes: readonly (readonly Reading[])[];
+}
+
+/** Throws `USAGE_KIND`, `RECORD_FIELD`, and the errors of the table and its rows. */
 async function readRecords(
   file: string,
   options: ProposeOptions,
-  models: readonly Reading[],
+  { models, nodes }: Known,
   say: (text: string) => void,
 ): Promise<TableRecords> {
   const { key, sheet, label = DEFAULT_LABEL } = options;
@@ -133,9 +130,12 @@ async function readRecords(
   if (kind !== undefined && kinds.size > 0 && !kinds.has(kind)) {
     say(`No model is made for the kind ${kind}, only for ${[...kinds].join(', ')}: check --kind.`);
   }
-  const judges = models.filter((model) => model.kind === (kinds.has(kind ?? '') ? kind : ANY_KIND));
-  const read = (options.model === undefined ? judges : models).map(({ fields }) => fields);
-  const { expects } = readingFor(read.flat());
+  const own = (judged: string | undefined) => (options.model === undefined ? judgesOf(models, judged) : models);
+  const told = (judged: string | undefined) => nodes.flatMap((each) => judgesOf(each, judged));
+  const fieldsOf = (some: readonly Reading[]) => some.map(({ fields }) => fields);
+  const read = fieldsOf(own(kind));
+  const [ownTypes, toldTypes] = [read, fieldsOf(told(kind))].map((fields) => readingFor(fields.flat()).expects);
+  const expects = (name: string) => ownTypes!(name) ?? toldTypes!(name);
   // A key keeps its spelling, such as 1.10, unless a model computes with it.
   const text = [...(options.text ?? []), ...(key === undefined || expects(key) === 'number' ? [] : [key])];
   const table = await openTable(file, { ...options, text, expects, limits: { ...STREAMED, rows: MAX_ROWS } });
@@ -148,9 +148,12 @@ async function readRecords(
     say(
       `The column ${likelyLabel} is sent to all members. If it holds known answers, --label ${likelyLabel} leaves it out.`,
     );
-  // Rows that name their own kinds may be for other models.
   const hasKinds = table.envelopeNames.includes('kind');
-  for (const note of hasKinds ? [] : requireColumns(table, read, { ...options, unsent })) say(note);
+  const checkColumns = (judged: readonly (string | undefined)[]): void => {
+    const judges = fieldsOf(judged.flatMap((each) => [...own(each), ...told(each)]));
+    for (const note of requireColumns(table, judges, { ...options, label: unsent })) say(note);
+  };
+  if (!hasKinds) checkColumns([kind]);
   // A model without a card judges every kind, so any name will do if it has its fields.
   const isAnyKind =
     kinds.size === 0 && read.some((fields) => fieldsWithoutColumn(table, fields).every(({ isOptional }) => isOptional));
@@ -166,28 +169,8 @@ async function readRecords(
     label: unsent,
   });
   for (const note of await records.check(say)) say(note);
+  if (hasKinds) checkColumns([...records.kinds]);
   return records;
-}
-
-async function readingOf(file: string): Promise<Reading> {
-  const { openModelFile } = await import('../../node/learning/learned-model.ts');
-  const { kind, reader } = await openModelFile(file, {});
-  return { kind, fields: reader.fields };
-}
-
-/** The models of the nodes, as far as this process can open them. */
-async function readingsOf(files: readonly string[], say: (text: string) => void): Promise<Reading[]> {
-  const readings: Reading[] = [];
-  for (const file of files) {
-    try {
-      readings.push(await readingOf(file));
-    } catch (error) {
-      say(
-        `The model ${file} does not say how to read the columns: give --model FILE, or --text and --number. ${errorLine(error)}`,
-      );
-    }
-  }
-  return readings;
 }
 
 function printReport(

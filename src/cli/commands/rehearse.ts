@@ -15,18 +15,21 @@ import { UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
 import { kindNamed } from '../kind-options.ts';
 import { addBudgetOptions } from '../model/budget-options.ts';
+import { allowMissingOption, type ColumnOptions } from '../model/columns.ts';
 import { printRemarks } from '../model/output.ts';
 import { readGenesis } from '../network.ts';
 import { collect } from '../options.ts';
 import { type Judged, judgeTable } from '../rehearsal/answers.ts';
 import { doubtsAbout } from '../rehearsal/doubts.ts';
+import type { MeasureOptions } from '../rehearsal/measures.ts';
+import { periodsOf } from '../rehearsal/periods.ts';
 import { type Member, rehearse } from '../rehearsal/rehearsal.ts';
 import { rehearsalSvg, showRehearsal } from '../rehearsal/report.ts';
 import type { LabelFlags } from '../table/labels.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP, type TableFlags } from '../table/options.ts';
 import { Terminal } from '../ui/terminal.ts';
 
-interface RehearseOptions extends TableFlags, LabelFlags, AlarmBudget {
+interface RehearseOptions extends TableFlags, LabelFlags, AlarmBudget, ColumnOptions, MeasureOptions {
   readonly member: readonly string[];
   readonly label?: string;
   readonly kind?: string;
@@ -59,7 +62,10 @@ export function addRehearseCommand(program: Command): void {
       [],
     )
     .option('--label <name>', 'column that says what should be rejected: 1 or 0, fraud or ok, …; default: by its name')
-    .option('--kind <name>', 'kind of the records; default: that of the models', kindNamed);
+    .option('--kind <name>', 'kind of the records; default: that of the models', kindNamed)
+    .option('--amount <column>', 'show the sums of this column that are caught, lost and wrongly blocked')
+    .option('--time <column>', 'choose thresholds on the earlier half of the rows, and measure on the later half')
+    .addOption(allowMissingOption());
   const keep = new Option('--keep-thresholds', "choose no thresholds: the members vote as their models' files say");
   addTableOptions(addLabelOptions(addBudgetOptions(command)))
     .addOption(keep.conflicts(['falseAlarms', 'reviews']))
@@ -87,15 +93,18 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
       const name = options.genesis === undefined ? `member ${i + 1}` : genesis.validators[i]!.name;
       return { name: `${name}: ${filesIn(files).map((file) => basename(file))}`, agent: agents.get(files)! };
     });
-    const judged = await judgeTable(path, [...agents.values()], options);
-    printRemarks(judged.notes);
-    requireScores(judged, members);
+    const all = await judgeTable(path, [...agents.values()], options);
+    printRemarks(all.notes);
+    const periods = all.times && periodsOf(all, all.times);
+    const { earlier = all, later: judged = all } = periods ?? {};
+    requireScores(judged, members, [true, false]);
+    requireScores(earlier, members, [false]);
     const rule =
       options.pooled === true || genesis.application.decide?.[judged.kind] === 'pooled' ? 'pooled' : 'quorum';
     const budget = options.keepThresholds === true ? null : { falseAlarms, reviews };
-    printRemarks(doubtsAbout(judged, members, budget));
+    printRemarks(doubtsAbout(judged, members, budget, earlier));
     const committee = committeeOf(loadKernels(), genesis);
-    const { figures, decisions } = rehearse(judged, { members, committee, rule, budget });
+    const { figures, decisions } = rehearse(judged, { members, committee, rule, budget, periods });
     showRehearsal(new Terminal(process.stdout, process.env), figures);
     if (svg !== undefined) await writeFile(svg, rehearsalSvg(figures));
     if (json !== undefined) await writeFile(json, `${JSON.stringify(figures, null, 2)}\n`);
@@ -118,11 +127,11 @@ async function genesisFor({ genesis: file, member: { length } }: RehearseOptions
   throw new UsageError('USAGE_MEMBERS', message, { members: length });
 }
 
-/** Throws `MODEL_SILENT` if the models of a member judged no good or no bad record. Thresholds from such scores would mean nothing. */
-function requireScores({ kind, isBad, answers }: Judged, members: readonly Member[]): void {
+/** Throws `MODEL_SILENT` if the models of a member judged no record with one of these labels. Thresholds from such scores would mean nothing. */
+function requireScores({ kind, isBad, answers }: Judged, members: readonly Member[], labels: readonly boolean[]): void {
   for (const { name, agent } of members) {
     const { p } = answers.get(agent)!.assessment;
-    if (new Set(isBad.filter((_, i) => !Number.isNaN(p[i]))).size === 2) continue;
+    if (labels.every((label) => isBad.some((bad, i) => bad === label && !Number.isNaN(p[i])))) continue;
     const message = `The models of ${name} do not judge both good and bad records of kind ${kind}: pq model score shows why.`;
     throw new UsageError('MODEL_SILENT', message, { member: name });
   }

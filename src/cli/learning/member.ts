@@ -9,6 +9,7 @@ import { fieldsOf } from '../../node/learning/source-reader.ts';
 import type { NodeService } from '../../node/service/service.ts';
 import { encodeState } from '../../protocol/proofs/model-state.ts';
 import { UsageError } from '../exit.ts';
+import { columnNotes } from '../model/columns.ts';
 import { DEFAULT_LABEL, readingFor, soundRecords } from '../model/records.ts';
 import { integer } from '../options.ts';
 import { labelColumnOf } from '../table/labels.ts';
@@ -69,7 +70,8 @@ export async function teach(
     prefix: '--learn-',
     needs,
   };
-  const leftOut: string[] = [];
+  const models = node.learning.models.map(({ spec }) => fieldsOf(spec.features));
+  const leftOut = columnNotes(table, models, reading);
   const labels: boolean[] = [];
   for (const kind of kinds) {
     // The node must get all records at once. Otherwise it would begin to learn from the top of the file alone.

@@ -9,6 +9,7 @@ import { treeFormOf } from '../../agent/trees/forms.ts';
 import { UsageError } from '../exit.ts';
 import { KEPT, type Limits, STREAMED } from '../table/limits.ts';
 import { openTable } from '../table/table.ts';
+import { requireColumns } from './columns.ts';
 import { batchesOf, inBatches } from './file.ts';
 import { printRemarks } from './output.ts';
 import { type ModelRecord, readingFor, soundRecords } from './records.ts';
@@ -104,7 +105,7 @@ async function* labelledRecords(
 ): AsyncIterable<ModelRecord> {
   const { expects, needs } = readingFor(reader.fields);
   const table = await openTable(path, { ...options, expects, limits });
-  const notes = [...table.notes];
+  const notes = [...table.notes, ...requireColumns(table, [reader.fields], options)];
   for await (const record of soundRecords(table, { ...options, kind, needs }, notes))
     if (record.label !== null) yield record;
   printRemarks(notes);

@@ -1,47 +1,76 @@
-/** Compares the columns of a table with the fields that a model reads. */
+/** The one check of a table's columns against the fields that models read. */
+import { Option } from 'commander';
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import { withoutSpaces } from '../../agent/features/spaced-names.ts';
 import { exportedName } from '../../agent/onnx/exported-names.ts';
 import { UsageError } from '../exit.ts';
+import { collect } from '../options.ts';
 import { listed } from '../table/problem.ts';
 import type { Table } from '../table/table.ts';
+
+export interface ColumnOptions {
+  /** Fields that the records are known not to have. */
+  readonly allowMissing?: readonly string[] | undefined;
+  /** The column with the labels, which is no part of the records. */
+  readonly label?: string | undefined;
+}
+
+/** The fields of each model. */
+type Models = readonly (readonly Field[])[];
+
+export function allowMissingOption(): Option {
+  return new Option('--allow-missing <field>', 'go on although a model reads this field and no column has it')
+    .argParser(collect(String))
+    .default([]);
+}
 
 /** The names by which a model may know a column: its own, that of an ONNX export, and that of LightGBM. */
 export function namesOfColumn(column: string): string[] {
   return [column, exportedName(column), withoutSpaces(column)];
 }
 
-/** The fields that no column can fill. `unsent`: a column that is no part of the records. */
-export function fieldsWithoutColumn({ columns }: Table, fields: readonly Field[], unsent?: string): Field[] {
-  const names = columns.flatMap(({ name }) => (name === unsent ? [] : namesOfColumn(name)));
-  const fills = (name: string, path: string): boolean => name === path || name.startsWith(`${path}.`);
-  return fields.filter(({ path }) => path !== WHOLE_RECORD && !names.some((name) => fills(name, path)));
+function fills(column: string, { path, spelling }: Field): boolean {
+  const spelt = spelling === undefined ? column : { exported: exportedName, withoutSpaces }[spelling]?.(column);
+  return column === path || spelt === path || column.startsWith(`${path}.`);
 }
 
-export function columnsText({ name, columns }: Table): string {
-  return `The columns of ${name} are: ${listed(columns.map((column) => column.name))}`;
+/** The fields that no column can fill. */
+export function fieldsWithoutColumn({ columns }: Table, fields: readonly Field[], label?: string): Field[] {
+  const names = columns.map(({ name }) => name).filter((name) => name !== label);
+  return fields.filter((field) => field.path !== WHOLE_RECORD && !names.some((name) => fills(name, field)));
 }
 
-/**
- * Throws `RECORD_FIELD` if a model would take a field as missing in every row, because no column has its name. A model that needs such a
- * field abstains, so that is only a note.
- */
-export function requireColumns(
-  table: Table,
-  models: readonly (readonly Field[])[],
-  { allowMissing = [], unsent }: { readonly allowMissing?: readonly string[]; readonly unsent?: string | undefined },
-): string[] {
-  const lacks = models.map((fields) =>
-    fieldsWithoutColumn(table, fields, unsent).filter(({ path }) => !allowMissing.includes(path)),
-  );
-  const pathsOf = (fields: readonly Field[]): string[] => [...new Set(fields.map(({ path }) => path))];
-  const unnoticed = pathsOf(lacks.filter((fields) => fields.every(({ isOptional }) => isOptional)).flat());
-  if (unnoticed.length > 0) {
-    const message = `No column is called ${listed(unnoticed)}, which a model reads and would take as missing. Rename the column, or give --allow-missing FIELD for each field that these records do not have. ${columnsText(table)}`;
-    throw new UsageError('RECORD_FIELD', message, { fields: unnoticed });
-  }
-  const needed = pathsOf(lacks.flat().filter(({ isOptional }) => !isOptional));
-  return needed.length === 0
-    ? []
-    : [`No column is called ${listed(needed)}, so a model that needs it abstains. ${columnsText(table)}`];
+/** `unnoticed`: the fields that a model would take as missing in every row. `needed`: the fields without which a model abstains. */
+function lacksOf(table: Table, models: Models, options: ColumnOptions): Record<'unnoticed' | 'needed', string[]> {
+  const { allowMissing = [], label } = options;
+  const lacks = models.map((fields) => fieldsWithoutColumn(table, fields, label));
+  const pathsOf = (fields: readonly Field[]): string[] =>
+    [...new Set(fields.map(({ path }) => path))].filter((path) => !allowMissing.includes(path));
+  const judging = lacks.filter((fields) => fields.every(({ isOptional }) => isOptional));
+  return { unnoticed: pathsOf(judging.flat()), needed: pathsOf(lacks.flat().filter(({ isOptional }) => !isOptional)) };
+}
+
+const columnsText = ({ name, columns }: Table): string =>
+  `The columns of ${name} are: ${listed(columns.map((column) => column.name))}`;
+
+const unnoticedText = (paths: readonly string[]): string =>
+  `No column is called ${listed(paths)}, which a model reads and takes as missing.`;
+
+/** Names the fields that have no column. It is for commands that only show scores, and for a validator that must start. */
+export function columnNotes(table: Table, models: Models, options: ColumnOptions): string[] {
+  const { unnoticed, needed } = lacksOf(table, models, options);
+  const notes = [
+    ...(unnoticed.length > 0 ? [unnoticedText(unnoticed)] : []),
+    ...(needed.length > 0 ? [`No column is called ${listed(needed)}, so a model that needs it abstains.`] : []),
+  ];
+  return notes.length === 0 ? [] : [[...notes, columnsText(table)].join(' ')];
+}
+
+/** As {@link columnNotes}, but throws `RECORD_FIELD` if a model would take a field as missing in every row, and still judge. */
+export function requireColumns(table: Table, models: Models, options: ColumnOptions): string[] {
+  const { unnoticed } = lacksOf(table, models, options);
+  if (unnoticed.length === 0) return columnNotes(table, models, options);
+  const advice = 'Rename the column, or give --allow-missing FIELD for each field that these records do not have.';
+  const message = `${unnoticedText(unnoticed)} ${advice} ${columnsText(table)}`;
+  throw new UsageError('RECORD_FIELD', message, { fields: unnoticed });
 }

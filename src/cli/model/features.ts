@@ -12,6 +12,7 @@ import type { TableFlags } from '../table/options.ts';
 import { errorOf, ProblemSummary } from '../table/problem.ts';
 import { openTable, type Table } from '../table/table.ts';
 import { harmless } from '../ui/terminal.ts';
+import { columnNotes } from './columns.ts';
 import { Occurrences } from './expected.ts';
 import { batchesOf } from './file.ts';
 import { printLines, printRemarks } from './output.ts';
@@ -73,6 +74,7 @@ export async function printFeatures(path: string, options: FeaturesOptions): Pro
     ...(printed < table.count ? [`${table.count - printed} of ${table.count} left out`] : []),
     ...summary.lines(),
     ...fields.lines(),
+    ...columnNotes(table, [extractor.fields], options),
     ...formulas.lines('with a text that a spreadsheet would run as a formula'),
   ]);
   return summary.hasBrokenRow ? EXIT.USAGE : EXIT.OK;

@@ -103,15 +103,16 @@ function refusalOf(item: ProposalData, line: number): RowProblem[] {
  * The records to learn from. Rows that cannot be read are left out, and `notes` gets lines about them. Throws the first problem
  * if there are many such rows. Throws `RECORD_LABEL` for any unknown label, because it may be a whole class.
  */
-export async function* soundRecords(table: Table, options: RecordOptions, notes: string[]): AsyncIterable<ModelRecord> {
+export async function* soundRecords(table: Table, options: RecordOptions, notes: string[]): AsyncIterable<RowRecord> {
   const summary = new ProblemSummary();
   let [skipped, rejected] = [0, 0];
   let first: RowProblem | undefined;
-  for await (const { item, line, label, problems, labelProblem } of recordsOf(table, options)) {
+  for await (const record of recordsOf(table, options)) {
+    const { label, problems, labelProblem } = record;
     const [problem] = problems;
     if (problem === undefined && labelProblem !== null) throw errorOf(labelProblem);
     first ??= problem;
-    if (problem === undefined) yield { item, line, label };
+    if (problem === undefined) yield record;
     else if (++skipped > MAX_SKIPPED_SHARE * table.count) throw errorOf(first ?? problem);
     else summary.add(problem);
     if (problem !== undefined && label === true) rejected += 1;

@@ -9,7 +9,7 @@ import type { TableFlags } from '../table/options.ts';
 import { ProblemSummary } from '../table/problem.ts';
 import { openTable, type Table } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
-import { columnsText, fieldsWithoutColumn } from './columns.ts';
+import { columnNotes } from './columns.ts';
 import { contributionColumns } from './contributions.ts';
 import { ExpectedScores, Occurrences } from './expected.ts';
 import { batchesOf, inBatches, verdictText } from './file.ts';
@@ -24,6 +24,7 @@ export interface ScoreOptions extends TableFlags, LabelFlags {
   /** The column with the scores that the model should give. */
   readonly expect?: string;
   readonly contributions?: boolean;
+  readonly allowMissing?: readonly string[];
 }
 
 type Verdict = ReturnType<typeof verdictText>;
@@ -72,7 +73,7 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
     verdicts.total(),
     ...problems.lines(),
     ...fields.lines(),
-    ...(fields.lines().length > 0 && fieldsWithoutColumn(table, reader.fields).length > 0 ? [columnsText(table)] : []),
+    ...columnNotes(table, [reader.fields], options),
     ...unexplained.lines('for which the model gave no number'),
     ...verdicts.byLabel(),
     ...(expected?.lines() ?? []),

@@ -9,6 +9,8 @@ import type { Table } from '../table/table.ts';
 
 /** A network remembers 2^20 keys. With more rows, a second run could approve the first rows again. */
 export const MAX_ROWS = 1_000_000;
+/** The columns are checked for the models of so many kinds. */
+const MAX_KINDS = 1000;
 const FILE_HASH_DIGITS = 20;
 
 export interface RecordOptions {
@@ -26,6 +28,8 @@ export interface KeyedRecord extends JsonRecord {
 }
 
 export class TableRecords {
+  /** The kinds of the rows, after {@link check}. */
+  readonly kinds = new Set<string>();
   readonly #table: Table;
   readonly #options: RecordOptions;
   readonly #keyPrefix: string;
@@ -50,6 +54,7 @@ export class TableRecords {
     for await (const row of this.#table.rows()) {
       const { line } = row;
       const record = this.#recordOf(row, ++counts.rows);
+      if (this.kinds.size < MAX_KINDS) this.kinds.add(record.kind);
       const isKeyless = this.#options.key === undefined && row.envelope?.key == null;
       const name = hashOf(JSON.stringify([record.kind, isKeyless ? record.data : record.key]), 'binary');
       const first = lines.get(name);

@@ -6,25 +6,25 @@
 import type { Agent } from '../../agent/agent.ts';
 import { GAP } from '../../agent/assessment.ts';
 import { OPERATOR } from '../../agent/budget.ts';
+import type { Field } from '../../agent/features/fields.ts';
 import { MAX_TIMEOUT_PHASE_MS } from '../../agent/limits.ts';
 import { NO_MODULES } from '../../agent/modules.ts';
-import { ANY_KIND } from '../../agent/proposals.ts';
+import { ANY_KIND, judgesOf } from '../../agent/proposals.ts';
 import type { Thresholds } from '../../agent/thresholds.ts';
 import type { Answers } from '../../agent/vote.ts';
 import { PqError } from '../../errors.ts';
 import { UsageError } from '../exit.ts';
+import { type ColumnOptions, requireColumns } from '../model/columns.ts';
 import { BATCH_MS, batchesOf } from '../model/file.ts';
 import { type RecordOptions, readingFor, soundRecords } from '../model/records.ts';
 import { requireLabelColumn } from '../table/labels.ts';
 import type { TableFlags } from '../table/options.ts';
 import { openTable } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
-
-/** With fewer bad records, shares of them are too uncertain to print without a warning. */
-const FEW_BAD_RECORDS = 30;
+import { type MeasureOptions, MeasureReader, type Measures } from './measures.ts';
 
 /** The labelled records of one kind, and the answers of each agent on them. */
-export interface Judged {
+export interface Judged extends Measures {
   readonly kind: string;
   /** True if neither the models nor the user named the kind. The thresholds are then for every kind. */
   readonly isAnyKind: boolean;
@@ -40,11 +40,17 @@ export interface Judged {
 export async function judgeTable(
   path: string,
   agents: readonly Agent[],
-  options: TableFlags & Partial<RecordOptions>,
+  options: TableFlags & Partial<RecordOptions> & ColumnOptions & MeasureOptions,
 ): Promise<Judged> {
   const models = agents.flatMap((agent) => agent.models());
   const { expects, needs } = readingFor(models.flatMap(({ reader }) => reader?.fields ?? []));
-  const table = await openTable(path, { ...options, expects });
+  const { amount, time } = options;
+  const table = await openTable(path, {
+    ...options,
+    expects: (name) => expects(name) ?? (name === amount ? 'number' : undefined),
+  });
+  for (const name of [amount, time]) if (name !== undefined) table.require(name);
+  const measures = new MeasureReader(options);
   const notes = [...table.notes];
   const label = requireLabelColumn(table, options.label, notes);
   const named = options.kind ?? kindOf(models);
@@ -57,12 +63,15 @@ export async function judgeTable(
   );
   let kind = named === ANY_KIND ? undefined : named;
   let leftOut = 0;
+  let lacking: string[] | undefined;
   for await (const batch of batchesOf(soundRecords(table, { ...options, label, kind: named, needs }, notes))) {
     kind ??= batch[0]!.item.kind;
+    lacking ??= agents.flatMap((agent) => requireColumns(table, fieldsFor(agent, kind!), { ...options, label }));
     const records = batch.filter(({ item, label }) => label !== null && item.kind === kind);
     leftOut += batch.length - records.length;
     lines.push(...records.map(({ line }) => line));
     isBad.push(...records.map(({ label }) => label === true));
+    for (const record of records) measures.add(record);
     const items = records.map(({ item }) => item);
     for (const [agent, { p, gaps, thresholds }] of columns) {
       const answers = await agent.ask(items, MAX_TIMEOUT_PHASE_MS, OPERATOR, BATCH_MS);
@@ -73,13 +82,20 @@ export async function judgeTable(
     }
   }
   if (leftOut > 0) notes.push(`Left out: ${plural(leftOut, 'row')} without a label, or of another kind than ${kind}.`);
-  notes.push(...labelNotes(isBad, label), ...new Set(agents.flatMap((agent) => agent.stats().problems)));
+  const problems = agents.flatMap((agent) => agent.stats().problems);
+  requireBothLabels(isBad, label);
+  notes.push(...new Set([...(lacking ?? []), ...problems]));
+  const measured = measures.finish(lines, notes);
   const sums = lines.map(() => NO_MODULES);
   const answers = Array.from(columns, ([agent, { p, gaps, thresholds }]): [Agent, Answers] => [
     agent,
     { assessment: { p: Float64Array.from(p), gaps: Uint8Array.from(gaps), thresholds }, sums },
   ]);
-  return { kind: kind!, isAnyKind: named === ANY_KIND, lines, isBad, answers: new Map(answers), notes };
+  return { kind: kind!, isAnyKind: named === ANY_KIND, lines, isBad, answers: new Map(answers), notes, ...measured };
+}
+
+function fieldsFor(agent: Agent, kind: string): (readonly Field[])[] {
+  return judgesOf(agent.models(), kind).map(({ reader }) => reader?.fields ?? []);
 }
 
 /** The one kind that the models name; `*` if none does. Throws `MODEL_KINDS`. */
@@ -90,12 +106,11 @@ function kindOf(models: readonly { readonly kind: string }[]): string {
 }
 
 /** Throws `MODEL_LABELS` unless there are both good and bad records. */
-function labelNotes(isBad: readonly boolean[], label: string): string[] {
+function requireBothLabels(isBad: readonly boolean[], label: string): void {
   const rejected = isBad.filter(Boolean).length;
   const approved = isBad.length - rejected;
   if (rejected === 0 || approved === 0) {
     const message = `There are ${rejected} records to reject and ${approved} to approve. A rehearsal needs both, labelled in the column "${label}".`;
     throw new UsageError('MODEL_LABELS', message, { rejected, approved });
   }
-  return rejected < FEW_BAD_RECORDS ? [`With only ${plural(rejected, 'bad record')}, these shares are uncertain.`] : [];
 }

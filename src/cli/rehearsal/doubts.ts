@@ -8,11 +8,15 @@ import type { Member } from './rehearsal.ts';
 /** A model with a lower AUC is so much worse than guessing that something is reversed. */
 const REVERSED_AUC = 0.4;
 
-/** `budget`: null if no thresholds are chosen. */
+/** With fewer bad records, shares of them are too uncertain to print without a warning. */
+const FEW_BAD_RECORDS = 30;
+
+/** `budget`: null if no thresholds are chosen. `earlier`: the records that they are chosen on. */
 export function doubtsAbout(
   { lines, isBad, answers }: Judged,
   members: readonly Member[],
   budget: AlarmBudget | null,
+  earlier: Judged,
 ): string[] {
   const doubts = members.flatMap(({ name, agent }) => {
     const { p } = answers.get(agent)!.assessment;
@@ -22,7 +26,9 @@ export function doubtsAbout(
     const reversed = `${name} gives good records higher scores than bad ones (AUC ${auc.toFixed(2)}). The labels may be reversed (--reject), or the model's rejectClasses.`;
     return [...(scored.length < lines.length ? [unscored] : []), ...(auc < REVERSED_AUC ? [reversed] : [])];
   });
-  const good = isBad.filter((bad) => !bad).length;
+  const bad = isBad.filter(Boolean).length;
+  if (bad < FEW_BAD_RECORDS) doubts.unshift(`With only ${plural(bad, 'bad record')}, these shares are uncertain.`);
+  const good = earlier.isBad.filter((each) => !each).length;
   // A new good record has a higher score than all of these with a probability of 1 / (good + 1).
   const least = 1 / (good + 1);
   if (budget === null || 100 * least <= budget.falseAlarms) return doubts;

@@ -7,14 +7,15 @@ import {
   type AlarmBudget,
   chooseThresholds,
   largerBudgets,
-  type Outcomes,
   outcomesOf,
+  type Outcomes as Shares,
 } from '../../agent/training/alarm-budget.ts';
 import { voteOn } from '../../agent/vote.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
-import type { BudgetOutcomes } from '../ui/budgets.ts';
+import { type Amounts, amountsOf } from './amounts.ts';
 import type { Judged } from './answers.ts';
 import { decide, type Rule } from './count.ts';
+import type { Periods } from './periods.ts';
 
 export interface Member {
   readonly name: string;
@@ -28,6 +29,13 @@ export interface Plan {
   readonly rule: Rule;
   /** Null: the members vote as their models' files say. */
   readonly budget: AlarmBudget | null;
+  /** Without periods, thresholds are chosen on the records that they are measured on. */
+  readonly periods?: Periods | undefined;
+}
+
+export interface Outcomes extends Shares {
+  /** With `--amount`. */
+  readonly amounts?: Amounts;
 }
 
 interface RuleOutcomes extends Outcomes {
@@ -43,6 +51,8 @@ export interface Rehearsal {
   readonly kind: string;
   readonly records: number;
   readonly bad: number;
+  /** With `--time`: the time at which these records begin, and the number of records before it. */
+  readonly time?: { readonly from: string | number; readonly earlier: number };
   readonly rule: Rule;
   readonly members: readonly (Outcomes & { readonly name: string; readonly thresholds: Thresholds | null })[];
   readonly quorum: RuleOutcomes;
@@ -50,58 +60,60 @@ export interface Rehearsal {
   /** The network's outcomes if the members vote as their models' files say. */
   readonly unchanged: Outcomes;
   /** The chosen budget, then larger ones. */
-  readonly budgets: readonly BudgetOutcomes[];
+  readonly budgets: readonly (AlarmBudget & Outcomes)[];
 }
 
 /** Returns the figures, and the decision on each record as a verdict. */
 export function rehearse(judged: Judged, plan: Plan): { readonly figures: Rehearsal; readonly decisions: Uint8Array } {
   const { kind, isBad } = judged;
-  const { members, committee, rule, budget } = plan;
+  const { members, committee, rule, budget, periods } = plan;
+  const earlier = periods?.earlier ?? judged;
   const thresholdsOf = ({ agent }: Member, chosen: AlarmBudget | null): Thresholds | undefined =>
     chosen === null
       ? agent.thresholdsFor(kind)
-      : chooseThresholds(judged.answers.get(agent)!.assessment.p, isBad, chosen);
+      : chooseThresholds(earlier.answers.get(agent)!.assessment.p, earlier.isBad, chosen);
   const opinionsAt = (chosen: AlarmBudget | null): Opinion[] =>
     members.map((member) => {
       const thresholds = chosen === null ? member.agent.configuredThresholds(kind) : thresholdsOf(member, chosen);
       return voteOn(judged.answers.get(member.agent)!, member.agent.config.confidenceThreshold, () => thresholds);
     });
   const outcomesAt = (chosen: AlarmBudget | null): Outcomes =>
-    outcomesOf(decide(rule, committee, opinionsAt(chosen)), isBad);
+    measure(decide(rule, committee, opinionsAt(chosen)), judged);
   const opinions = opinionsAt(budget);
   const budgets = budget === null ? [] : [budget, ...largerBudgets(budget)];
   const figures = {
     kind: judged.isAnyKind ? ANY_KIND : kind,
     records: isBad.length,
     bad: isBad.filter(Boolean).length,
+    ...(periods && { time: { from: periods.from, earlier: earlier.lines.length } }),
     rule,
     members: members.map((member, i) => ({
       name: member.name,
       thresholds: thresholdsOf(member, budget) ?? null,
-      ...outcomesOf(opinions[i]!.verdicts, isBad),
+      ...measure(opinions[i]!.verdicts, judged),
     })),
-    quorum: ruleOutcomes('quorum', committee, opinions, isBad),
-    pooled: ruleOutcomes('pooled', committee, opinions, isBad),
+    quorum: ruleOutcomes('quorum', committee, opinions, judged),
+    pooled: ruleOutcomes('pooled', committee, opinions, judged),
     unchanged: outcomesAt(null),
     budgets: budgets.map((each) => ({ ...each, ...outcomesAt(each) })),
   };
   return { figures, decisions: decide(rule, committee, opinions) };
 }
 
-function ruleOutcomes(
-  rule: Rule,
-  committee: Committee,
-  opinions: readonly Opinion[],
-  isBad: readonly boolean[],
-): RuleOutcomes {
+function measure(verdicts: Uint8Array, { isBad, amounts }: Judged): Outcomes {
+  return { ...outcomesOf(verdicts, isBad), ...(amounts && { amounts: amountsOf(verdicts, isBad, amounts) }) };
+}
+
+function ruleOutcomes(rule: Rule, committee: Committee, opinions: readonly Opinion[], judged: Judged): RuleOutcomes {
+  const { isBad } = judged;
   const decisions = decide(rule, committee, opinions);
   const rejections = (i: number): number => opinions.filter(({ verdicts }) => verdicts[i] === VERDICT.REJECT).length;
   const overruled = isBad.filter((bad, i) => bad && decisions[i] === VERDICT.APPROVE && rejections(i) === 1).length;
   const absences = committee.stakes.flatMap((stake, down) => {
     if (stake > committee.faulty) return [];
     const present = opinions.map((opinion, member) => (member === down ? null : opinion));
-    return [outcomesOf(decide(rule, committee, present), isBad)];
+    return [measure(decide(rule, committee, present), judged)];
   });
   const oneDown = absences.toSorted((a, b) => b.undecided - a.undecided)[0] ?? null;
-  return { ...outcomesOf(decisions, isBad), overruled, oneDown };
+  return { ...measure(decisions, judged), overruled, oneDown };
 }

@@ -4,12 +4,16 @@ import { letsMostThrough, type Outcomes } from '../../agent/training/alarm-budge
 import { type NamedOutcomes, printThresholds, showBudgets, showOutcomes, warnOfBadApproved } from '../ui/budgets.ts';
 import { percent, plural } from '../ui/format.ts';
 import { escaped } from '../ui/svg.ts';
+import { fittingTable } from '../ui/table.ts';
 import { harmless, shorten, type Terminal } from '../ui/terminal.ts';
+import { type Amounts, sumText } from './amounts.ts';
 import type { Rehearsal } from './rehearsal.ts';
 
 const RULE_NAMES = { quorum: 'quorum', pooled: 'pooled score' } as const;
 
-function rowsOf(figures: Rehearsal): NamedOutcomes[] {
+type Row = NamedOutcomes & { readonly amounts?: Amounts };
+
+function rowsOf(figures: Rehearsal): Row[] {
   const { members, rule, unchanged, budgets } = figures;
   const network = (['quorum', 'pooled'] as const).flatMap((each) => {
     const { oneDown } = figures[each];
@@ -24,14 +28,26 @@ function rowsOf(figures: Rehearsal): NamedOutcomes[] {
   return [...alone, ...network, ...(budgets.length === 0 ? [] : [before])];
 }
 
-function titleOf({ kind, records, bad }: Rehearsal): string {
-  return `${plural(records, 'record')}${kind === ANY_KIND ? '' : ` of kind ${kind}`}, ${bad} of them bad (${percent(bad / records)})`;
+function titleOf({ kind, records, bad, time }: Rehearsal): string {
+  return `${plural(records, 'record')}${kind === ANY_KIND ? '' : ` of kind ${kind}`}${time ? ` from ${time.from} on` : ''}, ${bad} of them bad (${percent(bad / records)})`;
+}
+
+/** Shows nothing without `--amount`. */
+function showAmounts(terminal: Terminal, heading: string, rows: readonly Row[]): void {
+  const cells = rows.flatMap(({ name, amounts: a }) =>
+    a === undefined ? [] : [[name, ...[a.caught, a.lost, a.wronglyBlocked, a.undecided].map(sumText)]],
+  );
+  if (cells.length === 0) return;
+  terminal.line();
+  for (const line of fittingTable([heading, 'caught', 'lost', 'wrongly blocked', 'undecided'], cells, terminal.width))
+    terminal.line(line);
 }
 
 export function showRehearsal(terminal: Terminal, figures: Rehearsal): void {
-  const { kind, members, rule, budgets, quorum, pooled } = figures;
+  const { kind, members, rule, budgets, quorum, pooled, time } = figures;
   terminal.line(`${titleOf(figures)}.\n`);
   showOutcomes(terminal, 'judge', rowsOf(figures));
+  showAmounts(terminal, 'amounts', rowsOf(figures));
   terminal.line();
   if (quorum.oneDown === null) terminal.line('With one member down, this network decides nothing.');
   if (members.length > 1)
@@ -45,9 +61,16 @@ export function showRehearsal(terminal: Terminal, figures: Rehearsal): void {
   }
   terminal.line(`\nThe network by ${RULE_NAMES[rule]}, for each member's budget:`);
   showBudgets(terminal, budgets);
-  terminal.line(
-    "\nThe thresholds fit this table, so expect slightly worse figures on new records. For each member's config.yaml:",
+  showAmounts(
+    terminal,
+    'amounts',
+    budgets.map((row) => ({ ...row, name: `${row.falseAlarms} %, ${row.reviews} %` })),
   );
+  const fit =
+    time === undefined
+      ? 'fit this table, so expect slightly worse figures on new records'
+      : `were chosen on the ${plural(time.earlier, 'record')} before ${time.from}`;
+  terminal.line(`\nThe thresholds ${fit}. For each member's config.yaml:`);
   for (const { name, thresholds } of members) {
     terminal.line(`  # ${harmless(name)}`);
     printThresholds({ [kind]: thresholds! });

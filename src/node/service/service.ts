@@ -5,7 +5,7 @@
  */
 
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
-import { KIND_NAME } from '../../agent/proposals.ts';
+import { judgesOf, KIND_NAME } from '../../agent/proposals.ts';
 import { isLimited, type Submitter } from '../../api/access/scope.ts';
 import type { DecisionQuery, FinalOutcome, NetworkStatus } from '../../api/outcome.ts';
 import { fromHex } from '../../bytes.ts';
@@ -21,6 +21,7 @@ import type { Epochs } from '../history/epochs.ts';
 import type { EvidenceBook } from '../history/evidence-book.ts';
 import type { NodeLearning } from '../learning/node-learning.ts';
 import type { Reported } from '../learning/private-labels.ts';
+import { fieldsOf } from '../learning/source-reader.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { EventHub } from '../monitor/event-hub.ts';
 import type { NodeParts } from '../node-parts.ts';
@@ -196,18 +197,24 @@ export class NodeService {
     }
   }
 
-  /** The kinds that this node's models judge, each with the fields that they read. */
-  kinds(): { readonly kind: string; readonly fields: readonly Field[] }[] {
-    const byKind = Map.groupBy(this.#parts.agent.models?.() ?? [], ({ kind }) => kind);
-    return Array.from(byKind, ([kind, models]) => ({
+  /** The kinds that this node's models judge, also its shared ones. Each has the fields of each of its models, and all of them in one list. */
+  kinds(): { readonly kind: string; readonly fields: readonly Field[]; readonly models: readonly Field[][] }[] {
+    const own = (this.#parts.agent.models?.() ?? []).map(({ kind, reader }) => ({
       kind,
-      fields: models.flatMap(({ reader }) => reader?.fields ?? []).filter(({ path }) => path !== WHOLE_RECORD),
+      fields: reader?.fields ?? [],
     }));
+    const shared = this.learning.models.map(({ spec }) => ({ kind: spec.kind, fields: fieldsOf(spec.features) }));
+    return Array.from(new Set([...own, ...shared].map(({ kind }) => kind)), (kind) => {
+      const judges = [...judgesOf(own, kind), ...shared.filter((model) => model.kind === kind)];
+      const models = judges.map(({ fields }) => fields.filter(({ path }) => path !== WHOLE_RECORD));
+      return { kind, fields: models.flat(), models };
+    });
   }
 
   /** The kinds that this node's models are made for. */
   namedKinds(): string[] {
-    return this.kinds().flatMap(({ kind }) => (KIND_NAME.test(kind) ? [kind] : []));
+    const kinds = new Set(this.#parts.agent.models?.().map(({ kind }) => kind));
+    return [...kinds].filter((kind) => KIND_NAME.test(kind));
   }
 
   /** The short status for programs. */

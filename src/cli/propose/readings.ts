@@ -1,0 +1,75 @@
+/** Finds out which fields the models of a network read: from their files, and from the nodes. */
+import type { Field } from '../../agent/features/fields.ts';
+import type { HttpNode } from '../../client/http-node.ts';
+import { isPqError, PqError } from '../../errors.ts';
+import { errorLine } from '../exit.ts';
+
+/** The part of a model that says how to read a table. */
+export interface Reading {
+  readonly kind: string;
+  readonly fields: readonly Field[];
+}
+
+export async function readingOf(file: string): Promise<Reading> {
+  const { openModelFile } = await import('../../node/learning/learned-model.ts');
+  const { kind, reader } = await openModelFile(file, {});
+  return { kind, fields: reader.fields };
+}
+
+/** The models in these files, as far as this process can open them. */
+export async function readingsOf(files: readonly string[], say: (text: string) => void): Promise<Reading[]> {
+  const readings: Reading[] = [];
+  for (const file of files) {
+    try {
+      readings.push(await readingOf(file));
+    } catch (error) {
+      say(`The model ${file} cannot be opened here. ${errorLine(error)}`);
+    }
+  }
+  return readings;
+}
+
+export interface Told {
+  /** The models of each node that has answered. */
+  readonly nodes: readonly (readonly Reading[])[];
+  /** Why no node has answered. Undefined if one has. */
+  readonly error: unknown;
+}
+
+/** Asks all nodes. Never rejects. */
+export async function askForReadings(nodes: readonly HttpNode[]): Promise<Told> {
+  const asked = await Promise.allSettled(nodes.map(async (node) => readingsIn(await node.get('/v1/kinds'), node.url)));
+  const answers = asked.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
+  const errors: unknown[] = asked.flatMap((each) => (each.status === 'rejected' ? [each.reason] : []));
+  return { nodes: answers, error: answers.length > 0 ? undefined : (errors.find(willNotTell) ?? errors[0]) };
+}
+
+/** True if asking again is of no use: an earlier release tells only clients with the role `read`, and a proxy may pass on only the methods. */
+export function willNotTell(error: unknown): boolean {
+  if (!isPqError(error)) return false;
+  const isFinal = error.code === 'API_ANSWER' && Number(error.data.status) < 500;
+  return isFinal || error.code === 'CLIENT_DENIED' || error.code === 'API_PATH';
+}
+
+const isFields = (fields: unknown): fields is Field[] =>
+  Array.isArray(fields) &&
+  fields.every(
+    (field) => typeof field?.path === 'string' && (field.categories === undefined || Array.isArray(field.categories)),
+  );
+
+/** Throws `API_ANSWER`. */
+function readingsIn(answer: unknown, url: string): Reading[] {
+  const refuse = (): never => {
+    throw new PqError('API_ANSWER', `${url} does not list its kinds as a node does: check the address.`, {
+      url,
+      status: 200,
+    });
+  };
+  return (Array.isArray(answer) ? answer : refuse()).flatMap((entry) => {
+    const { kind, fields, models } = entry ?? {};
+    if (typeof kind !== 'string' || !isFields(fields)) return refuse();
+    // Earlier releases join the fields of a kind's models. Any optional one may then belong to a model that judges without it.
+    const each: unknown = models ?? Object.values(Object.groupBy(fields, ({ isOptional }) => String(isOptional)));
+    return Array.isArray(each) && each.every(isFields) ? each.map((own) => ({ kind, fields: own })) : refuse();
+  });
+}

@@ -1,0 +1,92 @@
+import { readFileSync } from 'node:fs';
+import { Command } from 'commander';
+import { afterEach, expect, test, vi } from 'vitest';
+import { addModelCommand } from '../../src/cli/commands/model.ts';
+import { addRehearseCommand } from '../../src/cli/commands/rehearse.ts';
+import { fileOf } from './table/files.ts';
+
+const MODEL = { kind: 'loan', input: ['default(risk, 0)'], weights: [1], bias: 0 };
+
+afterEach(() => vi.restoreAllMocks());
+
+async function pq(...args: string[]): Promise<string> {
+  let text = '';
+  for (const stream of [process.stdout, process.stderr])
+    vi.spyOn(stream, 'write').mockImplementation((piece) => {
+      text += piece;
+      return true;
+    });
+  const program = new Command();
+  addRehearseCommand(program);
+  addModelCommand(program);
+  await program.parseAsync(args, { from: 'user' });
+  return text;
+}
+
+async function rehearse(rows: readonly string[], ...args: string[]) {
+  const [model, json] = [fileOf(JSON.stringify(MODEL), 'model.json'), fileOf('')];
+  const text = await pq('rehearse', fileOf(rows.join('\n')), '--member', model, '--json', json, ...args);
+  return { text, figures: JSON.parse(readFileSync(json, 'utf8')) };
+}
+
+test('--amount sums what is caught, lost and wrongly blocked, and keeps unknown amounts apart', async () => {
+  const bad = ['9,0.10,1', '9,0.20,1', '9,,1', '-9,"1,200.50",1', '-9,-100,1'];
+  const good = ['9,$5,0', '-9,7,0', '0,3,0'];
+  const { text, figures } = await rehearse(
+    ['risk,paid,label', ...bad, ...good],
+    '--amount',
+    'paid',
+    '--keep-thresholds',
+  );
+  expect(figures.records).toBe(8);
+  expect(figures.quorum.amounts).toEqual({
+    caught: { sum: 0.3, unknown: 1 },
+    lost: { sum: 1300.5, unknown: 0 },
+    wronglyBlocked: { sum: null, unknown: 1 },
+    undecided: { sum: 3, unknown: 0 },
+  });
+  expect(text).toMatch(/network, quorum +0.3 \+ 1 unknown +1 300.50 +1 unknown +3.00/);
+  expect(text).toContain('The amount is unknown for 2 records, first in line 4');
+});
+
+test('--time chooses thresholds on the earlier rows and measures on the later ones, in any order of the file', async () => {
+  // In February, good records have the scores that bad ones had in January.
+  const january = ['-4,2024-01-05,0', '-3,2024-01-06,0', '0,2024-01-07,1', '1,2024-01-07,1'];
+  const february = ['0,2024-02-01,0', '-4,2024-02-01,0', '3,2024-02-02,1', '4,2024-02-03,1'];
+  const rows = [...january, '9,,0', '9,yesterday,0', ...february];
+  for (const order of [rows, rows.toReversed()]) {
+    const { text, figures } = await rehearse(['risk,day,label', ...order], '--time', 'day');
+    expect(figures).toMatchObject({ records: 4, time: { from: '2024-02-01', earlier: 4 } });
+    expect(figures.quorum).toMatchObject({ badRejected: 1, goodRejected: 0.5 });
+    expect(figures.members[0].thresholds).toEqual(
+      (await rehearse(['risk,day,label', ...january])).figures.members[0].thresholds,
+    );
+    expect(text).toContain('because the time is unknown: 2 records');
+  }
+});
+
+test.each([
+  { flag: '--amount', cells: ['$1', '$2', '$3', '$4'], code: 'RECORD_NUMBER' },
+  { flag: '--time', cells: ['a', 'b', 'c', 'd'], code: 'RECORD_TIME' },
+  { flag: '--time', cells: [5, 5, 5, 5], code: 'RECORD_TIME' },
+  { flag: '--time', cells: [3, 1, 4, 2], code: 'MODEL_LABELS' },
+])('$flag with the cells $cells is refused with $code', async ({ flag, cells, code }) => {
+  const rows = cells.map((cell, i) => `${i},${cell},${i % 2}`);
+  await expect(rehearse(['risk,x,label', ...rows], flag, 'x')).rejects.toMatchObject({ code });
+});
+
+test('a table without a column that a model takes as missing is not rehearsed, unless that is allowed', async () => {
+  const rows = ['Risk,label', '9,1', '-9,0'];
+  await expect(rehearse(rows)).rejects.toMatchObject({ code: 'RECORD_FIELD', data: { fields: ['risk'] } });
+  expect((await rehearse(rows, '--allow-missing', 'risk')).figures.records).toBe(2);
+});
+
+test('no calibration is fitted on a table without such a column', async () => {
+  const model = `${import.meta.dirname}/../agent/fixtures/trees/000-lightgbm-plain/model.txt`;
+  // LightGBM finds the column "Loan Amount" under its name Loan_Amount.
+  const table = fileOf('Loan Amount,Country,days,shop,grade,label\n1,DE,1,1,1,0');
+  await expect(pq('model', 'calibrate', model, table)).rejects.toMatchObject({
+    code: 'RECORD_FIELD',
+    data: { fields: ['country'] },
+  });
+});
