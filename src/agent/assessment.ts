@@ -18,6 +18,22 @@ export const GAP = {
   FAILED: 3,
 } as const;
 
+/** In place of p, for a proposal of another kind than the model's. */
+export const NOT_ASKED = -1;
+
+/** One model's part in an assessment. */
+export interface Voice {
+  readonly model: Model;
+  readonly p: Float64Array;
+  /** Its share of the pooled opinion, 0 … 1. */
+  readonly weight: number;
+}
+
+/** The voices in the answer of a model that has this share. */
+export function voicesOf(model: Model, { p, voices }: Assessment, share: number): readonly Voice[] {
+  return voices?.map((voice) => ({ ...voice, weight: share * voice.weight })) ?? [{ model, p, weight: share }];
+}
+
 /** The opinion of models on a list of proposals. */
 export interface Assessment {
   /** P(should be rejected) by the models that answered; NaN if none did. */
@@ -26,6 +42,8 @@ export interface Assessment {
   readonly gaps?: Uint8Array | undefined;
   /** For each proposal, the thresholds in the files of the models that gave its p. Absent if no file has any. */
   readonly thresholds?: readonly (Thresholds | undefined)[] | undefined;
+  /** The single models that were asked, if the answer is that of several or may be. */
+  readonly voices?: readonly Voice[] | undefined;
 }
 
 /** The calls to models that do not keep a budget themselves. Agents that share a model share its load. */

@@ -1,188 +1,205 @@
-/** The reasons for one agent's verdict on a record. They are computed on request, and nothing certifies them. */
-
+/** The reasons for one agent's verdict on a record. Nothing certifies them. */
 import { PqError } from '../errors.ts';
 import { assess } from './assessment.ts';
 import { type Budget, type Failure, failureText } from './budget.ts';
 import { logit } from './calibration.ts';
-import { cannotJudgeText, type Field, WHOLE_RECORD } from './features/fields.ts';
+import { cannotJudgeText } from './features/fields.ts';
 import type { Jury } from './jury.ts';
-import { type ModuleSet, type ModuleVerdict, sumOf } from './modules.ts';
-import { isRecord } from './onnx/card.ts';
+import type { Model } from './model.ts';
+import { modelKeyOf } from './model-source.ts';
+import type { ModuleSet, ModuleVerdict } from './modules.ts';
 import { VERDICT_NAMES, type Verdict } from './opinion.ts';
-import type { ProposalData } from './proposals.ts';
+import { type Policy, thresholdsIn } from './policy.ts';
+import { type Contribution, exactContributions, replacedContributions, type Subject } from './reasons/contributions.ts';
+import { Basis, type Grounds, groundsOf, type Score } from './reasons/grounds.ts';
+import { type Data, plainName } from './reasons/leaves.ts';
+import type { Wording } from './reasons/reason-card.ts';
+import { References } from './reasons/reference.ts';
 import type { Thresholds } from './thresholds.ts';
 import { voteOn } from './vote.ts';
 
-/** Number of approved records whose values stand in for a field. */
-export const REFERENCE_RECORDS = 8;
 const STRONGEST_FIELDS = 3;
+/** Number of contributions that are listed for each side. */
+const LISTED_PER_SIDE = 8;
+/** Number of given records whose values stand in for a field. */
+const GIVEN_REFERENCES = 8;
 /** Time for one explanation, milliseconds. */
 export const EXPLANATION_MS = 20_000;
-/** A longer reason of a module is cut. */
-const MAX_REASON_LENGTH = 500;
-/** Further fields of a record are not tried. */
-const MAX_FIELDS = 512;
-/** Number of changed records that the models get at once. Votes on other records take turns with these calls. */
-const VARIANTS_PER_CALL = 64;
+/** If a model's score differs by more log-odds from that of the vote, its fields are not the reasons of the vote. */
+const MAX_SCORE_CHANGE = 0.05;
 
-type Data = ProposalData['data'];
-
-/** A field that moves the score of a record. */
-export interface FieldEffect {
+/** A field that moves the score of a record. `code` and `text` come from the model's card, for a field that speaks for rejection. */
+export interface FieldEffect extends Wording {
   /** Such as `applicant.risk`. */
   readonly field: string;
   /** Its value in the record, as JSON. */
   readonly value: string;
-  /** The log-odds that this value adds, compared with the values of approved records. Positive speaks for rejection. */
+  /** True if the record has no value for it. `value` is `null` then. */
+  readonly absent?: true;
+  /** The log-odds that this value adds, compared with a usual record. Positive speaks for rejection. */
   readonly effect: number;
 }
 
-/** The reasons of one agent, from its present models and modules. */
+/** The reasons of one agent. */
 export interface Explanation {
   readonly verdict: 'approve' | 'reject' | 'abstain';
   /** P(should be rejected) of all models together; null if none gave a number. */
   readonly p: number | null;
   readonly thresholds: Thresholds;
-  /** The agent's own models for this kind. `p` is null where a model gave no number. */
+  /** The models for this kind. `p` is null where a model gave no number. */
   readonly models: readonly { readonly name: string; readonly sha256: string; readonly p: number | null }[];
   /** The modules that approved or rejected. */
   readonly modules: readonly (ModuleVerdict & { readonly name: string })[];
   /** Up to three, the strongest first. */
   readonly fields: readonly FieldEffect[];
+  /** Up to eight fields that speak for rejection and eight that speak against it, the strongest first. */
+  readonly contributions: readonly FieldEffect[];
   /** Limits of this explanation, and problems of the models, for people. */
   readonly notes: readonly string[];
 }
 
-/** A record to explain, and the records to compare it with. */
-export interface Explained {
-  readonly item: ProposalData;
-  /** Data of approved records of the same kind. */
-  readonly approved: readonly Data[];
-  /** The same record with other data. */
-  readonly withData: (data: Data) => ProposalData;
+/** A record to explain. */
+export interface Explained extends Subject {
+  /** The source of the reference, or the data of records to compare with. */
+  readonly references: References | readonly Data[];
 }
 
-/** The parts of an agent that judge the record. */
+/** The models and modules of a policy. */
 export interface Judges {
+  readonly policy: Policy;
   readonly jury: Jury;
   readonly modules: ModuleSet;
-  readonly confidenceThreshold: number;
-  readonly thresholds: Thresholds | undefined;
-  readonly budget: Budget;
 }
 
-/** Throws `MODEL_LATE` if the models have no time for the record itself. */
-export async function explain(judges: Judges, explained: Explained): Promise<Explanation> {
-  const { jury, modules, confidenceThreshold, thresholds } = judges;
+/** Finds a model by its key; undefined if it is not kept. */
+export type ModelFinder = (key: string) => Promise<Model | undefined>;
+
+/** Judges the record now, and explains that verdict. Throws `MODEL_LATE`. */
+export async function judgeAndExplain(judges: Judges, explained: Explained, budget: Budget): Promise<Explanation> {
+  const { policy, jury, modules } = judges;
   const { item } = explained;
-  const notes = new Set<string>();
+  const failures = new Set<string>();
   const onFailure = (failure: Failure): void =>
-    void notes.add(`${failure.source} ${failureText(failure, judges.budget.limitMs)}.`);
-  const budget = { ...judges.budget, onFailure };
-  const own = jury.ownFor(item.kind);
-  const models = jury.models.filter(({ kind }) => kind === own?.kind);
-  const [assessment, verdicts, ...scores] = await Promise.all([
-    jury.assess([item], budget),
-    modules.verdictsOn(item, budget),
-    ...models.map((model) => assess(model, [item], budget)),
-  ]);
-  if (assessment === null) throw new PqError('MODEL_LATE', 'The models are too busy to explain: ask again later.');
-  const vote = voteOn({ assessment, sums: [sumOf([...verdicts.values()])] }, confidenceThreshold, () => thresholds);
-  for (const { name, reader } of models) {
-    const unread = reader?.missing(item) ?? [];
-    if (unread.length > 0) notes.add(`The model ${name} ${cannotJudgeText(unread)}.`);
+    void failures.add(`${failure.source} ${failureText(failure, budget.limitMs)}.`);
+  const own = { ...budget, onFailure };
+  const [assessment, sums] = await Promise.all([jury.assess([item], own), modules.ask([item], own)]);
+  if (assessment === null || sums === null) throw busy();
+  const thresholds = thresholdsIn(policy.thresholds, item.kind);
+  const opinion = voteOn({ assessment, sums }, policy.confidenceThreshold, () => thresholds);
+  const basis = new Basis(policy, { assessment, sums }, undefined);
+  const verdict = VERDICT_NAMES[opinion.verdicts[0] as Verdict];
+  const grounds = groundsOf(policy, item.kind, { verdict, p: basis.pAt(0), details: basis.detailsAt(0, item.kind) });
+  const find: ModelFinder = async (key) => basis.voices.find(({ model }) => modelKeyOf(model) === key)?.model;
+  const explanation = await explain(grounds, explained, { find, budget, isFresh: true });
+  return { ...explanation, notes: [...failures, ...explanation.notes] };
+}
+
+interface Means {
+  readonly find: ModelFinder;
+  readonly budget: Budget;
+  /** True if the scores were computed a moment ago, and need no check. */
+  readonly isFresh?: boolean;
+}
+
+/** Adds the contributions of the fields to the facts of a vote. Throws `MODEL_LATE` if the models have no time for the record itself. */
+export async function explain(grounds: Grounds, explained: Explained, means: Means): Promise<Explanation> {
+  const { verdict, p, thresholds, scores, modules } = grounds;
+  const notes = new Set<string>();
+  if (grounds.failed) notes.add('A model or module was late or failed on this record, so it could not be approved.');
+  const heardWeight = scores.reduce((sum, score) => sum + (score.p === null ? 0 : score.weight), 0);
+  const sums = new Map<string, Contribution & Wording>();
+  let isWhole = true;
+  for (const score of scores) {
+    const parts = await contributionsOf(score, explained, means, notes);
+    // The fields of the other models alone might name the wrong cause.
+    isWhole &&= parts !== null;
+    for (const part of parts ?? []) {
+      const before = sums.get(part.field);
+      const effect = (before?.effect ?? 0) + (part.effect * score.weight) / heardWeight;
+      sums.set(part.field, { ...part, ...before, effect });
+    }
   }
-  const p = numberIn(assessment.p);
-  const read = models.every(({ reader }) => reader !== undefined) ? own?.reader.fields : undefined;
-  const score = async (items: readonly ProposalData[]) => (await jury.assess(items, judges.budget))?.p ?? null;
-  const fields = p === null ? [] : await strongestFields(explained, p, read, score);
-  if (fields === null) notes.add('The models are too slow to try each field.');
-  if (p !== null && explained.approved.length === 0)
-    notes.add('There is no approved record to compare the fields with.');
+  const all = isWhole ? Array.from(sums.values(), shown).sort((a, b) => Math.abs(b.effect) - Math.abs(a.effect)) : [];
+  const listed = [1, -1].flatMap((side) => all.filter(({ effect }) => side * effect > 0).slice(0, LISTED_PER_SIDE));
+  const contributions = all.filter((each) => listed.includes(each));
   return {
-    verdict: VERDICT_NAMES[vote.verdicts[0] as Verdict],
-    p,
-    thresholds: thresholds ??
-      assessment.thresholds?.[0] ?? {
-        approveBelow: Number((1 - confidenceThreshold).toPrecision(12)),
-        rejectAbove: confidenceThreshold,
-      },
-    models: models.map(({ name, sha256 }, i) => ({ name, sha256, p: numberIn(scores[i]?.p) })),
-    modules: [...verdicts].flatMap(([name, given]) =>
-      given === null || given.verdict === 'abstain' ? [] : [{ name, ...shown(given) }],
-    ),
-    fields: fields ?? [],
+    ...{ verdict, p, thresholds, modules, contributions },
+    models: scores.map(({ name, sha256, p }) => ({ name, sha256, p })),
+    fields: contributions.slice(0, STRONGEST_FIELDS),
     notes: [...notes],
   };
 }
 
-function numberIn(scores: Float64Array | undefined): number | null {
-  return scores === undefined || Number.isNaN(scores[0]) ? null : scores[0]!;
-}
-
-function shown({ verdict, weight, reason }: ModuleVerdict): ModuleVerdict {
-  return { verdict, weight, ...(typeof reason === 'string' && { reason: reason.slice(0, MAX_REASON_LENGTH) }) };
-}
-
-/**
- * Replaces each field by its values in the approved records, and scores again. `p`: the record's score. `read`: the fields that the models
- * read; undefined if that is unknown. `score` gives null when time is up, and then the result is null.
- */
-async function strongestFields(
-  { item, approved, withData }: Explained,
-  p: number,
-  read: readonly Field[] | undefined,
-  score: (items: readonly ProposalData[]) => Promise<Float64Array | null>,
-): Promise<FieldEffect[] | null> {
-  const isRead = (steps: readonly string[]): boolean => {
-    const name = steps.join('.');
-    return read?.some(({ path }) => path === WHOLE_RECORD || path === name || path.startsWith(`${name}.`)) ?? true;
+function shown({ field, value, effect, code, text }: Contribution & Wording): FieldEffect {
+  return {
+    field,
+    value: JSON.stringify(value ?? null),
+    ...(value === undefined && { absent: true }),
+    effect: Number(effect.toFixed(3)),
+    ...(effect > 0 && { ...(code && { code }), ...(text && { text }) }),
   };
-  const leaves = leavesOf(item.data);
-  // A model without a card knows its fields by other names.
-  const paths = (leaves.some(isRead) ? leaves.filter(isRead) : leaves).slice(0, MAX_FIELDS);
-  const references = approved.slice(0, REFERENCE_RECORDS);
-  const variants = paths.flatMap((steps, place) => {
-    const own = JSON.stringify(valueAt(item.data, steps));
-    const values = references.map((data) => valueAt(data, steps));
-    return values.flatMap((value) => (JSON.stringify(value) === own ? [] : [{ place, steps, value }]));
-  });
-  const sums = new Float64Array(paths.length);
-  for (let from = 0; from < variants.length; from += VARIANTS_PER_CALL) {
-    const some = variants.slice(from, from + VARIANTS_PER_CALL);
-    const scores = await score(some.map(({ steps, value }) => withData(withValue(item.data, steps, value))));
-    if (scores === null) return null;
-    for (const [i, { place }] of some.entries())
-      if (!Number.isNaN(scores[i])) sums[place]! += logit(p) - logit(scores[i]!);
+}
+
+/** The contributions of one model, with the wording of its card. Null if they cannot be known; `notes` then says why. */
+async function contributionsOf(
+  { key, name, p, weight }: Score,
+  explained: Explained,
+  { find, budget, isFresh = false }: Means,
+  notes: Set<string>,
+): Promise<(Contribution & Wording)[] | null> {
+  const { item } = explained;
+  const unknown = (why: string): null => {
+    notes.add(why);
+    return null;
+  };
+  if (weight === 0) {
+    notes.add(`The model ${name} had no vote, because it had become much worse than its card says.`);
+    return [];
   }
-  const effects = paths.map((steps, place) => ({
-    field: steps.join('.'),
-    value: JSON.stringify(valueAt(item.data, steps)),
-    effect: Number((sums[place]! / references.length).toFixed(3)),
-  }));
-  const moving = effects.filter(({ effect }) => Math.abs(effect) > 0);
-  return moving.sort((a, b) => Math.abs(b.effect) - Math.abs(a.effect)).slice(0, STRONGEST_FIELDS);
-}
-
-/** The paths of all values that are no objects. A list counts as one value. */
-function leavesOf(data: Data): string[][] {
-  const leaves: string[][] = [];
-  const open: (readonly [string[], unknown])[] = [[[], data]];
-  for (const [steps, value] of open) {
-    if (!isRecord(value)) leaves.push(steps);
-    else for (const [name, inner] of Object.entries(value)) open.push([[...steps, name], inner]);
+  const model = await find(key);
+  if (p === null) {
+    const unread = model?.reader?.missing(item) ?? [];
+    if (unread.length > 0) notes.add(`The model ${name} ${cannotJudgeText(unread)}.`);
+    return [];
   }
-  return leaves.filter((steps) => valueAt(data, steps) !== undefined);
+  if (model === undefined) return unknown(`The fields are unknown, because no copy of the model ${name} is kept.`);
+  const now = isFresh ? p : (await assess(model, [item], budget))?.p[0];
+  if (now === undefined) throw busy();
+  if (!(Math.abs(logit(now) - logit(p)) <= MAX_SCORE_CHANGE))
+    return unknown(`The fields are unknown, because the model ${name} does not repeat the score of the vote.`);
+  const parts = await measure(model, explained, now, budget, notes);
+  if (parts === null) return unknown('The models are too slow to try each field.');
+  if (parts === undefined) return unknown('There is no approved record to compare the fields with.');
+  const wordings = model.reasonCard?.wordings ?? new Map<string, Wording>();
+  const plain = new Map(Array.from(wordings, ([field, wording]) => [plainName(field), wording]));
+  return parts.map((part) => ({ ...part, ...(wordings.get(part.field) ?? plain.get(plainName(part.field))) }));
 }
 
-function valueAt(data: Data, steps: readonly string[]): unknown {
-  return steps.reduce<unknown>((at, step) => (isRecord(at) && Object.hasOwn(at, step) ? at[step] : undefined), data);
+/** Null when the time is up, and undefined without a reference. */
+async function measure(
+  model: Model,
+  explained: Explained,
+  p: number,
+  budget: Budget,
+  notes: Set<string>,
+): Promise<Contribution[] | null | undefined> {
+  const { item, references: source } = explained;
+  if (model.contributionsInBudget !== undefined)
+    return exactContributions({ contributionsInBudget: model.contributionsInBudget.bind(model) }, item, budget);
+  const against = (references: readonly Data[], named = false): Promise<Contribution[] | null> | undefined =>
+    references.length === 0 ? undefined : replacedContributions(model, explained, { p, references, named }, budget);
+  const stated = model.reasonCard?.reference;
+  if (!(source instanceof References)) return against(source.slice(0, GIVEN_REFERENCES));
+  const contributions = stated && (await against([stated], true));
+  // An older card may use the name for notes, which name no field of the model.
+  if (contributions !== undefined && contributions?.length !== 0) return contributions;
+  const usual = source.of(item.kind, model.reader?.fields);
+  if (usual === undefined) return undefined;
+  const records = usual.records === 1 ? '1 approved record' : `${usual.records} approved records`;
+  notes.add(`Fields are compared with a fixed reference, made from ${records}.`);
+  return against([usual.data]);
 }
 
-/** A copy in which one value is replaced. `undefined` removes it. */
-function withValue(data: Data, steps: readonly string[], value: unknown): Data {
-  return steps.reduceRight((inner, step, depth) => {
-    const { [step]: _, ...others } = valueAt(data, steps.slice(0, depth)) as Data;
-    return inner === undefined ? others : { ...others, [step]: inner };
-  }, value) as Data;
+function busy(): PqError {
+  return new PqError('MODEL_LATE', 'The models are too busy to explain: ask again later.');
 }

@@ -3,7 +3,7 @@
  * network may vote too.
  */
 import { PqError } from '../errors.ts';
-import { type Assessment, unknown } from './assessment.ts';
+import { type Assessment, NOT_ASKED, unknown, type Voice } from './assessment.ts';
 import type { Budget } from './budget.ts';
 import { LESSON_ITEMS, MAX_LESSONS } from './limits.ts';
 import type { Model } from './model.ts';
@@ -87,6 +87,7 @@ export class Jury {
     }
     const [p, gaps] = [unknown(items), new Uint8Array(items.length)];
     const thresholds: (Thresholds | undefined)[] = [];
+    const voices: Voice[] = [];
     const judges = new Map(Array.from(new Set(items.map(({ kind }) => kind)), (kind) => [kind, this.#judgeOf(kind)]));
     const scored = await Promise.all(
       [...Map.groupBy(items.keys(), (i) => judges.get(items[i]!.kind))].map(async ([judge, places]) => {
@@ -99,10 +100,15 @@ export class Jury {
           gaps[place] = answer.gaps?.[i] ?? 0;
           thresholds[place] = answer.thresholds?.[i];
         }
+        for (const voice of answer.voices ?? []) {
+          const all = new Float64Array(items.length).fill(NOT_ASKED);
+          for (const [i, place] of places.entries()) all[place] = voice.p[i]!;
+          voices.push({ ...voice, p: all });
+        }
         return true;
       }),
     );
-    return scored.includes(false) ? null : { p, gaps, thresholds };
+    return scored.includes(false) ? null : { p, gaps, thresholds, voices };
   }
 
   /** True if a model, own or shared, is for data of this kind. */

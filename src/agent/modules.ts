@@ -1,4 +1,5 @@
 /** Modules: checks that the operator wrote. Their verdicts are added to the model's, each with a weight. */
+import { createHash } from 'node:crypto';
 import { PqError } from '../errors.ts';
 import { reportFailures } from './assessment.ts';
 import type { Budget } from './budget.ts';
@@ -24,12 +25,29 @@ export interface ModuleVerdict {
 /** Judges one proposal. It runs in the validator's process, so it must not compute for long; waiting is fine. */
 export type Module = (item: ProposalData, context: ModuleContext) => ModuleVerdict | Promise<ModuleVerdict>;
 
+export interface NamedVerdict extends ModuleVerdict {
+  readonly name: string;
+}
+
+/** A module as a policy describes it. */
+export interface PolicyModule {
+  readonly name: string;
+  /** Null for every kind. */
+  readonly kinds: readonly string[] | null;
+  /** Its verdict, if that is the same on all proposals. */
+  readonly verdict?: ModuleVerdict;
+  /** SHA-256 of the source text of its function, in hex. */
+  readonly sha256?: string;
+}
+
 /** Weighted sums of the modules' verdicts on one proposal. */
 export interface ModuleSum {
   readonly weight: number;
   readonly rejectWeight: number;
   /** True if a module was late, threw, or gave a malformed verdict. */
   readonly hasFailed: boolean;
+  /** The modules that are functions, and approved or rejected. */
+  readonly fired?: readonly NamedVerdict[];
 }
 
 /** The operator's say on changes of the committee. A module without kinds was written for records: it may reject a change, but not approve it. */
@@ -44,6 +62,8 @@ export interface UpgradeGuard {
 
 export const NO_MODULES: ModuleSum = { weight: 0, rejectWeight: 0, hasFailed: false };
 
+/** A longer reason of a module is cut. */
+const MAX_REASON_LENGTH = 500;
 const VERDICTS: readonly unknown[] = ['approve', 'reject', 'abstain'];
 const FORM = `return { verdict: 'approve', 'reject' or 'abstain', weight: 0 to ${MAX_MODULE_WEIGHT} }`;
 
@@ -63,7 +83,8 @@ interface Entry {
   readonly calls: CallQueue;
 }
 
-const isAsked = ({ kinds }: Entry, kind: string): boolean => kinds === null || kinds.includes(kind);
+export const isAsked = ({ kinds }: Pick<Entry, 'kinds'>, kind: string): boolean =>
+  kinds === null || kinds.includes(kind);
 
 export class ModuleSet {
   readonly #modules = new Map<string, Entry>();
@@ -97,6 +118,15 @@ export class ModuleSet {
     return this.#modules.size;
   }
 
+  describe(): PolicyModule[] {
+    return Array.from(this.#modules, ([name, { module, kinds }]) => {
+      if (typeof module === 'function')
+        return { name, kinds, sha256: createHash('sha256').update(String(module)).digest('hex') };
+      const { name: _, ...verdict } = shownVerdict(name, module);
+      return { name, kinds, verdict };
+    });
+  }
+
   /** The kinds that some modules are limited to. */
   get kinds(): string[] {
     return [...this.#modules.values()].flatMap(({ kinds }) => kinds ?? []);
@@ -125,6 +155,7 @@ export class ModuleSet {
     if (!sums.values().some((sum) => sum === null)) return items.map(({ kind }) => sums.get(kind)!);
     const given = items.map((): (ModuleVerdict | null)[] => []);
     const ignored = new Map<number, string>();
+    const fired = new Map<number, NamedVerdict[]>();
     const answered = await Promise.all(
       Array.from(this.#modules, async ([name, entry]) => {
         const places = [...items.keys()].filter((i) => isAsked(entry, items[i]!.kind));
@@ -134,6 +165,8 @@ export class ModuleSet {
           if (verdict?.verdict === 'approve' && entry.kinds === null && this.isGuarded(asked[i]!))
             ignored.set(places[i]!, name);
           else given[places[i]!]!.push(verdict);
+          if (verdict !== null && verdict.verdict !== 'abstain' && typeof entry.module === 'function')
+            fired.set(places[i]!, [...(fired.get(places[i]!) ?? []), shownVerdict(name, verdict)]);
         }
         return verdicts !== null;
       }),
@@ -141,14 +174,8 @@ export class ModuleSet {
     for (const [i, item] of items.entries()) {
       if (this.isGuarded(item)) given[i]!.push(this.#operatorVerdict(item, ignored.get(i)));
     }
-    return answered.includes(false) ? null : given.map(sumOf);
-  }
-
-  /** The verdict of each module on one record; null for a module that failed or was late. Never rejects. */
-  async verdictsOn(item: ProposalData, budget: Budget): Promise<Map<string, ModuleVerdict | null>> {
-    const asked = [...this.#modules].filter(([, entry]) => isAsked(entry, item.kind));
-    const verdicts = await Promise.all(asked.map(([name, entry]) => this.#askOne(name, entry, [item], budget)));
-    return new Map(asked.map(([name], i) => [name, verdicts[i]?.[0] ?? null]));
+    if (answered.includes(false)) return null;
+    return given.map((verdicts, i) => (fired.has(i) ? { ...sumOf(verdicts), fired: fired.get(i)! } : sumOf(verdicts)));
   }
 
   /** A change that the operator has not approved is rejected, unless a module was written to judge such changes. */
@@ -191,7 +218,12 @@ function isVerdict(given: unknown): given is ModuleVerdict {
   return VERDICTS.includes(verdict) && typeof weight === 'number' && weight >= 0 && weight <= MAX_MODULE_WEIGHT;
 }
 
-export function sumOf(verdicts: readonly (ModuleVerdict | null)[]): ModuleSum {
+/** Without the other properties that a module may have given its verdict. */
+export function shownVerdict(name: string, { verdict, weight, reason }: ModuleVerdict): NamedVerdict {
+  return { name, verdict, weight, ...(typeof reason === 'string' && { reason: reason.slice(0, MAX_REASON_LENGTH) }) };
+}
+
+function sumOf(verdicts: readonly (ModuleVerdict | null)[]): ModuleSum {
   let weight = 0;
   let rejectWeight = 0;
   for (const given of verdicts) {

@@ -9,10 +9,12 @@ import type { FieldReader } from './features/fields.ts';
 import { NumericInput, numbersOf } from './features/numeric-input.ts';
 import { MAX_CARD_BYTES } from './limits.ts';
 import type { Model } from './model.ts';
+import type { ModelSource } from './model-source.ts';
 import { brierOfCard, parseCard, parseJson } from './onnx/card.ts';
 import { sha256 } from './onnx/parse.ts';
 import { readBounded } from './onnx/read-bounded.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
+import { type ReasonCard, reasonCardOf } from './reasons/reason-card.ts';
 import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import { fitNetwork, type TrainingMetrics, type TrainingOptions } from './training/fit.ts';
 import type { LabelledRecord } from './training/labelled-records.ts';
@@ -44,6 +46,10 @@ export class SimpleModel implements Model {
   readonly sha256: string;
   readonly brier: number | undefined;
   readonly thresholds: Thresholds | undefined;
+  /** @internal */
+  readonly source: ModelSource;
+  /** @internal */
+  readonly reasonCard: ReasonCard;
   /** The features, in the order of the weights. */
   readonly input: string | readonly string[];
   readonly #bytes: Uint8Array;
@@ -60,6 +66,8 @@ export class SimpleModel implements Model {
     this.sha256 = sha256(bytes);
     this.brier = brierOfCard(card);
     this.thresholds = thresholdsOfFile(card.facts);
+    this.source = { file: () => bytes };
+    this.reasonCard = reasonCardOf(card.facts);
     this.#bytes = bytes;
     this.#numeric = new NumericInput(card);
     this.input = card.input!;

@@ -1,5 +1,7 @@
 /** The trees of LightGBM or XGBoost as a judge of proposals, from the library's own file. They run in the pool. */
 import { createHash } from 'node:crypto';
+import { resolve } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isPqError, PqError } from '../errors.ts';
 import type { Budget } from './budget.ts';
 import { exampleOr } from './example-file.ts';
@@ -7,7 +9,8 @@ import type { Extractor } from './features/extractor.ts';
 import { FieldReader } from './features/fields.ts';
 import { SpacedNameReader } from './features/spaced-names.ts';
 import { MAX_TREE_FILE_BYTES } from './limits.ts';
-import type { Model } from './model.ts';
+import type { FeatureEffect, Model } from './model.ts';
+import type { ModelSource } from './model-source.ts';
 import { brierOfCard, type Card, cardBeside, type FoundCard, requireHash } from './onnx/card.ts';
 import { sha256 } from './onnx/parse.ts';
 import { readBounded } from './onnx/read-bounded.ts';
@@ -15,6 +18,7 @@ import type { OnnxModelOptions } from './onnx-model.ts';
 import type { ModelPool } from './processes/pool.ts';
 import { startSharedPool } from './processes/shared-pool.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
+import { type ReasonCard, reasonCardOf } from './reasons/reason-card.ts';
 import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import type { TrainedTrees } from './trees/trained.ts';
 import { readTrees } from './trees/tree-file.ts';
@@ -24,6 +28,15 @@ import { type TreePlan, TreeScorer } from './trees/tree-scorer.ts';
 /** Options of {@link TreeModel.open}. */
 export type TreeModelOptions = Omit<OnnxModelOptions, 'allowOperators'>;
 
+interface TreeFile {
+  readonly name: string;
+  readonly file: string;
+  readonly hash: string;
+}
+
+/** Nodes whose contributions are computed in one turn of the event loop. That takes about a millisecond. */
+const NODES_PER_TURN = 2048;
+
 /** A binary classifier of LightGBM (`model.txt`) or XGBoost (`model.json`, `model.ubj`). It needs no card. */
 export class TreeModel implements Model {
   readonly name: string;
@@ -31,6 +44,10 @@ export class TreeModel implements Model {
   readonly sha256: string;
   readonly brier: number | undefined;
   readonly thresholds: Thresholds | undefined;
+  /** @internal */
+  readonly source: ModelSource;
+  /** @internal */
+  readonly reasonCard: ReasonCard;
   readonly library: 'LightGBM' | 'XGBoost';
   /** The number of trees that count. */
   readonly trees: number;
@@ -48,13 +65,15 @@ export class TreeModel implements Model {
   readonly #scorer: TreeScorer;
   readonly #reader: FieldReader;
 
-  private constructor(name: string, hash: string, trained: TrainedTrees, found: FoundCard | null, pool: ModelPool) {
+  private constructor({ name, file, hash }: TreeFile, trained: TrainedTrees, found: FoundCard | null, pool: ModelPool) {
     const card: Card = found?.card ?? { facts: {} };
     this.name = name;
     this.kind = card.kind ?? ANY_KIND;
     this.sha256 = hash;
     this.brier = brierOfCard(card);
     this.thresholds = thresholdsOfFile(card.facts);
+    this.source = { file: resolve(file), card: found?.card };
+    this.reasonCard = reasonCardOf(card.facts);
     this.library = trained.library;
     this.trees = trained.ensemble.roots.length;
     this.card = found;
@@ -88,7 +107,7 @@ export class TreeModel implements Model {
     requireHash(found?.card, hash, file);
     const pool = options.pool ?? (await startSharedPool());
     try {
-      const model = new TreeModel(options.name ?? path, hash, trained, found, pool);
+      const model = new TreeModel({ name: options.name ?? path, file, hash }, trained, found, pool);
       await pool.load(model.#key, new Uint8Array(0), model.plan);
       return model;
     } catch (error) {
@@ -137,6 +156,22 @@ export class TreeModel implements Model {
     const row = this.#reader.read(item);
     const values = row && this.#scorer.contributions([row]);
     return values === null || values.some(Number.isNaN) ? null : values;
+  }
+
+  /** Like {@link contributions}, for a few trees at a time, so that no vote waits for it. @internal */
+  async contributionsInBudget(item: ProposalData, { untilMs, signal }: Budget): Promise<FeatureEffect[] | null> {
+    const row = this.#reader.read(item);
+    if (row === null) return [];
+    const { roots, lefts } = this.plan.ensemble;
+    const treesPerTurn = Math.ceil((NODES_PER_TURN * roots.length) / lefts.length);
+    const sums = new Float64Array(this.input.length);
+    for (let from = 0; from < roots.length; from += treesPerTurn) {
+      await nextTurn();
+      if (signal.aborted || performance.now() > untilMs) return null;
+      const some = this.#scorer.contributions([row], roots.subarray(from, from + treesPerTurn));
+      for (const [column, effect] of some.entries()) sums[column]! += effect;
+    }
+    return this.input.map((name, column) => ({ name, paths: this.#scorer.pathsOf(column), effect: sums[column]! }));
   }
 
   expectedMs(waiting: ReadonlyMap<number, number>, owner: number): number {

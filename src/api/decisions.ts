@@ -5,6 +5,7 @@ import { fileNameOf, withoutFolders } from '../client/file-names.ts';
 import type { MemberVotes } from '../client/learning.ts';
 import { PqError } from '../errors.ts';
 import type { Visibility } from '../node/owners/visibility.ts';
+import type { Period } from '../node/policies/periods.ts';
 import type { RecordResult, WaitOptions } from '../node/service/records.ts';
 import type { NodeService } from '../node/service/service.ts';
 import type { Caller } from './access/access.ts';
@@ -21,6 +22,7 @@ import {
   type EpochsResponseSchema,
   type EventSchema,
   type ExplainRequest,
+  type ExplainResponse_PolicySchema,
   type ExplainResponseSchema,
   type GetRequest,
   type GetReviewRequest,
@@ -196,11 +198,13 @@ export class DecisionsService {
     const visibility = this.#visibilityOf(caller);
     // Reasons quote the record. Without the role `read`, a reviewer sees only the records that have a case.
     if (!caller.roles.includes('read')) await this.#service().reviews.show(id.toLowerCase(), false, visibility);
-    const { verdict, vote, changed, p, thresholds, models, modules, fields, notes } =
+    const { verdict, vote, changed, p, thresholds, models, modules, fields, contributions, notes, period } =
       await this.#service().reasons.explain(id, visibility);
     const shown = (note: string): string => withoutFolders(note, { models: models.map(({ name }) => name) });
     return {
       ...{ verdict: VERDICTS[verdict], changed, ...thresholds, fields: [...fields], notes: notes.map(shown) },
+      contributions: [...contributions],
+      ...(period && { policy: policyMessageOf(period) }),
       ...(vote !== null && { vote: VERDICTS[vote] }),
       ...(p !== null && { p }),
       models: models.map(({ p, name, sha256 }) => ({ name: fileNameOf(name), sha256, ...(p !== null && { p }) })),
@@ -313,4 +317,14 @@ function resultOf(
     return { id: outcome?.id ?? result.id, proposal: outcome && proposalFor(caller, outcome), ...made };
   }
   return { code: result.code, message: escapeControls(result.message), winner: result.winner ?? '' };
+}
+
+function policyMessageOf({ policy, fromMs, untilMs }: Period): MessageInitShape<typeof ExplainResponse_PolicySchema> {
+  return {
+    id: policy.id,
+    fromTime: timestampFromMs(fromMs),
+    ...(untilMs !== undefined && { untilTime: timestampFromMs(untilMs) }),
+    models: policy.models.map(({ name, sha256 }) => ({ name: fileNameOf(name), sha256 })),
+    modules: policy.modules.map(({ name }) => name),
+  };
 }

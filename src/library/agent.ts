@@ -1,9 +1,10 @@
 import { Agent as BaseAgent, type OwnVerdict } from '../agent/agent.ts';
 import { exampleOr } from '../agent/example-file.ts';
-import { type Explanation, REFERENCE_RECORDS } from '../agent/explanation.ts';
+import type { Explanation } from '../agent/explanation.ts';
 import type { Model } from '../agent/model.ts';
 import type { OpenModelOptions } from '../agent/model-file.ts';
 import type { ProposalData } from '../agent/proposals.ts';
+import { REFERENCE_RECORDS, type Reference, References } from '../agent/reasons/reference.ts';
 import { type FeedbackRecord, shouldReject } from '../agent/training/labelled-records.ts';
 import type { Outcome } from '../api/outcome.ts';
 import type { JsonRecord } from '../app/record-format.ts';
@@ -21,6 +22,7 @@ type AgentNode = Pick<OwnNode, 'propose' | 'addTrainingData' | 'syncSharedMemory
 
 /** Number of kinds for which an agent without a node keeps approved records. */
 const MAX_REMEMBERED_KINDS = 64;
+const MAX_REFERENCES = 1024;
 
 /**
  * The AI half of a validator: its models and modules, and the way to have the whole network decide.
@@ -41,7 +43,9 @@ export class Agent extends BaseAgent {
   #isClaimed = false;
   /** The newest records that {@link validateProposal} approved, by kind. */
   readonly #approved = new BoundedMap<string, readonly JsonRecord[]>(MAX_REMEMBERED_KINDS);
-  #approvedOf = (kind: string): readonly JsonRecord[] => this.#approved.get(kind) ?? [];
+  #references = new References(new BoundedMap<string, Reference>(MAX_REFERENCES), (kind) =>
+    (this.#approved.get(kind) ?? []).map(({ data }) => data),
+  );
 
   /** For `startNode`: throws `AGENT_IN_USE` the second time. @internal */
   claim(): void {
@@ -52,9 +56,9 @@ export class Agent extends BaseAgent {
   }
 
   /** For `startNode`: the node that this agent belongs to. Returns how many training data no shared model of its network reads. @internal */
-  attach(node: AgentNode, approvedOf: (kind: string) => readonly JsonRecord[]): number {
+  attach(node: AgentNode, references: References): number {
     this.#node = node;
-    this.#approvedOf = approvedOf;
+    this.#references = references;
     const unused = this.#waiting.filter((data) => !node.addTrainingData(data));
     this.#waiting = [];
     return unused.length;
@@ -66,12 +70,13 @@ export class Agent extends BaseAgent {
   }
 
   /**
-   * The reasons for this agent's verdict on a record: scores, thresholds, the modules that fired, and the three strongest fields. These are
-   * found by comparison with `approved` records of the same kind; the default is the newest ones of the agent's node, or else of {@link validateProposal}.
+   * The reasons for this agent's verdict on a record: scores, thresholds, the modules that fired, and the three strongest fields. Trees
+   * of LightGBM and XGBoost give these exactly. Other models compare the record with the `approved` ones. The default is the `reference` of
+   * the card, or a fixed one that is made at the first call from the approvals of the agent's node, or else of {@link validateProposal}.
    * Throws `MODEL_LATE`.
    */
   async explain(record: JsonRecord, approved?: readonly JsonRecord[]): Promise<Explanation> {
-    return this.explainItem(explainedOf(record, approved ?? this.#approvedOf(record.kind)));
+    return this.explainItem(explainedOf(record, approved?.map(({ data }) => data) ?? this.#references));
   }
 
   /**

@@ -113,7 +113,7 @@ export async function startNode(options: StartNodeOptions): Promise<OwnNode> {
     });
     void validator.exited.then(cleanUp);
     const node = new LocalNode(validator, genesis);
-    const unused = agent.attach(node, (kind) => validator.node.service.reasons.approvedRecords(kind));
+    const unused = agent.attach(node, validator.node.service.reasons.references());
     if (unused > 0) {
       const message = `${unused} of the agent's training data are left out: no shared model of this network reads them.`;
       log({ level: 'warn', code: 'TRAINING_UNUSED', message });

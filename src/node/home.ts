@@ -27,6 +27,8 @@ export interface HomePaths {
   readonly data: string;
   readonly snapshots: string;
   readonly archive: string;
+  /** The policies that the validator has voted by, and the log of its opinions. */
+  readonly policies: string;
   /** The last-signed record. Losing it means that this validator may not sign any more. */
   readonly record: string;
   /** Marks a home whose keys have never signed. A copy of the keys alone lacks it, and must not sign. */
@@ -45,6 +47,7 @@ export function homePaths(home: string): HomePaths {
     data,
     snapshots: join(data, 'snapshots'),
     archive: join(data, 'archive'),
+    policies: join(data, 'policies'),
     record: join(data, 'last-signed'),
     neverSigned: join(data, 'never-signed'),
     diskCheck: join(data, 'disk-check'),

@@ -16,6 +16,7 @@ import type { HistoryOptions } from './history/history.ts';
 import type { SnapshotStore } from './history/snapshots.ts';
 import type { LearningOptions } from './learning/learner.ts';
 import type { Log } from './log.ts';
+import type { PolicyParts } from './policies/policies.ts';
 import type { PreviousFindings } from './review/finding-log.ts';
 import type { ReviewOptions } from './review/reviews.ts';
 import type { ReviewVoter } from './review/votes.ts';
@@ -41,7 +42,7 @@ export interface NodeParts {
     | ('opine' | 'ruleFor' | 'unjudged' | 'modelId' | 'config' | 'stats' | 'onProblem' | 'close')
     | ('isIdle' | 'shareModel' | 'noteLabel')
   > &
-    Partial<Pick<Agent, 'onReplaced' | 'explainItem' | 'models' | 'canScore'>>;
+    Partial<Pick<Agent, 'onPolicy' | 'models' | 'canScore'>>;
   readonly application: NodeApplication;
   readonly local: Partial<LocalParameters>;
   readonly snapshots: SnapshotStore;
@@ -49,6 +50,8 @@ export interface NodeParts {
   /** The folder of the labels. */
   readonly labels: ArchiveDisk;
   readonly history: HistoryOptions;
+  /** Without it, the node gives no reasons. */
+  readonly policies?: Pick<PolicyParts, 'agent' | 'disk' | 'models'>;
   /** Encoded closing certificates that lead to a later committee than the store knows. */
   readonly epochs?: Uint8Array | undefined;
   readonly checkpoint?: TrustedCheckpoint | undefined;

@@ -54,7 +54,8 @@ test('an undecided record is found in the queue with its reasons, answered at th
     await reads(page, '#route', '<b>loan-7');
     if (i === 0) await fits(page, 'queue');
     await page.click('.rows a');
-    await reads(page, '[data-section="reasons"]', '1000 speaks for rejecting');
+    await reads(page, '.contributions tbody', 'amount = 1000');
+    expect(await page.getAttribute('.contributions svg', 'aria-label')).toBe('speaks for rejecting');
     await reads(page, '.head', 'Not verified: it has no last answer yet');
     await page.fill('input[name="note"]', '<i>Payslip checked');
     await page.click('button[value="APPROVE"]');

@@ -61,9 +61,21 @@ test('a validator reloads its models under load, keeps them if a file is broken,
   expect(second.decision).toBe('REJECTED');
 
   const [before, after] = await Promise.all([first, second].map(({ id }) => pq(`explain ${id} --home a`)));
-  expect(before.output).toContain('have changed since it voted APPROVE');
+  expect(before.output).toMatch(/^APPROVE: [\s\S]*\nPolicy \w{16}, in use from \S+ until \S+: loan.json/);
   expect(after.output).toMatch(/^REJECT: [\s\S]*amount +40 .* reject\n/);
-  expect(after.output).not.toContain('changed');
+  expect(before.output + after.output).not.toContain('changed');
+
+  write('loan.json', model(30).replace('amount', 'amuont'));
+  expect(await pq('model reload --home a')).toEqual({
+    code: 2,
+    output: expect.stringMatching(/MODEL_UNREADABLE.*amuont/s),
+  });
+  expect(await pq('model reload --home a --force')).toEqual({
+    code: 0,
+    output: expect.stringContaining('needs amuont'),
+  });
+  write('loan.json', model(30));
+  expect(await pq('model reload --home a')).toMatchObject({ code: 0 });
 
   expect((await propose(28)).decision).toBe('APPROVED');
   write('a/config.yaml', `${config}thresholds: {loan: {approveBelow: 0.01, rejectAbove: 0.05}}\n`);

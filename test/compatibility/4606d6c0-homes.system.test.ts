@@ -116,6 +116,10 @@ test('homes of release 4606d6c0 keep their decisions, clients, cases and finding
   expect(await alice.get(ruled.id)).toMatchObject({ act: 'NO', copyOf: claim.id, verified: true });
   expect(await alice.get(claim.id)).toMatchObject({ act: 'YES', review: { case: ruled.id, answer: 'APPROVE' } });
 
+  // The id in these votes covers only the model's file.
+  const reasons = await desk('Explain', { id: saved('approved').id });
+  expect([reasons.vote, reasons.verdict, reasons.changed]).toEqual(['APPROVE', 'APPROVE', undefined]);
+
   // The sealed segment.
   const checkpoint = files.json('checkpoint.json');
   expect(await desk('Checkpoint', { range: checkpoint.range })).toMatchObject({ checkpoint });

@@ -4,7 +4,8 @@ import { ask, NodeError } from '../api.js';
 import { html, put } from '../markup.js';
 import { percent, REASONS, VERDICTS } from '../words.js';
 import { actText, decisionTag, keyText, linkTo, one, RULING_KIND, timeText, visible } from './parts.js';
-import { drawReasons, drawReview } from './review.js';
+import { drawReasons } from './reasons.js';
+import { drawReview } from './review.js';
 
 /**
  * The arguments of a section. `proof` is the verifier's result, or the reason why there is none.

@@ -1,5 +1,5 @@
 // @ts-check
-// The sections of a decision's page for reviews: the ruling for everybody, the finding and the reasons for reviewers.
+// The sections of a decision's page for reviews: the ruling for everybody, and the finding for reviewers.
 import { ask, fromNode, NodeError } from '../api.js';
 import { html, put } from '../markup.js';
 import { filledIn, linkTo, one, rulingOf, timeText, visible } from './parts.js';
@@ -41,7 +41,7 @@ export function findingText(finding, withSource) {
 }
 
 /** Undefined for a reader without the role `review`. @param {string} method @param {string} id @param {AbortSignal} signal */
-function askAsReviewer(method, id, signal) {
+export function askAsReviewer(method, id, signal) {
   return ask(method, { id }, signal).catch((error) => {
     if (error instanceof NodeError && error.refusal === 'CLIENT_DENIED') return undefined;
     throw error;
@@ -153,32 +153,4 @@ async function give(form, id, answer) {
     put(alert, html`Not saved. ${needsToken ? 'Enter a token with the role review, and choose again.' : message}`);
     return undefined;
   }
-}
-
-/** @param {HTMLElement} body @param {import('./decision.js').Shown} shown */
-export async function drawReasons(body, { answer: { id, record }, signal }) {
-  /** @type {{ p?: number, approveBelow: number, rejectAbove: number, changed?: boolean, notes?: string[], models?: { name: string, p?: number }[], modules?: { name: string, verdict: string, reason?: string }[], fields?: { field: string, value: string, effect: number }[] } | undefined} */
-  const reasons = record && (await askAsReviewer('Explain', id, signal));
-  if (reasons === undefined) return;
-  const { p, approveBelow, rejectAbove, changed, models = [], modules = [], fields = [], notes = [] } = reasons;
-  const score = (/** @type {number | undefined} */ value) =>
-    value === undefined ? 'no score' : `P(reject) = ${value.toPrecision(3)}`;
-  const rows = [
-    ...models.map((model) => [`model ${model.name}`, score(model.p)]),
-    ...modules.map(({ name, verdict, reason }) => [
-      `module ${name}`,
-      `${verdict.toLowerCase()}${reason ? `: ${reason}` : ''}`,
-    ]),
-    ...fields.map(({ field, value, effect }) => [
-      `field ${field}`,
-      `${value} speaks for ${effect > 0 ? 'rejecting' : 'approving'} (log-odds ${Math.abs(effect).toFixed(2)})`,
-    ]),
-  ];
-  put(
-    body,
-    html`<p>This validator has ${score(p)}. It approves below ${approveBelow}, and rejects above ${rejectAbove}.
-    ${changed && html`<b>Its models or rules have changed since the vote.</b>`}</p>
-    <table class="pairs">${rows.map(([name = '', text = '']) => html`<tr><th><bdi>${visible(name)}</bdi></th><td><bdi>${visible(text)}</bdi></td></tr>`)}</table>
-    <p>${notes.map(visible).join(' ')} These reasons are computed now by this validator alone. They are not certified.</p>`,
-  );
 }

@@ -19,7 +19,7 @@ export class Unusable {
 }
 
 /** An empty cell of a table reaches a validator as an absent field, so an empty text is absent too. NaN is the empty cell of pandas. */
-function isAbsent(value: unknown): boolean {
+export function isAbsent(value: unknown): boolean {
   return value === undefined || value === null || value === '' || Number.isNaN(value);
 }
 

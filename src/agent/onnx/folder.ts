@@ -7,10 +7,22 @@ import { MAX_DATA_FILES, MAX_MODEL_BYTES } from '../limits.ts';
 import { sha256 } from './parse.ts';
 import { readBounded } from './read-bounded.ts';
 
+/**
+ * SHA-256 of the model's file, if it has no other file. Otherwise SHA-256 of the hashes of all files in the order of reading, each in hex
+ * and followed by a line feed.
+ */
+export function hashOfFiles(hashes: readonly string[]): string {
+  return hashes.length === 1
+    ? hashes[0]!
+    : sha256(new TextEncoder().encode(hashes.map((hash) => `${hash}\n`).join('')));
+}
+
 /** Reads files from the folder of a model. Their names come from the model or its card, so they are not trusted. */
 export class ModelFolder {
   readonly #model: string;
   readonly #hashes: string[];
+  /** The other files that were read. */
+  readonly names: string[] = [];
 
   /** `bytes`: the content of the model's file. */
   constructor(model: string, bytes: Uint8Array) {
@@ -18,13 +30,8 @@ export class ModelFolder {
     this.#hashes = [sha256(bytes)];
   }
 
-  /**
-   * SHA-256 of the model's file, if no other file was read. Otherwise SHA-256 of the hashes of all files in the order of reading,
-   * each in hex and followed by a line feed.
-   */
   get sha256(): string {
-    if (this.#hashes.length === 1) return this.#hashes[0]!;
-    return sha256(new TextEncoder().encode(this.#hashes.map((hash) => `${hash}\n`).join('')));
+    return hashOfFiles(this.#hashes);
   }
 
   /** Null if the folder has no such file. Throws `MODEL_EXTERNAL_DATA` if the name leads out of the folder, `MODEL_TOO_BIG`. */
@@ -41,6 +48,7 @@ export class ModelFolder {
     if (!folders.includes(dirname(path))) throw this.#outside(given);
     const bytes = await readBounded(path, limit);
     this.#hashes.push(sha256(bytes));
+    this.names.push(name);
     return bytes;
   }
 

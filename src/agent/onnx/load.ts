@@ -20,6 +20,8 @@ export interface OnnxFile {
   readonly file: string;
   /** SHA-256 of the file on disk, in hex. If the model has external data or a tokenizer, it covers their files too. */
   readonly sha256: string;
+  /** The names of these other files. */
+  readonly besides: readonly string[];
   /** The bytes for the runtime: the file with its external data, changed by `rewriteGraph`. */
   readonly bytes: Uint8Array;
   readonly facts: GraphFacts;
@@ -66,5 +68,6 @@ export async function loadOnnx(file: string, options: LoadOptions = {}): Promise
   requireHash(card, sha256, file);
   const bytes = isChanged || hasExternalData ? toBinary(ModelProtoSchema, model) : raw;
   warnings.push(...patternWarnings(model.graph.node), ...(tokenizer ? tokenizerWarnings(tokenizer, facts.inputs) : []));
-  return { file, sha256, bytes, facts, operators, card, cardSource: found?.source ?? null, tokenizer, warnings };
+  const cardSource = found?.source ?? null;
+  return { file, sha256, besides: folder.names, bytes, facts, operators, card, cardSource, tokenizer, warnings };
 }

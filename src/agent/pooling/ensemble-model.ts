@@ -1,7 +1,7 @@
 /** Pools several models into one. Each is weighted by how well it judged labelled proposals. */
 import { createHash } from 'node:crypto';
 import { PqError } from '../../errors.ts';
-import { type Assessment, assess, GAP, mergeGaps } from '../assessment.ts';
+import { type Assessment, assess, GAP, mergeGaps, voicesOf } from '../assessment.ts';
 import { type Budget, failureText, withinDeadline } from '../budget.ts';
 import { LATE_ANSWER_MS, LEARNING_MS, MAX_MODELS_PER_KIND } from '../limits.ts';
 import type { Model } from '../model.ts';
@@ -60,6 +60,11 @@ export class EnsembleModel implements Model {
   /** The kind that all models judge. Models for every kind adapt to the others. */
   get kind(): string {
     return this.#members.find(({ model }) => model.kind !== ANY_KIND)?.model.kind ?? ANY_KIND;
+  }
+
+  /** @internal */
+  get models(): readonly Model[] {
+    return this.#members.map(({ model }) => model);
   }
 
   /** Hash of the hashes of its models, in any order. */
@@ -125,14 +130,16 @@ export class EnsembleModel implements Model {
     const answers = await Promise.all(voting.map((member) => this.#ask(member, items, budget)));
     if (!answers.every((answer) => answer !== null)) return null;
     const thresholds = this.#thresholdsOf(voting, answers);
+    const weights = voting.length === 1 ? [1] : weightsOf(voting.map(({ record }) => record.loss));
+    const voices = voting.flatMap(({ model }, place) => voicesOf(model, answers[place]!, weights[place]!));
     // One voice has nothing to be pooled or compared with.
-    if (answers.length === 1) return { ...answers[0]!, thresholds };
+    if (answers.length === 1) return { ...answers[0]!, thresholds, voices };
     const p = Float64Array.from(items, (_, i) => {
       this.#compare(answers.map((answer) => answer.p[i]!));
       return pooledOpinion(voting.map(({ record }, place) => ({ p: answers[place]!.p[i]!, loss: record.loss })));
     });
     const gaps = voting.length === 0 ? new Uint8Array(items.length).fill(GAP.SILENT) : mergeGaps(answers);
-    return { p, gaps, thresholds };
+    return { p, gaps, thresholds, voices };
   }
 
   /** A model that gave no p for an item has no part in its thresholds. If none gave one, a shared model's p meets those of all. */

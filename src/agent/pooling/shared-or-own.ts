@@ -63,12 +63,14 @@ export class SharedOrOwn {
   /** See {@link Model}. Neither model stands in for the other if that one is late or fails. */
   async assessInBudget(items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {
     if (!this.isShared) return this.#assessOwn(items, budget);
+    const model = this.#shared.snapshot?.() ?? this.#shared;
     const [own, shared] = await Promise.all([this.#assessOwn(items, budget), assess(this.#shared, items, budget)]);
     if (own === null || shared === null) return null;
     // A shared model is silent on records without its fields. The operator did not choose it, so that silence does not bind the modules.
     const failures = { ...shared, gaps: shared.gaps?.map((gap) => (gap === GAP.SILENT ? GAP.NONE : gap)) };
     const p = own.p.map((each, i) => pooled({ own: each, shared: shared.p[i]! }));
-    return { ...own, p, gaps: mergeGaps([own, failures]) };
+    const halved = (own.voices ?? []).map((voice) => ({ ...voice, weight: voice.weight / 2 }));
+    return { ...own, p, gaps: mergeGaps([own, failures]), voices: [...halved, { model, p: shared.p, weight: 0.5 }] };
   }
 
   async #assessOwn(items: readonly ProposalData[], budget: Budget): Promise<Assessment | null> {

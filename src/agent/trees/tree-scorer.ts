@@ -54,14 +54,21 @@ export class TreeScorer {
     return this.#margins(values).map((margin, row) => (isRead[row] ? this.#plan.sign * margin : Number.NaN));
   }
 
-  /** One number for each column of each row, or NaN. */
-  contributions(rows: readonly Row[]): Float64Array {
-    const { ensemble, sign } = this.#plan;
+  /** One number for each column of each row, or NaN. `roots`: the trees that count. */
+  contributions(rows: readonly Row[], roots = this.#plan.ensemble.roots): Float64Array {
+    const { sign } = this.#plan;
+    const ensemble = { ...this.#plan.ensemble, roots };
     const { values, isRead } = this.#read(rows);
     const all = new Float64Array(values.length).fill(Number.NaN);
     for (const row of rows.keys())
       if (isRead[row]) all.set(contributionsOf(ensemble, values, row), row * ensemble.columns);
     return all.map((value) => sign * value + 0);
+  }
+
+  /** The fields that a column reads. */
+  pathsOf(column: number): string[] {
+    const { fields } = featureOf(this.#plan.columns[column]!, this.#plan.takesUnknown);
+    return [...new Set(fields.map(({ path }) => path))];
   }
 
   #read(rows: readonly Row[]): { readonly values: Float64Array; readonly isRead: readonly boolean[] } {

@@ -60,7 +60,10 @@ export function addModelCommand(program: Command): void {
     .command('reload')
     .description('let a running validator read its models, shadow models and thresholds again; SIGHUP does the same')
     .requiredOption('--home <folder>', 'home that pq init made')
-    .action(async ({ home }: { readonly home: string }) => (await import('../own/reload.ts')).askToReload(home));
+    .option('--force', 'take new models even if they can read none of the recent records')
+    .action(async ({ home, force }: { readonly home: string; readonly force?: boolean }) =>
+      (await import('../own/reload.ts')).askToReload(home, force),
+    );
   addReading('features')
     .description('the numbers that a model gets for each record, as CSV: train on them')
     .argument(...RECORDS)

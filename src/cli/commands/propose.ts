@@ -9,8 +9,9 @@ import { requireFolderOf } from '../files.ts';
 import { allowMissingOption, fieldsWithoutColumn, requireColumns } from '../model/columns.ts';
 import { DEFAULT_KIND, DEFAULT_LABEL, readingFor } from '../model/records.ts';
 import { integer } from '../options.ts';
-import { OutputFile, printedOutput } from '../propose/output.ts';
+import { COLUMNS_WITH_REASONS, OutputFile, printedOutput } from '../propose/output.ts';
 import { askForReadings, type Reading, readingOf, readingsOf, willNotTell } from '../propose/readings.ts';
+import { RowReasons } from '../propose/reasons.ts';
 import { MAX_ROWS, TableRecords } from '../propose/records.ts';
 import { proposeAll, type RunReport } from '../propose/run.ts';
 import { addTargetOptions, findTarget, type Network, reachTarget, type TargetOptions } from '../propose/target.ts';
@@ -32,6 +33,7 @@ interface ProposeOptions extends TableFlags, TargetOptions {
   readonly proofs?: string;
   readonly model?: string;
   readonly allowMissing?: readonly string[];
+  readonly reasons?: boolean;
   readonly wait: number;
 }
 
@@ -51,6 +53,7 @@ export function addProposeCommand(program: Command): void {
     .option('--model <file>', 'read the columns as this model expects them; default: the models of the nodes')
     .addOption(allowMissingOption())
     .option('--label <column>', `column with known answers, which is not sent; default: ${DEFAULT_LABEL}`)
+    .option('--reasons', 'add the three strongest reasons to each row that was not approved; needs the role review')
     .option('--no-label', 'send all columns')
     .option('--wait <s>', 'stop when no row has got a decision for so many seconds', integer('wait', 1, 86_400), 120);
   addTableOptions(addTargetOptions(command, 'propose', 'several'))
@@ -84,9 +87,13 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
     mkdirSync(options.proofs, { recursive: true });
     requireFolderOf(join(options.proofs, 'ID.json'));
   }
+  const reasons = options.reasons === true ? new RowReasons(network.nodes, signal) : undefined;
+  await reasons?.requireRole();
   around.onSending?.();
-  const output = out?.open() ?? printedOutput(print);
+  const columns = reasons && COLUMNS_WITH_REASONS;
+  const output = out?.open(columns) ?? printedOutput(print, columns);
   const run = {
+    reasons,
     terminal,
     signal,
     output,

@@ -9,10 +9,13 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Agent } from '../../agent/agent.ts';
 import { errorText } from '../../agent/budget.ts';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
+import type { ProposalData } from '../../agent/proposals.ts';
 import { misspeltThresholds } from '../../agent/thresholds.ts';
+import { TRIAL_RECORDS, tryModels } from '../../agent/trial.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Settings } from '../../library/settings.ts';
 import { startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
+import { recordData } from '../../node/drive/described.ts';
 import { homePaths } from '../../node/home.ts';
 import { printRemarks } from '../model/output.ts';
 import { runningAddress } from './running.ts';
@@ -23,6 +26,9 @@ const POLL_MS = 250;
 const NOTICE_MS = 15_000;
 /** Time for the models to load. A language model's server may take two minutes. Milliseconds. */
 const RELOAD_MS = 300_000;
+
+/** The end of a request that takes new models even if they can read no recent record. */
+const FORCED = ' force';
 
 interface Answer {
   /** The text of the request. */
@@ -47,9 +53,11 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
     hadFile = existsSync(file);
     return readSettings();
   };
-  const reloadNow = async (): Promise<Answer['result']> => {
-    await started;
-    const result = await reload(agent, readWhole);
+  const reloadNow = async (isForced = false): Promise<Answer['result']> => {
+    const { reasons } = (await started).node.service;
+    const recent = (): ProposalData[] => reasons.recentRecords(TRIAL_RECORDS).map(recordData);
+    const result = await reload(agent, readWhole, recent, isForced);
+    await reasons.settled();
     log({ level: result.code === 'MODEL_KEPT' ? 'error' : 'info', ...result });
     return result;
   };
@@ -58,7 +66,7 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
     if (request === undefined) return;
     await started;
     writeWhole(answerFile(home), JSON.stringify({ request }));
-    writeWhole(answerFile(home), JSON.stringify({ request, result: await reloadNow() }));
+    writeWhole(answerFile(home), JSON.stringify({ request, result: await reloadNow(request.endsWith(FORCED)) }));
   };
   const logged = (work: () => Promise<unknown>) => (): void =>
     void work().catch((error: unknown) => log({ level: 'warn', code: 'MODEL_KEPT', message: errorText(error) }));
@@ -74,29 +82,39 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
 }
 
 /** Models, shadow models and thresholds change together, or not at all. */
-async function reload(agent: Agent, readSettings: () => Settings): Promise<NonNullable<Answer['result']>> {
+async function reload(
+  agent: Agent,
+  readSettings: () => Settings,
+  recent: () => readonly ProposalData[],
+  isForced: boolean,
+): Promise<NonNullable<Answer['result']>> {
   try {
     const { models = [], shadowModels = [], allowOperator = [], thresholds = {}, ...more } = readSettings();
     const { confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold } = more;
     const before = thresholdsText(agent);
+    const warnings: string[] = [];
     const loaded = await agent.changeModels({
       add: models,
       shadows: shadowModels,
       options: { allowOperators: allowOperator },
       config: { thresholds, confidenceThreshold },
+      check: (added) => void warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent())),
     });
     const lines = loaded.map(
       ({ name, kind, sha256 }) => `${basename(name)} for ${kind} (sha256 ${sha256.slice(0, 12)})`,
     );
     const after =
       thresholdsText(agent) === before ? `${before}, as before` : `${thresholdsText(agent)}; before: ${before}`;
-    const warning = misspeltThresholds(thresholds, loaded) ?? '';
+    const warning = [...warnings, misspeltThresholds(thresholds, loaded) ?? ''].join(' ');
     const message =
-      `This validator now judges with ${lines.join(', ') || 'no model'}. Thresholds in its settings: ${after}. ${warning}`.trimEnd();
+      `This validator now has the policy ${agent.policy.id.slice(0, 16)}, and judges with ${lines.join(', ') || 'no model'}. Thresholds in its settings: ${after}. ${warning}`.trimEnd();
     return { code: 'MODEL_RELOADED', message };
   } catch (error) {
     const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);
-    return { code: 'MODEL_KEPT', message: `The previous models and thresholds stay in use. ${reason}` };
+    const advice = isPqError(error, 'MODEL_UNREADABLE')
+      ? ' If your records are about to change, use pq model reload --force.'
+      : '';
+    return { code: 'MODEL_KEPT', message: `The previous models and thresholds stay in use. ${reason}${advice}` };
   }
 }
 
@@ -106,9 +124,9 @@ function thresholdsText({ config: { thresholds = {}, confidenceThreshold } }: Ag
 }
 
 /** `pq model reload`. Throws `NODE_NOT_RUNNING`, `MODEL_KEPT` and `RELOAD_UNANSWERED`. */
-export async function askToReload(home: string): Promise<void> {
+export async function askToReload(home: string, isForced = false): Promise<void> {
   runningAddress(home);
-  const request = randomUUID();
+  const request = `${randomUUID()}${isForced ? FORCED : ''}`;
   const startedMs = performance.now();
   writeWhole(requestFile(home), request);
   try {

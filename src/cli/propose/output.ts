@@ -20,6 +20,7 @@ import { isRunning } from '../../library/temporary-home.ts';
 import { csvText } from '../csv.ts';
 import { UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
+import { REASON_COLUMNS } from './reasons.ts';
 import type { TableRecords } from './records.ts';
 
 /** The columns of release 4606d6c0. */
@@ -38,17 +39,20 @@ const FIRST_COLUMNS = [
   'expireTime',
 ] as const;
 export const COLUMNS = [...FIRST_COLUMNS, 'act', 'review', 'ruling', 'case', 'unchecked'] as const;
-const HEADER = `${COLUMNS.join(',')}\n`;
-const FIRST_HEADER = `${FIRST_COLUMNS.join(',')}\n`;
+export const COLUMNS_WITH_REASONS = [...COLUMNS, ...REASON_COLUMNS] as const;
+/** The columns of each header that an output may have. */
+const HEADERS: ReadonlyMap<string, readonly string[]> = new Map(
+  [FIRST_COLUMNS, COLUMNS, COLUMNS_WITH_REASONS].map((columns) => [headerOf(columns), columns]),
+);
 /** No row of an output is longer. */
-const MAX_ROW_BYTES = 4096;
+const MAX_ROW_BYTES = 8192;
 /** The name of the file that a run writes until it has all rows: that of `--out`, and the id of the process. */
 const PARTIAL_NAME = /^(.*)\.(\d+)\.partial$/s;
 /** Names of files that programs would not read as CSV. */
 const OTHER_FORMAT = /\.(?:xlsx?|parquet|json|jsonl|ndjson|gz)$/i;
 
 /** One row. A cell that is absent is empty. */
-export type Cells = { readonly [Name in (typeof COLUMNS)[number]]?: string };
+export type Cells = { readonly [Name in (typeof COLUMNS_WITH_REASONS)[number]]?: string };
 
 export interface Output {
   write(rows: readonly Cells[]): void;
@@ -56,10 +60,14 @@ export interface Output {
   close(isWhole: boolean): void;
 }
 
+function headerOf(columns: readonly string[]): string {
+  return `${columns.join(',')}\n`;
+}
+
 /** `print` gets the text. */
-export function printedOutput(print: (text: string) => void): Output {
-  print(HEADER);
-  return { write: (rows) => print(csvText(rows, COLUMNS)), close: () => {} };
+export function printedOutput(print: (text: string) => void, columns: readonly string[] = COLUMNS): Output {
+  print(headerOf(columns));
+  return { write: (rows) => print(csvText(rows, columns)), close: () => {} };
 }
 
 /** The file of `--out`. The rows of an earlier run stay in it until the new ones are complete. */
@@ -108,7 +116,7 @@ export class OutputFile {
     const parser = parse({ raw: true, skip_records_with_error: true, max_record_size: MAX_ROW_BYTES });
     for await (const { raw } of pipeline(createReadStream(partial), parser, () => {})) {
       if (!raw.endsWith('\n')) break;
-      if (whole.rows === 0 && raw === FIRST_HEADER) columns = FIRST_COLUMNS;
+      if (whole.rows === 0) columns = HEADERS.get(raw) ?? COLUMNS;
       whole.rows += 1;
       whole.bytes += Buffer.byteLength(raw);
     }
@@ -150,29 +158,29 @@ export class OutputFile {
       `${this.#path} exists, and is not as pq propose has written it: name another file with --out.`,
     );
     const parser = parse({ bom: true, max_record_size: MAX_ROW_BYTES });
-    let header: string | undefined;
+    let columns: readonly string[] | undefined;
     try {
       // An error of the file also ends the parser, which throws it here.
       for await (const cells of pipeline(createReadStream(this.#path), parser, () => {}) as AsyncIterable<string[]>) {
-        const row: Cells = Object.fromEntries(cells.map((cell, i) => [COLUMNS[i], cell]));
-        if (header !== undefined) yield header === HEADER ? row : withAct(row);
-        header ??= `${cells.join(',')}\n`;
-        if (header !== HEADER && header !== FIRST_HEADER) throw foreign;
+        const row: Cells = Object.fromEntries(cells.map((cell, i) => [COLUMNS_WITH_REASONS[i], cell]));
+        if (columns !== undefined) yield columns === FIRST_COLUMNS ? withAct(row) : row;
+        columns ??= HEADERS.get(headerOf(cells));
+        if (columns === undefined) throw foreign;
       }
     } catch (error) {
       throw error instanceof CsvError ? foreign : error;
     }
   }
 
-  open(): Output {
+  open(columns: readonly string[] = COLUMNS): Output {
     const partial = `${this.#path}.${process.pid}.partial`;
     rmSync(partial, { force: true });
     const file = openSync(partial, 'wx', statSync(this.#path, { throwIfNoEntry: false })?.mode);
-    writeFileSync(file, HEADER);
-    return this.#outputTo(partial, file);
+    writeFileSync(file, headerOf(columns));
+    return this.#outputTo(partial, file, columns);
   }
 
-  #outputTo(partial: string, file: number, columns: readonly string[] = COLUMNS): Output {
+  #outputTo(partial: string, file: number, columns: readonly string[]): Output {
     let hasFailed = false;
     return {
       write: (rows) => {

@@ -32,7 +32,7 @@ export class Row {
   /** The proposal that an earlier run saw approved under this key. Its id must not get lost, whatever a node says now. */
   readonly #winner: string;
   /** The row of an earlier run, if it is about the same record. */
-  readonly #earlier: Cells | undefined;
+  readonly earlier: Cells | undefined;
   #result: Cells = { decision: 'NOT_SENT' };
   #proposal: RowProposal | undefined;
   /** `send`: to be submitted. `find`: a node may have the proposal. `wait`: the node has it. `ended`: nothing more to do in this run. */
@@ -55,7 +55,7 @@ export class Row {
     const isReadable = /^[0-9a-f]+$/.test(salt) && salt.length === 2 * SALT_BYTES && expiryMs >= 0;
     const proposal = isReadable ? this.proposalWith(fromHex(salt), expiryMs) : undefined;
     if (proposal !== undefined && proposal.id === id) {
-      this.#earlier = earlier;
+      this.earlier = earlier;
       this.follow(proposal, 'find');
     }
   }
@@ -91,7 +91,7 @@ export class Row {
   /** From now on the output has the id of this proposal. */
   follow(proposal: RowProposal, step: 'find' | 'wait'): void {
     this.#proposal = proposal;
-    this.#result = proposal.id === this.#earlier?.id ? this.#earlier : { decision: 'PENDING' };
+    this.#result = proposal.id === this.earlier?.id ? this.earlier : { decision: 'PENDING' };
     this.step = step;
   }
 
@@ -124,8 +124,8 @@ export class Row {
     this.step = 'ended';
     this.#proposal = undefined;
     // The node has deleted the approved proposal, but its id shows that it was this record.
-    if (winner === this.#earlier?.id && this.#earlier.accepted === 'true') {
-      this.#result = this.#earlier;
+    if (winner === this.earlier?.id && this.earlier.accepted === 'true') {
+      this.#result = this.earlier;
       return;
     }
     const isTaken = code === 'KEY_TAKEN';

@@ -2,11 +2,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type JsonProposal, toBase64 } from '../../library/json-outcome.ts';
+import { errorLine } from '../exit.ts';
 import { ProblemSummary } from '../table/problem.ts';
 import { Progress } from '../ui/progress.ts';
 import { harmless, type Terminal } from '../ui/terminal.ts';
 import type { Cells, Output } from './output.ts';
 import { Proposer } from './proposer.ts';
+import type { RowReasons } from './reasons.ts';
 import type { TableRecords } from './records.ts';
 import { Row } from './row.ts';
 import { Tally } from './tally.ts';
@@ -25,6 +27,7 @@ export interface RunOptions {
   /** The folder for the proofs, which exists. */
   readonly proofs: string | undefined;
   readonly patienceMs: number;
+  readonly reasons?: RowReasons | undefined;
   /** Stops the run. The output still gets a row for each record. */
   readonly signal: AbortSignal;
 }
@@ -39,7 +42,7 @@ export interface RunReport {
 
 /** Throws the errors of reading and writing files. Every row that was sent is in the output then too, if that can be written. */
 export async function proposeAll(records: TableRecords, network: Network, options: RunOptions): Promise<RunReport> {
-  const { terminal, output, earlier, proofs, patienceMs, signal } = options;
+  const { terminal, output, earlier, proofs, patienceMs, reasons, signal } = options;
   const progress = new Progress(terminal, records.count);
   const told = new Set<string>();
   const proposer = new Proposer(network, {
@@ -58,7 +61,12 @@ export async function proposeAll(records: TableRecords, network: Network, option
     const { rows, ended } = batches.shift()!;
     await ended;
     const cells = rows.map((row) => row.cells);
-    output.write(cells);
+    output.write(
+      (await reasons?.add(
+        cells,
+        rows.map((row) => row.earlier),
+      )) ?? cells,
+    );
     for (const row of cells) tally.add(row);
     for (const { problem, line } of rows) {
       if (problem)
@@ -92,7 +100,9 @@ export async function proposeAll(records: TableRecords, network: Network, option
     terminal.clearStatus();
     signal.removeEventListener('abort', stop);
   }
-  return { tally, problems: problems.lines(), stopped: proposer.stopped };
+  const { rows, error } = reasons?.failed ?? {};
+  const unexplained = error === undefined ? [] : [`Rows without their reasons: ${rows}. ${errorLine(error)}`];
+  return { tally, problems: [...problems.lines(), ...unexplained], stopped: proposer.stopped };
 }
 
 /** Writes the answer with its record, as `pq verify` reads it. */

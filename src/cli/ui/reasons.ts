@@ -5,6 +5,25 @@ import { harmless, shorten, type Terminal } from './terminal.ts';
 /** A longer value of a field is cut. */
 const MAX_VALUE_LENGTH = 40;
 
+export interface JsonField {
+  readonly field: string;
+  readonly value: string;
+  readonly effect: number;
+  readonly absent?: boolean;
+  readonly code?: string;
+  readonly text?: string;
+}
+
+/** The value of a field, for people. */
+export function valueText({ value, absent }: JsonField): string {
+  return absent === true ? 'absent' : shorten(value, MAX_VALUE_LENGTH);
+}
+
+/** Up to three fields that speak for rejection, the strongest first. */
+export function adverseFields({ fields = [], contributions = fields }: JsonReasons): JsonField[] {
+  return contributions.filter(({ effect }) => effect > 0).slice(0, 3);
+}
+
 /** `ExplainResponse` of the API's schema in its JSON form, which leaves out zeros and empty lists. */
 export interface JsonReasons {
   readonly verdict: string;
@@ -20,7 +39,16 @@ export interface JsonReasons {
     readonly weight?: number;
     readonly reason?: string;
   }[];
-  readonly fields?: readonly { readonly field: string; readonly value: string; readonly effect: number }[];
+  readonly fields?: readonly JsonField[];
+  /** A validator of release 4606d6c0 gives neither this nor the policy. */
+  readonly contributions?: readonly JsonField[];
+  readonly policy?: {
+    readonly id: string;
+    readonly fromTime: string;
+    readonly untilTime?: string;
+    readonly models?: readonly { readonly name: string; readonly sha256: string }[];
+    readonly modules?: readonly string[];
+  };
   readonly notes?: readonly string[];
 }
 
@@ -36,13 +64,33 @@ export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
   for (const model of models) say(`  model ${model.name}: ${scoreText(model.p)}`);
   for (const { name, verdict, weight = 0, reason } of modules)
     say(`  module ${name}: ${verdict} with weight ${weight}${reason === undefined ? '' : `: ${reason}`}`);
-  const rows = fields.map(({ field, value, effect }) => [
-    harmless(field),
-    shorten(value, MAX_VALUE_LENGTH),
-    Math.abs(effect).toFixed(2),
-    effect > 0 ? 'reject' : 'approve',
+  const adverse = verdict === 'APPROVE' ? [] : adverseFields(reasons);
+  const more = adverse.filter(({ field }) => !fields.some((each) => each.field === field));
+  const rows = [...fields, ...more].map((each) => [
+    harmless(each.field),
+    valueText(each),
+    Math.abs(each.effect).toFixed(2),
+    each.effect > 0 ? 'reject' : 'approve',
   ]);
   if (rows.length > 0) for (const line of table(['field', 'value', 'log-odds', 'speaks for'], rows)) say(`  ${line}`);
+  for (const { field, code, text } of adverse)
+    if (code ?? text) say(`  for the customer: ${code === undefined ? '' : `${code} `}${text ?? field}`);
   for (const note of notes) say(note);
-  say('These reasons are computed now by this validator alone. They are not certified.');
+  if (reasons.policy !== undefined) say(policyText(reasons.policy));
+  say('These are the reasons of this validator alone. They are not certified.');
+}
+
+function policyText({
+  id,
+  fromTime,
+  untilTime,
+  models = [],
+  modules = [],
+}: NonNullable<JsonReasons['policy']>): string {
+  const times = untilTime === undefined ? `since ${fromTime}` : `from ${fromTime} until ${untilTime}`;
+  const parts = [
+    ...models.map(({ name, sha256 }) => `${name} (sha256 ${sha256.slice(0, 12)})`),
+    ...modules.map((name) => `module ${name}`),
+  ];
+  return `Policy ${id.slice(0, 16)}, in use ${times}: ${parts.join(', ') || 'no model'}.`;
 }

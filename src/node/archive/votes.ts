@@ -7,7 +7,7 @@ import type { IdentifiedProposal, Vote } from '../../protocol/types.ts';
 export interface ValidatorVote {
   /** The validator's name in the committee that decided. */
   readonly validator: string;
-  /** The validator's set of models: the first 16 hex digits of the hash. Empty without models. */
+  /** The first 16 hex digits of the id of the validator's policy. Empty without models and modules. */
   readonly model: string;
   readonly verdict: 'APPROVE' | 'REJECT' | 'ABSTAIN';
   /** Confidence in this verdict, 0 … 1. If the vote has only one confidence for the whole block, it is that one. */

@@ -12,10 +12,10 @@ export function recordData(record: JsonRecord): ProposalData {
   return new LazyData(record.kind, record.data, () => recordText(record));
 }
 
-/** A record, and approved records of its kind, as an agent needs them for an explanation. */
-export function explainedOf(record: JsonRecord, approved: readonly JsonRecord[]): Explained {
+/** A record as an agent needs it for an explanation. */
+export function explainedOf(record: JsonRecord, references: Explained['references']): Explained {
   const withData: Explained['withData'] = (data) => recordData({ ...record, data: data as JsonRecord['data'] });
-  return { item: recordData(record), approved: approved.map(({ data }) => data), withData };
+  return { item: recordData(record), references, withData };
 }
 
 /** A record that has passed the application's check while it was read, so that nobody needs to read it again. */

@@ -1,7 +1,14 @@
 import type { Agent } from '../../agent/agent.ts';
 import { FairQueue } from '../../agent/fair-queue.ts';
-import { type Opinion as AgentOpinion, logitByte, meanConfidence, verdictOf } from '../../agent/opinion.ts';
+import {
+  type Opinion as AgentOpinion,
+  logitByte,
+  meanConfidence,
+  type Verdict,
+  verdictOf,
+} from '../../agent/opinion.ts';
 import { PROTOCOL_DATA, type ProposalData } from '../../agent/proposals.ts';
+import type { Basis } from '../../agent/reasons/grounds.ts';
 import type { MissingCause } from '../../client/events.ts';
 import type { Opinion } from '../../consensus/io.ts';
 import type { PqError } from '../../errors.ts';
@@ -14,6 +21,7 @@ import type { IdentifiedProposal, PooledKinds, Proposal } from '../../protocol/t
 import type { KeyProblem } from '../archive/approved-keys.ts';
 import type { Clock } from '../clock.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
+import type { JudgedRecord, Policies } from '../policies/policies.ts';
 import { settled } from '../settled.ts';
 import type { NodeApplication } from './application.ts';
 import { CheckedRecord } from './described.ts';
@@ -47,7 +55,7 @@ export interface Judgement extends Opinion {
   readonly logits: Uint8Array;
 }
 
-type Said = Pick<AgentOpinion, 'verdicts' | 'p' | 'scaled' | 'failed'>;
+type Said = Pick<AgentOpinion, 'verdicts' | 'p' | 'scaled' | 'failed'> & { readonly basis?: Basis };
 
 export interface JudgeParts {
   /** This node's models and rules. */
@@ -76,6 +84,8 @@ export interface JudgeParts {
   readonly pooledKinds: PooledKinds;
   readonly clock: Clock;
   readonly metrics?: Pick<NodeMetrics, 'startTimer'>;
+  /** Keeps the facts of the opinions on records. */
+  readonly policies?: Pick<Policies, 'noteVotes'> | undefined;
   /** Called when no opinion can be formed because of an error. The agent reports the failures of single models itself. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -250,6 +260,7 @@ export class Judge {
     }
     this.#scored += proposals.length;
     let next = 0;
+    const records: JudgedRecord[] = [];
     for (const [place, i] of positions.entries()) {
       const rule = ruled[place];
       const isPooled = pooledKinds.has(proposals[place]!.proposal.kind);
@@ -260,7 +271,12 @@ export class Judge {
       if (known[place] !== null) [p, verdict] = [1, OPINION.REJECT];
       setOpinion(opinions, i, verdict, p);
       this.#known.set(payload.ids, i * DIGEST_BYTES, verdict, p);
+      const item = items[place];
+      const by = known[place] !== null ? 'invalid' : item ? { kind: item.kind, place: next - 1 } : keyProblems[place];
+      if (by !== undefined && isRecordKind(payload.kinds[i]!))
+        records.push({ id: proposals[place]!.id, verdict: (verdict & ~WITHOUT_LOGITS) as Verdict, by });
     }
+    if (records.length > 0) this.#parts.policies?.noteVotes(records, said.basis);
   }
 
   /** Asks the models, and asks again if their time ran out while a vote would still count. */

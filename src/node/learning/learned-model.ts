@@ -2,6 +2,7 @@ import type { FieldReader } from '../../agent/features/fields.ts';
 import { MAX_CARD_BYTES } from '../../agent/limits.ts';
 import type { Model } from '../../agent/model.ts';
 import { type FileModel, type OpenModelOptions, openModel } from '../../agent/model-file.ts';
+import type { ModelSource } from '../../agent/model-source.ts';
 import { parseJson } from '../../agent/onnx/card.ts';
 import { sha256 } from '../../agent/onnx/parse.ts';
 import { readBounded } from '../../agent/onnx/read-bounded.ts';
@@ -13,7 +14,7 @@ import { toHex } from '../../bytes.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { bytesOf } from '../../protocol/proofs/model-state.ts';
 import { decodeText } from '../../text.ts';
-import { SharedScorer } from './shared-voter.ts';
+import { SharedScorer } from './shared-scorer.ts';
 
 /** The content of a learned model's file. Without its thresholds, it describes a shared model that begins with these weights. */
 export function modelFile(spec: SharedModelSpec, weights: Float32Array, thresholds?: Thresholds): string {
@@ -41,6 +42,8 @@ export class LearnedModel implements Model {
   readonly sha256: string;
   readonly reader: FieldReader;
   readonly thresholds: Thresholds | undefined;
+  /** @internal */
+  readonly source: ModelSource;
   readonly #spec: SharedModelSpec;
   readonly #weights: Float32Array;
   readonly #scorer: SharedScorer;
@@ -49,6 +52,7 @@ export class LearnedModel implements Model {
     this.name = name;
     this.thresholds = thresholds;
     this.sha256 = sha256(bytes);
+    this.source = { file: () => bytes };
     this.#scorer = new SharedScorer(loadKernels(), spec);
     this.reader = this.#scorer.reader;
     this.#spec = spec;

@@ -1,32 +1,31 @@
-/** Explains this validator's vote on a decided record, with its present models. */
-
-import { type Explanation, REFERENCE_RECORDS } from '../../agent/explanation.ts';
+/** Explains this validator's vote on a decided record. */
+import type { Explanation } from '../../agent/explanation.ts';
+import { REFERENCE_RECORDS, References } from '../../agent/reasons/reference.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
-import { equalBytes } from '../../bytes.ts';
-import { modelNameOf } from '../../consensus/focus/vote-notes.ts';
 import { PqError } from '../../errors.ts';
+import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
 import { explainedOf } from '../drive/described.ts';
-import type { NodeParts } from '../node-parts.ts';
 import { type Visibility, visibleById } from '../owners/visibility.ts';
+import type { Policies } from '../policies/policies.ts';
+import { reasonsOfVote, type VoteReasons } from '../policies/vote-reasons.ts';
 import type { Standings } from '../review/standing.ts';
 import type { Freshness } from './freshness.ts';
 import { parseId, unknownProposal } from './lookup.ts';
 
-/** Number of the newest decisions among which approved records of a kind are looked for. */
+/** Number of the newest decisions among which records of a kind are looked for. */
 const MAX_SEARCHED_DECISIONS = 5_000;
 /** Explanations that may be under way at once. They share the models with the votes. */
 const MAX_EXPLANATIONS = 4;
 
-export interface Reasons extends Explanation {
+export interface Reasons extends VoteReasons {
   /** This validator's vote that was counted; null if none was. */
   readonly vote: Explanation['verdict'] | null;
-  /** True if the vote came from other models, or differs from `verdict`. The reasons are then not those of the vote. */
-  readonly changed: boolean;
 }
 
 export interface ReasonParts {
-  readonly agent: NodeParts['agent'];
+  /** Undefined in the simulator. */
+  readonly policies: Policies | undefined;
   readonly archive: ArchiveReader;
   readonly freshness: Pick<Freshness, 'catchUp' | 'require' | 'isCurrent'>;
   readonly standings: Pick<Standings, 'of'>;
@@ -44,7 +43,7 @@ export class ReasonFinder {
 
   /** Throws `PROPOSAL_ID`, `PROPOSAL_UNKNOWN`, `RECORD_GONE`, `NODE_BUSY`, `MODEL_LATE`, and the codes of the archive. */
   async explain(text: string, visibility?: Visibility): Promise<Reasons> {
-    const { agent, archive, freshness, standings, name } = this.#parts;
+    const { policies, archive, freshness, standings, name } = this.#parts;
     const id = parseId(text);
     freshness.require('this decision was made');
     if (!freshness.isCurrent && visibleById(archive, id, visibility) === undefined) await freshness.catchUp();
@@ -54,7 +53,7 @@ export class ReasonFinder {
       throw unknownProposal(id, archive);
     }
     const record = found.record();
-    if (record === undefined || agent.explainItem === undefined)
+    if (record === undefined || policies === undefined)
       throw new PqError(
         'RECORD_GONE',
         'There is nothing to explain: this proposal is no record, or its body is deleted.',
@@ -64,44 +63,56 @@ export class ReasonFinder {
     const own = name();
     const { isClaim, first, review: whole } = standings.of(found);
     const review = whole && (visibility?.shownReview(whole, text.toLowerCase()) ?? whole);
-    const cast = (isClaim ? first! : found).votes.find(({ validator }) => validator === own);
-    const vote = (cast?.verdict.toLowerCase() ?? null) as Reasons['vote'];
-    const hasOtherModels = cast !== undefined && cast.model !== modelNameOf(agent.modelId());
+    const { votes, decided, entry } = isClaim ? first! : found;
+    const counted = votes.find(({ validator }) => validator === own);
+    const cast = counted && { model: counted.model, verdict: counted.verdict.toLowerCase() as Explanation['verdict'] };
     this.#running += 1;
     try {
-      const explanation = await agent.explainItem(
-        explainedOf(record, this.approvedRecords(record.kind, id, visibility)),
-      );
+      const vote = { id: decided.id, commit: entry.commit, timeMs: entry.timeMs, cast };
+      const reasons = await reasonsOfVote(policies, vote, explainedOf(record, this.references(visibility)));
       const ruled = `No model approved this record: the ruling ${review?.ruling ?? 'of a review'} did. The vote and the reasons are those of its case ${review?.case}.`;
-      const notes = isClaim ? [ruled, ...explanation.notes] : explanation.notes;
-      return {
-        ...explanation,
-        notes,
-        vote,
-        changed: hasOtherModels || (vote !== null && vote !== explanation.verdict),
-      };
+      return { ...reasons, notes: isClaim ? [ruled, ...reasons.notes] : reasons.notes, vote: cast?.verdict ?? null };
     } finally {
       this.#running -= 1;
     }
   }
 
-  /** The newest approved records of a kind, without the one that has the id `except`. The effects of fields would reveal the values of hidden ones. */
-  approvedRecords(kind: string, except?: Uint8Array, visibility?: Visibility): JsonRecord[] {
+  /** Each scope has references of its own, because the effects of fields would reveal the values of hidden records. */
+  references(visibility?: Visibility): References {
+    const within = visibility?.hasIndex ? visibility : undefined;
+    const { scope, owner } = within?.caller ?? {};
+    const approvedOf = (kind: string): JsonRecord['data'][] => {
+      const isWanted = (found: ArchivedDecision): boolean =>
+        found.decided.decision === 'APPROVED' && found.kind === kind;
+      return this.#newest(REFERENCE_RECORDS, isWanted, within).map(({ data }) => data);
+    };
+    const audience = scope === 'own' ? `own ${owner}` : scope;
+    return new References(this.#parts.policies?.references ?? new Map(), approvedOf, audience);
+  }
+
+  /** The newest decided records, at most `count` of each kind. */
+  recentRecords(count: number): JsonRecord[] {
+    const seen = new Map<string, number>();
+    return this.#newest(MAX_SEARCHED_DECISIONS, ({ kind }) => {
+      seen.set(kind, (seen.get(kind) ?? 0) + 1);
+      return seen.get(kind)! <= count;
+    });
+  }
+
+  /** Resolves when the files of the models in use are copied, and may be replaced. */
+  async settled(): Promise<void> {
+    await this.#parts.policies?.settled();
+  }
+
+  #newest(count: number, isWanted: (found: ArchivedDecision) => boolean, visibility?: Visibility): JsonRecord[] {
     const { archive } = this.#parts;
     if (!archive.isComplete) return [];
-    const approved = (
-      visibility?.hasIndex
-        ? visibility.between(archive.oldest, cursorBehind(archive.finalCommit), true)
-        : archive.before()
-    )
+    return (visibility?.between(archive.oldest, cursorBehind(archive.finalCommit), true) ?? archive.before())
       .take(MAX_SEARCHED_DECISIONS)
-      .filter(({ decided }) => decided.decision === 'APPROVED' && !(except && equalBytes(decided.id, except)));
-    const records = approved.flatMap((found) =>
-      found.kind === kind && visibility?.sees(found) !== false ? [found.record()] : [],
-    );
-    return records
+      .filter((found) => isWanted(found) && visibility?.sees(found) !== false)
+      .map((found) => found.record())
       .filter((record) => record !== undefined)
-      .take(REFERENCE_RECORDS)
+      .take(count)
       .toArray();
   }
 }

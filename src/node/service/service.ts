@@ -28,6 +28,7 @@ import type { NodeParts } from '../node-parts.ts';
 import type { Owners } from '../owners/owners.ts';
 import { Visibility } from '../owners/visibility.ts';
 import { subscribeWithin } from '../owners/visible-events.ts';
+import type { Policies } from '../policies/policies.ts';
 import { ReviewQueue } from '../review/review-queue.ts';
 import type { Reviews } from '../review/reviews.ts';
 import { isUndecided } from '../review/rulings.ts';
@@ -58,6 +59,7 @@ export interface ServiceParts
   readonly learning: NodeLearning;
   readonly owners: Owners;
   readonly reviews: Reviews;
+  readonly policies: Policies | undefined;
   readonly archivedProposals: ArchivedProposals;
   readonly stopping: Promise<void>;
   readonly status: () => NodeStatus;
@@ -96,7 +98,7 @@ export class NodeService {
   readonly #parts: ServiceParts;
 
   constructor(parts: ServiceParts) {
-    const { kernels, clock, agent, archivist, admission, status } = parts;
+    const { kernels, clock, archivist, admission, status } = parts;
     const { reader: archive, keys } = archivist;
     this.#parts = parts;
     this.genesis = parts.genesis;
@@ -158,7 +160,7 @@ export class NodeService {
       const { members, validator } = status();
       return members[validator ?? -1]?.name;
     };
-    this.reasons = new ReasonFinder({ agent, archive, freshness, standings, name });
+    this.reasons = new ReasonFinder({ policies: parts.policies, archive, freshness, standings, name });
   }
 
   /** The records that a caller may see; undefined if it may see all. */

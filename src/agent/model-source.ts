@@ -1,0 +1,36 @@
+/** The files and the card that a model was made of. With copies of them, a validator can open the model again after it was replaced. */
+import { createHash } from 'node:crypto';
+import type { Model } from './model.ts';
+import type { Card } from './onnx/card.ts';
+
+export interface ModelSource {
+  /** The path of the model's file, or a function that gives its content as JSON. */
+  readonly file: string | (() => Uint8Array);
+  /** The names of other files in the same folder that the model has read. */
+  readonly besides?: readonly string[];
+  /** The card, unless it is part of the file. */
+  readonly card?: Card | undefined;
+  /** The operators of an ONNX graph. The operator has allowed them. */
+  readonly operators?: readonly string[];
+}
+
+const keys = new WeakMap<Model, { readonly sha256: string; readonly key: string }>();
+
+/** Identifies a model together with its card: 32 hex digits. */
+export function modelKeyOf(model: Model): string {
+  const { sha256, kind, thresholds, source } = model;
+  const known = keys.get(model);
+  if (known?.sha256 === sha256) return known.key;
+  const key = hashOfJson('sha256', [sha256, kind, thresholds, source?.card]).toString('hex').slice(0, 32);
+  keys.set(model, { sha256, key });
+  return key;
+}
+
+/** The hash of a value's JSON. The order of the names in its objects does not count. */
+export function hashOfJson(algorithm: 'sha256' | 'sha3-256', value: unknown): Buffer {
+  const sorted = (_: string, each: unknown): unknown =>
+    typeof each === 'object' && each !== null && !Array.isArray(each)
+      ? Object.fromEntries(Object.entries(each).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : each;
+  return createHash(algorithm).update(JSON.stringify(value, sorted)).digest();
+}

@@ -1,0 +1,80 @@
+/** A policy is all that an operator has chosen to judge by: models with their cards, thresholds and modules. Votes carry its id. */
+import { createHash } from 'node:crypto';
+import type { AgentConfig } from './config.ts';
+import type { Model } from './model.ts';
+import { hashOfJson, modelKeyOf } from './model-source.ts';
+import type { PolicyModule } from './modules.ts';
+import { EnsembleModel } from './pooling/ensemble-model.ts';
+import { ANY_KIND, KIND_NAME } from './proposals.ts';
+import type { Thresholds, ThresholdsByKind } from './thresholds.ts';
+
+const NO_ID = '00'.repeat(32);
+
+export interface PolicyModel {
+  /** See {@link modelKeyOf}. */
+  readonly key: string;
+  /** No part of the policy's id. */
+  readonly name: string;
+  readonly kind: string;
+  readonly sha256: string;
+  readonly thresholds?: Thresholds | undefined;
+}
+
+/** Plain data, which a node stores as JSON. */
+export interface Policy {
+  /** 64 hex digits; zeros if there is neither a model nor a module. */
+  readonly id: string;
+  /** The id that the same models have in votes of release 4606d6c0 and earlier. It covers only their files. */
+  readonly filesId: string;
+  readonly models: readonly PolicyModel[];
+  readonly modules: readonly PolicyModule[];
+  readonly thresholds: ThresholdsByKind;
+  readonly confidenceThreshold: number;
+}
+
+export function policyOf(own: readonly Model[], added: readonly PolicyModule[], config: AgentConfig): Policy {
+  const modules = added.filter(({ kinds }) => kinds?.length !== 0);
+  const { thresholds = {}, confidenceThreshold } = config;
+  const models = own.flatMap((outer) =>
+    singleModelsOf(outer).map((model) => ({
+      key: modelKeyOf(model),
+      name: model.name,
+      kind: outer.kind,
+      sha256: model.sha256,
+      thresholds: model.thresholds,
+    })),
+  );
+  const covered = [
+    'pq/policy/1',
+    models.map(({ key, kind }) => `${key} ${kind}`).sort(),
+    modules.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+    thresholds,
+    confidenceThreshold,
+  ];
+  const id = models.length + modules.length === 0 ? NO_ID : hashOfJson('sha3-256', covered).toString('hex');
+  return { id, filesId: filesIdOf(own), models, modules, thresholds, confidenceThreshold };
+}
+
+/** The members of an ensemble, or the model itself. */
+export function singleModelsOf(model: Model): readonly Model[] {
+  return model instanceof EnsembleModel ? model.models.flatMap(singleModelsOf) : [model];
+}
+
+function filesIdOf(models: readonly Model[]): string {
+  if (models.length === 0) return NO_ID;
+  const hash = createHash('sha3-256').update('pq/model-set/1');
+  for (const model of models.map(({ sha256 }) => sha256).sort()) hash.update(Buffer.from(model, 'hex'));
+  return hash.digest('hex');
+}
+
+/** The policy's models for a kind. Those for every kind judge only the kinds that have no model of their own. */
+export function modelsFor({ models }: Policy, kind: string): readonly PolicyModel[] {
+  const own = models.filter((model) => model.kind === kind);
+  return own.length > 0 || !KIND_NAME.test(kind) ? own : models.filter((model) => model.kind === ANY_KIND);
+}
+
+/** The thresholds that the settings give a kind. */
+export function thresholdsIn(byKind: ThresholdsByKind, kind: string): Thresholds | undefined {
+  if (Object.hasOwn(byKind, kind)) return byKind[kind];
+  return KIND_NAME.test(kind) ? byKind[ANY_KIND] : undefined;
+}

@@ -1,0 +1,82 @@
+/** The share of each field in one model's score of a record. */
+import { assess } from '../assessment.ts';
+import type { Budget } from '../budget.ts';
+import { logit } from '../calibration.ts';
+import { isAbsent } from '../features/values.ts';
+import type { Model } from '../model.ts';
+import type { ProposalData } from '../proposals.ts';
+import { type Data, leafAt, leavesOf, plainName, type Steps, withLeaf } from './leaves.ts';
+
+/** Number of changed records that a model gets at once. Votes on other records take turns with these calls. */
+const VARIANTS_PER_CALL = 64;
+
+export interface Contribution {
+  /** As the record names it, such as `applicant.risk`. For a feature of several fields, the feature. */
+  readonly field: string;
+  /** Undefined if the field is absent. */
+  readonly value: unknown;
+  /** In log-odds. Positive speaks for rejection. */
+  readonly effect: number;
+}
+
+/** A record, and the way to make the same record with other data. */
+export interface Subject {
+  readonly item: ProposalData;
+  readonly withData: (data: Data) => ProposalData;
+}
+
+/** For a model that computes its own contributions. Null when the time is up. */
+export async function exactContributions(
+  model: Required<Pick<Model, 'contributionsInBudget'>>,
+  item: ProposalData,
+  budget: Budget,
+): Promise<Contribution[] | null> {
+  const features = await model.contributionsInBudget(item, budget);
+  const leaves = new Map(leavesOf([item.data]).map((steps) => [steps.join('.'), steps]));
+  const plain = new Map(Array.from(leaves.values(), (steps) => [plainName(steps.join('.')), steps]));
+  const found = (path: string): Omit<Contribution, 'effect'> => {
+    const exact = leaves.get(path) ?? (Object.hasOwn(item.data, path) ? [path] : undefined);
+    const steps = exact ?? (path.includes('_') ? plain.get(plainName(path)) : undefined);
+    return fieldIn(item.data, steps ?? path.split('.'));
+  };
+  return (
+    features?.map(({ name, paths, effect }) =>
+      paths.length === 1
+        ? { ...found(paths[0]!), effect }
+        : { field: name, value: paths.map((path) => found(path).value ?? null), effect },
+    ) ?? null
+  );
+}
+
+/**
+ * Replaces each field by its value in each of the `references`, and scores again. `p`: the record's own score. `named`: only the fields that
+ * the references have are tried. Null when the time is up.
+ */
+export async function replacedContributions(
+  model: Model,
+  { item, withData }: Subject,
+  { p, references, named }: { readonly p: number; readonly references: readonly Data[]; readonly named: boolean },
+  budget: Budget,
+): Promise<Contribution[] | null> {
+  const paths = leavesOf(named ? references : [item.data, ...references], model.reader?.fields);
+  const variants = paths.flatMap((steps, place) => {
+    const own = JSON.stringify(leafAt(item.data, steps));
+    const values = references.map((data) => leafAt(data, steps));
+    return values.flatMap((value) => (JSON.stringify(value) === own ? [] : [{ place, steps, value }]));
+  });
+  const sums = new Float64Array(paths.length);
+  for (let from = 0; from < variants.length; from += VARIANTS_PER_CALL) {
+    const some = variants.slice(from, from + VARIANTS_PER_CALL);
+    const items = some.map(({ steps, value }) => withData(withLeaf(item.data, steps, value)));
+    const scores = (await assess(model, items, budget))?.p;
+    if (scores === undefined) return null;
+    for (const [i, { place }] of some.entries())
+      if (!Number.isNaN(scores[i])) sums[place]! += logit(p) - logit(scores[i]!);
+  }
+  return paths.map((steps, place) => ({ ...fieldIn(item.data, steps), effect: sums[place]! / references.length }));
+}
+
+function fieldIn(data: Data, steps: Steps): Omit<Contribution, 'effect'> {
+  const value = leafAt(data, steps);
+  return { field: steps.join('.'), value: isAbsent(value) ? undefined : value };
+}

@@ -1,0 +1,136 @@
+/**
+ * Reasons: why an agent voted as it did on a record. This folder holds the facts of a vote, the contributions of a record's fields, and the
+ * reference that they are measured against. Nothing here runs while a vote waits, except {@link Basis.detailsAt}.
+ */
+import { NOT_ASKED, type Voice } from '../assessment.ts';
+import { modelKeyOf } from '../model-source.ts';
+import { isAsked, type NamedVerdict, shownVerdict } from '../modules.ts';
+import { modelsFor, type Policy, thresholdsIn } from '../policy.ts';
+import type { Thresholds } from '../thresholds.ts';
+import type { Answers } from '../vote.ts';
+
+/** One model's part in a vote. */
+export interface Score {
+  /** See `modelKeyOf`. */
+  readonly key: string;
+  /** Null if it gave no number. */
+  readonly p: number | null;
+  /** Its share of the pooled opinion; 0 if it was not asked, because it had drifted. */
+  readonly weight: number;
+  readonly name: string;
+  readonly sha256: string;
+}
+
+/** The facts of a vote that do not follow from its policy. A node stores them as JSON. */
+export interface Details {
+  /** Absent if the policy's only model for the kind has voted alone. Only models outside the policy have `name` and `sha256`. */
+  readonly scores?: readonly (Pick<Score, 'key' | 'p' | 'weight'> & Partial<Score>)[];
+  /** Those in the files of several models. */
+  readonly thresholds?: Thresholds | undefined;
+  /** The answers of modules that are functions, unless they abstained. */
+  readonly modules?: readonly NamedVerdict[];
+  /** A model or module was late or failed. */
+  readonly failed?: true;
+}
+
+/** The facts of one vote on one record. */
+export interface Grounds {
+  readonly verdict: 'approve' | 'reject' | 'abstain';
+  /** P(should be rejected) of all models together; null if none gave a number. */
+  readonly p: number | null;
+  readonly thresholds: Thresholds;
+  readonly scores: readonly Score[];
+  readonly modules: readonly NamedVerdict[];
+  readonly failed: boolean;
+}
+
+/** The policy and the answers behind an opinion on a list of proposals. */
+export class Basis {
+  readonly policy: Policy;
+  readonly #answers: Answers;
+  readonly #failed: Uint8Array | undefined;
+  readonly #kinds = new Map<string, string | undefined>();
+
+  constructor(policy: Policy, answers: Answers, failed: Uint8Array | undefined) {
+    this.policy = policy;
+    this.#answers = answers;
+    this.#failed = failed;
+  }
+
+  /** The models that were asked about any of the proposals. */
+  get voices(): readonly Voice[] {
+    return this.#answers.assessment.voices ?? [];
+  }
+
+  /** The score of the models alone; NaN if there is none. */
+  pAt(place: number): number {
+    return this.#answers.assessment.p[place]!;
+  }
+
+  /** Undefined if the policy and {@link pAt} say all. */
+  detailsAt(place: number, kind: string): Details | undefined {
+    const { assessment, sums } = this.#answers;
+    const { fired = [] } = sums[place]!;
+    const voices = this.voices.filter(({ p }) => p[place] !== NOT_ASKED);
+    const isPlain = voices.length < 2 && (voices[0] ? modelKeyOf(voices[0].model) : '') === this.#onlyModelFor(kind);
+    const hasFailed = this.#failed?.[place] === 1;
+    if (isPlain && fired.length === 0 && !hasFailed) return undefined;
+    const scoreOf = ({ model, p, weight }: Voice): NonNullable<Details['scores']>[number] => {
+      const key = modelKeyOf(model);
+      const isOwn = this.policy.models.some((each) => each.key === key);
+      return { key, p: numberOr(p[place]!), weight, ...(!isOwn && { name: model.name, sha256: model.sha256 }) };
+    };
+    return {
+      ...(!isPlain && { scores: voices.map(scoreOf), thresholds: assessment.thresholds?.[place] }),
+      ...(fired.length > 0 && { modules: fired }),
+      ...(hasFailed && { failed: true }),
+    };
+  }
+
+  /** The key of the policy's only model for a kind. Empty if it has none, and undefined if it has several. */
+  #onlyModelFor(kind: string): string | undefined {
+    if (!this.#kinds.has(kind)) {
+      const [first, second] = modelsFor(this.policy, kind);
+      this.#kinds.set(kind, second === undefined ? (first?.key ?? '') : undefined);
+    }
+    return this.#kinds.get(kind);
+  }
+}
+
+/** `p`: see {@link Basis.pAt}. */
+export function groundsOf(
+  policy: Policy,
+  kind: string,
+  {
+    verdict,
+    p,
+    details = {},
+  }: Pick<Grounds, 'verdict'> & { readonly p: number; readonly details?: Details | undefined },
+): Grounds {
+  const own = modelsFor(policy, kind);
+  const given = details.scores ?? own.map(({ key }) => ({ key, p: numberOr(p), weight: 1 }));
+  const scores = [
+    ...own.map(({ key, name, sha256 }) => ({
+      ...{ key, name, sha256, p: null, weight: 0 },
+      ...given.find((score) => score.key === key),
+    })),
+    ...given
+      .filter(({ key }) => !own.some((model) => model.key === key))
+      .map((each) => ({ name: '', sha256: '', ...each })),
+  ];
+  const fixed = policy.modules.flatMap((module) =>
+    module.verdict && module.verdict.verdict !== 'abstain' && isAsked(module, kind)
+      ? [shownVerdict(module.name, module.verdict)]
+      : [],
+  );
+  const { confidenceThreshold } = policy;
+  const stated = details.scores === undefined ? own[0]?.thresholds : details.thresholds;
+  const thresholds = thresholdsIn(policy.thresholds, kind) ??
+    stated ?? { approveBelow: Number((1 - confidenceThreshold).toPrecision(12)), rejectAbove: confidenceThreshold };
+  const modules = [...fixed, ...(details.modules ?? [])];
+  return { verdict, p: numberOr(p), thresholds, scores, modules, failed: details.failed === true };
+}
+
+function numberOr(p: number): number | null {
+  return Number.isNaN(p) ? null : p;
+}

@@ -1,0 +1,48 @@
+/** Tries new models on recent records before they replace others. */
+import { isDeepStrictEqual } from 'node:util';
+import { PqError } from '../errors.ts';
+import { cannotJudgeText, WHOLE_RECORD } from './features/fields.ts';
+import { isAbsent } from './features/values.ts';
+import type { Model } from './model.ts';
+import { ANY_KIND, type ProposalData } from './proposals.ts';
+import { leafAt, leavesOf } from './reasons/leaves.ts';
+
+/** Number of recent records of each kind. */
+export const TRIAL_RECORDS = 100;
+
+/**
+ * Throws `MODEL_UNREADABLE` if a new model can read none of the records that one of the `old` ones can read. Returns warnings: about a model
+ * that reads none of its records, as the old ones, and about fields that no record has.
+ */
+export function tryModels(added: readonly Model[], old: readonly Model[], recent: readonly ProposalData[]): string[] {
+  return added.flatMap((model) => {
+    const { name, reader } = model;
+    const items = recent.filter((item) => isFor(model, added, item));
+    if (reader === undefined || items.length === 0) return [];
+    const records = items.length === 1 ? 'the only recent record' : `any of the ${items.length} recent records`;
+    if (items.every((item) => reader.missing(item).length > 0)) {
+      const message = `The model ${name} cannot judge ${records}: it ${cannotJudgeText(reader.missing(items[0]!))}.`;
+      const wasRead = (item: ProposalData): boolean =>
+        old.some((each) => isFor(each, old, item) && (each.reader?.missing(item).length ?? 0) === 0);
+      const isNew = !old.some(
+        ({ sha256, reader: own }) => sha256 === model.sha256 && isDeepStrictEqual(own?.fields, reader.fields),
+      );
+      if (isNew && items.some(wasRead)) throw new PqError('MODEL_UNREADABLE', message, { name });
+      return [message];
+    }
+    const absent = reader.fields.filter(
+      (field) =>
+        field.path !== WHOLE_RECORD &&
+        items.every(({ data }) => leavesOf([data], [field]).every((steps) => isAbsent(leafAt(data, steps)))),
+    );
+    const paths = [...new Set(absent.map(({ path }) => path))].join(', ');
+    return paths === ''
+      ? []
+      : [`The model ${name} reads ${paths}, and finds no value in ${records}: check the spelling.`];
+  });
+}
+
+/** A model for every kind judges only the kinds that have no model of their own. */
+function isFor({ kind }: Model, all: readonly Model[], item: ProposalData): boolean {
+  return kind === item.kind || (kind === ANY_KIND && !all.some((other) => other.kind === item.kind));
+}

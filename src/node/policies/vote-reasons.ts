@@ -1,0 +1,100 @@
+/** The reasons of one of this node's votes, from the policy that cast it. */
+import { type Explained, type Explanation, explain, judgeAndExplain } from '../../agent/explanation.ts';
+import { Jury } from '../../agent/jury.ts';
+import { isAsked, ModuleSet } from '../../agent/modules.ts';
+import { VERDICT_NAMES } from '../../agent/opinion.ts';
+import { modelsFor, type Policy } from '../../agent/policy.ts';
+import { groundsOf } from '../../agent/reasons/grounds.ts';
+import type { Period } from './periods.ts';
+import type { Policies } from './policies.ts';
+import type { Check, FoundVote } from './vote-log.ts';
+
+const CHECKS: Readonly<Record<Check, string>> = {
+  taken: 'No model was asked: another record was approved under this key before.',
+  unknown: 'No model was asked: this validator could not yet know whether the key is free.',
+  invalid: 'The models had no say: the record breaks a rule of the network.',
+};
+const UNLOGGED =
+  'The scores of this vote are not stored, so they were computed again. Weights of models and answers of modules may differ.';
+/** The id that votes show for a validator without models and modules is empty. */
+const NO_POLICY = '0'.repeat(16);
+
+export interface PastVote {
+  readonly id: Uint8Array;
+  /** Commit and time of the decision. */
+  readonly commit: number;
+  readonly timeMs: number;
+  /** The vote that was counted, with the beginning of its policy's id. */
+  readonly cast: { readonly verdict: Explanation['verdict']; readonly model: string } | undefined;
+}
+
+export interface VoteReasons extends Explanation {
+  /** True if the reasons are not those of the vote that was counted. */
+  readonly changed: boolean;
+  /** The policy that the reasons come from. Absent if it could not be stored. */
+  readonly period?: Period | undefined;
+}
+
+/** Throws `MODEL_LATE`. */
+export function reasonsOfVote(policies: Policies, vote: PastVote, explained: Explained): Promise<VoteReasons> {
+  return policies.reading(async () => {
+    const logged = await loggedVote(policies, vote);
+    const period = logged && policies.periods.find(logged.policy, vote.timeMs);
+    if (logged === undefined || period === undefined) return judgeAgain(policies, vote, explained);
+    const grounds = groundsOf(period.policy, explained.item.kind, {
+      ...logged,
+      verdict: VERDICT_NAMES[logged.verdict],
+    });
+    const check = logged.details?.check;
+    const shown = check === undefined ? grounds : { ...grounds, scores: [], modules: [] };
+    const find = (key: string) => policies.model(key, grounds.scores.find((score) => score.key === key)!.name);
+    const explanation = await policies.agent.explaining((budget) => explain(shown, explained, { find, budget }));
+    return { ...explanation, ...(check && { notes: [CHECKS[check]] }), changed: false, period };
+  });
+}
+
+/** A vote that was formed just before a reload may travel in a block with the next policy's id. */
+async function loggedVote({ votes }: Policies, { id, commit, cast }: PastVote): Promise<FoundVote | undefined> {
+  let fitting: FoundVote | undefined;
+  for await (const found of votes.find(id, commit)) {
+    if (cast !== undefined && cast.verdict !== VERDICT_NAMES[found.verdict]) continue;
+    if (cast === undefined || found.policy === (cast.model || NO_POLICY)) return found;
+    fitting ??= found;
+  }
+  return fitting;
+}
+
+/** For a vote that is not in the log: one of an earlier release, or one just before a power cut. */
+async function judgeAgain(policies: Policies, { cast, timeMs }: PastVote, explained: Explained): Promise<VoteReasons> {
+  const { agent, periods } = policies;
+  const present = agent.policy;
+  const shownId = cast?.model || NO_POLICY;
+  const period = cast && periods.find(shownId, timeMs);
+  const isFormer = period !== undefined && period.policy.id !== present.id;
+  const former = isFormer ? await explainBy(policies, period.policy, explained) : undefined;
+  const explanation = former ?? (await agent.explainItem(explained));
+  const isOwn = former !== undefined || [present.id, present.filesId].some((id) => id.startsWith(shownId));
+  const changed = cast !== undefined && (!isOwn || cast.verdict !== explanation.verdict);
+  const used = former !== undefined || (period && !isFormer) ? period : periods.find(present.id.slice(0, 16), Infinity);
+  const isExact = explanation.models.length < 2 && !hasFunctions(used?.policy ?? present, explained.item.kind);
+  const notes = cast === undefined || changed || isExact ? explanation.notes : [UNLOGGED, ...explanation.notes];
+  return { ...explanation, notes, changed, period: used };
+}
+
+function hasFunctions({ modules }: Policy, kind: string): boolean {
+  return modules.some((module) => module.verdict === undefined && isAsked(module, kind));
+}
+
+/** Undefined unless all of the policy's models for the record are kept. Modules that are functions are left out. */
+async function explainBy(policies: Policies, policy: Policy, explained: Explained): Promise<Explanation | undefined> {
+  const models = await Promise.all(
+    modelsFor(policy, explained.item.kind).map(({ key, name }) => policies.model(key, name)),
+  );
+  if (!models.every((model) => model !== undefined)) return undefined;
+  return policies.agent.explaining((budget) => {
+    const [jury, modules] = [new Jury(() => budget), new ModuleSet()];
+    jury.replace(models);
+    for (const { name, verdict, kinds } of policy.modules) if (verdict) modules.add(name, verdict, kinds);
+    return judgeAndExplain({ policy, jury, modules }, explained, budget);
+  });
+}

@@ -1,0 +1,74 @@
+// @ts-check
+// The section of a decision's page with this validator's reasons. Only reviewers get them.
+import { html, put } from '../markup.js';
+import { timeText, visible } from './parts.js';
+import { askAsReviewer } from './review.js';
+
+/**
+ * `ExplainResponse` of the API's schema as JSON.
+ * @typedef {{ field: string, value: string, effect: number, absent?: boolean, code?: string, text?: string }} Field
+ * @typedef {object} Reasons
+ * @property {number} [p]
+ * @property {number} approveBelow
+ * @property {number} rejectAbove
+ * @property {boolean} [changed]
+ * @property {string[]} [notes]
+ * @property {{ name: string, p?: number }[]} [models]
+ * @property {{ name: string, verdict: string, reason?: string }[]} [modules]
+ * @property {Field[]} [contributions]
+ * @property {{ id: string, fromTime: string, untilTime?: string }} [policy]
+ */
+
+/** A longer value of a field is cut. The page shows the whole record elsewhere. */
+const MAX_VALUE_LENGTH = 40;
+
+/** @param {number | undefined} p */
+const scoreText = (p) => (p === undefined ? 'no score' : `P(reject) = ${p.toPrecision(3)}`);
+
+/** @param {HTMLElement} body @param {import('./decision.js').Shown} shown */
+export async function drawReasons(body, { answer: { id, record }, signal }) {
+  /** @type {Reasons | undefined} */
+  const reasons = record && (await askAsReviewer('Explain', id, signal));
+  if (reasons === undefined) return;
+  const { p, approveBelow, rejectAbove, changed, policy } = reasons;
+  const { models = [], modules = [], contributions = [], notes = [] } = reasons;
+  const rows = [
+    ...models.map((model) => [`model ${model.name}`, scoreText(model.p)]),
+    ...modules.map(({ name, verdict, reason }) => [
+      `module ${name}`,
+      `${verdict.toLowerCase()}${reason ? `: ${reason}` : ''}`,
+    ]),
+    ...(policy === undefined ? [] : [[`policy ${policy.id.slice(0, 16)}`, periodText(policy)]]),
+  ];
+  put(
+    body,
+    html`<p>This validator has ${scoreText(p)}. It approves below ${approveBelow}, and rejects above ${rejectAbove}.
+    ${changed && html`<b>Its models or rules have changed since the vote.</b>`}</p>
+    ${contributions.length > 0 && bars(contributions)}
+    <table class="pairs">${rows.map(([name = '', text = '']) => html`<tr><th><bdi>${visible(name)}</bdi></th><td><bdi>${visible(text)}</bdi></td></tr>`)}</table>
+    <p>${notes.map(visible).join(' ')} These are the reasons of this validator alone. They are not certified.</p>`,
+  );
+}
+
+/** @param {NonNullable<Reasons['policy']>} policy */
+function periodText({ fromTime, untilTime }) {
+  if (untilTime === undefined) return `in use since ${timeText(fromTime)} UTC`;
+  return `in use from ${timeText(fromTime)} until ${timeText(untilTime)} UTC`;
+}
+
+/** One bar for each field: to the left for approving, and to the right for rejecting. @param {Field[]} fields */
+function bars(fields) {
+  const most = Math.max(...fields.map(({ effect }) => Math.abs(effect)));
+  const rows = fields.map(({ field, value, effect, absent, code, text }) => {
+    const width = Math.max(0.4, (50 * Math.abs(effect)) / most);
+    const shown = value.length > MAX_VALUE_LENGTH ? `${value.slice(0, MAX_VALUE_LENGTH)}…` : value;
+    const wording = [code, text].filter((each) => each !== undefined).join(' ');
+    const side = effect > 0 ? 'rejecting' : 'approving';
+    return html`<tr><th><bdi>${visible(field)}</bdi> ${absent ? html`<i>is absent</i>` : html`= <bdi>${visible(shown)}</bdi>`}
+      ${wording !== '' && html`<small><bdi>${visible(wording)}</bdi></small>`}</th>
+      <td><svg viewBox="0 0 100 10" preserveAspectRatio="none" role="img" aria-label="speaks for ${side}" class="${effect > 0 ? 'v-R' : 'v-A'}">
+      <rect x="${(effect > 0 ? 50 : 50 - width).toFixed(2)}" y="1" width="${width.toFixed(2)}" height="8"/><path d="M50 0V10"/></svg></td>
+      <td>${effect > 0 ? '+' : '−'}${Math.abs(effect).toFixed(2)}</td></tr>`;
+  });
+  return html`<table class="contributions"><thead><tr><th>field</th><th>← approve · reject →</th><th>log-odds</th></tr></thead><tbody>${rows}</tbody></table>`;
+}
