@@ -46,7 +46,7 @@ const lens = new Lens(
 const minute = new Minute(byId('minute'), () => network !== null && minute.draw(network));
 
 function begin(hello) {
-  const isOtherChain = hello.chainId !== network?.hello.chainId;
+  const [seen, seenBefore] = [hello, network?.hello].map((each) => JSON.stringify([each?.chainId, each?.reader]));
   network = new Network(hello);
   const { size, self } = network;
   const { style } = document.documentElement;
@@ -62,7 +62,7 @@ function begin(hello) {
   decisions.reset();
   lens.reset(network);
   minute.resize();
-  if (isOtherChain) navigate();
+  if (seen !== seenBefore) navigate();
   if (hello.reader !== undefined) return;
   // Learning is slow, so the messages of the last minute do not contain its history.
   const asked = network;

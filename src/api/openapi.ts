@@ -7,6 +7,8 @@ import { Decisions } from './gen/pq/v1/pq_pb.ts';
 type Schema = Readonly<Record<string, unknown>>;
 
 /** The package's folder, from `src/` as from `build/`. */
+const SCOPES_TEXT =
+  'A token may have a scope and kinds. Every call then treats other records as unknown, and proposing another kind is CLIENT_DENIED.';
 const PACKAGE = new URL('../../', import.meta.url);
 
 const WELL_KNOWN: Readonly<Record<string, Schema>> = {
@@ -53,7 +55,7 @@ function describe(): Schema {
   ];
   return {
     openapi: '3.0.3',
-    info: { title: 'photon-quasar', version: JSON.parse(read('package.json')).version },
+    info: { title: 'photon-quasar', version: JSON.parse(read('package.json')).version, description: SCOPES_TEXT },
     paths: Object.fromEntries(methods.map(pathOf)),
     components: { schemas, securitySchemes: { token: { type: 'http', scheme: 'bearer' } } },
     security: [{ token: [] }, {}],

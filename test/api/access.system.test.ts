@@ -9,7 +9,6 @@ import { ROLES, RULES, requireRole } from '../../src/api/access/rules.ts';
 import { Decisions } from '../../src/api/gen/pq/v1/pq_pb.ts';
 import { PAGES } from '../../src/api/pages.ts';
 import { NodeMessageReader } from '../../src/client/answers.ts';
-import { decodeClientMessage } from '../../src/client/messages.ts';
 import { linkTo } from '../../src/client/qzmq-link.ts';
 import { connectQzmq, encodeRecord } from '../../src/client.ts';
 import { Agent, connect, createGenesis, initHome, SimpleModel, startNode, validatorEntry } from '../../src/index.ts';
@@ -17,6 +16,7 @@ import { loadKernels } from '../../src/kernels/load.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { ask, call, SOON } from './calls.ts';
+import { CALLS, QZMQ } from './ways-in.ts';
 
 const TOKEN = 'a-token-of-some-length';
 const LOAN = { kind: 'loan', data: { amount: 5000 } };
@@ -35,27 +35,6 @@ const ALLOWED = {
   review: ['ListReviews', 'GetReview', 'AnswerReview', 'Explain'],
   metrics: ['/metrics', 'queryStats'],
 };
-
-/** The shortest message of each kind that a node can read, by its name. */
-function qzmqMessages() {
-  const messages = new Map();
-  for (let kind = 0; kind < 256; kind++) {
-    for (let length = 5; ; length++) {
-      const bytes = Uint8Array.from({ length }, (_, at) => [kind, 1][at] ?? 0);
-      try {
-        messages.set(decodeClientMessage(bytes).kind, bytes);
-        break;
-      } catch (error) {
-        if (error.code === 'CLIENT_KIND') break;
-        if (length > 128) throw new Error(`Zeros are no message of kind ${kind}: give this test a valid one.`);
-      }
-    }
-  }
-  return messages;
-}
-
-const QZMQ = qzmqMessages();
-const CALLS = [...Decisions.methods.map(({ name }) => name), ...PAGES.keys(), ...QZMQ.keys()];
 
 async function start(options = {}) {
   const home = temporaryDirectory();

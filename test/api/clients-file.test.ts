@@ -3,7 +3,14 @@ import { syncBuiltinESMExports } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Access } from '../../src/api/access/access.ts';
-import { addClient, clientsFile, cookieOf, readClients, removeClient } from '../../src/api/access/clients-file.ts';
+import {
+  addClient,
+  changeClient,
+  clientsFile,
+  cookieOf,
+  readClients,
+  removeClient,
+} from '../../src/api/access/clients-file.ts';
 import { identityOfToken } from '../../src/client/token.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
@@ -96,7 +103,51 @@ describe('the file of clients', () => {
       access.atApi('192.0.2.2', [{ cookie: cookieOf(token) }]),
       access.atQzmq({ session: 1, host: '192.0.2.3' }, identityOfToken(token).nodeId),
     ];
-    expect(callers[0]).toMatchObject({ client: 'shop', roles: ['propose', 'read'] });
+    const unlimited = { scope: 'all', kinds: undefined, owner: 'd95e98ae1ce46b0e' };
+    expect(callers[0]).toMatchObject({ client: 'shop', roles: ['propose', 'read'], ...unlimited });
     expect(callers).toEqual(Array(3).fill(callers[0]));
+  });
+
+  it('of version 2 gives its clients their scopes, kinds and owners', () => {
+    expect(readClients(fileURLToPath(new URL('fixtures/clients-2', import.meta.url)))).toMatchObject([
+      { name: 'shop', roles: ['propose', 'read'], scope: 'all', owner: 'd95e98ae1ce46b0e' },
+      { name: 'branch', roles: ['propose', 'read'], scope: 'own', kinds: ['lease', 'loan'] },
+    ]);
+  });
+
+  it('has version 1, which release 4606d6c0 reads, only while that version says everything', () => {
+    const home = temporaryDirectory();
+    const version = () => JSON.parse(readFileSync(clientsFile(home), 'utf8')).version;
+    addClient(home, 'shop', ['read']);
+    const [shop] = readClients(home);
+    const steps = [
+      [{ scope: 'member' }, 2],
+      [{ scope: 'all' }, 1],
+      [{ kinds: ['loan'] }, 2],
+      [{ roles: ['propose'] }, 2],
+      [{ kinds: 'all' }, 1],
+      [{ hasNewToken: true }, 2],
+    ];
+    for (const [change, expected] of steps) {
+      changeClient(home, 'shop', change);
+      expect([version(), readClients(home)[0].owner], JSON.stringify(change)).toEqual([expected, shop.owner]);
+    }
+  });
+
+  it.each([
+    [1, { scope: 'own' }],
+    [1, { scope: undefined, kinds: ['loan'] }],
+    [2, { scope: 'Own' }],
+    [2, { scope: undefined }],
+    [2, { kinds: [] }],
+    [2, { kinds: 'loan' }],
+    [2, { owner: '0'.repeat(16) }],
+    [2, { owner: 'ab'.repeat(8) }],
+  ])('of version %i admits nobody if its clients have %j', (version, fields) => {
+    const home = temporaryDirectory();
+    for (const name of ['shop', 'branch']) addClient(home, name, ['read']);
+    const clients = readClients(home).map((client) => ({ ...client, ...fields }));
+    writeFileSync(clientsFile(home), JSON.stringify({ version, clients }));
+    expect(() => readClients(home)).toThrow(withCode('CLIENTS_FILE'));
   });
 });

@@ -13,7 +13,11 @@ const CURVE_HEIGHT = 54;
 const LANE = 12;
 const ROLES = { head: 'learning', 'in force': 'votes', earlier: 'voted before' };
 
-export function drawLearning({ learned, names, self }) {
+export function drawLearning({ learned, names, self, hello }) {
+  if (hello.reader !== undefined) {
+    const text = 'Shared models learn from the records of all clients.';
+    return put(byId('learn'), quiet('This client may not see shared models.', text));
+  }
   const name = learned.at(-1)?.model;
   const states = learned.filter(({ model }) => model === name);
   const last = states.at(-1);

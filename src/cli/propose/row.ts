@@ -123,12 +123,12 @@ export class Row {
   refuse(code: string, message: string, winner = ''): void {
     this.step = 'ended';
     this.#proposal = undefined;
-    // The node has deleted the approved proposal, but its id shows that it was this record.
-    if (winner === this.earlier?.id && this.earlier.accepted === 'true') {
+    const isTaken = code === 'KEY_TAKEN';
+    // The node has deleted or hides the approved proposal. A key has only one, so it was this record.
+    if (this.earlier?.accepted === 'true' && (winner === this.earlier.id || (isTaken && winner === ''))) {
       this.#result = this.earlier;
       return;
     }
-    const isTaken = code === 'KEY_TAKEN';
     this.#result = { decision: 'REFUSED', reason: code, winner, ...(isTaken && { act: 'NO', unchecked: 'all' }) };
     this.problem = { code, message };
   }

@@ -97,14 +97,13 @@ export class Owners {
         firsts[position] ??= owner;
       }
     }
+    const isAgain = decisions.length > 0 && this.#parts.table.hasOwners(index);
     if (owned.length > 0) this.#parts.table.add(index, owned);
     this.#close(ended);
     this.#tidy(timestampMs);
-    // The owners of a commit that is executed again are in the table already.
-    return (position) =>
-      firsts[position] === undefined
-        ? this.clientAt({ commit: index, position }, leaves, decisions.idAt(position))
-        : this.#nameOf(firsts[position]);
+    // The submits of a commit that is executed again may have left the log.
+    if (isAgain) return (position) => this.clientAt({ commit: index, position }, leaves, decisions.idAt(position));
+    return (position) => this.#nameOf(firsts[position] ?? UNNAMED);
   }
 
   /** Call it when a proposal has expired before voting on it began. */
@@ -152,9 +151,7 @@ export class Owners {
 
   /** The name of the client that first submitted a decided proposal; empty if there is none. The id begins at position `at`. */
   clientAt({ commit, position }: Cursor, ids: Uint8Array, at = 0): string {
-    const { table } = this.#parts;
-    if (!table.hasOwners(commit)) return '';
-    return this.#nameOf(table.ownersAt(commit, position, ids.subarray(at))[0] ?? UNNAMED);
+    return this.#nameOf(this.#parts.table.ownersAt(commit, position, ids.subarray(at))[0] ?? UNNAMED);
   }
 
   /** As {@link OwnerTable.places}. */

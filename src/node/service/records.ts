@@ -24,7 +24,7 @@ import type { Freshness } from './freshness.ts';
 import { type Found, type Lookup, MAX_SEARCHED_UNDER_KEY, parseId, unknownProposal } from './lookup.ts';
 import type { OutcomeDetails, Outcomes } from './outcomes.ts';
 import type { PendingRecords } from './pending.ts';
-import { keyTakenUnnamed, type Repeat, repeatOf, type Salting, saltingFor, saltOf } from './repeats.ts';
+import { keyTakenOutsideScope, type Repeat, repeatOf, type Salting, saltingFor, saltOf } from './repeats.ts';
 import type { SubmitQueue } from './submit-queue.ts';
 import type { WaitingCalls } from './waiting-calls.ts';
 
@@ -315,15 +315,14 @@ export class RecordService {
       const isSame = winner.decision && equalBytes(identifyProposal(kernels, encodeProposal(proposal)).id, winner.id);
       return isSame
         ? { becomes: 'approved', proposal, id: winner.id }
-        : { becomes: 'refused', error: keyTakenUnnamed(key) };
+        : { becomes: 'refused', error: keyTakenOutsideScope(key) };
     }
     const all = reconsider === true || winner !== undefined ? NO_DECISIONS : archive.byKey(proposal.sender);
     const decisions = visibility ? all.take(MAX_SEARCHED_UNDER_KEY).filter((each) => visibility.sees(each)) : all;
     const pending = this.#parts.pending.under(proposal.sender, caller.scope === 'own' ? caller.owner : undefined);
     const answers = (earlier: ArchivedDecision): boolean => stands(earlier, visibility);
-    const repeat = repeatOf(salting, proposal, key, { winner, pending, decisions, stands: answers });
-    const isUnnamed = repeat.becomes === 'refused' && !this.#mayName(winner?.decision, caller);
-    return isUnnamed ? { becomes: 'refused', error: keyTakenUnnamed(key) } : repeat;
+    const hidesWinner = winner !== undefined && !this.#mayName(winner.decision, caller);
+    return repeatOf(salting, proposal, key, { winner, hidesWinner, pending, decisions, stands: answers });
   }
 
   /** Only the role `read` finds a proposal by its key. Other callers learn only the ids of their own. */

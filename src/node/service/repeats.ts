@@ -17,6 +17,8 @@ const OWNER_PREFIX = utf8('pq/owner-salt/1');
 export interface KeyFacts {
   /** The proposal that was approved under the key, and its decision if the node has it. */
   readonly winner: { readonly id: Uint8Array; readonly decision: ArchivedDecision | undefined } | undefined;
+  /** True if a refusal must not name that proposal. */
+  readonly hidesWinner: boolean;
   /** The proposals that this node has made under the key, and that have no decision yet. */
   readonly pending: readonly Proposal[];
   /** The decisions under the key, the newest first. Empty if the client wants its record judged again. */
@@ -52,7 +54,8 @@ export function repeatOf(salting: Salting, proposal: Proposal, key: string, fact
   if (winner !== undefined) {
     const same = winner.decision && sameIn(salting, winner.decision, proposal);
     if (same !== undefined) return { becomes: 'approved', proposal: same, id: winner.id };
-    return { becomes: 'refused', error: keyTaken(key, toHex(winner.id), winner.decision?.proposal() !== undefined) };
+    const named = facts.hidesWinner ? undefined : toHex(winner.id);
+    return { becomes: 'refused', error: keyTaken(key, named, winner.decision?.proposal() !== undefined) };
   }
   const waiting = pending.find((each) => equalBytes(textIn(each), textIn(proposal)));
   if (waiting !== undefined) return { becomes: 'pending', proposal: waiting };
@@ -76,18 +79,20 @@ function sameIn(salting: Salting, earlier: ArchivedDecision, proposal: Proposal)
   return undefined;
 }
 
-/** The refusal for a client that may not learn which proposal has the key. */
-export function keyTakenUnnamed(key: string): PqError {
-  const message = `A record was approved under the key ${JSON.stringify(key)}, and this client may not see it. It may be the same record: ask the node and the client that first sent yours.`;
+/** The refusal for a client whose scope hides the proposal that has the key. It does not tell whether that has the same record. */
+export function keyTakenOutsideScope(key: string): PqError {
+  const message = `A record that this client may not see was approved under the key ${JSON.stringify(key)}. If you have sent yours through another node or client too, ask there.`;
   return new PqError('KEY_TAKEN', message);
 }
 
-function keyTaken(key: string, winner: string, isKnownToDiffer: boolean): PqError {
-  const quoted = JSON.stringify(key);
+/** `winner` is undefined if the caller may not learn it. */
+function keyTaken(key: string, winner: string | undefined, isKnownToDiffer: boolean): PqError {
+  const where = `under the key ${JSON.stringify(key)}${winner === undefined ? '' : `, as proposal ${winner}`}`;
+  const data = winner === undefined ? {} : { winner };
   if (!isKnownToDiffer) {
-    const deleted = `A record was approved under the key ${quoted}, as proposal ${winner}. This node no longer has its content: this may be your own record.`;
-    return new PqError('KEY_TAKEN', deleted, { winner });
+    const deleted = `A record was approved ${where}. This node no longer has its content: this may be your own record.`;
+    return new PqError('KEY_TAKEN', deleted, data);
   }
-  const message = `Another record was approved under the key ${quoted}, as proposal ${winner}: choose another key.`;
-  return new PqError('KEY_TAKEN', message, { winner });
+  const message = `Another record was approved ${where}: choose another key.`;
+  return new PqError('KEY_TAKEN', message, data);
 }

@@ -1,0 +1,137 @@
+import { describe, expect, it, vi } from 'vitest';
+import { ArchiveReader } from '../../src/node/archive/reader.ts';
+import { loan, reviewNetwork } from './review/network.ts';
+
+const callerOf = (client, session, scope = 'own') => ({
+  ...{ client, session, scope, host: client, roles: ['propose', 'read'] },
+  owner: Buffer.from(client.padEnd(8)).toString('hex'),
+});
+const [NORTH, SOUTH, MEMBER] = [callerOf('north', -20), callerOf('south', -21), callerOf('branch', -22, 'member')];
+const SHORT_HISTORY = { history: { retain: 20, snapshotEvery: 20 } };
+
+/** Simulated validators whose first has clients with scopes. */
+async function network(options = {}) {
+  const net = await reviewNetwork(options);
+  net.lie = undefined;
+  const service = () => net.validators[0].node.service;
+  return Object.assign(net, {
+    service,
+    send: (caller, record, timeout = 20_000) => net.wait(service().records.propose(record, { timeout }, caller)),
+    seen: (caller, which, timeout = 0) =>
+      net.get(which, 0, { timeout, visibility: service().visibilityOf(caller) }).catch(({ code }) => code),
+    async listed(caller, query = {}) {
+      const { outcomes } = await net.wait(service().list(query, 1000, '', service().visibilityOf(caller)));
+      return outcomes;
+    },
+  });
+}
+
+const idsOf = (outcomes) => outcomes.map(({ id }) => id);
+
+describe('the owner of a record', () => {
+  it.each([1, 2, 3])('survives a power cut at any moment after the call began (seed %i)', async (seed) => {
+    const net = await network({ seed });
+    for (const [i, ms] of [0, 3, 6, 10, 20, 40, 70, 100, 150, 200, 300, 500].entries()) {
+      for (const caller of [NORTH, SOUTH])
+        net
+          .service()
+          .records.submit(loan(`${caller.client}-${i}`, 'aaaa'), {}, caller)
+          .catch(() => undefined);
+      await net.run(ms);
+      await net.restart(0);
+      await net.wait(net.service().freshness.catchUp());
+      await net.run(3000);
+    }
+    const decided = net.list({}, 1).filter(({ kind }) => kind === 'loan');
+    expect(decided.length).toBeGreaterThan(12);
+    for (const caller of [NORTH, SOUTH]) {
+      const own = decided.filter(({ key }) => key.startsWith(caller.client));
+      const listed = await net.listed(caller, { after: '0' });
+      expect(listed.map(({ id, client }) => [id, client])).toEqual(own.map(({ id }) => [id, caller.client]));
+    }
+    expect(idsOf(await net.listed(MEMBER, { after: '0' }))).toEqual(idsOf(decided));
+    expect(net.validators[0].disk.openStore({ ended: true }).owners.submits()).toEqual([]);
+  });
+
+  it('outlives its blocks, and is found for a decision, a ruling and a claim that a snapshot has skipped', async () => {
+    const net = await network({ settings: SHORT_HISTORY });
+    const early = await net.send(NORTH, loan('early', 'aaaa'));
+    const doubted = await net.send(NORTH, loan('doubted'));
+    await net.run(1000);
+    const late = await net.send(NORTH, loan('late', 'aaaa'), 0);
+    await net.run(60);
+    net.validators[0].crash('power');
+    await net.answer(doubted.id, 'APPROVE', [1, 2, 3]);
+    for (let i = 0; i < 40; i++) await net.propose(1, loan(`other-${i}`, 'aaaa'), 1000);
+    await net.wait(net.validators[0].start());
+    await net.run(30_000);
+    expect(net.service().status().history.blocksFrom).toBeGreaterThan((await net.get(late.id)).commit);
+    expect(net.logs[0]).toContain('SNAPSHOT_INSTALLED');
+    const claim = await net.get({ kind: 'loan', key: 'doubted' });
+    expect(claim.act).toBe('YES');
+    expect(idsOf(await net.listed(NORTH, { after: '0' }))).toEqual(idsOf([early, doubted, late, claim]));
+    expect(await net.seen(NORTH, late.id)).toMatchObject({ act: 'YES', client: 'north' });
+    expect(await net.listed(SOUTH)).toEqual([]);
+  });
+
+  it('is deleted with its decision, and its key then names no winner', async () => {
+    const net = await network({ settings: { history: { ...SHORT_HISTORY.history, keepDecisions: 60_000 } } });
+    const { id, commit } = await net.send(NORTH, loan('old', 'aaaa'));
+    for (let i = 0; i < 60; i++) await net.propose(1, loan(undefined, 'aaaa'), 4000);
+    const kept = await net.send(NORTH, loan('new', 'aaaa'));
+    expect(net.service().archive.oldest.commit).toBeGreaterThanOrEqual(commit);
+    expect(net.validators[0].disk.openStore({ ended: true }).owners.hasOwners(commit)).toBe(false);
+    expect(idsOf(await net.listed(NORTH))).toEqual([kept.id]);
+    await expect(net.listed(NORTH, { after: '000000000001-00000000' })).rejects.toMatchObject({
+      code: 'CURSOR_PRUNED',
+    });
+    for (const which of [id, { kind: 'loan', key: 'old' }])
+      expect(await net.seen(SOUTH, which)).toBe('PROPOSAL_UNKNOWN');
+    const refusal = await net.send(SOUTH, loan('old', 'rrrr')).catch((error) => error);
+    expect([refusal.code, refusal.data]).toEqual(['KEY_TAKEN', {}]);
+  });
+});
+
+describe('a record outside the scope', () => {
+  it('is unknown while it is pending, and after it has expired outside any commit', async () => {
+    const net = await network();
+    for (const index of [2, 3]) net.validators[index].crash('power');
+    await net.send(SOUTH, loan(undefined, 'aaaa'), 2000);
+    const { id } = await net.send(NORTH, loan('k', 'aaaa'), 0);
+    const states = async () =>
+      Promise.all([NORTH, MEMBER, SOUTH].map(async (caller) => (await net.seen(caller, id)).state));
+    expect(await states()).toEqual(['PENDING', 'PENDING', undefined]);
+    expect(await net.seen(SOUTH, { kind: 'loan', key: 'k' })).toBe('PROPOSAL_UNKNOWN');
+    await net.run(90_000);
+    for (const index of [2, 3]) await net.wait(net.validators[index].start());
+    await net.run(15_000);
+    expect(await net.seen(NORTH, id)).toMatchObject({ decision: 'EXPIRED', commit: 0 });
+    expect(await states()).toEqual(['FINAL', 'FINAL', undefined]);
+  });
+
+  it('does not end a wait when it is decided', async () => {
+    const net = await network();
+    const { id } = await net.send(NORTH, loan('k', 'aaaa'), 0);
+    const startMs = net.world.clock.nowMs;
+    expect(await net.seen(SOUTH, id, 10_000)).toBe('PROPOSAL_UNKNOWN');
+    expect(net.world.clock.nowMs - startMs).toBeGreaterThanOrEqual(10_000);
+    expect(await net.seen(NORTH, id)).toMatchObject({ act: 'YES' });
+  });
+
+  it('is not read for the list of a small client', async () => {
+    const net = await network();
+    const own = [];
+    for (let i = 0; i < 5; i++) {
+      const others = Array.from({ length: 40 }, () => loan(undefined, 'aaaa'));
+      await net.wait(net.service().records.submitMany(others, {}, SOUTH));
+      own.push((await net.send(NORTH, loan(undefined, 'aaaa'))).id);
+    }
+    await net.run(2000);
+    expect(await net.listed(SOUTH)).toHaveLength(200);
+    const spies = ['at', 'before', 'after'].map((name) => vi.spyOn(ArchiveReader.prototype, name));
+    expect(idsOf(await net.listed(NORTH, { after: '0' }))).toEqual(own);
+    expect(idsOf(await net.listed(NORTH))).toEqual(own.toReversed());
+    expect(spies.map(({ mock }) => mock.calls.length)).toEqual([2 * own.length, 0, 0]);
+    vi.restoreAllMocks();
+  });
+});
