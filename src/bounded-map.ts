@@ -43,10 +43,6 @@ export class BoundedMap<Key, Value> {
     }
   }
 
-  entries(): [Key, Value][] {
-    return [...this.#entries];
-  }
-
   get size(): number {
     return this.#entries.size;
   }

@@ -94,6 +94,14 @@ groups:
           summary: 'Undecided records at {{ $labels.instance }} got no review ({{ $labels.cause }}).'
           runbook_url: docs/operate.md#missed-reviews
 
+      - alert: PqMemberNotJudging
+        expr: pq_member_not_judging == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'By the labels of {{ $labels.instance }}, {{ $labels.validator }} is no better than approving everything.'
+          runbook_url: docs/learning.md#members-that-do-not-judge
+
       - alert: PqClockOffset
         expr: abs(pq_peer_clock_offset_seconds) > 5
         for: 10m

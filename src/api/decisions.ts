@@ -292,6 +292,11 @@ function memberVotesOf({ validator, brier, ...counts }: MemberVotes): MessageIni
     disagreed: BigInt(counts.disagreed),
     abstained: BigInt(counts.abstained),
     labelled: BigInt(counts.labelled),
+    bad: BigInt(counts.bad ?? 0),
+    caught: BigInt(counts.caught ?? 0),
+    good: BigInt(counts.good ?? 0),
+    refused: BigInt(counts.refused ?? 0),
+    notJudging: counts.notJudging === true,
     ...(brier !== null && { brier }),
   };
 }

@@ -36,4 +36,12 @@ export interface MemberVotes {
   readonly labelled: number;
   /** Brier score of these votes: 0 is perfect, 0.25 is no better than a coin. Null without such votes. */
   readonly brier: number | null;
+  /** Its votes on records that were labelled bad, and the rejections among them. Release 4606d6c0 lacks these fields and the next. */
+  readonly bad?: number;
+  readonly caught?: number;
+  /** Its votes on records that were labelled good, and the rejections among them. */
+  readonly good?: number;
+  readonly refused?: number;
+  /** True if it is clearly no better than approving everything. */
+  readonly notJudging?: boolean;
 }

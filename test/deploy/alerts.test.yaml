@@ -333,6 +333,21 @@ tests:
               summary: The archive of a lacks a part of its history.
               runbook_url: docs/history.md#missing-history
 
+  - name: a member begins to approve everything
+    interval: 1m
+    input_series:
+      - { series: 'pq_member_not_judging{instance="a",validator="bob"}', values: 0x5 1x20 }
+      - { series: 'pq_member_not_judging{instance="a",validator="carol"}', values: 0x26 }
+    alert_rule_test:
+      - { alertname: PqMemberNotJudging, eval_time: 10m }
+      - alertname: PqMemberNotJudging
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { instance: a, validator: bob, severity: warning }
+            exp_annotations:
+              summary: By the labels of a, bob is no better than approving everything.
+              runbook_url: docs/learning.md#members-that-do-not-judge
+
   - name: a disk fills up
     interval: 1m
     input_series:

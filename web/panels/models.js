@@ -2,6 +2,7 @@
 import { ENOUGH } from '../known/scores.js';
 import { byId, html, isInUse, put } from '../markup.js';
 import { percent } from '../words.js';
+import { drawMembers } from './members.js';
 
 /** In a large committee, only the models that are wrong most often are shown. */
 const MAX_ROWS = 6;
@@ -14,6 +15,7 @@ export const modelsTitle = ({ hasLabels }) => (hasLabels ? 'Are the models right
 
 export function drawModels({ scores, names }) {
   put(byId('models-what'), html`${modelsTitle(scores)}`);
+  void drawMembers();
   if (isInUse(byId('models'))) return;
   const { judged, unanimous, hasLabels, tallies } = scores;
   const agreed = html`All said the same on <b>${percent(unanimous / judged)}</b> of proposals.`;

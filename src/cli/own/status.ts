@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
+import type { MemberVotes } from '../../client/learning.ts';
 import type { KeptHistory, NodeProblem, NodeStatus, NotSigningReason, ShadowStatus } from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
 import { refusalText, wantedText } from '../../node/archive/wanted.ts';
@@ -119,8 +120,20 @@ function describe(status: NodeStatus): string[] {
     `${up.size} of ${members.length} validators connected${signing}${away.length === 0 ? '' : `, missing: ${away.join(', ')}`}`,
     ...notSigningLines(status),
     ...modelProblems,
+    ...labelLines(status.memberVotes),
     ...(status.shadows ?? []).map(shadowText),
   ].map(harmless);
+}
+
+/** Empty until this node has a label. */
+function labelLines(members: readonly MemberVotes[]): string[] {
+  if (!members.some(({ bad, good }) => bad || good)) return [];
+  const share = (verb: string, what: string, part = 0, all = 0): string =>
+    all === 0 ? `no votes on ${what} records` : `${verb} ${part} of ${all} ${what} records (${Math.round((100 * part) / all)} %)`;
+  return members.map(({ validator, bad, caught, good, refused, notJudging }) => {
+    const warning = notJudging ? '; it is no better than approving everything' : '';
+    return `${validator}: ${share('caught', 'bad', caught, bad)}, ${share('refused', 'good', refused, good)}${warning}`;
+  });
 }
 
 function shadowText({ name, compared, disagreed, skipped, brier, votingBrier }: ShadowStatus): string {

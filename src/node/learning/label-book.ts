@@ -14,7 +14,7 @@ import { MemberTally, type StoredTally } from './member-tally.ts';
 
 const FORMAT = 1;
 /** The version of the index and the sums. A start makes them again if the store has another one. */
-const INDEX_VERSION = 1;
+const INDEX_VERSION = 2;
 const HEAD = 'labels';
 /** Labels of different records under one key. A further one takes the place of the oldest. */
 const MAX_LABELS_PER_KEY = 64;

@@ -12,6 +12,8 @@ import type { Certificates } from '../history/certificates.ts';
 import { ModelProofs } from '../history/model-proofs.ts';
 import { Labeller, type LabellerParts } from './labeller.ts';
 import { Learner, type LearnerParts } from './learner.ts';
+import { isNotJudging } from './member-skill.ts';
+import { PassedRecords } from './passed-records.ts';
 import type { TrainingItem } from './private-labels.ts';
 import { ProgressLog } from './progress-log.ts';
 import { RoundRecord } from './round-record.ts';
@@ -35,6 +37,7 @@ export class NodeLearning {
   readonly #proofs: ModelProofs;
   readonly #rounds: RoundRecord;
   readonly #votes: VoteBook;
+  readonly #passed: PassedRecords;
   readonly #progress: ProgressLog;
 
   constructor(parts: NodeLearningParts) {
@@ -50,6 +53,7 @@ export class NodeLearning {
       heldOut: (model, state) => this.learner.heldOut(model, state),
     });
     this.#votes = new VoteBook((author) => nameIn(parts.committee(), author));
+    this.#passed = new PassedRecords(parts.store);
     this.labeller = new Labeller(parts, this.learner);
     this.#progress = new ProgressLog(parts.log, () => this.models);
   }
@@ -72,7 +76,16 @@ export class NodeLearning {
   }
 
   record(event: ConsensusEvent): void {
-    if (event.type === 'committed' && !event.replayed) this.#votes.committed(event.blocks);
+    if (event.type === 'committed' && !event.replayed) {
+      const { validators, parameters } = this.#parts.committee();
+      this.#votes.committed(event.blocks);
+      this.#passed.committed(
+        event.blocks,
+        validators.map(({ name }) => name),
+        event.timestampMs,
+        parameters.openMs,
+      );
+    }
     if (event.type !== 'executed') return;
     this.#proofs.executed(event.commit.index, this.#parts.application);
     this.#rounds.look(this.models);
@@ -114,10 +127,11 @@ export class NodeLearning {
   }
 
   memberVotes(): MemberVotes[] {
-    const { tally } = this.labeller.book;
-    return this.#parts
-      .committee()
-      .validators.map(({ name }) => ({ validator: name, ...this.#votes.of(name), ...tally.of(name) }));
+    return this.#parts.committee().validators.map(({ name }) => {
+      const { skill, ...labelled } = this.labeller.book.tally.of(name);
+      const notJudging = isNotJudging(skill, this.#passed.of(name));
+      return { validator: name, ...this.#votes.of(name), ...labelled, notJudging };
+    });
   }
 }
 

@@ -203,6 +203,23 @@ export const METRICS = {
       status.memberVotes.flatMap(({ validator, brier }): Series[] => (brier === null ? [] : [[validator, brier]])),
     ['validator'],
   ),
+  member_caught_ratio: gauge(
+    "The share of the member's votes on bad records that reject them, by this node's labels. Absent without such votes.",
+    ({ status }) =>
+      status.memberVotes.flatMap(({ validator, bad, caught = 0 }): Series[] => (bad ? [[validator, caught / bad]] : [])),
+    ['validator'],
+  ),
+  member_refused_ratio: gauge(
+    "The share of the member's votes on good records that reject them. Absent without such votes.",
+    ({ status }) =>
+      status.memberVotes.flatMap(({ validator, good, refused = 0 }): Series[] => (good ? [[validator, refused / good]] : [])),
+    ['validator'],
+  ),
+  member_not_judging: gauge(
+    "1 if this node's labels show that the member is no better than approving everything, else 0.",
+    ({ status }) => status.memberVotes.map(({ validator, notJudging }) => [validator, Number(notJudging === true)]),
+    ['validator'],
+  ),
 
   api_calls_total: counter('Calls of the API that have ended, with the code OK or that of the error.', undefined, [
     'client',

@@ -7,6 +7,7 @@ import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { DecisionRules, IdentifiedProposal } from '../../protocol/types.ts';
+import type { Store } from '../../store/store.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type ArchivedProposals, CLIENTS } from '../archive/proposals.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
@@ -22,10 +23,15 @@ import type { RecordService } from './records.ts';
 
 /** Labels that are handled in one turn of the event loop. The consensus waits meanwhile. */
 const LABELS_PER_TURN = 250;
+/** With more writes that the database has yet to take, the next labels wait, but no longer than so many milliseconds. */
+const MAX_WAITING_WRITES = 12_000;
+const MAX_PAUSE_MS = 2000;
+const LOOK_MS = 10;
 
 export interface LabelServiceParts {
   readonly kernels: Kernels;
   readonly clock: Clock;
+  readonly store: Pick<Store, 'stats'>;
   readonly rules: DecisionRules;
   readonly archive: ArchiveReader;
   readonly archivedProposals: ArchivedProposals;
@@ -83,7 +89,7 @@ export class LabelService {
    * records. Throws `BATCH_BIG`, `NODE_STARTING` while this node catches up, and the codes of the disk.
    */
   async reportMany(labels: readonly NamedLabel[], options: ReportOptions, isSample: boolean): Promise<LabelResult[]> {
-    const { freshness, labeller, clock } = this.#parts;
+    const { freshness, labeller } = this.#parts;
     if (labels.length > MAX_BATCH)
       throw new PqError('BATCH_BIG', `Send at most ${MAX_BATCH} labels in one call.`, { labels: labels.length });
     if (labels.length > 0 && !freshness.isCurrent) await freshness.catchUp();
@@ -98,7 +104,7 @@ export class LabelService {
       const kept = (await labeller.add(given, { ...this.#labelling(options), isSelected: !isSample })).values();
       for (const each of found)
         results.push(each instanceof PqError ? each : { ...kept.next().value!, id: toHex(each.proposal.id) });
-      await new Promise<void>((resolve) => clock.after(0, resolve));
+      await this.#pause();
     }
     return results;
   }
@@ -122,6 +128,15 @@ export class LabelService {
     const decision = archive.byId(fromHex(id));
     if (decision === undefined) throw this.#notKept();
     return this.#given(decision, this.#held(decision), reject);
+  }
+
+  /** Gives the node a turn, and the database time to catch up. It holds all waiting writes in memory. */
+  async #pause(): Promise<void> {
+    const { clock, store } = this.#parts;
+    for (let waitedMs = 0; waitedMs <= MAX_PAUSE_MS; waitedMs += LOOK_MS) {
+      await new Promise<void>((resolve) => clock.after(waitedMs && LOOK_MS, resolve));
+      if (store.stats().overlayOperations <= MAX_WAITING_WRITES) return;
+    }
   }
 
   #notKept(): PqError {
