@@ -63,7 +63,7 @@ export interface Outcome {
   readonly execution?: string;
   /** The other proposal that has the key. */
   readonly winner?: string;
-  /** The same as `winner`, if that proposal has the same record. The record is approved then, and has its `YES` under that id. */
+  /** The same as `winner`, if that proposal has the same record and is in the client's scope. The record is approved then, and has its `YES` under that id. */
   readonly copyOf?: string;
   /** The review of an undecided record, if its kind is reviewed. */
   readonly review?: Review;

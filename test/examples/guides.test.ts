@@ -13,7 +13,7 @@ const programsOf = (name: string): string[] => {
     .filter((code) => /console\.log\(.*\); \/\/ /.test(code));
 };
 
-test.each(['library.md'])(
+test.each(['library.md', 'security.md'])(
   'every program of docs/%s runs and prints what it says',
   { timeout: MAX_RUN_MS },
   async (name) => {

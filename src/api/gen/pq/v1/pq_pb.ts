@@ -6,6 +6,8 @@
 //
 // Every call is also JSON over HTTP: POST /pq.v1.Decisions/Propose with {"record": {"kind": …, "data": {…}}}.
 // gRPC, gRPC-Web and Connect clients use the same port. docs/api.md has examples, error codes and limits.
+//
+// A token may have a scope and kinds: see docs/security.md. Every call then treats other records as unknown.
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
@@ -182,7 +184,7 @@ export type ProposeManyResponse_Result = Message<"pq.v1.ProposeManyResponse.Resu
   message: string;
 
   /**
-   * The proposal that has the key, if the code is KEY_TAKEN.
+   * The proposal that has the key, if the code is KEY_TAKEN. Empty unless the client may read it, or has sent it.
    *
    * @generated from field: string winner = 4;
    */
@@ -484,7 +486,7 @@ export type Proposal = Message<"pq.v1.Proposal"> & {
   winner: string;
 
   /**
-   * The same as `winner`, if that proposal has the same record.
+   * The same as `winner`, if that proposal has the same record and is in the client's scope.
    *
    * @generated from field: string copy_of = 24;
    */
@@ -815,7 +817,7 @@ export type Review = Message<"pq.v1.Review"> & {
   evidence?: Review_Evidence | undefined;
 
   /**
-   * The id that names the case: that of the record's first undecided proposal.
+   * The id that names the case: that of the record's first undecided proposal. If that is outside the client's scope, the id of this one.
    *
    * @generated from field: string case = 6;
    */
@@ -1161,7 +1163,7 @@ export type ListReviewsResponse = Message<"pq.v1.ListReviewsResponse"> & {
   next: string;
 
   /**
-   * The number of all open cases.
+   * The number of all open cases in the client's scope.
    *
    * @generated from field: uint32 open = 3;
    */
@@ -1438,7 +1440,7 @@ export const EventSchema: GenMessage<Event> = /*@__PURE__*/
  */
 export type StatusRequest = Message<"pq.v1.StatusRequest"> & {
   /**
-   * Adds how the members vote.
+   * Adds how the members vote, for a client with the role `read`, the scope `all` and every kind.
    *
    * @generated from field: bool votes = 1;
    */
