@@ -20,6 +20,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<AddCommand>>> = {
   keys: async () => (await import('./own/keys.ts')).addKeysCommand,
   signer: async () => (await import('./own/signer.ts')).addSignerCommand,
   clients: async () => (await import('./own/clients.ts')).addClientsCommand,
+  audit: async () => (await import('./own/audit.ts')).addAuditCommand,
   backup: async () => (await import('./own/backup.ts')).addBackupCommand,
   recover: async () => (await import('./own/recover.ts')).addRecoverCommand,
   doctor: async () => (await import('./own/doctor.ts')).addDoctorCommand,

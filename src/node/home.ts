@@ -24,6 +24,8 @@ export interface HomePaths {
   readonly keystore: string;
   /** The folder of {@link LABELS_FILE}. It is outside `data/`, because a backup restores it. */
   readonly labels: string;
+  /** The folder of the audit log. */
+  readonly audit: string;
   readonly data: string;
   readonly snapshots: string;
   readonly archive: string;
@@ -44,6 +46,7 @@ export function homePaths(home: string): HomePaths {
     genesis: join(home, 'genesis.json'),
     keystore: join(home, 'keystore.json'),
     labels: join(home, 'labels'),
+    audit: join(home, 'audit'),
     data,
     snapshots: join(data, 'snapshots'),
     archive: join(data, 'archive'),

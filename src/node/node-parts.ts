@@ -10,6 +10,7 @@ import type { TrustedCheckpoint } from '../protocol/proofs/checkpoint.ts';
 import type { ArchiveDisk } from '../store/archive-disk.ts';
 import type { LastSigned } from '../store/last-signed.ts';
 import type { Store } from '../store/store.ts';
+import type { Audit } from './audit-log.ts';
 import type { Clock } from './clock.ts';
 import type { NodeApplication } from './drive/application.ts';
 import type { HistoryOptions } from './history/history.ts';
@@ -63,6 +64,8 @@ export interface NodeParts {
   /** Default: every client may make every call. */
   readonly access?: Access | undefined;
   readonly log: Log;
+  /** Default: there is no audit log. */
+  readonly audit?: Audit | undefined;
   /** Writes to the disk, and resolves with false if it is broken. Without it, an idle node checks neither its disk nor its peers. */
   readonly checkDisk?: () => Promise<boolean>;
   /** Called with every event of the consensus, before the node handles it. */

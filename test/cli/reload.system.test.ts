@@ -88,4 +88,9 @@ test('a validator reloads its models under load, keeps them if a file is broken,
   rmSync(join(folder, 'a/config.yaml'));
   expect(await pq('model reload --home a')).toEqual({ code: 2, output: expect.stringContaining('CONFIG_GONE') });
   expect((await propose(28)).decision).toBe('REJECTED');
+
+  const { output } = await pq('audit --home a');
+  expect(output).toContain(`labels reported by client without a name: id=${first.id} reject=1`);
+  expect(output).toMatch(/requested by signal: result=MODEL_KEPT[\s\S]*made by node: policy=\w{64}/);
+  expect(output).toMatch(/requested by user .+: result=MODEL_RELOADED force=true/);
 });

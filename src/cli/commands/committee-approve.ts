@@ -9,6 +9,7 @@ import { applyUpgrade, emptyUpgrade } from '../../protocol/committee/upgrade.ts'
 import { storageError, syncDirectory } from '../../store/durable-file.ts';
 import { decodeText, unicodeEncodingOf } from '../../text.ts';
 import { UsageError } from '../exit.ts';
+import { auditCommand } from '../own/audit.ts';
 import { entryOfHome } from '../own/entry.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { addChangeOptions, type ChangeOptions, changeOf, namesChange } from './committee-changes.ts';
@@ -60,6 +61,7 @@ export async function addApproval(home: string, line: string): Promise<boolean> 
     throw storageError(cause, file, 'write');
   }
   await syncDirectory(home);
+  await auditCommand(home, { subject: 'approvals', action: 'added', details: { line } });
   return true;
 }
 

@@ -1,4 +1,4 @@
-import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { copyFileSync, cpSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Command } from 'commander';
 import { clientsFile } from '../../api/access/clients-file.ts';
@@ -53,6 +53,10 @@ async function backup({ home, out, archive: wantsArchive }: BackupOptions): Prom
   const network = knownNetwork(home);
   if (network.chain !== undefined || network.addresses.length > 0) names.push(...giveNetwork(out, network));
   if (copyLabels(home, out)) names.push('labels/');
+  if (existsSync(homePaths(home).audit)) {
+    cpSync(homePaths(home).audit, homePaths(out).audit, { recursive: true });
+    names.push('audit/');
+  }
   if (wantsArchive && existsSync(archive)) {
     copyArchive(archive, join(out, BACKUP_ARCHIVE));
     names.push(`${BACKUP_ARCHIVE}/`);

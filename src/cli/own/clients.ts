@@ -12,6 +12,8 @@ import { readTextSync } from '../files.ts';
 import { kindNamed } from '../kind-options.ts';
 import { fittingTable } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
+import { auditCommand } from './audit.ts';
+import { requireHome } from './require-home.ts';
 
 interface ClientsOptions extends ClientScope {
   readonly home: string;
@@ -54,15 +56,17 @@ export function addClientsCommand(program: Command): void {
   ofHome('remove')
     .description('refuse the token of a client, and end its streams')
     .argument('<name>', 'name of the client')
-    .action((name: string, { home }: ClientsOptions) => {
+    .action(async (name: string, { home }: ClientsOptions) => {
       removeClient(home, name);
+      await auditClient(home, 'removed', name);
       new Terminal(process.stdout, process.env).line(`The token of ${name} is no longer valid.`);
     });
 }
 
 /** Only the token goes to standard output, so that it can be written into a file. */
-function add(name: string, { home, role, scope, kinds }: ClientsOptions): void {
+async function add(name: string, { home, role, scope, kinds }: ClientsOptions): Promise<void> {
   process.stdout.write(`${addClient(home, name, role, { scope, kinds })}\n`);
+  await auditClient(home, 'added', name);
   const terminal = new Terminal(process.stderr, process.env);
   terminal.line(`Added ${name}. Keep its token secret; it cannot be shown again. Both ports now ask for a token.`);
   const { config } = homePaths(home);
@@ -74,12 +78,20 @@ function add(name: string, { home, role, scope, kinds }: ClientsOptions): void {
   }
 }
 
-function change(name: string, { home, role: roles, scope, kinds, newToken }: ClientsOptions): void {
+async function change(name: string, { home, role: roles, scope, kinds, newToken }: ClientsOptions): Promise<void> {
   if ((roles ?? scope ?? kinds ?? newToken) === undefined)
     throw new UsageError('USAGE_CLIENT', 'Say what to change: give --role, --scope, --kinds or --new-token.');
   const token = changeClient(home, name, { roles, scope, kinds, hasNewToken: newToken });
   if (token !== undefined) process.stdout.write(`${token}\n`);
+  await auditClient(home, 'changed', name, newToken);
   new Terminal(process.stderr, process.env).line(`Changed ${name}.`);
+}
+
+/** The entry has the rights after the change. */
+function auditClient(home: string, action: string, name: string, newToken?: boolean): Promise<void> {
+  const client = readClients(home).find((each) => each.name === name);
+  const rights = client && { roles: client.roles, scope: client.scope, kinds: client.kinds ?? '*' };
+  return auditCommand(home, { subject: 'clients', action, details: { name, ...rights, newToken } });
 }
 
 /** The setting keeps the ports closed if `clients.json` is lost. The operator's other settings and comments stay. */
@@ -117,10 +129,4 @@ function scopeOf(text: string): Scope {
 function kindsOf(text: string, before: ClientScope['kinds'] = []): ClientScope['kinds'] {
   if (text.trim() === '*' || before === 'all') return 'all';
   return [...before, ...text.split(',').map((kind) => kindNamed(kind.trim()))];
-}
-
-function requireHome(home: string): void {
-  const { keystore, genesis, config } = homePaths(home);
-  if ([keystore, genesis, config].some((file) => existsSync(file))) return;
-  throw new UsageError('HOME_MISSING', `${home} is not the home of a validator: make one with pq init.`, { home });
 }

@@ -15,6 +15,7 @@ import { TRIAL_RECORDS, tryModels } from '../../agent/trial.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Settings } from '../../library/settings.ts';
 import { startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
+import { type Actor, auditOf, processUser } from '../../node/audit-log.ts';
 import { recordData } from '../../node/drive/described.ts';
 import { homePaths } from '../../node/home.ts';
 import { printRemarks } from '../model/output.ts';
@@ -29,9 +30,10 @@ const RELOAD_MS = 300_000;
 
 /** The end of a request that takes new models even if they can read no recent record. */
 const FORCED = ' force';
+const USER = /\((.{1,200})\)/;
 
 interface Answer {
-  /** The text of the request. */
+  /** The text of the request: a random id, and the name of the user in brackets. */
   readonly request: string;
   /** Absent while the models load. */
   readonly result?: { readonly code: 'MODEL_RELOADED' | 'MODEL_KEPT'; readonly message: string };
@@ -53,12 +55,19 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
     hadFile = existsSync(file);
     return readSettings();
   };
-  const reloadNow = async (isForced = false): Promise<Answer['result']> => {
+  const audit = auditOf(home, log);
+  const reloadNow = async (actor: Actor, isForced = false): Promise<Answer['result']> => {
     const { reasons } = (await started).node.service;
     const recent = (): ProposalData[] => reasons.recentRecords(TRIAL_RECORDS).map(recordData);
     const result = await reload(agent, readWhole, recent, isForced);
     await reasons.settled();
     log({ level: result.code === 'MODEL_KEPT' ? 'error' : 'info', ...result });
+    await audit({
+      subject: 'reloads',
+      action: 'requested',
+      ...actor,
+      details: { result: result.code, force: isForced },
+    });
     return result;
   };
   const answer = async (): Promise<void> => {
@@ -66,11 +75,13 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
     if (request === undefined) return;
     await started;
     writeWhole(answerFile(home), JSON.stringify({ request }));
-    writeWhole(answerFile(home), JSON.stringify({ request, result: await reloadNow(request.endsWith(FORCED)) }));
+    const actor = { via: 'user', by: USER.exec(request)?.[1] ?? '' } as const;
+    const result = await reloadNow(actor, request.endsWith(FORCED));
+    writeWhole(answerFile(home), JSON.stringify({ request, result }));
   };
   const logged = (work: () => Promise<unknown>) => (): void =>
     void work().catch((error: unknown) => log({ level: 'warn', code: 'MODEL_KEPT', message: errorText(error) }));
-  const [onSignal, onRequest] = [logged(reloadNow), logged(answer)];
+  const [onSignal, onRequest] = [logged(() => reloadNow({ via: 'signal', by: '' })), logged(answer)];
   process.on('SIGHUP', onSignal);
   watchFile(requestFile(home), { interval: POLL_MS, persistent: false }, onRequest);
   const stopListening = (): void => {
@@ -126,7 +137,7 @@ function thresholdsText({ config: { thresholds = {}, confidenceThreshold } }: Ag
 /** `pq model reload`. Throws `NODE_NOT_RUNNING`, `MODEL_KEPT` and `RELOAD_UNANSWERED`. */
 export async function askToReload(home: string, isForced = false): Promise<void> {
   runningAddress(home);
-  const request = `${randomUUID()}${isForced ? FORCED : ''}`;
+  const request = `${randomUUID()} (${processUser().by})${isForced ? FORCED : ''}`;
   const startedMs = performance.now();
   writeWhole(requestFile(home), request);
   try {

@@ -129,7 +129,9 @@ function describe(status: NodeStatus): string[] {
 function labelLines(members: readonly MemberVotes[]): string[] {
   if (!members.some(({ bad, good }) => bad || good)) return [];
   const share = (verb: string, what: string, part = 0, all = 0): string =>
-    all === 0 ? `no votes on ${what} records` : `${verb} ${part} of ${all} ${what} records (${Math.round((100 * part) / all)} %)`;
+    all === 0
+      ? `no votes on ${what} records`
+      : `${verb} ${part} of ${all} ${what} records (${Math.round((100 * part) / all)} %)`;
   return members.map(({ validator, bad, caught, good, refused, notJudging }) => {
     const warning = notJudging ? '; it is no better than approving everything' : '';
     return `${validator}: ${share('caught', 'bad', caught, bad)}, ${share('refused', 'good', refused, good)}${warning}`;

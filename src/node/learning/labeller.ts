@@ -6,6 +6,7 @@ import { type Source, sourceOf } from '../../app/learning/agreed-features.ts';
 import { toHex } from '../../bytes.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { DecidedVotes } from '../archive/votes.ts';
+import type { Audit } from '../audit-log.ts';
 import type { Clock } from '../clock.ts';
 import type { NodeApplication } from '../drive/application.ts';
 import { ownData } from '../drive/described.ts';
@@ -19,6 +20,7 @@ export interface LabellerParts extends LabelBookParts {
   readonly application: Pick<NodeApplication, 'sharedModels' | 'paymentSources' | 'describe'>;
   readonly agent: Pick<Agent, 'noteLabel'> & Partial<Pick<Agent, 'canScore'>>;
   readonly clock: Pick<Clock, 'systemMs'>;
+  readonly audit?: Audit | undefined;
 }
 
 /** A label for a decided proposal, whose body may be deleted. */
@@ -112,15 +114,27 @@ export class Labeller {
     const { store } = this.#parts;
     const planned = new Map<string, readonly KeptLabel[]>();
     const steps = labels.map((given) => this.#plan(given, labelling, planned));
-    await this.book.add(steps.filter(({ change }) => change !== 'SAME').map(({ label }) => label));
+    const changed = steps.filter(({ change }) => change !== 'SAME');
+    await this.book.add(changed.map(({ label }) => label));
+    const audited = labelling.isFinding ? undefined : this.#audit('reported', changed, labelling);
     for (const step of steps) if (!step.isTaught) this.#teach(step, labelling);
-    await store.sync();
-    if (labelling.publish !== undefined) await this.#publishAll(steps, labelling.publish.stands);
+    await Promise.all([store.sync(), audited]);
+    if (labelling.publish !== undefined) await this.#publishAll(steps, labelling, labelling.publish.stands);
     return steps.map(({ change, content, label: { published, reject }, problem }) => ({
       ...{ change, problem, models: Object.keys(content?.sources ?? {}) },
       published: labelling.publish && !problem && published?.reject === reject ? published.ids : [],
       isPublishedWrong: published?.reject === !reject,
     }));
+  }
+
+  /** One entry has the counts. The label book has each label, with its client and time. */
+  async #audit(action: string, steps: readonly Step[], { by }: Labelling): Promise<void> {
+    if (steps.length === 0) return;
+    const reject = steps.filter(({ label }) => label.reject).length;
+    const corrected = steps.filter(({ change }) => change === 'CORRECTED').length;
+    const id = steps.length === 1 ? toHex(steps[0]!.given.proposal.id) : undefined;
+    const details = { id, reject, approve: steps.length - reject, corrected };
+    await this.#parts.audit?.({ subject: 'labels', action, via: 'client', by, details });
   }
 
   /** `planned` has the labels of each record after the earlier steps of the call. */
@@ -168,7 +182,7 @@ export class Labeller {
     this.book.noteTaught(label);
   }
 
-  async #publishAll(steps: readonly Step[], stands: (id: string) => boolean): Promise<void> {
+  async #publishAll(steps: readonly Step[], labelling: Labelling, stands: (id: string) => boolean): Promise<void> {
     const newest = new Map(steps.map((step) => [step.label.id, step]));
     const due = [...newest.values()].filter(
       ({ label: { published, reject } }) => published?.reject !== reject || !published.ids.every(stands),
@@ -184,7 +198,9 @@ export class Labeller {
         }
       }),
     );
-    await this.book.add(due.filter(({ problem }) => problem === undefined).map(({ label }) => label));
+    const sent = due.filter(({ problem }) => problem === undefined);
+    await this.#audit('published', sent, labelling);
+    await this.book.add(sent.map(({ label }) => label));
     await this.#parts.store.sync();
     for (const step of steps) {
       const { label, problem } = newest.get(step.label.id)!;

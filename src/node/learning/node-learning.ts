@@ -22,6 +22,7 @@ import { VoteBook } from './vote-book.ts';
 export interface NodeLearningParts extends Omit<LearnerParts, 'models' | 'parameters'> {
   readonly application: Pick<NodeApplication, 'sharedModels' | 'modelRoots' | 'paymentSources' | 'describe'>;
   readonly agent: LabellerParts['agent'];
+  readonly audit?: LabellerParts['audit'];
   readonly labelDisk: LabellerParts['labelDisk'];
   readonly certificates: Pick<Certificates, 'of' | 'newestIndex'>;
   readonly committee: () => Pick<Committee, 'validators' | 'parameters'>;

@@ -206,13 +206,17 @@ export const METRICS = {
   member_caught_ratio: gauge(
     "The share of the member's votes on bad records that reject them, by this node's labels. Absent without such votes.",
     ({ status }) =>
-      status.memberVotes.flatMap(({ validator, bad, caught = 0 }): Series[] => (bad ? [[validator, caught / bad]] : [])),
+      status.memberVotes.flatMap(({ validator, bad, caught = 0 }): Series[] =>
+        bad ? [[validator, caught / bad]] : [],
+      ),
     ['validator'],
   ),
   member_refused_ratio: gauge(
     "The share of the member's votes on good records that reject them. Absent without such votes.",
     ({ status }) =>
-      status.memberVotes.flatMap(({ validator, good, refused = 0 }): Series[] => (good ? [[validator, refused / good]] : [])),
+      status.memberVotes.flatMap(({ validator, good, refused = 0 }): Series[] =>
+        good ? [[validator, refused / good]] : [],
+      ),
     ['validator'],
   ),
   member_not_judging: gauge(

@@ -7,6 +7,7 @@ import { PqError } from '../../errors.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
 import { compareCursors } from '../archive/segment.ts';
+import type { Audit } from '../audit-log.ts';
 import { type Visibility, visibleById } from '../owners/visibility.ts';
 import type { Freshness } from '../service/freshness.ts';
 import { type Case, recordName } from './case-book.ts';
@@ -21,6 +22,7 @@ const ENDED_BY = {
 
 export interface ReviewQueueParts {
   readonly reviews: Reviews;
+  readonly audit?: Audit | undefined;
   readonly archive: ArchiveReader;
   readonly freshness: Pick<Freshness, 'require' | 'isCurrent' | 'catchUp'>;
   /** The outcome of a decision with its votes, its record and its review. */
@@ -107,6 +109,8 @@ export class ReviewQueue {
       throw new PqError('REVIEW_ENDED', message, { id });
     }
     await reviews.answer(open, answer === 'APPROVE' ? 'approve' : 'reject', by, note || undefined);
+    const details = { case: open.id, answer, hasNote: note !== '' };
+    await this.#parts.audit?.({ subject: 'findings', action: 'given', via: 'client', by, details });
     const isRepeated = finding?.source === 'PERSON' && finding.answer === answer;
     if (record !== undefined && !isRepeated) await label(open.id, answer === 'REJECT', by);
     return shownCase(this.#show(id, visibility), visibility);

@@ -77,7 +77,7 @@ export class LabelService {
       throw unknownProposal(parseId(id), archive);
     }
     const proposal = labelledOf(kernels, rules, this.#held(decision), options.publish, submission);
-    const given = this.#given(decision, proposal, reject);
+    const given = this.#given(decision, proposal, reject, options.visibility);
     labeller.requireUse(given, options.publish);
     const { models, published, problem } = (await labeller.add([given], this.#labelling(options)))[0]!;
     if (problem !== undefined) throw problem;
@@ -127,7 +127,7 @@ export class LabelService {
       throw new PqError('REPORT_EARLY', 'This record is not decided yet: report it again in a minute.');
     const decision = archive.byId(fromHex(id));
     if (decision === undefined) throw this.#notKept();
-    return this.#given(decision, this.#held(decision), reject);
+    return this.#given(decision, this.#held(decision), reject, visibility);
   }
 
   /** Gives the node a turn, and the database time to catch up. It holds all waiting writes in memory. */
@@ -150,7 +150,12 @@ export class LabelService {
     throw new PqError('NODE_BUSY', 'This node reads too many old blocks: ask again in some seconds.');
   }
 
-  #given(decision: ArchivedDecision, proposal: IdentifiedProposal, reject: boolean): GivenLabel {
+  #given(
+    decision: ArchivedDecision,
+    proposal: IdentifiedProposal,
+    reject: boolean,
+    visibility?: Visibility,
+  ): GivenLabel {
     const { archive, standings } = this.#parts;
     // The models have judged the first proposal of a reviewed record, and not the one that claimed its key.
     const { isClaim, first } = standings.of(decision);
@@ -160,6 +165,8 @@ export class LabelService {
       keyHash: keyHash && isRecordKind(proposalKind) ? toHex(keyHash) : undefined,
       hasRecordOf: (id) => {
         const [own, other] = [archive.byId(proposal.id), archive.byId(fromHex(id))];
+        // A client neither learns of a label outside its scope, nor replaces it.
+        if (visibility !== undefined && (other === undefined || !visibility.sees(other))) return false;
         return (other && own?.hasRecordOf(other)) !== false;
       },
     };

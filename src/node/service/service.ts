@@ -50,7 +50,7 @@ const INDEX_WAIT_MS = 3000;
 
 /** The parts of a node that the service answers from. */
 export interface ServiceParts
-  extends Pick<NodeParts, 'genesis' | 'identity' | 'store' | 'agent' | 'application' | 'randomSalt'>,
+  extends Pick<NodeParts, 'genesis' | 'identity' | 'store' | 'agent' | 'application' | 'randomSalt' | 'audit'>,
     Omit<ProposalServiceParts, 'freshness' | 'store' | 'own' | 'owners'>,
     Omit<FreshnessParts, 'archivist' | 'store'> {
   readonly epochs: Epochs;
@@ -135,7 +135,7 @@ export class NodeService {
     this.waiting = waiting;
     void parts.stopping.then(() => waiting.stop());
     this.reviews = new ReviewQueue({
-      ...{ archive, freshness, reviews: parts.reviews },
+      ...{ archive, freshness, reviews: parts.reviews, audit: parts.audit },
       outcomeOf: (decision, proof) => outcomes.of(lookup.of(decision), { votes: true, proof }),
       label: (id, reject, by) => this.labels.addFinding(id, reject, by),
     });

@@ -1,0 +1,10 @@
+import { existsSync } from 'node:fs';
+import { homePaths } from '../../node/home.ts';
+import { UsageError } from '../exit.ts';
+
+/** Throws `HOME_MISSING`. */
+export function requireHome(home: string): void {
+  const { keystore, genesis, config } = homePaths(home);
+  if ([keystore, genesis, config].some((file) => existsSync(file))) return;
+  throw new UsageError('HOME_MISSING', `${home} is not the home of a validator: make one with pq init.`, { home });
+}

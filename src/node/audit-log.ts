@@ -1,0 +1,175 @@
+/**
+ * The audit log of a home: who changed what at the validator, and when. It has no record's content, and no token.
+ *
+ * Each subject has its own numbered files, so a flood of labels cannot push out the entries on clients. A full file is never renamed: the
+ * next entry begins the next number. So the validator and commands can append at the same time without a lock.
+ */
+import { chown, type FileHandle, mkdir, open, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { userInfo } from 'node:os';
+import { join } from 'node:path';
+import { syncDirectory } from '../store/durable-file.ts';
+import { homePaths } from './home.ts';
+import type { Log } from './log.ts';
+
+const FORMAT = 1;
+/** A file is full at this size, and each subject keeps so many files. */
+export const AUDIT_LIMITS = { fileBytes: 4 * 1024 * 1024, files: 8 };
+const NEWLINE = 10;
+
+export const AUDIT_SUBJECTS = ['findings', 'labels', 'reloads', 'clients', 'approvals'] as const;
+export type AuditSubject = (typeof AUDIT_SUBJECTS)[number];
+
+/** `client`: a caller of the node; `by` is empty unless it is a named client. `user`: a user of this machine, who ran a command. */
+export interface Actor {
+  readonly via: 'client' | 'user' | 'signal' | 'node';
+  readonly by: string;
+}
+
+export interface Change extends Actor {
+  readonly subject: AuditSubject;
+  readonly action: string;
+  readonly details: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+}
+
+export interface AuditEntry extends Change {
+  /** ISO 8601, UTC. */
+  readonly time: string;
+}
+
+/** Resolves when the entry is on disk. Never rejects: the change has been made, so a failure is only a warning. */
+export type Audit = (change: Change) => Promise<void>;
+
+/** The user who runs this process, and the one who called sudo. */
+export function processUser(): Actor {
+  let name: string;
+  try {
+    name = userInfo().username;
+  } catch {
+    // A container's user may have no name.
+    name = `uid ${process.getuid?.()}`;
+  }
+  const { SUDO_USER } = process.env;
+  return { via: 'user', by: SUDO_USER && SUDO_USER !== name ? `${SUDO_USER} as ${name}` : name };
+}
+
+/** `log` gets an entry that cannot be written, so that it is not lost. `nowMs`: the system time. */
+export function auditOf(home: string, log: Log, nowMs: () => number = Date.now, limits = AUDIT_LIMITS): Audit {
+  let last = Promise.resolve();
+  return ({ subject, action, via, by, details }) => {
+    const line = JSON.stringify({
+      format: FORMAT,
+      time: new Date(nowMs()).toISOString(),
+      subject,
+      action,
+      via,
+      by,
+      details,
+    });
+    last = last
+      .then(() => append(home, subject, line, limits))
+      .catch((error: Error) => {
+        const message = `The change is made, but the audit log lacks it: check the disk and the permissions of ${homePaths(home).audit} (${error.message}). The entry is ${line}`;
+        log({ level: 'warn', code: 'AUDIT_FAILED', message });
+      });
+    return last;
+  };
+}
+
+async function append(home: string, subject: AuditSubject, line: string, limits: typeof AUDIT_LIMITS): Promise<void> {
+  const folder = homePaths(home).audit;
+  if ((await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined) await adopt(folder, home);
+  const numbers = await numbersOf(folder, subject);
+  const newest = numbers.at(-1);
+  const isFull = newest === undefined || (await stat(fileOf(folder, subject, newest))).size >= limits.fileBytes;
+  const number = (newest ?? 0) + Number(isFull);
+  const file = await open(fileOf(folder, subject, number), 'a+', 0o600);
+  try {
+    if (isFull) await adopt(fileOf(folder, subject, number), folder);
+    await file.appendFile(`${(await isCut(file)) ? '\n' : ''}${line}\n`);
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
+  for (const old of numbers) if (old <= number - limits.files) await rm(fileOf(folder, subject, old), { force: true });
+}
+
+/** Makes a new entry of a folder durable. If root has made it, the folder's owner gets it, or the validator could not write to it. */
+async function adopt(path: string, folder: string): Promise<void> {
+  const { uid, gid } = await stat(folder);
+  if (process.getuid?.() === 0 && uid !== 0) await chown(path, uid, gid);
+  await syncDirectory(folder);
+}
+
+/** True if a crash or a full disk has cut the last line. */
+async function isCut(file: FileHandle): Promise<boolean> {
+  const { size } = await file.stat();
+  return size > 0 && (await file.read(Buffer.alloc(1), 0, 1, size - 1)).buffer[0] !== NEWLINE;
+}
+
+function fileOf(folder: string, subject: AuditSubject, number: number): string {
+  return join(folder, `${subject}-${String(number).padStart(6, '0')}.jsonl`);
+}
+
+/** The numbers of a subject's files, in ascending order. */
+async function numbersOf(folder: string, subject: AuditSubject): Promise<number[]> {
+  const pattern = new RegExp(`^${subject}-(\\d{6,15})\\.jsonl$`);
+  const names = (await readdir(folder).catch(unlessMissing)) ?? [];
+  return names
+    .flatMap((name) => pattern.exec(name)?.[1] ?? [])
+    .map(Number)
+    .sort((a, b) => a - b);
+}
+
+function unlessMissing(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'ENOENT') throw error;
+  return undefined;
+}
+
+/** The entries on these subjects, the oldest first. `onGap` is told of each line that cannot be read, and of deleted files. */
+export async function* readAudit(
+  home: string,
+  subjects: readonly AuditSubject[],
+  onGap: (text: string) => void,
+): AsyncGenerator<AuditEntry> {
+  const sources = [...new Set(subjects)].map((subject) => entriesOn(homePaths(home).audit, subject, onGap));
+  const heads = await Promise.all(sources.map(async (source) => (await source.next()).value));
+  for (;;) {
+    const at = heads.reduce((best, head, i) => (head && (best < 0 || head.time < heads[best]!.time) ? i : best), -1);
+    if (at < 0) return;
+    yield heads[at]!;
+    heads[at] = (await sources[at]!.next()).value;
+  }
+}
+
+async function* entriesOn(
+  folder: string,
+  subject: AuditSubject,
+  onGap: (text: string) => void,
+): AsyncGenerator<AuditEntry, undefined> {
+  let next = 1;
+  for (const number of await numbersOf(folder, subject)) {
+    const file = fileOf(folder, subject, number);
+    const text = await readFile(file, 'utf8').catch(unlessMissing);
+    if (text === undefined) continue;
+    if (number > next) onGap(`Entries on ${subject} before ${file} have been deleted.`);
+    next = number + 1;
+    for (const [i, line] of text.split('\n').entries()) {
+      const entry = entryIn(line);
+      if (entry !== undefined) yield entry;
+      else if (line !== '') onGap(`Line ${i + 1} of ${file} cannot be read, and is left out.`);
+    }
+  }
+}
+
+function entryIn(line: string): AuditEntry | undefined {
+  try {
+    // Another process may have cut its line just before this one was appended. Texts cannot have this mark, because their quotes are escaped.
+    const { format, ...entry } = JSON.parse(line.slice(Math.max(0, line.lastIndexOf('{"format":'))));
+    const hasTexts = [entry.time, entry.subject, entry.action, entry.via, entry.by].every(
+      (each) => typeof each === 'string',
+    );
+    return format === FORMAT && hasTexts && entry.details instanceof Object ? entry : undefined;
+  } catch {
+    return undefined;
+  }
+}
