@@ -133,13 +133,7 @@ export class OwnerTable {
     const [from, to] = [keyAt(first), keyAt(Math.max(first, last + 1))];
     for (const key of isBackwards ? this.#keysDown(from, to) : this.#database.keys(from, to)) {
       const commit = readU64(key, key.length - 8);
-      const entries = this.#entriesOf(commit);
-      const positions: number[] = [];
-      for (let at = 0; at < entries.length; at += ENTRY_BYTES) {
-        const position = entries.readUInt32BE(at);
-        if (position !== positions.at(-1) && (wanted === undefined || isOwnerAt(entries, at, wanted)))
-          positions.push(position);
-      }
+      const positions = positionsIn(this.#entriesOf(commit), wanted);
       for (const position of isBackwards ? positions.reverse() : positions) yield { commit, position };
     }
   }
@@ -193,8 +187,10 @@ export class OwnerTable {
   }
 
   #entriesOf(commit: number): Buffer {
-    if (this.#last?.commit !== commit)
-      this.#last = { commit, entries: Buffer.from(this.#database.get(keyOf(PART.commits, u64(commit))) ?? EMPTY) };
+    if (this.#last?.commit !== commit) {
+      const { buffer, byteOffset, length } = this.#database.get(keyOf(PART.commits, u64(commit))) ?? EMPTY;
+      this.#last = { commit, entries: Buffer.from(buffer, byteOffset, length) };
+    }
     return this.#last.entries;
   }
 
@@ -232,9 +228,21 @@ function ownerIn(entries: Buffer, at: number): string {
   return entries.toString('hex', at + OWNER_AT, at + ENTRY_BYTES);
 }
 
-function isOwnerAt(entries: Buffer, at: number, owner: Buffer): boolean {
-  for (let i = 0; i < OWNER_BYTES; i++) if (entries[at + OWNER_AT + i] !== owner[i]) return false;
-  return true;
+/** The positions of an owner's entries, or of all. One owner may have few among thousands, so a native search finds them. */
+function positionsIn(entries: Buffer, owner: Buffer | undefined): number[] {
+  const positions: number[] = [];
+  for (let at = 0; at < entries.length; at += ENTRY_BYTES) {
+    if (owner !== undefined) {
+      const found = entries.indexOf(owner, at + OWNER_AT);
+      if (found < 0) break;
+      at = found - (found % ENTRY_BYTES);
+      // The same bytes may stand in another field, and overlap the owner's.
+      if (found !== at + OWNER_AT && owner.compare(entries, at + OWNER_AT, at + ENTRY_BYTES) !== 0) continue;
+    }
+    const position = entries.readUInt32BE(at);
+    if (position !== positions.at(-1)) positions.push(position);
+  }
+  return positions;
 }
 
 function ownersIn(entries: Buffer): Set<string> {
