@@ -20,7 +20,7 @@ export const UNKNOWN_PROPOSER = 0xffff;
 export interface DecisionSources {
   readonly kernels: Kernels;
   /** Undefined where the node does not know the committee of an epoch. */
-  readonly committeeOf: (epoch: number) => Pick<Committee, 'validators'> | undefined;
+  readonly committeeOf: (epoch: number) => Pick<Committee, 'chainId' | 'validators'> | undefined;
   /** The bodies of records that were decided up to this commit time count as deleted. */
   readonly bodiesUpToMs: () => number;
 }
@@ -87,6 +87,11 @@ export class ArchivedDecision {
 
   get epoch(): number {
     return this.#segment.head.epoch;
+  }
+
+  /** The committee that made the decision; undefined where the node does not know it. */
+  get committee(): ReturnType<DecisionSources['committeeOf']> {
+    return this.#sources.committeeOf(this.epoch);
   }
 
   get note(): Note {
@@ -183,6 +188,6 @@ export class ArchivedDecision {
   }
 
   #nameOf(author: number): string {
-    return this.#sources.committeeOf(this.epoch)?.validators[author]?.name ?? `validator ${author}`;
+    return this.committee?.validators[author]?.name ?? `validator ${author}`;
   }
 }
