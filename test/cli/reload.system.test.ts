@@ -37,9 +37,9 @@ test('a validator reloads its models under load, keeps them if a file is broken,
   expect(first.decision).toBe('APPROVED');
   // This network has no shared model.
   expect(await pq(`report ${first.id} reject --home a`)).toMatchObject({ code: 0 });
-  expect((await pq('status --home a')).output).toMatch(
-    /shadow model next.json: disagrees on 1 of 1 records.*Brier score 0.0000, against 1.0000/,
-  );
+  const status = (await pq('status --home a')).output;
+  expect(status).toContain('a: caught 0 of 1 bad records (0 %), no votes on good records');
+  expect(status).toMatch(/shadow model next.json: disagrees on 1 of 1 records.*Brier score 0.0000, against 1.0000/);
 
   let isLoaded = true;
   const load = (async () => {

@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import { loan, reviewNetwork } from '../review/network.ts';
+
+const DAY_MS = 86_400_000;
+
+async function network(options = {}) {
+  const net = await reviewNetwork(options);
+  net.lie = undefined;
+  const serviceOf = (at: number) => net.validators[at].node.service;
+  const approve = (key: string) => net.propose(0, loan(key, 'aaaa'), 15_000);
+  const report = async (at: number, keys: readonly string[], publish = false) => {
+    const labels = keys.map((key) => ({ which: { kind: 'loan', key }, reject: true }));
+    return net.wait(serviceOf(at).labels.reportMany(labels, { by: '', publish }, false));
+  };
+  const labelled = (at: number) =>
+    serviceOf(at)
+      .status()
+      .memberVotes.reduce((sum, { bad }) => sum + bad, 0);
+  return { net, approve, report, labelled };
+}
+
+test('the label of a deleted record is kept, measures the members once, and cannot be published', async () => {
+  const { net, approve, report, labelled } = await network({ settings: { keepBodiesMs: DAY_MS } });
+  await approve('old');
+  await net.run(2 * DAY_MS);
+  await approve('new');
+  expect(await report(0, ['old', 'none'])).toMatchObject([{ change: 'NEW' }, { code: 'PROPOSAL_UNKNOWN' }]);
+  net.validators[0].crash('kill');
+  await net.wait(net.validators[0].start());
+  await approve('later');
+  expect(await report(0, ['old'], true)).toMatchObject([{ change: 'SAME', problem: { code: 'REPORT_PRIVATE' } }]);
+  expect(labelled(0)).toBe(3);
+});
+
+test('a node that was down calls no key unknown before it has caught up', async () => {
+  const { net, approve, report } = await network();
+  await approve('first');
+  net.validators[3].crash('kill');
+  await approve('missed');
+  for (const at of [0, 1, 2]) net.validators[at].crash('kill');
+  await net.wait(net.validators[3].start());
+  await expect(report(3, ['missed'])).rejects.toMatchObject({ code: 'NODE_STARTING' });
+  for (const at of [0, 1, 2]) await net.wait(net.validators[at].start());
+  await net.run(10_000);
+  expect(await report(3, ['missed'])).toMatchObject([{ change: 'NEW' }]);
+});
