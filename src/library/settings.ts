@@ -174,6 +174,11 @@ export const SETTINGS = {
     example: '{epsilon: 8}',
     read: read.nested(parsePrivacy),
   },
+  plainGradients: {
+    what: 'lets a validator that has learned with privacy send gradients without it, which can reveal the same records',
+    example: 'true',
+    read: read.onOrOff,
+  },
   learnLabel: { what: 'column with the labels to learn from; default: by its name', example: 'state', read: read.text },
   learnReject: { what: 'labels of records to reject (docs/files.md)', example: '[late]', read: read.listOf(read.text) },
   learnApprove: { what: 'labels of records to approve', example: '[paid]', read: read.listOf(read.text) },

@@ -93,7 +93,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
       ...(settings.checkpoint !== undefined && { checkpoint: readCheckpoint(settings.checkpoint) }),
       local: { ...(settings.roundDelay !== undefined && { minRoundDelayMs: settings.roundDelay }) },
       ...config.trial,
-      learning: { ...config.trial?.learning, privacy: settings.privacy },
+      learning: { ...config.trial?.learning, ...picked(settings, 'privacy', 'plainGradients') },
     });
     closers.unshift(() => node.stop());
     api?.attach(node.service);

@@ -4,6 +4,7 @@ import { HttpNode } from '../../src/client/http-node.ts';
 import { connect } from '../../src/connect.ts';
 import { Agent, type OwnNode, startNode } from '../../src/index.ts';
 import { homePaths } from '../../src/node/home.ts';
+import { Accounts } from '../../src/node/learning/privacy/accounts.ts';
 import { openStore } from '../../src/store/store.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { temporaryDirectory } from './temporary.ts';
@@ -95,7 +96,7 @@ test('the setting privacy reaches the learner, and its budget goes on after a re
     const node = await startNode({ agent, home, privacy: { epsilon: 8 }, log: ({ code }) => codes.push(code) });
     await node.syncSharedMemory({ round }).finally(() => node.stop());
     const store = await openStore(homePaths(home).data);
-    const count = Number(new TextDecoder().decode(store.getMeta('privacy/origins')));
+    const count = new Accounts(store, 'origins').head!.gradients;
     await store.close();
     return count;
   };

@@ -7,7 +7,7 @@ import { ADOPTION_ROUNDS } from '../../app/learning/shared-model.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { modelFile } from '../../node/learning/learned-model.ts';
-import { PRIVATE_ROUNDS, parsePrivacy } from '../../node/learning/privacy/accountant.ts';
+import { PRIVATE_ROUNDS, parsePrivacy, totalEpsilon } from '../../node/learning/privacy/accountant.ts';
 import { fieldsOf } from '../../node/learning/source-reader.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import { interruptible } from '../devnet/interruptible.ts';
@@ -127,12 +127,21 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
       if (out !== undefined)
         writeFileSync(out, modelFile({ ...task.spec, intervalMs: OWN_NETWORK_MS }, weights, thresholds));
       if (outputs.length > 0) terminal.line(`\nWritten: ${outputs.join(', ')}`);
+      if (out !== undefined) terminal.line(terminal.paint('yellow', spentText(epsilon, rounds)));
       return new Set(learned.report.hashes).size === 1;
     } finally {
       terminal.clearStatus();
       await testbed.stop();
     }
   });
+}
+
+/** The weights of the written model have a price in privacy, which no validator's budget knows of. */
+function spentText(epsilon: number | undefined, rounds: number): string {
+  if (epsilon === undefined)
+    return 'The weights can reveal these records. In a genesis document, no setting privacy protects them any more.';
+  const total = Math.ceil(10 * totalEpsilon({ epsilon }, rounds)) / 10;
+  return `The weights have spent privacy of these records. If a validator learns from them again with epsilon ${epsilon}, the total is ${total}. Give it other records to stay at ${epsilon}.`;
 }
 
 function showAdoption(terminal: Terminal, rounds: number, inForceRound: number, auc: number): void {

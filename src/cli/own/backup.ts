@@ -7,6 +7,7 @@ import { approvalsFile } from '../../library/approvals.ts';
 import { copyArchive, StoredArchive } from '../../node/archive/stored-archive.ts';
 import { copyLabels, homePaths } from '../../node/home.ts';
 import { giveNetwork, knownNetwork } from '../../node/known-network.ts';
+import { budgetsFile, copyBudgets } from '../../node/learning/privacy/budgets-file.ts';
 import { copyOwners, ownersFile } from '../../node/owners/owners-file.ts';
 import { BACKUP_POLICIES, copyPolicies } from '../../node/policies/copy.ts';
 import { requireNewFolder } from '../files.ts';
@@ -64,6 +65,7 @@ async function backup({ home, out, archive: wantsArchive }: BackupOptions): Prom
   }
   if (await carryOwners(home, out)) names.push(basename(ownersFile(out)));
   if (wantsArchive && (await copyPolicies(policies, join(out, BACKUP_POLICIES)))) names.push(`${BACKUP_POLICIES}/`);
+  if (await carryBudgets(home, out)) names.push(basename(budgetsFile(out)));
   new Terminal(process.stdout, process.env).line(`${out} has ${names.join(', ')}. Keep the password elsewhere.`);
 }
 
@@ -75,6 +77,19 @@ export async function carryOwners(home: string, to: string): Promise<boolean> {
     const advice =
       'Clients with a scope will miss their older records there, unless you copy owners.bin from a backup.';
     const warning = `${to} lacks the owners of records. ${advice} The cause: ${(error as Error).message}`;
+    new Terminal(process.stderr, process.env).line(harmless(warning));
+    return false;
+  }
+}
+
+/** Copies the spent privacy budgets. As with the owners, a failure is only a warning. */
+export async function carryBudgets(home: string, to: string): Promise<boolean> {
+  try {
+    return await copyBudgets(home, to);
+  } catch (error) {
+    const advice =
+      'If this validator has learned with privacy, copy privacy.jsonl from a backup, or give it only new records.';
+    const warning = `${to} lacks the spent privacy budgets. ${advice} The cause: ${(error as Error).message}`;
     new Terminal(process.stderr, process.env).line(harmless(warning));
     return false;
   }

@@ -22,7 +22,7 @@ import { readTextSync } from '../files.ts';
 import { addNodeChoice, type NodeChoice, sameNode } from '../reach.ts';
 import { shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
-import { carryOwners } from './backup.ts';
+import { carryBudgets, carryOwners } from './backup.ts';
 import { entryOfHome } from './entry.ts';
 import { addSignerOptions, makeHome, type SignerOptions } from './init.ts';
 import { addressesFor, requireHistory } from './new-member.ts';
@@ -30,8 +30,8 @@ import { keysOfHome, passwordFrom, settingsOfHome, unlock } from './password.ts'
 import { configTemplate } from './settings.ts';
 
 const PASSWORD = ['--password-file <file>', 'file with the password; default: PQ_PASSWORD, or you type it'] as const;
-const BUDGETS_STAY =
-  'The new home does not know the privacy budgets that the old one has spent. Give it only records that the old one never had: check the setting learn.';
+const BUDGETS_UNKNOWN =
+  'No spent privacy budget was found. If the old validator has spent some since this copy was made, give the new home only records that the old one never had: check the setting learn.';
 
 interface HomeOptions {
   readonly home: string;
@@ -140,6 +140,7 @@ async function rotate(options: RotateOptions): Promise<void> {
   if (existsSync(clientsFile(home))) copyFileSync(clientsFile(home), clientsFile(to));
   copyLabels(home, to);
   await carryOwners(home, to);
+  const hasBudgets = await carryBudgets(home, to);
   if (existsSync(homePaths(home).snapshots)) await notePreviousHome(to, home, keyName(publicKey));
   const consent = join(to, 'consent.json');
   const signed = await consentTo(loadKernels(), committee, identity, { author });
@@ -154,7 +155,7 @@ async function rotate(options: RotateOptions): Promise<void> {
   terminal.line(`Without a token for a running node, send ${consent} to a member, who runs this command with --home.`);
   if (options.endpoint === undefined)
     terminal.line('In a recovery, send it to the survivor who makes the plan, and go on with docs/recovery.md.');
-  if (settings.privacy !== undefined) terminal.line(terminal.paint('yellow', BUDGETS_STAY));
+  if (settings.privacy !== undefined && !hasBudgets) terminal.line(terminal.paint('yellow', BUDGETS_UNKNOWN));
   terminal.line('After the decision, stop the old validator, and start the new one:');
   terminal.command(`npx pq start --home ${shellWord(to)}`);
 }

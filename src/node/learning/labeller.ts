@@ -86,7 +86,8 @@ export class Labeller {
 
   /** Gives the learner the rows that it had before the restart. */
   start(): void {
-    for (const { id, reject, sources } of this.#reports.all()) this.#learner.report(id, sources, reject);
+    for (const { id, reject, sources, fingerprint } of this.#reports.all())
+      this.#learner.report(id, sources, reject, fingerprint);
   }
 
   /** Throws `REPORT_UNUSED` unless a shared model reads the proposal, or one of this node's models does and the label is not to be published. */
@@ -174,8 +175,9 @@ export class Labeller {
     // The learner may have the record's values although its body is deleted.
     const sources = content?.sources ?? (isCorrection ? this.#reports.sourcesOf(id) : undefined) ?? {};
     const isShared = Object.keys(sources).length > 0;
-    const taught = isShared ? this.#learner.report(id, sources, reject) : undefined;
-    if (isShared) this.#reports.add({ id, reject, sources });
+    const fingerprint = content && this.#learner.fingerprintOf(() => ownData(content.item));
+    const taught = isShared ? this.#learner.report(id, sources, reject, fingerprint) : undefined;
+    if (isShared) this.#reports.add({ id, reject, sources, fingerprint });
     if (content === undefined) return;
     const isHeldOut = taught === undefined || (taught.models > 0 && taught.isHeldOut);
     this.#parts.agent.noteLabel(content.item, reject, isHeldOut, isFinding, { id, isCorrection, isSelected });

@@ -30,6 +30,9 @@ import type { Clock } from '../clock.ts';
 import { AlarmClock } from '../drive/alarm-clock.ts';
 import type { Log } from '../log.ts';
 import type { Privacy } from './privacy/accountant.ts';
+import { Accounts } from './privacy/accounts.ts';
+import { fingerprintOf } from './privacy/budget.ts';
+import { QueuedStore } from './privacy/queued-store.ts';
 import { MIN_PRIVATE_ROWS, PrivateGradients } from './private-gradients.ts';
 import type { TrainingItem } from './private-labels.ts';
 
@@ -57,10 +60,12 @@ const LATE_START_ROUNDS = 10;
 /** A member that lies multiplies its gradients by this: it pulls the model away from what it has learned. */
 export const LIE = -10;
 
-/** How a member learns. All options except `privacy` are for development networks. */
+/** How a member learns. All options except the first two are for development networks. */
 export interface LearningOptions {
   /** Makes the member's gradients differentially private. Default: they are not. */
   readonly privacy?: Privacy | undefined;
+  /** Lets a member that has spent privacy budgets send gradients without privacy. Default: false. */
+  readonly plainGradients?: boolean | undefined;
   /** The member sends gradients until this round. Default: some hundred rounds from its newest label on. */
   readonly lastRound?: number;
   /** The member sends −10 times its gradients and approves every state, to show that the network learns all the same. Default: false. */
@@ -123,10 +128,14 @@ export class Learner {
   /** By the name of the model. The labels outlive the model objects, which an installed snapshot replaces. */
   readonly #pupils = new Map<string, Pupil>();
   readonly #alarm: AlarmClock;
+  readonly #budgets: QueuedStore;
   #hasWarned = false;
+  /** True if plain gradients would reveal records that were promised privacy. Undefined until the first gradient is due. */
+  #isWithholding: boolean | undefined;
 
   constructor(parts: LearnerParts) {
     this.#parts = parts;
+    this.#budgets = new QueuedStore(parts.store);
     this.#alarm = new AlarmClock(parts.clock, () => this.wake());
   }
 
@@ -185,7 +194,24 @@ export class Learner {
       this.#parts.log({ level: 'warn', code: 'PRIVACY_PAUSED', message });
     }
     pupil.isPaused = isPaused;
-    return isReady;
+    return isReady && !this.#withholds();
+  }
+
+  /** True if this member has spent privacy budgets, and now runs without the setting. Tells the operator once. */
+  #withholds(): boolean {
+    if (this.#isWithholding !== undefined) return this.#isWithholding;
+    const { options, store, models, log } = this.#parts;
+    const isPlain = options.privacy === undefined && options.plainGradients !== true;
+    this.#isWithholding = isPlain && models().some(({ spec }) => new Accounts(store, spec.name).isUsed);
+    const message =
+      'This member sends no gradients, because it has learned with the setting privacy and now runs without it. Set privacy again. With plainGradients: true instead, its gradients can reveal all its records.';
+    if (this.#isWithholding) log({ level: 'warn', code: 'PRIVACY_SETTING_MISSING', message });
+    return this.#isWithholding;
+  }
+
+  /** The hash by which a privacy budget recognises a record; undefined without privacy. */
+  fingerprintOf(data: () => TrainingItem['data']): string | undefined {
+    return this.#parts.options.privacy && fingerprintOf(data());
   }
 
   /** The values that the shared models read from an item, by the name of the model. A model that cannot read the item is left out. */
@@ -197,10 +223,10 @@ export class Learner {
   }
 
   /** Keeps a person's label for a proposal. A later label replaces the earlier one, and does not count as another item. */
-  report(id: string, sources: Readonly<Record<string, Source>>, reject: boolean): Taught {
+  report(id: string, sources: Readonly<Record<string, Source>>, reject: boolean, fingerprint?: string): Taught {
     const known = this.#parts.models().filter(({ spec }) => sources[spec.name] !== undefined);
     const parts = known.map((model) =>
-      this.#pupilOf(model).gradients.labels.report(id, sources[model.spec.name]!, reject),
+      this.#pupilOf(model).gradients.labels.report(id, sources[model.spec.name]!, reject, fingerprint),
     );
     this.#alarm.arm(this.#parts.clock.now());
     return { models: parts.filter((part) => part !== null).length, isHeldOut: !parts.includes('learn') };
@@ -259,8 +285,8 @@ export class Learner {
   #pupilOf(model: SharedModel): Pupil {
     let pupil = this.#pupils.get(model.spec.name);
     if (pupil === undefined) {
-      const { kernels, store, options } = this.#parts;
-      const privacy = options.privacy && { ...options.privacy, store };
+      const { kernels, options } = this.#parts;
+      const privacy = options.privacy && { ...options.privacy, store: this.#budgets };
       const gradients = new PrivateGradients(kernels, model.spec, { privacy });
       const nothing = { head: '', code: new Uint8Array(0), repeatAtMs: 0, pauseMs: 0, proposed: 0, adoptedMs: 0 };
       pupil = { gradients, ...nothing, changes: 0, lastRound: 0, isPaused: false, isLossTold: false, judged: null };
@@ -344,9 +370,9 @@ export class Learner {
   }
 
   async #signed(body: LearningBody, author: number): Promise<Uint8Array> {
-    const { kernels, chainId, sign, clock, store, options } = this.#parts;
+    const { kernels, chainId, sign, clock, options } = this.#parts;
     // A crash must not give back the budget of a gradient that has left. A repeated gradient waits too, because the first sync may have failed.
-    if (body.kind === GRADIENT_KIND && options.privacy !== undefined) await store.sync();
+    if (body.kind === GRADIENT_KIND && options.privacy !== undefined) await this.#budgets.sync();
     const { openMs, maxExpiryMs } = this.#parts.parameters();
     // A node takes no proposal that lasts for more than half of `maxExpiryMs`.
     const lastsMs = Math.min(Math.max(EXPIRY_MS, openMs + AFTER_WINDOW_MS), Math.floor(maxExpiryMs / 2));

@@ -2,7 +2,8 @@ import { batchOf, kernelsFor } from '../../app/learning/evidence.ts';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { noiseFor, PRIVATE_ROUNDS, type Privacy, SAMPLING_RATE } from './privacy/accountant.ts';
-import { type BudgetStore, PrivacyBudget } from './privacy/budget.ts';
+import type { BudgetStore } from './privacy/accounts.ts';
+import { fingerprintOf, PrivacyBudget } from './privacy/budget.ts';
 import { noisySum, type Random, secureRandom } from './privacy/noisy-gradient.ts';
 import { type LabelledRow, PrivateLabels } from './private-labels.ts';
 
@@ -49,7 +50,7 @@ export class PrivateGradients {
   constructor(kernels: Kernels, spec: SharedModelSpec, { privacy, random = secureRandom }: GradientOptions = {}) {
     this.#privacy = privacy && { budget: new PrivacyBudget(privacy.store, spec.name), noise: noiseFor(privacy) };
     const budget = this.#privacy?.budget;
-    this.labels = new PrivateLabels(spec, budget && ((row) => budget.admit(row)));
+    this.labels = new PrivateLabels(spec, budget && { isHeldOut: (row) => budget.admit(row), fingerprintOf });
     this.#spec = spec;
     this.#kernels = kernelsFor(kernels, spec, BATCH);
     this.#random = random;
@@ -135,7 +136,7 @@ export class PrivateGradients {
     const { budget, noise } = this.#privacy!;
     const rows = this.#usableRows();
     const left = rows.reduce((sum, row) => sum + budget.roundsLeft(row), 0) / (rows.length * PRIVATE_ROUNDS);
-    budget.spend(rows);
+    budget.spend([...this.labels.learn, ...this.labels.judge]);
     this.#usable = null;
     // Gradients shrink in the second half of the budget. Otherwise the last state would hold the full noise of the last rounds.
     const factor = Math.min(1, 2 * left) / (SAMPLING_RATE * Math.max(rows.length, STEADY_ROWS));
@@ -146,7 +147,8 @@ export class PrivateGradients {
     const { changes } = this.labels;
     if (this.#usable?.changes === changes) return this.#usable.rows;
     const budget = this.#privacy?.budget;
-    const { learn } = this.labels;
+    const { learn, judge } = this.labels;
+    budget?.match([...learn, ...judge]);
     const rows = budget === undefined ? learn : learn.filter((row) => budget.roundsLeft(row) > 0);
     // With privacy, the labels do not decide whether the member sends: that could reveal the label of one row.
     const isEnough =

@@ -24,6 +24,15 @@ export interface TrainingItem {
 export interface LabelledRow {
   readonly source: Source;
   readonly reject: boolean;
+  /** With privacy: a hash of all data of its record, which tells it from other records with the same source. */
+  readonly fingerprint?: string | undefined;
+}
+
+/** How rows are taken in. */
+interface Intake {
+  /** Is called once with each new row. */
+  readonly isHeldOut: (row: LabelledRow) => boolean;
+  readonly fingerprintOf?: (data: TrainingItem['data']) => string;
 }
 
 /** Rows that are kept of each model and part. */
@@ -39,12 +48,12 @@ export class PrivateLabels {
   readonly #judge = new Newest<LabelledRow>(MAX_ROWS);
   /** Rows of proposals that people have labelled, by the id of the proposal. */
   readonly #reported = new BoundedMap<string, { readonly source: Source; reject: boolean }>(MAX_ROWS);
-  readonly #isHeldOut: (row: LabelledRow) => boolean;
+  readonly #intake: Intake;
   #changes = 0;
 
-  /** `isHeldOut` is called once with each new row. Default: every fifth row of each label, so that a rare label gets its share. */
-  constructor(spec: SharedModelSpec, isHeldOut = everyFifth()) {
-    this.#isHeldOut = isHeldOut;
+  /** By default, every fifth row of each label is held out, so that a rare label gets its share. */
+  constructor(spec: SharedModelSpec, intake: Intake = { isHeldOut: everyFifth() }) {
+    this.#intake = intake;
     this.#spec = spec;
     this.#sources = new SourceReader(spec.features);
   }
@@ -73,25 +82,26 @@ export class PrivateLabels {
   /** Keeps an item. Returns the part that it was added to; null if the model cannot {@link read} it. */
   add(item: TrainingItem): 'learn' | 'judge' | null {
     const source = this.read(item);
-    return source === null ? null : this.#keep({ source, reject: item.reject });
+    if (source === null) return null;
+    return this.#keep({ source, reject: item.reject, fingerprint: this.#intake.fingerprintOf?.(item.data) });
   }
 
   /** Keeps the label of a proposal, as {@link add} does. If the proposal has a label already, the new one replaces it, and the result is null. */
-  report(id: string, source: Source, reject: boolean): 'learn' | 'judge' | null {
+  report(id: string, source: Source, reject: boolean, fingerprint?: string): 'learn' | 'judge' | null {
     const known = this.#reported.get(id);
     if (known !== undefined) {
       if (known.reject !== reject) this.#changes++;
       known.reject = reject;
       return null;
     }
-    const row = { source, reject };
+    const row = { source, reject, fingerprint };
     this.#reported.set(id, row);
     return this.#keep(row);
   }
 
   #keep(row: LabelledRow): 'learn' | 'judge' {
     this.#changes++;
-    const part = this.#isHeldOut(row) ? 'judge' : 'learn';
+    const part = this.#intake.isHeldOut(row) ? 'judge' : 'learn';
     (part === 'judge' ? this.#judge : this.#learn).add(row);
     return part;
   }

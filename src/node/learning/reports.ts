@@ -23,6 +23,8 @@ interface Report {
   readonly reject: boolean;
   /** Values by the name of the model. */
   readonly sources: Readonly<Record<string, Source>>;
+  /** See `Learner.fingerprintOf`. */
+  readonly fingerprint?: string | undefined;
 }
 
 export class Reports {

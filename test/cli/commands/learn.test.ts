@@ -46,9 +46,21 @@ describe('pq learn', PATIENCE, () => {
   it('shows the price of privacy', async () => {
     const folder = temporaryDirectory();
     writeFileSync(join(folder, 'payments.csv'), payments(800));
-    const options = ['--members', '1', '--rounds', '10', '--epsilon', '0.1', '--json', 'figures.json'];
+    const options = [
+      '--members',
+      '1',
+      '--rounds',
+      '10',
+      '--epsilon',
+      '0.1',
+      '--json',
+      'figures.json',
+      '--out',
+      'm.json',
+    ];
     const learn = new Running(['learn', 'payments.csv', ...options], folder);
     expect([await learn.code(), learn.output]).toEqual([0, expect.stringContaining('this network without privacy')]);
+    expect(learn.output.replace(/\s+/g, ' ')).toContain('again with epsilon 0.1, the total is 0.2');
     const { together, withoutPrivacy, inForceRound } = JSON.parse(readFileSync(join(folder, 'figures.json'), 'utf8'));
     expect(together).toBeLessThan(withoutPrivacy);
     expect(inForceRound).toBe(0);

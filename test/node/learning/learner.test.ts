@@ -1,99 +1,13 @@
 import { expect, test } from 'vitest';
 import { kernelsFor } from '../../../src/app/learning/evidence.ts';
-import {
-  ADOPTION_KIND,
-  GRADIENT_KIND,
-  learningProposal,
-  readLearning,
-} from '../../../src/app/learning/learning-format.ts';
-import type { SharedModelSpec } from '../../../src/app/learning/model-spec.ts';
+import { ADOPTION_KIND, GRADIENT_KIND, learningProposal } from '../../../src/app/learning/learning-format.ts';
 import { ADOPTION_ROUNDS, SharedModel } from '../../../src/app/learning/shared-model.ts';
-import { loadKernels } from '../../../src/kernels/load.ts';
-import { Learner, type LearningOptions } from '../../../src/node/learning/learner.ts';
+import { Accounts } from '../../../src/node/learning/privacy/accounts.ts';
 import { decodeProposal } from '../../../src/protocol/blocks/proposal.ts';
 import { SIGNATURE_BYTES } from '../../../src/protocol/constants.ts';
-import { ManualClock } from '../manual-clock.ts';
+import { CrashingStore, gradientsIn, kernels, SPEC, started } from './member.ts';
 
-const kernels = loadKernels();
-const SPEC: SharedModelSpec = {
-  name: 'origins',
-  kind: 'transaction',
-  features: { type: 'ngrams', field: 'origin', size: 64, lengths: [2, 3] },
-  intervalMs: 200,
-  ratePerMille: 4000,
-  rejectPercent: 50,
-};
 const REJECT = 1;
-
-/** A store that keeps only synced values in a crash. */
-class CrashingStore {
-  isFull = false;
-  #values = new Map();
-  #synced = new Map();
-  getMeta = (name) => this.#values.get(name);
-  setMeta = (name, value) => void this.#values.set(name, value);
-  async sync() {
-    if (this.isFull) throw new Error('The disk is full.');
-    this.#synced = new Map(this.#values);
-  }
-  copy() {
-    const copy = new CrashingStore();
-    copy.#values = new Map(this.#values);
-    return copy;
-  }
-  crash() {
-    this.#values = new Map(this.#synced);
-  }
-}
-
-function started(options: LearningOptions = {}, openMs = 2000, store = new CrashingStore()) {
-  const clock = new ManualClock();
-  const model = new SharedModel(kernels, SPEC);
-  const models = [model];
-  const sent: Uint8Array[] = [];
-  const logged = [];
-  const learner = new Learner({
-    store,
-    log: ({ code }) => logged.push(code),
-    kernels,
-    chainId: new Uint8Array(32),
-    models: () => models,
-    author: () => 0,
-    parameters: () => ({ openMs, maxExpiryMs: 60_000 }),
-    sign: async () => new Uint8Array(SIGNATURE_BYTES),
-    submit: async (proposals) => {
-      sent.push(...proposals);
-      return [];
-    },
-    clock,
-    options,
-    onFailed: (error) => {
-      if (!store.isFull) throw error;
-    },
-  });
-  // The two origins share no n-grams, so the gradients of two random batches point nearly the same way.
-  for (let i = 0; i < 20; i++) {
-    learner.teach({
-      kind: 'transaction',
-      data: { origin: i % 2 === 0 ? 'bad.example' : 'trusty-shop' },
-      reject: i % 2 === 0,
-    });
-  }
-  const report = (origin: string, reject: boolean) => learner.report(origin, { origins: [origin] }, reject);
-  /** What it has proposed since the last call. */
-  const said = async () => {
-    await new Promise(setImmediate);
-    return sent.splice(0).map((bytes) => readLearning(decodeProposal(bytes))!);
-  };
-  /** Another round of gradients that others have sent. */
-  const { aggregator } = kernelsFor(kernels, SPEC, 1);
-  const code = aggregator.encode(new Float32Array(model.head.state.weights.length).fill(0.01));
-  const endRound = () => {
-    model.takeGradient(1, model.head.hash, code);
-    model.endRound(clock.now(), 0);
-  };
-  return { models, clock, model, learner, said, sent, endRound, report, logged };
-}
 
 test('a member with labels begins to learn in an idle network, and repeats its gradient while the round does not end', async () => {
   const { clock, model, learner, said, endRound } = started();
@@ -259,18 +173,6 @@ const origins = (count, name = 'shop') =>
     reject: i % 2 === 0,
   }));
 
-/** Lets so many rounds pass. Returns the number of those in which the member sent a gradient. */
-async function gradientsIn(rounds, { clock, learner, said, endRound }) {
-  let sent = 0;
-  for (let round = 0; round < rounds; round++) {
-    learner.wake();
-    clock.advance(200);
-    sent += Number((await said()).some(({ kind }) => kind === GRADIENT_KIND));
-    endRound();
-  }
-  return sent;
-}
-
 test('a member without privacy is told once what its gradients can reveal', async () => {
   const member = started();
   expect(member.logged).toEqual([]);
@@ -356,7 +258,7 @@ test('no gradient leaves, and none is repeated, before its budget is on the disk
   clock.advance(10_000);
   expect(await said()).not.toEqual([]);
   store.crash();
-  expect(new TextDecoder().decode(store.getMeta('privacy/origins'))).toBe('1');
+  expect(new Accounts(store, 'origins').head?.gradients).toBe(1);
 });
 
 test('the labels stay when a snapshot from peers replaces the models', async () => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { generator } from '../../../src/agent/training/random.ts';
 import { batchOf, kernelsFor } from '../../../src/app/learning/evidence.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
-import { epsilonOf, noiseFor, parsePrivacy } from '../../../src/node/learning/privacy/accountant.ts';
+import { epsilonOf, noiseFor, parsePrivacy, totalEpsilon } from '../../../src/node/learning/privacy/accountant.ts';
 import { clippingNorm, noisySum, secureRandom } from '../../../src/node/learning/privacy/noisy-gradient.ts';
 
 // Outputs of Google's dp-accounting 0.6.0 at delta 1e-5, for SelfComposedDpEvent(PoissonSampledDpEvent(rate, GaussianDpEvent(noise)), rounds).
@@ -42,6 +42,10 @@ test.each([
 ])('the setting %j is refused', (value) =>
   expect(() => parsePrivacy(value)).toThrow(expect.objectContaining({ code: 'CONFIG_PRIVACY' })),
 );
+
+test('two whole budgets of epsilon 8 add up to the figure in the manual', () => {
+  expect(Math.ceil(totalEpsilon({ epsilon: 8 }, 200))).toBe(12);
+});
 
 const features = { type: 'ngrams', field: 'origin', size: 63, lengths: [2, 3] };
 const always = () => 0;

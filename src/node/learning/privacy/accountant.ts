@@ -40,6 +40,11 @@ export function noiseFor({ epsilon }: Privacy): number {
   return high;
 }
 
+/** The ε of a record that is in `earlierRounds` gradients elsewhere, and then spends a whole budget with the same noise. */
+export function totalEpsilon(privacy: Privacy, earlierRounds: number): number {
+  return epsilonOf(noiseFor(privacy), SAMPLING_RATE, earlierRounds + PRIVATE_ROUNDS);
+}
+
 /**
  * The ε of so many `rounds` of the Gaussian mechanism on Poisson samples, at {@link DELTA}. `noise`: the standard deviation, divided by
  * the clipping norm. Rényi divergences of whole orders add up over the rounds, and the order that gives the least ε counts.
