@@ -1,4 +1,4 @@
-/** A policy is all that an operator has chosen to judge by: models with their cards, thresholds and modules. Votes carry its id. */
+/** A policy is all that an operator has chosen to judge by: models with their cards, thresholds, modules and windows. Votes carry its id. */
 import { createHash } from 'node:crypto';
 import type { AgentConfig } from './config.ts';
 import type { Model } from './model.ts';
@@ -7,6 +7,7 @@ import type { PolicyModule } from './modules.ts';
 import { EnsembleModel } from './pooling/ensemble-model.ts';
 import { ANY_KIND, KIND_NAME } from './proposals.ts';
 import type { Thresholds, ThresholdsByKind } from './thresholds.ts';
+import type { WindowSet } from './windows/window-set.ts';
 
 const NO_ID = '00'.repeat(32);
 
@@ -30,9 +31,16 @@ export interface Policy {
   readonly modules: readonly PolicyModule[];
   readonly thresholds: ThresholdsByKind;
   readonly confidenceThreshold: number;
+  /** Absent if there are none. */
+  readonly windows?: readonly WindowSet[];
 }
 
-export function policyOf(own: readonly Model[], added: readonly PolicyModule[], config: AgentConfig): Policy {
+export function policyOf(
+  own: readonly Model[],
+  added: readonly PolicyModule[],
+  config: AgentConfig,
+  windows: readonly WindowSet[],
+): Policy {
   const modules = added.filter(({ kinds }) => kinds?.length !== 0);
   const { thresholds = {}, confidenceThreshold } = config;
   const models = own.flatMap((outer) =>
@@ -50,9 +58,19 @@ export function policyOf(own: readonly Model[], added: readonly PolicyModule[], 
     modules.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
     thresholds,
     confidenceThreshold,
+    ...windows.toSorted((a, b) => (a.kind < b.kind ? -1 : 1)),
   ];
-  const id = models.length + modules.length === 0 ? NO_ID : hashOfJson('sha3-256', covered).toString('hex');
-  return { id, filesId: filesIdOf(own), models, modules, thresholds, confidenceThreshold };
+  const id =
+    models.length + modules.length + windows.length === 0 ? NO_ID : hashOfJson('sha3-256', covered).toString('hex');
+  return {
+    id,
+    filesId: filesIdOf(own),
+    models,
+    modules,
+    thresholds,
+    confidenceThreshold,
+    ...(windows.length > 0 && { windows }),
+  };
 }
 
 /** The members of an ensemble, or the model itself. */

@@ -26,6 +26,8 @@ import {
   type ExplainResponseSchema,
   type GetRequest,
   type GetReviewRequest,
+  type ImportWindowsRequest,
+  type ImportWindowsResponseSchema,
   type ListRequest,
   type ListResponseSchema,
   type ListReviewsRequest,
@@ -44,16 +46,20 @@ import {
   Review_Answer,
   type SharedModelRequest,
   type SharedModelResponseSchema,
+  type ShowWindowsRequest,
+  type ShowWindowsResponseSchema,
   type StatusRequest,
   type StatusResponseSchema,
   Vote_Verdict,
   type WatchRequest,
 } from './gen/pq/v1/pq_pb.ts';
 import { isReject, labelResultOf, namedLabelOf } from './label-messages.ts';
+import { MAX_BATCH } from './limits.ts';
 import { proposalOf, queryOf } from './messages.ts';
 import type { Outcome } from './outcome.ts';
 import type { ReviewAnswer, ReviewCase } from './review.ts';
 import { caseMessageOf } from './review-messages.ts';
+import { setMessagesOf, windowMessagesOf } from './window-messages.ts';
 
 const VERDICTS = { approve: Vote_Verdict.APPROVE, reject: Vote_Verdict.REJECT, abstain: Vote_Verdict.ABSTAIN } as const;
 
@@ -198,18 +204,47 @@ export class DecisionsService {
     const visibility = this.#visibilityOf(caller);
     // Reasons quote the record. Without the role `read`, a reviewer sees only the records that have a case.
     if (!caller.roles.includes('read')) await this.#service().reviews.show(id.toLowerCase(), false, visibility);
-    const { verdict, vote, changed, p, thresholds, models, modules, fields, contributions, notes, period } =
+    const { verdict, vote, changed, p, thresholds, models, modules, fields, contributions, notes, period, windows } =
       await this.#service().reasons.explain(id, visibility);
     const shown = (note: string): string => withoutFolders(note, { models: models.map(({ name }) => name) });
     return {
       ...{ verdict: VERDICTS[verdict], changed, ...thresholds, fields: [...fields], notes: notes.map(shown) },
       contributions: [...contributions],
+      ...(windows && { windows: windowMessagesOf(windows) }),
       ...(period && { policy: policyMessageOf(period) }),
       ...(vote !== null && { vote: VERDICTS[vote] }),
       ...(p !== null && { p }),
       models: models.map(({ p, name, sha256 }) => ({ name: fileNameOf(name), sha256, ...(p !== null && { p }) })),
       modules: modules.map((module) => ({ ...module, verdict: VERDICTS[module.verdict] })),
     };
+  }
+
+  async showWindows({
+    kind,
+    data = {},
+    time,
+  }: ShowWindowsRequest): Promise<MessageInitShape<typeof ShowWindowsResponseSchema>> {
+    const { windows, freshness } = this.#service();
+    if (kind === '') return { sets: setMessagesOf(windows.sets) };
+    await freshness.catchUp();
+    freshness.require('this list is whole');
+    return { windows: windowMessagesOf(windows.show(kind, data, expiryOf(time))) };
+  }
+
+  async importWindows(
+    { kind, rows }: ImportWindowsRequest,
+    { caller }: CallContext,
+  ): Promise<MessageInitShape<typeof ImportWindowsResponseSchema>> {
+    const service = this.#service();
+    if (kind === '') return { sets: setMessagesOf(service.windows.sets) };
+    if (rows.length > MAX_BATCH)
+      throw new PqError('RECORD_MANY', `A call may have ${MAX_BATCH} records: split it.`, { limit: MAX_BATCH });
+    const records = rows.map(({ record, copy, time, label }) => ({
+      record: { ...(record ? recordOf(record) : { data: {} }), kind },
+      ...{ copy, timeMs: expiryOf(time) ?? Number.NaN, reject: label === 0 ? undefined : isReject(label) },
+    }));
+    const { new: counted, known, 'no time': skipped } = await service.importWindows(kind, records, caller.client ?? '');
+    return { counted, known, skipped };
   }
 
   async listReviews(

@@ -129,6 +129,11 @@ export const SETTINGS = {
     example: '[next.onnx]',
     read: read.listOf(read.text),
   },
+  windows: {
+    what: 'files of windows, one for each kind: figures over earlier records, which models and rules can read (docs/windows.md)',
+    example: '[windows.json]',
+    read: read.listOf(read.text),
+  },
   allowOperator: {
     what: 'ONNX operators that these models may use besides the safe ones',
     example: '[Loop]',

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { misspeltThresholds } from '../agent/thresholds.ts';
+import { readWindowSets } from '../agent/windows/window-set.ts';
 import { Access, type AccessOptions, openPortWarning } from '../api/access/access.ts';
 import { type MetricsPort, openMetrics } from '../api/metrics.ts';
 import { type Api, openApi } from '../api/server.ts';
@@ -175,6 +176,7 @@ async function prepareAgent(config: ValidatorConfig): Promise<void> {
   const { home, settings, agent, log } = config;
   agent.configure(picked(settings, 'confidenceThreshold', 'thresholds', 'timeoutPhase', 'maxProposalsPerSec'));
   if (!isDevelopment(config)) agent.guardUpgrades(approvals(home, log));
+  agent.setWindows(await readWindowSets(settings.windows ?? []));
   for (const path of settings.models ?? []) {
     const { kind, sha256 } = await agent.loadModel(path, { allowOperators: settings.allowOperator ?? [] });
     const file = basename(path);

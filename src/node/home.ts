@@ -31,6 +31,7 @@ export interface HomePaths {
   readonly archive: string;
   /** The policies that the validator has voted by, and the log of its opinions. */
   readonly policies: string;
+  readonly windows: string;
   /** The last-signed record. Losing it means that this validator may not sign any more. */
   readonly record: string;
   /** Marks a home whose keys have never signed. A copy of the keys alone lacks it, and must not sign. */
@@ -51,6 +52,7 @@ export function homePaths(home: string): HomePaths {
     snapshots: join(data, 'snapshots'),
     archive: join(data, 'archive'),
     policies: join(data, 'policies'),
+    windows: join(data, 'windows'),
     record: join(data, 'last-signed'),
     neverSigned: join(data, 'never-signed'),
     diskCheck: join(data, 'disk-check'),

@@ -1,4 +1,5 @@
 import type { Agent } from '../agent/agent.ts';
+import type { WindowSet } from '../agent/windows/window-set.ts';
 import type { Access } from '../api/access/access.ts';
 import type { ConsensusEvent } from '../consensus/events.ts';
 import type { LocalParameters, ReadBlock } from '../consensus/options.ts';
@@ -21,6 +22,7 @@ import type { PolicyParts } from './policies/policies.ts';
 import type { PreviousFindings } from './review/finding-log.ts';
 import type { ReviewOptions } from './review/reviews.ts';
 import type { ReviewVoter } from './review/votes.ts';
+import type { WindowDatabase } from './windows/window-book.ts';
 
 /**
  * The parts of a running node, which owns them and closes them when it stops. The simulator replaces clock, disk, keys, models and
@@ -51,6 +53,8 @@ export interface NodeParts {
   /** The folder of the labels. */
   readonly labels: ArchiveDisk;
   readonly history: HistoryOptions;
+  /** `sets` is asked at the start, and whenever the policy changes. Default: no windows. */
+  readonly windows?: { readonly sets: () => readonly WindowSet[]; readonly open: () => Promise<WindowDatabase> };
   /** Without it, the node gives no reasons. */
   readonly policies?: Pick<PolicyParts, 'agent' | 'disk' | 'models'>;
   /** Encoded closing certificates that lead to a later committee than the store knows. */

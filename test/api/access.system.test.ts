@@ -31,8 +31,8 @@ const ALLOWED = {
     ...['subscribe', 'queryHallucinations', 'queryCertificate', 'queryEvidence', 'queryVotes'],
     ...['/v1/session', '/v1/view', '/v1/genesis', '/v1/epochs', '/v1/kinds', '/v1/learned', '/v1/proof', '/v1/record'],
   ],
-  report: ['Report', 'ReportMany'],
-  review: ['ListReviews', 'GetReview', 'AnswerReview', 'Explain'],
+  report: ['Report', 'ReportMany', 'ImportWindows'],
+  review: ['ListReviews', 'GetReview', 'AnswerReview', 'Explain', 'ShowWindows'],
   metrics: ['/metrics', 'queryStats'],
 };
 

@@ -16,6 +16,7 @@ import { askAsReviewer } from './review.js';
  * @property {{ name: string, p?: number }[]} [models]
  * @property {{ name: string, verdict: string, reason?: string }[]} [modules]
  * @property {Field[]} [contributions]
+ * @property {{ name: string, value?: number, unknown?: string }[]} [windows]
  * @property {{ id: string, fromTime: string, untilTime?: string }} [policy]
  */
 
@@ -31,12 +32,16 @@ export async function drawReasons(body, { answer: { id, record }, signal }) {
   const reasons = record && (await askAsReviewer('Explain', id, signal));
   if (reasons === undefined) return;
   const { p, approveBelow, rejectAbove, changed, policy } = reasons;
-  const { models = [], modules = [], contributions = [], notes = [] } = reasons;
+  const { models = [], modules = [], contributions = [], windows = [], notes = [] } = reasons;
   const rows = [
     ...models.map((model) => [`model ${model.name}`, scoreText(model.p)]),
     ...modules.map(({ name, verdict, reason }) => [
       `module ${name}`,
       `${verdict.toLowerCase()}${reason ? `: ${reason}` : ''}`,
+    ]),
+    ...windows.map(({ name, value, unknown }) => [
+      `window ${name}`,
+      unknown ? 'unknown' : value === undefined ? 'missing' : String(Number(value.toPrecision(10))),
     ]),
     ...(policy === undefined ? [] : [[`policy ${policy.id.slice(0, 16)}`, periodText(policy)]]),
   ];

@@ -8,6 +8,7 @@ import { isAsked, type NamedVerdict, shownVerdict } from '../modules.ts';
 import { modelsFor, type Policy, thresholdsIn } from '../policy.ts';
 import type { Thresholds } from '../thresholds.ts';
 import type { Answers } from '../vote.ts';
+import type { WindowValue } from '../windows/window-values.ts';
 
 /** One model's part in a vote. */
 export interface Score {
@@ -31,6 +32,8 @@ export interface Details {
   readonly modules?: readonly NamedVerdict[];
   /** A model or module was late or failed. */
   readonly failed?: true;
+  /** The values of the policy's windows for the kind, in their order. */
+  readonly windows?: readonly WindowValue[];
 }
 
 /** The facts of one vote on one record. */

@@ -57,8 +57,10 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
 
   ['Report', ['report']],
   ['ReportMany', ['report']],
+  ['ImportWindows', ['report']],
 
   ['Explain', REVIEW],
+  ['ShowWindows', REVIEW],
   ['ListReviews', REVIEW],
   ['GetReview', REVIEW],
   ['AnswerReview', REVIEW],
@@ -69,6 +71,8 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
 
 /** The calls whose answers come from the records of all clients together. A client with a scope or with kinds may not make them. */
 const ABOUT_ALL_RECORDS: ReadonlySet<string> = new Set([
+  'ShowWindows',
+  'ImportWindows',
   'SharedModel',
   'queryHallucinations',
   '/v1/learned',

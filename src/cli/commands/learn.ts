@@ -27,6 +27,7 @@ import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table/options.t
 import { showBudgets } from '../ui/budgets.ts';
 import { percent, plural } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
+import { addWindowOptions } from '../windows/options.ts';
 
 interface LearnOptions extends Omit<FileOptions, 'rounds' | 'privacy'>, AlarmBudget {
   readonly rounds?: number;
@@ -42,7 +43,7 @@ const OWN_NETWORK_MS = 2000;
 const MAX_ROUNDS = 10_000;
 
 export function addLearnCommand(program: Command): void {
-  addBudgetOptions(addTableOptions(addLabelOptions(program.command('learn'))))
+  addWindowOptions(addBudgetOptions(addTableOptions(addLabelOptions(program.command('learn')))))
     .description('members of a network on this machine learn one model from your labelled records (docs/learning.md)')
     .argument('<records>', TABLE_HELP)
     .option('--label <name>', 'column that says what should be rejected: 1 or 0, fraud or ok, …; default: by its name')

@@ -12,6 +12,7 @@ import { DEFAULT_LABEL } from '../model/records.ts';
 import { type ScoreOptions, scoreRecords } from '../model/score.ts';
 import { collect } from '../options.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table/options.ts';
+import { addWindowOptions } from '../windows/options.ts';
 
 const FILE = ['<file>', 'a file of LightGBM or XGBoost, an ONNX model with its card, or a .json model'] as const;
 const RECORDS = ['<records>', TABLE_HELP] as const;
@@ -27,7 +28,8 @@ export function addModelCommand(program: Command): void {
     model
       .command(name)
       .option('--allow-operator <name>', 'let the model use this operator, such as Loop', collect(String), []);
-  const addReading = (name: string): Command => addTableOptions(addLabelOptions(add(name).option(...LABEL)));
+  const addReading = (name: string): Command =>
+    addWindowOptions(addTableOptions(addLabelOptions(add(name).option(...LABEL))));
   add('check')
     .description('show what a model reads and returns, and a record that it can judge')
     .argument(...FILE)
@@ -58,7 +60,9 @@ export function addModelCommand(program: Command): void {
     .action((file: string, records: string, options: ScoreOptions) => calibrateModel(file, records, options));
   model
     .command('reload')
-    .description('let a running validator read its models, shadow models and thresholds again; SIGHUP does the same')
+    .description(
+      'let a running validator read its models, shadow models, thresholds and windows again; SIGHUP does the same',
+    )
     .requiredOption('--home <folder>', 'home that pq init made')
     .option('--force', 'take new models even if they can read none of the recent records')
     .action(async ({ home, force }: { readonly home: string; readonly force?: boolean }) =>

@@ -132,13 +132,26 @@ async function readRecords(
   say: (text: string) => void,
 ): Promise<TableRecords> {
   const { key, sheet, label = DEFAULT_LABEL } = options;
-  const kinds = new Set(models.map((model) => model.kind).filter((each) => each !== ANY_KIND));
+  const windowed = nodes.flat().filter(({ windows }) => windows !== undefined);
+  const named = models.filter((model) => model.kind !== ANY_KIND);
+  const kinds = new Set((named.length > 0 ? named : windowed).map((model) => model.kind));
   const kind = options.kind ?? (kinds.size === 1 ? [...kinds][0] : undefined);
-  if (kind !== undefined && kinds.size > 0 && !kinds.has(kind)) {
+  if (
+    kind !== undefined &&
+    named.length > 0 &&
+    !kinds.has(kind) &&
+    !nodes.flat().some((model) => model.kind === kind)
+  ) {
     say(`No model is made for the kind ${kind}, only for ${[...kinds].join(', ')}: check --kind.`);
   }
-  const own = (judged: string | undefined) => (options.model === undefined ? judgesOf(models, judged) : models);
   const told = (judged: string | undefined) => nodes.flatMap((each) => judgesOf(each, judged));
+  const own = (judged: string | undefined): Reading[] => {
+    const windows = told(judged).flatMap((reading) => reading.windows ?? []);
+    return (options.model === undefined ? judgesOf(models, judged) : models).map((model) => ({
+      ...model,
+      fields: model.fields.filter(({ path }) => !windows.includes(path)),
+    }));
+  };
   const fieldsOf = (some: readonly Reading[]) => some.map(({ fields }) => fields);
   const read = fieldsOf(own(kind));
   const [ownTypes, toldTypes] = [read, fieldsOf(told(kind))].map((fields) => readingFor(fields.flat()).expects);

@@ -28,6 +28,7 @@ import { rehearsalSvg, showRehearsal } from '../rehearsal/report.ts';
 import type { LabelFlags } from '../table/labels.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP, type TableFlags } from '../table/options.ts';
 import { Terminal } from '../ui/terminal.ts';
+import { addWindowOptions } from '../windows/options.ts';
 
 interface RehearseOptions extends TableFlags, LabelFlags, AlarmBudget, ColumnOptions, MeasureOptions {
   readonly member: readonly string[];
@@ -67,7 +68,7 @@ export function addRehearseCommand(program: Command): void {
     .option('--time <column>', 'choose thresholds on the earlier half of the rows, and measure on the later half')
     .addOption(allowMissingOption());
   const keep = new Option('--keep-thresholds', "choose no thresholds: the members vote as their models' files say");
-  addTableOptions(addLabelOptions(addBudgetOptions(command)))
+  addWindowOptions(addTableOptions(addLabelOptions(addBudgetOptions(command))))
     .addOption(keep.conflicts(['falseAlarms', 'reviews']))
     .option('--pooled', 'show budgets and decisions by pooled score')
     .option('--genesis <file>', 'take stakes and the decision rule from this network; name members in its order')

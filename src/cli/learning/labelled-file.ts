@@ -9,10 +9,12 @@ import { MIN_PRIVATE_ROWS } from '../../node/learning/private-gradients.ts';
 import type { TrainingItem } from '../../node/learning/private-labels.ts';
 import { UsageError } from '../exit.ts';
 import { type ModelRecord, soundRecords } from '../model/records.ts';
-import { type LabelFlags, requireLabelColumn } from '../table/labels.ts';
+import { requireLabelColumn } from '../table/labels.ts';
 import { KEPT } from '../table/limits.ts';
 import type { TableFlags } from '../table/options.ts';
-import { openTable, type Table } from '../table/table.ts';
+import type { Table } from '../table/table.ts';
+import type { WindowFlags } from '../windows/options.ts';
+import { openWindowed } from '../windows/windowed-table.ts';
 import { type Column, columnsOf, specOf } from './columns.ts';
 import { offlineMember } from './offline.ts';
 import type { LearningTask } from './task.ts';
@@ -21,7 +23,7 @@ const HELD_OUT_SHARE = 0.2;
 /** Minimum number of records of each label for every member, and for the held-out part. */
 const LEAST_OF_LABEL = 10;
 
-export interface FileOptions extends TableFlags, LabelFlags {
+export interface FileOptions extends TableFlags, WindowFlags {
   /** Kind of the records that do not name theirs. */
   readonly kind?: string;
   readonly label?: string;
@@ -49,7 +51,7 @@ export interface FileTask {
 
 /** Reads labelled records and divides them among members. Throws `RECORD_…`, with the line if a single line is wrong. */
 export async function readTask(path: string, options: FileOptions): Promise<FileTask> {
-  const table = await openTable(path, { ...options, limits: KEPT });
+  const table = await openWindowed(path, { ...options, limits: KEPT });
   const tableNotes = [...table.notes];
   const label = requireLabelColumn(table, options.label, tableNotes);
   const unused = [...options.without, ...(options.by === undefined ? [] : [options.by])];

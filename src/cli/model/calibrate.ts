@@ -8,7 +8,7 @@ import { TreeModel } from '../../agent/tree-model.ts';
 import { treeFormOf } from '../../agent/trees/forms.ts';
 import { UsageError } from '../exit.ts';
 import { KEPT, type Limits, STREAMED } from '../table/limits.ts';
-import { openTable } from '../table/table.ts';
+import { openWindowed } from '../windows/windowed-table.ts';
 import { requireColumns } from './columns.ts';
 import { batchesOf, inBatches } from './file.ts';
 import { printRemarks } from './output.ts';
@@ -104,7 +104,7 @@ async function* labelledRecords(
   limits: Limits,
 ): AsyncIterable<ModelRecord> {
   const { expects, needs } = readingFor(reader.fields);
-  const table = await openTable(path, { ...options, expects, limits });
+  const table = await openWindowed(path, { ...options, expects, limits });
   const notes = [...table.notes, ...requireColumns(table, [reader.fields], options)];
   for await (const record of soundRecords(table, { ...options, kind, needs }, notes))
     if (record.label !== null) yield record;

@@ -1,4 +1,5 @@
 /** `pq model features`: the values that a model gets for each row of a table, as CSV to train on. */
+
 import { allocateRows, type Extractor, type FeatureArray, type InputSlot } from '../../agent/features/extractor.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import { FieldReader } from '../../agent/features/fields.ts';
@@ -7,18 +8,21 @@ import { isTextDefault, TRANSFORMATION_CALL } from '../../agent/features/transfo
 import { LLMModel } from '../../agent/llm/llm-model.ts';
 import { LearnedModel, openModelFile } from '../../node/learning/learned-model.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
-import type { LabelFlags } from '../table/labels.ts';
+import { labelReader } from '../table/labels.ts';
 import type { TableFlags } from '../table/options.ts';
 import { errorOf, ProblemSummary } from '../table/problem.ts';
-import { openTable, type Table } from '../table/table.ts';
+import { valueIn } from '../table/row.ts';
+import type { Table } from '../table/table.ts';
 import { harmless } from '../ui/terminal.ts';
+import type { WindowFlags } from '../windows/options.ts';
+import { openWindowed } from '../windows/windowed-table.ts';
 import { columnNotes } from './columns.ts';
 import { Occurrences } from './expected.ts';
 import { batchesOf } from './file.ts';
 import { printLines, printRemarks } from './output.ts';
-import { type RecordOptions, readingFor, recordsOf } from './records.ts';
+import { DEFAULT_LABEL, type RecordOptions, readingFor, recordsOf } from './records.ts';
 
-export interface FeaturesOptions extends TableFlags, LabelFlags {
+export interface FeaturesOptions extends TableFlags, WindowFlags {
   readonly allowOperator: readonly string[];
   readonly input: readonly string[];
   readonly model?: string;
@@ -39,6 +43,8 @@ const FORMULA = /^(?:[=@\t\r]|[-+](?![\d.]*$))/;
  * cannot be read. Throws `RECORD_LABEL`.
  */
 export async function printFeatures(path: string, options: FeaturesOptions): Promise<ExitCode> {
+  if (options.windows !== undefined && options.model === undefined && options.input.length === 0)
+    return printColumns(await openWindowed(path, options), options);
   const { names, extractor, table } = await (options.model === undefined
     ? listedFeatures(path, options)
     : featuresOfModel(options.model, path, options));
@@ -80,6 +86,39 @@ export async function printFeatures(path: string, options: FeaturesOptions): Pro
   return summary.hasBrokenRow ? EXIT.USAGE : EXIT.OK;
 }
 
+/** Prints every column of a table with windows. A missing value is an empty cell, and the label is 1 or 0. */
+async function printColumns(table: Table, options: FeaturesOptions): Promise<ExitCode> {
+  const { label } = options;
+  const names = table.columns.filter(({ name, type }) => type !== 'other' && name !== label).map(({ name }) => name);
+  if (label !== DEFAULT_LABEL) table.require(label);
+  const labelOf = table.has(label) ? labelReader(options) : undefined;
+  const column = table.columns.find(({ name }) => name === label)?.column ?? 1;
+  printRemarks(table.notes);
+  const [summary, formulas] = [new ProblemSummary(), new Occurrences()];
+  await printLines([[...names, ...(labelOf ? [label] : [])].map(cellOf).join()]);
+  let printed = 0;
+  for await (const batch of batchesOf(table.rows())) {
+    const lines = batch.flatMap((row) => {
+      for (const problem of row.problems) summary.add(problem);
+      if (row.problems.length > 0) return [];
+      const reject = labelOf?.(valueIn(row, label), { line: row.line, column });
+      if (typeof reject === 'object' && reject !== null) throw errorOf(reject);
+      const cells = names.map((name) => valueIn(row, name) ?? '');
+      if (cells.some((cell) => typeof cell === 'string' && FORMULA.test(cell))) formulas.add(row.line);
+      if (reject !== undefined) cells.push(reject ?? '');
+      return cells.map((cell) => (typeof cell === 'string' ? cellOf(cell) : Number(cell))).join();
+    });
+    printed += lines.length;
+    await printLines(lines);
+  }
+  printRemarks([
+    ...(printed < table.count ? [`${table.count - printed} of ${table.count} left out`] : []),
+    ...summary.lines(),
+    ...formulas.lines('with a text that a spreadsheet would run as a formula'),
+  ]);
+  return summary.hasBrokenRow ? EXIT.USAGE : EXIT.OK;
+}
+
 /** True if any record has a label. Throws `RECORD_LABEL` before anything is printed. */
 async function checkLabels(table: Table, options: RecordOptions): Promise<boolean> {
   const records = recordsOf(table, options);
@@ -101,7 +140,7 @@ async function featuresOfModel(file: string, path: string, options: FeaturesOpti
     throw new UsageError('MODEL_LEARNED', message, { file });
   }
   const { input, extractor } = model;
-  const table = await openTable(path, { ...options, expects: readingFor(extractor.fields).expects });
+  const table = await openWindowed(path, { ...options, expects: readingFor(extractor.fields).expects });
   const width = extractor.tensors.reduce((sum, tensor) => sum + tensor.width, 0);
   const names = typeof input === 'string' ? Array.from({ length: width }, (_, i) => `${input} ${i}`) : input;
   return { names, extractor, table };
@@ -113,7 +152,7 @@ async function listedFeatures(path: string, options: FeaturesOptions): Promise<F
     names.map((name) => ({ isText: TRANSFORMATION_CALL.test(name) ? isTextDefault(name) : texts.has(name), width: 1 }));
   const calls = options.input.filter((name) => TRANSFORMATION_CALL.test(name));
   const { expects } = readingFor(calls.length === 0 ? [] : listExtractor(calls, slotsOf(calls)).fields);
-  const table = await openTable(path, { ...options, expects });
+  const table = await openWindowed(path, { ...options, expects });
   const columns = table.columns.filter(({ name, type }) => type !== 'other' && name !== options.label);
   const names = options.input.length > 0 ? options.input : columns.map(({ name }) => name);
   if (names.length === 0)

@@ -1,14 +1,16 @@
 /** `pq model score`: the verdict of a model on each row of a table. */
+
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import type { Model } from '../../agent/model.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
 import { EXIT, type ExitCode } from '../exit.ts';
-import type { LabelFlags } from '../table/labels.ts';
 import type { TableFlags } from '../table/options.ts';
 import { ProblemSummary } from '../table/problem.ts';
-import { openTable, type Table } from '../table/table.ts';
+import type { Table } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
+import type { WindowFlags } from '../windows/options.ts';
+import { openWindowed } from '../windows/windowed-table.ts';
 import { columnNotes } from './columns.ts';
 import { contributionColumns } from './contributions.ts';
 import { ExpectedScores, Occurrences } from './expected.ts';
@@ -16,7 +18,7 @@ import { batchesOf, inBatches, verdictText } from './file.ts';
 import { printLines, printRemarks } from './output.ts';
 import { DEFAULT_LABEL, readingFor, recordsOf } from './records.ts';
 
-export interface ScoreOptions extends TableFlags, LabelFlags {
+export interface ScoreOptions extends TableFlags, WindowFlags {
   readonly allowOperator: readonly string[];
   readonly label: string;
   /** Default: the thresholds in the model's file, or else those of an agent. */
@@ -40,7 +42,7 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
   const threshold = options.threshold ?? thresholds ?? DEFAULT_AGENT_CONFIG.confidenceThreshold;
   const { expects, needs } = readingFor(reader.fields);
   const number = [...(options.number ?? []), ...(options.expect === undefined ? [] : [options.expect])];
-  const table = await openTable(path, { ...options, number, expects });
+  const table = await openWindowed(path, { ...options, number, expects });
   const records = recordsOf(table, { ...options, kind, needs });
   printRemarks([...table.notes, ...labelNotes(table, options.label)]);
   const verdicts = new VerdictCounts();

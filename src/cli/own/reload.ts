@@ -12,12 +12,15 @@ import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
 import { misspeltThresholds } from '../../agent/thresholds.ts';
 import { TRIAL_RECORDS, tryModels } from '../../agent/trial.ts';
+import { readWindowSets, type WindowSet } from '../../agent/windows/window-set.ts';
+import { withAnyWindows } from '../../agent/windows/window-values.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Settings } from '../../library/settings.ts';
 import { startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
 import { type Actor, auditOf, processUser } from '../../node/audit-log.ts';
 import { recordData } from '../../node/drive/described.ts';
 import { homePaths } from '../../node/home.ts';
+import type { NodeService } from '../../node/service/service.ts';
 import { printRemarks } from '../model/output.ts';
 import { runningAddress } from './running.ts';
 
@@ -57,10 +60,9 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
   };
   const audit = auditOf(home, log);
   const reloadNow = async (actor: Actor, isForced = false): Promise<Answer['result']> => {
-    const { reasons } = (await started).node.service;
-    const recent = (): ProposalData[] => reasons.recentRecords(TRIAL_RECORDS).map(recordData);
-    const result = await reload(agent, readWhole, recent, isForced);
-    await reasons.settled();
+    const { service } = (await started).node;
+    const result = await reload(agent, readWhole, service, isForced);
+    await service.reasons.settled();
     log({ level: result.code === 'MODEL_KEPT' ? 'error' : 'info', ...result });
     await audit({
       subject: 'reloads',
@@ -96,20 +98,30 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
 async function reload(
   agent: Agent,
   readSettings: () => Settings,
-  recent: () => readonly ProposalData[],
+  service: NodeService,
   isForced: boolean,
 ): Promise<NonNullable<Answer['result']>> {
   try {
     const { models = [], shadowModels = [], allowOperator = [], thresholds = {}, ...more } = readSettings();
     const { confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold } = more;
     const before = thresholdsText(agent);
+    const recent = (sets: readonly WindowSet[]): ProposalData[] =>
+      service.reasons.recentRecords(TRIAL_RECORDS).map((record) =>
+        withAnyWindows(
+          recordData(record),
+          sets.find(({ kind }) => kind === record.kind),
+        ),
+      );
+    const windows = await readWindowSets(more.windows ?? []);
+    service.windows.check(windows);
     const warnings: string[] = [];
     const loaded = await agent.changeModels({
       add: models,
       shadows: shadowModels,
       options: { allowOperators: allowOperator },
       config: { thresholds, confidenceThreshold },
-      check: (added) => void warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent())),
+      windows,
+      check: (added) => void warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent(windows))),
     });
     const lines = loaded.map(
       ({ name, kind, sha256 }) => `${basename(name)} for ${kind} (sha256 ${sha256.slice(0, 12)})`,

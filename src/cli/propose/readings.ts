@@ -8,6 +8,8 @@ import { errorLine } from '../exit.ts';
 export interface Reading {
   readonly kind: string;
   readonly fields: readonly Field[];
+  /** The names of the fields that a node adds to records of this kind. */
+  readonly windows?: readonly unknown[];
 }
 
 export async function readingOf(file: string): Promise<Reading> {
@@ -66,10 +68,12 @@ function readingsIn(answer: unknown, url: string): Reading[] {
     });
   };
   return (Array.isArray(answer) ? answer : refuse()).flatMap((entry) => {
-    const { kind, fields, models } = entry ?? {};
+    const { kind, fields, models, windows } = entry ?? {};
     if (typeof kind !== 'string' || !isFields(fields)) return refuse();
     // Earlier releases join the fields of a kind's models. Any optional one may then belong to a model that judges without it.
     const each: unknown = models ?? Object.values(Object.groupBy(fields, ({ isOptional }) => String(isOptional)));
-    return Array.isArray(each) && each.every(isFields) ? each.map((own) => ({ kind, fields: own })) : refuse();
+    return Array.isArray(each) && each.every(isFields)
+      ? each.map((own) => ({ kind, fields: own, ...(Array.isArray(windows) && { windows }) }))
+      : refuse();
   });
 }

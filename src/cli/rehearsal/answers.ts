@@ -19,8 +19,9 @@ import { BATCH_MS, batchesOf } from '../model/file.ts';
 import { type RecordOptions, readingFor, soundRecords } from '../model/records.ts';
 import { requireLabelColumn } from '../table/labels.ts';
 import type { TableFlags } from '../table/options.ts';
-import { openTable } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
+import type { WindowFlags } from '../windows/options.ts';
+import { openWindowed } from '../windows/windowed-table.ts';
 import { type MeasureOptions, MeasureReader, type Measures } from './measures.ts';
 
 /** The labelled records of one kind, and the answers of each agent on them. */
@@ -40,12 +41,12 @@ export interface Judged extends Measures {
 export async function judgeTable(
   path: string,
   agents: readonly Agent[],
-  options: TableFlags & Partial<RecordOptions> & ColumnOptions & MeasureOptions,
+  options: TableFlags & WindowFlags & Partial<RecordOptions> & ColumnOptions & MeasureOptions,
 ): Promise<Judged> {
   const models = agents.flatMap((agent) => agent.models());
   const { expects, needs } = readingFor(models.flatMap(({ reader }) => reader?.fields ?? []));
   const { amount, time } = options;
-  const table = await openTable(path, {
+  const table = await openWindowed(path, {
     ...options,
     expects: (name) => expects(name) ?? (name === amount ? 'number' : undefined),
   });

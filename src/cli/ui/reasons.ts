@@ -1,6 +1,8 @@
 /** The reasons of a validator, for people. */
+
 import { table } from './table.ts';
 import { harmless, shorten, type Terminal } from './terminal.ts';
+import { type JsonWindow, windowLines } from './windows.ts';
 
 /** A longer value of a field is cut. */
 const MAX_VALUE_LENGTH = 40;
@@ -42,6 +44,7 @@ export interface JsonReasons {
   readonly fields?: readonly JsonField[];
   /** A validator of release 4606d6c0 gives neither this nor the policy. */
   readonly contributions?: readonly JsonField[];
+  readonly windows?: readonly JsonWindow[];
   readonly policy?: {
     readonly id: string;
     readonly fromTime: string;
@@ -73,6 +76,7 @@ export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
     each.effect > 0 ? 'reject' : 'approve',
   ]);
   if (rows.length > 0) for (const line of table(['field', 'value', 'log-odds', 'speaks for'], rows)) say(`  ${line}`);
+  for (const line of windowLines(reasons.windows ?? [])) say(`  ${line}`);
   for (const { field, code, text } of adverse)
     if (code ?? text) say(`  for the customer: ${code === undefined ? '' : `${code} `}${text ?? field}`);
   for (const note of notes) say(note);

@@ -9,6 +9,7 @@ import {
 } from '../../agent/opinion.ts';
 import { PROTOCOL_DATA, type ProposalData } from '../../agent/proposals.ts';
 import type { Basis } from '../../agent/reasons/grounds.ts';
+import { withWindows } from '../../agent/windows/window-values.ts';
 import type { MissingCause } from '../../client/events.ts';
 import type { Opinion } from '../../consensus/io.ts';
 import type { PqError } from '../../errors.ts';
@@ -23,6 +24,7 @@ import type { Clock } from '../clock.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { JudgedRecord, Policies } from '../policies/policies.ts';
 import { settled } from '../settled.ts';
+import type { Windows } from '../windows/windows.ts';
 import type { NodeApplication } from './application.ts';
 import { CheckedRecord } from './described.ts';
 import { type Expected, FormingOpinions, type Opinions, PIECE_PROPOSALS, type Piece } from './forming-opinions.ts';
@@ -84,6 +86,7 @@ export interface JudgeParts {
   readonly pooledKinds: PooledKinds;
   readonly clock: Clock;
   readonly metrics?: Pick<NodeMetrics, 'startTimer'>;
+  readonly windows?: Pick<Windows, 'see'>;
   /** Keeps the facts of the opinions on records. */
   readonly policies?: Pick<Policies, 'noteVotes'> | undefined;
   /** Called when no opinion can be formed because of an error. The agent reports the failures of single models itself. */
@@ -245,7 +248,12 @@ export class Judge {
     const items = proposals.map((proposal, place) =>
       ruled[place] === undefined ? application.describe(proposal) : null,
     );
-    const judged = items.filter((item) => item !== null);
+    const seen = items.map((item, place) =>
+      item instanceof CheckedRecord ? this.#parts.windows?.see(proposals[place]!, item, author === OWN) : undefined,
+    );
+    const judged = items.flatMap((item, place) =>
+      item ? withWindows(item, seen[place]?.set, seen[place]?.values ?? []) : [],
+    );
     const endTimer = judged.length === 0 ? undefined : this.#parts.metrics?.startTimer('model_seconds');
     // The models are asked first: signatures are checked while a child process runs them.
     const opining = judged.length === 0 ? NOTHING_JUDGED : this.#opine(judged, piece);
@@ -272,7 +280,12 @@ export class Judge {
       setOpinion(opinions, i, verdict, p);
       this.#known.set(payload.ids, i * DIGEST_BYTES, verdict, p);
       const item = items[place];
-      const by = known[place] !== null ? 'invalid' : item ? { kind: item.kind, place: next - 1 } : keyProblems[place];
+      const by =
+        known[place] !== null
+          ? 'invalid'
+          : item
+            ? { kind: item.kind, place: next - 1, windows: seen[place]?.values }
+            : keyProblems[place];
       if (by !== undefined && isRecordKind(payload.kinds[i]!))
         records.push({ id: proposals[place]!.id, verdict: (verdict & ~WITHOUT_LOGITS) as Verdict, by });
     }

@@ -18,6 +18,8 @@ import { fieldsOf } from './source-reader.ts';
 
 export interface LabellerParts extends LabelBookParts {
   readonly application: Pick<NodeApplication, 'sharedModels' | 'paymentSources' | 'describe'>;
+  /** Adds the values that a record's windows had at the vote. */
+  readonly withWindows?: (id: Uint8Array, item: Content['item']) => Content['item'];
   readonly agent: Pick<Agent, 'noteLabel'> & Partial<Pick<Agent, 'canScore'>>;
   readonly clock: Pick<Clock, 'systemMs'>;
   readonly audit?: Audit | undefined;
@@ -55,6 +57,8 @@ type Sources = Readonly<Record<string, Source>>;
 /** A proposal's content, and the values that each shared model reads from it. `earlier`: those from the time of a payment. */
 interface Content {
   readonly item: ReturnType<NodeApplication['describe']>;
+  /** Without windows. */
+  readonly described: Content['item'];
   readonly sources: Sources;
   readonly earlier: Sources;
 }
@@ -163,10 +167,11 @@ export class Labeller {
   #contentOf(proposal: GivenLabel['proposal']): Content | undefined {
     if (proposal.proposal.deletedBytes !== undefined) return undefined;
     const { application } = this.#parts;
-    const item = application.describe(proposal);
+    const described = application.describe(proposal);
+    const item = this.#parts.withWindows?.(proposal.id, described) ?? described;
     // Models that read how accounts behave learn from the time of the payment.
     const earlier = { ...application.paymentSources(proposal.id) };
-    return { item, earlier, sources: { ...this.#learner.sourcesOf(item), ...earlier } };
+    return { item, described, earlier, sources: { ...this.#learner.sourcesOf(item), ...earlier } };
   }
 
   #teach({ content, label, change }: Step, { isSelected }: Labelling): void {
@@ -217,7 +222,7 @@ export class Labeller {
     const { item, sources, earlier } = content;
     const { kind } = item;
     if (Object.keys(sources).length === 0) throw this.#unused(id, kind);
-    const data = ownData(item);
+    const data = ownData(content.described);
     const local = this.#learner.sourcesOf({ kind, data });
     // Members check the values with the agreed `sourceOf`. If that takes a value as absent, the published example would be wrong.
     const checkable = this.#parts.application

@@ -19,7 +19,9 @@ import { ProgressLog } from './progress-log.ts';
 import { RoundRecord } from './round-record.ts';
 import { VoteBook } from './vote-book.ts';
 
-export interface NodeLearningParts extends Omit<LearnerParts, 'models' | 'parameters'> {
+export interface NodeLearningParts
+  extends Omit<LearnerParts, 'models' | 'parameters'>,
+    Pick<LabellerParts, 'withWindows'> {
   readonly application: Pick<NodeApplication, 'sharedModels' | 'modelRoots' | 'paymentSources' | 'describe'>;
   readonly agent: LabellerParts['agent'];
   readonly audit?: LabellerParts['audit'];

@@ -3,16 +3,20 @@
  * and the log of its opinions. Nothing here is agreed, and a failure here never costs a vote. It may import the agent and the store's disk.
  */
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { Agent } from '../../agent/agent.ts';
 import { errorText } from '../../agent/budget.ts';
 import type { Model } from '../../agent/model.ts';
 import { modelKeyOf } from '../../agent/model-source.ts';
 import type { Verdict } from '../../agent/opinion.ts';
 import { singleModelsOf } from '../../agent/policy.ts';
-import type { Basis } from '../../agent/reasons/grounds.ts';
+import type { Basis, Details } from '../../agent/reasons/grounds.ts';
 import type { Reference, ReferenceStore } from '../../agent/reasons/reference.ts';
+import type { WindowSet } from '../../agent/windows/window-set.ts';
+import type { WindowValue } from '../../agent/windows/window-values.ts';
 import { isPqError } from '../../errors.ts';
 import { ArchiveDirectory, type ArchiveDisk } from '../../store/archive-disk.ts';
+import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Clock } from '../clock.ts';
 import type { Log } from '../log.ts';
 import { readJson, writeJson } from './json-files.ts';
@@ -52,7 +56,9 @@ export interface JudgedRecord {
   readonly id: Uint8Array;
   readonly verdict: Verdict;
   /** Its kind and its place in the basis, or the check that has decided in place of the models. */
-  readonly by: { readonly kind: string; readonly place: number } | Check;
+  readonly by:
+    | { readonly kind: string; readonly place: number; readonly windows?: Details['windows'] | undefined }
+    | Check;
 }
 
 export class Policies {
@@ -111,12 +117,32 @@ export class Policies {
       const votes = records.map(({ id, verdict, by }) =>
         typeof by === 'string'
           ? { id, verdict, p: Number.NaN, details: { check: by, scores: [] } }
-          : { id, verdict, p: basis!.pAt(by.place), details: basis!.detailsAt(by.place, by.kind) },
+          : {
+              id,
+              verdict,
+              p: basis!.pAt(by.place),
+              details: withValues(basis!.detailsAt(by.place, by.kind), by.windows),
+            },
       );
       this.votes.add((basis ?? agent).policy.id, votes, clock.systemMs());
     } catch (error) {
       this.#warn(error);
     }
+  }
+
+  /** The values that the windows of `set` had at the vote on a record. Those that the policy of the vote did not have are unknown. */
+  windowsAtVote({ decided, entry }: ArchivedDecision, set: WindowSet): WindowValue[] {
+    const vote = this.votes.near(decided.id, entry.commit);
+    const policy =
+      vote &&
+      (this.agent.policy.id.startsWith(vote.policy)
+        ? this.agent.policy
+        : this.periods.find(vote.policy, entry.timeMs)?.policy);
+    const then = policy?.windows?.find(({ kind }) => kind === set.kind)?.windows ?? [];
+    return set.windows.map((window) => {
+      const value = vote?.details?.windows?.[then.findIndex((each) => isDeepStrictEqual(each, window))];
+      return value === undefined ? 'unknown' : value;
+    });
   }
 
   /** The model with this key: the one in use, or its copy. Undefined if there is neither. Call it within {@link reading}. */
@@ -205,4 +231,8 @@ export class Policies {
     const message = `This validator goes on voting, but it may lack the reasons of these votes later. ${errorText(error)}`;
     log({ level: 'warn', code: 'REASONS_NOT_KEPT', message });
   }
+}
+
+function withValues(details: Details | undefined, windows: Details['windows']): Details | undefined {
+  return windows === undefined ? details : { ...details, windows };
 }

@@ -87,14 +87,32 @@ export class VoteLog {
 
   /** The opinions on a record that was decided in `commit`, the newest files first. A record may be judged again after a restart. */
   async *find(id: Uint8Array, commit: number): AsyncGenerator<FoundVote> {
-    const at = this.#names.findLastIndex((name) => Number(NAME.exec(name)![1]) <= commit);
-    const before = this.#names.slice(Math.max(0, at - FILES_BEFORE), at + 1).reverse();
-    for (const name of [...before, ...this.#names.slice(at + 1, at + 1 + FILES_AFTER)]) {
-      // A frame may cross the bound of a file, but no frame is as large as that.
-      const bytes = Buffer.allocUnsafe(Math.min(this.#disk.size(name), 8 * MAX_FILE_BYTES));
-      if (this.#disk.read(name, 0, bytes)) yield* votesIn(bytes, id.subarray(0, ID_BYTES));
+    for (const name of this.#namesAround(commit, FILES_BEFORE)) {
+      yield* votesIn(this.#contentOf(name), id.subarray(0, ID_BYTES));
       await nextTurn();
     }
+  }
+
+  /** The first result of {@link find}, among so few files that it need not pause. */
+  near(id: Uint8Array, commit: number): FoundVote | undefined {
+    for (const name of this.#namesAround(commit, FILES_AFTER)) {
+      const [found] = votesIn(this.#contentOf(name), id.subarray(0, ID_BYTES));
+      if (found !== undefined) return found;
+    }
+    return undefined;
+  }
+
+  #namesAround(commit: number, earlier: number): string[] {
+    const wanted = `${String(commit).padStart(15, '0')}.`;
+    const at = this.#names.findLastIndex((name) => name < wanted);
+    const before = this.#names.slice(Math.max(0, at - earlier), at + 1).reverse();
+    return [...before, ...this.#names.slice(at + 1, at + 1 + FILES_AFTER)];
+  }
+
+  #contentOf(name: string): Buffer {
+    // A frame may cross the bound of a file, but no frame is as large as that.
+    const bytes = Buffer.allocUnsafe(Math.min(this.#disk.size(name), 8 * MAX_FILE_BYTES));
+    return this.#disk.read(name, 0, bytes) ? bytes : bytes.subarray(0, 0);
   }
 
   /** Deletes the files that were complete at this time. */

@@ -4,7 +4,10 @@ import { Jury } from '../../agent/jury.ts';
 import { isAsked, ModuleSet } from '../../agent/modules.ts';
 import { VERDICT_NAMES } from '../../agent/opinion.ts';
 import { modelsFor, type Policy } from '../../agent/policy.ts';
+import { LazyData } from '../../agent/proposals.ts';
 import { groundsOf } from '../../agent/reasons/grounds.ts';
+import { withWindows } from '../../agent/windows/window-values.ts';
+import type { SeenWindows } from '../windows/windows.ts';
 import type { Period } from './periods.ts';
 import type { Policies } from './policies.ts';
 import type { Check, FoundVote } from './vote-log.ts';
@@ -33,6 +36,8 @@ export interface VoteReasons extends Explanation {
   readonly changed: boolean;
   /** The policy that the reasons come from. Absent if it could not be stored. */
   readonly period?: Period | undefined;
+  /** The values that the windows had at the vote. */
+  readonly windows?: SeenWindows | undefined;
 }
 
 /** Throws `MODEL_LATE`. */
@@ -48,8 +53,10 @@ export function reasonsOfVote(policies: Policies, vote: PastVote, explained: Exp
     const check = logged.details?.check;
     const shown = check === undefined ? grounds : { ...grounds, scores: [], modules: [] };
     const find = (key: string) => policies.model(key, grounds.scores.find((score) => score.key === key)!.name);
-    const explanation = await policies.agent.explaining((budget) => explain(shown, explained, { find, budget }));
-    return { ...explanation, ...(check && { notes: [CHECKS[check]] }), changed: false, period };
+    const windows = check === undefined ? windowsOf(period.policy, explained, logged.details?.windows) : undefined;
+    const judged = asJudged(explained, windows);
+    const explanation = await policies.agent.explaining((budget) => explain(shown, judged, { find, budget }));
+    return { ...explanation, ...(check && { notes: [CHECKS[check]] }), changed: false, period, windows };
   });
 }
 
@@ -71,14 +78,37 @@ async function judgeAgain(policies: Policies, { cast, timeMs }: PastVote, explai
   const shownId = cast?.model || NO_POLICY;
   const period = cast && periods.find(shownId, timeMs);
   const isFormer = period !== undefined && period.policy.id !== present.id;
-  const former = isFormer ? await explainBy(policies, period.policy, explained) : undefined;
-  const explanation = former ?? (await agent.explainItem(explained));
+  const former = isFormer
+    ? await explainBy(policies, period.policy, withUnknownWindows(period.policy, explained))
+    : undefined;
+  const explanation = former ?? (await agent.explainItem(withUnknownWindows(present, explained)));
   const isOwn = former !== undefined || [present.id, present.filesId].some((id) => id.startsWith(shownId));
   const changed = cast !== undefined && (!isOwn || cast.verdict !== explanation.verdict);
   const used = former !== undefined || (period && !isFormer) ? period : periods.find(present.id.slice(0, 16), Infinity);
   const isExact = explanation.models.length < 2 && !hasFunctions(used?.policy ?? present, explained.item.kind);
   const notes = cast === undefined || changed || isExact ? explanation.notes : [UNLOGGED, ...explanation.notes];
   return { ...explanation, notes, changed, period: used };
+}
+
+function windowsOf(
+  { windows }: Policy,
+  { item }: Explained,
+  values: SeenWindows['values'] = [],
+): SeenWindows | undefined {
+  const set = windows?.find(({ kind }) => kind === item.kind);
+  return set && { set, values };
+}
+
+function asJudged(explained: Explained, windows: SeenWindows | undefined): Explained {
+  if (windows === undefined) return explained;
+  const item = withWindows(explained.item, windows.set, windows.values);
+  const withData: Explained['withData'] = (data) =>
+    new LazyData(item.kind, data, () => JSON.stringify({ ...JSON.parse(item.text), data }));
+  return { ...explained, item, withData };
+}
+
+function withUnknownWindows(policy: Policy, explained: Explained): Explained {
+  return asJudged(explained, windowsOf(policy, explained));
 }
 
 function hasFunctions({ modules }: Policy, kind: string): boolean {

@@ -8,6 +8,7 @@ import { isPqError } from '../../errors.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
 import type { Clock } from '../clock.ts';
 import { recordData } from '../drive/described.ts';
+import type { AsJudged } from '../windows/windows.ts';
 import type { Case, Finding } from './case-book.ts';
 import { MAX_MODEL_CALLS, MODEL_ATTEMPTS, MODEL_PAUSE_MS } from './limits.ts';
 
@@ -16,6 +17,7 @@ export type Models = Pick<Agent, 'opine' | 'config'>;
 export interface ModelFindingsParts {
   readonly clock: Clock;
   readonly archive: Pick<ArchiveReader, 'byId'>;
+  readonly asJudged: AsJudged;
   readonly voting: Models;
   readonly slowFor: (kind: string) => Models | undefined;
   /** False once a case has ended, or has a finding. */
@@ -76,10 +78,15 @@ export class ModelFindings {
     const { clock, archive, voting, slowFor, isWanted, onJudged } = this.#parts;
     const isSlow = open.ask === 'slow';
     const models = isSlow ? slowFor(open.kind) : voting;
-    const record = models && archive.byId(fromHex(open.id))?.record();
+    const decision = models && archive.byId(fromHex(open.id));
+    const record = decision?.record();
     let verdict: Verdict = VERDICT.ABSTAIN;
     for (let attempt = 1; models !== undefined && record !== undefined; attempt++) {
-      const opinion = await models.opine([recordData(record)], models.config.timeoutPhase, OPERATOR);
+      const opinion = await models.opine(
+        [this.#parts.asJudged(decision, recordData(record))],
+        models.config.timeoutPhase,
+        OPERATOR,
+      );
       if (!isWanted(open)) return;
       verdict = (opinion?.verdicts[0] ?? VERDICT.ABSTAIN) as Verdict;
       const hasFailed = verdict === VERDICT.ABSTAIN && (opinion === null || opinion.failed !== undefined);

@@ -22,7 +22,7 @@ import { awaitsRuling, type Case, CaseBook, type Finding, REVIEW_FORMAT, recordN
 import { type CaseListener, CaseTracker } from './case-tracker.ts';
 import { FindingLog, findingIn, type PreviousFindings } from './finding-log.ts';
 import { AGREED_PAUSES, DEFAULT_CASES, DEFAULT_WITHIN_MS, LOOK_MS } from './limits.ts';
-import { ModelFindings, type Models } from './model-findings.ts';
+import { ModelFindings, type ModelFindingsParts, type Models } from './model-findings.ts';
 import { isUndecided, Rulings } from './rulings.ts';
 import { Standings } from './standing.ts';
 import { Timers } from './timers.ts';
@@ -35,6 +35,7 @@ export interface ReviewsParts
     Pick<BeginningParts, 'log' | 'channel' | 'consensus'> {
   readonly options: ReviewOptions;
   readonly store: Pick<Store, 'getMeta' | 'setMeta' | 'sync' | 'commit' | 'lastCommitIndex'>;
+  readonly asJudged: ModelFindingsParts['asJudged'];
   readonly agent: Models;
   readonly committeeOf: (epoch: number) => Committee | undefined;
   readonly previousFindings?: PreviousFindings | undefined;
@@ -102,7 +103,7 @@ export class Reviews {
       refused: () => this.#alarms.count('overflow'),
     });
     this.#models = new ModelFindings({
-      ...{ clock, archive, onFailed, voting: agent },
+      ...{ clock, archive, onFailed, voting: agent, asJudged: parts.asJudged },
       slowFor: (kind) => (Object.hasOwn(options, kind) ? options[kind]!.models : undefined),
       isWanted: (open) => !clock.isStopped && this.isOpen(open) && this.findingOn(open) === undefined,
       onJudged: (open, finding) => {

@@ -1,15 +1,18 @@
 /** Explains this validator's vote on a decided record. */
 import type { Explanation } from '../../agent/explanation.ts';
+import { Unusable } from '../../agent/features/values.ts';
+import type { ProposalData } from '../../agent/proposals.ts';
 import { REFERENCE_RECORDS, References } from '../../agent/reasons/reference.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
 import { PqError } from '../../errors.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
-import { explainedOf } from '../drive/described.ts';
+import { explainedOf, recordData } from '../drive/described.ts';
 import { type Visibility, visibleById } from '../owners/visibility.ts';
 import type { Policies } from '../policies/policies.ts';
 import { reasonsOfVote, type VoteReasons } from '../policies/vote-reasons.ts';
 import type { Standings } from '../review/standing.ts';
+import type { AsJudged } from '../windows/windows.ts';
 import type { Freshness } from './freshness.ts';
 import { parseId, unknownProposal } from './lookup.ts';
 
@@ -27,6 +30,7 @@ export interface ReasonParts {
   /** Undefined in the simulator. */
   readonly policies: Policies | undefined;
   readonly archive: ArchiveReader;
+  readonly asJudged: AsJudged;
   readonly freshness: Pick<Freshness, 'catchUp' | 'require' | 'isCurrent'>;
   readonly standings: Pick<Standings, 'of'>;
   /** This validator's name in the committee; undefined if it is no member. */
@@ -69,7 +73,8 @@ export class ReasonFinder {
     this.#running += 1;
     try {
       const vote = { id: decided.id, commit: entry.commit, timeMs: entry.timeMs, cast };
-      const reasons = await reasonsOfVote(policies, vote, explainedOf(record, this.references(visibility)));
+      const all = await reasonsOfVote(policies, vote, explainedOf(record, this.references(visibility)));
+      const reasons = visibility?.hasIndex ? withoutWindows(all) : all;
       const ruled = `No model approved this record: the ruling ${review?.ruling ?? 'of a review'} did. The vote and the reasons are those of its case ${review?.case}.`;
       return { ...reasons, notes: isClaim ? [ruled, ...reasons.notes] : reasons.notes, vote: cast?.verdict ?? null };
     } finally {
@@ -81,10 +86,12 @@ export class ReasonFinder {
   references(visibility?: Visibility): References {
     const within = visibility?.hasIndex ? visibility : undefined;
     const { scope, owner } = within?.caller ?? {};
-    const approvedOf = (kind: string): JsonRecord['data'][] => {
+    const approvedOf = (kind: string): ProposalData['data'][] => {
       const isWanted = (found: ArchivedDecision): boolean =>
         found.decided.decision === 'APPROVED' && found.kind === kind;
-      return this.#newest(REFERENCE_RECORDS, isWanted, within).map(({ data }) => data);
+      return this.#newest(REFERENCE_RECORDS, isWanted, within)
+        .map(({ found, record }) => this.#parts.asJudged(found, recordData(record)).data)
+        .map((data) => Object.fromEntries(Object.entries(data).filter(([, value]) => !(value instanceof Unusable))));
     };
     const audience = scope === 'own' ? `own ${owner}` : scope;
     return new References(this.#parts.policies?.references ?? new Map(), approvedOf, audience);
@@ -96,7 +103,7 @@ export class ReasonFinder {
     return this.#newest(MAX_SEARCHED_DECISIONS, ({ kind }) => {
       seen.set(kind, (seen.get(kind) ?? 0) + 1);
       return seen.get(kind)! <= count;
-    });
+    }).map(({ record }) => record);
   }
 
   /** Resolves when the files of the models in use are copied, and may be replaced. */
@@ -104,15 +111,27 @@ export class ReasonFinder {
     await this.#parts.policies?.settled();
   }
 
-  #newest(count: number, isWanted: (found: ArchivedDecision) => boolean, visibility?: Visibility): JsonRecord[] {
+  #newest(
+    count: number,
+    isWanted: (found: ArchivedDecision) => boolean,
+    visibility?: Visibility,
+  ): { readonly found: ArchivedDecision; readonly record: JsonRecord }[] {
     const { archive } = this.#parts;
     if (!archive.isComplete) return [];
     return (visibility?.between(archive.oldest, cursorBehind(archive.finalCommit), true) ?? archive.before())
       .take(MAX_SEARCHED_DECISIONS)
       .filter((found) => isWanted(found) && visibility?.sees(found) !== false)
-      .map((found) => found.record())
-      .filter((record) => record !== undefined)
+      .flatMap((found) => [found.record()].flatMap((record) => (record ? { found, record } : [])))
       .take(count)
       .toArray();
   }
+}
+
+/** The value of a window may be a field of a hidden record, such as the largest amount. */
+function withoutWindows({ windows, ...reasons }: VoteReasons): VoteReasons {
+  const hide = (fields: Explanation['fields']): Explanation['fields'] =>
+    fields.map((each) =>
+      windows?.set.windows.some(({ name }) => each.field.includes(name)) ? { ...each, value: '"hidden"' } : each,
+    );
+  return { ...reasons, fields: hide(reasons.fields), contributions: hide(reasons.contributions) };
 }

@@ -1,4 +1,6 @@
 /** Answers the calls of clients about records: submit, propose and get. */
+
+import { withAnyWindows } from '../../agent/windows/window-values.ts';
 import type { Caller } from '../../api/access/access.ts';
 import { hasKind, KIND_DENIED, type Submitter } from '../../api/access/scope.ts';
 import { DEFAULT_EXPIRY_MS, MAX_BATCH, MAX_WAIT_MS } from '../../api/limits.ts';
@@ -20,6 +22,7 @@ import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { Owners } from '../owners/owners.ts';
 import type { Visibility } from '../owners/visibility.ts';
+import type { Windows } from '../windows/windows.ts';
 import type { Freshness } from './freshness.ts';
 import { type Found, type Lookup, MAX_SEARCHED_UNDER_KEY, parseId, unknownProposal } from './lookup.ts';
 import type { OutcomeDetails, Outcomes } from './outcomes.ts';
@@ -32,6 +35,7 @@ const NO_DECISIONS = ([] as ArchivedDecision[]).values();
 
 export interface RecordServiceParts extends Salting, Pick<NodeParts, 'clock' | 'agent' | 'randomSalt'> {
   readonly rules: DecisionRules;
+  readonly windows: Pick<Windows, 'setOf'>;
   readonly archivist: Pick<Archivist, 'reader' | 'keys' | 'checkpoints'>;
   readonly admission: Pick<Admission, 'overloadCheck' | 'isPending'>;
   readonly metrics: Pick<NodeMetrics, 'submitted'>;
@@ -299,7 +303,8 @@ export class RecordService {
   }
 
   #requireJudged(record: JsonRecord): void {
-    const unjudged = this.#parts.agent.unjudged(recordData(record));
+    const { agent, windows } = this.#parts;
+    const unjudged = agent.unjudged(withAnyWindows(recordData(record), windows.setOf(record.kind)));
     if (unjudged !== null) throw new PqError('KIND_UNJUDGED', unjudged, { kind: record.kind });
   }
 

@@ -6,8 +6,10 @@
 
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import { judgesOf, KIND_NAME } from '../../agent/proposals.ts';
+import { sourcesOf, withSources } from '../../agent/windows/window-set.ts';
 import { isLimited, type Submitter } from '../../api/access/scope.ts';
 import type { DecisionQuery, FinalOutcome, NetworkStatus } from '../../api/outcome.ts';
+import { recordText } from '../../app/record-format.ts';
 import { fromHex } from '../../bytes.ts';
 import type { NodeEvent, NodeStats } from '../../client/events.ts';
 import type { NodeStatus, Topic } from '../../client/messages.ts';
@@ -32,6 +34,8 @@ import type { Policies } from '../policies/policies.ts';
 import { ReviewQueue } from '../review/review-queue.ts';
 import type { Reviews } from '../review/reviews.ts';
 import { isUndecided } from '../review/rulings.ts';
+import type { ImportedRecord } from '../windows/kind-windows.ts';
+import type { AsJudged, Imported, Windows } from '../windows/windows.ts';
 import { DecisionFinder, type Page } from './finder.ts';
 import { Freshness, type FreshnessParts } from './freshness.ts';
 import type { ReportedRecord } from './labelled.ts';
@@ -60,6 +64,8 @@ export interface ServiceParts
   readonly owners: Owners;
   readonly reviews: Reviews;
   readonly policies: Policies | undefined;
+  readonly windows: Windows;
+  readonly asJudged: AsJudged;
   readonly archivedProposals: ArchivedProposals;
   readonly stopping: Promise<void>;
   readonly status: () => NodeStatus;
@@ -81,6 +87,7 @@ export class NodeService {
   readonly reviews: ReviewQueue;
   readonly labels: LabelService;
   readonly reasons: ReasonFinder;
+  readonly windows: Windows;
   readonly freshness: Freshness;
   readonly waiting: Pick<WaitingCalls, 'size' | 'until'>;
   readonly archive: ArchiveReader;
@@ -129,6 +136,7 @@ export class NodeService {
       problem: () => status().problem,
     });
     this.freshness = freshness;
+    this.windows = parts.windows;
     const own = (ids: readonly Uint8Array[], caller: Submitter): Promise<void> => this.#own(ids, caller);
     this.proposals = new ProposalService({ ...parts, freshness, own });
     const waiting = new WaitingCalls(clock, this.proposals);
@@ -160,7 +168,14 @@ export class NodeService {
       const { members, validator } = status();
       return members[validator ?? -1]?.name;
     };
-    this.reasons = new ReasonFinder({ policies: parts.policies, archive, freshness, standings, name });
+    this.reasons = new ReasonFinder({
+      policies: parts.policies,
+      asJudged: parts.asJudged,
+      archive,
+      freshness,
+      standings,
+      name,
+    });
   }
 
   /** The records that a caller may see; undefined if it may see all. */
@@ -200,17 +215,35 @@ export class NodeService {
   }
 
   /** The kinds that this node's models judge, also its shared ones. Each has the fields of each of its models, and all of them in one list. */
-  kinds(): { readonly kind: string; readonly fields: readonly Field[]; readonly models: readonly Field[][] }[] {
+  kinds(): {
+    readonly kind: string;
+    readonly fields: readonly Field[];
+    readonly models: readonly Field[][];
+    readonly windows?: readonly string[];
+  }[] {
     const own = (this.#parts.agent.models?.() ?? []).map(({ kind, reader }) => ({
       kind,
       fields: reader?.fields ?? [],
     }));
     const shared = this.learning.models.map(({ spec }) => ({ kind: spec.kind, fields: fieldsOf(spec.features) }));
-    return Array.from(new Set([...own, ...shared].map(({ kind }) => kind)), (kind) => {
+    return Array.from(new Set([...own, ...shared, ...this.windows.sets].map(({ kind }) => kind)), (kind) => {
       const judges = [...judgesOf(own, kind), ...shared.filter((model) => model.kind === kind)];
-      const models = judges.map(({ fields }) => fields.filter(({ path }) => path !== WHOLE_RECORD));
-      return { kind, fields: models.flat(), models };
+      const set = this.windows.setOf(kind);
+      const models = judges.map(({ fields }) => withSources(fields, set).filter(({ path }) => path !== WHOLE_RECORD));
+      if (set === undefined) return { kind, fields: models.flat(), models };
+      // Rules and other members' records need these fields too.
+      models.push(sourcesOf(set));
+      return { kind, fields: models.flat(), models, windows: set.windows.map(({ name }) => name) };
     });
+  }
+
+  /** Throws as {@link Windows.import}, and the codes of a record before any is counted. `by`: the client's name. */
+  async importWindows(kind: string, records: readonly ImportedRecord[], by: string): Promise<Imported> {
+    for (const { record } of records) recordText(record);
+    const imported = await this.windows.import(kind, records);
+    const details = { kind, counted: imported.new, known: imported.known };
+    await this.#parts.audit?.({ subject: 'labels', action: 'imported', via: 'client', by, details });
+    return imported;
   }
 
   /** The kinds that this node's models are made for. */

@@ -1,0 +1,50 @@
+/** A series is one set of buckets. Windows that differ only in their value share one, so a record changes few pages. */
+import { isDeepStrictEqual } from 'node:util';
+import { BUCKETS, countsLabels, type Window, type WindowSet } from './window-set.ts';
+
+/** Plain data, which a node stores as JSON. It never changes: a window that needs more gets a new series. */
+export interface Series {
+  /** A part of the keys of its pages. No other series has ever had it. */
+  readonly id: number;
+  readonly kind: string;
+  readonly time: string | null;
+  readonly by: readonly string[];
+  readonly overMs: number;
+  readonly isOwn: boolean;
+  /** See `buckets.ts`. */
+  readonly type: 'sums' | 'distinct' | 'labels';
+  readonly fields: readonly string[];
+}
+
+export function bucketMsOf({ overMs }: Pick<Series, 'overMs'>): number {
+  return Math.floor(overMs / BUCKETS);
+}
+
+/** The longest time for which a record stays in a window, milliseconds. */
+export function reachMsOf(series: Pick<Series, 'overMs'>): number {
+  return series.overMs + bucketMsOf(series);
+}
+
+/** The series of each window. It takes those of `known` that fit. `nextId` gives the id of a new one. */
+export function seriesFor(set: WindowSet, known: readonly Series[], nextId: () => number): Series[] {
+  const shapeOf = (window: Window): Omit<Series, 'id' | 'fields'> => {
+    const { by, overMs, isOwn, measure } = window;
+    const type = countsLabels(window) ? 'labels' : measure === 'distinct' ? 'distinct' : 'sums';
+    return { kind: set.kind, time: set.time ?? null, by, overMs, isOwn, type };
+  };
+  const among = (all: readonly Series[], window: Window): Series | undefined =>
+    all.find(
+      ({ id: _, fields, ...shape }) =>
+        isDeepStrictEqual(shape, shapeOf(window)) && (window.field === undefined || fields.includes(window.field)),
+    );
+  const made: Series[] = [];
+  return set.windows.map((window) => {
+    const found = among(known, window) ?? among(made, window);
+    if (found !== undefined) return found;
+    const shape = shapeOf(window);
+    const alike = set.windows.filter((other) => isDeepStrictEqual(shapeOf(other), shape) && !among(known, other));
+    const fields = (shape.type === 'distinct' ? [window] : alike).flatMap(({ field }) => field ?? []);
+    made.push({ id: nextId(), ...shape, fields: [...new Set(fields)] });
+    return made.at(-1)!;
+  });
+}

@@ -1,0 +1,143 @@
+/**
+ * Windows: figures over earlier records, which become fields of a record. This folder holds their definition and the counting, for tables
+ * and for nodes alike. It has no clock, and gets its disk as an argument. docs/windows.md defines each value.
+ */
+import { isPqError, PqError } from '../../errors.ts';
+import { decodeText } from '../../text.ts';
+import type { Field } from '../features/fields.ts';
+import { isRecord } from '../onnx/card.ts';
+import { readBounded } from '../onnx/read-bounded.ts';
+import { KIND_NAME } from '../proposals.ts';
+
+/** A window has its record's bucket, and so many buckets before it. */
+export const BUCKETS = 32;
+export const MAX_WINDOWS = 64;
+const MAX_BY_FIELDS = 8;
+const MAX_FILE_BYTES = 256 * 1024;
+const MAX_FIELD_LENGTH = 200;
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, min: 60_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const [MIN_OVER_MS, MAX_OVER_MS] = [1000, 3660 * UNIT_MS.d!];
+const NAME = /^[A-Za-z][A-Za-z0-9_]{0,63}$/;
+const VALUE = /^(?:(count|since|reported|reporters)|(sum|mean|min|max|distinct)\( *(\S(?:.*\S)?) *\))$/;
+
+export type Measure = 'count' | 'since' | 'reported' | 'reporters' | 'sum' | 'mean' | 'min' | 'max' | 'distinct';
+
+export interface Window {
+  readonly name: string;
+  /** Sorted. */
+  readonly by: readonly string[];
+  readonly overMs: number;
+  readonly measure: Measure;
+  /** The field in the brackets of the measure. */
+  readonly field?: string;
+  /** True if only this member's records and labels count. */
+  readonly isOwn: boolean;
+}
+
+/** The windows of one kind of records. It is plain data, and a part of the policy. */
+export interface WindowSet {
+  readonly kind: string;
+  /** The field with the record's time. Without it, a node takes the time of the decision. */
+  readonly time?: string;
+  readonly windows: readonly Window[];
+}
+
+/** Reads one file for each kind. Throws `WINDOWS_INVALID`, `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`. */
+export async function readWindowSets(files: readonly string[]): Promise<WindowSet[]> {
+  const sets: WindowSet[] = [];
+  for (const file of files) {
+    const text = decodeText(await readBounded(file, MAX_FILE_BYTES), file);
+    try {
+      const set = parseWindowSet(JSON.parse(text));
+      if (sets.some(({ kind }) => kind === set.kind))
+        refuse(`Another file has the kind ${set.kind} too: join the two.`);
+      const repeated = set.windows.find(({ name }) => text.split(new RegExp(`"${name}"\\s*:\\s*\\{`)).length > 2);
+      if (repeated && repeated.name !== 'windows') refuse(`Two windows are called ${repeated.name}: rename one.`);
+      sets.push(set);
+    } catch (error) {
+      if (!isPqError(error) && !(error instanceof SyntaxError)) throw error;
+      const what = isPqError(error) ? error.message : `It is not JSON: ${error.message}.`;
+      throw new PqError('WINDOWS_INVALID', `${file}: ${what}`, { file }, error);
+    }
+  }
+  return sets;
+}
+
+function refuse(message: string): never {
+  throw new PqError('WINDOWS_INVALID', message);
+}
+
+const isField = (value: unknown): value is string =>
+  typeof value === 'string' && value !== '' && value.length <= MAX_FIELD_LENGTH;
+
+/** Checks the content of a file. Throws `WINDOWS_INVALID`. */
+export function parseWindowSet(content: unknown): WindowSet {
+  const { kind, time, windows, ...others } = isRecord(content) ? content : {};
+  const [other] = Object.keys(others);
+  if (other !== undefined) refuse(`There is no field ${JSON.stringify(other)}: the file has kind, time and windows.`);
+  if (typeof kind !== 'string' || !KIND_NAME.test(kind) || kind.startsWith('pq.'))
+    refuse('"kind" must be the kind of the records, such as "card".');
+  if (time !== undefined && !isField(time)) refuse('"time" must be the name of a field, or be left out.');
+  const entries = Object.entries(isRecord(windows) ? windows : {});
+  if (entries.length === 0 || entries.length > MAX_WINDOWS)
+    refuse(
+      `"windows" must name 1 to ${MAX_WINDOWS} windows, such as {"count_1h": {"by": "card", "over": "1h", "value": "count"}}.`,
+    );
+  const set = { kind, ...(time !== undefined && { time }), windows: entries.map((entry) => parseWindow(...entry)) };
+  const read = sourcesOf(set).find(({ path }) => Object.hasOwn(windows as object, path.split('.')[0]!));
+  if (read !== undefined)
+    refuse(`A window would replace the field ${read.path}, which windows read: rename the window.`);
+  return set;
+}
+
+function parseWindow(name: string, content: unknown): Window {
+  if (!NAME.test(name) || name in Object.prototype)
+    refuse(
+      `${JSON.stringify(name)} cannot name a window: use up to 64 letters, digits and _, and begin with a letter.`,
+    );
+  const { by, over, value, from = 'all', ...others } = isRecord(content) ? content : {};
+  const wrong = (what: string): never => refuse(`In the window ${name}, ${what}.`);
+  const [other] = Object.keys(others);
+  if (other !== undefined) wrong(`there is no field ${JSON.stringify(other)}: a window has by, over, value and from`);
+  const fields: unknown[] = Array.isArray(by) ? by : [by];
+  if (fields.length === 0 || fields.length > MAX_BY_FIELDS || !fields.every(isField))
+    return wrong(`"by" must be a field, or a list of up to ${MAX_BY_FIELDS} fields`);
+  const overMs = durationOf(over);
+  if (!(overMs >= MIN_OVER_MS && overMs <= MAX_OVER_MS))
+    wrong('"over" must be a time from 1s to 3660d, such as "90s", "10min", "1h" or "7d"');
+  const [, plain, called, field] = VALUE.exec(typeof value === 'string' ? value.trim() : '') ?? [];
+  if (plain === undefined && !isField(field))
+    wrong('"value" must be count, since, reported, reporters, sum(F), mean(F), min(F), max(F) or distinct(F)');
+  if (from !== 'all' && from !== 'own') wrong('"from" must be "own" or "all"');
+  const measure = (plain ?? called) as Measure;
+  return { name, by: [...new Set(fields)].sort(), overMs, measure, ...(field && { field }), isOwn: from === 'own' };
+}
+
+/** Milliseconds of a text such as `90s` or `7d`; NaN for any other value. */
+export function durationOf(text: unknown): number {
+  const [, count, unit = ''] =
+    /^(\d{1,9}(?:\.\d{1,3})?) ?(s|min|m|h|d)$/.exec(typeof text === 'string' ? text : '') ?? [];
+  return Math.round(Number(count) * (UNIT_MS[unit] ?? Number.NaN));
+}
+
+export function countsLabels({ measure }: Window): boolean {
+  return measure === 'reported' || measure === 'reporters';
+}
+
+/** The fields that some of a set's windows are made from. A record may lack each of them. */
+export function sourcesOf({ time, windows: all }: WindowSet, windows = all): Field[] {
+  const wanted = new Map<string, Field['wants']>(time === undefined || windows.length === 0 ? [] : [[time, 'text']]);
+  for (const { by, measure, field } of windows) {
+    for (const path of [...by, ...(field === undefined ? [] : [field])])
+      if (!wanted.has(path)) wanted.set(path, 'value');
+    if (field !== undefined && measure !== 'distinct') wanted.set(field, 'number');
+  }
+  return Array.from(wanted, ([path, wants]) => ({ path, wants, isOptional: true }));
+}
+
+/** The fields that a client must send for a model: each window is replaced by the fields that it is made from. */
+export function withSources(fields: readonly Field[], set: WindowSet | undefined): readonly Field[] {
+  const read = set?.windows.filter(({ name }) => fields.some(({ path }) => path === name)) ?? [];
+  if (set === undefined || read.length === 0) return fields;
+  return [...fields.filter(({ path }) => !read.some(({ name }) => name === path)), ...sourcesOf(set, read)];
+}

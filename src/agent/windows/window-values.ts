@@ -1,0 +1,60 @@
+/** The values of a record's windows, and the record as models and modules see it. */
+import { Unusable } from '../features/values.ts';
+import { LazyData, type ProposalData } from '../proposals.ts';
+import type { WindowSet } from './window-set.ts';
+
+/**
+ * Null is a missing value. `unknown`: the node lacks some of the window's records. `no time`: the record has no usable time. A node
+ * stores these values as JSON.
+ */
+export type WindowValue = number | null | 'unknown' | 'no time';
+
+/** A module that computes with it fails, and so does not help to approve. */
+class UnknownWindow extends Unusable {
+  [Symbol.toPrimitive](): never {
+    throw new Error(`A window ${this.problem}.`);
+  }
+
+  toJSON(): string {
+    return 'unknown';
+  }
+}
+
+const UNKNOWN = {
+  unknown: new UnknownWindow('is unknown at this validator'),
+  'no time': new UnknownWindow('is unknown, because the time of the record is missing, not ISO 8601, or in the future'),
+};
+
+/** The data of a record with one field for each window. A field of the same name is replaced, or removed. */
+export function dataWithWindows<Data extends ProposalData['data']>(
+  data: Data,
+  { windows }: WindowSet,
+  values: readonly WindowValue[],
+): Data {
+  const all: Record<string, unknown> = { ...data };
+  for (let i = 0; i < windows.length; i++) {
+    const [{ name }, value] = [windows[i]!, values[i]];
+    if (value !== null) all[name] = typeof value === 'number' ? value : UNKNOWN[value ?? 'unknown'];
+    else if (name in all) delete all[name];
+  }
+  return all as Data;
+}
+
+/** A value that `values` lacks is unknown. */
+export function withWindows(
+  item: ProposalData,
+  set: WindowSet | undefined,
+  values: readonly WindowValue[],
+): ProposalData {
+  if (set === undefined) return item;
+  return new LazyData(item.kind, dataWithWindows(item.data, set, values), () => {
+    const record = JSON.parse(item.text) as Pick<ProposalData, 'data'>;
+    const entries = Object.entries(dataWithWindows(record.data, set, values)).sort(([a], [b]) => (a < b ? -1 : 1));
+    return JSON.stringify({ ...record, data: Object.fromEntries(entries) });
+  });
+}
+
+/** For a check of a record's own fields before its windows are counted. */
+export function withAnyWindows(item: ProposalData, set: WindowSet | undefined): ProposalData {
+  return withWindows(item, set, set?.windows.map(() => 1) ?? []);
+}

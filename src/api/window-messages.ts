@@ -1,0 +1,16 @@
+/** Converts the values of windows for `ShowWindows` and `Explain`. */
+import type { JsonObject, MessageInitShape } from '@bufbuild/protobuf';
+import type { SeenWindows } from '../node/windows/windows.ts';
+import type { WindowSchema } from './gen/pq/v1/pq_pb.ts';
+
+export function windowMessagesOf({ set, values }: SeenWindows): MessageInitShape<typeof WindowSchema>[] {
+  return set.windows.map(({ name }, i) => {
+    const value = values[i];
+    if (typeof value === 'number') return { name, value };
+    return value === null ? { name } : { name, unknown: value === 'no time' ? 'NO_TIME' : 'NOT_FILLED' };
+  });
+}
+
+export function setMessagesOf(sets: readonly SeenWindows['set'][]): JsonObject[] {
+  return JSON.parse(JSON.stringify(sets)) as JsonObject[];
+}

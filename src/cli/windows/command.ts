@@ -1,0 +1,66 @@
+/** `pq windows`: gives a node's windows the history from before the network, and shows their values. */
+import type { Command } from 'commander';
+import { recordTimeOf } from '../../agent/windows/record-time.ts';
+import { UsageError } from '../exit.ts';
+import { addTargetOptions, findTarget, type TargetOptions } from '../propose/target.ts';
+import { withSurroundings } from '../surroundings.ts';
+import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table/options.ts';
+import { harmless, Terminal } from '../ui/terminal.ts';
+import { type JsonWindow, windowLines } from '../ui/windows.ts';
+import { type ImportOptions, importTable } from './import.ts';
+import { setOfNode } from './node-windows.ts';
+import { TIME_HELP } from './options.ts';
+
+interface ShowOptions extends TargetOptions {
+  readonly kind?: string;
+  readonly at?: string;
+  readonly json?: boolean;
+}
+
+const KIND = ['--kind <kind>', 'kind of the records; default: the only one with windows'] as const;
+
+export function addWindowsCommand(program: Command): void {
+  const windows = program.command('windows').description('figures over earlier records (docs/windows.md)');
+  addTableOptions(addLabelOptions(addTargetOptions(windows.command('import'), 'report')))
+    .description("count a table of your own earlier records in a node's windows; a second run changes nothing")
+    .argument('<file>', TABLE_HELP)
+    .option(...KIND)
+    .option('--key <column>', 'column with the keys, so that a record that the network decides too counts once')
+    .option('--label <column>', 'column with the labels: 1 to reject, 0 to approve')
+    .option('--time <column>', TIME_HELP)
+    .action(async (file: string, options: ImportOptions) => {
+      process.exitCode = await withSurroundings((around) => importTable(file, options, around));
+    });
+  addTargetOptions(windows.command('show'), 'review')
+    .description('show the windows that a record with these fields would find, without that record')
+    .argument('<field=value...>', 'such as customer=4711')
+    .option(...KIND)
+    .option('--at <time>', 'the time of that record, as ISO 8601; default: now')
+    .option('--json', 'print one JSON object')
+    .action(show);
+}
+
+async function show(pairs: readonly string[], options: ShowOptions): Promise<void> {
+  const timeMs = options.at === undefined ? undefined : recordTimeOf(options.at);
+  if (Number.isNaN(timeMs)) throw new UsageError('USAGE_WINDOWS', '--at takes a time such as 2024-03-31T08:20:00Z.');
+  const [node] = (await findTarget(options)).nodes;
+  const set = await setOfNode(node!, 'ShowWindows', options.kind);
+  const known = new Set(set.windows.flatMap(({ by }) => by));
+  const data = Object.fromEntries(
+    pairs.map((pair) => {
+      const [, name = '', value] = /^([^=]+)=(.+)$/s.exec(pair) ?? [];
+      if (known.has(name)) return [name, value];
+      const message = `${harmless(pair)} is no FIELD=VALUE of a window of ${set.kind}. The fields are: ${[...known].join(', ')}.`;
+      throw new UsageError('USAGE_WINDOWS', message);
+    }),
+  );
+  const request = { kind: set.kind, data, ...(timeMs !== undefined && { time: new Date(timeMs).toISOString() }) };
+  const answer = await node!.call<{ readonly windows?: readonly JsonWindow[] }>('ShowWindows', request, 0);
+  const isAsked = ({ name }: JsonWindow): boolean =>
+    set.windows.some((window) => window.name === name && window.by.every((field) => Object.hasOwn(data, field)));
+  const windows = (answer.windows ?? []).filter(isAsked);
+  const terminal = new Terminal(process.stdout, process.env);
+  if (options.json === true) return terminal.line(JSON.stringify({ kind: set.kind, windows }, null, 2));
+  if (windows.length === 0) terminal.line('Each window needs further fields.');
+  for (const line of windowLines(windows)) terminal.line(harmless(line));
+}

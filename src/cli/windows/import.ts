@@ -1,0 +1,156 @@
+/** `pq windows import`: sends the rows of a table to one node, a batch at a time. They are not proposed, and no other member sees them. */
+
+import { MAX_AHEAD_MS, recordTimeOf } from '../../agent/windows/record-time.ts';
+import { countsLabels, sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
+import { MAX_BATCH, MAX_REQUEST_BYTES } from '../../api/limits.ts';
+import { type JsonRecord, recordText } from '../../app/record-format.ts';
+import { BoundedMap } from '../../bounded-map.ts';
+import { isPqError } from '../../errors.ts';
+import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
+import { findTarget, type TargetOptions } from '../propose/target.ts';
+import type { Surroundings } from '../surroundings.ts';
+import { type LabelFlags, labelReader } from '../table/labels.ts';
+import type { TableFlags } from '../table/options.ts';
+import { ProblemSummary, problemAt, quoted, type RowProblem } from '../table/problem.ts';
+import { valueIn, without } from '../table/row.ts';
+import type { Table } from '../table/table.ts';
+import { progressBar } from '../ui/progress.ts';
+import { harmless } from '../ui/terminal.ts';
+import { setOfNode } from './node-windows.ts';
+import { openSources } from './windowed-table.ts';
+
+/** Time for the node to count and store one batch, milliseconds. */
+const CALL_MS = 60_000;
+/** Equal rows without a key are told apart if no more other rows lie between them. */
+const MAX_REMEMBERED_ROWS = 10_000;
+
+export interface ImportOptions extends TargetOptions, TableFlags, LabelFlags {
+  readonly kind?: string;
+  readonly key?: string;
+  readonly label?: string;
+  readonly time?: string;
+}
+
+/** `ImportWindowsRequest.Row` of the API's schema as JSON, with the size of its record. */
+interface Row {
+  readonly json: { readonly record: JsonRecord; readonly copy: number; readonly time: string; readonly label?: string };
+  readonly bytes: number;
+}
+
+/** Throws only while nothing is sent. */
+export async function importTable(file: string, options: ImportOptions, around: Surroundings): Promise<ExitCode> {
+  const { terminal, signal } = around;
+  const say = (text: string): void => terminal.line(harmless(text));
+  const [node] = (await findTarget(options)).nodes;
+  const own = await setOfNode(node!, 'ImportWindows', options.kind);
+  const time = own.time ?? options.time;
+  if (time === undefined)
+    throw new UsageError('USAGE_WINDOWS', 'The windows of this node name no "time": give the column as --time COLUMN.');
+  const set = { ...own, time };
+  const isRead = sourcesOf(set).some(({ path, wants }) => path === options.key && wants === 'number');
+  const text = [...(options.text ?? []), ...(options.key === undefined || isRead ? [] : [options.key])];
+  const table = await openSources(file, set, { ...options, text });
+  for (const name of [options.key, options.label]) if (name !== undefined) table.require(name);
+  for (const note of table.notes) say(note);
+  await requireRows(table, set, options, say);
+  if (options.label === undefined && set.windows.some(countsLabels))
+    say('No labels are imported. If the table has some, name their column with --label.');
+
+  around.onSending?.();
+  const sums = { counted: 0, known: 0, skipped: 0 };
+  const send = async (rows: readonly Row[]): Promise<void> => {
+    const request = { kind: set.kind, rows: rows.map(({ json }) => json) };
+    const answer = await node!.call<Partial<typeof sums>>('ImportWindows', request, CALL_MS, signal);
+    for (const name of ['counted', 'known', 'skipped'] as const) sums[name] += answer[name] ?? 0;
+    const done = sums.counted + sums.known + sums.skipped;
+    terminal.status(`  ${progressBar(done, table.count)}  ${done} of ${table.count} rows`, performance.now());
+  };
+  let [batch, bytes]: [Row[], number] = [[], 0];
+  let failure: { readonly error: unknown } | undefined;
+  try {
+    for await (const row of rowsOf(table, set, options)) {
+      if ('code' in row) continue;
+      bytes += row.bytes;
+      if (batch.push(row) < MAX_BATCH && bytes < MAX_REQUEST_BYTES / 4) continue;
+      await send(batch);
+      [batch, bytes] = [[], 0];
+    }
+    if (batch.length > 0) await send(batch);
+  } catch (error) {
+    failure = { error };
+  }
+  terminal.clearStatus();
+  say(`Counted: ${sums.counted} rows. Known already: ${sums.known}.`);
+  if (sums.skipped > 0) say(`Left out: ${sums.skipped} rows that are ahead of the node's clock.`);
+  if (failure === undefined) return sums.skipped === 0 ? EXIT.OK : EXIT.NEGATIVE;
+  if (!isPqError(failure.error, 'INTERRUPTED')) say(errorLine(failure.error));
+  say('Not all rows are imported. Run the same command again: no row counts twice.');
+  return EXIT.NEGATIVE;
+}
+
+/** An import cannot be taken back, so every row is checked first. Throws `RECORD_ROWS`. */
+async function requireRows(
+  table: Table,
+  set: Required<WindowSet>,
+  options: ImportOptions,
+  say: (text: string) => void,
+): Promise<void> {
+  const problems = new ProblemSummary();
+  let bad = 0;
+  for await (const row of rowsOf(table, set, options)) {
+    if (!('code' in row)) continue;
+    problems.add(row);
+    bad++;
+  }
+  if (bad === 0) return;
+  for (const line of problems.lines()) say(line);
+  const message = `${bad} of ${table.count} rows cannot be imported, so none was: correct them, and run this again.`;
+  throw new UsageError('RECORD_ROWS', message, { rows: bad });
+}
+
+/** The records are made as `pq propose` makes them. Rows of other kinds are left out. */
+async function* rowsOf(
+  table: Table,
+  set: Required<WindowSet>,
+  options: ImportOptions,
+): AsyncGenerator<Row | RowProblem> {
+  const labelOf = labelReader(options);
+  const copies = new BoundedMap<string, number>(MAX_REMEMBERED_ROWS);
+  const sources = [...sourcesOf(set).map(({ path }) => path), options.key, options.label];
+  const placeOf = (name: string, line: number) => ({
+    line,
+    column: table.columns.find((each) => each.name === name)?.column ?? 0,
+  });
+  const latestMs = Date.now() + MAX_AHEAD_MS;
+  for await (const row of table.rows()) {
+    const { line, envelope } = row;
+    if ((envelope?.kind ?? set.kind) !== set.kind) continue;
+    const problem = row.problems.find(({ field }) => field === null || sources.includes(field));
+    const timeMs = recordTimeOf(valueIn(row, set.time));
+    const label =
+      options.label === undefined ? null : labelOf(valueIn(row, options.label), placeOf(options.label, line));
+    const key = options.key === undefined ? envelope?.key : (valueIn(row, options.key) ?? '');
+    if (problem !== undefined) yield problem;
+    else if (typeof label === 'object' && label !== null) yield label;
+    else if (!(timeMs <= latestMs)) {
+      const what = `${quoted(String(valueIn(row, set.time) ?? ''))} is no past time in ISO 8601, such as 2024-03-31T08:20:00Z`;
+      yield problemAt('RECORD_TIME', what, placeOf(set.time, line));
+    } else {
+      const data = without(row.data, options.label ?? 'label');
+      const record = { kind: set.kind, data, ...(key != null && { key: String(key) }) };
+      try {
+        const text = recordText(record);
+        const copy = record.key === undefined ? (copies.get(text) ?? 0) : 0;
+        if (record.key === undefined) copies.set(text, copy + 1);
+        const json = { record, copy, time: new Date(timeMs).toISOString() };
+        yield {
+          json: label === null ? json : { ...json, label: label ? 'REJECT' : 'APPROVE' },
+          bytes: Buffer.byteLength(text),
+        };
+      } catch (error) {
+        if (!isPqError(error)) throw error;
+        yield problemAt(error.code, error.message.replace(/\.$/, ''), { line, column: 1 });
+      }
+    }
+  }
+}

@@ -1,0 +1,30 @@
+/** This folder gives tables their windows, and has the command `pq windows`. This file has the options that several commands share. */
+import { type Command, InvalidArgumentError } from 'commander';
+import { durationOf } from '../../agent/windows/window-set.ts';
+import type { LabelFlags } from '../table/labels.ts';
+
+export interface WindowFlags extends LabelFlags {
+  /** The path of the file. */
+  readonly windows?: string;
+  readonly label?: string;
+  /** Milliseconds. */
+  readonly labelDelay?: number;
+  /** The column with the times, if the file names none. */
+  readonly time?: string;
+}
+
+export const TIME_HELP = "column with the rows' times, if the file of windows names none";
+
+/** The command has `--label` already. */
+export function addWindowOptions(command: Command): Command {
+  command
+    .option('--windows <file>', 'add the windows of this file to each row, from the rows before it (docs/windows.md)')
+    .option('--label-delay <time>', 'time after which a label is known to the windows, such as 7d', delayOf);
+  return command.options.some(({ long }) => long === '--time') ? command : command.option('--time <column>', TIME_HELP);
+}
+
+function delayOf(text: string): number {
+  const ms = text === '0' ? 0 : durationOf(text);
+  if (Number.isNaN(ms)) throw new InvalidArgumentError('Give a time such as 90s, 10min, 12h or 7d.');
+  return ms;
+}

@@ -1,0 +1,288 @@
+/**
+ * This folder keeps a node's windows. They follow from the archive, from imported history and from the records in flight, and nothing
+ * about them is agreed. A failure here makes their values unknown, and stops nothing else. The counting is in `src/agent/windows`.
+ */
+import { errorText } from '../../agent/budget.ts';
+import type { ProposalData } from '../../agent/proposals.ts';
+import { reachMsOf } from '../../agent/windows/series.ts';
+import type { WindowSet } from '../../agent/windows/window-set.ts';
+import type { WindowValue } from '../../agent/windows/window-values.ts';
+import type { JsonRecord } from '../../app/record-format.ts';
+import { PqError } from '../../errors.ts';
+import type { IdentifiedProposal } from '../../protocol/types.ts';
+import type { ArchivedDecision } from '../archive/archived-decision.ts';
+import type { Log } from '../log.ts';
+import { ArchiveFollower } from './archive-follower.ts';
+import { type ImportedRecord, type KindParts, KindWindows } from './kind-windows.ts';
+import { type Progress, WindowBook, type WindowDatabase } from './window-book.ts';
+
+const TICK_MS = 1000;
+/** Changes are written after this time at the latest. The archive has them too, so a crash loses none. Milliseconds. */
+const FLUSH_MS = 5000;
+/** A pass that deletes old pages looks at so many of them at once, with this pause in milliseconds. */
+const [SWEEP_PAGES, SWEEP_PAUSE_MS] = [1024, 50];
+/** The time between two passes is ten times that of a pass, within these bounds. Milliseconds. */
+const [MIN_SWEEP_MS, MAX_SWEEP_MS] = [60_000, 3_600_000];
+const DAY_MS = 86_400_000;
+
+export interface WindowParts extends Omit<KindParts, 'book'> {
+  /** Opens the database. It is called once, when there is a first window. */
+  readonly open: () => Promise<WindowDatabase>;
+  readonly randomBytes: () => Uint8Array;
+  /** The time for which this node keeps records, milliseconds; infinite for ever. */
+  readonly keepMs: number;
+  readonly log: Log;
+}
+
+/** The values of one record. */
+export interface SeenWindows {
+  readonly set: WindowSet;
+  readonly values: readonly WindowValue[];
+}
+
+/** A decided record with the values that its windows had at this validator's vote. Values that were not kept are unknown. */
+export type AsJudged = (decision: ArchivedDecision | undefined, item: ProposalData) => ProposalData;
+
+export interface Imported {
+  new: number;
+  known: number;
+  'no time': number;
+}
+
+export class Windows {
+  readonly #parts: WindowParts;
+  #sets = new Map<string, WindowSet>();
+  #kinds = new Map<string, KindWindows>();
+  #opening: Promise<void> | undefined;
+  #state: (KindParts & { readonly follower: ArchiveFollower }) | undefined;
+  #failure: string | undefined;
+  #flushing: Promise<void> | undefined;
+  #flushedMs = 0;
+  /** The last failure that was logged. */
+  #logged: string | undefined;
+  readonly #cancel: Partial<Record<'read' | 'sweep' | 'listen', () => void>> = {};
+  #isReadDue = false;
+  #isClosed = false;
+
+  constructor(parts: WindowParts) {
+    this.#parts = parts;
+  }
+
+  get sets(): WindowSet[] {
+    return [...this.#sets.values()];
+  }
+
+  setOf(kind: string): WindowSet | undefined {
+    return this.#sets.get(kind);
+  }
+
+  /** Throws `WINDOWS_INVALID` for a window that is longer than records are kept. */
+  check(sets: readonly WindowSet[]): void {
+    const { keepMs } = this.#parts;
+    const long = sets.flatMap(({ windows }) => windows).find(({ overMs }) => overMs > keepMs);
+    if (long === undefined) return;
+    const message = `The window ${long.name} is longer than the ${Number((keepMs / DAY_MS).toFixed(2))} days for which this node keeps records, so it could not be filled again: shorten it.`;
+    throw new PqError('WINDOWS_INVALID', message, { name: long.name });
+  }
+
+  /** From now on, these are the windows. Resolves when the database is open, or has failed to open. */
+  configure(sets: readonly WindowSet[]): Promise<void> {
+    const same = (set: WindowSet): WindowSet => {
+      const before = this.#sets.get(set.kind);
+      return before !== undefined && JSON.stringify(before) === JSON.stringify(set) ? before : set;
+    };
+    this.#sets = new Map(sets.map((set) => [set.kind, same(set)]));
+    if (sets.length > 0) this.#opening ??= this.#open().catch((error: unknown) => this.#fail(error));
+    this.#arrange();
+    return this.#opening ?? Promise.resolve();
+  }
+
+  async #open(): Promise<void> {
+    const database = await this.#parts.open();
+    try {
+      const parts = { ...this.#parts, book: new WindowBook(database, this.#parts.randomBytes) };
+      this.#state = { ...parts, follower: new ArchiveFollower(parts) };
+    } catch (error) {
+      await database.close();
+      throw error;
+    }
+    if (this.#isClosed) return;
+    this.#cancel.listen = this.#parts.archive.onFinal(() => this.#readSoon());
+    this.#sweep(this.#parts.clock.now());
+    this.#arrange();
+  }
+
+  #arrange(): void {
+    const state = this.#state;
+    if (state === undefined || this.#isClosed) return;
+    const before = this.#kinds;
+    this.#kinds = new Map(
+      Array.from(this.#sets, ([kind, set]) => {
+        const former = before.get(kind);
+        return [kind, former?.counter.set === set ? former : new KindWindows(state, set, former)];
+      }),
+    );
+    const used = [...this.#kinds.values()].flatMap(({ progress }) => progress);
+    state.book.keepOnly(used, state.clock.systemMs());
+    this.#read();
+  }
+
+  /** The values of a record that is to be judged; undefined if its kind has no windows. Never throws. */
+  see(proposal: IdentifiedProposal, { kind, data }: ProposalData, isOwn: boolean): SeenWindows | undefined {
+    const set = this.#sets.get(kind);
+    if (set === undefined) return undefined;
+    const windows = this.#kinds.get(kind);
+    try {
+      const values = windows?.see(proposal, data, this.#nowMs, isOwn);
+      if (values !== undefined) return { set, values: this.#known(windows!, values) };
+    } catch (error) {
+      this.#fail(error);
+    }
+    return { set, values: set.windows.map(() => 'unknown') };
+  }
+
+  /** The values that a record would find, without counting itself. `timeMs`: default now. Throws `WINDOWS_NONE`, `WINDOWS_UNKNOWN`. */
+  show(kind: string, data: JsonRecord['data'], timeMs = this.#nowMs): SeenWindows {
+    const windows = this.#require(kind);
+    const { counter, inFlight } = windows;
+    const record = { ...counter.read(data), timeMs, isOwn: false };
+    const values = counter.valuesOf(record, { isQuery: true, more: inFlight.pageAt });
+    return { set: counter.set, values: this.#known(windows, values) };
+  }
+
+  /** Resolves when the records are on disk. Throws as {@link show}, and the errors of records, the archive and the disk. */
+  async import(kind: string, records: readonly ImportedRecord[]): Promise<Imported> {
+    const imported = { new: 0, known: 0, 'no time': 0 };
+    this.#require(kind);
+    for (const record of records) {
+      if (this.#state!.book.pages.isFlushDue) await this.#flush();
+      imported[this.#require(kind).import(record)]++;
+    }
+    await this.#flushing;
+    await this.#flush();
+    return imported;
+  }
+
+  /** Says which windows are unknown, and until when. For the operator. */
+  problems(): string[] {
+    if (this.#sets.size === 0) return [];
+    if (this.#failure !== undefined) return [this.#failure];
+    return [...this.#kinds].flatMap(([kind, windows]) => {
+      const untilOf = (_: unknown, i: number): number => this.#unknownUntil(windows.progressOf(i));
+      return Array.from(Map.groupBy(windows.counter.set.windows, untilOf)).flatMap(([untilMs, some]) => {
+        if (untilMs === 0) return [];
+        const until = Number.isFinite(untilMs)
+          ? `until ${new Date(untilMs).toISOString()}, because records of their time are deleted`
+          : `until this validator has read its archive (now at commit ${this.#commitOf(windows)} of ${this.#parts.archive.finalCommit})`;
+        const names = some.map(({ name }) => name).join(', ');
+        return `These windows of ${kind} are unknown ${until}: ${names}. Models and rules that read them cannot approve.`;
+      });
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#opening;
+    for (const cancel of Object.values(this.#cancel)) cancel();
+    await this.#flushing?.catch(() => undefined);
+    try {
+      await this.#state?.book.flush();
+    } finally {
+      await this.#state?.book.close();
+    }
+  }
+
+  /** A clock that is behind the network must not miss the newest buckets. */
+  get #nowMs(): number {
+    return Math.max(this.#parts.clock.systemMs(), this.#state?.follower.newestMs ?? 0);
+  }
+
+  #commitOf({ progress }: KindWindows): number {
+    return Math.min(...progress.map(({ cursor }) => cursor?.commit ?? 0));
+  }
+
+  #require(kind: string): KindWindows {
+    if (this.#isClosed) throw new PqError('NODE_STOPPED', 'The node has stopped: try again after its start.');
+    if (!this.#sets.has(kind)) {
+      const kinds = [...this.#sets.keys()];
+      const known = kinds.length === 0 ? 'name a file in its setting windows' : `it has some for ${kinds.join(', ')}`;
+      throw new PqError('WINDOWS_NONE', `This node has no windows for the kind ${kind}: ${known}.`, { kinds });
+    }
+    const windows = this.#kinds.get(kind);
+    if (windows !== undefined) return windows;
+    throw new PqError('WINDOWS_UNKNOWN', this.#failure ?? 'The windows are being opened: try again in a moment.');
+  }
+
+  /** 0 if the series is known, and infinite while nobody can say. */
+  #unknownUntil(progress: Progress): number {
+    if (this.#failure !== undefined || !this.#state!.follower.isCurrent(progress)) return Number.POSITIVE_INFINITY;
+    if (progress.lackingMs === undefined) return 0;
+    const untilMs = progress.lackingMs + reachMsOf(progress.series);
+    return untilMs < this.#parts.clock.systemMs() ? 0 : untilMs;
+  }
+
+  #known(windows: KindWindows, values: readonly WindowValue[]): readonly WindowValue[] {
+    if (windows.progress.every((progress) => this.#unknownUntil(progress) === 0)) return values;
+    return values.map((value, i) => (this.#unknownUntil(windows.progressOf(i)) === 0 ? value : 'unknown'));
+  }
+
+  #readSoon(delayMs = 0): void {
+    if (this.#isClosed || this.#isReadDue) return;
+    this.#isReadDue = delayMs === 0;
+    this.#cancel.read?.();
+    this.#cancel.read = this.#parts.clock.after(delayMs, () => {
+      this.#isReadDue = false;
+      this.#read();
+    });
+  }
+
+  #read(): void {
+    const { book, follower, clock } = this.#state!;
+    let hasMore = false;
+    try {
+      for (const { inFlight } of this.#kinds.values()) inFlight.expire(clock.now());
+      const isDue = book.pages.isFlushDue || clock.now() >= this.#flushedMs + FLUSH_MS;
+      if (isDue && this.#flushing === undefined)
+        this.#flush().then(
+          () => this.#readSoon(),
+          (error: unknown) => this.#fail(error),
+        );
+      hasMore = follower.read(this.#kinds.values()) && !(book.pages.isFlushDue && this.#flushing);
+      if (!book.pages.isFlushDue) this.#failure = undefined;
+    } catch (error) {
+      this.#fail(error);
+    }
+    this.#readSoon(hasMore && this.#failure === undefined ? 0 : TICK_MS);
+  }
+
+  async #flush(): Promise<void> {
+    this.#flushedMs = this.#parts.clock.now();
+    const flushing = this.#state!.book.flush();
+    this.#flushing = flushing;
+    try {
+      await flushing;
+    } finally {
+      if (this.#flushing === flushing) this.#flushing = undefined;
+    }
+  }
+
+  #sweep(beganMs: number): void {
+    const { book, clock } = this.#state!;
+    let isDone = true;
+    try {
+      isDone = book.sweep(clock.systemMs(), SWEEP_PAGES);
+    } catch (error) {
+      this.#fail(error);
+    }
+    const restMs = Math.min(MAX_SWEEP_MS, Math.max(MIN_SWEEP_MS, 10 * (clock.now() - beganMs)));
+    this.#cancel.sweep = clock.after(isDone ? restMs : SWEEP_PAUSE_MS, () =>
+      this.#sweep(isDone ? clock.now() : beganMs),
+    );
+  }
+
+  #fail(error: unknown): void {
+    const message = `All windows are unknown, so models and rules that read them cannot approve. ${errorText(error)}`;
+    if (this.#logged !== message) this.#parts.log({ level: 'error', code: 'WINDOWS_UNKNOWN', message });
+    [this.#failure, this.#logged] = [message, message];
+  }
+}

@@ -1,0 +1,135 @@
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { expect, onTestFinished, test } from 'vitest';
+import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
+import { Terminal } from '../../src/cli/ui/terminal.ts';
+import { importTable } from '../../src/cli/windows/import.ts';
+import { HttpNode } from '../../src/client/http-node.ts';
+import { Agent, SimpleModel, startNode } from '../../src/index.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+
+const SOON = { timeout: 30_000 };
+const COUNT = { by: 'customer', over: '1h', value: 'count' };
+const SUM = { by: 'customer', over: '1d', value: 'sum(amount)' };
+const card = (data, key?) => ({
+  kind: 'card',
+  data: { customer: 'Ada-4711', amount: 10, ...data },
+  ...(key && { key }),
+});
+
+/** The model rejects from the fourth payment on. `seen` gets the data of each record that is judged. */
+async function start(home, windows, more = {}) {
+  const file = join(home, 'windows.json');
+  writeFileSync(file, JSON.stringify({ kind: 'card', windows, ...more }));
+  const agent = new Agent();
+  const seen = [];
+  agent.addModel(SimpleModel.of({ kind: 'card', input: ['n'], weights: [4], bias: -14, reference: { n: 1 } }));
+  agent.addModule('watch', ({ data }) => ({ verdict: 'abstain', weight: 0 * seen.push(data) }), ['card']);
+  const node = await startNode({ agent, home, api: 0, windows: [file], log: () => {} });
+  onTestFinished(() => node.stop());
+  const call = (method, request) => new HttpNode(node.api).call(method, request, 30_000);
+  const show = async (time?) => {
+    const { windows } = await call('ShowWindows', { kind: 'card', data: { customer: 'Ada-4711' }, time });
+    return Object.fromEntries(windows.map(({ name, value, unknown }) => [name, unknown ?? value]));
+  };
+  await expect
+    .poll(async () => Object.values(await show().catch(() => ({ n: 'NOT_FILLED' }))), SOON)
+    .not.toContain('NOT_FILLED');
+  return { agent, node, seen, call, show };
+}
+
+test('a hundred payments in one call see the counts 1 to 100, in place of a field that the client has sent', async () => {
+  const { call, seen, show } = await start(temporaryDirectory(), { n: COUNT, sum: SUM });
+  const records = Array.from({ length: 100 }, (_, i) => card({ i, n: 0 }));
+  const { results } = await call('ProposeMany', { records, wait: '20s' });
+  expect(seen.map(({ i, n, sum }) => [i + 1, n, sum])).toEqual(records.map((_, i) => [i + 1, i + 1, 10 * (i + 1)]));
+  expect(results.map(({ proposal }) => proposal.decision).lastIndexOf('APPROVED')).toBe(2);
+  expect(await show()).toEqual({ n: 100, sum: 1000 });
+  expect(await call('Explain', { id: results[4].id })).toMatchObject({
+    windows: [
+      { name: 'n', value: 5 },
+      { name: 'sum', value: 50 },
+    ],
+    fields: [{ field: 'n', value: '5', effect: 16 }],
+  });
+});
+
+test('a record counts once, also with a new id, after a restart, and after its database is lost', async () => {
+  const home = temporaryDirectory();
+  const first = await start(home, { n: COUNT, since: { ...COUNT, value: 'since' } });
+  first.agent.addModule('doubt', ({ data }) => ({ verdict: data.doubt ? 'reject' : 'abstain', weight: 1 }), ['card']);
+  const doubtful = card({ doubt: true }, 'k');
+  const attempts = [await first.node.propose(doubtful), await first.node.propose(doubtful)];
+  expect(attempts.map(({ decision }) => decision)).toEqual(['EXPIRED', 'EXPIRED']);
+  expect(attempts[0].id).not.toBe(attempts[1].id);
+  expect(first.seen).toMatchObject([{ n: 1 }, { n: 1 }]);
+  expect(first.seen[1]).not.toHaveProperty('since');
+  await first.node.propose(card({ amount: 11 }, 'k'));
+  await first.node.propose(card({}));
+  await first.node.propose(card({}));
+  expect((await first.show()).n).toBe(4);
+  await first.node.stop();
+  const second = await start(home, { n: COUNT });
+  expect(await second.show()).toEqual({ n: 4 });
+  await second.node.stop();
+  rmSync(join(home, 'data/windows'), { recursive: true });
+  expect(await (await start(home, { n: COUNT })).show()).toEqual({ n: 4 });
+});
+
+test('a new window is filled from the archive, and is unknown until then while the others go on', async () => {
+  const { agent, node, call, seen, show } = await start(temporaryDirectory(), { n: COUNT });
+  await call('ProposeMany', { records: Array.from({ length: 1000 }, (_, i) => card({ i })), wait: '30s' });
+  await expect.poll(() => show(), SOON).toEqual({ n: 1000 });
+  agent.setWindows([parseWindowSet({ kind: 'card', windows: { n: COUNT, sum: SUM } })]);
+  expect((await node.propose(card({ customer: 'Bob' }))).decision).toBe('APPROVED');
+  await expect.poll(() => show(), SOON).toEqual({ n: 1000, sum: 10_000 });
+  await node.propose(card({}));
+  expect(seen.at(-1)).toMatchObject({ n: 1001, sum: 10_010 });
+});
+
+test('a record without a usable time is not approved and not counted, and an old one moves no bucket', async () => {
+  const { node, call, show } = await start(temporaryDirectory(), { n: COUNT }, { time: 'at' });
+  const at = (ms) => new Date(Date.now() + ms).toISOString();
+  expect((await node.propose(card({ at: at(0) }))).decision).toBe('APPROVED');
+  for (const data of [{}, { at: 'today' }, { at: at(3_600_000) }]) {
+    const { id, decision } = await node.propose(card(data));
+    expect(decision).toBe('EXPIRED');
+    expect(await call('Explain', { id })).toMatchObject({
+      windows: [{ unknown: 'NO_TIME' }],
+      notes: [expect.stringContaining('ISO 8601')],
+    });
+  }
+  await node.propose(card({ at: '2001-01-01' }));
+  expect([await show(), await show('2001-01-01T00:10:00Z')]).toEqual([{ n: 1 }, { n: 1 }]);
+});
+
+test('an import counts each row once, also one that the network decides too, and takes later labels', async () => {
+  const home = temporaryDirectory();
+  const windows = { n: COUNT, reported: { ...COUNT, value: 'reported' } };
+  const { node, show, seen } = await start(home, windows, { time: 'at' });
+  const row = (ref, fraud) => `${ref},2020-01-01T10:00:00,Ada-4711,${fraud}`;
+  const record = (ref) => ({ kind: 'card', key: ref, data: { ref, at: '2020-01-01T10:00:00', customer: 'Ada-4711' } });
+  const around = { terminal: new Terminal(new PassThrough().resume(), {}), signal: new AbortController().signal };
+  const run = (rows, options = {}) => {
+    writeFileSync(join(home, 'old.csv'), ['ref,at,customer,fraud', ...rows].join('\n'));
+    return importTable(join(home, 'old.csv'), { api: [node.api], label: 'fraud', ...options }, around);
+  };
+  const values = () => show('2020-01-01T10:30:00Z');
+  await node.propose(record('a'));
+  for (const _ of [1, 2]) expect(await run([row('a', 0), row('b', 1), row('c', '')], { key: 'ref' })).toBe(0);
+  expect(await values()).toEqual({ n: 3, reported: 1 });
+  await node.propose(record('b'));
+  expect(seen.at(-1)).toMatchObject({ n: 3 });
+  await run([row('a', 1), row('b', 0), row('c', 1)], { key: 'ref' });
+  expect(await values()).toEqual({ n: 3, reported: 2 });
+  for (const _ of [1, 2]) await run([row('same', 0), row('same', 0)]);
+  await expect(run([row('d', 0), 'e,soon,Ada-4711,0'])).rejects.toMatchObject({ code: 'RECORD_ROWS' });
+  expect(await values()).toEqual({ n: 5, reported: 2 });
+
+  await node.stop();
+  const files = readdirSync(join(home, 'data/windows'), { recursive: true, withFileTypes: true }).filter((each) =>
+    each.isFile(),
+  );
+  expect(files.filter(({ parentPath, name }) => readFileSync(join(parentPath, name)).includes('Ada-4711'))).toEqual([]);
+});
