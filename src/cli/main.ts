@@ -32,7 +32,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<AddCommand>>> = {
   decisions: async () => (await import('./commands/decisions.ts')).addDecisionsCommand,
   report: async () => (await import('./commands/report.ts')).addReportCommand,
   explain: async () => (await import('./commands/explain.ts')).addExplainCommand,
-  windows: async () => (await import('./windows/command.ts')).addWindowsCommand,
+  windows: async () => (await import('./commands/windows.ts')).addWindowsCommand,
   review: async () => (await import('./commands/review.ts')).addReviewCommand,
   hallucinations: async () => (await import('./commands/hallucinations.ts')).addHallucinationsCommand,
   testnet: async () => (await import('./commands/testnet.ts')).addTestnetCommand,

@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
+import { readWindowSets } from '../../agent/windows/window-set.ts';
 import { Client } from '../../client/client.ts';
 import { HttpNode } from '../../client/http-node.ts';
 import type { NodeStatus } from '../../client/messages.ts';
@@ -52,6 +53,8 @@ interface Layout {
   readonly signer?: SignerName;
   /** Model files of every node, in addition to its shipped model. */
   readonly models?: readonly string[];
+  /** Files of windows. */
+  readonly windows?: readonly string[];
   /** Time for a model to judge a record, milliseconds. */
   readonly timeoutPhase?: number;
   /** The voting window in genesis, milliseconds; absent if it is the default. */
@@ -73,6 +76,7 @@ interface InitOptions extends RetentionSettings {
 
 interface StartOptions extends InitOptions {
   readonly model: readonly string[];
+  readonly windows: readonly string[];
   readonly review?: string | true;
 }
 
@@ -105,6 +109,7 @@ export function addTestnetCommand(program: Command): void {
   addNodeFlags(testnet.command('start', { isDefault: true }), ...passedOn)
     .description('start every node that does not run; makes the network if there is none')
     .option(...validators)
+    .option('--windows <file>', 'windows for every node (docs/windows.md); may be repeated', collect(String), [])
     .option('--model <file>', 'a model of your own, for every node; may be repeated', collect(String), [])
     .option('--review [kind]', `review undecided records of this kind (docs/reviews.md); default: ${SAMPLE_KIND}`)
     .option(...OPEN_MS_OPTION)
@@ -191,7 +196,8 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   if (!existsSync(layoutFile())) await init(terminal, options);
   requireSame(options);
   if (options.timeoutPhase !== undefined) chooseTimeoutPhase(options.timeoutPhase);
-  if (options.model.length > 0) await chooseModels(options.model);
+  await chooseFiles('models', options.model, (files) => Promise.all(files.map((file) => openModelFile(file, {}))));
+  await chooseFiles('windows', options.windows, readWindowSets);
   if (options.review !== undefined) chooseReview(options.review === true ? SAMPLE_KIND : options.review);
   await chooseApiPorts();
   const all = members();
@@ -287,18 +293,22 @@ function chooseTimeoutPhase(timeoutPhase: number): void {
   writeFileSync(layoutFile(), `${JSON.stringify({ ...layout, timeoutPhase }, null, 2)}\n`);
 }
 
-/** Makes all nodes judge with these models from the next start on. Throws `TESTNET_RUNNING`, and the errors of opening a model. */
-async function chooseModels(files: readonly string[]): Promise<void> {
-  const models = files.map((file) => resolve(file));
+/** Gives all nodes these files from the next start on, unless there are none. Throws `TESTNET_RUNNING`, and the errors of `check`. */
+async function chooseFiles(
+  setting: 'models' | 'windows',
+  given: readonly string[],
+  check: (files: readonly string[]) => Promise<unknown>,
+): Promise<void> {
+  const files = given.map((file) => resolve(file));
   // The same command again starts the nodes that have ended.
-  if (isDeepStrictEqual(models, readLayout().models)) return;
+  if (files.length === 0 || isDeepStrictEqual(files, readLayout()[setting])) return;
   if (members().some(({ process: running }) => running.state !== 'stopped')) {
-    const message = 'The nodes run with other models: stop them first (pq testnet stop), then start them with --model.';
+    const message = `The nodes run with other ${setting}: stop them first (pq testnet stop), then run this command again.`;
     throw new UsageError('TESTNET_RUNNING', message);
   }
-  // The network remembers its models. With a bad one, no later start would work.
-  for (const file of models) await openModelFile(file, {});
-  writeFileSync(layoutFile(), `${JSON.stringify({ ...readLayout(), models }, null, 2)}\n`);
+  // The network remembers its files. With a bad one, no later start would work.
+  await check(files);
+  writeFileSync(layoutFile(), `${JSON.stringify({ ...readLayout(), [setting]: files }, null, 2)}\n`);
 }
 
 /**
@@ -449,6 +459,7 @@ function members(): Member[] {
     history = {},
     signer = 'wasm',
     models: ownModels = [],
+    windows,
     timeoutPhase,
     openMs,
     pooled,
@@ -476,6 +487,7 @@ function members(): Member[] {
       signer,
       api,
       ...times,
+      ...(windows && { windows }),
       ...(review && { review: { [review]: {} } }),
     };
     return { launch, process: new NodeProcess(join(FOLDER, `node-${node}.pid`), home), endpoint: endpoints[i]! };

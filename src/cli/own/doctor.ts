@@ -4,6 +4,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { createServer, type ListenOptions } from 'node:net';
 import type { Command } from 'commander';
+import { readWindowSets } from '../../agent/windows/window-set.ts';
 import { closesQzmq, openPortWarning } from '../../api/access/access.ts';
 import { readClients } from '../../api/access/clients-file.ts';
 import { readTlsFiles } from '../../api/tls.ts';
@@ -134,6 +135,10 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
       await openModelFile(file, { allowOperators: settings.allowOperator ?? [] });
       return null;
     });
+  }
+  if (settings.windows !== undefined) {
+    const { windows } = settings;
+    await add('windows', () => readWindowSets(windows).then(() => null));
   }
   if (models.length === 0) {
     findings.push({

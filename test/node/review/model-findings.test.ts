@@ -12,7 +12,14 @@ test('a model judges a case once its damaged record is restored', async () => {
     throw archiveDamaged('000000000001.bodies');
   });
   const voting = { config: { timeoutPhase: 1 }, opine: async () => ({ verdicts: [VERDICT.REJECT] }) };
-  const parts = { clock, voting, onJudged, archive: { byId: () => ({ record }) }, isWanted: () => true };
+  const parts = {
+    clock,
+    voting,
+    onJudged,
+    archive: { byId: () => ({ record }) },
+    isWanted: () => true,
+    asJudged: (_, item) => item,
+  };
   const findings = new ModelFindings(parts as never);
   const open = { id: '00', kind: 'loan', ask: 'voting' } as never;
   findings.add(open);

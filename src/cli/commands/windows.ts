@@ -7,9 +7,9 @@ import { withSurroundings } from '../surroundings.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table/options.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { type JsonWindow, windowLines } from '../ui/windows.ts';
-import { type ImportOptions, importTable } from './import.ts';
-import { setOfNode } from './node-windows.ts';
-import { TIME_HELP } from './options.ts';
+import { type ImportOptions, importTable } from '../windows/import.ts';
+import { setOfNode } from '../windows/node-windows.ts';
+import { TIME_HELP } from '../windows/options.ts';
 
 interface ShowOptions extends TargetOptions {
   readonly kind?: string;
