@@ -157,7 +157,7 @@ export class NodeService {
     });
     this.labels = new LabelService({
       ...{ ...parts, archive, lookup, freshness, standings },
-      ...{ rules: this.rules, records: this.records, labeller: parts.learning.labeller },
+      ...{ rules: this.rules, records: this.records, labeller: parts.learning.labeller, waiting },
     });
     this.finder = new DecisionFinder({
       ...{ kernels, archive, standings },
