@@ -82,10 +82,10 @@ export const LEARNING_MUTANTS: readonly Mutant[] = [
   {
     name: 'labels that people give wait for the next commit',
     file: 'node/learning/learner.ts',
-    from: `reject),
+    from: `fingerprint),
     );
     this.#alarm.arm(this.#parts.clock.now());`,
-    to: `reject),
+    to: `fingerprint),
     );`,
     tests: ['node/learning/learner'],
   },
