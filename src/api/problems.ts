@@ -17,6 +17,8 @@ const CODES: Readonly<Record<string, Code>> = {
   MODEL_UNKNOWN: Code.NotFound,
   REVIEW_UNKNOWN: Code.NotFound,
   REVIEW_ENDED: Code.FailedPrecondition,
+  REPORT_MEMBERS_MISSING: Code.FailedPrecondition,
+  REPORT_PENDING: Code.Unavailable,
   RECORD_GONE: Code.NotFound,
   API_PATH: Code.NotFound,
   CHECKPOINT_NONE: Code.NotFound,

@@ -133,8 +133,9 @@ export interface OwnNode extends Decisions, Reviewing {
    */
   addTrainingData(data: TrainingData | FeedbackRecord<JsonRecord>): boolean;
   /**
-   * Labels a decided proposal, by its id. This node learns from it, also after a restart. With `publish`, the node also signs the label as
-   * evidence for all members. The network decides on this evidence too: `published` has the ids. Throws `PROPOSAL_UNKNOWN`, `REPORT_UNUSED`.
+   * Labels a decided proposal, by its id. This node learns from it, also after a restart. With `publish`, the node also signs the label for
+   * all members' windows and shared models. The network decides on these proposals too: `published` has the ids. Throws `PROPOSAL_UNKNOWN`,
+   * `REPORT_UNUSED`, and, for a label that is kept but not published, `REPORT_MEMBERS_MISSING` and `REPORT_PENDING`.
    */
   report(id: string, label: Label, options?: ReportOptions): Promise<Reported>;
   /** The models that the members of the network train together, by name, as this node holds them now. */

@@ -6,6 +6,7 @@ import { CONFIG_LIMITS, DEFAULT_AGENT_CONFIG } from '../agent/config.ts';
 import { MAX_TIMEOUT_PHASE_MS } from '../agent/limits.ts';
 import { parseThresholdsByKind } from '../agent/thresholds.ts';
 import { CLIENT_AUTHS } from '../api/access/access.ts';
+import { LABELS_KIND } from '../app/labels-format.ts';
 import { RULING_KIND } from '../app/record-format.ts';
 import { isPqError, PqError } from '../errors.ts';
 import { requireLoopback } from '../node/devnet.ts';
@@ -164,7 +165,7 @@ export const SETTINGS = {
         limit: read.whole(1, MAX_CASES),
       }),
       read.scalar('a kind of records, such as loan', (kind) =>
-        RECORD_KIND_NAME.test(kind) && kind !== RULING_KIND ? kind : undefined,
+        RECORD_KIND_NAME.test(kind) && kind !== RULING_KIND && kind !== LABELS_KIND ? kind : undefined,
       ),
     ),
   },

@@ -10,6 +10,8 @@ export const LOCAL_CLIENT: ClientName = { session: 0, host: '' };
 export const LEARNING_CLIENT: ClientName = { session: -2, host: 'learning' };
 /** The node itself, when it proposes rulings. */
 export const REVIEW_CLIENT: ClientName = { session: -3, host: 'review' };
+/** The node itself, with the records that publish its labels. */
+export const LABELS_CLIENT: ClientName = { session: -4, host: 'labels' };
 
 /** All sessions of one address together hold at most this many times the free places. */
 const HOST_FACTOR = 7;

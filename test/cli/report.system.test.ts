@@ -87,8 +87,7 @@ test('a label is published once, and again only after its correction', async () 
   const { id } = await first.propose('a', { amount: 1, origin: 'shop.example' });
   await first.propose('b');
   const text = 'key,label\na,1\nb,1\n';
-  const problems = [{ key: 'b', line: 3, problem: 'REPORT_UNUSED' }];
-  expect(await run(first.api, text, { publish: true })).toMatchObject({ new: 2, published: 1, learned: 1, problems });
+  expect(await run(first.api, text, { publish: true })).toMatchObject({ code: 0, new: 2, published: 2, learned: 1 });
   const { published } = await first.node.report(id, 'reject', { publish: true });
   await first.node.stop();
   const { api, node } = await started(first.home);

@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { HttpNode } from '../../src/client/http-node.ts';
 import { connect } from '../../src/connect.ts';
 import { Running } from '../cli/running.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -91,7 +92,15 @@ test('validators of release 4606d6c0 are upgraded one by one, rule on cases toge
   await workTogether('three new', [1, 2, 3]);
   expect(await clients[0].getReview(kept)).toMatchObject(unchanged);
 
+  const publish = () =>
+    new HttpNode(urlOf(0), undefined).call('Report', { id: kept, label: 'REJECT', publish: true }, 30_000);
+  await expect(publish()).rejects.toMatchObject({
+    code: 'REPORT_MEMBERS_MISSING',
+    message: expect.stringContaining(`later: ${genesis.validators[3].name}.`),
+  });
+
   await upgrade(3);
+  await expect.poll(publish, POLL).toMatchObject({ published: [expect.any(String)] });
   // The finding from before the upgrade is the third one that a quorum needs.
   await rule(kept, 'APPROVE', [1, 3], 'kept');
 

@@ -83,10 +83,14 @@ test('people label a decided proposal: the node learns from it, and publishes it
   const note = await network.propose({ kind: 'note', data: { text: 'no model reads this' } });
   await expect(nodes[0]!.report(note.id, 1)).rejects.toMatchObject({ code: 'REPORT_UNUSED' });
 
-  // This node reads the number as its digits. The agreed rule takes it as absent, so no member could check a published label.
+  // This node reads the number as its digits. The agreed rule takes it as absent, so it is no evidence. Only a record of labels has it.
   const digits = await network.propose({ kind: 'loan', data: { origin: 163 } });
   expect(await nodes[0]!.report(digits.id, 1)).toEqual({ models: ['origins'], published: [] });
-  await expect(nodes[0]!.report(digits.id, 1, { publish: true })).rejects.toMatchObject({ code: 'REPORT_UNUSED' });
+  for (const labelled of [digits, note]) {
+    const [only, ...others] = (await nodes[0]!.report(labelled.id, 1, { publish: true })).published;
+    expect([await nodes[0]!.get(only!), others]).toMatchObject([{ kind: 'pq.labels', accepted: true }, []]);
+  }
+  expect(evidence()).toBe(1);
 }, 60_000);
 
 test('training data that was added before the start is learned, and what no model reads is named', async () => {

@@ -5,6 +5,7 @@ import { tag } from '../words.js';
 
 /** The kind of the validators' own records about reviews. Nobody acts on them. */
 export const RULING_KIND = 'pq.ruling';
+const LABELS_KIND = 'pq.labels';
 
 /** An element that must be there. @param {ParentNode} root @param {string} selector */
 export const one = (root, selector) => /** @type {HTMLElement} */ (root.querySelector(selector));
@@ -36,6 +37,7 @@ export function decisionTag(proposal) {
   /** @param {string} letter @param {string} text */
   const own = (letter, text) => html`<span class="tag v-${letter}">${text}</span>`;
   if (proposal.kind === RULING_KIND) return own('E', accepted ? 'Ruling' : 'Attempt at a ruling');
+  if (proposal.kind === LABELS_KIND && accepted) return own('E', 'Published labels');
   if (copyOf !== undefined) return own('C', '⇄ Copy');
   if (review?.state === 'OPEN') return own('E', '… In review');
   if (review?.state === 'QUEUE_FULL') return own('E', '– Queue full');

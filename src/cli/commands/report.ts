@@ -46,7 +46,7 @@ export function addReportCommand(program: Command): void {
     .option('--sample', "the rows are a fair sample in the order of time: they set the models' weights, and show drift")
     .option('--sheet <name>', 'sheet to read, if a workbook has several tables')
     .option('--wait <s>', 'stop when the node has not answered for so many seconds', integer('wait', 1, 86_400), 60)
-    .option('--publish', 'also sign the label as evidence for all members; it cannot be taken back')
+    .option('--publish', 'also sign the label for all members; a later published label replaces it')
     .option('--record <file>', 'if the node has deleted the record: JSON with record, salt and expireTime')
     .option('--json', 'print one JSON object')
     .addHelpText('after', '\nExit codes: 0 the node has every label; 1 not so; 2 wrong usage or a bad table.')
@@ -86,6 +86,7 @@ async function report(id: Uint8Array, label: Label, options: ReportOptions): Pro
   const { models = [], published = [] } = answer;
   const terminal = new Terminal(process.stdout, process.env);
   if (json) return terminal.line(JSON.stringify({ models, published }, null, 2));
+  if (models.length === 0 && publish) return terminal.line(`Labelled: ${label}. It is published to all members.`);
   if (models.length === 0)
     return terminal.line(`Labelled: ${label}. Your node measures its own models with it. No shared model reads it.`);
   terminal.line(`Labelled: ${label}. Your node trains with it: ${models.join(', ')}.`);

@@ -12,7 +12,7 @@ import { harmless } from '../ui/terminal.ts';
 import { type LabelRow, LabelRows, type RowOptions } from './rows.ts';
 import { type JsonResult, LabelSender } from './sender.ts';
 
-/** Labels in one call that publishes them. Each needs a signature. */
+/** Labels in one call that may publish them for shared models. There, each needs a signature. */
 const PUBLISHED_BATCH = 100;
 /** Characters of a key that are sent. The node refuses a much shorter key already, and a batch must fit into a request. */
 const MAX_SENT_KEY = 600;
@@ -111,8 +111,10 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
   let stopped: { readonly reason: unknown } | undefined;
   try {
     const batch: LabelRow[] = [];
-    for await (const row of rows.all())
-      if (batch.push(row) === (publish ? PUBLISHED_BATCH : MAX_BATCH)) await send(batch.splice(0));
+    for await (const row of rows.all()) {
+      const mayBeEvidence = publish && (tally.kept === 0 || tally.learned > 0);
+      if (batch.push(row) === (mayBeEvidence ? PUBLISHED_BATCH : MAX_BATCH)) await send(batch.splice(0));
+    }
     if (batch.length > 0) await send(batch);
   } catch (reason) {
     stopped = { reason };
@@ -144,7 +146,7 @@ function summaryOf(tally: Tally, kind: string | undefined, publish: boolean): st
     learned > 0 &&
       !publish &&
       `Shared models learn from ${learned}. They are not published, but your node's gradients can reveal them.`,
-    publish && `Proposed to all members: ${published}.${unpublished > 0 ? ` Not published: ${unpublished}.` : ''}`,
+    publish && `Published to all members: ${published}.${unpublished > 0 ? ` Not published: ${unpublished}.` : ''}`,
     publishedWrong > 0 && `For ${publishedWrong}, you have published the opposite label: --publish replaces it.`,
   ].filter((line) => line !== false);
 }

@@ -7,7 +7,8 @@ import { isPqError, PqError } from '../../errors.ts';
 const CALL_MS = 60_000;
 const PAUSE_MS = 500;
 /** Codes that say nothing about a label, and may pass. */
-const PASSING = /^(?:NODE_(?:STARTING|BUSY|STOPPED|NO_QUORUM)|RATE_LIMITED|MEMPOOL_FULL|API_UNREACHABLE|STORE_BEHIND)$/;
+const PASSING =
+  /^(?:NODE_(?:STARTING|BUSY|STOPPED|NO_QUORUM)|RATE_LIMITED|MEMPOOL_FULL|API_UNREACHABLE|STORE_BEHIND|SIGNER_BUSY|REPORT_PENDING)$/;
 
 /** `ReportManyResponse.Result` of the API's schema in its JSON form, which leaves out empty values. */
 export interface JsonResult {

@@ -94,6 +94,11 @@ export class ArchivedDecision {
     return this.#sources.committeeOf(this.epoch);
   }
 
+  /** The kernels of the node that reads the decision. */
+  get kernels(): Kernels {
+    return this.#sources.kernels;
+  }
+
   get note(): Note {
     this.#note ??= this.#segment.noteOf(this.#row);
     return this.#note;

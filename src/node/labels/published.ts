@@ -2,8 +2,9 @@
 import { LABELS_KIND, labelsDigest, type MemberLabels, readLabels } from '../../app/labels-format.ts';
 import { LEARNING_CONTEXT } from '../../app/learning/learning-format.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
-import { verifySync } from '../../crypto/verify.ts';
+import { kernelCheck, verifySync } from '../../crypto/verify.ts';
 import { PqError } from '../../errors.ts';
+import type { Kernels } from '../../kernels/kernels.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { Proposal } from '../../protocol/types.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
@@ -12,6 +13,9 @@ export { LABELS_KIND };
 
 /** Released signers sign in no new context. The digest has a prefix of its own. */
 export const LABELS_CONTEXT = LEARNING_CONTEXT;
+/** Members whose keys the check keeps in expanded form. */
+const EXPANDED_KEYS = 8;
+const CHECKS = new WeakMap<Kernels, typeof verifySync>();
 
 /**
  * The labels of an approved, carried-out and authentic record of labels. Undefined for every other decision, and once the body is deleted.
@@ -21,13 +25,14 @@ export const LABELS_CONTEXT = LEARNING_CONTEXT;
 export function labelsIn(decision: ArchivedDecision): MemberLabels | undefined {
   const record = decision.isCarriedOut && decision.kind === LABELS_KIND ? decision.record() : undefined;
   if (record === undefined) return undefined;
-  const { committee, epoch } = decision;
-  if (committee !== undefined) return authenticLabels(committee, decision.proposal()!.proposal, record);
+  const { kernels, committee, epoch } = decision;
+  if (committee !== undefined) return authenticLabels(kernels, committee, decision.proposal()!.proposal, record);
   throw new PqError('NODE_STARTING', `This node does not know the members of epoch ${epoch} yet: ask again soon.`);
 }
 
 /** The labels in a proposal's record, if the member that it names has signed this proposal with its key in `committee`. */
 export function authenticLabels(
+  kernels: Kernels,
   { chainId, validators }: Pick<Committee, 'chainId' | 'validators'>,
   proposal: Proposal,
   record: JsonRecord,
@@ -36,5 +41,7 @@ export function authenticLabels(
   const member = validators.find(({ name }) => name === read?.content.member);
   if (read === undefined || member === undefined || read.content.order > proposal.expiryMs) return undefined;
   const digest = labelsDigest(chainId, proposal, read.content);
-  return verifySync(member.publicKey, digest, LABELS_CONTEXT, read.signature) ? read.content : undefined;
+  const check = CHECKS.get(kernels) ?? kernelCheck(kernels, EXPANDED_KEYS) ?? verifySync;
+  CHECKS.set(kernels, check);
+  return check(member.publicKey, digest, LABELS_CONTEXT, read.signature) ? read.content : undefined;
 }

@@ -5,11 +5,14 @@ import { ANY_KIND } from '../../agent/proposals.ts';
 import { type Source, sourceOf } from '../../app/learning/agreed-features.ts';
 import { toHex } from '../../bytes.ts';
 import { isPqError, PqError } from '../../errors.ts';
+import { isRecordKind } from '../../protocol/constants.ts';
 import type { DecidedVotes } from '../archive/votes.ts';
 import type { Audit } from '../audit-log.ts';
 import type { Clock } from '../clock.ts';
 import type { NodeApplication } from '../drive/application.ts';
 import { ownData } from '../drive/described.ts';
+import { sendLabels } from '../labels/outbox.ts';
+import type { LabelPublisher } from '../labels/publisher.ts';
 import { type KeptLabel, type Label, LabelBook, type LabelBookParts, recordOf } from './label-book.ts';
 import type { Learner } from './learner.ts';
 import type { Reported } from './private-labels.ts';
@@ -22,6 +25,7 @@ export interface LabellerParts extends LabelBookParts {
   readonly withWindows?: (id: Uint8Array, item: Content['item']) => Content['item'];
   readonly agent: Pick<Agent, 'noteLabel'> & Partial<Pick<Agent, 'canScore'>>;
   readonly clock: Pick<Clock, 'systemMs'>;
+  readonly publisher: LabelPublisher;
   readonly audit?: Audit | undefined;
 }
 
@@ -40,7 +44,9 @@ export interface Labelling {
   readonly isFinding?: boolean;
   /** True if the labels are no fair sample of the decided records, as in a list of chargebacks. */
   readonly isSelected?: boolean;
-  /** Signs the labels as evidence for all members. `stands`: true if a proposal with this id was approved, or may still be. */
+  /** True if a label that is published as evidence has no problem when its record of labels is refused. The log names the refusal. */
+  readonly isEvidenceEnough?: boolean;
+  /** Signs the labels for all members. `stands`: true if the evidence with this id was approved, or may still be. */
   readonly publish?: { readonly stands: (id: string) => boolean } | undefined;
 }
 
@@ -50,6 +56,8 @@ export interface Labelled extends Reported {
   readonly isPublishedWrong: boolean;
   /** Why the label is kept, but not published. */
   readonly problem?: PqError | undefined;
+  /** The record of labels that publishes it. It may not be decided yet. */
+  readonly recordId?: string | undefined;
 }
 
 type Sources = Readonly<Record<string, Source>>;
@@ -71,10 +79,12 @@ interface Step {
   readonly isTaught: boolean;
   label: Label;
   problem?: PqError | undefined;
+  recordId?: string | undefined;
 }
 
 export class Labeller {
   readonly book: LabelBook;
+  readonly publisher: LabelPublisher;
   readonly #parts: LabellerParts;
   readonly #learner: Learner;
   readonly #reports: Reports;
@@ -85,6 +95,7 @@ export class Labeller {
     this.#parts = parts;
     this.#learner = learner;
     this.book = new LabelBook(parts);
+    this.publisher = parts.publisher;
     this.#reports = new Reports(parts.store);
   }
 
@@ -94,8 +105,9 @@ export class Labeller {
       this.#learner.report(id, sources, reject, fingerprint);
   }
 
-  /** Throws `REPORT_UNUSED` unless a shared model reads the proposal, or one of this node's models does and the label is not to be published. */
+  /** Throws `REPORT_UNUSED` unless a shared model reads the proposal. A published label may be of any record, and a private one of all that this node's models read. */
   requireUse({ proposal }: DecidedVotes, publish: boolean): void {
+    if (publish && isRecordKind(proposal.proposal.kind)) return;
     const { item, sources } = this.#contentOf(proposal)!;
     if (Object.keys(sources).length > 0 || (!publish && this.#parts.agent.canScore?.(item) === true)) return;
     throw this.#unused(toHex(proposal.id), item.kind);
@@ -125,11 +137,14 @@ export class Labeller {
     for (const step of steps) if (!step.isTaught) this.#teach(step, labelling);
     await Promise.all([store.sync(), audited]);
     if (labelling.publish !== undefined) await this.#publishAll(steps, labelling, labelling.publish.stands);
-    return steps.map(({ change, content, label: { published, reject }, problem }) => ({
-      ...{ change, problem, models: Object.keys(content?.sources ?? {}) },
-      published: labelling.publish && !problem && published?.reject === reject ? published.ids : [],
-      isPublishedWrong: published?.reject === !reject,
-    }));
+    return steps.map(({ change, content, label: { published, inRecord, reject }, problem, recordId }) => {
+      const ids = published?.reject === reject ? published.ids : recordId === undefined ? [] : [recordId];
+      return {
+        ...{ change, problem, recordId, models: Object.keys(content?.sources ?? {}) },
+        published: labelling.publish && !problem ? ids : [],
+        isPublishedWrong: published?.reject === !reject || inRecord?.reject === !reject,
+      };
+    });
   }
 
   /** One entry has the counts. The label book has each label, with its client and time. */
@@ -206,13 +221,45 @@ export class Labeller {
       }),
     );
     const sent = due.filter(({ problem }) => problem === undefined);
-    await this.#audit('published', sent, labelling);
-    await this.book.add(sent.map(({ label }) => label));
-    await this.#parts.store.sync();
+    await this.#keep(sent.map(({ label }) => label));
+    const records = [...newest.values()].filter(({ given }) => isRecordKind(given.proposal.proposal.kind));
+    await this.#audit(
+      'published',
+      [...new Set([...sent, ...(await this.#sendInRecords(records, labelling))])],
+      labelling,
+    );
     for (const step of steps) {
-      const { label, problem } = newest.get(step.label.id)!;
-      Object.assign(step, { label, problem });
+      const { label, problem, recordId } = newest.get(step.label.id)!;
+      Object.assign(step, { label, problem, recordId });
     }
+  }
+
+  /** Publishes labels as records of labels, after their evidence. Returns the steps that were sent. */
+  async #sendInRecords(steps: readonly Step[], { isEvidenceEnough }: Labelling): Promise<Step[]> {
+    const outgoing = steps.map(({ given, label, content }) => ({ id: given.proposal.id, label, isDeleted: !content }));
+    const results = await sendLabels(this.publisher, outgoing, (labels) => this.#keep(labels.map(replacing)));
+    let ignored: PqError | undefined;
+    for (const [i, { label, recordId, problem }] of results.entries()) {
+      const step = steps[i]!;
+      const isNoEvidence = isPqError(step.problem, 'REPORT_UNUSED') || isPqError(step.problem, 'REPORT_PRIVATE');
+      // Evidence is published while members run earlier releases, so their absence is no problem of such a label.
+      const isEnough = step.problem === undefined && (isEvidenceEnough || isPqError(problem, 'REPORT_MEMBERS_MISSING'));
+      if (isEnough) ignored ??= problem;
+      if (problem !== undefined && !isEnough) step.problem = problem;
+      else if (recordId !== undefined && isNoEvidence) step.problem = undefined;
+      Object.assign(step, { label, recordId });
+    }
+    if (ignored !== undefined) {
+      const message = `Labels are published for shared models, but not for windows: report them again. ${ignored.message}`;
+      this.#parts.log({ level: 'warn', code: 'LABELS_UNPUBLISHED', message });
+    }
+    return steps.filter((_, i) => results[i]!.isNew);
+  }
+
+  async #keep(labels: Label[]): Promise<Label[]> {
+    await this.book.add(labels);
+    await this.#parts.store.sync();
+    return labels;
   }
 
   /** Throws `REPORT_PRIVATE`, `REPORT_UNUSED` and the codes of submitting a proposal. */
@@ -231,7 +278,7 @@ export class Labeller {
     const agreed = { ...Object.fromEntries(checkable.map(({ spec }) => [spec.name, local[spec.name]!])), ...earlier };
     if (Object.keys(agreed).length === 0 && Object.keys(local).length > 0) {
       const message =
-        'This node learns from the label, but cannot publish it: other members cannot check the values of this record. Published values need the agreed type and decimals, and no dots in their names. Report it without publishing.';
+        'This node learns from the label, but cannot publish it: other members cannot check the values of this proposal. Report it without publishing.';
       throw new PqError('REPORT_UNUSED', message, { id, kind });
     }
     return this.#learner.publish(proposal.id, agreed, reject);

@@ -25,6 +25,7 @@ export interface NodeLearningParts
   readonly application: Pick<NodeApplication, 'sharedModels' | 'modelRoots' | 'paymentSources' | 'describe'>;
   readonly agent: LabellerParts['agent'];
   readonly audit?: LabellerParts['audit'];
+  readonly publisher: LabellerParts['publisher'];
   readonly labelDisk: LabellerParts['labelDisk'];
   readonly certificates: Pick<Certificates, 'of' | 'newestIndex'>;
   readonly committee: () => Pick<Committee, 'validators' | 'parameters'>;

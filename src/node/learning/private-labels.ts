@@ -9,7 +9,7 @@ import { SourceReader } from './source-reader.ts';
 export interface Reported {
   /** Names of the shared models that learn from it at this node. */
   readonly models: readonly string[];
-  /** Ids of the proposals that publish it, hex: one for each model. */
+  /** Ids of the proposals that publish it, hex: one for each model. Where no model takes it, the id of the record of labels. */
   readonly published: readonly string[];
 }
 

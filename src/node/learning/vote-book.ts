@@ -1,5 +1,7 @@
 import { randomBytes } from 'node:crypto';
+import { LABELS_KIND } from '../../app/labels-format.ts';
 import { BoundedMap } from '../../bounded-map.ts';
+import { laneOf } from '../../consensus/photon/lanes.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
 import type { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { IdMap } from '../../protocol/id-map.ts';
@@ -54,7 +56,7 @@ export class VoteBook {
         const name = this.#nameOf(ref.author);
         if (!followed.verdicts.has(name)) followed.verdicts.set(name, verdictOf(vote, followed.position));
       }
-      const position = payload.kinds.findIndex((kind) => !isRuled({ kind }));
+      const position = payload.kinds.findIndex((kind, i) => !isRuled({ kind }) && laneOf(payload, i) !== LABELS_KIND);
       if (position < 0) continue;
       // A view would keep the ids of the whole block in memory.
       const id = payload.idOf(position).slice() as ProposalId;

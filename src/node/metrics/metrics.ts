@@ -3,7 +3,7 @@ import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import type { Caller } from '../../api/access/access.ts';
 import { ID_BYTES, type Submitted } from '../../client/messages.ts';
 import type { Expiry } from '../../crypto/tls-files.ts';
-import { type ClientName, LEARNING_CLIENT, LOCAL_CLIENT, REVIEW_CLIENT } from '../../qzmq/shares.ts';
+import { type ClientName, LABELS_CLIENT, LEARNING_CLIENT, LOCAL_CLIENT, REVIEW_CLIENT } from '../../qzmq/shares.ts';
 import type { Clock } from '../clock.ts';
 import { type Definition, type Figures, METRICS, type MetricName, PREFIX } from './definitions.ts';
 import { type DiskUse, diskUseOf } from './disk-use.ts';
@@ -165,6 +165,7 @@ export class NodeMetrics {
 function labelOf(caller: (ClientName & Pick<Caller, 'client'>) | undefined): string {
   if (caller?.client !== undefined) return caller.client;
   if (caller === LOCAL_CLIENT) return '(local)';
+  if (caller === LABELS_CLIENT) return '(labels)';
   if (caller === REVIEW_CLIENT) return '(review)';
   return caller === LEARNING_CLIENT ? '(learning)' : '(unnamed)';
 }

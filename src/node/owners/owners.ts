@@ -12,7 +12,7 @@ import type { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { IdPlaces } from '../../protocol/id-places.ts';
 import type { Commit } from '../../protocol/types.ts';
-import { LEARNING_CLIENT, REVIEW_CLIENT } from '../../qzmq/shares.ts';
+import { LABELS_CLIENT, LEARNING_CLIENT, REVIEW_CLIENT } from '../../qzmq/shares.ts';
 import { type OpenSubmit, type Owned, type OwnerTable, UNNAMED } from '../../store/owners.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
@@ -244,7 +244,7 @@ const NO_SUBMITS: readonly Open[] = [];
 
 /** False for the node's own parts. Their proposals have no owner. */
 function isClient(submitter: Submitter): boolean {
-  return submitter !== REVIEW_CLIENT && submitter !== LEARNING_CLIENT;
+  return submitter !== REVIEW_CLIENT && submitter !== LEARNING_CLIENT && submitter !== LABELS_CLIENT;
 }
 
 function idsOf({ ids }: OpenSubmit): Uint8Array[] {

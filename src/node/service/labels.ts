@@ -2,6 +2,7 @@
 
 import { MAX_BATCH } from '../../api/limits.ts';
 import type { RecordName } from '../../api/outcome.ts';
+import { LABELS_KIND, MAX_LABELS_PER_RECORD } from '../../app/labels-format.ts';
 import { fromHex, toHex } from '../../bytes.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
@@ -20,9 +21,12 @@ import type { Freshness } from './freshness.ts';
 import { labelledOf, type ReportedRecord } from './labelled.ts';
 import { type Lookup, parseId, unknownProposal } from './lookup.ts';
 import type { RecordService } from './records.ts';
+import type { WaitingCalls } from './waiting-calls.ts';
 
 /** Labels that are handled in one turn of the event loop. The consensus waits meanwhile. */
-const LABELS_PER_TURN = 250;
+const LABELS_PER_TURN = 3 * MAX_LABELS_PER_RECORD;
+/** How long a call waits for the decisions on its records of labels. */
+const PUBLISH_WAIT_MS = 5000;
 /** With more writes that the database has yet to take, the next labels wait, but no longer than so many milliseconds. */
 const MAX_WAITING_WRITES = 12_000;
 const MAX_PAUSE_MS = 2000;
@@ -40,6 +44,7 @@ export interface LabelServiceParts {
   readonly freshness: Freshness;
   readonly standings: Pick<Standings, 'of'>;
   readonly labeller: Labeller;
+  readonly waiting: Pick<WaitingCalls, 'wait'>;
 }
 
 /** `which` is an id, or a kind with a key. That names the same proposal as in `Get`. */
@@ -67,7 +72,8 @@ export class LabelService {
 
   /**
    * Labels a decided proposal that a model reads. `submission` stands in for a deleted body. Throws `PROPOSAL_ID`, `PROPOSAL_UNKNOWN`,
-   * `REPORT_UNUSED`, `NODE_BUSY` when too many proposals that are no records are read from their blocks, and the codes of `labelledOf` too.
+   * `REPORT_UNUSED`, `REPORT_MEMBERS_MISSING`, `REPORT_PENDING`,
+   * `NODE_BUSY` when too many proposals that are no records are read from their blocks, and the codes of `labelledOf` too.
    */
   async report(id: string, reject: boolean, options: ReportOptions, submission?: ReportedRecord): Promise<Reported> {
     const { kernels, rules, archive, freshness, labeller } = this.#parts;
@@ -79,8 +85,11 @@ export class LabelService {
     const proposal = labelledOf(kernels, rules, this.#held(decision), options.publish, submission);
     const given = this.#given(decision, proposal, reject, options.visibility);
     labeller.requireUse(given, options.publish);
-    const { models, published, problem } = (await labeller.add([given], this.#labelling(options)))[0]!;
+    const labelling = { ...this.#labelling(options), isEvidenceEnough: true };
+    const { models, published, problem, recordId } = (await labeller.add([given], labelling))[0]!;
     if (problem !== undefined) throw problem;
+    // Evidence for shared models is not waited for, so such a call does not wait for its record of labels either.
+    if (recordId !== undefined && published.includes(recordId) && !(await this.#isApproved(recordId))) throw pending();
     return { models, published };
   }
 
@@ -106,7 +115,22 @@ export class LabelService {
         results.push(each instanceof PqError ? each : { ...kept.next().value!, id: toHex(each.proposal.id) });
       await this.#pause();
     }
-    return results;
+    return this.#confirmed(results);
+  }
+
+  /** Waits for the records that publish these labels. A label whose record is not approved gets the problem `REPORT_PENDING`. */
+  async #confirmed(results: readonly LabelResult[]): Promise<LabelResult[]> {
+    const ids = [...new Set(results.flatMap((each) => (each instanceof PqError ? [] : (each.recordId ?? []))))];
+    const areApproved = await Promise.all(ids.map((id) => this.#isApproved(id)));
+    const open = new Set<string | undefined>(ids.filter((_, i) => !areApproved[i]));
+    return results.map((each) =>
+      each instanceof PqError || !open.has(each.recordId) ? each : { ...each, published: [], problem: pending() },
+    );
+  }
+
+  async #isApproved(recordId: string): Promise<boolean> {
+    await this.#parts.waiting.wait(parseId(recordId), PUBLISH_WAIT_MS);
+    return this.#parts.labeller.publisher.stateOf(recordId) === 'approved';
   }
 
   /** Keeps a person's finding in a review as a label. */
@@ -157,6 +181,8 @@ export class LabelService {
     visibility?: Visibility,
   ): GivenLabel {
     const { archive, standings } = this.#parts;
+    if (decision.kind === LABELS_KIND)
+      throw new PqError('REPORT_UNUSED', 'This id is that of a record of labels: give the id of a judged record.');
     // The models have judged the first proposal of a reviewed record, and not the one that claimed its key.
     const { isClaim, first } = standings.of(decision);
     const { keyHash, proposalKind } = decision.entry;
@@ -179,6 +205,11 @@ export class LabelService {
     };
     return { by, publish: publish ? { stands } : undefined };
   }
+}
+
+function pending(): PqError {
+  const message = 'Your node keeps the label, but the members have not approved its publication yet: report it again.';
+  return new PqError('REPORT_PENDING', message);
 }
 
 function problemOf(error: unknown): PqError {

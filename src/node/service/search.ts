@@ -2,6 +2,7 @@
 
 import { MAX_PAGE_BYTES, MAX_PAGE_PROOFS, MAX_SCANNED_DECISIONS } from '../../api/limits.ts';
 import type { DecisionFilter, FinalOutcome } from '../../api/outcome.ts';
+import { LABELS_KIND } from '../../app/labels-format.ts';
 import { RULING_KIND, recordKey } from '../../app/record-format.ts';
 import { equalBytes } from '../../bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
@@ -165,6 +166,7 @@ function rowsOf(
   const matches = matcherOf({ kernels, archive }, search);
   return (at) => {
     if (at.entry.timeMs < startMs) return undefined;
+    if (attempts !== true && kind === undefined && at.kind === LABELS_KIND) return undefined;
     const { cursor } = at;
     const isRaw = standings === undefined || attempts === true || kind === RULING_KIND;
     if (!isRaw && standings.isRuling(at)) {

@@ -1629,7 +1629,7 @@ export type ReportRequest = Message<"pq.v1.ReportRequest"> & {
   label: ReportRequest_Label;
 
   /**
-   * Signs the label as evidence for all members. It cannot be taken back.
+   * Signs the label for the windows and shared models of all members. A later published label replaces it.
    *
    * @generated from field: bool publish = 3;
    */
@@ -1703,7 +1703,7 @@ export type ReportResponse = Message<"pq.v1.ReportResponse"> & {
   models: string[];
 
   /**
-   * Ids of the proposals that publish the label, one for each model.
+   * Ids of the proposals that publish the label, one for each model. Where no model takes it, the id of its record of labels.
    *
    * @generated from field: repeated string published = 2;
    */
