@@ -7,7 +7,7 @@ import { cannotJudgeText } from './features/fields.ts';
 import type { Jury } from './jury.ts';
 import type { Model } from './model.ts';
 import { modelKeyOf } from './model-source.ts';
-import type { ModuleSet, ModuleVerdict } from './modules.ts';
+import type { ModuleSet, NamedVerdict } from './modules.ts';
 import { VERDICT_NAMES, type Verdict } from './opinion.ts';
 import { type Policy, thresholdsIn } from './policy.ts';
 import { type Contribution, exactContributions, replacedContributions, type Subject } from './reasons/contributions.ts';
@@ -48,8 +48,8 @@ export interface Explanation {
   readonly thresholds: Thresholds;
   /** The models for this kind. `p` is null where a model gave no number. */
   readonly models: readonly { readonly name: string; readonly sha256: string; readonly p: number | null }[];
-  /** The modules that approved or rejected. */
-  readonly modules: readonly (ModuleVerdict & { readonly name: string })[];
+  /** The rules that fired, and the modules that approved or rejected. */
+  readonly modules: readonly NamedVerdict[];
   /** Up to three, the strongest first. */
   readonly fields: readonly FieldEffect[];
   /** Up to eight fields that speak for rejection and eight that speak against it, the strongest first. */
@@ -91,7 +91,7 @@ export async function judgeAndExplain(judges: Judges, explained: Explained, budg
   const grounds = groundsOf(policy, item.kind, { verdict, p: basis.pAt(0), details: basis.detailsAt(0, item.kind) });
   const find: ModelFinder = async (key) => basis.voices.find(({ model }) => modelKeyOf(model) === key)?.model;
   const explanation = await explain(grounds, explained, { find, budget, isFresh: true });
-  return { ...explanation, notes: [...failures, ...explanation.notes] };
+  return { ...explanation, notes: [...new Set([...failures, ...explanation.notes])] };
 }
 
 interface Means {
@@ -105,6 +105,8 @@ interface Means {
 export async function explain(grounds: Grounds, explained: Explained, means: Means): Promise<Explanation> {
   const { verdict, p, thresholds, scores, modules } = grounds;
   const notes = new Set<string>();
+  for (const { name, problem } of grounds.rules?.failed ?? [])
+    notes.add(`The rule ${name} ${failureText({ cause: 'error', error: problem }, 0)}.`);
   if (grounds.failed) notes.add('A model or module was late or failed on this record, so it could not be approved.');
   const heardWeight = scores.reduce((sum, score) => sum + (score.p === null ? 0 : score.weight), 0);
   const sums = new Map<string, Contribution & Wording>();

@@ -6,6 +6,7 @@ import type { Budget } from './budget.ts';
 import { CallQueue } from './call-queue.ts';
 import { MAX_MODULE_WEIGHT, MAX_MODULES } from './limits.ts';
 import { PROTOCOL_DATA, type ProposalData } from './proposals.ts';
+import { Rulebook, type RuleOutcome } from './rules/rulebook.ts';
 
 /** The time that a {@link Module} has. */
 export interface ModuleContext {
@@ -27,6 +28,8 @@ export type Module = (item: ProposalData, context: ModuleContext) => ModuleVerdi
 
 export interface NamedVerdict extends ModuleVerdict {
   readonly name: string;
+  /** For a rule of the settings: its condition. Its verdict `review` shows as `abstain`, and it has no weight. */
+  readonly rule?: string;
 }
 
 /** A module as a policy describes it. */
@@ -48,6 +51,8 @@ export interface ModuleSum {
   readonly hasFailed: boolean;
   /** The modules that are functions, and approved or rejected. */
   readonly fired?: readonly NamedVerdict[];
+  /** The answer of the rules, which is no part of the sums. */
+  readonly rules?: RuleOutcome;
 }
 
 /** The operator's say on changes of the committee. A module without kinds was written for records: it may reject a change, but not approve it. */
@@ -90,6 +95,7 @@ export class ModuleSet {
   readonly #modules = new Map<string, Entry>();
   #leftOut = 0;
   guard: UpgradeGuard | null = null;
+  rulebook = Rulebook.EMPTY;
   readonly isGuarded = ({ kind }: Pick<ProposalData, 'kind'>): boolean =>
     this.guard !== null && kind === PROTOCOL_DATA.UPGRADE;
 
@@ -115,7 +121,7 @@ export class ModuleSet {
   }
 
   get size(): number {
-    return this.#modules.size;
+    return this.#modules.size + this.rulebook.rules.length;
   }
 
   describe(): PolicyModule[] {
@@ -129,17 +135,17 @@ export class ModuleSet {
 
   /** The kinds that some modules are limited to. */
   get kinds(): string[] {
-    return [...this.#modules.values()].flatMap(({ kinds }) => kinds ?? []);
+    return [...[...this.#modules.values()].flatMap(({ kinds }) => kinds ?? []), ...this.rulebook.kinds];
   }
 
-  /** True if a module is asked about data of this kind. */
+  /** True if a module or a rule is asked about data of this kind. */
   judges(kind: string): boolean {
-    return [...this.#modules.values()].some((entry) => isAsked(entry, kind));
+    return this.rulebook.judges(kind) || [...this.#modules.values()].some((entry) => isAsked(entry, kind));
   }
 
   /** The sum of the modules' verdicts on every proposal of this kind; null if it depends on the proposal, because a function is asked. */
   sumFor(kind: string): ModuleSum | null {
-    if (this.isGuarded({ kind })) return null;
+    if (this.isGuarded({ kind }) || this.rulebook.judges(kind)) return null;
     const verdicts: ModuleVerdict[] = [];
     for (const entry of this.#modules.values()) {
       if (!isAsked(entry, kind)) continue;
@@ -149,8 +155,19 @@ export class ModuleSet {
     return sumOf(verdicts);
   }
 
-  /** Asks every module about every item of its kinds. Null if load kept a module from answering in time. Never rejects. */
+  /** Asks every module and rule about every item of its kinds. Null if load kept one from answering in time. Never rejects. */
   async ask(items: readonly ProposalData[], budget: Budget): Promise<ModuleSum[] | null> {
+    const { rulebook } = this;
+    if (rulebook.rules.length === 0) return this.#askModules(items, budget);
+    const [sums, outcomes] = await Promise.all([this.#askModules(items, budget), rulebook.ask(items, budget)]);
+    if (sums === null || outcomes === null) return null;
+    return sums.map((sum, i) => {
+      const rules = outcomes[i];
+      return rules === undefined ? sum : { ...sum, hasFailed: sum.hasFailed || rules.failed !== undefined, rules };
+    });
+  }
+
+  async #askModules(items: readonly ProposalData[], budget: Budget): Promise<ModuleSum[] | null> {
     const sums = new Map(Array.from(new Set(items.map(({ kind }) => kind)), (kind) => [kind, this.sumFor(kind)]));
     if (!sums.values().some((sum) => sum === null)) return items.map(({ kind }) => sums.get(kind)!);
     const given = items.map((): (ModuleVerdict | null)[] => []);

@@ -1,4 +1,4 @@
-/** A policy is all that an operator has chosen to judge by: models with their cards, thresholds, modules and windows. Votes carry its id. */
+/** A policy is all that an operator has chosen to judge by: models with their cards, thresholds, modules, rules, lists and windows. Votes carry its id. */
 import { createHash } from 'node:crypto';
 import type { AgentConfig } from './config.ts';
 import type { Model } from './model.ts';
@@ -6,6 +6,7 @@ import { hashOfJson, modelKeyOf } from './model-source.ts';
 import type { PolicyModule } from './modules.ts';
 import { EnsembleModel } from './pooling/ensemble-model.ts';
 import { ANY_KIND, KIND_NAME } from './proposals.ts';
+import type { PolicyList, PolicyRule, Rulebook } from './rules/rulebook.ts';
 import type { Thresholds, ThresholdsByKind } from './thresholds.ts';
 import type { WindowSet } from './windows/window-set.ts';
 
@@ -23,12 +24,15 @@ export interface PolicyModel {
 
 /** Plain data, which a node stores as JSON. */
 export interface Policy {
-  /** 64 hex digits; zeros if there is neither a model nor a module. */
+  /** 64 hex digits; zeros if there is no model, module or rule. */
   readonly id: string;
   /** The id that the same models have in votes of release 4606d6c0 and earlier. It covers only their files. */
   readonly filesId: string;
   readonly models: readonly PolicyModel[];
   readonly modules: readonly PolicyModule[];
+  /** Both are absent without rules. */
+  readonly rules?: readonly PolicyRule[];
+  readonly lists?: readonly PolicyList[];
   readonly thresholds: ThresholdsByKind;
   readonly confidenceThreshold: number;
   /** Absent if there are none. */
@@ -40,6 +44,7 @@ export function policyOf(
   added: readonly PolicyModule[],
   config: AgentConfig,
   windows: readonly WindowSet[],
+  { rules, lists }: Rulebook,
 ): Policy {
   const modules = added.filter(({ kinds }) => kinds?.length !== 0);
   const { thresholds = {}, confidenceThreshold } = config;
@@ -55,13 +60,16 @@ export function policyOf(
   const covered = [
     'pq/policy/1',
     models.map(({ key, kind }) => `${key} ${kind}`).sort(),
-    modules.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+    modules.toSorted(byName),
     thresholds,
     confidenceThreshold,
     ...windows.toSorted((a, b) => (a.kind < b.kind ? -1 : 1)),
+    ...(rules.length === 0 ? [] : [rules.toSorted(byName), lists.toSorted(byName)]),
   ];
   const id =
-    models.length + modules.length + windows.length === 0 ? NO_ID : hashOfJson('sha3-256', covered).toString('hex');
+    models.length + modules.length + rules.length + windows.length === 0
+      ? NO_ID
+      : hashOfJson('sha3-256', covered).toString('hex');
   return {
     id,
     filesId: filesIdOf(own),
@@ -70,7 +78,12 @@ export function policyOf(
     thresholds,
     confidenceThreshold,
     ...(windows.length > 0 && { windows }),
+    ...(rules.length > 0 && { rules, lists }),
   };
+}
+
+function byName(a: { readonly name: string }, b: { readonly name: string }): number {
+  return a.name < b.name ? -1 : 1;
 }
 
 /** The members of an ensemble, or the model itself. */

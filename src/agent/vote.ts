@@ -1,4 +1,4 @@
-/** Joins the scores of an agent's models and the verdicts of its modules to one opinion. */
+/** Joins the scores of an agent's models and the verdicts of its modules to one opinion. Rules that approve count only where these are silent. */
 import { type Assessment, GAP } from './assessment.ts';
 import { type ModuleSum, poolVerdicts } from './modules.ts';
 import { meanConfidence, type Opinion, VERDICT, verdictOf } from './opinion.ts';
@@ -22,10 +22,21 @@ export function voteOn(
   let isScaled = false;
   for (let i = 0; i < scores.length; i++) {
     const [score, sum] = [scores[i]!, sums[i]!];
+    const ruled = sum.rules?.verdict;
+    // No missing opinion could change this vote, so it also counts for a pooled score.
+    if (ruled === 'reject') {
+      [verdicts[i], p[i], scaled[i]] = [VERDICT.REJECT, 1, 1];
+      continue;
+    }
     const gap = sum.hasFailed ? GAP.FAILED : (gaps?.[i] ?? GAP.NONE);
     if (gap === GAP.FAILED) {
       failed ??= new Uint8Array(scores.length);
       failed[i] = 1;
+    }
+    if (ruled === 'review') continue;
+    if (ruled === 'approve' && gap === GAP.NONE && Number.isNaN(score) && sum.weight === 0) {
+      [verdicts[i], p[i], scaled[i]] = [VERDICT.APPROVE, 0, 0];
+      continue;
     }
     const thresholds = Number.isNaN(score) ? undefined : (thresholdsAt(i) ?? stated?.[i]);
     const all = poolVerdicts(thresholds === undefined ? score : scaledToVote(score, thresholds), sum);

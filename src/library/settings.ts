@@ -16,6 +16,7 @@ import { DEFAULT_CASES, MAX_CASES, MAX_WITHIN_MS } from '../node/review/limits.t
 import { signerSetting } from '../node/signer.ts';
 import { RECORD_KIND_NAME } from '../protocol/constants.ts';
 import { requireEndpoint } from '../qzmq/endpoint.ts';
+import { readLists, readRules } from './rule-settings.ts';
 import * as read from './setting-values.ts';
 
 export interface Setting {
@@ -149,6 +150,16 @@ export const SETTINGS = {
     what: 'for each kind of records, the scores at which this validator approves and rejects (docs/voting.md)',
     example: '{loan: {approveBelow: 0.1, rejectAbove: 0.4}}',
     read: read.nested(parseThresholdsByKind),
+  },
+  rules: {
+    what: 'for each kind of records, conditions that reject, approve or ask for a review (docs/rules.md)',
+    example: '{card: [{when: payee in blocked, verdict: reject}]}',
+    read: readRules,
+  },
+  lists: {
+    what: 'tables whose entries rules look up, by name (docs/rules.md)',
+    example: '{blocked: blocked-accounts.csv}',
+    read: readLists,
   },
   timeoutPhase: {
     what: `time for a model to judge a record, such as 500 or 5s; at most half of the voting window; default: ${DEFAULT_AGENT_CONFIG.timeoutPhase} (docs/voting.md)`,

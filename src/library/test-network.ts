@@ -52,6 +52,9 @@ export interface TestNetworkOptions {
   readonly openMs?: number;
   /** The setting `review` of every validator, such as `{ loan: { within: '1h' } }`. The start waits until the reviews have begun. */
   readonly review?: SettingOptions['review'];
+  /** The settings `rules` and `lists` of every validator. The default judge then leaves a kind to its rules, if one of them approves. */
+  readonly rules?: SettingOptions['rules'];
+  readonly lists?: SettingOptions['lists'];
   /** Gives each validator an API, for tests of programs that use `connect` or HTTP: see `urls`. Default: false. */
   readonly api?: boolean;
   /** Default: warnings and errors on stderr. */
@@ -192,6 +195,8 @@ export class TestNetwork implements Decisions {
       seed: devnetSeed(index),
       signer: 'wasm',
       ...(this.#options.review && { review: this.#options.review }),
+      ...(this.#options.rules && { rules: this.#options.rules }),
+      ...(this.#options.lists && { lists: this.#options.lists }),
       peers: this.#nodes.flatMap((other) => (other === null ? [] : [other.address])),
       ...(this.#options.api === true && { api: this.#ports[index] ?? 0 }),
       log,
@@ -205,8 +210,10 @@ export class TestNetwork implements Decisions {
 
   #agentOf(index: number, log: Log): Agent {
     if (this.#options.agent !== undefined) return this.#options.agent(index);
-    const { judge = () => 'approve' } = this.#options;
     const agent = new Agent();
+    const isRuled = ({ kind }: ProposalData): boolean =>
+      agent.policy.rules?.some((rule) => rule.kind === kind && rule.verdict === 'approve') === true;
+    const { judge = (record) => (isRuled(record) ? 'abstain' : 'approve') } = this.#options;
     agent.addModule('judge', async (record) => {
       try {
         const verdict = await judge(record, index);

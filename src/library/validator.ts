@@ -25,6 +25,7 @@ import { decodeText } from '../text.ts';
 import type { Agent } from './agent.ts';
 import { approvals } from './approvals.ts';
 import { openReviews } from './review-models.ts';
+import { openRules, rulesText, ruleWarnings } from './rules.ts';
 import { historyOf, picked, requireLoopbackSettings, type Settings } from './settings.ts';
 
 const FREE_LOOPBACK_PORT = { host: '127.0.0.1', port: 0 } as const;
@@ -189,6 +190,16 @@ async function prepareAgent(config: ValidatorConfig): Promise<void> {
   }
   const message = misspeltThresholds(settings.thresholds ?? {}, agent.models());
   if (message !== null) log({ level: 'warn', code: 'THRESHOLDS_UNUSED', message });
+  await prepareRules(config);
   for (const path of settings.shadowModels ?? [])
     await agent.addShadowModel(path, { allowOperators: settings.allowOperator ?? [] });
+}
+
+async function prepareRules({ genesis, settings, agent, log }: ValidatorConfig): Promise<void> {
+  const { rulebook, notes } = await openRules(settings, genesis.application.decide);
+  agent.useRules(rulebook);
+  if (rulebook.rules.length > 0)
+    log({ level: 'info', code: 'RULES', message: `This validator has ${rulesText(rulebook)}.` });
+  for (const message of [...notes, ...ruleWarnings(agent.policy, settings.review)])
+    log({ level: 'warn', code: 'RULES_DOUBTFUL', message });
 }

@@ -14,7 +14,7 @@ import { askAsReviewer } from './review.js';
  * @property {boolean} [changed]
  * @property {string[]} [notes]
  * @property {{ name: string, p?: number }[]} [models]
- * @property {{ name: string, verdict: string, reason?: string }[]} [modules]
+ * @property {{ name: string, verdict: string, reason?: string, rule?: string }[]} [modules]
  * @property {Field[]} [contributions]
  * @property {{ name: string, value?: number, unknown?: string }[]} [windows]
  * @property {{ id: string, fromTime: string, untilTime?: string }} [policy]
@@ -35,9 +35,9 @@ export async function drawReasons(body, { answer: { id, record }, signal }) {
   const { models = [], modules = [], contributions = [], windows = [], notes = [] } = reasons;
   const rows = [
     ...models.map((model) => [`model ${model.name}`, scoreText(model.p)]),
-    ...modules.map(({ name, verdict, reason }) => [
-      `module ${name}`,
-      `${verdict.toLowerCase()}${reason ? `: ${reason}` : ''}`,
+    ...modules.map(({ name, verdict, reason, rule }) => [
+      `${rule ? 'rule' : 'module'} ${name}`,
+      `${verdict === 'ABSTAIN' ? 'review' : verdict.toLowerCase()}${rule ? ` (${rule})` : ''}${reason ? `: ${reason}` : ''}`,
     ]),
     ...windows.map(({ name, value, unknown }) => [
       `window ${name}`,

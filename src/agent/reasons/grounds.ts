@@ -6,6 +6,7 @@ import { NOT_ASKED, type Voice } from '../assessment.ts';
 import { modelKeyOf } from '../model-source.ts';
 import { isAsked, type NamedVerdict, shownVerdict } from '../modules.ts';
 import { modelsFor, type Policy, thresholdsIn } from '../policy.ts';
+import type { RuleOutcome } from '../rules/rulebook.ts';
 import type { Thresholds } from '../thresholds.ts';
 import type { Answers } from '../vote.ts';
 import type { WindowValue } from '../windows/window-values.ts';
@@ -30,6 +31,8 @@ export interface Details {
   readonly thresholds?: Thresholds | undefined;
   /** The answers of modules that are functions, unless they abstained. */
   readonly modules?: readonly NamedVerdict[];
+  /** Absent unless a rule fired or failed. */
+  readonly rules?: RuleOutcome;
   /** A model or module was late or failed. */
   readonly failed?: true;
   /** The values of the policy's windows for the kind, in their order. */
@@ -45,6 +48,7 @@ export interface Grounds {
   readonly scores: readonly Score[];
   readonly modules: readonly NamedVerdict[];
   readonly failed: boolean;
+  readonly rules?: RuleOutcome | undefined;
 }
 
 /** The policy and the answers behind an opinion on a list of proposals. */
@@ -73,11 +77,11 @@ export class Basis {
   /** Undefined if the policy and {@link pAt} say all. */
   detailsAt(place: number, kind: string): Details | undefined {
     const { assessment, sums } = this.#answers;
-    const { fired = [] } = sums[place]!;
+    const { fired = [], rules } = sums[place]!;
     const voices = this.voices.filter(({ p }) => p[place] !== NOT_ASKED);
     const isPlain = voices.length < 2 && (voices[0] ? modelKeyOf(voices[0].model) : '') === this.#onlyModelFor(kind);
     const hasFailed = this.#failed?.[place] === 1;
-    if (isPlain && fired.length === 0 && !hasFailed) return undefined;
+    if (isPlain && fired.length === 0 && rules === undefined && !hasFailed) return undefined;
     const scoreOf = ({ model, p, weight }: Voice): NonNullable<Details['scores']>[number] => {
       const key = modelKeyOf(model);
       const isOwn = this.policy.models.some((each) => each.key === key);
@@ -86,6 +90,7 @@ export class Basis {
     return {
       ...(!isPlain && { scores: voices.map(scoreOf), thresholds: assessment.thresholds?.[place] }),
       ...(fired.length > 0 && { modules: fired }),
+      ...(rules && { rules }),
       ...(hasFailed && { failed: true }),
     };
   }
@@ -130,8 +135,28 @@ export function groundsOf(
   const stated = details.scores === undefined ? own[0]?.thresholds : details.thresholds;
   const thresholds = thresholdsIn(policy.thresholds, kind) ??
     stated ?? { approveBelow: Number((1 - confidenceThreshold).toPrecision(12)), rejectAbove: confidenceThreshold };
-  const modules = [...fixed, ...(details.modules ?? [])];
-  return { verdict, p: numberOr(p), thresholds, scores, modules, failed: details.failed === true };
+  const { rules } = details;
+  const fired = (policy.rules ?? [])
+    .filter(({ name }) => rules?.fired.includes(name))
+    .map(({ name, when, verdict, reason }): NamedVerdict => {
+      return {
+        name,
+        verdict: verdict === 'review' ? 'abstain' : verdict,
+        weight: 0,
+        rule: when,
+        ...(reason && { reason }),
+      };
+    });
+  const modules = [...fired, ...fixed, ...(details.modules ?? [])];
+  return {
+    verdict,
+    p: numberOr(p),
+    thresholds,
+    scores,
+    modules,
+    failed: details.failed === true,
+    ...(rules && { rules }),
+  };
 }
 
 function numberOr(p: number): number | null {

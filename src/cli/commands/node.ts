@@ -25,7 +25,7 @@ import type { Log } from '../../node/log.ts';
 import { type Committee, committeeOf } from '../../protocol/committee/committee.ts';
 import { chainIdOf, DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';
 import { formatEndpoint, isSameEndpoint } from '../../qzmq/endpoint.ts';
-import { shippedModel } from '../devnet/launch.ts';
+import { NO_MODEL, shippedModel } from '../devnet/launch.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { addMember, learningOf, reportRefusal, reportStates, teach } from '../learning/member.ts';
 import { readGenesis as readGenesisFile } from '../network.ts';
@@ -57,8 +57,6 @@ interface NodeFlags {
 type NodeOptions = NodeFlags & Settings & { readonly validators: number };
 
 const HOST = '127.0.0.1';
-/** Used instead of a model's file. */
-const NO_MODEL = 'none';
 /** Time that a peer has to accept a connection when it is asked for the size of the network. Milliseconds. */
 const PEER_TIMEOUT_MS = 1_000;
 /** The node logs these topics itself, so they are not printed as events. */

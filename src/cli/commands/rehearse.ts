@@ -5,9 +5,11 @@ import { basename } from 'node:path';
 import { type Command, Option } from 'commander';
 import { Agent } from '../../agent/agent.ts';
 import { VERDICT, type Verdict } from '../../agent/opinion.ts';
+import type { Rulebook } from '../../agent/rules/rulebook.ts';
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
 import { loadKernels } from '../../kernels/load.ts';
-import { devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
+import { openRules, requireNoPooledReview } from '../../library/rules.ts';
+import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
@@ -25,6 +27,8 @@ import type { MeasureOptions } from '../rehearsal/measures.ts';
 import { periodsOf } from '../rehearsal/periods.ts';
 import { type Member, rehearse } from '../rehearsal/rehearsal.ts';
 import { rehearsalSvg, showRehearsal } from '../rehearsal/report.ts';
+import { ruleFigures } from '../rehearsal/rules.ts';
+import { RULES_OPTION, readRulesFile } from '../rules-file.ts';
 import type { LabelFlags } from '../table/labels.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP, type TableFlags } from '../table/options.ts';
 import { Terminal } from '../ui/terminal.ts';
@@ -32,6 +36,7 @@ import { addWindowOptions } from '../windows/options.ts';
 
 interface RehearseOptions extends TableFlags, LabelFlags, AlarmBudget, ColumnOptions, MeasureOptions {
   readonly member: readonly string[];
+  readonly rules?: string;
   readonly label?: string;
   readonly kind?: string;
   readonly genesis?: string;
@@ -62,6 +67,7 @@ export function addRehearseCommand(program: Command): void {
       collect(String),
       [],
     )
+    .option(...RULES_OPTION)
     .option('--label <name>', 'column that says what should be rejected: 1 or 0, fraud or ok, …; default: by its name')
     .option('--kind <name>', 'kind of the records; default: that of the models', kindNamed)
     .option('--amount <column>', 'show the sums of this column that are caught, lost and wrongly blocked')
@@ -83,30 +89,45 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
   const { svg, json, out, falseAlarms, reviews } = options;
   for (const file of [svg, json, out]) if (file !== undefined) requireFolderOf(file);
   const genesis = await genesisFor(options);
+  const settings = options.rules === undefined ? {} : readRulesFile(options.rules);
+  const { rulebook, notes } = await openRules(settings, genesis.application.decide);
+  const hasModels = options.member.length > 0;
+  const memberFiles = genesis.validators.map((_, i) => options.member[i] ?? '');
   // Members with the same files share an agent, so that each model judges the table once.
-  const agents = new Map(options.member.map((files) => [files, new Agent()]));
+  const agents = new Map(memberFiles.map((files) => [files, new Agent()]));
   try {
     for (const [files, agent] of agents) {
+      agent.useRules(rulebook);
       for (const file of filesIn(files))
         agent.addModel(await openModelFile(file, { allowOperators: options.allowOperator }));
     }
-    const members = options.member.map((files, i): Member => {
+    const members = memberFiles.map((files, i): Member => {
       const name = options.genesis === undefined ? `member ${i + 1}` : genesis.validators[i]!.name;
-      return { name: `${name}: ${filesIn(files).map((file) => basename(file))}`, agent: agents.get(files)! };
+      return {
+        name: `${name}: ${
+          filesIn(files)
+            .map((file) => basename(file))
+            .join() || 'rules'
+        }`,
+        agent: agents.get(files)!,
+      };
     });
-    const all = await judgeTable(path, [...agents.values()], options);
-    printRemarks(all.notes);
+    const all = await judgeTable(path, [...agents.values()], options, rulebook);
+    printRemarks([...notes, ...all.notes]);
+    if (options.rules !== undefined) requireRules(rulebook, all.kind, options.pooled === true);
     const periods = all.times && periodsOf(all, all.times);
     const { earlier = all, later: judged = all } = periods ?? {};
-    requireScores(judged, members, [true, false]);
-    requireScores(earlier, members, [false]);
+    const scoring = hasModels ? members : [];
+    requireScores(judged, scoring, [true, false]);
+    requireScores(earlier, scoring, [false]);
     const rule =
       options.pooled === true || genesis.application.decide?.[judged.kind] === 'pooled' ? 'pooled' : 'quorum';
-    const budget = options.keepThresholds === true ? null : { falseAlarms, reviews };
-    printRemarks(doubtsAbout(judged, members, budget, earlier));
+    const budget = options.keepThresholds === true || !hasModels ? null : { falseAlarms, reviews };
+    printRemarks(doubtsAbout(judged, scoring, budget, earlier));
     const committee = committeeOf(loadKernels(), genesis);
-    const { figures, decisions } = rehearse(judged, { members, committee, rule, budget, periods });
-    showRehearsal(new Terminal(process.stdout, process.env), figures);
+    const { figures: votes, decisions } = rehearse(judged, { members, committee, rule, budget, periods });
+    const figures = { ...votes, ...(options.rules !== undefined && { rules: ruleFigures(judged, rulebook) }) };
+    showRehearsal(new Terminal(process.stdout, process.env), figures, hasModels);
     if (svg !== undefined) await writeFile(svg, rehearsalSvg(figures));
     if (json !== undefined) await writeFile(json, `${JSON.stringify(figures, null, 2)}\n`);
     if (out !== undefined) await writeFile(out, decisionsCsv(judged, decisions));
@@ -116,16 +137,26 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
 }
 
 /** A comma may also be part of a file's name. */
-const filesIn = (member: string): string[] => (existsSync(member) ? [member] : member.split(','));
+const filesIn = (member: string): string[] =>
+  existsSync(member) ? [member] : member.split(',').filter((file) => file !== '');
 
-/** Throws `USAGE_MEMBERS` unless there is one `--member` for each validator. */
-async function genesisFor({ genesis: file, member: { length } }: RehearseOptions): Promise<Genesis> {
+/** Throws `USAGE_MEMBERS` unless there is one `--member` for each validator. Rules need none. */
+async function genesisFor({ genesis: file, rules, member: { length } }: RehearseOptions): Promise<Genesis> {
   const genesis = file === undefined ? undefined : await readGenesis(file);
+  if (rules !== undefined && length === 0) return genesis ?? devnetGenesis(DEFAULT_DEVNET_VALIDATORS);
   if (genesis?.validators.length === length) return genesis;
   if (genesis === undefined && length >= 1 && length <= MAX_DEVNET_VALIDATORS) return devnetGenesis(length);
   const wanted = genesis?.validators.length ?? `1 to ${MAX_DEVNET_VALIDATORS}`;
   const message = `Give --member FILE once for each member: ${wanted} times, not ${length}. Members may have the same file.`;
   throw new UsageError('USAGE_MEMBERS', message, { members: length });
+}
+
+/** Throws `CONFIG_RULE` if no rule is for this kind, or if a validator would refuse one. */
+function requireRules({ rules, kinds }: Rulebook, kind: string, isPooled: boolean): void {
+  if (isPooled) requireNoPooledReview(rules, { [kind]: 'pooled' });
+  if (kinds.includes(kind)) return;
+  const message = `No rule is for records of kind ${kind}. The rules are for: ${kinds.join(', ') || 'no kind'}.`;
+  throw new UsageError('CONFIG_RULE', message, { kind });
 }
 
 /** Throws `MODEL_SILENT` if the models of a member judged no record with one of these labels. Thresholds from such scores would mean nothing. */

@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
+import { ANY_KIND } from '../../agent/proposals.ts';
 import { readWindowSets } from '../../agent/windows/window-set.ts';
 import { Client } from '../../client/client.ts';
 import { HttpNode } from '../../client/http-node.ts';
@@ -13,6 +14,8 @@ import { linkTo } from '../../client/qzmq-link.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { untilReviewing } from '../../library/review-models.ts';
+import { namedRules } from '../../library/rule-settings.ts';
+import { openRules, type RuleSettings, ruleWarnings } from '../../library/rules.ts';
 import { historyOf, parseSettings, type RetentionSettings } from '../../library/settings.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS, withOpenMs } from '../../node/devnet.ts';
 import { checkTimeoutPhase, longestTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
@@ -21,15 +24,16 @@ import type { SignerName } from '../../node/signer.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import { DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';
 import { isSameEndpoint } from '../../qzmq/endpoint.ts';
-import { freePorts, isFree, launchNode, type NodeLaunch, shippedModel } from '../devnet/launch.ts';
+import { freePorts, isFree, launchNode, NO_MODEL, type NodeLaunch, shippedModel } from '../devnet/launch.ts';
 import { lastWordOf } from '../devnet/testbed.ts';
 import { NodeProcess } from '../devnet/testnet-processes.ts';
 import { EXIT, UsageError } from '../exit.ts';
 import { POOLED_OPTION, withPooled } from '../kind-options.ts';
 import { collect, integer } from '../options.ts';
 import { addNodeFlags } from '../own/settings.ts';
+import { RULES_OPTION, readRulesFile } from '../rules-file.ts';
 import { OPEN_MS_OPTION } from '../time-options.ts';
-import { Terminal } from '../ui/terminal.ts';
+import { harmless, Terminal } from '../ui/terminal.ts';
 import { type MemberStatus, printMembers } from '../ui/testnet-status.ts';
 
 const FOLDER = join('.pq', 'testnet');
@@ -63,6 +67,8 @@ interface Layout {
   readonly pooled?: readonly string[];
   /** The kind whose undecided records are reviewed. */
   readonly review?: string;
+  /** The rules and lists of every node, as their file had them at the last `start --rules`. */
+  readonly ruled?: RuleSettings;
 }
 
 interface InitOptions extends RetentionSettings {
@@ -78,6 +84,7 @@ interface StartOptions extends InitOptions {
   readonly model: readonly string[];
   readonly windows: readonly string[];
   readonly review?: string | true;
+  readonly rules?: string;
 }
 
 interface Member {
@@ -111,6 +118,7 @@ export function addTestnetCommand(program: Command): void {
     .option(...validators)
     .option('--windows <file>', 'windows for every node (docs/windows.md); may be repeated', collect(String), [])
     .option('--model <file>', 'a model of your own, for every node; may be repeated', collect(String), [])
+    .option(...RULES_OPTION)
     .option('--review [kind]', `review undecided records of this kind (docs/reviews.md); default: ${SAMPLE_KIND}`)
     .option(...OPEN_MS_OPTION)
     .option(...POOLED_OPTION)
@@ -199,6 +207,7 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   await chooseFiles('models', options.model, (files) => Promise.all(files.map((file) => openModelFile(file, {}))));
   await chooseFiles('windows', options.windows, readWindowSets);
   if (options.review !== undefined) chooseReview(options.review === true ? SAMPLE_KIND : options.review);
+  if (options.rules !== undefined) await chooseRules(terminal, options.rules);
   await chooseApiPorts();
   const all = members();
   const started: string[] = [];
@@ -235,6 +244,11 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   terminal.line(`Watch it in a browser: http://localhost:${all[0]!.launch.api}`);
   const { review } = readLayout();
   if (review !== undefined) return showReviewSteps(terminal, all, review, wait);
+  if (!hasShippedModel(readLayout().ruled)) {
+    terminal.line('Let it decide on a table of your own, or stop it:');
+    terminal.command(`npx pq propose FILE --kind ${Object.keys(readLayout().ruled!.rules!)[0]}`);
+    return terminal.command('npx pq testnet stop');
+  }
   terminal.line('Let it decide on a record of your own (docs/api.md), or on ten sample payments; or stop it:');
   terminal.command(`curl -s ${url} -H 'Content-Type: application/json' -d '${record}'`);
   terminal.command(`npx pq client --endpoint ${all[0]!.endpoint}`);
@@ -252,7 +266,8 @@ async function showReviewSteps(terminal: Terminal, all: readonly Member[], kind:
     `Undecided records of the kind ${kind} are reviewed (docs/reviews.md). Propose one, and find its case:`,
   );
   // The user's own model would refuse the fields of the sample.
-  if (kind !== SAMPLE_KIND && readLayout().models !== undefined) terminal.command(`npx pq propose FILE --kind ${kind}`);
+  if (kind !== SAMPLE_KIND && (readLayout().models ?? readLayout().ruled) !== undefined)
+    terminal.command(`npx pq propose FILE --kind ${kind}`);
   else terminal.command(`curl -s ${api}/pq.v1.Decisions/Propose -H 'Content-Type: application/json' -d '${record}'`);
   terminal.command('npx pq review list');
   terminal.line(
@@ -273,6 +288,30 @@ function chooseReview(review: string): void {
     throw new UsageError('TESTNET_RUNNING', message);
   }
   writeFileSync(layoutFile(), `${JSON.stringify({ ...layout, review }, null, 2)}\n`);
+}
+
+/** Gives all nodes the rules of this file from the next start on. Throws `TESTNET_RUNNING`, `CONFIG_…`. */
+async function chooseRules(terminal: Terminal, file: string): Promise<void> {
+  const layout = readLayout();
+  const ruled = readRulesFile(file);
+  if (JSON.stringify(ruled) === JSON.stringify(layout.ruled)) return;
+  if (members().some(({ process: running }) => running.state !== 'stopped')) {
+    const message = 'The nodes run with other rules: stop them first (pq testnet stop), then start them with --rules.';
+    throw new UsageError('TESTNET_RUNNING', message);
+  }
+  const { rulebook, notes } = await openRules(ruled, genesisOf(layout).application.decide);
+  const own = await Promise.all((layout.models ?? []).map((model) => openModelFile(model, {})));
+  const models = [...own, ...(hasShippedModel(ruled) ? [{ kind: ANY_KIND }] : [])];
+  const review = layout.review === undefined ? {} : { [layout.review]: {} };
+  for (const note of [...notes, ...ruleWarnings({ rules: rulebook.rules, models, modules: [] }, review)])
+    terminal.line(terminal.paint('yellow', harmless(note)));
+  if (!hasShippedModel(ruled)) terminal.line('Rules approve in this network, so it runs without the shipped models.');
+  writeFileSync(layoutFile(), `${JSON.stringify({ ...layout, ruled }, null, 2)}\n`);
+}
+
+/** The shipped models judge every kind, so no rule could approve beside them. */
+function hasShippedModel({ rules = {} }: RuleSettings = {}): boolean {
+  return !namedRules(rules).some(({ verdict }) => verdict === 'approve');
 }
 
 /** Gives the models of all nodes this time from the next start on. Throws `CONFIG_TIMEOUT_PHASE`, `TESTNET_RUNNING`. */
@@ -464,6 +503,7 @@ function members(): Member[] {
     openMs,
     pooled,
     review,
+    ruled,
   } = readLayout();
   const times = { ...(timeoutPhase && { timeoutPhase }), ...((openMs || pooled) && { genesis: GENESIS_FILE }) };
   const endpoints = ports.map((port) => `localhost:${port}`);
@@ -473,7 +513,7 @@ function members(): Member[] {
     const home = resolve(FOLDER, `node-${node}`);
     const log = join(FOLDER, `node-${node}.log`);
     const peers = endpoints.filter((_, other) => other !== i);
-    const models = [shippedModel(node), ...ownModels];
+    const models = [hasShippedModel(ruled) ? shippedModel(node) : NO_MODEL, ...ownModels];
     const api = apiPorts[i] ?? API_PORT_BASE + node;
     const launch = {
       node,
@@ -488,6 +528,7 @@ function members(): Member[] {
       api,
       ...times,
       ...(windows && { windows }),
+      ...ruled,
       ...(review && { review: { [review]: {} } }),
     };
     return { launch, process: new NodeProcess(join(FOLDER, `node-${node}.pid`), home), endpoint: endpoints[i]! };

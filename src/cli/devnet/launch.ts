@@ -26,6 +26,9 @@ export const NODE_FLAGS = [
 /** Environment of several validators on one machine. Their threads share one heap of `malloc`, which saves 20 MB in each validator. */
 export const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: '1' } as const;
 
+/** Used instead of a model's file. */
+export const NO_MODEL = 'none';
+
 /** The number of origin models in models/. Further validators use the same ones again. */
 const SHIPPED_MODELS = 4;
 

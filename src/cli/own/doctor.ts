@@ -14,6 +14,7 @@ import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { type Expiry, expiryWarning } from '../../crypto/tls-files.ts';
 import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
+import { openRules, ruleWarnings } from '../../library/rules.ts';
 import { parseSettings, type Settings } from '../../library/settings.ts';
 import { accessOptionsOf, apiTlsOf } from '../../library/validator.ts';
 import { StoredArchive } from '../../node/archive/stored-archive.ts';
@@ -130,9 +131,10 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     genesis = await readGenesis(home);
     return null;
   });
+  const opened: { readonly kind: string }[] = [];
   for (const file of models) {
     await add(`model ${file}`, async () => {
-      await openModelFile(file, { allowOperators: settings.allowOperator ?? [] });
+      opened.push(await openModelFile(file, { allowOperators: settings.allowOperator ?? [] }));
       return null;
     });
   }
@@ -140,7 +142,16 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     const { windows } = settings;
     await add('windows', () => readWindowSets(windows).then(() => null));
   }
-  if (models.length === 0) {
+  if ((settings.rules ?? settings.lists) !== undefined) {
+    const warnings: string[] = [];
+    await add('rules and lists', async () => {
+      const { rulebook, notes } = await openRules(settings, genesis?.application.decide);
+      warnings.push(...notes, ...ruleWarnings({ rules: rulebook.rules, models: opened, modules: [] }, settings.review));
+      return null;
+    });
+    findings.push(...warnings.map((mend): Finding => ({ about: 'rules', mend, isWarning: true })));
+  }
+  if (models.length + Object.values(settings.rules ?? {}).flat().length === 0) {
     findings.push({
       about: 'models',
       mend: 'the settings name none. Set models in config.yaml, or give --models at each start: without a model, this validator casts no votes',

@@ -10,11 +10,13 @@ import type { Agent } from '../../agent/agent.ts';
 import { errorText } from '../../agent/budget.ts';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
+import { tryRules } from '../../agent/rules/trial.ts';
 import { misspeltThresholds } from '../../agent/thresholds.ts';
 import { TRIAL_RECORDS, tryModels } from '../../agent/trial.ts';
 import { readWindowSets, type WindowSet } from '../../agent/windows/window-set.ts';
 import { withAnyWindows } from '../../agent/windows/window-values.ts';
 import { isPqError, PqError } from '../../errors.ts';
+import { openRules, rulesText, ruleWarnings } from '../../library/rules.ts';
 import type { Settings } from '../../library/settings.ts';
 import { startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
 import { type Actor, auditOf, processUser } from '../../node/audit-log.ts';
@@ -47,7 +49,7 @@ const answerFile = (home: string): string => join(homePaths(home).data, 'reload.
 
 /** Starts a validator that reloads its models when it is asked to. `readSettings` reads the settings again. */
 export function startReloadable(config: ValidatorConfig, readSettings: () => Settings): Promise<Validator> {
-  const { home, agent, log } = config;
+  const { home, log } = config;
   // The listeners are added during the start, so that an early SIGHUP does not end the process.
   const started = startValidator(config);
   const file = homePaths(home).config;
@@ -59,9 +61,13 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
     return readSettings();
   };
   const audit = auditOf(home, log);
+  // Reloads take turns, or one that reads a long list could end after a later one, and undo it.
+  let reloading: Promise<unknown> = Promise.resolve();
   const reloadNow = async (actor: Actor, isForced = false): Promise<Answer['result']> => {
     const { service } = (await started).node;
-    const result = await reload(agent, readWhole, service, isForced);
+    const turn = reloading.then(() => reload(config, readWhole, service, isForced));
+    reloading = turn;
+    const result = await turn;
     await service.reasons.settled();
     log({ level: result.code === 'MODEL_KEPT' ? 'error' : 'info', ...result });
     await audit({
@@ -94,9 +100,9 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
   return started;
 }
 
-/** Models, shadow models and thresholds change together, or not at all. */
+/** Models, shadow models, thresholds, rules and lists change together, or not at all. */
 async function reload(
-  agent: Agent,
+  { agent, genesis, settings: { review } }: ValidatorConfig,
   readSettings: () => Settings,
   service: NodeService,
   isForced: boolean,
@@ -114,12 +120,18 @@ async function reload(
       );
     const windows = await readWindowSets(more.windows ?? []);
     service.windows.check(windows);
-    const warnings: string[] = [];
+    const { rulebook, notes } = await openRules(more, genesis.application.decide);
+    const hadRules = agent.policy.rules !== undefined;
+    const warnings = [
+      ...notes,
+      ...tryRules(rulebook, isForced ? rulebook.rules : (agent.policy.rules ?? []), recent(windows)),
+    ];
     const loaded = await agent.changeModels({
       add: models,
       shadows: shadowModels,
       options: { allowOperators: allowOperator },
       config: { thresholds, confidenceThreshold },
+      rulebook,
       windows,
       check: (added) => void warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent(windows))),
     });
@@ -128,16 +140,24 @@ async function reload(
     );
     const after =
       thresholdsText(agent) === before ? `${before}, as before` : `${thresholdsText(agent)}; before: ${before}`;
-    const warning = [...warnings, misspeltThresholds(thresholds, loaded) ?? ''].join(' ');
+    const rules = hadRules || rulebook.rules.length > 0 ? ` It has ${rulesText(rulebook)}.` : '';
+    const warning = [
+      ...warnings,
+      ...ruleWarnings(agent.policy, review),
+      misspeltThresholds(thresholds, loaded) ?? '',
+    ].join(' ');
     const message =
-      `This validator now has the policy ${agent.policy.id.slice(0, 16)}, and judges with ${lines.join(', ') || 'no model'}. Thresholds in its settings: ${after}. ${warning}`.trimEnd();
+      `This validator now has the policy ${agent.policy.id.slice(0, 16)}, and judges with ${lines.join(', ') || 'no model'}.${rules} Thresholds in its settings: ${after}. ${warning}`.trimEnd();
     return { code: 'MODEL_RELOADED', message };
   } catch (error) {
     const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);
     const advice = isPqError(error, 'MODEL_UNREADABLE')
       ? ' If your records are about to change, use pq model reload --force.'
       : '';
-    return { code: 'MODEL_KEPT', message: `The previous models and thresholds stay in use. ${reason}${advice}` };
+    return {
+      code: 'MODEL_KEPT',
+      message: `The previous models and thresholds stay in use, as do all rules and lists. ${reason}${advice}`,
+    };
   }
 }
 

@@ -85,7 +85,8 @@ export function configTemplate(): string {
   return `${head.join('\n')}\n\n${lines.join('\n')}`.replace(/^# (?=clientAuth:)/m, '');
 }
 
-function fromFile(path: string): Readonly<Record<string, unknown>> {
+/** The settings of a YAML file, not yet parsed. */
+export function fromFile(path: string): Readonly<Record<string, unknown>> {
   const content = fromYaml(readTextSync(path), path, 'CONFIG_FILE') ?? {};
   if (typeof content !== 'object' || Array.isArray(content)) {
     throw new UsageError('CONFIG_FILE', `${path} must have lines such as "api: 8080".`, { path });

@@ -98,10 +98,12 @@ export class RowReasons {
   }
 }
 
-/** A module that rejected comes first. Fields follow, unless the models alone would have approved. */
+/** A rule or module that rejected comes first, then a rule that asked for a review. Fields follow, unless the models alone would have approved. */
 function cellsOf(reasons: JsonReasons): ReasonCells {
   const { modules = [], p = 0, approveBelow = 0, notes = [] } = reasons;
-  const rules = modules.filter(({ verdict, weight = 0 }) => verdict === 'REJECT' && weight > 0);
+  const rules = ['REJECT', 'ABSTAIN'].flatMap((wanted) =>
+    modules.filter(({ verdict, weight = 0, rule }) => verdict === wanted && (weight > 0 || rule)),
+  );
   const all = [
     ...rules.map(({ name, reason }) => ({ text: reason ?? `rule ${name}`, code: '' })),
     ...(p < approveBelow ? [] : adverseFields(reasons)).map((each) => ({

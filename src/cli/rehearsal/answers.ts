@@ -6,10 +6,11 @@
 import type { Agent } from '../../agent/agent.ts';
 import { GAP } from '../../agent/assessment.ts';
 import { OPERATOR } from '../../agent/budget.ts';
-import type { Field } from '../../agent/features/fields.ts';
+import { type Field, fieldValue } from '../../agent/features/fields.ts';
 import { MAX_TIMEOUT_PHASE_MS } from '../../agent/limits.ts';
-import { NO_MODULES } from '../../agent/modules.ts';
+import type { ModuleSum } from '../../agent/modules.ts';
 import { ANY_KIND, judgesOf } from '../../agent/proposals.ts';
+import type { Rulebook } from '../../agent/rules/rulebook.ts';
 import type { Thresholds } from '../../agent/thresholds.ts';
 import type { Answers } from '../../agent/vote.ts';
 import { PqError } from '../../errors.ts';
@@ -42,9 +43,12 @@ export async function judgeTable(
   path: string,
   agents: readonly Agent[],
   options: TableFlags & WindowFlags & Partial<RecordOptions> & ColumnOptions & MeasureOptions,
+  rulebook: Rulebook,
 ): Promise<Judged> {
   const models = agents.flatMap((agent) => agent.models());
-  const { expects, needs } = readingFor(models.flatMap(({ reader }) => reader?.fields ?? []));
+  const named = options.kind ?? kindOf(models.some(({ kind }) => kind !== ANY_KIND) ? models : rulebook.rules);
+  const ruleFields = rulebook.rules.flatMap((rule) => (rule.kind === named ? rulebook.fieldsOf(rule) : []));
+  const { expects, needs } = readingFor([...models.flatMap(({ reader }) => reader?.fields ?? []), ...ruleFields]);
   const { amount, time } = options;
   const table = await openWindowed(path, {
     ...options,
@@ -54,29 +58,36 @@ export async function judgeTable(
   const measures = new MeasureReader(options);
   const notes = [...table.notes];
   const label = requireLabelColumn(table, options.label, notes);
-  const named = options.kind ?? kindOf(models);
   const [lines, isBad]: [number[], boolean[]] = [[], []];
   const columns = new Map(
     agents.map((agent) => [
       agent,
-      { p: [] as number[], gaps: [] as number[], thresholds: [] as (Thresholds | undefined)[] },
+      {
+        p: [] as number[],
+        gaps: [] as number[],
+        thresholds: [] as (Thresholds | undefined)[],
+        sums: [] as ModuleSum[],
+      },
     ]),
   );
   let kind = named === ANY_KIND ? undefined : named;
   let leftOut = 0;
+  let unseen = [...new Set(ruleFields.map(({ path }) => path))];
   let lacking: string[] | undefined;
   for await (const batch of batchesOf(soundRecords(table, { ...options, label, kind: named, needs }, notes))) {
     kind ??= batch[0]!.item.kind;
     lacking ??= agents.flatMap((agent) => requireColumns(table, fieldsFor(agent, kind!), { ...options, label }));
+    unseen = unseen.filter((path) => batch.every(({ item }) => fieldValue(item, path) === undefined));
     const records = batch.filter(({ item, label }) => label !== null && item.kind === kind);
     leftOut += batch.length - records.length;
     lines.push(...records.map(({ line }) => line));
     isBad.push(...records.map(({ label }) => label === true));
     for (const record of records) measures.add(record);
     const items = records.map(({ item }) => item);
-    for (const [agent, { p, gaps, thresholds }] of columns) {
+    for (const [agent, { p, gaps, thresholds, sums }] of columns) {
       const answers = await agent.ask(items, MAX_TIMEOUT_PHASE_MS, OPERATOR, BATCH_MS);
       if (answers === null) throw new PqError('MODEL_LATE', 'The models are too slow for this table: use fewer rows.');
+      sums.push(...answers.sums);
       p.push(...answers.assessment.p);
       gaps.push(...(answers.assessment.gaps ?? items.map(() => GAP.NONE)));
       thresholds.push(...items.map((_, i) => answers.assessment.thresholds?.[i]));
@@ -86,9 +97,9 @@ export async function judgeTable(
   const problems = agents.flatMap((agent) => agent.stats().problems);
   requireBothLabels(isBad, label);
   notes.push(...new Set([...(lacking ?? []), ...problems]));
+  if (unseen.length > 0) notes.push(`Rules read ${unseen.join(', ')}, which no record has: check the spelling.`);
   const measured = measures.finish(lines, notes);
-  const sums = lines.map(() => NO_MODULES);
-  const answers = Array.from(columns, ([agent, { p, gaps, thresholds }]): [Agent, Answers] => [
+  const answers = Array.from(columns, ([agent, { p, gaps, thresholds, sums }]): [Agent, Answers] => [
     agent,
     { assessment: { p: Float64Array.from(p), gaps: Uint8Array.from(gaps), thresholds }, sums },
   ]);
@@ -103,7 +114,9 @@ function fieldsFor(agent: Agent, kind: string): (readonly Field[])[] {
 function kindOf(models: readonly { readonly kind: string }[]): string {
   const kinds = [...new Set(models.map(({ kind }) => kind))].filter((kind) => kind !== ANY_KIND);
   if (kinds.length <= 1) return kinds[0] ?? ANY_KIND;
-  throw new UsageError('MODEL_KINDS', `The models judge ${kinds.join(' and ')}: choose one with --kind.`, { kinds });
+  throw new UsageError('MODEL_KINDS', `The models or rules judge ${kinds.join(' and ')}: choose one with --kind.`, {
+    kinds,
+  });
 }
 
 /** Throws `MODEL_LABELS` unless there are both good and bad records. */

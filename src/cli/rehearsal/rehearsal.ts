@@ -16,6 +16,7 @@ import { type Amounts, amountsOf } from './amounts.ts';
 import type { Judged } from './answers.ts';
 import { decide, type Rule } from './count.ts';
 import type { Periods } from './periods.ts';
+import type { RuleFigures } from './rules.ts';
 
 export interface Member {
   readonly name: string;
@@ -55,6 +56,8 @@ export interface Rehearsal {
   readonly time?: { readonly from: string | number; readonly earlier: number };
   readonly rule: Rule;
   readonly members: readonly (Outcomes & { readonly name: string; readonly thresholds: Thresholds | null })[];
+  /** With `--rules`. */
+  readonly rules?: readonly RuleFigures[];
   readonly quorum: RuleOutcomes;
   readonly pooled: RuleOutcomes;
   /** The network's outcomes if the members vote as their models' files say. */

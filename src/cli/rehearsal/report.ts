@@ -8,6 +8,7 @@ import { fittingTable } from '../ui/table.ts';
 import { harmless, shorten, type Terminal } from '../ui/terminal.ts';
 import { type Amounts, sumText } from './amounts.ts';
 import type { Rehearsal } from './rehearsal.ts';
+import { showRules } from './rules.ts';
 
 const RULE_NAMES = { quorum: 'quorum', pooled: 'pooled score' } as const;
 
@@ -43,9 +44,10 @@ function showAmounts(terminal: Terminal, heading: string, rows: readonly Row[]):
     terminal.line(line);
 }
 
-export function showRehearsal(terminal: Terminal, figures: Rehearsal): void {
+export function showRehearsal(terminal: Terminal, figures: Rehearsal, hasModels = true): void {
   const { kind, members, rule, budgets, quorum, pooled, time } = figures;
   terminal.line(`${titleOf(figures)}.\n`);
+  if (figures.rules !== undefined) showRules(terminal, figures.rules, figures.records);
   showOutcomes(terminal, 'judge', rowsOf(figures));
   showAmounts(terminal, 'amounts', rowsOf(figures));
   terminal.line();
@@ -56,7 +58,8 @@ export function showRehearsal(terminal: Terminal, figures: Rehearsal): void {
     );
   if (budgets.length === 0) {
     const advice = 'Leave out --keep-thresholds to see budgets that stop more.';
-    if (letsMostThrough(figures[rule])) warnOfBadApproved(terminal, 'These thresholds let', figures[rule], advice);
+    if (letsMostThrough(figures[rule]) && hasModels)
+      warnOfBadApproved(terminal, 'These thresholds let', figures[rule], advice);
     return;
   }
   terminal.line(`\nThe network by ${RULE_NAMES[rule]}, for each member's budget:`);

@@ -1,5 +1,6 @@
 /** The reasons of a validator, for people. */
 
+import { plural } from './format.ts';
 import { table } from './table.ts';
 import { harmless, shorten, type Terminal } from './terminal.ts';
 import { type JsonWindow, windowLines } from './windows.ts';
@@ -40,6 +41,8 @@ export interface JsonReasons {
     readonly verdict: string;
     readonly weight?: number;
     readonly reason?: string;
+    /** The condition of a rule. */
+    readonly rule?: string;
   }[];
   readonly fields?: readonly JsonField[];
   /** A validator of release 4606d6c0 gives neither this nor the policy. */
@@ -51,6 +54,8 @@ export interface JsonReasons {
     readonly untilTime?: string;
     readonly models?: readonly { readonly name: string; readonly sha256: string }[];
     readonly modules?: readonly string[];
+    readonly rules?: readonly string[];
+    readonly lists?: readonly { readonly name: string; readonly sha256: string }[];
   };
   readonly notes?: readonly string[];
 }
@@ -65,8 +70,12 @@ export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
     say(`Its models or rules have changed since it voted ${vote}. These reasons are those of the present ones.`);
   if (vote === undefined) say('No vote of this validator was counted for this record.');
   for (const model of models) say(`  model ${model.name}: ${scoreText(model.p)}`);
-  for (const { name, verdict, weight = 0, reason } of modules)
-    say(`  module ${name}: ${verdict} with weight ${weight}${reason === undefined ? '' : `: ${reason}`}`);
+  for (const { name, verdict, weight = 0, reason, rule } of modules) {
+    const said = rule
+      ? `rule ${name} (${rule}): ${verdict === 'ABSTAIN' ? 'REVIEW' : verdict}`
+      : `module ${name}: ${verdict} with weight ${weight}`;
+    say(`  ${said}${reason === undefined ? '' : `: ${reason}`}`);
+  }
   const adverse = verdict === 'APPROVE' ? [] : adverseFields(reasons);
   const more = adverse.filter(({ field }) => !fields.some((each) => each.field === field));
   const rows = [...fields, ...more].map((each) => [
@@ -90,11 +99,15 @@ function policyText({
   untilTime,
   models = [],
   modules = [],
+  rules = [],
+  lists = [],
 }: NonNullable<JsonReasons['policy']>): string {
   const times = untilTime === undefined ? `since ${fromTime}` : `from ${fromTime} until ${untilTime}`;
   const parts = [
     ...models.map(({ name, sha256 }) => `${name} (sha256 ${sha256.slice(0, 12)})`),
     ...modules.map((name) => `module ${name}`),
+    ...(rules.length > 0 ? [plural(rules.length, 'rule')] : []),
+    ...lists.map(({ name, sha256 }) => `list ${name} (sha256 ${sha256.slice(0, 12)})`),
   ];
   return `Policy ${id.slice(0, 16)}, in use ${times}: ${parts.join(', ') || 'no model'}.`;
 }

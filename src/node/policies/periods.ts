@@ -51,6 +51,12 @@ export class Periods {
     this.#entries.push({ name, fromMs, id, filesId });
   }
 
+  /** The policy that was in use at a time; undefined if it is unknown. */
+  at(timeMs: number): Policy | undefined {
+    const entry = this.#entries.findLast(({ fromMs }) => fromMs <= timeMs);
+    return entry && readJson<Policy>(this.#disk, entry.name);
+  }
+
   /**
    * The period of a vote that shows this id, and was decided at `timeMs`. An id that covers only files comes from before the first
    * period, so the first policy with these files is the nearest to it.

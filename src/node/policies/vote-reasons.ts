@@ -6,6 +6,7 @@ import { VERDICT_NAMES } from '../../agent/opinion.ts';
 import { modelsFor, type Policy } from '../../agent/policy.ts';
 import { LazyData } from '../../agent/proposals.ts';
 import { groundsOf } from '../../agent/reasons/grounds.ts';
+import { needsPerson } from '../../agent/rules/rulebook.ts';
 import { withWindows } from '../../agent/windows/window-values.ts';
 import type { SeenWindows } from '../windows/windows.ts';
 import type { Period } from './periods.ts';
@@ -111,12 +112,36 @@ function withUnknownWindows(policy: Policy, explained: Explained): Explained {
   return asJudged(explained, windowsOf(policy, explained));
 }
 
-function hasFunctions({ modules }: Policy, kind: string): boolean {
-  return modules.some((module) => module.verdict === undefined && isAsked(module, kind));
+function hasFunctions(policy: Policy, kind: string): boolean {
+  return (
+    hasRules(policy, kind) || policy.modules.some((module) => module.verdict === undefined && isAsked(module, kind))
+  );
 }
 
-/** Undefined unless all of the policy's models for the record are kept. Modules that are functions are left out. */
+function hasRules({ rules = [] }: Policy, kind: string): boolean {
+  return rules.some((rule) => rule.kind === kind);
+}
+
+/**
+ * True if rules have kept a record for a person, so that no model may settle its case. If the opinion is not in the log, this holds for
+ * the slow models whenever the kind had rules at the time of the decision, or has some now.
+ */
+export async function isKeptForPerson(
+  { votes, periods, agent }: Policies,
+  { id, commit, timeMs, kind }: Omit<PastVote, 'cast'> & { readonly kind: string },
+  isSlow: boolean,
+): Promise<boolean> {
+  let isLogged = false;
+  for await (const { details } of votes.find(id, commit)) {
+    if (needsPerson(details?.rules)) return true;
+    isLogged ||= details?.check === undefined;
+  }
+  return isSlow && !isLogged && [agent.policy, periods.at(timeMs)].some((policy) => policy && hasRules(policy, kind));
+}
+
+/** Undefined unless all of the policy's models for the record are kept, and it has no rules for it. Modules that are functions are left out. */
 async function explainBy(policies: Policies, policy: Policy, explained: Explained): Promise<Explanation | undefined> {
+  if (hasRules(policy, explained.item.kind)) return undefined;
   const models = await Promise.all(
     modelsFor(policy, explained.item.kind).map(({ key, name }) => policies.model(key, name)),
   );

@@ -3,6 +3,7 @@
 import type { Agent } from '../../agent/agent.ts';
 import { OPERATOR } from '../../agent/budget.ts';
 import { VERDICT, VERDICT_NAMES, type Verdict } from '../../agent/opinion.ts';
+import { needsPerson } from '../../agent/rules/rulebook.ts';
 import { fromHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
@@ -20,10 +21,12 @@ export interface ModelFindingsParts {
   readonly asJudged: AsJudged;
   readonly voting: Models;
   readonly slowFor: (kind: string) => Models | undefined;
+  /** True if a rule has kept the record from these models, so that a person must answer. */
+  readonly isForPerson?: ((open: Case, isSlow: boolean) => Promise<boolean>) | undefined;
   /** False once a case has ended, or has a finding. */
   readonly isWanted: (open: Case) => boolean;
-  /** Called when the models that `ask` names are done with a case. */
-  readonly onJudged: (open: Case, finding: Finding | undefined) => void;
+  /** Called when the models that `ask` names are done with a case. `isForPerson`: the slow models must not get it. */
+  readonly onJudged: (open: Case, finding: Finding | undefined, isForPerson?: true) => void;
   readonly onFailed: (error: unknown) => void;
 }
 
@@ -75,9 +78,13 @@ export class ModelFindings {
   }
 
   async #judge(open: Case): Promise<void> {
-    const { clock, archive, voting, slowFor, isWanted, onJudged } = this.#parts;
+    const { clock, archive, voting, slowFor, isWanted, onJudged, isForPerson } = this.#parts;
     const isSlow = open.ask === 'slow';
-    const models = isSlow ? slowFor(open.kind) : voting;
+    let models = isSlow ? slowFor(open.kind) : voting;
+    if (models !== undefined && isForPerson !== undefined) {
+      if (await isForPerson(open, isSlow)) models = undefined;
+      if (!isWanted(open)) return;
+    }
     const decision = models && archive.byId(fromHex(open.id));
     const record = decision?.record();
     let verdict: Verdict = VERDICT.ABSTAIN;
@@ -88,6 +95,12 @@ export class ModelFindings {
         OPERATOR,
       );
       if (!isWanted(open)) return;
+      if (
+        !isSlow &&
+        needsPerson(opinion?.basis?.detailsAt(0, open.kind)?.rules) &&
+        opinion?.verdicts[0] === VERDICT.ABSTAIN
+      )
+        return onJudged(open, undefined, true);
       verdict = (opinion?.verdicts[0] ?? VERDICT.ABSTAIN) as Verdict;
       const hasFailed = verdict === VERDICT.ABSTAIN && (opinion === null || opinion.failed !== undefined);
       if (!hasFailed || !isSlow || attempt === MODEL_ATTEMPTS) break;

@@ -32,6 +32,7 @@ export type ReviewOptions = Readonly<Record<string, Terms & { readonly models?: 
 
 export interface ReviewsParts
   extends Omit<AttemptsParts, 'onFailed' | 'consensus'>,
+    Pick<ModelFindingsParts, 'isForPerson'>,
     Pick<BeginningParts, 'log' | 'channel' | 'consensus'> {
   readonly options: ReviewOptions;
   readonly store: Pick<Store, 'getMeta' | 'setMeta' | 'sync' | 'commit' | 'lastCommitIndex'>;
@@ -103,11 +104,15 @@ export class Reviews {
       refused: () => this.#alarms.count('overflow'),
     });
     this.#models = new ModelFindings({
-      ...{ clock, archive, onFailed, voting: agent, asJudged: parts.asJudged },
+      ...{ clock, archive, onFailed, voting: agent, asJudged: parts.asJudged, isForPerson: parts.isForPerson },
       slowFor: (kind) => (Object.hasOwn(options, kind) ? options[kind]!.models : undefined),
       isWanted: (open) => !clock.isStopped && this.isOpen(open) && this.findingOn(open) === undefined,
-      onJudged: (open, finding) => {
-        this.#setFinding(open, finding, finding === undefined && open.ask === 'voting' ? 'slow' : undefined);
+      onJudged: (open, finding, isForPerson) => {
+        this.#setFinding(
+          open,
+          finding,
+          finding === undefined && open.ask === 'voting' && !isForPerson ? 'slow' : undefined,
+        );
         if (finding !== undefined) this.#schedule(open);
       },
     });

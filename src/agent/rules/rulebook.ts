@@ -1,0 +1,133 @@
+/**
+ * Rules: conditions in CEL that an operator writes in the settings, and the lists that they look into. This folder compiles and evaluates
+ * them. It reads no files. docs/rules.md describes them.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Budget } from '../budget.ts';
+import type { Field } from '../features/fields.ts';
+import type { ProposalData } from '../proposals.ts';
+import type { Condition } from './conditions.ts';
+import type { EntryList } from './entry-list.ts';
+import { MAX_RECORD_STEPS, MAX_RULE_STEPS } from './limits.ts';
+
+/** The strictest first. Of several rules that fire, the strictest counts. */
+export const RULE_VERDICTS = ['reject', 'review', 'approve'] as const;
+export type RuleVerdict = (typeof RULE_VERDICTS)[number];
+/** The condition of the rule that fires if no other does. */
+export const OTHERWISE = 'otherwise';
+/** Time after which the rules let other work of the process run, milliseconds. */
+const TURN_MS = 2;
+
+/** A rule as a policy describes it. */
+export interface PolicyRule {
+  readonly kind: string;
+  /** The operator's name for it, or its kind and its number: `card.2`. */
+  readonly name: string;
+  readonly when: string;
+  readonly verdict: RuleVerdict;
+  readonly reason?: string;
+}
+
+export interface PolicyList {
+  readonly name: string;
+  readonly entries: number;
+  readonly sha256: string;
+}
+
+/** The answer of the rules on one record. A node stores it as JSON. */
+export interface RuleOutcome {
+  /** Absent if no rule has fired. */
+  readonly verdict?: RuleVerdict;
+  /** Names of the rules that have fired. */
+  readonly fired: readonly string[];
+  /** The rules that could not be computed. */
+  readonly failed?: readonly { readonly name: string; readonly problem: string }[];
+}
+
+/** True if slow models must not settle the record: a rule asks for a person, or a rule that might have stopped it could not be computed. */
+export function needsPerson(outcome: RuleOutcome | undefined): boolean {
+  return outcome?.verdict === 'review' || outcome?.failed !== undefined;
+}
+
+interface CompiledRule extends PolicyRule {
+  /** Undefined for {@link OTHERWISE}. */
+  readonly condition: Condition | undefined;
+}
+
+export class Rulebook {
+  static readonly EMPTY = new Rulebook([], new Map());
+  readonly rules: readonly PolicyRule[];
+  readonly lists: readonly PolicyList[];
+  readonly #byKind: ReadonlyMap<string, readonly CompiledRule[]>;
+
+  private constructor(rules: readonly CompiledRule[], lists: ReadonlyMap<string, EntryList>) {
+    this.rules = rules.map(({ condition, ...rule }) => rule);
+    this.lists = Array.from(lists, ([name, { size, sha256 }]) => ({ name, entries: size, sha256 }));
+    this.#byKind = Map.groupBy(rules, ({ kind }) => kind);
+  }
+
+  /** Throws `CONFIG_RULE`. */
+  static async of(rules: readonly PolicyRule[], lists: ReadonlyMap<string, EntryList>): Promise<Rulebook> {
+    if (rules.length === 0) return Rulebook.EMPTY;
+    const { Compiler } = await import('./conditions.ts');
+    const compiler = new Compiler(lists);
+    const compiled: CompiledRule[] = [];
+    for (const rule of rules) {
+      compiled.push({
+        ...rule,
+        condition: rule.when === OTHERWISE ? undefined : compiler.compile(rule.name, rule.when),
+      });
+      // A validator goes on voting during a reload.
+      await nextTurn();
+    }
+    return new Rulebook(compiled, lists);
+  }
+
+  get kinds(): string[] {
+    return [...this.#byKind.keys()];
+  }
+
+  judges(kind: string): boolean {
+    return this.#byKind.has(kind);
+  }
+
+  /** The fields that a rule reads. */
+  fieldsOf({ kind, name }: PolicyRule): readonly Field[] {
+    return this.#byKind.get(kind)?.find((rule) => rule.name === name)?.condition?.fields ?? [];
+  }
+
+  /** Undefined if there is no rule for the record's kind, or if all were computed and none has fired. */
+  judge({ kind, data }: Pick<ProposalData, 'kind' | 'data'>): RuleOutcome | undefined {
+    const rules = this.#byKind.get(kind) ?? [];
+    const steps = Math.min(MAX_RULE_STEPS, MAX_RECORD_STEPS / rules.length);
+    const fired: CompiledRule[] = [];
+    const failed: { name: string; problem: string }[] = [];
+    for (const rule of rules) {
+      const result = rule.condition?.test(data, steps);
+      if (result === true) fired.push(rule);
+      else if (typeof result === 'string') failed.push({ name: rule.name, problem: result });
+    }
+    if (fired.length + failed.length === 0) fired.push(...rules.filter(({ condition }) => condition === undefined));
+    if (fired.length + failed.length === 0) return undefined;
+    const verdict = RULE_VERDICTS.find((each) => fired.some((rule) => rule.verdict === each));
+    return { ...(verdict && { verdict }), fired: fired.map(({ name }) => name), ...(failed.length > 0 && { failed }) };
+  }
+
+  /** Judges all items, and reports the rules that fail. Null if the time is up. */
+  async ask(items: readonly ProposalData[], budget: Budget): Promise<(RuleOutcome | undefined)[] | null> {
+    const outcomes: (RuleOutcome | undefined)[] = [];
+    let turnEndMs = performance.now() + TURN_MS;
+    for (const item of items) {
+      if (performance.now() > turnEndMs) {
+        await nextTurn();
+        if (budget.signal.aborted || performance.now() > budget.untilMs) return null;
+        turnEndMs = performance.now() + TURN_MS;
+      }
+      const outcome = this.judges(item.kind) ? this.judge(item) : undefined;
+      for (const { name, problem } of outcome?.failed ?? [])
+        budget.onFailure({ cause: 'error', error: problem, source: `The rule ${name}` });
+      outcomes.push(outcome);
+    }
+    return outcomes;
+  }
+}

@@ -1,0 +1,57 @@
+/** How often each rule fires in a rehearsal, and how often rightly. */
+import type { PolicyRule, Rulebook } from '../../agent/rules/rulebook.ts';
+import { percent, plural } from '../ui/format.ts';
+import { fittingTable } from '../ui/table.ts';
+import { harmless, shorten, type Terminal } from '../ui/terminal.ts';
+import type { Judged } from './answers.ts';
+
+const MAX_SHOWN_CONDITION = 50;
+
+export interface RuleFigures extends Omit<PolicyRule, 'kind'> {
+  /** Records on which it fires, also if a stricter rule fires too. */
+  readonly fired: number;
+  /** Of these: the good records for `approve`, and otherwise the bad ones. */
+  readonly rightly: number;
+  /** Records for which it cannot be computed. */
+  readonly failed: number;
+  readonly firstFailure?: { readonly line: number; readonly problem: string };
+}
+
+/** All members have the same rules. */
+export function ruleFigures({ kind: judgedKind, lines, isBad, answers }: Judged, { rules }: Rulebook): RuleFigures[] {
+  const { sums } = answers.values().next().value!;
+  return rules.flatMap(({ kind, ...rule }) => {
+    if (kind !== judgedKind) return [];
+    const labels = isBad.filter((_, i) => sums[i]!.rules?.fired.includes(rule.name));
+    const failures = lines.flatMap((line, i) => {
+      const failure = sums[i]!.rules?.failed?.find(({ name }) => name === rule.name);
+      return failure === undefined ? [] : { line, problem: failure.problem };
+    });
+    const rightly = labels.filter((bad) => bad !== (rule.verdict === 'approve')).length;
+    return {
+      ...rule,
+      fired: labels.length,
+      rightly,
+      failed: failures.length,
+      ...(failures[0] && { firstFailure: failures[0] }),
+    };
+  });
+}
+
+export function showRules(terminal: Terminal, rules: readonly RuleFigures[], records: number): void {
+  const cells = rules.map(({ name, when, verdict, fired, rightly, failed }) => [
+    harmless(`${name}: ${shorten(when.replace(/\s+/g, ' '), MAX_SHOWN_CONDITION)}`),
+    verdict,
+    `${fired} (${percent(fired / records)})`,
+    fired === 0 ? '' : `${rightly} (${percent(rightly / fired)})`,
+    String(failed),
+  ]);
+  for (const line of fittingTable(['rule', 'verdict', 'fires', 'rightly', 'fails'], cells, terminal.width))
+    terminal.line(line);
+  for (const { name, failed, firstFailure: first } of rules) {
+    if (first === undefined) continue;
+    const text = `The rule ${name} fails on ${plural(failed, 'record')}, which no member approves. In line ${first.line}, ${first.problem}`;
+    terminal.line(terminal.paint('yellow', harmless(`${text}.`)));
+  }
+  terminal.line();
+}

@@ -1,0 +1,81 @@
+/** Reads one column of a table as the entries of a list. */
+import { ListPacker, type PackedList } from '../../agent/rules/entry-list.ts';
+import { MAX_LIST_BYTES, MAX_LIST_ENTRIES } from '../../agent/rules/limits.ts';
+import { isPqError } from '../../errors.ts';
+import { UsageError } from '../exit.ts';
+import { extentOf, type GridRow } from './grid.ts';
+import { errorOf, listed, quoted } from './problem.ts';
+import { valueIn } from './row.ts';
+import { openTable, type Table } from './table.ts';
+
+interface ListFile {
+  readonly file: string;
+  readonly column?: string | undefined;
+  readonly sheet?: string | undefined;
+  /** Names that its column may have: that of the list, and those of the fields that rules look up. */
+  readonly names: readonly string[];
+}
+
+const USUAL_HEADER =
+  /^(?:[a-z]+[ _-]?)?(?:id|name|number|account|iban|card|customer|terminal|merchant|payee|country|code|domain|address|e-?mail|entry|value)s?$/i;
+/** The columns of a file without a header. Its rows may end with a delimiter. */
+const [ENTRIES, REST] = ['entries', 'rest'];
+
+/**
+ * A single column may lack a header. A lost entry does more harm than an extra one, so the first row is an entry unless it is a known name.
+ * Throws `CONFIG_LIST`, and the errors of reading a table.
+ */
+export async function readListFile(source: ListFile): Promise<{ packed: PackedList; notes: string[] }> {
+  const { file, column, sheet, names } = source;
+  const isKnown = (name: string): boolean => names.some((each) => each.toLowerCase() === name.toLowerCase());
+  const isHeader = (name: string): boolean => column !== undefined || isKnown(name) || USUAL_HEADER.test(name);
+  const packer = new ListPacker();
+  let isCsv = false;
+  let firstEntry: string | undefined;
+  const applies = (rows: readonly GridRow[]): boolean => {
+    isCsv = true;
+    const first = String(rows[0]!.cells[0]);
+    if (rows.every((row) => extentOf(row) === 1) && !isHeader(first)) firstEntry = first;
+    return firstEntry !== undefined;
+  };
+  let table: Table;
+  try {
+    const limits = { bytes: MAX_LIST_BYTES, rows: MAX_LIST_ENTRIES };
+    const headless = { names: [ENTRIES, REST], applies };
+    table = await openTable(file, { expects: () => 'text', limits, headless, ...(sheet && { sheet }) });
+  } catch (error) {
+    if (!isPqError(error, 'RECORD_NONE')) throw error;
+    if (isCsv) return { packed: packer.pack(), notes: ['It has only a header, so the list is empty.'] };
+    // A file without a header may be a copy that has only begun.
+    throw new UsageError(
+      'CONFIG_LIST',
+      'It has no entries. For an empty list, write a CSV file with the one line "id".',
+    );
+  }
+  const isHeadless = firstEntry !== undefined;
+  const chosen = isHeadless ? ENTRIES : columnOf(table, column, isKnown);
+  if (!isCsv && table.columns.length === 1 && table.columns[0]!.column > 0 && !isHeader(chosen)) {
+    firstEntry = chosen;
+    packer.add(chosen, 'The first row');
+  }
+  for await (const row of table.rows()) {
+    const problem = row.problems.find(({ field }) => field === null || field === chosen);
+    if (problem !== undefined) throw errorOf(problem);
+    if (isHeadless && REST in row.data)
+      throw new UsageError('CONFIG_LIST', `Line ${row.line} has two cells: put its entry in quotes.`);
+    packer.add(valueIn(row, chosen) ?? '', `Line ${row.line}`);
+  }
+  if (firstEntry === undefined || /^\S*[\d@.]\S*$/.test(firstEntry))
+    return { packed: packer.pack(), notes: [...table.notes] };
+  const note = `Its first row, ${quoted(firstEntry)}, counts as an entry. If it is a header, write {file: FILE, column: NAME}.`;
+  return { packed: packer.pack(), notes: [...table.notes, note] };
+}
+
+function columnOf(table: Table, named: string | undefined, isKnown: (name: string) => boolean): string {
+  if (named !== undefined) table.require(named);
+  const all = table.columns.map(({ name }) => name);
+  const [only, other] = all.length === 1 ? all : all.filter((name) => (named ? name === named : isKnown(name)));
+  if (only !== undefined && other === undefined) return only;
+  const message = `It has the columns ${listed(all)}. Name the one with the entries: {file: FILE, column: NAME}.`;
+  throw new UsageError('CONFIG_LIST', message);
+}

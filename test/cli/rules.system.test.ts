@@ -1,0 +1,92 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+import { PATIENCE, Running } from './running.ts';
+
+const RULES = `lists: {blocked: blocked.csv}
+rules:
+  card:
+    - {when: payee in blocked, verdict: reject, reason: The payee is blocked.}
+    - {when: 2 * amount > 200, verdict: review, name: large}
+    - {otherwise: approve}
+`;
+
+function workspace() {
+  const folder = temporaryDirectory();
+  const pq = async (line: string) => {
+    const running = new Running(line.split(' '), folder);
+    return { code: await running.code(), output: running.output };
+  };
+  const write = (name: string, text: string) => writeFileSync(join(folder, name), text);
+  write('blocked.csv', 'payee\n4711\n');
+  write('cards.csv', 'payee,amount,fraud\n4711,5,1\n4711,5,0\n1,100.5,1\n1,5,0\n2,5,1\n3,,0\n');
+  return { folder, pq, write };
+}
+
+test(
+  'a validator reloads rules and lists together, and explains a vote by the rules that cast it',
+  PATIENCE,
+  async () => {
+    const { folder, pq, write } = workspace();
+    const [port, api] = await freePorts(2);
+    vi.stubEnv('PQ_PASSWORD', 'correct horse');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const propose = async (payee: number, amount = 1) => {
+      const body = JSON.stringify({ record: { kind: 'card', data: { payee, amount } }, wait: '30s' });
+      const headers = { 'content-type': 'application/json' };
+      return (await fetch(`http://127.0.0.1:${api}/pq.v1.Decisions/Propose`, { method: 'POST', headers, body })).json();
+    };
+    await pq(`init --home a --name a --address 127.0.0.1:${port}`);
+    await pq('genesis create --chain rules a/validator.json');
+    write('a/config.yaml', `api: ${api}\n${RULES.replace('in blocked', 'in blokced')}`);
+    expect((await pq('doctor --home a')).output).toMatch(/wrong +rules and lists: The rule card.1 .*blokced/);
+    const config = `api: ${api}\nreview: {card: {}}\n`;
+    write('a/config.yaml', config + RULES);
+    const node = new Running('start --home a --genesis genesis.json'.split(' '), folder);
+    onTestFinished(() => node.stop());
+    await node.says(/STARTED/);
+    const [blocked, large] = [await propose(4711), await propose(1, 500)];
+    expect([blocked.decision, large.review.state, (await propose(8)).decision]).toEqual([
+      'REJECTED',
+      'OPEN',
+      'APPROVED',
+    ]);
+    write('one.csv', 'payee,amount\n4711,7\n');
+    await pq('propose one.csv --kind card --home a --reasons --out out.csv');
+    expect(readFileSync(join(folder, 'out.csv'), 'utf8')).toContain('The payee is blocked.');
+
+    write('blocked.csv', 'payee\n8\n');
+    write('a/config.yaml', `${config}${RULES}models: [gone.json]\n`);
+    expect(await pq('model reload --home a')).toMatchObject({ code: 2 });
+    expect((await propose(8)).decision).toBe('APPROVED');
+    write('a/config.yaml', config + RULES.replace('amount', 'amuont'));
+    expect(await pq('model reload --home a')).toEqual({ code: 2, output: expect.stringContaining('amuont') });
+    write('a/config.yaml', config + RULES.replace('The payee is blocked.', 'New.').replace('> 200', '> 9000'));
+    expect((await pq('model reload --home a')).output).toContain('3 rules, the list blocked (1 entry)');
+    expect([(await propose(8)).decision, (await propose(4711)).decision]).toEqual(['REJECTED', 'APPROVED']);
+    expect((await pq(`explain ${blocked.id} --home a`)).output).toContain(
+      'rule card.1 (payee in blocked): REJECT: The payee is blocked.',
+    );
+    expect((await pq(`review show ${large.id} --home a`)).output).toContain('rule large (2 * amount > 200): REVIEW');
+  },
+);
+
+test('a rehearsal counts how often each rule fires, rightly fires and fails', PATIENCE, async () => {
+  const { folder, pq, write } = workspace();
+  write('rules.yaml', RULES);
+  const { code, output } = await pq('rehearse cards.csv --rules rules.yaml --json out.json --out out.csv');
+  expect([code, output]).toEqual([0, expect.stringMatching(/In line 7, amount is missing/)]);
+  expect(JSON.parse(readFileSync(join(folder, 'out.json'), 'utf8')).rules).toMatchObject([
+    { name: 'card.1', fired: 2, rightly: 1, failed: 0 },
+    { name: 'large', fired: 1, rightly: 1, failed: 1 },
+    { name: 'card.3', fired: 2, rightly: 1, failed: 0 },
+  ]);
+  expect(
+    readFileSync(join(folder, 'out.csv'), 'utf8')
+      .match(/[A-Z]+$/gm)!
+      .join(' '),
+  ).toBe('REJECTED REJECTED EXPIRED APPROVED APPROVED EXPIRED');
+  expect(await pq('rehearse cards.csv --rules rules.yaml --pooled')).toMatchObject({ code: 2 });
+});

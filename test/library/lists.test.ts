@@ -1,0 +1,60 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { expect, test } from 'vitest';
+import { EntryList } from '../../src/agent/rules/entry-list.ts';
+import { readListFile } from '../../src/cli/table/list-file.ts';
+import { loadList } from '../../src/library/lists.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+
+function fileOf(content: string | Uint8Array): string {
+  const file = join(temporaryDirectory(), 'list.csv');
+  writeFileSync(file, content);
+  return file;
+}
+
+const read = (content: string | Uint8Array, column?: string) =>
+  readListFile({ file: fileOf(content), column, names: ['blocked', 'Empfänger'] });
+
+test.each<[string, string | Uint8Array, string?]>([
+  ['a usual header', 'Account Number\n007\nNA\nMüller\n'],
+  ['the name of the field', 'empfänger\n007\nNA\nMüller\n'],
+  ['a named header', 'Konto\n007\nNA\nMüller\n', 'Konto'],
+  ['no header', '007\nNA\nMüller'],
+  ['no header, and a word first', 'Müller\nNA\n007'],
+  ['gaps, quotes and repeats', '\ufeffid\r\n\r\n"007"\r\n NA \r\nMüller\r\n007\r\n'],
+  ['several columns', 'since;Empfänger\n2020;007\n2021;NA\n2022;Müller\n2023;\n'],
+  ['a named column', 'Empfänger,to.id\na,007\nb,NA\nc,Müller\n', 'to.id'],
+  ['wide digits, and a delimiter after each entry', '００７,\nNA,\nMüller,\n'],
+  ['UTF-16', Buffer.from('\ufeff007\nNA\nMüller', 'utf16le')],
+  ['gzip', gzipSync('007\nNA\nMüller')],
+  ['JSON', '[{"x":"007"},{"x":"NA"},{"x":"Müller"}]'],
+])('a list file with %s has the right entries', async (_, content, column) => {
+  const expected = await loadList('blocked', ['007', 'NA', 'Müller'], [], []);
+  expect((await read(content, column)).packed.sha256).toBe(expected.sha256);
+});
+
+test('a file of one line is one entry, or an empty list if the line is a header', async () => {
+  expect(new EntryList((await read('4711')).packed).has(4711)).toBe(true);
+  expect(new EntryList((await read('id\n')).packed).size).toBe(0);
+});
+
+test.each([
+  ['', 'empty list'],
+  ['a,b\n1,2\n', 'column: NAME'],
+  ['id\n1\n4.11111E+15\n', 'Line 3 is 4.11111E+15'],
+  ['id\n1\n"2\n3"\n', 'line break'],
+  ['name\nAnn\nDoe, John\nBob\n', 'line 3'],
+  [`id\n${'x'.repeat(300)}\n`, '256 characters'],
+])('a doubtful list file is refused (case %#)', async (content, advice) => {
+  await expect(read(content)).rejects.toThrow(advice);
+});
+
+test('a thread reads a long list, in which every entry is found, and no other', async () => {
+  const entryOf = (i: number): string => `${['é', '😀', '\uffee', 'a'][i % 4]}${i}`;
+  const file = fileOf(Array.from({ length: 20_000 }, (_, i) => entryOf(3 * i)).join('\n'));
+  const list = await loadList('blocked', file, [], []);
+  const wrong = Array.from({ length: 60_000 }, (_, i) => i).filter((i) => list.has(entryOf(i)) !== (i % 3 === 0));
+  expect(wrong).toEqual([]);
+  await expect(loadList('blocked', `${file}.gone`, [], [])).rejects.toMatchObject({ code: 'CONFIG_LIST' });
+});
