@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/launch.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { holdTestnetPorts } from '../support/testnet-ports.ts';
 import { PATIENCE, Running } from './running.ts';
 
 const RULES = `lists: {blocked: blocked.csv}
@@ -89,4 +90,25 @@ test('a rehearsal counts how often each rule fires, rightly fires and fails', PA
       .join(' '),
   ).toBe('REJECTED REJECTED EXPIRED APPROVED APPROVED EXPIRED');
   expect(await pq('rehearse cards.csv --rules rules.yaml --pooled')).toMatchObject({ code: 2 });
+});
+
+test('pq testnet decides by rules over windows as the rehearsal does', PATIENCE, async () => {
+  const { folder, pq, write } = workspace();
+  const windows = { paid_1h: { by: 'payee', over: '1h', value: 'count' } };
+  write('windows.json', JSON.stringify({ kind: 'card', time: 'time', windows }));
+  write('rules.yaml', RULES.replace('2 * amount > 200, verdict: review', 'paid_1h > 2, verdict: reject'));
+  const rows = [4711, 1, 1, 1, 2].map((payee, i) => `${payee},2020-01-01T10:0${i}:00,0,${i % 3 === 0 ? 1 : 0}`);
+  write('cards.csv', ['payee,time,paid_1h,fraud', ...rows].join('\n'));
+  const decisionsIn = (file: string) =>
+    readFileSync(join(folder, file), 'utf8')
+      .match(/APPROVED|REJECTED|EXPIRED/g)!
+      .join(' ');
+  const options = '--rules rules.yaml --windows windows.json';
+  expect(await pq(`rehearse cards.csv ${options} --out rehearsed.csv`)).toMatchObject({ code: 0 });
+  expect(decisionsIn('rehearsed.csv')).toBe('REJECTED APPROVED APPROVED REJECTED APPROVED');
+  await holdTestnetPorts();
+  onTestFinished(async () => void (await pq('testnet stop')));
+  expect(await pq(`testnet start --validators 1 ${options}`)).toMatchObject({ code: 0 });
+  await pq('propose cards.csv --kind card --out decided.csv');
+  expect(decisionsIn('decided.csv')).toBe(decisionsIn('rehearsed.csv'));
 });

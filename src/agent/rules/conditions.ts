@@ -108,7 +108,9 @@ function parsed(when: string): Expr {
 /** An error is a value in CEL. It spoils a result only if that depends on it: `false && error` is false. */
 function readerOf({ path, isTest }: FieldUse): (data: ProposalData['data']) => CelInput {
   const steps = path.split('.');
-  const missing = celError(`${path} is missing. If records may lack it, write has(${spelt(path)}) && …`);
+  const missing = celError(
+    `${path} is missing. If the rule should ignore such records, test has(${spelt(path)}) first`,
+  );
   return (data) => {
     const outer = steps.length > 1 ? valueAt(data, steps.slice(0, 1)) : undefined;
     const value = outer instanceof Unusable ? outer : valueAt(data, steps);
