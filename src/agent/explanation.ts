@@ -13,7 +13,7 @@ import { type Policy, thresholdsIn } from './policy.ts';
 import { type Contribution, exactContributions, replacedContributions, type Subject } from './reasons/contributions.ts';
 import { Basis, type Grounds, groundsOf, type Score } from './reasons/grounds.ts';
 import { type Data, plainName } from './reasons/leaves.ts';
-import type { Wording } from './reasons/reason-card.ts';
+import type { ReasonCard, Wording } from './reasons/reason-card.ts';
 import { References } from './reasons/reference.ts';
 import type { Thresholds } from './thresholds.ts';
 import { voteOn } from './vote.ts';
@@ -172,9 +172,13 @@ async function contributionsOf(
   const parts = await measure(model, explained, now, budget, notes);
   if (parts === null) return unknown('The models are too slow to try each field.');
   if (parts === undefined) return unknown('There is no approved record to compare the fields with.');
-  const wordings = model.reasonCard?.wordings ?? new Map<string, Wording>();
+  const wordings: ReasonCard['wordings'] = model.reasonCard?.wordings ?? new Map();
   const plain = new Map(Array.from(wordings, ([field, wording]) => [plainName(field), wording]));
-  return parts.map((part) => ({ ...part, ...(wordings.get(part.field) ?? plain.get(plainName(part.field))) }));
+  return parts.map((part) => {
+    const { absent, ...present } = wordings.get(part.field) ?? plain.get(plainName(part.field)) ?? {};
+    // "Your income is too low" is false for a record without an income.
+    return { ...part, ...(part.value === undefined ? absent : present) };
+  });
 }
 
 /** Null when the time is up, and undefined without a reference. */

@@ -16,7 +16,7 @@ import { brierOfCard, parseCard, parseJson } from './onnx/card.ts';
 import { sha256 } from './onnx/parse.ts';
 import { readBounded } from './onnx/read-bounded.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
-import { type ReasonCard, reasonCardOf } from './reasons/reason-card.ts';
+import { type ReasonCard, reasonCardOf, requireWorded } from './reasons/reason-card.ts';
 import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import { fitNetwork, type TrainingOptions } from './training/fit.ts';
 import type { LabelledRecord } from './training/labelled-records.ts';
@@ -71,6 +71,7 @@ export class NeuralModel implements Model {
     this.#bytes = bytes;
     this.#numeric = new NumericInput(card, LARGEST_INPUT);
     this.input = card.input!;
+    requireWorded(this.reasonCard, this.reader.fields, this.input);
     this.layers = checkLayers(card.facts.layers, this.#numeric.width);
     this.#network = loadKernels().createNetwork({
       inputs: this.#numeric.width,

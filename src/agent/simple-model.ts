@@ -14,7 +14,7 @@ import { brierOfCard, parseCard, parseJson } from './onnx/card.ts';
 import { sha256 } from './onnx/parse.ts';
 import { readBounded } from './onnx/read-bounded.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
-import { type ReasonCard, reasonCardOf } from './reasons/reason-card.ts';
+import { type ReasonCard, reasonCardOf, requireWorded } from './reasons/reason-card.ts';
 import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import { fitNetwork, type TrainingMetrics, type TrainingOptions } from './training/fit.ts';
 import type { LabelledRecord } from './training/labelled-records.ts';
@@ -71,6 +71,7 @@ export class SimpleModel implements Model {
     this.#bytes = bytes;
     this.#numeric = new NumericInput(card);
     this.input = card.input!;
+    requireWorded(this.reasonCard, this.reader.fields, this.input);
     this.#weights = numbersOf(weights, 'weights', this.#numeric.width);
     if (typeof bias !== 'number' || !Number.isFinite(bias))
       throw new PqError('MODEL_CARD', '"bias" of a SimpleModel must be a finite number.', { bias });

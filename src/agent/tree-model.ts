@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isPqError, PqError } from '../errors.ts';
 import type { Budget } from './budget.ts';
+import { calibrate } from './calibration.ts';
 import { exampleOr } from './example-file.ts';
 import type { Extractor } from './features/extractor.ts';
 import { FieldReader } from './features/fields.ts';
@@ -18,7 +19,7 @@ import type { OnnxModelOptions } from './onnx-model.ts';
 import type { ModelPool } from './processes/pool.ts';
 import { startSharedPool } from './processes/shared-pool.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
-import { type ReasonCard, reasonCardOf } from './reasons/reason-card.ts';
+import { type ReasonCard, reasonCardOf, requireWorded } from './reasons/reason-card.ts';
 import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import type { TrainedTrees } from './trees/trained.ts';
 import { readTrees } from './trees/tree-file.ts';
@@ -93,6 +94,11 @@ export class TreeModel implements Model {
     const { fields, refusal } = this.#scorer.extractor;
     const isSpaced = trained.library === 'LightGBM' && card.input === undefined;
     this.#reader = new (isSpaced ? SpacedNameReader : FieldReader)(fields, refusal);
+    requireWorded(
+      this.reasonCard,
+      this.input.flatMap((_, column) => this.#scorer.pathsOf(column)).map((path) => ({ path })),
+      this.input,
+    );
   }
 
   /**
@@ -165,13 +171,20 @@ export class TreeModel implements Model {
     const { roots, lefts } = this.plan.ensemble;
     const treesPerTurn = Math.ceil((NODES_PER_TURN * roots.length) / lefts.length);
     const sums = new Float64Array(this.input.length);
+    // A calibration may fall, if class 1 means "approve".
+    const [low, high] = [0.001, 0.999].map((p) => calibrate(this.plan.calibration, 'probability', p));
+    const sign = high! < low! ? -1 : 1;
     for (let from = 0; from < roots.length; from += treesPerTurn) {
       await nextTurn();
       if (signal.aborted || performance.now() > untilMs) return null;
       const some = this.#scorer.contributions([row], roots.subarray(from, from + treesPerTurn));
       for (const [column, effect] of some.entries()) sums[column]! += effect;
     }
-    return this.input.map((name, column) => ({ name, paths: this.#scorer.pathsOf(column), effect: sums[column]! }));
+    return this.input.map((name, column) => ({
+      name,
+      paths: this.#scorer.pathsOf(column),
+      effect: sign * sums[column]!,
+    }));
   }
 
   expectedMs(waiting: ReadonlyMap<number, number>, owner: number): number {

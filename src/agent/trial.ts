@@ -11,13 +11,15 @@ import { leafAt, leavesOf } from './reasons/leaves.ts';
 export const TRIAL_RECORDS = 100;
 
 /**
- * Throws `MODEL_UNREADABLE` if a new model can read none of the records that one of the `old` ones can read. Returns warnings: about a model
+ * Throws `MODEL_CARD_GONE` if a model has lost its card, which may have reversed its classes. Throws `MODEL_UNREADABLE` if a new model can read none of the records that one of the `old` ones can read. Returns warnings: about a model
  * that reads none of its records, as the old ones, and about fields that no record has.
  */
 export function tryModels(added: readonly Model[], old: readonly Model[], recent: readonly ProposalData[]): string[] {
   return added.flatMap((model) => {
     const { name, reader } = model;
-    const items = recent.filter((item) => isFor(model, added, item));
+    if (model.source?.card === undefined && old.some((each) => each.name === name && each.source?.card !== undefined))
+      throw new PqError('MODEL_CARD_GONE', `The model ${name} had a card, and has none now: put it back.`, { name });
+    const items = recent.filter((item) => !item.kind.startsWith('pq.') && isFor(model, added, item));
     if (reader === undefined || items.length === 0) return [];
     const records = items.length === 1 ? 'the only recent record' : `any of the ${items.length} recent records`;
     if (items.every((item) => reader.missing(item).length > 0)) {

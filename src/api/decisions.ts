@@ -204,11 +204,25 @@ export class DecisionsService {
     const visibility = this.#visibilityOf(caller);
     // Reasons quote the record. Without the role `read`, a reviewer sees only the records that have a case.
     if (!caller.roles.includes('read')) await this.#service().reviews.show(id.toLowerCase(), false, visibility);
-    const { verdict, vote, changed, p, thresholds, models, modules, fields, contributions, notes, period, windows } =
-      await this.#service().reasons.explain(id, visibility);
+    const {
+      verdict,
+      vote,
+      changed,
+      p,
+      thresholds,
+      models,
+      modules,
+      fields,
+      contributions,
+      notes,
+      period,
+      windows,
+      unrecorded = false,
+    } = await this.#service().reasons.explain(id, visibility);
     const shown = (note: string): string => withoutFolders(note, { models: models.map(({ name }) => name) });
     return {
       ...{ verdict: VERDICTS[verdict], changed, ...thresholds, fields: [...fields], notes: notes.map(shown) },
+      unrecorded,
       contributions: [...contributions],
       ...(windows && { windows: windowMessagesOf(windows) }),
       ...(period && { policy: policyMessageOf(period) }),

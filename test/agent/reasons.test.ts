@@ -28,6 +28,55 @@ describe('the fields of an explanation', () => {
     ]);
   });
 
+  test('an absent field gets only the wording that the card has for its absence', async () => {
+    const codeOf = async (income) => {
+      const agent = agentOf(linear(['default(income, 0)'], [-1], { reasons: { income }, reference: { income: 5 } }));
+      const both = await Promise.all([{}, { income: 1 }].map((data) => agent.explain(loan(data))));
+      return both.map(({ fields }) => fields[0].code);
+    };
+    expect(await codeOf({ code: 'LOW' })).toEqual([undefined, 'LOW']);
+    expect(await codeOf({ code: 'LOW', absent: { code: 'NONE' } })).toEqual(['NONE', 'LOW']);
+  });
+
+  test('a calibration that falls reverses the contributions of trees', async () => {
+    const effectBy = async (a) => {
+      const agent = agentOf();
+      await agent.loadModel(join(TREES, 'model.txt'), {
+        card: { facts: {}, calibration: { method: 'platt', a, b: 0 } },
+      });
+      return (await agent.explain(loan({ 'Loan Amount': 500 }))).fields[0].effect;
+    };
+    expect(await effectBy(-1)).toBe(-(await effectBy(1)));
+  });
+
+  test.each([{ threshold: {} }, { rejectAbove: 0.1 }, { Reasons: {} }, { reasons: { dayz: { code: 'R1' } } }])(
+    'trees with the card %j are refused',
+    async (facts) => {
+      await expect(agentOf().loadModel(join(TREES, 'model.txt'), { card: { facts } })).rejects.toMatchObject({
+        code: 'MODEL_CARD',
+      });
+    },
+  );
+
+  test('a model abstains on a record that has an optional field with other capitals', async () => {
+    const agent = agentOf(linear(['default(amount, 0)', 'x'], [1, -1]));
+    const verdictOn = async (data) => (await agent.validateProposal(loan({ x: 9, ...data }))).verdict;
+    const records = [{}, { Amount: 48_000 }, { 'amount ': 48_000 }, { Amount: 48_000, amount: 1 }, { Amount: null }];
+    expect(await Promise.all(records.map(verdictOn))).toEqual(['approve', 'abstain', 'abstain', 'approve', 'approve']);
+  });
+
+  test('a category of trees is found without its outer blanks', async () => {
+    const file = join(temporaryDirectory(), 'model.txt');
+    writeFileSync(file, readFileSync(join(TREES, 'model.txt'), 'utf8').replace(/"(C\d+)"/g, '" $1  "'));
+    const model = await agentOf().loadModel(file);
+    const { rows } = JSON.parse(readFileSync(join(TREES, 'python.json'), 'utf8'));
+    const scores = await model.score(
+      rows.map(({ data }) => recordData(loan(data))),
+      60_000,
+    );
+    expect([...scores]).toEqual(rows.map(({ p }) => expect.closeTo(p, 6)));
+  });
+
   test('a field inside of an absent object is a reason', async () => {
     const agent = agentOf(linear(['default(applicant.risk, 5)'], [1]));
     const { fields } = await agent.explain(loan({}), [loan({ applicant: { risk: 1 } })]);
@@ -57,7 +106,7 @@ describe('the fields of an explanation', () => {
         const { effect = 0, absent, code } = contributions.find(({ field }) => [name, column].includes(field)) ?? {};
         expect(Math.abs(effect - expected[i])).toBeLessThan(1e-3);
         if (effect !== 0) expect(absent === true).toBe(!(name in data));
-        expect(code).toBe(i === 0 && effect > 0 ? 'R7' : undefined);
+        expect(code).toBe(i === 0 && effect > 0 && !absent ? 'R7' : undefined);
       }
     }
   });
@@ -145,6 +194,15 @@ describe('a trial of new models on recent records', () => {
     expect(() => tryModels([misspelt], old, recent)).toThrow(expect.objectContaining({ code: 'MODEL_UNREADABLE' }));
     expect(tryModels([misspelt], [], recent)).toEqual([expect.stringContaining('needs amuont')]);
     expect(tryModels([linear(['amuont'], [1], { kind: 'lease' })], old, recent)).toEqual([]);
+  });
+
+  test('a model that has lost its card is refused', async () => {
+    const file = join(TREES, 'model.txt');
+    const [had, has] = await Promise.all(
+      [{ card: { facts: {} } }, {}].map((options) => agentOf().loadModel(file, options)),
+    );
+    expect(() => tryModels([has], [had], [])).toThrow(expect.objectContaining({ code: 'MODEL_CARD_GONE' }));
+    expect(tryModels([had], [has], [])).toEqual([]);
   });
 
   test('an optional field that none of them has gives a warning', () => {

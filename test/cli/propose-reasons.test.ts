@@ -14,7 +14,7 @@ const TABLE = 'ref,debt,income,age\ngood,0,1,9\nbad,3,,2\nlisted,0,1,77\n';
 
 function agentOf(bias = 2) {
   const agent = new Agent();
-  const reasons = { income: { code: 'R01', text: '=No income, "sorry".' } };
+  const reasons = { income: { absent: { code: 'R01', text: '=No income, "sorry".' } } };
   const card = { kind: 'loan', reasons, reference: { debt: 0, income: 1, age: 1 } };
   agent.addModel(SimpleModel.of({ ...card, input: ['debt', 'present(income)', 'age'], weights: [1, -6, -0.1], bias }));
   agent.addModule('list', ({ data }) => ({

@@ -100,6 +100,28 @@ test('the tables, pq decision, pq review and pq verify show how each case has en
   expect((await pq(`review show ${open.id} --home alice --json`)).stdout).toContain('Forged\\n\\u001b[2J\\u202e');
 });
 
+test('a row that a review has rejected gets no reasons of the models', PATIENCE, async () => {
+  const { pq, table, no } = await ruledTable();
+  expect(await pq(`${PROPOSE} --reasons`)).toMatchObject({ code: 0 });
+  expect(table('out.csv')).toMatchObject([
+    {},
+    { reason1: 'score is 5' },
+    {},
+    { reason1: '', reasonsNote: expect.stringContaining('review') },
+    {},
+  ]);
+  expect((await pq(`explain ${no.id} --home alice`)).stdout).toContain('not the reasons of the ruling');
+});
+
+test('a finding does not replace a reported label', PATIENCE, async () => {
+  const { pq, client, folder, open } = await ruledTable();
+  expect(await pq(`report ${open.id} reject --home alice`)).toMatchObject({ code: 0 });
+  await client.answerReview(open.id, 'APPROVE');
+  await expect.poll(async () => (await client.get({ kind: 'loan', key: 'open' })).accepted, SOON).toBe(true);
+  writeFileSync(join(folder, 'open.csv'), 'key\nopen\n');
+  expect(JSON.parse((await pq('report open.csv --all reject --json --home alice')).stdout)).toMatchObject({ same: 1 });
+});
+
 test('a reconsidered case names the earlier ruling, and its row follows the new approval', PATIENCE, async () => {
   const { pq, table, client, no } = await ruledTable();
   const record = { kind: 'loan', key: 'no', data: { ref: 'no', score: 0 } };

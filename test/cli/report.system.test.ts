@@ -42,6 +42,7 @@ test('keys keep their zeros, unknown keys are listed, and a corrected label repl
   expect(await run(api, text, { key: 'order' })).toMatchObject({ new: 0, same: 4, unlabelled: 1, notFound: 1 });
   expect(await run(api, 'key\n7\n007\n', { all: 'reject' })).toMatchObject({ code: 0, corrected: 1, same: 1 });
   expect(await run(api, 'key\n7\n', { all: 'reject', kind: 'loan' })).toMatchObject({ code: 1, notFound: 1 });
+  await expect(run(api, 'key,label\n9,0\n', { all: 'reject' })).rejects.toMatchObject({ code: 'RECORD_ROWS' });
   expect(await labelled()).toBe(3);
 });
 

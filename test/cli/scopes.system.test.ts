@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { addApproval } from '../../src/cli/commands/committee-approve.ts';
@@ -53,8 +54,12 @@ test('clients keep their own records after new keys, also when these are made fr
   await succeeds('keys rotate --home d --to d2');
   // The new home gets these records from the old one at its first start.
   await send();
+  writeFileSync(join(folder, 'late.csv'), 'key\nnorth-1\n');
+  const report = async (home) => JSON.parse(await succeeds(`report late.csv --all reject --json --home ${home}`));
+  expect(await report('d')).toMatchObject({ new: 1 });
   await agreeTo('d2');
   await expectOwn();
+  expect(await report('d2')).toMatchObject({ same: 1 });
 
   await send();
   expect(await succeeds('backup --home d2 --out backup')).toContain('owners.bin');

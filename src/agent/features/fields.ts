@@ -1,6 +1,6 @@
 /** Reads the fields that a model needs from proposals, and says why a proposal cannot be read. */
 import type { ProposalData } from '../proposals.ts';
-import { converted, Unusable, valueAt, type Wanted } from './values.ts';
+import { converted, isAbsent, Unusable, valueAt, type Wanted } from './values.ts';
 
 /** One value that a model reads. */
 export interface Field {
@@ -26,6 +26,9 @@ export const WHOLE_RECORD = 'text()';
 
 /** Number of proposals without an optional field after which the operator is told. */
 const OPTIONAL_PATIENCE = 100;
+
+/** `Amount` in place of `amount` must not pass as a missing value. */
+const MISSPELT = new Unusable('is absent, but the record has this name with other capitals or with spaces');
 
 const ARTICLES: Readonly<Record<Wanted, string>> = { number: 'a number', text: 'a text', value: 'any value' };
 
@@ -59,6 +62,8 @@ export function fieldValue(item: ProposalData, path: string, steps: readonly str
 export class FieldReader {
   readonly fields: readonly Field[];
   readonly #refusal: Refusal | undefined;
+  readonly #paths: ReadonlySet<string>;
+  readonly #lowerPaths: readonly string[];
   readonly #steps: readonly (readonly string[])[];
   /** Fields of which no proposal has had a usable value yet, with the last problem of such a value. */
   readonly #unseen: Map<Field, string | undefined>;
@@ -72,6 +77,8 @@ export class FieldReader {
   constructor(fields: readonly Field[], refusal?: Refusal) {
     this.fields = fields;
     this.#refusal = refusal;
+    this.#paths = new Set(fields.map(({ path }) => path));
+    this.#lowerPaths = fields.map(({ path }) => path.toLowerCase());
     this.#steps = fields.map(({ path }) => path.split('.'));
     this.#unseen = new Map(fields.map((field) => [field, undefined]));
   }
@@ -153,11 +160,20 @@ export class FieldReader {
 
   #valuesOf(item: ProposalData): Row {
     const values: unknown[] = [];
+    let strangers: ReadonlySet<string> | undefined;
     for (let i = 0; i < this.fields.length; i++) {
-      const { path, wants, categories } = this.fields[i]!;
+      const { path, wants, categories, isOptional } = this.fields[i]!;
       const value = fieldValue(item, path, this.#steps[i]);
-      values.push(value === undefined ? undefined : converted(value, wants, categories));
+      if (value === undefined && isOptional) strangers ??= this.#strangersIn(item);
+      const absent = isOptional && strangers?.has(this.#lowerPaths[i]!) ? MISSPELT : undefined;
+      values.push(value === undefined ? absent : converted(value, wants, categories));
     }
     return values;
+  }
+
+  /** The fields of a record that have a value and that the model does not read, in lower case and without outer spaces. */
+  #strangersIn({ data }: ProposalData): Set<string> {
+    const names = Object.keys(data).filter((name) => !this.#paths.has(name) && !isAbsent(data[name]));
+    return new Set(names.map((name) => name.trim().toLowerCase()));
   }
 }

@@ -18,7 +18,7 @@ const SPELLINGS: Readonly<Record<string, RegExp>> = {
 };
 
 /** True if one letter is missing, added or wrong, or if two neighbours are swapped. */
-function isTypoOf(written: string, name: string): boolean {
+export function isTypoOf(written: string, name: string): boolean {
   const at = [...name].findIndex((letter, i) => letter !== written[i]);
   if (at < 0) return written.length === name.length + 1;
   const [rest, wanted] = [written.slice(at), name.slice(at)];

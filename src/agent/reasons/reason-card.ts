@@ -1,8 +1,9 @@
 /** The parts of a card that shape a model's reasons: `reasons` and `reference`. */
 
 import { PqError } from '../../errors.ts';
+import { type Field, WHOLE_RECORD } from '../features/fields.ts';
 import { isRecord } from '../onnx/card.ts';
-import type { Data } from './leaves.ts';
+import { type Data, plainName } from './leaves.ts';
 
 export const MAX_CODE_LENGTH = 32;
 export const MAX_SENTENCE_LENGTH = 200;
@@ -14,8 +15,8 @@ export interface Wording {
 }
 
 export interface ReasonCard {
-  /** By the name of the field. */
-  readonly wordings: ReadonlyMap<string, Wording>;
+  /** By the name of the field. `absent`: the wording for a record that lacks it. */
+  readonly wordings: ReadonlyMap<string, Wording & { readonly absent?: Wording }>;
   /** The record that reasons are measured against, in place of one made from approved records. */
   readonly reference: Data | undefined;
 }
@@ -23,11 +24,33 @@ export interface ReasonCard {
 /** Older cards may use both names for notes. So only an object counts, and for `reasons` only one of objects. Throws `MODEL_CARD`. */
 export function reasonCardOf({ reasons, reference }: Readonly<Record<string, unknown>>): ReasonCard {
   const entries = Object.entries(isRecord(reasons) ? reasons : {});
-  const isMeant = entries.some(([, entry]) => isRecord(entry) && ('code' in entry || 'text' in entry));
+  const isMeant = entries.some(
+    ([, entry]) => isRecord(entry) && ('code' in entry || 'text' in entry || 'absent' in entry),
+  );
   return {
-    wordings: new Map(isMeant ? entries.map(([field, entry]) => [field, wordingOf(field, entry)]) : []),
+    wordings: new Map(isMeant ? entries.map(([field, entry]) => [field, wordingsOf(field, entry)]) : []),
     reference: isRecord(reference) ? reference : undefined,
   };
+}
+
+/** Throws `MODEL_CARD` if the card gives a wording to a field that the model does not read. `features`: its features by name. */
+export function requireWorded(
+  { wordings }: ReasonCard,
+  fields: readonly Pick<Field, 'path'>[],
+  features: unknown,
+): void {
+  const names = [...fields.map(({ path }) => path), ...(Array.isArray(features) ? features : [])];
+  if (fields.some(({ path }) => path === WHOLE_RECORD)) return;
+  const unknown = [...wordings.keys()].find((field) => !names.some((name) => plainName(name) === plainName(field)));
+  if (unknown === undefined) return;
+  const message = `The card's "reasons" name ${JSON.stringify(unknown)}, which the model does not read: check the spelling.`;
+  throw new PqError('MODEL_CARD', message, { field: 'reasons' });
+}
+
+function wordingsOf(field: string, entry: unknown): Wording & { readonly absent?: Wording } {
+  if (!isRecord(entry) || entry.absent === undefined) return wordingOf(field, entry);
+  const { absent, ...present } = entry;
+  return { ...wordingOf(field, present), absent: wordingOf(field, absent) };
 }
 
 function wordingOf(field: string, entry: unknown): Wording {

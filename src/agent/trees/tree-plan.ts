@@ -3,13 +3,13 @@ import { PqError } from '../../errors.ts';
 import { withoutSpaces } from '../features/spaced-names.ts';
 import { isTransformation } from '../features/transformations.ts';
 import { type Card, isRecord } from '../onnx/card.ts';
-import { findMistakes } from '../onnx/card-mistakes.ts';
+import { findMistakes, isTypoOf } from '../onnx/card-mistakes.ts';
 import { categoriesIn, type TrainedTrees } from './trained.ts';
 import type { TreeColumn, TreePlan } from './tree-scorer.ts';
 
 /** Throws `MODEL_CARD` for a card that does not fit, and `MODEL_NO_CARD` if the file needs a card that says more. */
 export function treePlanOf(trained: TrainedTrees, card: Card): TreePlan {
-  const { mistakes } = findMistakes(card);
+  const mistakes = [...findMistakes(card).mistakes, ...misspeltFacts(card)];
   if (mistakes.length > 0) throw new PqError('MODEL_CARD', mistakes.join(' '), { mistakes });
   return {
     ensemble: trained.ensemble,
@@ -18,6 +18,19 @@ export function treePlanOf(trained: TrainedTrees, card: Card): TreePlan {
     sign: signOf(card),
     calibration: card.calibration ?? { method: 'none' },
   };
+}
+
+/** A card may have fields for people, so only a name that is nearly one of these is a mistake. */
+function misspeltFacts({ facts }: Card): string[] {
+  return Object.keys(facts).flatMap((written) => {
+    const letters = written.toLowerCase().replace(/[^a-z]/g, '');
+    const isPair = /^(approvebelow|rejectabove)$/.test(letters);
+    const meant = ['thresholds', 'reasons', 'reference', 'categories'].find(
+      (name) => (isPair && name === 'thresholds') || letters === name || isTypoOf(letters, name),
+    );
+    if (meant === undefined || meant === written || written === 'references') return [];
+    return [`The card's ${JSON.stringify(written)} is not read: write it ${isPair ? 'inside of' : 'as'} "${meant}".`];
+  });
 }
 
 function signOf({ output: { rejectClasses = [1], ...others } = {} }: Card): 1 | -1 {

@@ -121,10 +121,13 @@ function featureOf({ name, isFeature, categories }: TreeColumn, takesUnknown: bo
   const areTexts = !isFeature && categories.some((category) => typeof category === 'string');
   const known = areTexts ? categories.map(String) : categories;
   const codes = new Map<unknown, number>(known.map((category, code) => [category, code]));
+  // The cells of a table lose their outer blanks, which a column of fixed width gives to its categories.
+  for (const [trimmed, alike] of areTexts ? Map.groupBy(known as string[], (text) => text.trim()) : [])
+    if (alike.length === 1) codes.set(trimmed, codes.get(alike[0])!);
   const unknown = takesUnknown ? Number.NaN : new Unusable('is a category that the model was not trained on');
   return {
     fields: areTexts
-      ? [{ path: name, wants: 'text', isOptional: true, categories: known as string[] }]
+      ? [{ path: name, wants: 'text', isOptional: true, categories: [...codes.keys()] as string[] }]
       : feature.fields,
     valueOf: (values) => {
       const value = feature.valueOf(values);

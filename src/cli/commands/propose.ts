@@ -6,6 +6,7 @@ import { ANY_KIND, judgesOf } from '../../agent/proposals.ts';
 import { isPqError } from '../../errors.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
+import { checkCells } from '../model/cells.ts';
 import { allowMissingOption, fieldsWithoutColumn, requireColumns } from '../model/columns.ts';
 import { DEFAULT_KIND, DEFAULT_LABEL, readingFor } from '../model/records.ts';
 import { integer } from '../options.ts';
@@ -169,11 +170,17 @@ async function readRecords(
       `The column ${likelyLabel} is sent to all members. If it holds known answers, --label ${likelyLabel} leaves it out.`,
     );
   const hasKinds = table.envelopeNames.includes('kind');
-  const checkColumns = (judged: readonly (string | undefined)[]): void => {
-    const judges = fieldsOf(judged.flatMap((each) => [...own(each), ...told(each)]));
-    for (const note of requireColumns(table, judges, { ...options, label: unsent })) say(note);
+  const checkColumns = async (judged: readonly (string | undefined)[]): Promise<void> => {
+    const all = judged.flatMap((each) => [...own(each), ...told(each)]);
+    const fits = ({ fields }: Reading): boolean =>
+      fieldsWithoutColumn(table, fields).every(({ isOptional }) => isOptional);
+    // A model for every kind does not apply to records that lack its fields.
+    const judges = fieldsOf(all.some(fits) ? all.filter((model) => model.kind !== ANY_KIND || fits(model)) : all);
+    const checked = { ...options, label: unsent };
+    for (const note of requireColumns(table, judges, checked)) say(note);
+    for (const note of await checkCells(table, judges, checked, judged.length === 1)) say(note);
   };
-  if (!hasKinds) checkColumns([kind]);
+  if (!hasKinds) await checkColumns([kind]);
   // A model without a card judges every kind, so any name will do if it has its fields.
   const isAnyKind =
     kinds.size === 0 && read.some((fields) => fieldsWithoutColumn(table, fields).every(({ isOptional }) => isOptional));
@@ -189,7 +196,7 @@ async function readRecords(
     label: unsent,
   });
   for (const note of await records.check(say)) say(note);
-  if (hasKinds) checkColumns([...records.kinds]);
+  if (hasKinds) await checkColumns([...records.kinds]);
   return records;
 }
 

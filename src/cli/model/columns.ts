@@ -29,7 +29,7 @@ export function namesOfColumn(column: string): string[] {
   return [column, exportedName(column), withoutSpaces(column)];
 }
 
-function fills(column: string, { path, spelling }: Field): boolean {
+export function fills(column: string, { path, spelling }: Field): boolean {
   const spelt = spelling === undefined ? column : { exported: exportedName, withoutSpaces }[spelling]?.(column);
   return column === path || spelt === path || column.startsWith(`${path}.`);
 }
@@ -53,14 +53,18 @@ function lacksOf(table: Table, models: Models, options: ColumnOptions): Record<'
 const columnsText = ({ name, columns }: Table): string =>
   `The columns of ${name} are: ${listed(columns.map((column) => column.name))}`;
 
-const unnoticedText = (paths: readonly string[]): string =>
-  `No column is called ${listed(paths)}, which a model reads and takes as missing.`;
+function unnoticedText(paths: readonly string[], { label = '' }: ColumnOptions): string {
+  const taken = paths.includes(label)
+    ? ` A column ${label} counts as the label, unless --label names another one.`
+    : '';
+  return `No column is called ${listed(paths)}, which a model reads and takes as missing.${taken}`;
+}
 
 /** Names the fields that have no column. It is for commands that only show scores, and for a validator that must start. */
 export function columnNotes(table: Table, models: Models, options: ColumnOptions): string[] {
   const { unnoticed, needed } = lacksOf(table, models, options);
   const notes = [
-    ...(unnoticed.length > 0 ? [unnoticedText(unnoticed)] : []),
+    ...(unnoticed.length > 0 ? [unnoticedText(unnoticed, options)] : []),
     ...(needed.length > 0 ? [`No column is called ${listed(needed)}, so a model that needs it abstains.`] : []),
   ];
   return notes.length === 0 ? [] : [[...notes, columnsText(table)].join(' ')];
@@ -71,6 +75,6 @@ export function requireColumns(table: Table, models: Models, options: ColumnOpti
   const { unnoticed } = lacksOf(table, models, options);
   if (unnoticed.length === 0) return columnNotes(table, models, options);
   const advice = 'Rename the column, or give --allow-missing FIELD for each field that these records do not have.';
-  const message = `${unnoticedText(unnoticed)} ${advice} ${columnsText(table)}`;
+  const message = `${unnoticedText(unnoticed, options)} ${advice} ${columnsText(table)}`;
   throw new UsageError('RECORD_FIELD', message, { fields: unnoticed });
 }

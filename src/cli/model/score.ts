@@ -11,6 +11,7 @@ import type { Table } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
 import type { WindowFlags } from '../windows/options.ts';
 import { openWindowed } from '../windows/windowed-table.ts';
+import { checkCells } from './cells.ts';
 import { columnNotes } from './columns.ts';
 import { contributionColumns } from './contributions.ts';
 import { ExpectedScores, Occurrences } from './expected.ts';
@@ -76,6 +77,7 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
     ...problems.lines(),
     ...fields.lines(),
     ...columnNotes(table, [reader.fields], options),
+    ...(await checkCells(table, [reader.fields.filter(({ categories }) => categories)], options, false)),
     ...unexplained.lines('for which the model gave no number'),
     ...verdicts.byLabel(),
     ...(expected?.lines() ?? []),

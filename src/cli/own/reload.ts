@@ -136,7 +136,8 @@ async function reload(
       check: (added) => void warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent(windows))),
     });
     const lines = loaded.map(
-      ({ name, kind, sha256 }) => `${basename(name)} for ${kind} (sha256 ${sha256.slice(0, 12)})`,
+      ({ name, kind, sha256, thresholds: own }) =>
+        `${basename(name)} for ${kind} (sha256 ${sha256.slice(0, 12)}${own ? `, thresholds ${own.approveBelow} to ${own.rejectAbove}` : ''})`,
     );
     const after =
       thresholdsText(agent) === before ? `${before}, as before` : `${thresholdsText(agent)}; before: ${before}`;
@@ -151,9 +152,10 @@ async function reload(
     return { code: 'MODEL_RELOADED', message };
   } catch (error) {
     const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);
-    const advice = isPqError(error, 'MODEL_UNREADABLE')
-      ? ' If your records are about to change, use pq model reload --force.'
-      : '';
+    const advice =
+      isPqError(error, 'MODEL_UNREADABLE') || isPqError(error, 'MODEL_CARD_GONE')
+        ? ' If this change is meant, use pq model reload --force.'
+        : '';
     return {
       code: 'MODEL_KEPT',
       message: `The previous models and thresholds stay in use, as do all rules and lists. ${reason}${advice}`,

@@ -18,10 +18,13 @@ const [MAX_REPEATS, PAUSE_MS] = [20, 250];
 /** Decisions in which the votes were against the record, or split. */
 const JUDGED = ['REJECTED', 'EXPIRED'];
 
+const RULED = { reasonsNote: 'A review has ruled on this row, and not the models: see pq review show.' };
+
 interface Decided extends ReasonCells {
   readonly id?: string;
   readonly decision?: string;
   readonly accepted?: string;
+  readonly ruling?: string;
 }
 
 export class RowReasons {
@@ -54,7 +57,8 @@ export class RowReasons {
       for (let next = open.next(); next.done !== true; next = open.next()) {
         const [place, row] = next.value;
         const before = earlier[place];
-        const cells = before?.id === row.id && before?.reason1 ? before : await this.#ask(row.id!);
+        const kept = before?.id === row.id && before?.reason1 ? before : undefined;
+        const cells: ReasonCells = row.ruling ? RULED : (kept ?? (await this.#ask(row.id!)));
         all[place] = { ...row, ...Object.fromEntries(REASON_COLUMNS.map((name) => [name, cells[name]])) };
       }
     };
@@ -74,7 +78,9 @@ export class RowReasons {
         failures.push(error);
       });
       if (reasons === undefined) continue;
-      if (reasons.changed === true) note ||= 'The validator has not kept the reasons of its vote.';
+      // A validator of release 4606d6c0 names no policy, and computes with its present models.
+      if (reasons.changed || reasons.unrecorded || (!reasons.policy && !reasons.vote))
+        note ||= 'The validator that was asked has no reasons of a vote on this row.';
       else if (reasons.verdict === 'APPROVE') note = 'The validator that was asked did not vote against this row.';
       else if (reasons.verdict === 'REJECT') return cellsOf(reasons);
       else best ??= reasons;
@@ -100,7 +106,7 @@ export class RowReasons {
 
 /** A rule or module that rejected comes first, then a rule that asked for a review. Fields follow, unless the models alone would have approved. */
 function cellsOf(reasons: JsonReasons): ReasonCells {
-  const { modules = [], p = 0, approveBelow = 0, notes = [] } = reasons;
+  const { modules = [], p = 0, approveBelow = 0, contributions = [], notes = [] } = reasons;
   const rules = ['REJECT', 'ABSTAIN'].flatMap((wanted) =>
     modules.filter(({ verdict, weight = 0, rule }) => verdict === wanted && (weight > 0 || rule)),
   );
@@ -115,6 +121,10 @@ function cellsOf(reasons: JsonReasons): ReasonCells {
     [`reason${place}`, shorten(all[place - 1]?.text ?? '', MAX_SENTENCE_LENGTH)],
     [`code${place}`, all[place - 1]?.code ?? ''],
   ]);
-  const note = all.length > 0 ? '' : notes.join(' ') || 'No field speaks for rejection.';
+  const note =
+    all.length > 0
+      ? ''
+      : [...(contributions.length > 0 ? ['No field speaks for rejection.'] : []), ...notes].join(' ') ||
+        'No field speaks for rejection.';
   return { ...Object.fromEntries(cells), reasonsNote: shorten(note, MAX_SENTENCE_LENGTH) };
 }

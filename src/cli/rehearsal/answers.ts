@@ -15,6 +15,7 @@ import type { Thresholds } from '../../agent/thresholds.ts';
 import type { Answers } from '../../agent/vote.ts';
 import { PqError } from '../../errors.ts';
 import { UsageError } from '../exit.ts';
+import { checkCells } from '../model/cells.ts';
 import { type ColumnOptions, requireColumns } from '../model/columns.ts';
 import { BATCH_MS, batchesOf } from '../model/file.ts';
 import { type RecordOptions, readingFor, soundRecords } from '../model/records.ts';
@@ -76,7 +77,11 @@ export async function judgeTable(
   let lacking: string[] | undefined;
   for await (const batch of batchesOf(soundRecords(table, { ...options, label, kind: named, needs }, notes))) {
     kind ??= batch[0]!.item.kind;
-    lacking ??= agents.flatMap((agent) => requireColumns(table, fieldsFor(agent, kind!), { ...options, label }));
+    if (lacking === undefined) {
+      const [judges, checked] = [agents.map((agent) => fieldsFor(agent, kind!)), { ...options, label }];
+      lacking = judges.flatMap((own) => requireColumns(table, own, checked));
+      lacking.push(...(await checkCells(table, judges.flat(), checked, true)));
+    }
     unseen = unseen.filter((path) => batch.every(({ item }) => fieldValue(item, path) === undefined));
     const records = batch.filter(({ item, label }) => label !== null && item.kind === kind);
     leftOut += batch.length - records.length;

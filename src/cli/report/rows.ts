@@ -1,7 +1,7 @@
 /** Reads a label for a key or an id from each row of a table. This folder has the parts of `pq report FILE`. */
 import { rejects } from '../../agent/onnx/labels.ts';
 import { UsageError } from '../exit.ts';
-import { type LabelFlags, type LabelReader, labelReader, requireLabelColumn } from '../table/labels.ts';
+import { type LabelFlags, type LabelReader, labelColumnOf, labelReader, requireLabelColumn } from '../table/labels.ts';
 import { listed, ProblemSummary, problemAt, quoted, type RowProblem } from '../table/problem.ts';
 import { type TableRow, valueIn } from '../table/row.ts';
 import { openTable, type Table } from '../table/table.ts';
@@ -42,6 +42,8 @@ export class LabelRows {
   readonly #options: RowOptions;
   readonly #nameColumn: string;
   readonly #labelColumn: string | undefined;
+  /** With `--all`, a column that looks like labels. It must not say the opposite. */
+  readonly #statedColumn: string | undefined;
   readonly #read: LabelReader;
   readonly #numbers: ReadonlyMap<string, number>;
 
@@ -69,6 +71,7 @@ export class LabelRows {
     this.#nameColumn = named ?? DEFAULT_KEY;
     table.require(this.#nameColumn);
     this.#labelColumn = options.all === undefined ? labelColumnIn(table, options, notes) : undefined;
+    this.#statedColumn = options.all === undefined ? undefined : labelColumnOf(table, undefined);
     if (this.#labelColumn === this.#nameColumn)
       throw new UsageError('USAGE_LABEL', 'Keys and labels cannot be in one column: check --key and --label.');
   }
@@ -125,6 +128,13 @@ export class LabelRows {
         ? this.#options.all === 'reject'
         : this.#read(valueIn(row, labelColumn), placeOf(labelColumn));
     if (typeof reject !== 'boolean') return reject;
+    const stated = this.#statedColumn;
+    if (stated !== undefined && this.#read(valueIn(row, stated), placeOf(stated)) === !reject)
+      return problemAt(
+        'RECORD_LABEL',
+        `The column ${stated} says the opposite of --all: use --label ${stated}`,
+        placeOf(stated),
+      );
     const isStated = this.#options.key === undefined && this.#options.id === undefined && envelope?.key != null;
     const value = isStated ? envelope.key : valueIn(row, nameColumn);
     const name = typeof value === 'string' || typeof value === 'number' ? String(value) : '';

@@ -32,6 +32,7 @@ export interface JsonReasons {
   readonly verdict: string;
   readonly vote?: string;
   readonly changed?: boolean;
+  readonly unrecorded?: boolean;
   readonly p?: number;
   readonly approveBelow: number;
   readonly rejectAbove: number;
@@ -68,7 +69,7 @@ export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
   say(`${verdict}: ${scoreText(p)}. This validator approves below ${approveBelow}, and rejects above ${rejectAbove}.`);
   if (reasons.changed === true)
     say(`Its models or rules have changed since it voted ${vote}. These reasons are those of the present ones.`);
-  if (vote === undefined) say('No vote of this validator was counted for this record.');
+  if (vote === undefined && reasons.unrecorded !== true) say('No vote of this validator was counted for this record.');
   for (const model of models) say(`  model ${model.name}: ${scoreText(model.p)}`);
   for (const { name, verdict, weight = 0, reason, rule } of modules) {
     const said = rule

@@ -165,7 +165,9 @@ export class Labeller {
     const kept = planned.get(record) ?? this.book.on(record);
     const former =
       kept.find(({ label }) => label.id === id) ?? kept.findLast(({ label }) => given.hasRecordOf(label.id));
-    const change = former === undefined ? 'NEW' : former.label.reject === reject ? 'SAME' : 'CORRECTED';
+    // A finding is an opinion, so it does not replace a reported fact.
+    const stays = former?.label.reject === reject || (isFinding === true && former?.label.isFinding === undefined);
+    const change = former === undefined ? 'NEW' : stays ? 'SAME' : 'CORRECTED';
     const votes = given.votes.map(({ validator, verdict, confidence }) => [validator, verdict, confidence] as const);
     const now = { reject, isFinding: isFinding || undefined, atMs: this.#parts.clock.systemMs(), by };
     const label: Label =

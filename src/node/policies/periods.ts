@@ -51,10 +51,10 @@ export class Periods {
     this.#entries.push({ name, fromMs, id, filesId });
   }
 
-  /** The policy that was in use at a time; undefined if it is unknown. */
-  at(timeMs: number): Policy | undefined {
-    const entry = this.#entries.findLast(({ fromMs }) => fromMs <= timeMs);
-    return entry && readJson<Policy>(this.#disk, entry.name);
+  /** The period at a time, or else the first one. */
+  at(timeMs: number): Period | undefined {
+    const entry = this.#entries.findLast(({ fromMs }) => fromMs <= timeMs) ?? this.#entries[0];
+    return entry && this.find(entry.id, Math.max(timeMs, entry.fromMs));
   }
 
   /**

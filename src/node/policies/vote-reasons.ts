@@ -20,6 +20,8 @@ const CHECKS: Readonly<Record<Check, string>> = {
 };
 const UNLOGGED =
   'The scores of this vote are not stored, so they were computed again. Weights of models and answers of modules may differ.';
+const UNRECORDED =
+  'This validator has no record of a vote, so these are not the reasons of one. They were computed later, by the policy below.';
 /** The id that votes show for a validator without models and modules is empty. */
 const NO_POLICY = '0'.repeat(16);
 
@@ -35,6 +37,8 @@ export interface PastVote {
 export interface VoteReasons extends Explanation {
   /** True if the reasons are not those of the vote that was counted. */
   readonly changed: boolean;
+  /** True if no vote was counted and none is logged. The validator may never have judged the record. */
+  readonly unrecorded?: boolean;
   /** The policy that the reasons come from. Absent if it could not be stored. */
   readonly period?: Period | undefined;
   /** The values that the windows had at the vote. */
@@ -77,7 +81,7 @@ async function judgeAgain(policies: Policies, { cast, timeMs }: PastVote, explai
   const { agent, periods } = policies;
   const present = agent.policy;
   const shownId = cast?.model || NO_POLICY;
-  const period = cast && periods.find(shownId, timeMs);
+  const period = cast === undefined ? periods.at(timeMs) : periods.find(shownId, timeMs);
   const isFormer = period !== undefined && period.policy.id !== present.id;
   const former = isFormer
     ? await explainBy(policies, period.policy, withUnknownWindows(period.policy, explained))
@@ -87,8 +91,14 @@ async function judgeAgain(policies: Policies, { cast, timeMs }: PastVote, explai
   const changed = cast !== undefined && (!isOwn || cast.verdict !== explanation.verdict);
   const used = former !== undefined || (period && !isFormer) ? period : periods.find(present.id.slice(0, 16), Infinity);
   const isExact = explanation.models.length < 2 && !hasFunctions(used?.policy ?? present, explained.item.kind);
-  const notes = cast === undefined || changed || isExact ? explanation.notes : [UNLOGGED, ...explanation.notes];
-  return { ...explanation, notes, changed, period: used };
+  const doubts = cast === undefined ? [UNRECORDED] : changed || isExact ? [] : [UNLOGGED];
+  return {
+    ...explanation,
+    notes: [...doubts, ...explanation.notes],
+    changed,
+    unrecorded: cast === undefined,
+    period: used,
+  };
 }
 
 function windowsOf(
@@ -136,7 +146,9 @@ export async function isKeptForPerson(
     if (needsPerson(details?.rules)) return true;
     isLogged ||= details?.check === undefined;
   }
-  return isSlow && !isLogged && [agent.policy, periods.at(timeMs)].some((policy) => policy && hasRules(policy, kind));
+  return (
+    isSlow && !isLogged && [agent.policy, periods.at(timeMs)?.policy].some((policy) => policy && hasRules(policy, kind))
+  );
 }
 
 /** Undefined unless all of the policy's models for the record are kept, and it has no rules for it. Modules that are functions are left out. */

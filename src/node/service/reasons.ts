@@ -21,6 +21,9 @@ const MAX_SEARCHED_DECISIONS = 5_000;
 /** Explanations that may be under way at once. They share the models with the votes. */
 const MAX_EXPLANATIONS = 4;
 
+const BY_REVIEW =
+  'A review has ruled on this record. These fields are why it went to the review, and not the reasons of the ruling.';
+
 export interface Reasons extends VoteReasons {
   /** This validator's vote that was counted; null if none was. */
   readonly vote: Explanation['verdict'] | null;
@@ -76,7 +79,10 @@ export class ReasonFinder {
       const all = await reasonsOfVote(policies, vote, explainedOf(record, this.references(visibility)));
       const reasons = visibility?.hasIndex ? withoutWindows(all) : all;
       const ruled = `No model approved this record: the ruling ${review?.ruling ?? 'of a review'} did. The vote and the reasons are those of its case ${review?.case}.`;
-      return { ...reasons, notes: isClaim ? [ruled, ...reasons.notes] : reasons.notes, vote: cast?.verdict ?? null };
+      const isRuled = isClaim || review?.answer !== undefined;
+      const notes = isRuled ? [isClaim ? ruled : BY_REVIEW, ...reasons.notes] : reasons.notes;
+      const isForCustomer = !isRuled && !reasons.changed && reasons.unrecorded !== true;
+      return { ...(isForCustomer ? reasons : withoutWording(reasons)), notes, vote: cast?.verdict ?? null };
     } finally {
       this.#running -= 1;
     }
@@ -134,4 +140,11 @@ function withoutWindows({ windows, ...reasons }: VoteReasons): VoteReasons {
       windows?.set.windows.some(({ name }) => each.field.includes(name)) ? { ...each, value: '"hidden"' } : each,
     );
   return { ...reasons, fields: hide(reasons.fields), contributions: hide(reasons.contributions) };
+}
+
+/** The sentences of a card would give a customer reasons that are not those of the answer. */
+function withoutWording(reasons: VoteReasons): VoteReasons {
+  const plain = (fields: Explanation['fields']): Explanation['fields'] =>
+    fields.map(({ code: _, text: __, ...field }) => field);
+  return { ...reasons, fields: plain(reasons.fields), contributions: plain(reasons.contributions) };
 }

@@ -3,6 +3,10 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { HttpNode } from '../../../src/client/http-node.ts';
 import { Agent, SimpleModel, startNode } from '../../../src/index.ts';
+import { wallClock } from '../../../src/node/clock.ts';
+import { explainedOf } from '../../../src/node/drive/described.ts';
+import { Policies, policyFilesIn } from '../../../src/node/policies/policies.ts';
+import { reasonsOfVote } from '../../../src/node/policies/vote-reasons.ts';
 import { startTestNetwork } from '../../../src/testing.ts';
 import { namedColumns, write } from '../../agent/fixtures.ts';
 import { temporaryDirectory } from '../temporary.ts';
@@ -205,3 +209,21 @@ test('under load and reloads, each of four validators explains each record by th
     }
   }
 }, 120_000);
+
+test('a validator that has no record of a vote says so, and explains by the policy of that time', async () => {
+  const home = temporaryDirectory();
+  const card = { reference: { x: 0, y: 0 }, reasons: { x: { code: 'R1' } } };
+  const { agent, node } = await start(home, linear(2, card));
+  await agent.replaceModel(agent.models()[0], linear(-2));
+  const parts = { agent, clock: wallClock(), log: () => {}, commit: () => 0, oldestMs: () => 0 };
+  await node.stop();
+  const policies = new Policies({ ...parts, ...policyFilesIn(join(home, 'data/policies')) });
+  onTestFinished(() => policies.close());
+  const vote = { id: new Uint8Array(32), commit: 1, timeMs: 0, cast: undefined };
+  expect(await reasonsOfVote(policies, vote, explainedOf(loan({ x: 2, y: 0 }), [{ x: 0, y: 0 }]))).toMatchObject({
+    unrecorded: true,
+    changed: false,
+    models: [{ name: 'weight 2' }],
+    notes: [expect.stringContaining('no record of a vote')],
+  });
+});

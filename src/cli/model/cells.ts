@@ -1,0 +1,71 @@
+/** Finds columns whose cells a model takes as missing, although it judges the rows. */
+import type { Field } from '../../agent/features/fields.ts';
+import { converted, isAbsent } from '../../agent/features/values.ts';
+import { UsageError } from '../exit.ts';
+import { quoted } from '../table/problem.ts';
+import { valueIn } from '../table/row.ts';
+import type { Table } from '../table/table.ts';
+import { type ColumnOptions, fills } from './columns.ts';
+
+/** In a table with fewer rows, a column without any usable cell may be chance. */
+const MIN_ROWS_TO_REFUSE = 10;
+
+interface Watched {
+  readonly column: string;
+  readonly field: Field;
+  readonly categories: ReadonlySet<unknown> | undefined;
+  empty: number;
+  unknown: number;
+  example?: string;
+}
+
+/** Returns notes on such columns. `isStrict`: throws `RECORD_FIELD` if no cell of one is usable, as for a missing column. */
+export async function checkCells(
+  table: Table,
+  models: readonly (readonly Field[])[],
+  { allowMissing = [], label }: ColumnOptions,
+  isStrict: boolean,
+): Promise<string[]> {
+  const byColumn = new Map<string, Watched>();
+  for (const field of models.flat()) {
+    const { name: column, column: place } = table.columns.find(({ name }) => fills(name, field)) ?? {};
+    const categories = field.wants === 'text' && field.categories?.length ? new Set(field.categories) : undefined;
+    if (
+      !(field.isOptional || categories) ||
+      allowMissing.includes(field.path) ||
+      column === undefined ||
+      column === label
+    )
+      continue;
+    // A window is missing in many rows by its nature, and the parts of an object are columns of their own.
+    if ((place === 0 && table.columns[0]!.column > 0) || column.startsWith(`${field.path}.`)) continue;
+    if (byColumn.get(column)?.categories === undefined)
+      byColumn.set(column, { column, field, categories, empty: 0, unknown: 0 });
+  }
+  const open = new Set(byColumn.values());
+  for await (const row of open.size === 0 ? [] : table.rows()) {
+    for (const watched of open) {
+      const { column, field, categories } = watched;
+      const value = valueIn(row, column);
+      if (isAbsent(value)) watched.empty++;
+      else if (categories === undefined) open.delete(watched);
+      else if (!categories.has(converted(value, 'text', field.categories))) {
+        watched.unknown++;
+        watched.example ??= `${quoted(String(value))} in line ${row.line}`;
+      }
+    }
+    if (open.size === 0) break;
+  }
+  const found = [...open].filter(
+    ({ field, empty, unknown }) => unknown > 0 || (field.isOptional && empty === table.count),
+  );
+  const lost = found.filter(({ field, empty, unknown }) => field.isOptional && empty + unknown === table.count);
+  const textOf = ({ column, empty, unknown, example }: Watched): string =>
+    unknown === 0
+      ? `The column ${column} is empty in every row, and a model takes it as missing.`
+      : `In the column ${column}, ${unknown} of ${table.count - empty} values are no category that a model knows, such as ${example}.`;
+  if (!isStrict || lost.length === 0 || table.count < MIN_ROWS_TO_REFUSE) return found.map(textOf);
+  const fields = lost.map(({ field }) => field.path);
+  const advice = `Correct the table, or give --allow-missing ${fields[0]} if the model may judge without it.`;
+  throw new UsageError('RECORD_FIELD', `${lost.map(textOf).join(' ')} ${advice}`, { fields });
+}
