@@ -3,7 +3,7 @@
  * The store has an index and the sums, which a start brings up to the file. No line has a record's content.
  */
 import { hash } from 'node:crypto';
-import { utf8 } from '../../bytes.ts';
+import { fromHex, toHex, utf8 } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import type { Store } from '../../store/store.ts';
@@ -31,6 +31,8 @@ export interface Label {
   readonly id: string;
   /** The hash of the record's kind and key, hex; absent without a key. */
   readonly keyHash?: string | undefined;
+  /** The hash of the salted body of a record without a key, hex. Such a record keeps its salt when it gets another id. */
+  readonly bodyHash?: string | undefined;
   readonly reject: boolean;
   /** True for a person's finding in a review. */
   readonly isFinding?: boolean | undefined;
@@ -131,6 +133,12 @@ export class LabelBook {
     return this.#placesOf(record);
   }
 
+  /** The id of the newest label with this {@link Label.bodyHash}. */
+  idWith(bodyHash: string): string | undefined {
+    const id = this.#parts.store.getMeta(this.#nameOf(bodyHash));
+    return id && toHex(id);
+  }
+
   /**
    * Keeps labels, each in place of the one with its id. Resolves when they are on disk; {@link on} does not show them before. Call it again
    * only after that, and sync the store between calls.
@@ -166,6 +174,8 @@ export class LabelBook {
     const former = places.find((each) => each.label.id === label.id);
     const isTaught = former?.isTaught === true && former.label.reject === label.reject;
     this.#index([...places.filter((each) => each !== former), { ...place, isTaught }].slice(-MAX_LABELS_PER_KEY));
+    const isFirst = former === undefined && typeof label.bodyHash === 'string' && /^[0-9a-f]{64}$/.test(label.id);
+    if (isFirst) this.#parts.store.setMeta(this.#nameOf(label.bodyHash), fromHex(label.id));
     this.#tally.add(label);
   }
 

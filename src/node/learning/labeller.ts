@@ -161,8 +161,13 @@ export class Labeller {
   #plan(given: GivenLabel, { by, isFinding }: Labelling, planned: Map<string, readonly KeptLabel[]>): Step {
     const { proposal, keyHash, reject } = given;
     const id = toHex(proposal.id);
-    const record = recordOf({ id, keyHash });
-    const kept = planned.get(record) ?? this.book.on(record);
+    const { kind, deletedBytes } = proposal.proposal;
+    const isKeyless = keyHash === undefined && isRecordKind(kind) && deletedBytes === undefined;
+    const bodyHash = isKeyless ? toHex(proposal.bodyHash) : undefined;
+    const labelsOn = (name: string): readonly KeptLabel[] => planned.get(name) ?? this.book.on(name);
+    const twin = bodyHash && (planned.get(bodyHash)?.at(-1)?.label.id ?? this.book.idWith(bodyHash));
+    const record = twin && labelsOn(id).length === 0 ? twin : recordOf({ id, keyHash });
+    const kept = labelsOn(record);
     const former =
       kept.find(({ label }) => label.id === id) ?? kept.findLast(({ label }) => given.hasRecordOf(label.id));
     // A finding is an opinion, so it does not replace a reported fact.
@@ -172,11 +177,13 @@ export class Labeller {
     const now = { reject, isFinding: isFinding || undefined, atMs: this.#parts.clock.systemMs(), by };
     const label: Label =
       former === undefined
-        ? { id, keyHash, ...now, votes }
+        ? { id, keyHash, bodyHash, ...now, votes }
         : { ...replacing(former.label), ...(change === 'CORRECTED' && now) };
     const content = this.#contentOf(proposal);
     const isTaught = change === 'SAME' && former!.isTaught;
-    planned.set(record, [...kept.filter((each) => each !== former), { label, isTaught: isTaught || !!content }]);
+    const others = kept.filter((each) => each !== former && recordOf(each.label) === recordOf(label));
+    const after = [...others, { label, isTaught: isTaught || !!content }];
+    for (const name of [recordOf(label), bodyHash ?? []].flat()) planned.set(name, after);
     return { given, content, change, isTaught, label };
   }
 

@@ -91,6 +91,19 @@ test('a correction wins, although a member proposes the former record again and 
   expect(decisions().filter(({ decided }) => decided.decision === 'REJECTED')).toHaveLength(2);
 });
 
+test('a record without a key has one label under all its ids', async () => {
+  const { net, report } = await started();
+  const salt = new Uint8Array(16).fill(7);
+  const ids = await net.submit(
+    0,
+    [0, 1].map(() => net.proposalOf(loan(undefined, 'aaaa'), salt)),
+  );
+  await net.run(3000);
+  const changes = [await report(true, ids), await report(false, [ids[1]]), await report(true, [ids[0]])].flat();
+  expect(changes.map(({ change }) => change)).toEqual(['NEW', 'SAME', 'CORRECTED', 'CORRECTED']);
+  expect(new Set(changes.map(({ published }) => published[0])).size).toBe(3);
+});
+
 test('clients cannot propose labels, and members reject those that are forged, malformed or ordered beyond their expiry', async () => {
   const { net, names, published, signed, report } = await started();
   const malformed = net.proposalOf({ kind: LABELS_KIND, data: { member: names[LIAR] } });
