@@ -33,7 +33,8 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
 
   beforeAll(async () => {
     const judge = ({ data }: { readonly data: unknown }) => (data as { verdict: 'approve' | 'reject' }).verdict;
-    network = await startTestNetwork({ api: true, judge });
+    const rules = { card: [{ when: 'amount > 100', verdict: 'review', reason: 'A <b>large</b> sum.' }] } as const;
+    network = await startTestNetwork({ api: true, judge, rules });
     browser = await chromium.launch({ executablePath: CHROMIUM!, args: ARGS });
   }, 120_000);
   // An open page goes on drawing, and slows the later tests down.
@@ -91,6 +92,14 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await network.propose({ kind: 'order', data: { verdict: 'approve' } });
     await expect.poll(() => text(page, '#subject'), SOON).toMatch(/Order [0-9a-f]{8}\s+✓ Approved/);
     expect(await page.locator('.step.on').count()).toBe(5);
+  });
+
+  it('names the rules that fired at the vote', async () => {
+    const { id } = await network.propose({ kind: 'card', data: { verdict: 'approve', amount: 500 } });
+    const page = await open();
+    await page.evaluate(`location.hash = '#/decisions/${id}'`);
+    const shown = /rule card.1\s+review \(amount > 100\): A <b>large<\/b> sum/;
+    await expect.poll(() => text(page, '#route'), SOON).toMatch(shown);
   });
 
   it.each([1440, 390])('lets an analyst find a decision and download its proof, %i pixels wide', async (width) => {
