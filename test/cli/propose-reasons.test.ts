@@ -56,7 +56,7 @@ test('--reasons adds the causes to rows that were not approved, also to the outp
     },
     { reason1: 'Listed.', reason2: '' },
   ]);
-  expect((await propose({ api: [node.api], reasons: true })).rows).toEqual(rows);
+  for (const reasons of [true, false]) expect((await propose({ api: [node.api], reasons })).rows).toEqual(rows);
 });
 
 test('a validator that approved a rejected row gives no reasons for it, and the next one is asked', async () => {

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { addApproval } from '../../src/cli/commands/committee-approve.ts';
@@ -65,5 +65,10 @@ test('clients keep their own records after new keys, also when these are made fr
   expect(await succeeds('backup --home d2 --out backup')).toContain('owners.bin');
   await succeeds(`keys rotate --home backup --to d3 --endpoint ${members.endpointOf('a')}`);
   await agreeTo('d3');
+  const votesIn = (path) => readdirSync(join(folder, path)).filter((name) => name.endsWith('.votes'));
+  expect(votesIn('backup/policies').length).toBeGreaterThan(1);
+  await expect
+    .poll(() => votesIn('d3/data/policies'), SOON)
+    .toEqual(expect.arrayContaining(votesIn('backup/policies')));
   await expectOwn();
 });

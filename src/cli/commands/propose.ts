@@ -88,7 +88,8 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
     mkdirSync(options.proofs, { recursive: true });
     requireFolderOf(join(options.proofs, 'ID.json'));
   }
-  const reasons = options.reasons === true ? new RowReasons(network.nodes, signal) : undefined;
+  const hasReasons = options.reasons === true || (await out?.hasReasons());
+  const reasons = hasReasons ? new RowReasons(options.reasons ? network.nodes : [], signal) : undefined;
   await reasons?.requireRole();
   around.onSending?.();
   const columns = reasons && COLUMNS_WITH_REASONS;

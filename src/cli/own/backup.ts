@@ -9,7 +9,7 @@ import { copyLabels, homePaths } from '../../node/home.ts';
 import { giveNetwork, knownNetwork } from '../../node/known-network.ts';
 import { budgetsFile, copyBudgets } from '../../node/learning/privacy/budgets-file.ts';
 import { copyOwners, ownersFile } from '../../node/owners/owners-file.ts';
-import { BACKUP_POLICIES, copyPolicies } from '../../node/policies/copy.ts';
+import { BACKUP_POLICIES, carryPolicies } from '../../node/policies/copy.ts';
 import { requireNewFolder } from '../files.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { entryFile, entryOfHome } from './entry.ts';
@@ -41,7 +41,7 @@ export function addBackupCommand(program: Command): void {
  */
 async function backup({ home, out, archive: wantsArchive }: BackupOptions): Promise<void> {
   requireNewFolder(out);
-  const { keystore, config, genesis, archive, policies } = homePaths(home);
+  const { keystore, config, genesis, archive } = homePaths(home);
   // A damaged file is noticed now, and not when the copy is needed.
   await entryOfHome(home);
   parseKeystore(readFileSync(keystore, 'utf8'), keystore);
@@ -64,7 +64,7 @@ async function backup({ home, out, archive: wantsArchive }: BackupOptions): Prom
     warnOfGaps(join(out, BACKUP_ARCHIVE));
   }
   if (await carryOwners(home, out)) names.push(basename(ownersFile(out)));
-  if (wantsArchive && (await copyPolicies(policies, join(out, BACKUP_POLICIES)))) names.push(`${BACKUP_POLICIES}/`);
+  if (wantsArchive && (await carryPolicies(home, out))) names.push(`${BACKUP_POLICIES}/`);
   if (await carryBudgets(home, out)) names.push(basename(budgetsFile(out)));
   new Terminal(process.stdout, process.env).line(`${out} has ${names.join(', ')}. Keep the password elsewhere.`);
 }

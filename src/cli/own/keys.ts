@@ -11,6 +11,7 @@ import { picked } from '../../library/settings.ts';
 import { consentTo, shortKey } from '../../node/drive/upgrades.ts';
 import { copyLabels, homePaths } from '../../node/home.ts';
 import { giveNetwork } from '../../node/known-network.ts';
+import { carryPolicies } from '../../node/policies/copy.ts';
 import { notePreviousHome } from '../../node/previous-home.ts';
 import { keyName } from '../../node/review/finding-log.ts';
 import { isSignerAddress } from '../../node/signer.ts';
@@ -139,6 +140,8 @@ async function rotate(options: RotateOptions): Promise<void> {
   giveNetwork(to, { chain, addresses });
   if (existsSync(clientsFile(home))) copyFileSync(clientsFile(home), clientsFile(to));
   copyLabels(home, to);
+  // The policies of a home that has run are taken at the first start of the new one.
+  if (!existsSync(homePaths(home).policies)) await carryPolicies(home, to);
   await carryOwners(home, to);
   const hasBudgets = await carryBudgets(home, to);
   if (existsSync(homePaths(home).snapshots)) await notePreviousHome(to, home, keyName(publicKey));

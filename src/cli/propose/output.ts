@@ -133,6 +133,12 @@ export class OutputFile {
     output.close(true);
   }
 
+  /** True if an earlier run has written reasons. */
+  async hasReasons(): Promise<boolean> {
+    for await (const row of this.earlier()) return row.reasonsNote !== undefined;
+    return false;
+  }
+
   /** Throws `FILE_OUT` unless the rows of the file are the first rows of this table. So no id of another run is lost. */
   async requireOf(records: TableRecords): Promise<void> {
     if (!this.#hasRows) return;

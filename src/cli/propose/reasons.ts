@@ -35,6 +35,7 @@ export class RowReasons {
   /** The number of rows whose reasons no node gave, and the last cause. */
   failed: { readonly rows: number; readonly error: PqError } | undefined;
 
+  /** Without nodes, it only keeps the reasons of an earlier run. */
   constructor(nodes: readonly HttpNode[], signal: AbortSignal) {
     this.#nodes = nodes;
     this.#signal = signal;
@@ -87,6 +88,7 @@ export class RowReasons {
     }
     if (best !== undefined) return cellsOf(best);
     const [failure] = failures;
+    if (failure?.code === 'RECORD_GONE') return { reasonsNote: 'The record is deleted, and its reasons with it.' };
     if (failure === undefined || note !== '') return { reasonsNote: note };
     if (!this.#signal.aborted) this.failed = { rows: (this.failed?.rows ?? 0) + 1, error: failure };
     return { reasonsNote: `No validator gave reasons (${failure.code}). Run the command again.` };

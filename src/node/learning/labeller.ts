@@ -204,7 +204,7 @@ export class Labeller {
     // The learner may have the record's values although its body is deleted.
     const sources = content?.sources ?? (isCorrection ? this.#reports.sourcesOf(id) : undefined) ?? {};
     const isShared = Object.keys(sources).length > 0;
-    const fingerprint = content && this.#learner.fingerprintOf(() => ownData(content.item));
+    const fingerprint = content && this.#learner.fingerprintOf(() => ownData(content.described));
     const taught = isShared ? this.#learner.report(id, sources, reject, fingerprint) : undefined;
     if (isShared) this.#reports.add({ id, reject, sources, fingerprint });
     if (content === undefined) return;

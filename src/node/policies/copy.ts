@@ -11,10 +11,16 @@ import { previousHomeOf } from '../previous-home.ts';
 export const BACKUP_POLICIES = 'policies';
 
 /** Returns false if there is nothing to copy. The node of `from` may run. */
-export async function copyPolicies(from: string, to: string): Promise<boolean> {
+async function copyPolicies(from: string, to: string): Promise<boolean> {
   if (!existsSync(from)) return false;
   await cp(from, to, { recursive: true, filter: (path) => !path.endsWith('unfinished') && existsSync(path) });
   return true;
+}
+
+/** Copies the policies of a home, or of a backup that has never run, as a backup has them. Returns false if there are none. */
+export async function carryPolicies(home: string, to: string): Promise<boolean> {
+  const target = join(to, BACKUP_POLICIES);
+  return (await copyPolicies(homePaths(home).policies, target)) || copyPolicies(join(home, BACKUP_POLICIES), target);
 }
 
 /** Before a start: takes over the policies of the backup that the home was made from, and those of the home with the previous keys. */
