@@ -18,7 +18,11 @@ export interface NetworkOptions {
   /** The path of `pq.js`. */
   readonly pq: string;
   readonly validators: number;
-  readonly trees: number;
+  /** The size of a made-up ONNX model, or the path of another model. */
+  readonly trees?: number;
+  readonly model?: string;
+  /** Further options of `pq genesis create`. */
+  readonly genesis?: readonly string[];
   /** Further options of `pq start`, and of Node.js. */
   readonly settings?: readonly string[];
   readonly nodeFlags?: readonly string[];
@@ -68,17 +72,24 @@ export class RecordsNetwork {
   }
 
   async #start(
-    { pq, trees, settings = [], nodeFlags = [] }: NetworkOptions,
+    { pq, trees, model = 'model.onnx', genesis = [], settings = [], nodeFlags = [] }: NetworkOptions,
     peerPorts: readonly number[],
   ): Promise<void> {
     const cwd = this.#folder;
     const run = (...args: string[]) => promisify(execFile)(process.execPath, [pq, ...args], { cwd, env: ENVIRONMENT });
     const homes = peerPorts.map((_, i) => `v${i}`);
-    writeTrees(join(cwd, 'model.onnx'), trees);
+    if (trees !== undefined) writeTrees(join(cwd, model), trees);
     await Promise.all(
       homes.map((home, i) => run('init', '--home', home, '--name', home, '--address', `127.0.0.1:${peerPorts[i]}`)),
     );
-    await run('genesis', 'create', ...homes.map((home) => join(home, 'validator.json')), '--chain', 'bench');
+    await run(
+      'genesis',
+      'create',
+      ...homes.map((home) => join(home, 'validator.json')),
+      '--chain',
+      'bench',
+      ...genesis,
+    );
     const log = openSync(join(cwd, 'log'), 'a');
     for (const [i, home] of homes.entries()) {
       const args = [
@@ -88,7 +99,7 @@ export class RecordsNetwork {
         '--genesis',
         'genesis.json',
         '--models',
-        'model.onnx',
+        model,
         '--api',
         `${this.ports[i]}`,
       ];
