@@ -277,9 +277,9 @@ it("a node that calls a rejected row the copy of another record's approval gets 
 });
 
 it.each([
-  ['a column with another name', 'Net_Amount,risk\n48000,0'],
+  ['a column with another name', 'NetAmount,risk\n48000,0'],
   ['a space that this model does not read as _', 'net amount,risk\n48000,0'],
-  ['rows that name their own kind', '{"kind":"lease","data":{"Net_Amount":48000,"risk":0}}'],
+  ['rows that name their own kind', '{"kind":"lease","data":{"NetAmount":48000,"risk":0}}'],
 ])('a table with %s is not sent to a node whose model only the node has', async (_, text) => {
   const { run } = tableOf(text);
   const kind = text.startsWith('{') ? undefined : 'lease';

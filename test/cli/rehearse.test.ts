@@ -76,7 +76,7 @@ test.each([
 });
 
 test('a table without a column that a model takes as missing is not rehearsed, unless that is allowed', async () => {
-  const rows = ['Risk,label', '9,1', '-9,0'];
+  const rows = ['danger,label', '9,1', '-9,0'];
   await expect(rehearse(rows)).rejects.toMatchObject({ code: 'RECORD_FIELD', data: { fields: ['risk'] } });
   expect((await rehearse(rows, '--allow-missing', 'risk')).figures.records).toBe(2);
 });
