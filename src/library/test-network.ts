@@ -55,6 +55,8 @@ export interface TestNetworkOptions {
   /** The settings `rules` and `lists` of every validator. The default judge then leaves a kind to its rules, if one of them approves. */
   readonly rules?: SettingOptions['rules'];
   readonly lists?: SettingOptions['lists'];
+  /** The setting `windows` of every validator: a file for each kind. */
+  readonly windows?: SettingOptions['windows'];
   /** Gives each validator an API, for tests of programs that use `connect` or HTTP: see `urls`. Default: false. */
   readonly api?: boolean;
   /** Default: warnings and errors on stderr. */
@@ -197,6 +199,7 @@ export class TestNetwork implements Decisions {
       ...(this.#options.review && { review: this.#options.review }),
       ...(this.#options.rules && { rules: this.#options.rules }),
       ...(this.#options.lists && { lists: this.#options.lists }),
+      ...(this.#options.windows && { windows: this.#options.windows }),
       peers: this.#nodes.flatMap((other) => (other === null ? [] : [other.address])),
       ...(this.#options.api === true && { api: this.#ports[index] ?? 0 }),
       log,

@@ -76,6 +76,10 @@ test.each([
   ['typescript/publish.ts', 'fx.eur 1.08 from the exchange'],
   ['payment/screen.ts', /^SALARY.* APPROVED 100 %\nINV.* REJECTED 8\d %\nDONATION.* REJECTED 9\d %$/],
   [
+    'cards/banks.ts',
+    /^Approved: 120 of 120.*\nAlice reports.*\n.*terminal-0: REJECTED\n.*terminal-5: APPROVED\nAlice corrects.*\n.*terminal-0: APPROVED\n.*Payment 9 is rejected\.$/,
+  ],
+  [
     'ai-consensus.ts',
     new RegExp(
       [
