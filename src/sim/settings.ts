@@ -49,6 +49,8 @@ export interface Settings {
   readonly learns: boolean;
   /** Undecided loans are reviewed. It needs four validators. */
   readonly review?: ReviewSettings;
+  /** Validators keep windows, and clients send so many cards. It needs `review`. */
+  readonly windows?: { readonly cards: number };
   /** Payments and records are decided by pooled score. */
   readonly pooled: boolean;
   /** Number of Byzantine validators, which act together. They are the last ones of the committee, and have at most f of the stake. */

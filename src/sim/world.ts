@@ -30,6 +30,9 @@ export interface Counters {
   findings: number;
   reviewLies: number;
   followed: number;
+  /** Labels whose publication a node has confirmed, and values of windows other than 0 that were checked. */
+  labels: number;
+  windowValues: number;
   messages: number;
   bytes: number;
   /** Keys and values that validators wrote to their logs. */
@@ -90,6 +93,8 @@ function zeroCounters(): Counters {
     findings: 0,
     reviewLies: 0,
     followed: 0,
+    labels: 0,
+    windowValues: 0,
     messages: 0,
     bytes: 0,
     logBytes: 0,

@@ -72,6 +72,8 @@ describe('what a scenario is for happens in it', () => {
     ['callers', ['calls', 'partitions']],
     ['reviews', ['findings', 'reviewLies', 'followed', 'bodyDeletions']],
     ['reviews-return', ['findings', 'newcomers', 'snapshotInstalls']],
+    ['windows', ['windowValues', 'labels', 'findings', 'powerCuts']],
+    ['windows-return', ['windowValues', 'labels', 'newcomers', 'snapshotInstalls']],
     ['disaster', ['recoveries', 'lostCertificates', 'newcomers']],
     ['pruned', ['prunings', 'pruned', 'snapshotStarts', 'synced']],
   ] as const)('%s: %j', async (name, counters) => {

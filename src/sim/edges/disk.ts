@@ -58,7 +58,7 @@ export class SimDisk {
 
   /** Opens the store on this disk, as a process finds it that starts now. */
   openStore(life: Life): Store {
-    return new Store(this.#database(life));
+    return new Store(this.openDatabase(life));
   }
 
   /** Opens the last-signed record, as a process finds it that starts now. It reads null if it is lost. */
@@ -153,7 +153,8 @@ export class SimDisk {
     this.#record = null;
   }
 
-  #database(life: Life): OrderedBytes {
+  /** Opens the database under a store. */
+  openDatabase(life: Life): OrderedBytes {
     return {
       get: (key) => this.#get(key),
       decisionPlaces: (id) => this.#decisions.get(nameOf(id)) ?? [],

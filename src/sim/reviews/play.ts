@@ -54,6 +54,11 @@ export class ReviewPlay {
     answers.onAnswer = (call, outcome) => this.rules.answered(call, outcome);
   }
 
+  /** The process of each member. The list changes when a member gets new keys. */
+  get members(): readonly SimValidator[] {
+    return this.#members;
+  }
+
   /** The honest members' processes. */
   get honest(): SimValidator[] {
     return this.#liar === undefined ? this.#members : this.#members.slice(0, -1);

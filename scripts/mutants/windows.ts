@@ -1,0 +1,47 @@
+/** Breakages of windows and of published labels. The simulator's naive count notices them. */
+import type { SimulatedMutant } from './simulated.ts';
+
+export const SIMULATED_WINDOW_MUTANTS: readonly SimulatedMutant[] = [
+  {
+    name: 'windows: a record counts again under a new id',
+    file: 'node/windows/kind-windows.ts',
+    from: 'if (isRepeat) return true;',
+    to: '',
+    scenario: 'windows',
+  },
+  {
+    name: 'windows: of two labels, the later one counts whatever its order',
+    file: 'node/windows/kind-windows.ts',
+    from: 'if (order < page[own + 2]!) continue;',
+    to: '',
+    scenario: 'windows',
+  },
+  {
+    name: 'windows: a record that two members report counts twice',
+    file: 'agent/windows/counter.ts',
+    from: 'if (report.isOnly) addReport(',
+    to: 'addReport(',
+    scenario: 'windows',
+  },
+  {
+    name: 'windows: the pages are written without the place in the archive',
+    file: 'node/windows/window-book.ts',
+    from: 'this.pages.flush([{ key: HEAD_KEY, value: utf8(head) }]);',
+    to: 'this.pages.flush([{ key: HEAD_KEY, value: utf8(this.#written || head) }]);',
+    scenario: 'windows',
+  },
+  {
+    name: 'windows: a new window is known before it is filled',
+    file: 'node/windows/archive-follower.ts',
+    from: 'return this.#current.has(progress);',
+    to: 'return true;',
+    scenario: 'windows-return',
+  },
+  {
+    name: 'windows: a corrected label is not published',
+    file: 'node/labels/outbox.ts',
+    from: 'inRecord?.reject === reject && standing',
+    to: 'inRecord !== undefined && standing',
+    scenario: 'windows',
+  },
+];
