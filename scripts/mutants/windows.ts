@@ -38,6 +38,13 @@ export const SIMULATED_WINDOW_MUTANTS: readonly SimulatedMutant[] = [
     scenario: 'windows-return',
   },
   {
+    name: 'windows: a new home counts its own records before it knows its name',
+    file: 'node/windows/archive-follower.ts',
+    from: 'progress.series.isOwn && this.#parts.name() === undefined',
+    to: 'false',
+    scenario: 'windows-return',
+  },
+  {
     name: 'windows: a corrected label is not published',
     file: 'node/labels/outbox.ts',
     from: 'inRecord?.reject === reject && standing',

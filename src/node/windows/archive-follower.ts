@@ -56,6 +56,11 @@ export class ArchiveFollower {
     const groups: Group[] = [];
     for (const windows of kinds) {
       for (const [place, progress] of windows.progress.entries()) {
+        // A home with new keys learns its member's name only when it reaches their epoch. It cannot tell its own records before.
+        if (progress.series.isOwn && this.#parts.name() === undefined) {
+          this.#current.delete(progress);
+          continue;
+        }
         const cursor = progress.cursor ?? this.#startOf(progress);
         if (cursor === undefined) continue;
         progress.cursor = cursor;

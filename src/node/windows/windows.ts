@@ -173,7 +173,7 @@ export class Windows {
         if (untilMs === 0) return [];
         const until = Number.isFinite(untilMs)
           ? `until ${new Date(untilMs).toISOString()}, because records of their time are deleted`
-          : `until this validator has read its archive (now at commit ${this.#commitOf(windows)} of ${this.#parts.archive.finalCommit})`;
+          : `until this validator ${this.#parts.name() === undefined ? 'is a member and ' : ''}has read its archive (now at commit ${this.#commitOf(windows)} of ${this.#parts.archive.finalCommit})`;
         const names = some.map(({ name }) => name).join(', ');
         return `These windows of ${kind} are unknown ${until}: ${names}. Models and rules that read them cannot approve.`;
       });
