@@ -44,4 +44,6 @@ export interface MemberVotes {
   readonly refused?: number;
   /** True if it is clearly no better than approving everything. */
   readonly notJudging?: boolean;
+  /** The kinds for which that holds. The other figures are over all kinds. */
+  readonly notJudgingKinds?: readonly string[];
 }

@@ -16,6 +16,7 @@ import { isDevnetSeed } from '../node/devnet.ts';
 import { enterNetwork, homePaths, initHome } from '../node/home.ts';
 import type { Log } from '../node/log.ts';
 import { type Node, type NodeOptions, startNode } from '../node/node.ts';
+import { takeClients } from '../node/previous-home.ts';
 import { openIdentity, waitForSigner } from '../node/signer.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { MAX_CHECKPOINT_BYTES } from '../protocol/proofs/checkpoint.ts';
@@ -66,6 +67,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
   try {
     if (isDevnetSeed(seed)) requireLoopbackSettings(settings);
     const history = historyOf(settings);
+    await takeClients(home);
     const access = new Access({ ...accessOptionsOf(home, settings, config.apiToken), log });
     closers.unshift(() => access.close());
     // The API comes first, so that a port in use is noticed before other work.

@@ -1,7 +1,9 @@
 /** A home with new keys takes over the findings, and the owners of records, from the home that had the member's previous keys. */
+import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { copyFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
+import { clientsFile } from '../api/access/clients-file.ts';
 import { PqError } from '../errors.ts';
 import { openStoreToRead } from '../store/read-only.ts';
 import { isRevoked } from '../store/signed-record.ts';
@@ -18,6 +20,8 @@ interface Pointer {
   readonly format: number;
   readonly home: string;
   readonly key: string;
+  /** The hash of the clients file when it was last copied. */
+  readonly clients?: string;
 }
 
 function pointerOf(home: string): string {
@@ -26,7 +30,7 @@ function pointerOf(home: string): string {
 
 /** Names the previous home in a new one. It is read at the first start, because people may give findings there until then. */
 export async function notePreviousHome(home: string, previous: string, key: string): Promise<void> {
-  const pointer: Pointer = { format: FORMAT, home: relative(home, previous), key };
+  const pointer: Pointer = { format: FORMAT, home: relative(home, previous), key, clients: await clientsHashOf(home) };
   await writeFile(pointerOf(home), `${JSON.stringify(pointer, null, 2)}\n`);
 }
 
@@ -44,6 +48,28 @@ export function previousHomeOf(home: string): Promise<string | undefined> {
     (pointer) => resolve(home, pointer.home),
     () => undefined,
   );
+}
+
+async function clientsHashOf(home: string): Promise<string> {
+  return existsSync(clientsFile(home)) ? hash('sha256', await readFile(clientsFile(home))) : '';
+}
+
+/**
+ * Takes over the changes of clients that were made at the previous home after the new keys. Otherwise a removed token would work again.
+ * Throws `CLIENTS_DIFFER` if both homes have changes.
+ */
+export async function takeClients(home: string): Promise<void> {
+  const pointer = await readPointer(pointerOf(home)).catch(() => undefined);
+  if (pointer?.clients === undefined) return;
+  const previous = resolve(home, pointer.home);
+  const [theirs, own] = await Promise.all([clientsHashOf(previous), clientsHashOf(home)]);
+  if (theirs === '' || theirs === pointer.clients) return;
+  if (own !== pointer.clients && own !== theirs) {
+    const message = `Both ${clientsFile(previous)} and ${clientsFile(home)} have changed since pq keys rotate. Copy the first to the second, and repeat your changes of the new home.`;
+    throw new PqError('CLIENTS_DIFFER', message, { path: clientsFile(home) });
+  }
+  await copyFile(clientsFile(previous), clientsFile(home));
+  await writeFile(pointerOf(home), `${JSON.stringify({ ...pointer, clients: theirs }, null, 2)}\n`);
 }
 
 /** The findings of the previous home; undefined if none is named, or if it cannot be read. `log` is told why. */

@@ -429,7 +429,7 @@ describe('a scope', () => {
     const [first, copy] = [await propose(north, record), await propose(south, record)];
     const received = [copy, await propose(south, record)];
     expect(received).toMatchObject(Array(2).fill({ id: copy.id, review: { state: 'OPEN', case: copy.id } }));
-    await north.call('AnswerReview', { id: first.id, answer: 'APPROVE' });
+    await north.call('AnswerReview', { id: first.id, answer: 'APPROVE', note: 'Seen at north' });
     received.push(await south.call('ListReviews'), await south.call('GetReview', { id: copy.id }));
     expect(received[2].cases.at(-1)).toMatchObject({ proposal: { id: copy.id }, findings: [{ case: copy.id }] });
     await net.other.answerReview(first.id, 'APPROVE');
@@ -440,7 +440,7 @@ describe('a scope', () => {
       await listed(south, { key: 'twins' }),
     );
     expect(received.at(-2)).toMatchObject({ id: copy.id, winner: copyOf });
-    expect(textOf(received)).not.toMatch(new RegExp(`${first.id}|${review.ruling}|copyOf|winnerSalt`));
+    expect(textOf(received)).not.toMatch(new RegExp(`${first.id}|${review.ruling}|copyOf|winnerSalt|north`));
   });
 
   it('gives a new client nothing of a removed one with its name, and stays with a client that gets a new token', async () => {

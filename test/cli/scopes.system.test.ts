@@ -22,7 +22,7 @@ test('clients keep their own records after new keys, also when these are made fr
       await succeeds(`clients add ${name} --role propose,read --scope own --kinds loan,lease --home d`)
     ).trim();
   expect(await succeeds('clients list --home d')).toMatch(/north +propose,read +own +lease,loan/);
-  for (const wrong of ['--scope mine', '--kinds Loan', '--kinds loan,', ''])
+  for (const wrong of ['--scope mine', '--kinds Loan', '--kinds loan,', '--kinds pq.ruling', '--role metrics', ''])
     expect(await pq(`clients change north --home d ${wrong}`.trim())).toMatchObject({ code: 2 });
   const client = (name) => connect(apiOf('d'), { token: tokens[name] });
   const sent = { north: [], south: [] };
@@ -51,14 +51,22 @@ test('clients keep their own records after new keys, also when these are made fr
   };
 
   await send();
+  const removed = (await succeeds('clients add late --role read --home d')).trim();
   await succeeds('keys rotate --home d --to d2');
   // The new home gets these records from the old one at its first start.
   await send();
   writeFileSync(join(folder, 'late.csv'), 'key\nnorth-1\n');
   const report = async (home) => JSON.parse(await succeeds(`report late.csv --all reject --json --home ${home}`));
   expect(await report('d')).toMatchObject({ new: 1 });
+  await succeeds('clients remove late --home d');
+  const kept = (await succeeds('clients add later --role read --home d')).trim();
   await agreeTo('d2');
   await expectOwn();
+  await expect((await connect(apiOf('d'), { token: kept })).status()).resolves.toBeDefined();
+  await expect(connect(apiOf('d'), { token: removed }).then((each) => each.status())).rejects.toMatchObject({
+    code: 'API_TOKEN',
+  });
+  expect(await succeeds('audit --home d2 --subject clients')).toMatch(/added.*north.*removed.*late.*added.*later/s);
   expect(await report('d2')).toMatchObject({ same: 1 });
 
   await send();

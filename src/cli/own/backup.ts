@@ -1,10 +1,11 @@
-import { copyFileSync, cpSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Command } from 'commander';
 import { clientsFile } from '../../api/access/clients-file.ts';
 import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { approvalsFile } from '../../library/approvals.ts';
 import { copyArchive, StoredArchive } from '../../node/archive/stored-archive.ts';
+import { carryAudit } from '../../node/audit-log.ts';
 import { copyLabels, homePaths } from '../../node/home.ts';
 import { giveNetwork, knownNetwork } from '../../node/known-network.ts';
 import { budgetsFile, copyBudgets } from '../../node/learning/privacy/budgets-file.ts';
@@ -54,10 +55,7 @@ async function backup({ home, out, archive: wantsArchive }: BackupOptions): Prom
   const network = knownNetwork(home);
   if (network.chain !== undefined || network.addresses.length > 0) names.push(...giveNetwork(out, network));
   if (copyLabels(home, out)) names.push('labels/');
-  if (existsSync(homePaths(home).audit)) {
-    cpSync(homePaths(home).audit, homePaths(out).audit, { recursive: true });
-    names.push('audit/');
-  }
+  if (await carryAudit(home, out)) names.push('audit/');
   if (wantsArchive && existsSync(archive)) {
     copyArchive(archive, join(out, BACKUP_ARCHIVE));
     names.push(`${BACKUP_ARCHIVE}/`);

@@ -14,6 +14,7 @@ import { fittingTable } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { auditCommand } from './audit.ts';
 import { requireHome } from './require-home.ts';
+import { runningSettings } from './running.ts';
 
 interface ClientsOptions extends ClientScope {
   readonly home: string;
@@ -65,6 +66,7 @@ export function addClientsCommand(program: Command): void {
 
 /** Only the token goes to standard output, so that it can be written into a file. */
 async function add(name: string, { home, role, scope, kinds }: ClientsOptions): Promise<void> {
+  requireUsable(home, { roles: role, scope, kinds });
   process.stdout.write(`${addClient(home, name, role, { scope, kinds })}\n`);
   await auditClient(home, 'added', name);
   const terminal = new Terminal(process.stderr, process.env);
@@ -81,10 +83,37 @@ async function add(name: string, { home, role, scope, kinds }: ClientsOptions): 
 async function change(name: string, { home, role: roles, scope, kinds, newToken }: ClientsOptions): Promise<void> {
   if ((roles ?? scope ?? kinds ?? newToken) === undefined)
     throw new UsageError('USAGE_CLIENT', 'Say what to change: give --role, --scope, --kinds or --new-token.');
+  const before = readClients(home).find((each) => each.name === name);
+  requireUsable(
+    home,
+    { roles: roles ?? before?.roles ?? [], scope: scope ?? before?.scope, kinds: kinds ?? before?.kinds },
+    true,
+  );
   const token = changeClient(home, name, { roles, scope, kinds, hasNewToken: newToken });
   if (token !== undefined) process.stdout.write(`${token}\n`);
   await auditClient(home, 'changed', name, newToken);
   new Terminal(process.stderr, process.env).line(`Changed ${name}.`);
+}
+
+/** Throws `USAGE_CLIENT` for rights that cannot work. `isChange`: the command is one that earlier releases lack. */
+function requireUsable(
+  home: string,
+  rights: ClientScope & { readonly roles: readonly Role[] },
+  isChange = false,
+): void {
+  const { roles, scope = 'all', kinds = 'all' } = rights;
+  const isLimited = scope !== 'all' || kinds !== 'all';
+  const refuse = (message: string): never => {
+    throw new UsageError('USAGE_CLIENT', message);
+  };
+  if (isLimited && roles.length > 0 && roles.every((role) => role === 'metrics'))
+    refuse('Metrics are about all records, so the role metrics works only without --scope and --kinds.');
+  if (kinds !== 'all' && kinds.some((kind) => kind.startsWith('pq.')))
+    refuse('Kinds that begin with pq. belong to the validators: leave them out.');
+  if ((isLimited || isChange) && runningSettings(home) !== undefined && runningSettings(home)?.hasScopes !== true)
+    refuse(
+      'The validator of this home runs an earlier release, which would refuse all clients after this: restart it first.',
+    );
 }
 
 /** The entry has the rights after the change. */

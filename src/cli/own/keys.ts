@@ -8,6 +8,7 @@ import { fromHex, toHex } from '../../bytes.ts';
 import { publicKeysOf } from '../../crypto/identity.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { picked } from '../../library/settings.ts';
+import { carryAudit } from '../../node/audit-log.ts';
 import { consentTo, shortKey } from '../../node/drive/upgrades.ts';
 import { copyLabels, homePaths } from '../../node/home.ts';
 import { giveNetwork } from '../../node/known-network.ts';
@@ -140,6 +141,7 @@ async function rotate(options: RotateOptions): Promise<void> {
   giveNetwork(to, { chain, addresses });
   if (existsSync(clientsFile(home))) copyFileSync(clientsFile(home), clientsFile(to));
   copyLabels(home, to);
+  await carryAudit(home, to);
   // The policies of a home that has run are taken at the first start of the new one.
   if (!existsSync(homePaths(home).policies)) await carryPolicies(home, to);
   await carryOwners(home, to);

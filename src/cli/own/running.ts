@@ -8,7 +8,7 @@ import type { Node } from '../../node/node.ts';
 import { formatEndpoint, isWildcard, requireEndpoint } from '../../qzmq/endpoint.ts';
 import { UsageError } from '../exit.ts';
 
-type ApiSettings = Pick<Settings, 'api' | 'apiTokenFile' | 'apiCert' | 'models'>;
+type ApiSettings = Pick<Settings, 'api' | 'apiTokenFile' | 'apiCert' | 'models'> & { readonly hasScopes?: true };
 
 /** File with the address at which the validator answers programs of this machine. It exists while the validator runs. */
 export function addressFile(home: string): string {
@@ -51,7 +51,7 @@ export function announce(home: string, node: Node, { api, apiTokenFile, apiCert,
     apiCert: apiCert && resolve(apiCert),
     models: models.map((file) => resolve(file)),
   };
-  writeFileSync(apiFile(home), JSON.stringify({ api, ...paths }));
+  writeFileSync(apiFile(home), JSON.stringify({ api, ...paths, hasScopes: true }));
   const { host, port } = requireEndpoint(node.clientAddress);
   writeFileSync(addressFile(home), formatEndpoint({ host: isWildcard(host) ? 'localhost' : host, port }));
   void node.exited.then(() => {

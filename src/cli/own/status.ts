@@ -132,8 +132,10 @@ function labelLines(members: readonly MemberVotes[]): string[] {
     all === 0
       ? `no votes on ${what} records`
       : `${verb} ${part} of ${all} ${what} records (${Math.round((100 * part) / all)} %)`;
-  return members.map(({ validator, bad, caught, good, refused, notJudging }) => {
-    const warning = notJudging ? '; it is no better than approving everything' : '';
+  return members.map(({ validator, bad, caught, good, refused, notJudging, notJudgingKinds = [] }) => {
+    const kinds = notJudgingKinds.filter((kind) => kind !== '').join(', ');
+    const where = kinds === '' ? '' : ` on recent records of kind ${kinds}, also by its late votes`;
+    const warning = notJudging ? `; it is no better than approving everything${where}` : '';
     return `${validator}: ${share('caught', 'bad', caught, bad)}, ${share('refused', 'good', refused, good)}${warning}`;
   });
 }

@@ -33,6 +33,8 @@ export interface Label {
   readonly keyHash?: string | undefined;
   /** The hash of the salted body of a record without a key, hex. Such a record keeps its salt when it gets another id. */
   readonly bodyHash?: string | undefined;
+  /** The kind of the record, if it is known. */
+  readonly kind?: string | undefined;
   readonly reject: boolean;
   /** True for a person's finding in a review. */
   readonly isFinding?: boolean | undefined;

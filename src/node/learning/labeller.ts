@@ -34,6 +34,7 @@ export interface GivenLabel extends DecidedVotes {
   readonly reject: boolean;
   /** As in {@link Label}. */
   readonly keyHash: string | undefined;
+  readonly kind?: string | undefined;
   /** False if another proposal under the same key is known to have another record. */
   readonly hasRecordOf: (id: string) => boolean;
 }
@@ -177,7 +178,7 @@ export class Labeller {
     const now = { reject, isFinding: isFinding || undefined, atMs: this.#parts.clock.systemMs(), by };
     const label: Label =
       former === undefined
-        ? { id, keyHash, bodyHash, ...now, votes }
+        ? { id, kind: given.kind, keyHash, bodyHash, ...now, votes }
         : { ...replacing(former.label), ...(change === 'CORRECTED' && now) };
     const content = this.#contentOf(proposal);
     const isTaught = change === 'SAME' && former!.isTaught;

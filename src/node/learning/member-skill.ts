@@ -40,9 +40,21 @@ export function skillIn(bad: readonly Verdicts[], good: readonly Verdicts[], pla
   return bad.length >= MIN_BAD && stopped(newest) === 0 ? 'unseen' : 'other';
 }
 
+/** The labels of one kind of records, for one member. */
+export interface KindSkill {
+  readonly kind: string;
+  readonly skill: Skill;
+  /** Good records that most others rejected. The member was right to approve them. */
+  readonly excused: number;
+}
+
+export function excusedIn(good: readonly Verdicts[], place: number): number {
+  return good.filter((verdicts) => verdicts[place] !== 'R' && isCaughtByOthers(verdicts, place)).length;
+}
+
 /** `passed`: see `PassedRecords`. */
-export function isNotJudging(skill: Skill, passed: number): boolean {
-  return skill === 'none' || (skill === 'unseen' && passed >= MIN_PASSED);
+export function isNotJudging({ skill, excused }: KindSkill, passed: number): boolean {
+  return skill === 'none' || (skill === 'unseen' && passed - excused >= MIN_PASSED);
 }
 
 /** True if the rejections are at least two, and most of the votes of the other members. */

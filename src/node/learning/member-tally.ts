@@ -1,6 +1,6 @@
 /** Compares each member's votes with the labels that were given at this node. A vote that was not counted is unknown, and is left out. */
 import type { Label } from './label-book.ts';
-import { type Skill, skillIn, type Verdicts } from './member-skill.ts';
+import { excusedIn, type KindSkill, skillIn, type Verdicts } from './member-skill.ts';
 
 /** Members that are counted, also those of earlier committees. */
 export const MAX_MEMBERS = 1024;
@@ -21,7 +21,7 @@ interface Sums {
   refused: number;
 }
 
-type Recent = readonly [id: string, verdicts: Verdicts];
+type Recent = readonly [id: string, verdicts: Verdicts, kind?: string];
 
 export interface StoredTally {
   /** A member's place in this list is its place in {@link Verdicts}. */
@@ -32,7 +32,8 @@ export interface StoredTally {
 
 export interface MemberFigures extends Omit<Sums, 'squares'> {
   readonly brier: number | null;
-  readonly skill: Skill;
+  /** A member has a model for each kind, and one of them may be broken. */
+  readonly skills: readonly KindSkill[];
 }
 
 const NONE: Sums = { labelled: 0, squares: 0, bad: 0, caught: 0, good: 0, refused: 0 };
@@ -54,7 +55,7 @@ export class MemberTally {
   }
 
   /** Counts a label, and takes back the one that it replaces. */
-  add(label: Pick<Label, 'id' | 'votes' | 'reject' | 'isFinding' | 'was'>): void {
+  add(label: Pick<Label, 'id' | 'kind' | 'votes' | 'reject' | 'isFinding' | 'was'>): void {
     const { votes, reject, isFinding, was } = label;
     if (was?.reject === reject) return;
     this.#figures.clear();
@@ -66,16 +67,21 @@ export class MemberTally {
     }
     const verdicts = this.#count(votes, label, 1);
     const recent = this.#recent[reject ? 'bad' : 'good'];
-    if (!isFinding && recent.push([id, verdicts]) > MAX_RECENT) recent.shift();
+    if (!isFinding && recent.push([id, verdicts, label.kind ?? '']) > MAX_RECENT) recent.shift();
   }
 
   of(name: string): MemberFigures {
     let figures = this.#figures.get(name);
     if (figures === undefined) {
       const { place = -1, sums: { squares, ...sums } = NONE } = this.#members.get(name) ?? {};
-      const [bad, good] = [this.#recent.bad, this.#recent.good].map((side) => side.map(([, verdicts]) => verdicts));
+      const skills = [...new Set(this.#recent.bad.map(([, , kind = '']) => kind))].map((kind) => {
+        const [bad, good] = [this.#recent.bad, this.#recent.good].map((side) =>
+          side.flatMap(([, verdicts, own = '']) => (own === kind ? verdicts : [])),
+        );
+        return { kind, skill: skillIn(bad!, good!, place), excused: excusedIn(good!, place) };
+      });
       const brier = sums.labelled === 0 ? null : Math.max(0, squares) / sums.labelled;
-      figures = { ...sums, brier, skill: skillIn(bad!, good!, place) };
+      figures = { ...sums, brier, skills };
       this.#figures.set(name, figures);
     }
     return figures;

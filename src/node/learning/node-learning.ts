@@ -132,9 +132,13 @@ export class NodeLearning {
 
   memberVotes(): MemberVotes[] {
     return this.#parts.committee().validators.map(({ name }) => {
-      const { skill, ...labelled } = this.labeller.book.tally.of(name);
-      const notJudging = isNotJudging(skill, this.#passed.of(name));
-      return { validator: name, ...this.#votes.of(name), ...labelled, notJudging };
+      const { skills, ...labelled } = this.labeller.book.tally.of(name);
+      const failing = skills.filter((each) => isNotJudging(each, this.#passed.of(name, each.kind)));
+      const flagged = {
+        notJudging: failing.length > 0,
+        ...(failing.length > 0 && { notJudgingKinds: failing.map(({ kind }) => kind) }),
+      };
+      return { validator: name, ...this.#votes.of(name), ...labelled, ...flagged };
     });
   }
 }

@@ -164,10 +164,17 @@ export class ReviewQueue {
 /** A case without the findings that were given on hidden proposals of the same record. Those on its own case stay. */
 function shownCase(whole: ReviewCase, visibility: Visibility | undefined): ReviewCase {
   if (visibility === undefined) return whole;
-  const { findings: all = [], ...shown } = visibility.shown(whole);
-  const findings = all.flatMap((each) => {
+  const { findings: all = [], finding, ...shown } = visibility.shown(whole);
+  const { scope, client } = visibility.caller;
+  // Clients that send the same record share its case, so its findings may be those of a stranger.
+  const isStrange = ({ by }: { readonly by: string }): boolean => scope === 'own' && by !== client;
+  const unsigned = <Given extends { readonly by: string; readonly note?: string }>(given: Given): Given => {
+    const { note: _, ...rest } = given;
+    return isStrange(given) ? ({ ...rest, by: '' } as Given) : given;
+  };
+  const findings = all.map(unsigned).flatMap((each) => {
     if (each.case === whole.review.case) return { ...each, case: shown.review.case! };
     return visibility.seesId(fromHex(each.case)) ? each : [];
   });
-  return { ...shown, ...(findings.length > 0 && { findings }) };
+  return { ...shown, ...(finding && { finding: unsigned(finding) }), ...(findings.length > 0 && { findings }) };
 }

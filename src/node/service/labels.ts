@@ -188,6 +188,7 @@ export class LabelService {
     const { keyHash, proposalKind } = decision.entry;
     return {
       ...{ proposal, reject, votes: (isClaim ? first! : decision).votes },
+      kind: decision.kind || undefined,
       keyHash: keyHash && isRecordKind(proposalKind) ? toHex(keyHash) : undefined,
       hasRecordOf: (id) => {
         const [own, other] = [archive.byId(proposal.id), archive.byId(fromHex(id))];

@@ -45,7 +45,7 @@ function* flaggedIn({ labels, quality, shared, dave }: World, seed: number): Gen
     tally.add({ id: String(number), votes, reject: isBad });
     if (!isBad) continue;
     badLabels++;
-    yield NAMES.filter((name) => isNotJudging(tally.of(name).skill, passed.of(name)));
+    yield NAMES.filter((name) => tally.of(name).skills.some((each) => isNotJudging(each, passed.of(name))));
   }
 }
 
@@ -90,10 +90,34 @@ test('missing votes and findings count for no share, and a corrected label chang
   const withDave = [...votes, ['dave', 'APPROVE', 1] as const];
   for (let i = 0; i < 60; i++) tally.add({ id: `a${i}`, votes, reject: true });
   for (let i = 0; i < 60; i++) tally.add({ id: `b${i}`, votes: withDave, reject: true, isFinding: true });
-  expect(tally.of('dave')).toMatchObject({ bad: 0, skill: 'unseen' });
+  expect(tally.of('dave')).toMatchObject({ bad: 0, skills: [{ skill: 'unseen' }] });
   for (let i = 0; i < 30; i++) tally.add({ id: `c${i}`, votes: withDave, reject: true });
-  expect(tally.of('dave')).toMatchObject({ bad: 30, caught: 0, skill: 'none' });
+  expect(tally.of('dave')).toMatchObject({ bad: 30, caught: 0, skills: [{ skill: 'none' }] });
   for (let i = 0; i < 30; i++) tally.add({ id: `c${i}`, votes: withDave, reject: false, was: { reject: true } });
-  expect(tally.of('dave')).toMatchObject({ bad: 0, good: 30, refused: 0, skill: 'unseen' });
+  expect(tally.of('dave')).toMatchObject({ bad: 0, good: 30, refused: 0, skills: [{ skill: 'unseen' }] });
   expect(tally.of('alice')).toMatchObject({ bad: 60, caught: 60, good: 30, refused: 30 });
+});
+
+test('a member that alone approved good records is not flagged by chargebacks that all members missed', () => {
+  const [tally, passed] = [new MemberTally(), new PassedRecords({ getMeta: () => undefined, setMeta: () => {} })];
+  const add = (count, letters, reject) => {
+    const votes = NAMES.map((name, i) => [name, letters[i] === 'R' ? 'REJECT' : 'APPROVE', 1] as const);
+    for (let i = 0; i < count; i++) {
+      passed.add(votes, 'loan');
+      if (reject !== undefined) tally.add({ id: `${letters}${i}`, kind: 'loan', votes, reject });
+    }
+  };
+  const isFlagged = () => isNotJudging(tally.of('dave').skills[0], passed.of('dave', 'loan'));
+  add(40, 'RRRA', false);
+  add(55, 'AAAA', true);
+  expect(isFlagged()).toBe(false);
+  add(20, 'RRRA', undefined);
+  expect(isFlagged()).toBe(true);
+  passed.add(
+    NAMES.map((name) => [name, 'REJECT']),
+    'lease',
+  );
+  for (let i = 0; i < 60; i++)
+    tally.add({ id: `l${i}`, kind: 'lease', votes: NAMES.map((name) => [name, 'REJECT', 1]), reject: true });
+  expect(isFlagged()).toBe(true);
 });
