@@ -87,3 +87,19 @@ test('--reasons sends nothing with a token that may not ask for them', async () 
   });
   expect(await node.get({ kind: 'loan', key: 'good' }).catch(({ code }) => code)).toMatch(/UNKNOWN/);
 });
+
+test('a row whose key is taken by a hidden record gets no NO, and keeps the answer of an earlier run', async () => {
+  const home = temporaryDirectory();
+  const [first, second] = ['first', 'second'].map((name) => {
+    writeFileSync(join(home, name), addClient(home, name, ['propose', 'read'], { scope: 'own' }));
+    return join(home, name);
+  });
+  const node = await startNode({ agent: agentOf(), home, api: 0 });
+  onTestFinished(() => node.stop());
+  const propose = proposer();
+  const [good] = (await propose({ api: [node.api], apiTokenFile: first })).rows;
+  expect(good).toMatchObject({ act: 'YES' });
+  expect((await propose({ api: [node.api], apiTokenFile: second })).rows[0]).toEqual(good);
+  const fresh = await proposer()({ api: [node.api], apiTokenFile: second });
+  expect([fresh.code, fresh.rows[0]]).toMatchObject([1, { reason: 'KEY_TAKEN', act: 'NOT_YET' }]);
+});

@@ -92,7 +92,10 @@ async function change(name: string, { home, role: roles, scope, kinds, newToken 
   const token = changeClient(home, name, { roles, scope, kinds, hasNewToken: newToken });
   if (token !== undefined) process.stdout.write(`${token}\n`);
   await auditClient(home, 'changed', name, newToken);
-  new Terminal(process.stderr, process.env).line(`Changed ${name}.`);
+  const isNarrowed = before?.scope === 'all' && (scope ?? 'all') !== 'all';
+  const warning =
+    ' It no longer sees records that it sent before release 0.2.0, because their owner is unknown. If some are still open, give it --scope all until they end.';
+  new Terminal(process.stderr, process.env).line(`Changed ${name}.${isNarrowed ? warning : ''}`);
 }
 
 /** Throws `USAGE_CLIENT` for rights that cannot work. `isChange`: the command is one that earlier releases lack. */

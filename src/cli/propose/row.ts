@@ -33,6 +33,7 @@ export class Row {
   readonly #winner: string;
   /** The row of an earlier run, if it is about the same record. */
   readonly earlier: Cells | undefined;
+  readonly #earlierProposal: RowProposal | undefined;
   #result: Cells = { decision: 'NOT_SENT' };
   #proposal: RowProposal | undefined;
   /** `send`: to be submitted. `find`: a node may have the proposal. `wait`: the node has it. `ended`: nothing more to do in this run. */
@@ -56,6 +57,7 @@ export class Row {
     const proposal = isReadable ? this.proposalWith(fromHex(salt), expiryMs) : undefined;
     if (proposal !== undefined && proposal.id === id) {
       this.earlier = earlier;
+      this.#earlierProposal = proposal;
       this.follow(proposal, 'find');
     }
   }
@@ -129,7 +131,14 @@ export class Row {
       this.#result = this.earlier;
       return;
     }
-    this.#result = { decision: 'REFUSED', reason: code, winner, ...(isTaken && { act: 'NO', unchecked: 'all' }) };
+    // A hidden winner may be this very record, whose owner the node has lost. Its id must stay in the output then.
+    if (isTaken && winner === '') this.#proposal = this.#earlierProposal;
+    this.#result = {
+      decision: 'REFUSED',
+      reason: code,
+      winner,
+      ...(isTaken && winner !== '' && { act: 'NO', unchecked: 'all' }),
+    };
     this.problem = { code, message };
   }
 }
