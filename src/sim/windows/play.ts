@@ -147,15 +147,19 @@ export class WindowPlay {
     }
   }
 
-  /** The liar repeats proposals of others with another expiry, forges labels, and labels ids that nobody has proposed. */
+  /** The liar repeats proposals of others with another expiry, forges labels, and gives its own any order and any id. */
   #lie(): void {
     const { world, callers } = this.#parts;
     const random = world.streams.byzantine;
     const held = decisionsOf(this.#liar).filter(({ kind }) => kind === 'card' || kind === LABELS_KIND);
     if (held.length === 0) return;
     const expiryMs = callers.nextExpiryMs();
-    const labels = [random.pick(held).decided.id, new Uint8Array(32)].map((id) => ({ id, reject: true }));
-    const content = { member: this.#nameOf(random.below(this.#members.length)), order: expiryMs, labels };
+    const ids = [...Array.from({ length: 5 }, () => random.pick(held).decided.id), new Uint8Array(32)];
+    const content = {
+      member: this.#nameOf(random.chance(0.5) ? this.#members.length - 1 : 0),
+      order: random.pick([0, expiryMs]),
+      labels: ids.map((id) => ({ id, reject: random.chance(0.5) })),
+    };
     const signedWith = (signature: Uint8Array): Proposal =>
       recordProposal(world.kernels, labelsRecord(content, signature), new Uint8Array(SALT_BYTES), expiryMs);
     const digest = labelsDigest(world.committee.chainId, signedWith(new Uint8Array(0)), content);
