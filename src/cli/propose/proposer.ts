@@ -60,6 +60,8 @@ export class Proposer {
   readonly #options: ProposerOptions;
   readonly #window = new Window();
   readonly #running = new Set<AbortController>();
+  /** Resolves when the last call of {@link decide} has handed over its rows. */
+  #taken = Promise.resolve();
   #current = 0;
   #lifetimeMs = DEFAULT_EXPIRY_MS;
   #progressMs = performance.now();
@@ -85,14 +87,29 @@ export class Proposer {
     }, STOP_GRACE_MS).unref();
   }
 
-  /** Resolves when these rows have ended, or the run has stopped. It never rejects. */
+  /**
+   * Resolves when these rows have ended, or the run has stopped. It never rejects. They are sent when a node has taken all rows of earlier
+   * calls, because a validator's windows count records in the order in which they come.
+   */
   async decide(rows: readonly Row[]): Promise<void> {
+    const [earlier, taken] = [this.#taken, Promise.withResolvers<void>()];
+    this.#taken = taken.promise;
+    await earlier;
+    const onSent = (): void => {
+      if (rows.every(({ step, answer }) => step === 'wait' || step === 'ended' || answer !== undefined))
+        taken.resolve();
+    };
+    await this.#decide(rows, onSent);
+    taken.resolve();
+  }
+
+  async #decide(rows: readonly Row[], onSent: () => void): Promise<void> {
     // A slow reader of the output is no fault of the network.
     if (this.#running.size === 0) this.#progressMs = performance.now();
     for (let open = rows; open.length > 0 && !this.#stopped; open = open.filter(({ step }) => step !== 'ended')) {
       const places = await this.#window.take(open.length, rows[0]!.line);
       const taken = open.slice(0, places.count);
-      const isOverloaded = !this.#stopped && (await this.#attempt(taken));
+      const isOverloaded = !this.#stopped && (await this.#attempt(taken, onSent));
       places.release(taken.filter(({ step }) => step === 'ended').length, isOverloaded);
       if (performance.now() - this.#progressMs > this.#options.patienceMs) {
         const message = `No row got a decision for ${this.#options.patienceMs / 1000} s. ${this.#lastProblem}`;
@@ -102,7 +119,7 @@ export class Proposer {
   }
 
   /** Returns true after a sign of overload. */
-  async #attempt(rows: readonly Row[]): Promise<boolean> {
+  async #attempt(rows: readonly Row[], onSent: () => void): Promise<boolean> {
     const index = this.#current;
     const running = new AbortController();
     this.#running.add(running);
@@ -112,6 +129,7 @@ export class Proposer {
         attempt,
         rows.filter(({ step }) => step === 'send'),
       );
+      onSent();
       await this.#askAll(
         attempt,
         rows.filter(({ step }) => step === 'find' || step === 'wait'),
