@@ -105,7 +105,7 @@ export function readClients(home: string): NamedClient[] {
     return read;
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return [];
-    const message = `Cannot read ${path} (${(cause as Error).message}). Repair it, or delete it and add the clients again.`;
+    const message = `Cannot read ${path} (${(cause as Error).message}). Repair it, or copy it from a backup and remove the clients that have gone since. A client that is added again does not own its earlier records.`;
     throw new PqError('CLIENTS_FILE', message, { path }, cause);
   }
 }
