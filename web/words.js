@@ -14,7 +14,7 @@ export const VERDICTS = { A: ['✓', 'approve'], R: ['✕', 'reject'], '-': ['�
 export const REASONS = {
   QUORUM: 'enough validators agree',
   POOLED: 'the pooled score of all votes decided',
-  SPLIT: 'the models disagree, and neither side has enough votes',
+  SPLIT: 'the members disagree or are unsure, and neither side has enough votes',
   TIMEOUT: 'too few models were sure in time',
   CLAIMED: 'another proposal was first, and only one of them can hold',
   MALFORMED: 'it makes no sense to the application',

@@ -69,7 +69,7 @@ export async function memoryMb(folder: string, values: number): Promise<[many: n
       let peak = 0;
       for (let from = 0; from < records; from += MAX_BATCH) {
         const rows = Array.from({ length: MAX_BATCH }, (_, i) => ({
-          record: { data: { card: (from + i) % different, n: from + i } },
+          record: { key: String(from + i), data: { card: (from + i) % different } },
           time,
         }));
         await node.call('ImportWindows', { kind: 'card', rows }, 60_000);

@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import type { JsonObject, MessageInitShape } from '@bufbuild/protobuf';
 import { type Duration, type Timestamp, timestampFromMs, timestampMs } from '@bufbuild/protobuf/wkt';
 import type { JsonRecord } from '../app/record-format.ts';
@@ -246,19 +247,19 @@ export class DecisionsService {
   }
 
   async importWindows(
-    { kind, rows }: ImportWindowsRequest,
+    { kind, rows, run }: ImportWindowsRequest,
     { caller }: CallContext,
   ): Promise<MessageInitShape<typeof ImportWindowsResponseSchema>> {
     const service = this.#service();
     if (kind === '') return { sets: setMessagesOf(service.windows.sets) };
     if (rows.length > MAX_BATCH)
       throw new PqError('RECORD_MANY', `A call may have ${MAX_BATCH} records: split it.`, { limit: MAX_BATCH });
-    const records = rows.map(({ record, copy, time, label }) => ({
+    const records = rows.map(({ record, time, label }) => ({
       record: { ...(record ? recordOf(record) : { data: {} }), kind },
-      ...{ copy, timeMs: expiryOf(time) ?? Number.NaN, reject: label === 0 ? undefined : isReject(label) },
+      ...{ timeMs: expiryOf(time) ?? Number.NaN, reject: label === 0 ? undefined : isReject(label) },
     }));
-    const { new: counted, known, 'no time': skipped } = await service.importWindows(kind, records, caller.client ?? '');
-    return { counted, known, skipped };
+    const imported = await service.importWindows(kind, records, run || randomInt(1, 2 ** 32), caller.client ?? '');
+    return { counted: imported.new, known: imported.known, skipped: imported['no time'] };
   }
 
   async listReviews(

@@ -22,7 +22,12 @@ export interface OpenRules {
 export async function openRules(settings: RuleSettings, decide: DecisionRules = {}): Promise<OpenRules> {
   const rules = namedRules(settings.rules ?? {});
   requireNoPooledReview(rules, decide);
-  const notes: string[] = [];
+  const pooled = new Set(rules.flatMap(({ kind, when }) => (decide[kind] === 'pooled' && when ? kind : [])));
+  const notes = Array.from(
+    pooled,
+    (kind) =>
+      `${kind} is decided by pooled score. If a rule cannot be computed for one record, the others in its block lose this validator's vote too.`,
+  );
   const lists = new Map<string, EntryList>();
   for (const [name, setting] of Object.entries(settings.lists ?? {})) {
     const lookup = new RegExp(String.raw`(?:(\w+)|"([^"]*)"\])?\s*\bin\s+${name}\b`, 'g');

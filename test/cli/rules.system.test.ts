@@ -71,6 +71,14 @@ test(
       'rule card.1 (payee in blocked): REJECT: The payee is blocked.',
     );
     expect((await pq(`review show ${large.id} --home a`)).output).toContain('rule large (2 * amount > 200): REVIEW');
+
+    const reading = config + RULES.replace('2 * amount', 'n');
+    write('n.json', JSON.stringify({ kind: 'card', windows: { n: { by: 'payee', over: '1h', value: 'count' } } }));
+    write('a/config.yaml', `${reading}windows: [n.json]\n`);
+    expect(await pq('model reload --home a')).toMatchObject({ code: 0 });
+    write('a/config.yaml', reading);
+    expect(await pq('model reload --home a')).toEqual({ code: 2, output: expect.stringContaining('window n is gone') });
+    expect(await pq('model reload --force --home a')).toMatchObject({ code: 0 });
   },
 );
 
@@ -111,4 +119,10 @@ test('pq testnet decides by rules over windows as the rehearsal does', PATIENCE,
   expect(await pq(`testnet start --validators 1 ${options}`)).toMatchObject({ code: 0 });
   await pq('propose cards.csv --kind card --out decided.csv');
   expect(decisionsIn('decided.csv')).toBe(decisionsIn('rehearsed.csv'));
+
+  // Each payee has three rows that lie far apart. Only the last one is rejected, if the rows arrive in their order.
+  const many = Array.from({ length: 450 }, (_, i) => `${10 + (i % 150)},2020-01-02T10:00:00,${i}`);
+  write('many.csv', ['payee,time,amount', ...many].join('\n'));
+  await pq('propose many.csv --kind card --out many-decided.csv');
+  expect(decisionsIn('many-decided.csv')).toBe(many.map((_, i) => (i < 300 ? 'APPROVED' : 'REJECTED')).join(' '));
 });

@@ -123,7 +123,9 @@ test('an import counts each row once, also one that the network decides too, and
   expect(seen.at(-1)).toMatchObject({ n: 3 });
   await run([row('a', 1), row('b', 0), row('c', 1)], { key: 'ref' });
   expect(await values()).toEqual({ n: 3, reported: 2 });
-  for (const _ of [1, 2]) await run([row('same', 0), row('same', 0)]);
+  expect(await run([row('a', 1)])).toBe(1);
+  const later = 'same,2020-01-01T10:01:00,Ada-4711,0';
+  for (const _ of [1, 2]) await run([later, later]);
   await expect(run([row('d', 0), 'e,soon,Ada-4711,0'])).rejects.toMatchObject({ code: 'RECORD_ROWS' });
   expect(await values()).toEqual({ n: 5, reported: 2 });
 
@@ -132,4 +134,65 @@ test('an import counts each row once, also one that the network decides too, and
     each.isFile(),
   );
   expect(files.filter(({ parentPath, name }) => readFileSync(join(parentPath, name)).includes('Ada-4711'))).toEqual([]);
+});
+
+const AT = '2020-01-01T10:00:00Z';
+const AFTER = '2020-01-01T10:30:00Z';
+
+test('rows without a key count once, whatever other columns, labels and windows a second run has', async () => {
+  const reported = { ...COUNT, value: 'reported' };
+  const { agent, call, show } = await start(temporaryDirectory(), { n: COUNT, reported }, { time: 'at' });
+  const send = (run, ...rows) => call('ImportWindows', { kind: 'card', run, rows });
+  const row = (data, label?) => ({ record: card({ at: AT, ...data }), label });
+  await send(1, row({ fraud: 1 }), row({ fraud: 0, amount: 5 }));
+  await send(1, row({ fraud: 1 }));
+  expect(await show(AFTER)).toEqual({ n: 3, reported: 0 });
+  const labelled = [row({}, 'REJECT'), row({ amount: 5 }, 'APPROVE'), row({}, 'REJECT')];
+  expect(await send(2, ...labelled)).toEqual({ known: 3 });
+  agent.setWindows([parseWindowSet({ kind: 'card', time: 'at', windows: { n: COUNT, reported, sum: SUM } })]);
+  expect(await send(3, ...labelled)).toEqual({ counted: 3 });
+  await expect.poll(() => show(AFTER), SOON).toEqual({ n: 3, reported: 2, sum: 25 });
+  await expect(send(4, { record: card({ at: AT }, 'k') })).rejects.toMatchObject({ code: 'WINDOWS_IMPORTED' });
+});
+
+test('a row with a key is the first record under that key, whatever other fields each of them has', async () => {
+  const windows = { n: COUNT, reported: { ...COUNT, value: 'reported' } };
+  const { node, call, show, seen } = await start(temporaryDirectory(), windows, { time: 'at' });
+  const importOf = (key) =>
+    call('ImportWindows', { kind: 'card', rows: [{ record: card({ at: AT, ref: key }, key), label: 'REJECT' }] });
+  const before = await node.propose(card({ at: AT }, 'before'));
+  await call('Report', { id: before.id, label: 'REJECT', publish: true });
+  await importOf('before');
+  await importOf('after');
+  const after = await node.propose(card({ at: AT }, 'after'));
+  expect(seen.at(-1)).toMatchObject({ n: 2 });
+  await call('Report', { id: after.id, label: 'APPROVE', publish: true });
+  await expect.poll(() => show(AFTER), SOON).toEqual({ n: 2, reported: 1 });
+});
+
+test('further records under an imported key count', async () => {
+  const { agent, node, call, show } = await start(temporaryDirectory(), { n: COUNT });
+  agent.addModule('no', { verdict: 'reject', weight: 10 }, ['card']);
+  await call('ImportWindows', { kind: 'card', rows: [{ record: card({}, 'k'), time: new Date().toISOString() }] });
+  for (const amount of [10, 11, 12]) await node.propose(card({ amount }, 'k'));
+  await expect.poll(() => show(), SOON).toEqual({ n: 3 });
+});
+
+test('a window that is newer than an import is unknown until the import is repeated', async () => {
+  const { agent, node, call, show } = await start(temporaryDirectory(), { n: COUNT });
+  const rows = [{ record: card({}, 'k'), time: new Date().toISOString() }];
+  await call('ImportWindows', { kind: 'card', rows });
+  agent.setWindows([parseWindowSet({ kind: 'card', windows: { n: COUNT, sum: SUM } })]);
+  await node.propose(card({ customer: 'Bob' }));
+  await expect.poll(async () => (await fetch(`${node.api}/metrics`)).text(), SOON).toMatch(/model_problems\S* 1$/m);
+  expect(await show()).toEqual({ n: 1, sum: 'NOT_FILLED' });
+  await call('ImportWindows', { kind: 'card', rows });
+  expect(await show()).toEqual({ n: 1, sum: 10 });
+});
+
+test('a node does not start without a window that its model has read so far', async () => {
+  const home = temporaryDirectory();
+  await (await start(home, { n: COUNT, sum: SUM })).node.stop();
+  await expect(start(home, { sum: SUM })).rejects.toMatchObject({ code: 'MODEL_UNREADABLE' });
+  expect(await (await start(home, { n: COUNT })).show()).toEqual({ n: 0 });
 });

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { generator } from '../../src/agent/training/random.ts';
 import { Counter } from '../../src/agent/windows/counter.ts';
 import { PageCache } from '../../src/agent/windows/page-cache.ts';
@@ -126,6 +126,18 @@ describe('a table with windows', () => {
   });
 
   test.each([
+    [['12:00', '11:00', '10:00'], [expect.stringMatching(/backwards in 2 rows, first in line 3/)]],
+    [['12:00', '11:58', '12:01'], []],
+  ])('the times %j get at most one warning about their order', async (times, warnings) => {
+    const written = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    onTestFinished(() => written.mockRestore());
+    const table = await open(`time,a\n${times.map((time) => `2020-01-01T${time},7`).join('\n')}`);
+    for (const _ of [1, 2]) await Array.fromAsync(table.rows());
+    expect(written.mock.calls.flat()).toEqual(warnings);
+  });
+
+  test.each([
+    ['a window has the name of the labels', 'time,a,n\n2020-01-01,1,1', SET, { label: 'n' }, 'USAGE_WINDOWS'],
     ['a column is missing', 'time,b\n2020-01-01,1', SET, {}, 'RECORD_HEADER'],
     ['no time is named', 'time,a\n2020-01-01,1', { ...SET, time: undefined }, {}, 'USAGE_WINDOWS'],
     [

@@ -47,7 +47,7 @@ export async function drawReasons(body, { answer: { id, record }, signal }) {
   ];
   put(
     body,
-    html`<p>This validator has ${scoreText(p)}. It approves below ${approveBelow}, and rejects above ${rejectAbove}.
+    html`<p>This validator has ${scoreText(p)}. ${p !== undefined && `It approves below ${approveBelow}, and rejects above ${rejectAbove}.`}
     ${changed && html`<b>Its models or rules have changed since the vote.</b>`}</p>
     ${contributions.length > 0 && bars(contributions)}
     <table class="pairs">${rows.map(([name = '', text = '']) => html`<tr><th><bdi>${visible(name)}</bdi></th><td><bdi>${visible(text)}</bdi></td></tr>`)}</table>

@@ -109,7 +109,7 @@ function parsed(when: string): Expr {
 function readerOf({ path, isTest }: FieldUse): (data: ProposalData['data']) => CelInput {
   const steps = path.split('.');
   const missing = celError(
-    `${path} is missing. If the rule should ignore such records, test has(${spelt(path)}) first`,
+    `${path} is missing. If it is a window, name its file in the setting windows. If records may lack it, test has(${spelt(path)}) first`,
   );
   return (data) => {
     const outer = steps.length > 1 ? valueAt(data, steps.slice(0, 1)) : undefined;

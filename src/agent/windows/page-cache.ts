@@ -4,7 +4,7 @@ import type { Page } from './buckets.ts';
 /** The first byte of each key on the disk. Keys of other tables must begin with another one. */
 export const PAGE_TABLE = 'w';
 /** An entry takes about as much memory as so many numbers. */
-const ENTRY_WEIGHT = 20;
+const ENTRY_WEIGHT = 24;
 
 export interface CacheLimits {
   /** Numbers in each of the cache's two generations. A number takes 8 bytes, or more while its page has room to grow. */
@@ -15,7 +15,7 @@ export interface CacheLimits {
 }
 
 /** A flush is one write, which blocks the event loop and must fit into a segment of the log. */
-const NODE_LIMITS: CacheLimits = { generation: 2_000_000, changedPages: 8000, changedNumbers: 400_000 };
+const NODE_LIMITS: CacheLimits = { generation: 1_500_000, changedPages: 8000, changedNumbers: 400_000 };
 
 const NO_PAGE: Page = [];
 
@@ -58,6 +58,17 @@ export class PageCache {
     page = this.#changed.get(key)?.page ?? this.#old.get(key) ?? this.#load(key);
     this.#remember(key, page);
     return page;
+  }
+
+  /** As {@link read}, for a page that is seldom read twice. It takes no room in the cache. */
+  readOnce(key: string): Page {
+    return this.#changed.get(key)?.page ?? this.#load(key);
+  }
+
+  /** Replaces a page that is read with {@link readOnce}. */
+  write(key: string, page: Page, untilMs: number): void {
+    this.#changed.set(key, { page, untilMs });
+    this.#changedNumbers += page.length;
   }
 
   /** A page that the caller may change now. It is deleted after `untilMs`, unless it is changed again. */

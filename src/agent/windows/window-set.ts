@@ -57,7 +57,7 @@ export async function readWindowSets(files: readonly string[]): Promise<WindowSe
     } catch (error) {
       if (!isPqError(error) && !(error instanceof SyntaxError)) throw error;
       const what = isPqError(error) ? error.message : `It is not JSON: ${error.message}.`;
-      throw new PqError('WINDOWS_INVALID', `${file}: ${what}`, { file }, error);
+      throw new PqError('WINDOWS_INVALID', `Correct the windows in ${file}: ${what}`, { file }, error);
     }
   }
   return sets;

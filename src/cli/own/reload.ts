@@ -13,6 +13,7 @@ import type { ProposalData } from '../../agent/proposals.ts';
 import { tryRules } from '../../agent/rules/trial.ts';
 import { misspeltThresholds } from '../../agent/thresholds.ts';
 import { TRIAL_RECORDS, tryModels } from '../../agent/trial.ts';
+import { requireWindows } from '../../agent/windows/trial.ts';
 import { readWindowSets, type WindowSet } from '../../agent/windows/window-set.ts';
 import { withAnyWindows } from '../../agent/windows/window-values.ts';
 import { isPqError, PqError } from '../../errors.ts';
@@ -133,7 +134,10 @@ async function reload(
       config: { thresholds, confidenceThreshold },
       rulebook,
       windows,
-      check: (added) => void warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent(windows))),
+      check: (added) => {
+        if (!isForced) requireWindows(service.windows.sets, windows, added, rulebook);
+        warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent(windows)));
+      },
     });
     const lines = loaded.map(
       ({ name, kind, sha256, thresholds: own }) =>
@@ -144,6 +148,7 @@ async function reload(
     const rules = hadRules || rulebook.rules.length > 0 ? ` It has ${rulesText(rulebook)}.` : '';
     const warning = [
       ...warnings,
+      ...service.windows.lackedImports(),
       ...ruleWarnings(agent.policy, review),
       misspeltThresholds(thresholds, loaded) ?? '',
     ].join(' ');

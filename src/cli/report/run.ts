@@ -141,13 +141,14 @@ function summaryOf(tally: Tally, kind: string | undefined, publish: boolean): st
     notFound > 0 && `Not found${kind === undefined ? '' : ` among the records of kind ${kind}`}: ${notFound}.`,
     notFound > 0 &&
       kind !== undefined &&
-      'Check --kind, and the spelling of the keys: a spreadsheet may have removed leading zeros.',
+      'Check --kind, and the spelling of the keys: a spreadsheet may have removed leading zeros. Imported history gets its labels from pq windows import.',
     notTaken > 0 && `Not taken for other reasons: ${notTaken}.`,
     learned > 0 &&
       !publish &&
       `Shared models learn from ${learned}. They are not published, but your node's gradients can reveal them.`,
     publish && `Published to all members: ${published}.${unpublished > 0 ? ` Not published: ${unpublished}.` : ''}`,
-    publishedWrong > 0 && `For ${publishedWrong}, you have published the opposite label: --publish replaces it.`,
+    publishedWrong > 0 &&
+      `For ${publishedWrong}, you have published the opposite label${publish ? '.' : ': --publish replaces it.'}`,
   ].filter((line) => line !== false);
 }
 

@@ -1,10 +1,10 @@
 /** `pq windows import`: sends the rows of a table to one node, a batch at a time. They are not proposed, and no other member sees them. */
 
+import { randomInt } from 'node:crypto';
 import { MAX_AHEAD_MS, recordTimeOf } from '../../agent/windows/record-time.ts';
 import { countsLabels, sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
 import { MAX_BATCH, MAX_REQUEST_BYTES } from '../../api/limits.ts';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
-import { BoundedMap } from '../../bounded-map.ts';
 import { isPqError } from '../../errors.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
 import { findTarget, type TargetOptions } from '../propose/target.ts';
@@ -21,8 +21,6 @@ import { openSources } from './windowed-table.ts';
 
 /** Time for the node to count and store one batch, milliseconds. */
 const CALL_MS = 60_000;
-/** Equal rows without a key are told apart if no more other rows lie between them. */
-const MAX_REMEMBERED_ROWS = 10_000;
 
 export interface ImportOptions extends TargetOptions, TableFlags, LabelFlags {
   readonly kind?: string;
@@ -33,7 +31,7 @@ export interface ImportOptions extends TargetOptions, TableFlags, LabelFlags {
 
 /** `ImportWindowsRequest.Row` of the API's schema as JSON, with the size of its record. */
 interface Row {
-  readonly json: { readonly record: JsonRecord; readonly copy: number; readonly time: string; readonly label?: string };
+  readonly json: { readonly record: JsonRecord; readonly time: string; readonly label?: string };
   readonly bytes: number;
 }
 
@@ -58,8 +56,9 @@ export async function importTable(file: string, options: ImportOptions, around: 
 
   around.onSending?.();
   const sums = { counted: 0, known: 0, skipped: 0 };
+  const run = randomInt(1, 2 ** 32);
   const send = async (rows: readonly Row[]): Promise<void> => {
-    const request = { kind: set.kind, rows: rows.map(({ json }) => json) };
+    const request = { kind: set.kind, run, rows: rows.map(({ json }) => json) };
     const answer = await node!.call<Partial<typeof sums>>('ImportWindows', request, CALL_MS, signal);
     for (const name of ['counted', 'known', 'skipped'] as const) sums[name] += answer[name] ?? 0;
     const done = sums.counted + sums.known + sums.skipped;
@@ -84,7 +83,8 @@ export async function importTable(file: string, options: ImportOptions, around: 
   if (sums.skipped > 0) say(`Left out: ${sums.skipped} rows that are ahead of the node's clock.`);
   if (failure === undefined) return sums.skipped === 0 ? EXIT.OK : EXIT.NEGATIVE;
   if (!isPqError(failure.error, 'INTERRUPTED')) say(errorLine(failure.error));
-  say('Not all rows are imported. Run the same command again: no row counts twice.');
+  if (!isPqError(failure.error, 'WINDOWS_IMPORTED'))
+    say('Not all rows are imported. Run the same command again: no row counts twice.');
   return EXIT.NEGATIVE;
 }
 
@@ -115,7 +115,6 @@ async function* rowsOf(
   options: ImportOptions,
 ): AsyncGenerator<Row | RowProblem> {
   const labelOf = labelReader(options);
-  const copies = new BoundedMap<string, number>(MAX_REMEMBERED_ROWS);
   const sources = [...sourcesOf(set).map(({ path }) => path), options.key, options.label];
   const placeOf = (name: string, line: number) => ({
     line,
@@ -140,9 +139,7 @@ async function* rowsOf(
       const record = { kind: set.kind, data, ...(key != null && { key: String(key) }) };
       try {
         const text = recordText(record);
-        const copy = record.key === undefined ? (copies.get(text) ?? 0) : 0;
-        if (record.key === undefined) copies.set(text, copy + 1);
-        const json = { record, copy, time: new Date(timeMs).toISOString() };
+        const json = { record, time: new Date(timeMs).toISOString() };
         yield {
           json: label === null ? json : { ...json, label: label ? 'REJECT' : 'APPROVE' },
           bytes: Buffer.byteLength(text),

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { Counter, type Placed } from '../../agent/windows/counter.ts';
 import { PageCache } from '../../agent/windows/page-cache.ts';
+import { MAX_AHEAD_MS } from '../../agent/windows/record-time.ts';
 import { seriesFor } from '../../agent/windows/series.ts';
 import { countsLabels, readWindowSets, sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
 import { dataWithWindows } from '../../agent/windows/window-values.ts';
@@ -10,6 +11,7 @@ import { labelReader, requireLabelColumn } from '../table/labels.ts';
 import { errorOf, problemAt, quoted } from '../table/problem.ts';
 import { type TableOptions, type TableRow, valueIn } from '../table/row.ts';
 import { openTable, type Table } from '../table/table.ts';
+import { harmless } from '../ui/terminal.ts';
 import type { WindowFlags } from './options.ts';
 import { TemporaryPages } from './temporary-pages.ts';
 
@@ -45,12 +47,13 @@ export async function openWindowed(path: string, options: TableOptions & WindowF
   const names = set.windows.map(({ name }) => name);
   const isReplaced = (name: string): boolean => names.includes(name.split('.')[0]!);
   for (const { name } of table.columns) if (isReplaced(name)) notes.push(`A window replaces the column ${name}.`);
+  const order = new TimeOrder();
   const added = names.map((name) => ({ name, type: 'number', column: 0 }) as const);
   return {
     ...table,
     notes,
     columns: [...table.columns.filter(({ name }) => !isReplaced(name)), ...added],
-    rows: () => windowedRows(table, set, label, options),
+    rows: () => windowedRows(table, set, label, options, order),
     has: (name) => names.includes(name) || table.has(name),
     require: (name) => (names.includes(name) ? undefined : table.require(name)),
   };
@@ -64,6 +67,8 @@ function labelColumnFor(table: Table, set: WindowSet, options: WindowFlags, note
     const message = `A window reads the labels in ${read.path}, which a node does not know at the vote: use the value "reported".`;
     throw new UsageError('USAGE_WINDOWS', message);
   }
+  if (set.windows.some(({ name }) => name === named))
+    throw new UsageError('USAGE_WINDOWS', `A window has the name of the labels, ${named}: rename it.`);
   const window = set.windows.find(countsLabels);
   if (window === undefined) return undefined;
   if (options.labelDelay !== undefined) return requireLabelColumn(table, named, notes);
@@ -76,6 +81,7 @@ async function* windowedRows(
   set: Required<WindowSet>,
   label: string | undefined,
   options: WindowFlags,
+  order: TimeOrder,
 ): AsyncGenerator<TableRow> {
   const disk = new TemporaryPages();
   const pages = new PageCache(disk, CACHE);
@@ -101,6 +107,7 @@ async function* windowedRows(
         continue;
       }
       const record = counter.place(counter.read(row.data), nowMs, true);
+      order.add(record.timeMs, line);
       labels.showUpTo(record.timeMs);
       const values = counter.valuesOf(record);
       for (const place of counter.series.keys()) counter.count(record, place, 0);
@@ -118,8 +125,32 @@ async function* windowedRows(
         yield { ...row, problems: [...problems, problemAt('RECORD_TIME', what, { line, column: timeColumn })] };
       }
     }
+    order.warn(set.time);
   } finally {
     await disk.close();
+  }
+}
+
+/** Finds rows that are further out of order than the records of a node. They see later rows and labels, so a model looks too good. */
+class TimeOrder {
+  #newestMs = Number.NEGATIVE_INFINITY;
+  #late = 0;
+  #firstLine = 0;
+  #hasWarned = false;
+
+  add(timeMs: number, line: number): void {
+    if (timeMs > this.#newestMs) this.#newestMs = timeMs;
+    else if (timeMs < this.#newestMs - MAX_AHEAD_MS && this.#late++ === 0) this.#firstLine = line;
+  }
+
+  /** Call it after each pass through the table. Only the first one can warn. */
+  warn(column: string): void {
+    if (this.#late > 0 && !this.#hasWarned) {
+      const what = `Time runs backwards in ${this.#late} rows, first in line ${this.#firstLine}.`;
+      const advice = `Their windows hold later records and labels: sort the table by ${column}, and run this again.`;
+      process.stderr.write(`${harmless(`${what} ${advice}`)}\n`);
+    }
+    this.#hasWarned = true;
   }
 }
 

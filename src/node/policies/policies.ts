@@ -42,7 +42,7 @@ export function policyFilesIn(folder: string): PolicyFiles {
 }
 
 export interface PolicyParts extends PolicyFiles {
-  readonly agent: Pick<Agent, 'policy' | 'models' | 'explaining' | 'explainItem'>;
+  readonly agent: Pick<Agent, 'policy' | 'models' | 'explaining' | 'explainItem' | 'requireWindows'>;
   readonly clock: Clock;
   readonly log: Log;
   /** The newest commit of the node. */
@@ -93,6 +93,12 @@ export class Policies {
       this.#later(() => this.#parts.disk.sync());
     },
   };
+
+  /** Call it at the start, before {@link notePolicy}. Throws `MODEL_UNREADABLE` if a window of the last run is still read, and gone. */
+  checkStart(): void {
+    const windows = this.periods.at(Number.POSITIVE_INFINITY)?.policy.windows;
+    if (windows !== undefined) this.agent.requireWindows(windows);
+  }
 
   /** Call it at the start, and whenever the agent's policy may have changed. */
   notePolicy(): void {

@@ -238,9 +238,9 @@ export class NodeService {
   }
 
   /** Throws as {@link Windows.import}, and the codes of a record before any is counted. `by`: the client's name. */
-  async importWindows(kind: string, records: readonly ImportedRecord[], by: string): Promise<Imported> {
+  async importWindows(kind: string, records: readonly ImportedRecord[], run: number, by: string): Promise<Imported> {
     for (const { record } of records) recordText(record);
-    const imported = await this.windows.import(kind, records);
+    const imported = await this.windows.import(kind, records, run);
     const details = { kind, counted: imported.new, known: imported.known };
     await this.#parts.audit?.({ subject: 'labels', action: 'imported', via: 'client', by, details });
     return imported;

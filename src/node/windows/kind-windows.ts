@@ -1,26 +1,30 @@
 /** The windows of one kind at a node. Each record counts once, however often it is proposed or imported. */
 
 import type { ProposalData } from '../../agent/proposals.ts';
-import { Counter, type Placed } from '../../agent/windows/counter.ts';
+import { type Counted, Counter, type Placed } from '../../agent/windows/counter.ts';
 import { MAX_AHEAD_MS } from '../../agent/windows/record-time.ts';
 import { reachMsOf } from '../../agent/windows/series.ts';
 import type { WindowSet } from '../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../agent/windows/window-values.ts';
-import { type JsonRecord, recordKey, recordText, textIn } from '../../app/record-format.ts';
-import { equalBytes, utf8 } from '../../bytes.ts';
+import { type JsonRecord, recordKey, textIn } from '../../app/record-format.ts';
+import { equalBytes } from '../../bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { IdentifiedProposal, Proposal } from '../../protocol/types.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
 import { type Cursor, compareCursors } from '../archive/segment.ts';
 import type { Clock } from '../clock.ts';
+import { addToPeriods } from './imported-periods.ts';
 import { InFlight } from './in-flight.ts';
+import { type Copy, importKeyless } from './keyless-imports.ts';
 import type { Progress, WindowBook } from './window-book.ts';
 
 /** Decisions under one key among which an earlier attempt of a record is looked for, the newest first. */
 const MAX_ATTEMPTS = 64;
 /** The order of imported labels. Every published one comes later. */
 const IMPORTED = -1;
+/** A table may write the time of a record less exactly, or in another zone. Milliseconds. */
+const SAME_TIME_MS = 86_400_000;
 
 export interface KindParts {
   readonly kernels: Kernels;
@@ -34,8 +38,6 @@ export interface KindParts {
 /** A row of history from before the network. */
 export interface ImportedRecord {
   readonly record: JsonRecord;
-  /** Tells equal rows without a key apart: the number of such rows before it. */
-  readonly copy: number;
   readonly reject: boolean | undefined;
   /** Its time, for a kind whose records state none. */
   readonly timeMs: number;
@@ -101,7 +103,9 @@ export class KindWindows {
     );
     const first = this.#firstAttemptOf(proposal);
     const isRead = first !== undefined && compareCursors(first.cursor, readUpTo) <= 0;
-    const countedMs = isRead ? (record.statedMs ?? first.entry.timeMs) : this.#markOf(identity, proposal)?.[0];
+    const countedMs = isRead
+      ? (record.statedMs ?? first.entry.timeMs)
+      : this.#markOf(this.#importOf(keyHashOf(proposal), record, first) ?? identity, proposal)?.[0];
     const values = counter.valuesOf(record, { countedMs, more: inFlight.pageAt });
     if (countedMs === undefined)
       inFlight.add({ identity, id: textOf(id), data, record, values, seenMs: this.#parts.clock.now() });
@@ -125,41 +129,97 @@ export class KindWindows {
     if (isRepeat) return true;
     const record = counter.place(seen?.record ?? counter.read(data!), entry.timeMs, this.#isOwn(decision));
     const hasKey = entry.keyHash !== undefined;
-    this.#countOnce(identity, record, places, {
+    this.#countOnce(this.#importOf(entry.keyHash, record, decision) ?? identity, record, places, {
       isMarked: !hasKey,
-      mayHaveMark: !hasKey || this.#parts.book.head.hasImports,
+      mayHaveMark: !hasKey || this.#hasKeyedImports,
     });
     return true;
   }
 
+  /** Checks rows before {@link import} gets them. Throws `WINDOWS_IMPORTED`. */
+  admit(rows: readonly ImportedRecord[], run: number): void {
+    const { imports, nextId: nextSeries } = this.#parts.book.head;
+    const { kind } = this.counter.set;
+    const periods = imports.find((each) => each.kind === kind) ?? imports[imports.push({ kind, nextSeries }) - 1]!;
+    const timed = rows.map((row) => ({ hasKey: row.record.key !== undefined, timeMs: this.#placed(row).timeMs }));
+    addToPeriods(periods, timed, run);
+    if (rows.length > 0) periods.nextSeries = nextSeries;
+  }
+
+  /** The time of the newest imported row, if a series has begun since the last import. */
+  lackedImportMs({ series }: Progress): number | undefined {
+    const periods = this.#parts.book.head.imports.find(({ kind }) => kind === series.kind);
+    if (periods === undefined || series.id < periods.nextSeries) return undefined;
+    return Math.max(periods.keyed?.toMs ?? 0, periods.keyless?.toMs ?? 0);
+  }
+
   /** Counts a row in all series that lack it, and takes its label. Returns `no time`, or whether any series lacked it. */
-  import({ record, copy, reject, timeMs }: ImportedRecord): 'new' | 'known' | 'no time' {
-    const { kernels, book, clock, name } = this.#parts;
-    const counted = this.counter.read(record.data);
-    const placed = this.counter.place({ ...counted, statedMs: counted.statedMs ?? timeMs }, clock.systemMs(), true);
+  import(row: ImportedRecord, run: number): 'new' | 'known' | 'no time' {
+    const { book, clock, name } = this.#parts;
+    const { record, reject } = row;
+    const placed = this.#placed(row);
     if (Number.isNaN(placed.timeMs)) return 'no time';
-    const text = utf8(recordText(record));
-    const identity = this.counter.hashOf(record.key === undefined ? `${copy}${textOf(text)}` : textOf(text));
-    const keyHash = record.key === undefined ? undefined : recordKey(kernels, record.kind, record.key);
-    const first = this.#attemptsUnder(keyHash).findLast((other) => hasText(other, text));
+    const nowMs = clock.systemMs();
+    const copies =
+      record.key === undefined
+        ? importKeyless(this.counter, book.pages, placed, { run, nowMs, untilMs: nowMs + this.#keepMs })
+        : [this.#importKeyed(record.kind, record.key, placed)];
+    if (reject !== undefined)
+      for (const { identity, places } of copies)
+        this.#label(identity, placed, places, { member: name() ?? '', order: IMPORTED, reject });
+    return copies.some(({ isNew }) => isNew) ? 'new' : 'known';
+  }
+
+  #placed({ record, timeMs }: ImportedRecord): Placed {
+    const counted = this.counter.read(record.data);
+    return this.counter.place({ ...counted, statedMs: counted.statedMs ?? timeMs }, this.#parts.clock.systemMs(), true);
+  }
+
+  /** A table seldom has exactly the fields of a record. So a row is the first record that the network has decided under its key. */
+  #importKeyed(kind: string, key: string, placed: Placed): Copy {
+    const keyHash = recordKey(this.#parts.kernels, kind, key);
+    const ofKey = this.counter.hashOf(textOf(keyHash));
+    const first = this.#attemptsUnder(keyHash).at(-1);
+    const isImported = this.#parts.book.pages.readOnce(`${ofKey}m`).length > 0;
+    const decided = isImported ? undefined : first?.proposal()?.proposal;
+    const identity = decided === undefined ? ofKey : this.#identityOf(decided);
+    const places = [...this.progress.keys()];
     // The series that began before its decision get the record from the archive.
-    const places = [...this.progress.keys()].filter(
-      (place) => !(first && first.entry.timeMs >= this.progress[place]!.fromMs),
-    );
-    book.head.hasImports = true;
-    const isNew = this.#countOnce(identity, placed, places, { isMarked: true, mayHaveMark: true });
-    const label = reject === undefined ? undefined : { member: name() ?? '', order: IMPORTED, reject };
-    if (label !== undefined) this.#label(identity, placed, [...this.progress.keys()], label);
-    return isNew ? 'new' : 'known';
+    const lacking = places.filter((place) => !(first && first.entry.timeMs >= this.progress[place]!.fromMs));
+    return {
+      identity,
+      places,
+      isNew: this.#countOnce(identity, placed, lacking, { isMarked: true, mayHaveMark: true }),
+    };
+  }
+
+  /**
+   * The identity of the row that was imported under a key before its first decision, if that row is this record. `attempt`: the record's
+   * first decision. Further records under the key count, and so does one that states another time.
+   */
+  #importOf(keyHash: Uint8Array | undefined, { statedMs }: Counted, attempt?: ArchivedDecision): string | undefined {
+    if (keyHash === undefined || !this.#hasKeyedImports) return undefined;
+    const identity = this.counter.hashOf(textOf(keyHash));
+    const [timeMs] = this.#parts.book.pages.readOnce(`${identity}m`);
+    if (timeMs === undefined || Math.abs(timeMs - (statedMs ?? timeMs)) > SAME_TIME_MS) return undefined;
+    const first = this.#attemptsUnder(keyHash).at(-1);
+    return first === undefined || (attempt && compareCursors(first.cursor, attempt.cursor) === 0)
+      ? identity
+      : undefined;
+  }
+
+  get #hasKeyedImports(): boolean {
+    return this.#parts.book.head.imports.some(({ keyed }) => keyed !== undefined);
   }
 
   /** Takes a published label on a decided record. Throws the codes of the archive. */
   label(decision: ArchivedDecision, label: MemberLabel, places: readonly number[]): void {
     const [proposal, record] = [decision.proposal()?.proposal, decision.record()];
     if (proposal === undefined || record === undefined) return;
-    const identity = this.#identityOf(proposal);
-    const timeMs = this.#firstAttemptOf(proposal)?.entry.timeMs ?? this.#markOf(identity, proposal)?.[0];
-    const placed = this.counter.place(this.counter.read(record.data), timeMs ?? decision.entry.timeMs, false);
+    const [counted, first] = [this.counter.read(record.data), this.#firstAttemptOf(proposal)];
+    const identity = this.#importOf(keyHashOf(proposal), counted, first) ?? this.#identityOf(proposal);
+    const timeMs = first?.entry.timeMs ?? this.#markOf(identity, proposal)?.[0];
+    const placed = this.counter.place(counted, timeMs ?? decision.entry.timeMs, false);
     this.#label(identity, placed, places, label);
   }
 
@@ -167,7 +227,7 @@ export class KindWindows {
   #label(identity: string, record: Placed, places: readonly number[], { member, order, reject }: MemberLabel): void {
     const { book, clock, name } = this.#parts;
     const [nowMs, key, who] = [clock.systemMs(), `${identity}l`, this.counter.memberOf(member)];
-    if (order === IMPORTED && !reject && book.pages.read(key).length === 0) return;
+    if (order === IMPORTED && !reject && book.pages.readOnce(key).length === 0) return;
     for (const place of places) {
       const { id, type, isOwn } = this.counter.series[place]!;
       if (type !== 'labels' || (isOwn && order !== IMPORTED && member !== name())) continue;
@@ -195,20 +255,20 @@ export class KindWindows {
   ): boolean {
     const { book, clock } = this.#parts;
     const [nowMs, key] = [clock.systemMs(), `${identity}m`];
-    const mark = marks.mayHaveMark ? book.pages.read(key) : [];
+    const mark = marks.mayHaveMark ? book.pages.readOnce(key) : [];
     const lacking = places.filter((place) => !mark.includes(this.counter.series[place]!.id, 1));
     if (lacking.length === 0 || Number.isNaN(record.timeMs)) return false;
     const placed = mark.length === 0 ? record : { ...record, timeMs: mark[0]! };
     for (const place of lacking) this.counter.count(placed, place, nowMs);
     if (!marks.isMarked && mark.length === 0) return true;
-    const page = book.pages.change(key, nowMs + this.#keepMs);
-    page.push(...(page.length === 0 ? [record.timeMs] : []), ...lacking.map((place) => this.counter.series[place]!.id));
+    const ids = lacking.map((place) => this.counter.series[place]!.id);
+    book.pages.write(key, [placed.timeMs, ...mark.slice(1), ...ids], nowMs + this.#keepMs);
     return true;
   }
 
   #markOf(identity: string, { sender }: Proposal): readonly number[] | undefined {
     const { book } = this.#parts;
-    return sender.length === 0 || book.head.hasImports ? book.pages.read(`${identity}m`) : undefined;
+    return sender.length === 0 || this.#hasKeyedImports ? book.pages.readOnce(`${identity}m`) : undefined;
   }
 
   /** Under a key, the same content is the same record. Without a key, a repeated record keeps its salt. */
@@ -217,8 +277,7 @@ export class KindWindows {
   }
 
   #firstAttemptOf(proposal: Proposal): ArchivedDecision | undefined {
-    const keyHash = proposal.sender.length > 0 ? proposal.sender : undefined;
-    return this.#attemptsUnder(keyHash).findLast((other) => hasText(other, textIn(proposal)));
+    return this.#attemptsUnder(keyHashOf(proposal)).findLast((other) => hasText(other, textIn(proposal)));
   }
 
   #attemptsUnder(keyHash: Uint8Array | undefined): ArchivedDecision[] {
@@ -228,6 +287,10 @@ export class KindWindows {
   #isOwn({ proposer }: ArchivedDecision): boolean {
     return proposer !== '' && proposer === this.#parts.name();
   }
+}
+
+function keyHashOf({ sender }: Proposal): Uint8Array | undefined {
+  return sender.length > 0 ? sender : undefined;
 }
 
 function hasText(decision: ArchivedDecision, text: Uint8Array): boolean {

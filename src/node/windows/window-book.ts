@@ -7,14 +7,16 @@ import { reachMsOf, type Series, seriesFor } from '../../agent/windows/series.ts
 import type { WindowSet } from '../../agent/windows/window-set.ts';
 import { toHex, utf8 } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
-import type { OrderedBytes } from '../../store/database.ts';
+import type { Database, OrderedBytes } from '../../store/database.ts';
 import type { Cursor } from '../archive/segment.ts';
+import type { ImportedPeriods } from './imported-periods.ts';
 
 const FORMAT = 1;
 const HEAD_KEY = utf8('head');
 const [FIRST_PAGE, BEHIND_PAGES] = [0, 1].map((step) => Buffer.of(PAGE_TABLE.charCodeAt(0) + step)) as [Buffer, Buffer];
 
-export type WindowDatabase = Pick<OrderedBytes, 'get' | 'range' | 'write' | 'sync' | 'close'>;
+export type WindowDatabase = Pick<OrderedBytes, 'get' | 'range' | 'write' | 'sync' | 'close'> &
+  Partial<Pick<Database, 'flush'>>;
 
 export interface Progress {
   readonly series: Series;
@@ -33,7 +35,7 @@ interface Head {
   /** Keys the hashes in the keys of pages. */
   readonly secret: string;
   nextId: number;
-  hasImports: boolean;
+  readonly imports: ImportedPeriods[];
   progress: Progress[];
 }
 
@@ -52,7 +54,7 @@ export class WindowBook {
     this.pages = new PageCache(database);
     this.head = stored
       ? (JSON.parse(Buffer.from(stored).toString()) as Head)
-      : { format: FORMAT, secret: toHex(randomBytes()), nextId: 1, hasImports: false, progress: [] };
+      : { format: FORMAT, secret: toHex(randomBytes()), nextId: 1, imports: [], progress: [] };
     if (this.head.format !== FORMAT)
       throw new PqError('WINDOWS_FORMAT', 'A later release has written data/windows: start that release.');
   }
@@ -85,7 +87,8 @@ export class WindowBook {
     if (!this.pages.isChanged && head === this.#written) return Promise.resolve();
     this.pages.flush([{ key: HEAD_KEY, value: utf8(head) }]);
     this.#written = head;
-    return this.#database.sync(true);
+    // Keys are hashes, so each change takes a page of memory in a transaction. Waiting for LMDB keeps these small.
+    return this.#database.sync(true).then(() => this.#database.flush?.());
   }
 
   /** Looks at `count` pages, and deletes those whose time has passed. Returns true at the end of a pass over all pages. */

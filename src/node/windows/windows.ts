@@ -150,13 +150,13 @@ export class Windows {
     return { set: counter.set, values: this.#known(windows, values) };
   }
 
-  /** Resolves when the records are on disk. Throws as {@link show}, and the errors of records, the archive and the disk. */
-  async import(kind: string, records: readonly ImportedRecord[]): Promise<Imported> {
+  /** Resolves when the records are on disk. Throws as {@link show}, `WINDOWS_IMPORTED`, and the errors of records, the archive and the disk. */
+  async import(kind: string, records: readonly ImportedRecord[], run: number): Promise<Imported> {
     const imported = { new: 0, known: 0, 'no time': 0 };
-    this.#require(kind);
+    this.#require(kind).admit(records, run);
     for (const record of records) {
       if (this.#state!.book.pages.isFlushDue) await this.#flush();
-      imported[this.#require(kind).import(record)]++;
+      imported[this.#require(kind).import(record, run)]++;
     }
     await this.#flushing;
     await this.#flush();
@@ -167,7 +167,7 @@ export class Windows {
   problems(): string[] {
     if (this.#sets.size === 0) return [];
     if (this.#failure !== undefined) return [this.#failure];
-    return [...this.#kinds].flatMap(([kind, windows]) => {
+    const unfilled = [...this.#kinds].flatMap(([kind, windows]) => {
       const untilOf = (_: unknown, i: number): number => this.#unknownUntil(windows.progressOf(i));
       return Array.from(Map.groupBy(windows.counter.set.windows, untilOf)).flatMap(([untilMs, some]) => {
         if (untilMs === 0) return [];
@@ -177,6 +177,17 @@ export class Windows {
         const names = some.map(({ name }) => name).join(', ');
         return `These windows of ${kind} are unknown ${until}: ${names}. Models and rules that read them cannot approve.`;
       });
+    });
+    return [...unfilled, ...this.lackedImports()];
+  }
+
+  /** Says which windows are unknown because they are newer than the imported history. */
+  lackedImports(): string[] {
+    return [...this.#kinds].flatMap(([kind, windows]) => {
+      const lacking = windows.counter.set.windows.filter((_, i) => this.#lacksImport(windows, windows.progressOf(i)));
+      if (lacking.length === 0) return [];
+      const names = lacking.map(({ name }) => name).join(', ');
+      return `These windows of ${kind} are unknown while they lack your imported history: ${names}. Run pq windows import again.`;
     });
   }
 
@@ -221,9 +232,16 @@ export class Windows {
     return untilMs < this.#parts.clock.systemMs() ? 0 : untilMs;
   }
 
+  #lacksImport(windows: KindWindows, progress: Progress): boolean {
+    const newestMs = windows.lackedImportMs(progress);
+    return newestMs !== undefined && newestMs + reachMsOf(progress.series) >= this.#parts.clock.systemMs();
+  }
+
   #known(windows: KindWindows, values: readonly WindowValue[]): readonly WindowValue[] {
-    if (windows.progress.every((progress) => this.#unknownUntil(progress) === 0)) return values;
-    return values.map((value, i) => (this.#unknownUntil(windows.progressOf(i)) === 0 ? value : 'unknown'));
+    const isKnown = (progress: Progress): boolean =>
+      this.#unknownUntil(progress) === 0 && !this.#lacksImport(windows, progress);
+    if (windows.progress.every(isKnown)) return values;
+    return values.map((value, i) => (isKnown(windows.progressOf(i)) ? value : 'unknown'));
   }
 
   #readSoon(delayMs = 0): void {

@@ -124,6 +124,11 @@ test.each<[unknown, unknown, string]>([
   await expect(rulebookOf(rules, lists)).rejects.toThrow(advice);
 });
 
+test('a condition on a pooled kind gets a warning about the cost of its failure', async () => {
+  const { notes } = await openRules({ rules: { card: [{ when: 'tip > 5', verdict: 'reject' }] } }, { card: 'pooled' });
+  expect(notes).toEqual([expect.stringContaining('others in its block')]);
+});
+
 test('a review rule is refused for a pooled kind', async () => {
   const opened = rulebookOf({ otherwise: 'review' }, {}, { card: 'pooled' });
   await expect(opened).rejects.toMatchObject({ code: 'CONFIG_RULE' });

@@ -1,0 +1,66 @@
+import { existsSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Counter } from '../../src/agent/windows/counter.ts';
+import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
+import { notePreviousHome } from '../../src/node/previous-home.ts';
+import { adoptWindows, openWindows } from '../../src/node/windows/database.ts';
+import { WindowBook } from '../../src/node/windows/window-book.ts';
+import { Windows } from '../../src/node/windows/windows.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+
+const [HOUR, NOW] = [3_600_000, Date.parse('2025-01-01')];
+const SET = parseWindowSet({ kind: 'card', time: 'at', windows: { n: { by: 'card', over: '1h', value: 'count' } } });
+
+async function bookIn(home) {
+  const book = new WindowBook(await openWindows(home), () => crypto.getRandomValues(new Uint8Array(16)));
+  onTestFinished(() => book.close());
+  const series = book.progressFor(SET, NOW).map((each) => each.series);
+  const counter = new Counter(SET, series, book.pages, book.head.secret);
+  const placed = (card) => counter.place(counter.read({ card, at: '2001-01-01' }), NOW, true);
+  const count = (card, nowMs) => counter.count(placed(card), 0, nowMs);
+  return { book, count, countOf: (card) => counter.valuesOf(placed(card), { isQuery: true })[0] };
+}
+
+test('buckets are deleted by the time of their last change, and not by the time of their records', async () => {
+  const { book, count, countOf } = await bookIn(temporaryDirectory());
+  for (let card = 0; card < 50; card++) count(card, NOW);
+  count(0, NOW + HOUR);
+  await book.flush();
+  const sweep = (nowMs) => {
+    while (!book.sweep(nowMs, 7));
+    return Array.from({ length: 50 }, (_, card) => countOf(card));
+  };
+  expect(sweep(NOW + HOUR)).toEqual([2, ...Array(49).fill(1)]);
+  expect(sweep(NOW + 2 * HOUR)).toEqual([2, ...Array(49).fill(0)]);
+});
+
+test('a home with new keys takes the windows of the previous one, or warns if that still runs', async () => {
+  const [previous, next] = [temporaryDirectory(), temporaryDirectory()];
+  mkdirSync(join(next, 'data'));
+  await notePreviousHome(next, previous, 'ab');
+  const { book, count } = await bookIn(previous);
+  count(7, NOW);
+  await book.flush();
+  const logs = [];
+  await adoptWindows(next, ({ code }) => logs.push(code));
+  expect([logs, existsSync(join(next, 'data/windows'))]).toEqual([['WINDOWS_NOT_MOVED'], false]);
+  await book.close();
+  await adoptWindows(next, ({ code }) => logs.push(code));
+  expect((await bookIn(next)).countOf(7)).toBe(1);
+});
+
+test('a window that is longer than records are kept is refused', () => {
+  expect(() => new Windows({ keepMs: HOUR - 1 }).check([SET])).toThrow(
+    expect.objectContaining({ code: 'WINDOWS_INVALID' }),
+  );
+  expect(() => new Windows({ keepMs: HOUR }).check([SET])).not.toThrow();
+});
+
+test('if the database cannot be opened, the windows are unknown and the operator is told', async () => {
+  const logs = [];
+  const windows = new Windows({ open: () => Promise.reject(new Error('no disk')), log: ({ code }) => logs.push(code) });
+  await windows.configure([SET]);
+  expect(windows.see({}, { kind: 'card', data: { card: 7 } }, true).values).toEqual(['unknown']);
+  expect([logs, windows.problems()]).toEqual([['WINDOWS_UNKNOWN'], [expect.stringContaining('no disk')]]);
+});
