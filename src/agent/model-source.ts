@@ -21,16 +21,16 @@ export function modelKeyOf(model: Model): string {
   const { sha256, kind, thresholds, source } = model;
   const known = keys.get(model);
   if (known?.sha256 === sha256) return known.key;
-  const key = hashOfJson('sha256', [sha256, kind, thresholds, source?.card]).toString('hex').slice(0, 32);
+  const key = hashOfJson('sha256', [sha256, kind, thresholds, source?.card]).slice(0, 32);
   keys.set(model, { sha256, key });
   return key;
 }
 
 /** The hash of a value's JSON. The order of the names in its objects does not count. */
-export function hashOfJson(algorithm: 'sha256' | 'sha3-256', value: unknown): Buffer {
+export function hashOfJson(algorithm: 'sha256' | 'sha3-256', value: unknown): string {
   const sorted = (_: string, each: unknown): unknown =>
     typeof each === 'object' && each !== null && !Array.isArray(each)
       ? Object.fromEntries(Object.entries(each).sort(([a], [b]) => (a < b ? -1 : 1)))
       : each;
-  return createHash(algorithm).update(JSON.stringify(value, sorted)).digest();
+  return createHash(algorithm).update(JSON.stringify(value, sorted)).digest('hex');
 }

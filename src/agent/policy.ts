@@ -67,9 +67,7 @@ export function policyOf(
     ...(rules.length === 0 ? [] : [rules.toSorted(byName), lists.toSorted(byName)]),
   ];
   const id =
-    models.length + modules.length + rules.length + windows.length === 0
-      ? NO_ID
-      : hashOfJson('sha3-256', covered).toString('hex');
+    models.length + modules.length + rules.length + windows.length === 0 ? NO_ID : hashOfJson('sha3-256', covered);
   return {
     id,
     filesId: filesIdOf(own),

@@ -37,9 +37,7 @@ export class References {
   /** Models that read the same fields of a kind share their reference. Undefined until a record of the kind is approved. */
   of(kind: string, read: readonly Field[] | undefined): Reference | undefined {
     const paths = read && [...new Set(read.map(({ path }) => path))].sort();
-    const key = hashOfJson('sha256', [kind, paths, ...this.#audience])
-      .toString('hex')
-      .slice(0, 32);
+    const key = hashOfJson('sha256', [kind, paths, ...this.#audience]).slice(0, 32);
     const kept = this.#store.get(key);
     if (kept !== undefined) return kept;
     const approved = this.#approvedOf(kind);
