@@ -27,6 +27,7 @@ function nodeOf(secret = 1) {
     randomSalt: () => new Uint8Array(16).fill(++salts),
     agent: { unjudged: ({ kind }) => (kind === 'loan' ? null : 'Nobody judges this.') },
     own: async () => undefined,
+    windows: { setOf: () => undefined },
     visibilityOf: () => undefined,
     metrics: { submitted: () => undefined },
     stands: ({ decided }) => decided.decision === 'REJECTED',
