@@ -7,6 +7,7 @@ import { PageCache } from '../../src/agent/windows/page-cache.ts';
 import { recordTimeOf } from '../../src/agent/windows/record-time.ts';
 import { seriesFor } from '../../src/agent/windows/series.ts';
 import { parseWindowSet, readWindowSets } from '../../src/agent/windows/window-set.ts';
+import { TablePages } from '../../src/cli/windows/table-pages.ts';
 import { TemporaryPages } from '../../src/cli/windows/temporary-pages.ts';
 import { openWindowed } from '../../src/cli/windows/windowed-table.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -83,12 +84,15 @@ test.each(Array.from({ length: 12 }, (_, seed) => seed))(
   },
 );
 
-test('a cache that holds few pages gives the same values as one that holds all', async () => {
+test.each([
+  ['a node', (disk) => new PageCache(disk, { generation: 100, changedPages: 7, changedNumbers: 1e6 })],
+  ['a table with room for few numbers', (disk) => new TablePages(disk, { numbers: 300, pages: 1e6 })],
+  ['a table with room for few pages', (disk) => new TablePages(disk, { numbers: 1e6, pages: 100 })],
+])('the pages of %s give the same values as a cache that holds all', async (_, pagesOn) => {
   const { windows, rows } = seededTable(3);
   const set = parseWindowSet({ kind: 'card', windows });
   const disk = new TemporaryPages();
-  const [small, large] = [{ generation: 100, changedPages: 7, changedNumbers: 1e6 }, undefined].map((limits) => {
-    const pages = new PageCache(limits ? disk : new Map(), limits);
+  const [small, large] = [pagesOn(disk), new PageCache(new Map())].map((pages) => {
     let id = 0;
     const counter = new Counter(
       set,

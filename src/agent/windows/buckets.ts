@@ -17,7 +17,7 @@ export type Page = number[];
 export interface Span {
   readonly first: number;
   readonly last: number;
-  readonly pages: readonly Page[];
+  readonly pages: readonly ArrayLike<number>[];
 }
 
 function rowOf(page: Page, width: number, bucket: number, second?: number): number {

@@ -13,14 +13,21 @@ import {
   type Span,
   sumOver,
 } from './buckets.ts';
-import type { PageCache } from './page-cache.ts';
 import { MAX_AHEAD_MS, recordTimeOf } from './record-time.ts';
 import { bucketMsOf, reachMsOf, type Series } from './series.ts';
 import { BUCKETS, type WindowSet } from './window-set.ts';
 import type { WindowValue } from './window-values.ts';
 
-const HASH_BYTES = 12;
+/** The key of a page begins with so many characters for its value of `by`. */
+export const HASH_BYTES = 12;
 const NOTHING: readonly number[] = [];
+
+export interface Pages {
+  /** Empty if there is none. */
+  read(key: string): ArrayLike<number>;
+  /** A page that the caller may change now. It may be deleted after `untilMs`. */
+  change(key: string, untilMs: number): Page;
+}
 
 /** The parts of a record that its windows count. Both lists have one entry for each of {@link Counter.series}. */
 export interface Counted {
@@ -53,7 +60,7 @@ export class Counter {
   readonly set: WindowSet;
   /** Each one once. */
   readonly series: readonly Series[];
-  readonly #pages: PageCache;
+  readonly #pages: Pages;
   readonly #secret: string;
   /** For each window, the place of its series and that of its field. */
   readonly #places: readonly { readonly series: number; readonly column: number }[];
@@ -61,7 +68,7 @@ export class Counter {
   readonly #reading: readonly { readonly like: number; readonly by: string[][]; readonly fields: string[][] }[];
 
   /** `ofWindows`: the series of each window. `secret` keys the hashes. */
-  constructor(set: WindowSet, ofWindows: readonly Series[], pages: PageCache, secret: string) {
+  constructor(set: WindowSet, ofWindows: readonly Series[], pages: Pages, secret: string) {
     this.set = set;
     this.series = [...new Set(ofWindows)];
     this.#pages = pages;
@@ -155,7 +162,7 @@ export class Counter {
       const bucketMs = bucketMsOf(series);
       const last = Math.floor(record.timeMs / bucketMs);
       const first = last - BUCKETS;
-      const pages: Page[] = [];
+      const pages: ArrayLike<number>[] = [];
       for (let at = first; at <= last; at += BUCKETS) {
         const key = keyFor(group, series, at);
         const [stored, further] = [this.#pages.read(key), more?.(key)];

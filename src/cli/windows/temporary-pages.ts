@@ -1,4 +1,4 @@
-/** A disk for the pages of a table's windows. It makes its file only when the cache is full. */
+/** A disk for the pages of a table's windows. It makes its file only when the memory is full. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ export class TemporaryPages implements PageDisk {
     const root = this.#root ?? openUnlinked();
     this.#root = root;
     root.transactionSync(() => {
-      for (const { key, value } of writes.toSorted((a, b) => Buffer.compare(a.key, b.key))) root.putSync(key, value!);
+      for (const { key, value } of writes) root.putSync(key, value!);
     });
   }
 

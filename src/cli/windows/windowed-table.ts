@@ -1,7 +1,6 @@
 /** A table with one more column for each window. Its rows are counted in their order, as a node would have seen them. */
 import { randomBytes } from 'node:crypto';
 import { Counter, type Placed } from '../../agent/windows/counter.ts';
-import { PageCache } from '../../agent/windows/page-cache.ts';
 import { MAX_AHEAD_MS } from '../../agent/windows/record-time.ts';
 import { seriesFor } from '../../agent/windows/series.ts';
 import { countsLabels, readWindowSets, sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
@@ -13,10 +12,8 @@ import { type TableOptions, type TableRow, valueIn } from '../table/row.ts';
 import { openTable, type Table } from '../table/table.ts';
 import { harmless } from '../ui/terminal.ts';
 import type { WindowFlags } from './options.ts';
+import { TablePages } from './table-pages.ts';
 import { TemporaryPages } from './temporary-pages.ts';
-
-/** A table needs no durable writes, so it may keep more changes in memory than a node. */
-const CACHE = { generation: 4_000_000, changedPages: 250_000, changedNumbers: 6_000_000 };
 
 /** Opens a table whose columns fit a set of windows. Throws `RECORD_HEADER`, and the errors of the table. */
 export async function openSources(path: string, set: WindowSet, options: TableOptions): Promise<Table> {
@@ -84,7 +81,7 @@ async function* windowedRows(
   order: TimeOrder,
 ): AsyncGenerator<TableRow> {
   const disk = new TemporaryPages();
-  const pages = new PageCache(disk, CACHE);
+  const pages = new TablePages(disk);
   let id = 0;
   const counter = new Counter(
     set,
@@ -114,7 +111,6 @@ async function* windowedRows(
       const reject = label && labelOf(valueIn(row, label), { line, column: labelColumn });
       if (typeof reject === 'object' && reject !== null) throw errorOf(reject);
       if (reject === true && !Number.isNaN(record.timeMs)) labels.add(record);
-      if (pages.isFlushDue) pages.flush();
       if (values.every((value) => typeof value !== 'string'))
         yield { ...row, data: dataWithWindows(row.data, set, values) };
       else {

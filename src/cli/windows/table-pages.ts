@@ -1,0 +1,148 @@
+/**
+ * The pages of a table's windows, packed outside the heap. A sorted table needs only the two newest spans of each series. So when the
+ * memory is full, the spans that were used longest ago go to the disk whole.
+ */
+import type { Page } from '../../agent/windows/buckets.ts';
+import { HASH_BYTES, type Pages } from '../../agent/windows/counter.ts';
+import type { PageDisk } from '../../agent/windows/page-cache.ts';
+
+export interface TableLimits {
+  /** Each takes 8 bytes outside the heap. */
+  readonly numbers: number;
+  /** Each takes about 80 bytes of the heap. */
+  readonly pages: number;
+}
+
+const LIMITS: TableLimits = { numbers: 96_000_000, pages: 2_000_000 };
+/** A span takes as much of the heap as so many pages. */
+const SPAN_WEIGHT = 8;
+/** Room for pages that grow, as a share of the numbers in use. */
+const HEADROOM = 0.3;
+const PAGES_PER_WRITE = 20_000;
+const NO_PAGE = new Float64Array(0);
+
+/** The pages of one series in one span of time. Each is its length and then its numbers. One that grows moves to the end. */
+class Span {
+  readonly places = new Map<string, number>();
+  numbers = NO_PAGE;
+  usedAt = 0;
+  #end = 0;
+  #used = 0;
+
+  pageAt(at: number): Float64Array {
+    return this.numbers.subarray(at + 1, at + 1 + this.numbers[at]!);
+  }
+
+  set(group: string, page: Page): void {
+    let at = this.places.get(group);
+    this.#used += page.length - (at === undefined ? -1 : this.numbers[at]!);
+    if (at === undefined || page.length > this.numbers[at]!) {
+      if (this.#end + page.length >= this.numbers.length) this.#compact(page.length + 1);
+      at = this.#end;
+      this.#end += page.length + 1;
+      this.places.set(group, at);
+    }
+    this.numbers[at] = page.length;
+    this.numbers.set(page, at + 1);
+  }
+
+  #compact(room: number): void {
+    const { numbers: old, places } = this;
+    const numbers = new Float64Array(Math.ceil(this.#used * (1 + HEADROOM)) + 2 * room);
+    let end = 0;
+    for (const [group, at] of places) {
+      places.set(group, end);
+      for (let from = at, last = at + old[at]!; from <= last; from++) numbers[end++] = old[from]!;
+    }
+    [this.numbers, this.#end] = [numbers, end];
+  }
+}
+
+export class TablePages implements Pages {
+  readonly #disk: PageDisk;
+  readonly #limits: TableLimits;
+  /** By the part of a key behind its group: the series, a dot, and the number of the span. */
+  readonly #spans = new Map<string, Span>();
+  /** For each series, the newest span that has pages on the disk. */
+  readonly #stored = new Map<string, number>();
+  /** The page that the caller is changing. */
+  #open: { readonly key: string; readonly page: Page } | undefined;
+  #numbers = 0;
+  #pages = 0;
+  #uses = 0;
+
+  constructor(disk: PageDisk, limits = LIMITS) {
+    this.#disk = disk;
+    this.#limits = limits;
+  }
+
+  read(key: string): Float64Array {
+    this.#close();
+    const [group, name] = [key.slice(0, HASH_BYTES), key.slice(HASH_BYTES)];
+    const span = this.#spans.get(name);
+    const at = span?.places.get(group);
+    if (span !== undefined) span.usedAt = ++this.#uses;
+    if (at !== undefined) return span!.pageAt(at);
+    if (this.#stored.size === 0) return NO_PAGE;
+    const [series, number] = partsOf(name);
+    const isStored = number <= (this.#stored.get(series) ?? Number.NEGATIVE_INFINITY);
+    const value = isStored ? this.#disk.get(Buffer.from(name + group, 'latin1')) : undefined;
+    return value === undefined ? NO_PAGE : new Float64Array(new Uint8Array(value.subarray(0, value.length)).buffer);
+  }
+
+  /** The caller may change the page until its next call. */
+  change(key: string): Page {
+    const stored = this.read(key);
+    const page: Page = [];
+    for (let i = 0; i < stored.length; i++) page.push(stored[i]!);
+    this.#open = { key, page };
+    return page;
+  }
+
+  #close(): void {
+    if (this.#open === undefined) return;
+    const { key, page } = this.#open;
+    this.#open = undefined;
+    const name = key.slice(HASH_BYTES);
+    let span = this.#spans.get(name);
+    if (span === undefined) {
+      span = new Span();
+      this.#spans.set(name, span);
+      this.#pages += SPAN_WEIGHT;
+    }
+    const [numbers, pages] = [span.numbers.length, span.places.size];
+    span.set(key.slice(0, HASH_BYTES), page);
+    span.usedAt = ++this.#uses;
+    this.#numbers += span.numbers.length - numbers;
+    this.#pages += span.places.size - pages;
+    if (this.#isOver(1)) this.#makeRoom();
+  }
+
+  #isOver(share: number): boolean {
+    return this.#numbers > share * this.#limits.numbers || this.#pages > share * this.#limits.pages;
+  }
+
+  #makeRoom(): void {
+    for (const [name, span] of [...this.#spans].sort(([, a], [, b]) => a.usedAt - b.usedAt)) {
+      if (!this.#isOver(0.9)) return;
+      const groups = [...span.places.keys()].sort();
+      for (let from = 0; from < groups.length; from += PAGES_PER_WRITE) {
+        const writes = groups.slice(from, from + PAGES_PER_WRITE).map((group) => {
+          const { buffer, byteOffset, byteLength } = span.pageAt(span.places.get(group)!);
+          return { key: Buffer.from(name + group, 'latin1'), value: new Uint8Array(buffer, byteOffset, byteLength) };
+        });
+        this.#disk.write(writes);
+      }
+      const [series, number] = partsOf(name);
+      this.#stored.set(series, Math.max(number, this.#stored.get(series) ?? number));
+      this.#spans.delete(name);
+      this.#numbers -= span.numbers.length;
+      this.#pages -= span.places.size + SPAN_WEIGHT;
+    }
+  }
+}
+
+function partsOf(name: string): [series: string, span: number] {
+  const dot = name.indexOf('.');
+  return [name.slice(0, dot), Number(name.slice(dot + 1))];
+}
