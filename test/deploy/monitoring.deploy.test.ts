@@ -19,7 +19,7 @@ const NODES = [0, 1, 2, 3];
 const IDLE_EVALUATIONS = 10;
 
 test('each alert links to a heading of the guide, and uses only metrics that exist', () => {
-  const links = ['docs/operate.md', 'docs/history.md'].flatMap((page) =>
+  const links = ['docs/operate.md', 'docs/history.md', 'docs/learning.md'].flatMap((page) =>
     Array.from(
       read(page).matchAll(/^#+ (.+)$/gm),
       ([, title]) => `${page}#${title.toLowerCase().replaceAll(' ', '-')}`,
