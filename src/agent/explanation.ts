@@ -107,6 +107,7 @@ export async function explain(grounds: Grounds, explained: Explained, means: Mea
   const notes = new Set<string>();
   for (const { name, problem } of grounds.rules?.failed ?? [])
     notes.add(`The rule ${name} ${failureText({ cause: 'error', error: problem }, 0)}.`);
+  if (grounds.problem !== undefined) notes.add(grounds.problem);
   if (grounds.failed) notes.add('A model or module was late or failed on this record, so it could not be approved.');
   const heardWeight = scores.reduce((sum, score) => sum + (score.p === null ? 0 : score.weight), 0);
   const sums = new Map<string, Contribution & Wording>();

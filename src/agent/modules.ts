@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { PqError } from '../errors.ts';
 import { reportFailures } from './assessment.ts';
-import type { Budget } from './budget.ts';
+import { type Budget, failureText } from './budget.ts';
 import { CallQueue } from './call-queue.ts';
 import { MAX_MODULE_WEIGHT, MAX_MODULES } from './limits.ts';
 import { PROTOCOL_DATA, type ProposalData } from './proposals.ts';
@@ -51,6 +51,8 @@ export interface ModuleSum {
   readonly hasFailed: boolean;
   /** The modules that are functions, and approved or rejected. */
   readonly fired?: readonly NamedVerdict[];
+  /** A sentence about the first module that failed. */
+  readonly problem?: string;
   /** The answer of the rules, which is no part of the sums. */
   readonly rules?: RuleOutcome;
 }
@@ -173,11 +175,14 @@ export class ModuleSet {
     const given = items.map((): (ModuleVerdict | null)[] => []);
     const ignored = new Map<number, string>();
     const fired = new Map<number, NamedVerdict[]>();
+    const problems = new Map<number, string>();
     const answered = await Promise.all(
       Array.from(this.#modules, async ([name, entry]) => {
         const places = [...items.keys()].filter((i) => isAsked(entry, items[i]!.kind));
         const asked = places.map((i) => items[i]!);
-        const verdicts = await this.#askOne(name, entry, asked, budget);
+        const verdicts = await this.#askOne(name, entry, asked, budget, (i, problem) => {
+          if (!problems.has(places[i]!)) problems.set(places[i]!, problem);
+        });
         for (const [i, verdict] of verdicts?.entries() ?? []) {
           if (verdict?.verdict === 'approve' && entry.kinds === null && this.isGuarded(asked[i]!))
             ignored.set(places[i]!, name);
@@ -192,7 +197,11 @@ export class ModuleSet {
       if (this.isGuarded(item)) given[i]!.push(this.#operatorVerdict(item, ignored.get(i)));
     }
     if (answered.includes(false)) return null;
-    return given.map((verdicts, i) => (fired.has(i) ? { ...sumOf(verdicts), fired: fired.get(i)! } : sumOf(verdicts)));
+    return given.map((verdicts, i) => ({
+      ...sumOf(verdicts),
+      ...(fired.has(i) && { fired: fired.get(i)! }),
+      ...(problems.has(i) && { problem: problems.get(i)! }),
+    }));
   }
 
   /** A change that the operator has not approved is rejected, unless a module was written to judge such changes. */
@@ -210,6 +219,7 @@ export class ModuleSet {
     { module, calls }: Entry,
     items: readonly ProposalData[],
     budget: Budget,
+    onProblem: (item: number, text: string) => void,
   ): Promise<(ModuleVerdict | null)[] | null> {
     if (typeof module !== 'function') return items.map(() => module);
     const context = { deadlineMs: budget.limitMs };
@@ -222,6 +232,9 @@ export class ModuleSet {
       return isVerdict(given) ? given : Promise.resolve(given).then(checked);
     });
     const outcomes = await calls.each(tasks, budget);
+    for (const [i, { failure }] of outcomes.entries())
+      if (failure)
+        onProblem(i, `The module "${name}" ${failureText(failure, budget.limitMs).slice(0, MAX_REASON_LENGTH)}.`);
     const onFailure: Budget['onFailure'] = (failure) => {
       this.#leftOut += 1;
       budget.onFailure({ ...failure, source: `The module "${name}"` });

@@ -35,6 +35,8 @@ export interface Details {
   readonly rules?: RuleOutcome;
   /** A model or module was late or failed. */
   readonly failed?: true;
+  /** A sentence about a module that failed. */
+  readonly problem?: string;
   /** The values of the policy's windows for the kind, in their order. */
   readonly windows?: readonly WindowValue[];
 }
@@ -48,6 +50,7 @@ export interface Grounds {
   readonly scores: readonly Score[];
   readonly modules: readonly NamedVerdict[];
   readonly failed: boolean;
+  readonly problem?: string | undefined;
   readonly rules?: RuleOutcome | undefined;
 }
 
@@ -77,7 +80,7 @@ export class Basis {
   /** Undefined if the policy and {@link pAt} say all. */
   detailsAt(place: number, kind: string): Details | undefined {
     const { assessment, sums } = this.#answers;
-    const { fired = [], rules } = sums[place]!;
+    const { fired = [], rules, problem } = sums[place]!;
     const voices = this.voices.filter(({ p }) => p[place] !== NOT_ASKED);
     const isPlain = voices.length < 2 && (voices[0] ? modelKeyOf(voices[0].model) : '') === this.#onlyModelFor(kind);
     const hasFailed = this.#failed?.[place] === 1;
@@ -91,7 +94,7 @@ export class Basis {
       ...(!isPlain && { scores: voices.map(scoreOf), thresholds: assessment.thresholds?.[place] }),
       ...(fired.length > 0 && { modules: fired }),
       ...(rules && { rules }),
-      ...(hasFailed && { failed: true }),
+      ...(hasFailed && { failed: true, ...(problem && { problem }) }),
     };
   }
 
@@ -155,6 +158,7 @@ export function groundsOf(
     scores,
     modules,
     failed: details.failed === true,
+    problem: details.problem,
     ...(rules && { rules }),
   };
 }

@@ -111,7 +111,10 @@ test('the answers of modules and the scores of several models are those of the v
   for (let i = 0; i < 50; i++) node.addTrainingData({ input: loan({ x: 1, y: -2 }), label: 'reject' });
   await expect.poll(() => agent.stats().models[0].weight).toBeLessThan(0.4);
   expect(await explain(listed)).toEqual(reasons);
-  expect(await explain(failed)).toMatchObject({ verdict: 'ABSTAIN', notes: [expect.stringContaining('failed')] });
+  expect(await explain(failed)).toMatchObject({
+    verdict: 'ABSTAIN',
+    notes: ['The module "list" failed: no list.', expect.stringContaining('not be approved')],
+  });
 });
 
 test("a program's own model gives no fields once it is replaced or scores differently, and keeps its score", async () => {
