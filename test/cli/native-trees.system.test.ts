@@ -33,5 +33,11 @@ test('a file of LightGBM decides a table in two commands, and a misspelt column 
   expect(rowsOf(decided.stdout).map(({ act, verified }) => [act, verified])).toEqual(
     rows.map(({ p }) => [p < 0.4 ? 'YES' : 'NO', 'true']),
   );
-  expect(await runPq(folder, 'propose misspelt.csv --allow-missing country')).toMatchObject({ code: 0 });
+  // The model abstains on a field that differs from its own only by capitals.
+  const unjudged = await runPq(folder, 'propose misspelt.csv --allow-missing country');
+  expect(rowsOf(unjudged.stdout).map(({ act }) => act === 'NOT_YET')).toEqual(
+    rows.map(({ data }) => 'country' in data),
+  );
+  writeFileSync(join(folder, 'other.csv'), [header.with(1, 'shop'), ...lines].join('\n'));
+  expect(await runPq(folder, 'propose other.csv --allow-missing country')).toMatchObject({ code: 0 });
 });

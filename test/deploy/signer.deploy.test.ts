@@ -125,7 +125,8 @@ test('two copies of a validator on one signer never equivocate', PATIENCE, async
     await expect.poll(() => twin.node.status().ready, POLL).toBe(true);
     twins.push(twin);
   }
-  const ids = await Promise.all(twins.map(({ node }, i) => submit(node, [proposalOf(i)])));
+  // The refused twin may be stopping already.
+  const ids = await Promise.all(twins.map(({ node }, i) => submit(node, [proposalOf(i)]).catch(() => [])));
   const refused = await Promise.race(twins.map(({ node }, i) => node.exited.then(() => i)));
   expect(await twins[refused]!.node.exited).toBe(1);
   expect(twins[refused]!.lines.filter(({ level }) => level === 'error')).toMatchObject([{ code: 'SIGNER_REFUSED' }]);
