@@ -25,8 +25,9 @@ export interface MemberLabels {
   /** The member's name in the committee. */
   readonly member: string;
   /**
-   * Of two labels of one member on one record, the one with the higher order counts, and with equal orders the later one. It is the member's
-   * time in milliseconds since 1970, and at most the proposal's expiry. So the thief of a key cannot outbid the member's later keys.
+   * If a member labels a record twice, the label with the higher order counts. If the orders are equal, the later label counts. The order is
+   * the member's time in milliseconds since 1970. It may not exceed the proposal's expiry, so a label that was signed with a stolen key
+   * can be replaced later.
    */
   readonly order: number;
   readonly labels: readonly PublishedLabel[];

@@ -11,7 +11,7 @@ import { type Data, leafAt, leavesOf, plainName, type Steps, withLeaf } from './
 const VARIANTS_PER_CALL = 64;
 
 export interface Contribution {
-  /** As the record names it, such as `applicant.risk`. For a feature of several fields, the feature. */
+  /** The field's path in the record, such as `applicant.risk`. A feature that reads several fields has its own name here. */
   readonly field: string;
   /** Undefined if the field is absent. */
   readonly value: unknown;

@@ -15,7 +15,7 @@ export interface Wording {
 }
 
 export interface ReasonCard {
-  /** By the name of the field. `absent`: the wording for a record that lacks it. */
+  /** The wording of each field, by its name. `absent` is the wording for a record that lacks the field. */
   readonly wordings: ReadonlyMap<string, Wording & { readonly absent?: Wording }>;
   /** The record that reasons are measured against, in place of one made from approved records. */
   readonly reference: Data | undefined;

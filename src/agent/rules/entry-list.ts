@@ -15,7 +15,7 @@ export interface PackedList {
   readonly entries: SortedTexts;
   /** The whole numbers that entries spell in an unusual way, such as 4711 for `004711`. */
   readonly respelt: SortedTexts;
-  /** Of the entries, in hex. Their order, repeats and the format of their file do not change it. */
+  /** The hash of the entries, in hex. It does not depend on their order, on repeats, or on the format of their file. */
   readonly sha256: string;
 }
 

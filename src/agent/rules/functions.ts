@@ -144,7 +144,7 @@ function sameScalars(left: unknown, right: unknown): boolean | undefined {
   const isRounded = typeof number === 'number' && Math.abs(number) > Number.MAX_SAFE_INTEGER;
   if (isRounded && Number(text) === number) throw new Error('a number beyond 2^53 has lost digits: write it as text');
   if (one === other && one !== 'an object') return left === right;
-  // As in lists, a number equals its digits.
+  // The number 4711 equals the text "4711", as it does in lists.
   if (typeof number === 'number' && typeof text === 'string') {
     if (String(number) === text) return true;
     if (scalarOf(text.trim()) !== number) return false;

@@ -10,7 +10,7 @@ const MAX_SHOWN_CONDITION = 50;
 export interface RuleFigures extends Omit<PolicyRule, 'kind'> {
   /** Records on which it fires, also if a stricter rule fires too. */
   readonly fired: number;
-  /** Of these: the good records for `approve`, and otherwise the bad ones. */
+  /** How often it fired rightly: on a good record if its verdict is `approve`, and otherwise on a bad one. */
   readonly rightly: number;
   /** Records for which it cannot be computed. */
   readonly failed: number;

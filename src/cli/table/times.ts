@@ -10,7 +10,7 @@ const YEAR_LAST = /^(\d\d?)([-/.]) ?(\d\d?)\2 ?(\d{4}|\d\d)$/;
 const DAY_AND_NAME = /^(?<day>\d\d?)\.?[- ](?<month>[a-z]{3,9})\.?[- ,]+(?<year>\d{4}|\d\d)$/i;
 const NAME_AND_DAY = /^(?<month>[a-z]{3,9})\.? (?<day>\d\d?),? (?<year>\d{4})$/i;
 const MAX_TIME_LENGTH = 64;
-/** As in POSIX, 69 is 1969 and 68 is 2068. */
+/** Years of two digits are read as in POSIX: 69 to 99 mean 1969 to 1999, and 00 to 68 mean 2000 to 2068. */
 const FIRST_SHORT_YEAR = 69;
 
 /** Milliseconds since 1970 under each order of day and month; NaN under one that the text does not fit. */

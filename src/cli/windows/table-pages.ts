@@ -61,7 +61,7 @@ class Span {
 export class TablePages implements Pages {
   readonly #disk: PageDisk;
   readonly #limits: TableLimits;
-  /** By the part of a key behind its group: the series, a dot, and the number of the span. */
+  /** The spans in memory, by name. A name is the end of a page's key: the id of the series, a dot, and the number of the span. */
   readonly #spans = new Map<string, Span>();
   /** For each series, the newest span that has pages on the disk. */
   readonly #stored = new Map<string, number>();

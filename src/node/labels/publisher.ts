@@ -103,7 +103,7 @@ export class LabelPublisher {
     }
   }
 
-  /** What became of a record of this member. `lost`: it does not count and never will. Throws the codes of the archive. */
+  /** The state of one of this member's records of labels. A `lost` one will never count. Throws the codes of the archive. */
   stateOf(id: string): 'approved' | 'pending' | 'lost' {
     const decision = this.#parts.archive.byId(fromHex(id));
     if (decision === undefined) return this.#parts.isPending(fromHex(id)) ? 'pending' : 'lost';

@@ -32,7 +32,7 @@ export interface LabellerParts extends LabelBookParts {
 /** A label for a decided proposal, whose body may be deleted. */
 export interface GivenLabel extends DecidedVotes {
   readonly reject: boolean;
-  /** As in {@link Label}. */
+  /** See {@link Label.keyHash}. */
   readonly keyHash: string | undefined;
   readonly kind?: string | undefined;
   /** False if another proposal under the same key is known to have another record. */

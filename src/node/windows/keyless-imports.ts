@@ -7,9 +7,9 @@ import type { PageCache } from '../../agent/windows/page-cache.ts';
 
 /** Equal rows as some series read them. */
 export interface Copy {
-  /** Of this one among the equal rows. */
+  /** Tells this row from the rows that equal it. */
   readonly identity: string;
-  /** Of the series that read the row in this way. */
+  /** The places of the series that read the same values from the row. */
   readonly places: readonly number[];
   /** False if all of them had counted it. */
   readonly isNew: boolean;
