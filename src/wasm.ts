@@ -3,7 +3,7 @@
  *
  * {@link openKernels} gives SHA3-256, SHAKE and Merkle trees at once, and makes the kernels with a state: signature verifiers
  * (ML-DSA-65), block DAGs with their commit rule, tallies of votes, conflict sets, networks that learn, robust aggregation of
- * their gradients. See docs/wasm.md for an example of each.
+ * their gradients. `examples/kernels` has a program for each, and docs/wasm.md says how to load them.
  * Only public data may enter: there is nothing here that signs, decrypts, or keeps a secret.
  */
 export { isPqError, PqError } from './errors.ts';

@@ -42,7 +42,7 @@ export interface DagKernel {
    */
   insert(round: number, author: number, digest: Uint8Array, parents: readonly number[]): number;
   /**
-   * Applies the commit rule (wave of 3, see `docs/wasm.md`) to every slot from (fromRound, fromOffset) to the highest round.
+   * Applies the commit rule (wave of 3, see docs/protocol.md) to every slot from (fromRound, fromOffset) to the highest round.
    * Returns the longest decided prefix, in (round, offset) order. `leaders[(round − fromRound) * leadersPerRound + offset]` is
    * the author of the slot, or {@link NO_LEADER}. Rounds beyond the end of `leaders` have no slots. Does not change the arena.
    * Throws `DAG_TWO_COMMITS` when two blocks of one slot would both commit, decided or not: more than f stake is then faulty.

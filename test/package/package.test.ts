@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { memberRecords, memberRecordsCsv, originRecords, recordsCsv } from '../../scripts/origin-records.ts';
 import { toHex } from '../../src/bytes.ts';
 import { encodeProof } from '../../src/protocol/proofs/proof.ts';
+import { openKernels } from '../../src/wasm.ts';
 import { seeded } from '../support/random.ts';
 import { signedGenesis, signedProof } from '../support/signed.ts';
 import { holdTestnetPorts } from '../support/testnet-ports.ts';
@@ -318,31 +319,19 @@ describe('in an empty project', () => {
   });
 
   const guide = readFileSync(join(ROOT, 'docs/wasm.md'), 'utf8');
-  const examples = [...guide.matchAll(/^## (.*)$|```js\n([\s\S]*?)```/gm)].reduce<[string, string][]>(
-    (found, [, heading, code]) => {
-      if (code !== undefined) found.at(-1)![1] = code;
-      else found.push([heading!, '']);
-      return found;
-    },
-    [['openKernels', '']],
-  );
+  const kernels = join(ROOT, 'examples/kernels');
+  const examples = [
+    ['docs/wasm.md', /```js\n([\s\S]*?)```/.exec(guide)![1]!],
+    ...readdirSync(kernels).map((file) => [file, readFileSync(join(kernels, file), 'utf8')]),
+  ];
 
-  it('the guide has an example for every kernel', () => {
-    const headings = [
-      'openKernels',
-      'Hash',
-      'Merkle trees',
-      'Signatures',
-      'DAG and commit rule',
-      'Tally',
-      'Conflict set',
-      'Network',
-      'Robust aggregation',
-    ];
-    expect(examples.map(([heading]) => heading)).toEqual(headings);
+  it('every kernel has an example', async () => {
+    const makers = Object.keys(await openKernels()).filter((name) => name.startsWith('create'));
+    expect(makers).toContain('createDag');
+    expect(makers.filter((name) => !examples.some(([, code]) => code.includes(name)))).toEqual([]);
   });
 
-  it.each(examples)('the example of the guide runs and prints what it says: %s', (_, code) => {
+  it.each(examples)('the example of a kernel runs and prints what it says: %s', (_, code) => {
     const said = [...code.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)].map((match) => match[1]);
     expect(said.length).toBeGreaterThan(0);
     expect(runModule('example.js', code).trimEnd().split('\n')).toEqual(said);
