@@ -24,7 +24,7 @@ const SHIPPED = [
   /^build\/(?:[\w-]+\/)*[\w-]+\.(?:js|d\.ts)$/,
   /^build\/core(?:\.scalar)?\.wasm$/,
   /^build\/onnxruntime\/(?:ort[\w.-]+\.(?:mjs|wasm)|LICENSE|ThirdPartyNotices\.txt)$/,
-  /^examples\/(?:[\w-]+\/)?[\w.-]+\.(?:md|ts|mjs|py|go|sh|html|json|csv|txt|onnx)$/,
+  /^examples\/(?:[\w-]+\/)?[\w.-]+\.(?:md|ts|mjs|py|go|sh|html|json|csv|txt|onnx|sol)$/,
   /^data\/(?:(?:origins|labels)\.csv|account-model\.json|README\.md)$/,
   /^models\/origin-\d\.onnx(?:\.json)?$/,
   /^web\/(?:index\.html|(?:[a-z]+\/)?[a-z]+\.(?:js|css))$/,
@@ -69,6 +69,7 @@ describe('the tarball', () => {
       'build/onnxruntime/LICENSE',
       'models/origin-1.onnx',
       'web/index.html',
+      'examples/bridge/Bridge.sol',
     ];
     expect(packed.files).toEqual(expect.arrayContaining([...needed, 'LICENSE', 'README.md']));
     expect(packed.bytes).toBeLessThan(MAX_TARBALL_BYTES);

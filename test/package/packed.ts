@@ -15,7 +15,8 @@ import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const NOT_COPIED = new Set(['node_modules', 'build', '.git', '.pq']);
+const BRIDGE_PACKAGES = join('examples', 'bridge', 'node_modules');
+const NOT_COPIED = new Set(['node_modules', 'build', '.git', '.pq', BRIDGE_PACKAGES]);
 
 export interface Packed {
   /** Of the tarball. */
@@ -57,6 +58,8 @@ export function packPackage(): Packed {
     recursive: true,
     filter: (path) => /(?:build|core[\w.]*\.wasm)$/.test(path),
   });
+  // The example may have its packages installed. They must stay out of the tarball.
+  cpSync(join(ROOT, 'node_modules/commander'), join(copy, BRIDGE_PACKAGES, 'commander'), { recursive: true });
   npm(copy, ['run', '--silent', 'build']);
   const [report] = JSON.parse(npm(copy, ['pack', '--json', '--ignore-scripts'])) as [PackReport];
   const project = join(folder, 'project');
