@@ -11,7 +11,7 @@ export const SIMULATED_WINDOW_MUTANTS: readonly SimulatedMutant[] = [
   },
   {
     name: 'windows: of two labels, the later one counts whatever its order',
-    file: 'node/windows/kind-windows.ts',
+    file: 'node/windows/kind-labels.ts',
     from: 'if (order < page[own + 2]!) continue;',
     to: '',
     scenario: 'windows',

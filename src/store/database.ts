@@ -184,6 +184,14 @@ export class Database {
     this.#flushSoon();
   }
 
+  /**
+   * Applies operations to LMDB alone, all or none of them. They are durable, and reads see them, when it resolves. It is for a database
+   * that is never changed with {@link write}, and holds no blocks. Rejects with `STORE_DISK_FULL`, `STORE_IO_FAILED`.
+   */
+  async writeThrough(operations: readonly Operation[]): Promise<void> {
+    await this.#lmdb.write(operations);
+  }
+
   /** Resolves when every write before the call survives a crash; waits for LMDB too when it is far behind. `isPatient`: as for the log. */
   async sync(isPatient = false): Promise<void> {
     await this.#log.sync(isPatient);

@@ -36,7 +36,7 @@ export class MergedView {
 
   /** The value of a key. The caller must not change it. */
   get(key: Key): Uint8Array | undefined {
-    const newer = this.#latest.get(nameOf(key));
+    const newer = this.#latest.size === 0 ? undefined : this.#latest.get(nameOf(key));
     return newer ? newer.operation.value : this.#stored.get(key);
   }
 

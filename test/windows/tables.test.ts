@@ -104,7 +104,7 @@ test.each([
       const record = counter.place(counter.read(row), row.ms, true);
       const values = counter.valuesOf(record);
       for (const place of counter.series.keys()) counter.count(record, place, 0);
-      if (pages.isFlushDue) pages.flush();
+      if (pages.isFlushDue) void pages.flush();
       return values;
     });
   });

@@ -18,15 +18,22 @@ import { bucketMsOf, reachMsOf, type Series } from './series.ts';
 import { BUCKETS, type WindowSet } from './window-set.ts';
 import type { WindowValue } from './window-values.ts';
 
-/** The key of a page begins with so many characters for its value of `by`. */
+/** The length of a group's name, which begins the keys of its pages. */
 export const HASH_BYTES = 12;
 const NOTHING: readonly number[] = [];
 
+/** A page has the buckets of one group, which is a value of `by`, in one series and one span of {@link BUCKETS} buckets. */
 export interface Pages {
   /** Empty if there is none. */
-  read(key: string): ArrayLike<number>;
+  read(group: string, series: number, span: number): ArrayLike<number>;
   /** A page that the caller may change now. It may be deleted after `untilMs`. */
-  change(key: string, untilMs: number): Page;
+  change(group: string, series: number, span: number, untilMs: number): Page;
+}
+
+/** Records that count, but are in no page yet. */
+export interface FurtherRecords {
+  /** Adds pages with their buckets in the series at `place`. They cover at least `span` and the span before it. */
+  addPages(pages: ArrayLike<number>[], group: string, place: number, span: number): void;
 }
 
 /** The parts of a record that its windows count. Both lists have one entry for each of {@link Counter.series}. */
@@ -52,8 +59,7 @@ export interface Viewpoint {
   readonly countedMs?: number | undefined;
   /** True to leave the record itself out. */
   readonly isQuery?: boolean;
-  /** Further buckets by the key of their page. */
-  readonly more?: (key: string) => Page | undefined;
+  readonly more?: FurtherRecords;
 }
 
 export class Counter {
@@ -109,11 +115,15 @@ export class Counter {
     return { statedMs, groups, numbers, isOwn, timeMs: timeMs <= nowMs + MAX_AHEAD_MS ? timeMs : Number.NaN };
   }
 
-  /** The key of the page in which a series counts a record; undefined if it does not. */
-  keyOf(record: Placed, place: number): string | undefined {
+  /** True if the series at `place` counts a record. */
+  counts(record: Placed, place: number): boolean {
     const series = this.series[place]!;
-    if (series.type === 'labels' || (series.isOwn && !record.isOwn)) return undefined;
-    return this.#keyAt(record, place);
+    return series.type !== 'labels' && (!series.isOwn || record.isOwn) && hasPage(record, place);
+  }
+
+  /** The span of the page that has a record's bucket in the series at `place`. */
+  spanOf({ timeMs }: Placed, place: number): number {
+    return Math.floor(Math.floor(timeMs / bucketMsOf(this.series[place]!)) / BUCKETS);
   }
 
   /** Adds a record to a page of the series at `place`. */
@@ -127,8 +137,7 @@ export class Counter {
 
   /** Counts a record in one series. `nowMs` is the clock by which its page is deleted later. */
   count(record: Placed, place: number, nowMs: number): void {
-    const key = this.keyOf(record, place);
-    if (key !== undefined) this.addTo(this.#change(key, place, nowMs), record, place);
+    if (this.counts(record, place)) this.addTo(this.#change(record, place, nowMs), record, place);
   }
 
   /**
@@ -140,9 +149,8 @@ export class Counter {
     report: { member: string; change: 1 | -1; isOnly: boolean },
     nowMs: number,
   ): void {
-    const key = this.#keyAt(record, place);
-    if (key === undefined) return;
-    const page = this.#change(key, place, nowMs);
+    if (!hasPage(record, place)) return;
+    const page = this.#change(record, place, nowMs);
     const bucket = Math.floor(record.timeMs / bucketMsOf(this.series[place]!));
     addReport(page, bucket, this.memberOf(report.member), report.change);
     if (report.isOnly) addReport(page, bucket, 0, report.change);
@@ -163,14 +171,14 @@ export class Counter {
       const last = Math.floor(record.timeMs / bucketMs);
       const first = last - BUCKETS;
       const pages: ArrayLike<number>[] = [];
-      for (let at = first; at <= last; at += BUCKETS) {
-        const key = keyFor(group, series, at);
-        const [stored, further] = [this.#pages.read(key), more?.(key)];
+      const span = Math.floor(last / BUCKETS);
+      for (let at = span - 1; at <= span; at++) {
+        const stored = this.#pages.read(group, series.id, at);
         if (stored.length > 0) pages.push(stored);
-        if (further !== undefined) pages.push(further);
       }
+      if (series.type !== 'labels') more?.addPages(pages, group, place, span);
       const isCounted = countedMs !== undefined && countedMs >= first * bucketMs && countedMs < (last + 1) * bucketMs;
-      if (isCounted || isQuery || series.type === 'labels' || (series.isOwn && !record.isOwn))
+      if (isCounted || isQuery || !this.counts(record, place))
         return { first, last, pages, ownMs: isCounted ? countedMs : undefined };
       const own: Page = [];
       this.addTo(own, record, place);
@@ -192,14 +200,10 @@ export class Counter {
     });
   }
 
-  #keyAt({ groups, timeMs }: Placed, place: number): string | undefined {
-    const [group, series] = [groups[place], this.series[place]!];
-    if (group === undefined || Number.isNaN(timeMs)) return undefined;
-    return keyFor(group, series, Math.floor(timeMs / bucketMsOf(series)));
-  }
-
-  #change(key: string, place: number, nowMs: number): Page {
-    return this.#pages.change(key, nowMs + reachMsOf(this.series[place]!) + MAX_AHEAD_MS);
+  #change(record: Placed, place: number, nowMs: number): Page {
+    const series = this.series[place]!;
+    const untilMs = nowMs + reachMsOf(series) + MAX_AHEAD_MS;
+    return this.#pages.change(record.groups[place]!, series.id, this.spanOf(record, place), untilMs);
   }
 
   #groupOf(data: ProposalData['data'], by: readonly string[][]): string | undefined {
@@ -212,9 +216,8 @@ export class Counter {
   }
 }
 
-/** The pages of one value of `by` are neighbours on the disk. A window lies within two pages. */
-function keyFor(group: string, { id }: Series, bucket: number): string {
-  return `${group}${id}.${Math.floor(bucket / BUCKETS)}`;
+function hasPage({ groups, timeMs }: Placed, place: number): boolean {
+  return groups[place] !== undefined && !Number.isNaN(timeMs);
 }
 
 /** A table does not say whether 4711 is a number or a text, so both are the same. A list or an object is no value. */

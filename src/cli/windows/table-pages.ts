@@ -3,7 +3,7 @@
  * memory is full, the spans that were used longest ago go to the disk whole.
  */
 import type { Page } from '../../agent/windows/buckets.ts';
-import { HASH_BYTES, type Pages } from '../../agent/windows/counter.ts';
+import type { Pages } from '../../agent/windows/counter.ts';
 import type { PageDisk } from '../../agent/windows/page-cache.ts';
 
 export interface TableLimits {
@@ -61,12 +61,12 @@ class Span {
 export class TablePages implements Pages {
   readonly #disk: PageDisk;
   readonly #limits: TableLimits;
-  /** The spans in memory, by name. A name is the end of a page's key: the id of the series, a dot, and the number of the span. */
+  /** The spans in memory, by name. A name is the id of the series, a dot, and the number of the span. */
   readonly #spans = new Map<string, Span>();
   /** For each series, the newest span that has pages on the disk. */
-  readonly #stored = new Map<string, number>();
+  readonly #stored = new Map<number, number>();
   /** The page that the caller is changing. */
-  #open: { readonly key: string; readonly page: Page } | undefined;
+  #open: { readonly group: string; readonly name: string; readonly page: Page } | undefined;
   #numbers = 0;
   #pages = 0;
   #uses = 0;
@@ -76,34 +76,32 @@ export class TablePages implements Pages {
     this.#limits = limits;
   }
 
-  read(key: string): Float64Array {
+  read(group: string, series: number, number: number): Float64Array {
     this.#close();
-    const [group, name] = [key.slice(0, HASH_BYTES), key.slice(HASH_BYTES)];
+    const name = `${series}.${number}`;
     const span = this.#spans.get(name);
     const at = span?.places.get(group);
     if (span !== undefined) span.usedAt = ++this.#uses;
     if (at !== undefined) return span!.pageAt(at);
     if (this.#stored.size === 0) return NO_PAGE;
-    const [series, number] = partsOf(name);
     const isStored = number <= (this.#stored.get(series) ?? Number.NEGATIVE_INFINITY);
     const value = isStored ? this.#disk.get(Buffer.from(name + group, 'latin1')) : undefined;
     return value === undefined ? NO_PAGE : new Float64Array(new Uint8Array(value.subarray(0, value.length)).buffer);
   }
 
   /** The caller may change the page until its next call. */
-  change(key: string): Page {
-    const stored = this.read(key);
+  change(group: string, series: number, number: number): Page {
+    const stored = this.read(group, series, number);
     const page: Page = [];
     for (let i = 0; i < stored.length; i++) page.push(stored[i]!);
-    this.#open = { key, page };
+    this.#open = { group, name: `${series}.${number}`, page };
     return page;
   }
 
   #close(): void {
     if (this.#open === undefined) return;
-    const { key, page } = this.#open;
+    const { group, name, page } = this.#open;
     this.#open = undefined;
-    const name = key.slice(HASH_BYTES);
     let span = this.#spans.get(name);
     if (span === undefined) {
       span = new Span();
@@ -111,7 +109,7 @@ export class TablePages implements Pages {
       this.#pages += SPAN_WEIGHT;
     }
     const [numbers, pages] = [span.numbers.length, span.places.size];
-    span.set(key.slice(0, HASH_BYTES), page);
+    span.set(group, page);
     span.usedAt = ++this.#uses;
     this.#numbers += span.numbers.length - numbers;
     this.#pages += span.places.size - pages;
@@ -131,7 +129,7 @@ export class TablePages implements Pages {
           const { buffer, byteOffset, byteLength } = span.pageAt(span.places.get(group)!);
           return { key: Buffer.from(name + group, 'latin1'), value: new Uint8Array(buffer, byteOffset, byteLength) };
         });
-        this.#disk.write(writes);
+        this.#disk.writeThrough(writes);
       }
       const [series, number] = partsOf(name);
       this.#stored.set(series, Math.max(number, this.#stored.get(series) ?? number));
@@ -142,7 +140,7 @@ export class TablePages implements Pages {
   }
 }
 
-function partsOf(name: string): [series: string, span: number] {
+function partsOf(name: string): [series: number, span: number] {
   const dot = name.indexOf('.');
-  return [name.slice(0, dot), Number(name.slice(dot + 1))];
+  return [Number(name.slice(0, dot)), Number(name.slice(dot + 1))];
 }

@@ -12,7 +12,7 @@ export class TemporaryPages implements PageDisk {
     return this.#root?.getBinaryFast(key);
   }
 
-  write(writes: readonly PageWrite[]): void {
+  writeThrough(writes: readonly PageWrite[]): void {
     const root = this.#root ?? openUnlinked();
     this.#root = root;
     root.transactionSync(() => {

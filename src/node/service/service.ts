@@ -34,7 +34,7 @@ import type { Policies } from '../policies/policies.ts';
 import { ReviewQueue } from '../review/review-queue.ts';
 import type { Reviews } from '../review/reviews.ts';
 import { isUndecided } from '../review/rulings.ts';
-import type { ImportedRecord } from '../windows/kind-windows.ts';
+import type { ImportedRecord } from '../windows/kind-imports.ts';
 import type { AsJudged, Imported, Windows } from '../windows/windows.ts';
 import { DecisionFinder, type Page } from './finder.ts';
 import { Freshness, type FreshnessParts } from './freshness.ts';

@@ -5,7 +5,8 @@ import { type ArchivedDecision, isRecordEntry } from '../archive/archived-decisi
 import { cursorBehind } from '../archive/reader.ts';
 import { type Cursor, compareCursors } from '../archive/segment.ts';
 import { LABELS_KIND, labelsIn } from '../labels/published.ts';
-import type { KindParts, KindWindows } from './kind-windows.ts';
+import type { KindParts } from './kind-parts.ts';
+import type { KindWindows } from './kind-windows.ts';
 import type { Progress } from './window-book.ts';
 
 /** Decisions and labels that are read for each group of series in one turn of the event loop. */
@@ -139,7 +140,7 @@ export class ArchiveFollower {
       // A label on a later decision would count only at those validators that have read that far.
       if (labelled === undefined || compareCursors(labelled.cursor, decision.cursor) > 0) continue;
       const ofKind = kinds.get(labelled.kind);
-      ofKind?.windows.label(labelled, { member, order, reject }, ofKind.places);
+      ofKind?.windows.labels.take(labelled, { member, order, reject }, ofKind.places);
     }
     return 1 + labels.length;
   }

@@ -1,13 +1,15 @@
 /** Records that this node has seen in a block, and not yet read from the archive. They count at once, but only in memory. */
 import type { ProposalData } from '../../agent/proposals.ts';
 import type { Page } from '../../agent/windows/buckets.ts';
-import type { Counter, Placed } from '../../agent/windows/counter.ts';
+import type { Counter, FurtherRecords, Placed } from '../../agent/windows/counter.ts';
 import type { WindowValue } from '../../agent/windows/window-values.ts';
 
 /** With more, the oldest ones count only from their decision on. */
 const MAX_RECORDS = 20_000;
 /** A record that is not decided by then was in a block that is never ordered. Milliseconds. */
 const MAX_AGE_MS = 60_000;
+/** A group with more records keeps their buckets. For fewer, it is quicker to add them up again. */
+const FEW_RECORDS = 8;
 
 export interface Sighting {
   /** See `identityOf`. */
@@ -20,26 +22,25 @@ export interface Sighting {
   /** The values of its windows when it was first seen. */
   readonly values: readonly WindowValue[];
   readonly seenMs: number;
+  /** True if the archive had no earlier attempt of it then. */
+  readonly isFirst: boolean;
 }
 
-interface Entry extends Sighting {
-  /** The key of its page in each series. */
-  readonly keys: readonly (string | undefined)[];
-}
-
-interface PageOfEntries {
-  readonly place: number;
-  readonly entries: Entry[];
+/** The records with one value of `by`. */
+interface Group {
+  /** It may still have some that have left, while `hasLeft` is true. */
+  records: Sighting[];
   count: number;
-  /** Their buckets. A sum cannot be taken back exactly, so they are made again after an entry has left. */
-  page: Page | undefined;
+  hasLeft: boolean;
+  /** For the place of a series, their pages by span. A sum cannot be taken back exactly, so they are made again after a record has left. */
+  pages: Map<number, Page>[] | undefined;
 }
 
-export class InFlight {
+export class InFlight implements FurtherRecords {
   readonly #counter: Counter;
-  readonly #byIdentity = new Map<string, Entry>();
-  readonly #byId = new Map<string, Entry>();
-  readonly #pages = new Map<string, PageOfEntries>();
+  readonly #byIdentity = new Map<string, Sighting>();
+  readonly #byId = new Map<string, Sighting>();
+  readonly #groups = new Map<string, Group>();
 
   constructor(counter: Counter) {
     this.#counter = counter;
@@ -58,34 +59,33 @@ export class InFlight {
     return this.#byId.get(id);
   }
 
-  add({ identity, id, data, record, values, seenMs }: Sighting): void {
-    const keys = this.#counter.series.map((_, place) => this.#counter.keyOf(record, place));
-    const entry = { identity, id, data, record, values, seenMs, keys };
-    this.#byIdentity.set(identity, entry);
-    this.#byId.set(id, entry);
-    for (const [place, key] of keys.entries()) {
-      if (key === undefined) continue;
-      const shared = this.#pages.get(key);
-      if (shared === undefined) this.#pages.set(key, { place, entries: [entry], count: 1, page: undefined });
+  add(seen: Sighting): void {
+    this.#byIdentity.set(seen.identity, seen);
+    this.#byId.set(seen.id, seen);
+    for (const name of groupsOf(seen)) {
+      const group = this.#groups.get(name);
+      if (group === undefined) this.#groups.set(name, { records: [seen], count: 1, hasLeft: false, pages: undefined });
       else {
-        shared.entries.push(entry);
-        shared.count++;
-        if (shared.page !== undefined) this.#counter.addTo(shared.page, record, place);
+        group.records.push(seen);
+        group.count++;
+        group.pages?.forEach((pages, place) => {
+          this.#addTo(pages, seen.record, place);
+        });
       }
     }
     if (this.#byIdentity.size > MAX_RECORDS) this.#deleteOldest(MAX_RECORDS / 10, Number.POSITIVE_INFINITY);
   }
 
   delete(identity: string): void {
-    const entry = this.#byIdentity.get(identity);
-    if (entry === undefined) return;
+    const seen = this.#byIdentity.get(identity);
+    if (seen === undefined) return;
     this.#byIdentity.delete(identity);
-    this.#byId.delete(entry.id);
-    for (const key of entry.keys) {
-      const shared = key === undefined ? undefined : this.#pages.get(key);
-      if (shared === undefined) continue;
-      shared.page = undefined;
-      if (--shared.count === 0) this.#pages.delete(key!);
+    this.#byId.delete(seen.id);
+    for (const name of groupsOf(seen)) {
+      const group = this.#groups.get(name)!;
+      group.hasLeft = true;
+      group.pages = undefined;
+      if (--group.count === 0) this.#groups.delete(name);
     }
   }
 
@@ -94,21 +94,35 @@ export class InFlight {
     this.#deleteOldest(Number.POSITIVE_INFINITY, nowMs - MAX_AGE_MS);
   }
 
-  readonly pageAt = (key: string): Page | undefined => {
-    const shared = this.#pages.get(key);
-    if (shared === undefined || shared.page !== undefined) return shared?.page;
-    const { entries, place } = shared;
-    const page: Page = [];
-    let kept = 0;
-    for (const entry of entries) {
-      if (this.#byId.get(entry.id) !== entry) continue;
-      entries[kept++] = entry;
-      this.#counter.addTo(page, entry.record, place);
+  addPages(pages: ArrayLike<number>[], name: string, place: number, span: number): void {
+    const group = this.#groups.get(name);
+    if (group === undefined) return;
+    if (group.hasLeft) group.records = group.records.filter((seen) => this.#byId.get(seen.id) === seen);
+    group.hasLeft = false;
+    if (group.count <= FEW_RECORDS) {
+      const page: Page = [];
+      for (const { record } of group.records)
+        if (this.#counter.counts(record, place)) this.#counter.addTo(page, record, place);
+      pages.push(page);
+      return;
     }
-    entries.length = kept;
-    shared.page = page;
-    return page;
-  };
+    group.pages ??= [];
+    let bySpan = group.pages[place];
+    if (bySpan === undefined) {
+      bySpan = new Map();
+      group.pages[place] = bySpan;
+      for (const { record } of group.records) this.#addTo(bySpan, record, place);
+    }
+    pages.push(bySpan.get(span - 1) ?? [], bySpan.get(span) ?? []);
+  }
+
+  #addTo(bySpan: Map<number, Page>, record: Placed, place: number): void {
+    if (!this.#counter.counts(record, place)) return;
+    const span = this.#counter.spanOf(record, place);
+    const page = bySpan.get(span) ?? [];
+    if (page.length === 0) bySpan.set(span, page);
+    this.#counter.addTo(page, record, place);
+  }
 
   #deleteOldest(count: number, beforeMs: number): void {
     for (const { identity, seenMs } of this.#byIdentity.values().take(count)) {
@@ -116,4 +130,9 @@ export class InFlight {
       this.delete(identity);
     }
   }
+}
+
+/** Series with the same `by` share a group. */
+function groupsOf({ record: { groups } }: Sighting): string[] {
+  return groups.filter((name, place): name is string => name !== undefined && groups.indexOf(name) === place);
 }

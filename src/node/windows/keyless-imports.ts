@@ -30,7 +30,7 @@ export function importKeyless(counter: Counter, pages: PageCache, record: Placed
     (place) => `${record.groups[place]}@${counter.hashOf(`${record.timeMs} ${record.numbers[place]!.join()}`)}`,
   );
   return Array.from(readings, ([key, places]) => {
-    const [run, before = 0, ...counts] = pages.readOnce(key);
+    const [run, before = 0, ...counts] = pages.readMark(key);
     const copies = run === pass.run ? before + 1 : 1;
     let isNew = false;
     for (const place of places) {
@@ -42,7 +42,7 @@ export function importKeyless(counter: Counter, pages: PageCache, record: Placed
       counter.count(record, place, pass.nowMs);
       isNew = true;
     }
-    pages.write(key, [pass.run, copies, ...counts], pass.untilMs);
+    pages.writeMark(key, [pass.run, copies, ...counts], pass.untilMs);
     return { identity: `${key}${copies}`, places, isNew };
   });
 }

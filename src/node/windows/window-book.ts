@@ -7,7 +7,7 @@ import { reachMsOf, type Series, seriesFor } from '../../agent/windows/series.ts
 import type { WindowSet } from '../../agent/windows/window-set.ts';
 import { toHex, utf8 } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
-import type { Database, OrderedBytes } from '../../store/database.ts';
+import type { Database } from '../../store/database.ts';
 import type { Cursor } from '../archive/segment.ts';
 import type { ImportedPeriods } from './imported-periods.ts';
 
@@ -15,8 +15,7 @@ const FORMAT = 1;
 const HEAD_KEY = utf8('head');
 const [FIRST_PAGE, BEHIND_PAGES] = [0, 1].map((step) => Buffer.of(PAGE_TABLE.charCodeAt(0) + step)) as [Buffer, Buffer];
 
-export type WindowDatabase = Pick<OrderedBytes, 'get' | 'range' | 'write' | 'sync' | 'close'> &
-  Partial<Pick<Database, 'flush'>>;
+export type WindowDatabase = Pick<Database, 'get' | 'range' | 'writeThrough' | 'close'>;
 
 export interface Progress {
   readonly series: Series;
@@ -81,20 +80,18 @@ export class WindowBook {
     );
   }
 
-  /** Writes the changes. They are durable when the promise resolves. Throws and rejects with the errors of the disk. */
-  flush(): Promise<void> {
+  /** Writes the changes. They are durable when the promise resolves. Rejects with the errors of the disk. */
+  async flush(): Promise<void> {
     const head = JSON.stringify(this.head);
-    if (!this.pages.isChanged && head === this.#written) return Promise.resolve();
-    this.pages.flush([{ key: HEAD_KEY, value: utf8(head) }]);
+    if (!this.pages.isChanged && head === this.#written) return;
+    await this.pages.flush([{ key: HEAD_KEY, value: utf8(head) }]);
     this.#written = head;
-    // Keys are hashes, so each change takes a page of memory in a transaction. Waiting for LMDB keeps these small.
-    return this.#database.sync(true).then(() => this.#database.flush?.());
   }
 
   /** Looks at `count` pages, and deletes those whose time has passed. Returns true at the end of a pass over all pages. */
   sweep(nowMs: number, count: number): boolean {
     const entries = this.#database.range(this.#sweptTo, BEHIND_PAGES).take(count).toArray();
-    this.pages.delete(entries.flatMap(([key, value]) => (deletionTimeOf(value) < nowMs ? [key] : [])));
+    for (const [key, value] of entries) if (deletionTimeOf(value) < nowMs) this.pages.delete(key);
     this.#sweptTo = entries.length < count ? FIRST_PAGE : Buffer.concat([entries.at(-1)![0], Buffer.of(0)]);
     return entries.length < count;
   }

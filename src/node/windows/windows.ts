@@ -13,7 +13,9 @@ import type { IdentifiedProposal } from '../../protocol/types.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Log } from '../log.ts';
 import { ArchiveFollower } from './archive-follower.ts';
-import { type ImportedRecord, type KindParts, KindWindows } from './kind-windows.ts';
+import type { ImportedRecord } from './kind-imports.ts';
+import type { KindParts } from './kind-parts.ts';
+import { KindWindows } from './kind-windows.ts';
 import { type Progress, WindowBook, type WindowDatabase } from './window-book.ts';
 
 const TICK_MS = 1000;
@@ -146,20 +148,19 @@ export class Windows {
     const windows = this.#require(kind);
     const { counter, inFlight } = windows;
     const record = { ...counter.read(data), timeMs, isOwn: false };
-    const values = counter.valuesOf(record, { isQuery: true, more: inFlight.pageAt });
+    const values = counter.valuesOf(record, { isQuery: true, more: inFlight });
     return { set: counter.set, values: this.#known(windows, values) };
   }
 
   /** Resolves when the records are on disk. Throws as {@link show}, `WINDOWS_IMPORTED`, and the errors of records, the archive and the disk. */
   async import(kind: string, records: readonly ImportedRecord[], run: number): Promise<Imported> {
     const imported = { new: 0, known: 0, 'no time': 0 };
-    this.#require(kind).admit(records, run);
+    this.#require(kind).imports.admit(records, run);
     for (const record of records) {
-      if (this.#state!.book.pages.isFlushDue) await this.#flush();
-      imported[this.#require(kind).import(record, run)]++;
+      if (this.#state!.book.pages.isFlushDue) await this.#flushNext();
+      imported[this.#require(kind).imports.add(record, run)]++;
     }
-    await this.#flushing;
-    await this.#flush();
+    await this.#flushNext();
     return imported;
   }
 
@@ -233,7 +234,7 @@ export class Windows {
   }
 
   #lacksImport(windows: KindWindows, progress: Progress): boolean {
-    const newestMs = windows.lackedImportMs(progress);
+    const newestMs = windows.imports.lackedMs(progress);
     return newestMs !== undefined && newestMs + reachMsOf(progress.series) >= this.#parts.clock.systemMs();
   }
 
@@ -273,6 +274,12 @@ export class Windows {
     this.#readSoon(hasMore && this.#failure === undefined ? 0 : TICK_MS);
   }
 
+  /** One flush runs at a time, which bounds their memory. */
+  async #flushNext(): Promise<void> {
+    while (this.#flushing !== undefined) await this.#flushing;
+    await this.#flush();
+  }
+
   async #flush(): Promise<void> {
     this.#flushedMs = this.#parts.clock.now();
     const flushing = this.#state!.book.flush();
@@ -288,7 +295,8 @@ export class Windows {
     const { book, clock } = this.#state!;
     let isDone = true;
     try {
-      isDone = book.sweep(clock.systemMs(), SWEEP_PAGES);
+      isDone = !book.pages.isFlushDue && book.sweep(clock.systemMs(), SWEEP_PAGES);
+      if (book.pages.isFlushDue && this.#failure === undefined) this.#readSoon();
     } catch (error) {
       this.#fail(error);
     }

@@ -1,0 +1,100 @@
+/** Counts history from before the network in the windows of one kind. A second import counts no row again. */
+import type { Counter, Placed } from '../../agent/windows/counter.ts';
+import { type JsonRecord, recordKey } from '../../app/record-format.ts';
+import { type CountedRecords, textOf } from './counted-records.ts';
+import { addToPeriods } from './imported-periods.ts';
+import { type Copy, importKeyless } from './keyless-imports.ts';
+import { IMPORTED, type KindLabels } from './kind-labels.ts';
+import type { KindParts } from './kind-parts.ts';
+import type { Progress } from './window-book.ts';
+
+/** A row of history from before the network. */
+export interface ImportedRecord {
+  readonly record: JsonRecord;
+  readonly reject: boolean | undefined;
+  /** Its time, for a kind whose records state none. */
+  readonly timeMs: number;
+}
+
+interface Kind {
+  readonly counter: Counter;
+  readonly counted: CountedRecords;
+  readonly labels: KindLabels;
+  /** One for each series of the counter. */
+  readonly progress: readonly Progress[];
+}
+
+export class KindImports {
+  readonly #parts: KindParts;
+  readonly #kind: Kind;
+
+  constructor(parts: KindParts, kind: Kind) {
+    this.#parts = parts;
+    this.#kind = kind;
+  }
+
+  /** Checks rows before {@link add} gets them. Throws `WINDOWS_IMPORTED`. */
+  admit(rows: readonly ImportedRecord[], run: number): void {
+    const { imports, nextId: nextSeries } = this.#parts.book.head;
+    const { kind } = this.#kind.counter.set;
+    const periods = imports.find((each) => each.kind === kind) ?? imports[imports.push({ kind, nextSeries }) - 1]!;
+    const timed = rows.map((row) => ({ hasKey: row.record.key !== undefined, timeMs: this.#placed(row).timeMs }));
+    addToPeriods(periods, timed, run);
+    if (rows.length > 0) periods.nextSeries = nextSeries;
+  }
+
+  /** The time of the newest imported row, if a series has begun since the last import. */
+  lackedMs({ series }: Progress): number | undefined {
+    const periods = this.#parts.book.head.imports.find(({ kind }) => kind === series.kind);
+    if (periods === undefined || series.id < periods.nextSeries) return undefined;
+    return Math.max(periods.keyed?.toMs ?? 0, periods.keyless?.toMs ?? 0);
+  }
+
+  /** Counts a row in all series that lack it, and takes its label. Returns `no time`, or whether any series lacked it. */
+  add(row: ImportedRecord, run: number): 'new' | 'known' | 'no time' {
+    const { book, clock, name } = this.#parts;
+    const { record, reject } = row;
+    const placed = this.#placed(row);
+    if (Number.isNaN(placed.timeMs)) return 'no time';
+    const nowMs = clock.systemMs();
+    const copies =
+      record.key === undefined
+        ? importKeyless(this.#kind.counter, book.pages, placed, {
+            run,
+            nowMs,
+            untilMs: nowMs + this.#kind.counted.keepMs,
+          })
+        : [this.#importKeyed(record.kind, record.key, placed)];
+    if (reject !== undefined)
+      for (const { identity, places } of copies)
+        this.#kind.labels.apply(identity, placed, places, { member: name() ?? '', order: IMPORTED, reject });
+    return copies.some(({ isNew }) => isNew) ? 'new' : 'known';
+  }
+
+  #placed({ record, timeMs }: ImportedRecord): Placed {
+    const counted = this.#kind.counter.read(record.data);
+    return this.#kind.counter.place(
+      { ...counted, statedMs: counted.statedMs ?? timeMs },
+      this.#parts.clock.systemMs(),
+      true,
+    );
+  }
+
+  /** A table seldom has exactly the fields of a record. So a row is the first record that the network has decided under its key. */
+  #importKeyed(kind: string, key: string, placed: Placed): Copy {
+    const keyHash = recordKey(this.#parts.kernels, kind, key);
+    const ofKey = this.#kind.counter.hashOf(textOf(keyHash));
+    const first = this.#kind.counted.attemptsUnder(keyHash).at(-1);
+    const isImported = this.#parts.book.pages.readMark(`${ofKey}m`).length > 0;
+    const decided = isImported ? undefined : first?.proposal()?.proposal;
+    const identity = decided === undefined ? ofKey : this.#kind.counted.identityOf(decided);
+    const places = [...this.#kind.progress.keys()];
+    // The series that began before its decision get the record from the archive.
+    const lacking = places.filter((place) => !(first && first.entry.timeMs >= this.#kind.progress[place]!.fromMs));
+    return {
+      identity,
+      places,
+      isNew: this.#kind.counted.countOnce(identity, placed, lacking, { isMarked: true, mayHaveMark: true }),
+    };
+  }
+}
