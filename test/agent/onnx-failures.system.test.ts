@@ -70,3 +70,58 @@ test.skipIf(process.platform !== 'linux')('a row whose process gets no processor
   await pool.load('other', torchMlp('Sigmoid'));
   expect([await waiting, failures]).toEqual([[0.5], []]);
 });
+
+/** Owner 9 is the liar. All have had quick rows, and the first list keeps the child busy while the others gather. */
+async function setUpShared(limitMs) {
+  const { score, failures } = await setUp(limitMs);
+  const owners = [1, 9, 2, 3];
+  for (let turn = 0; turn < 10; turn++) for (const owner of owners) await score(Array(16).fill(QUICK), { owner });
+  const scoreAll = (ofLiar, changes = {}) => {
+    void score([QUICK], { owner: 1 });
+    return Promise.all(owners.map((owner) => score(owner === 9 ? ofLiar : [QUICK, QUICK], { owner, ...changes })));
+  };
+  return { scoreAll, failures };
+}
+
+function spyOnRuns(onRun = (_child, _rows) => undefined) {
+  const { ask } = ModelChild.prototype;
+  const runs = [];
+  const spy = vi.spyOn(ModelChild.prototype, 'ask').mockImplementation(function (question, onStep) {
+    const answer = ask.call(this, question, onStep);
+    if (question.op === 'score') runs.push(question.rows.length);
+    if (question.op === 'score') onRun(this, question.rows);
+    return answer;
+  });
+  onTestFinished(() => spy.mockRestore());
+  return runs;
+}
+
+const HONEST = [0.5, 0.5];
+
+test('authors with quick rows share a run, and each is told its processor time', async () => {
+  const { scoreAll } = await setUpShared(500);
+  const [runs, workMs] = [spyOnRuns(), []];
+  expect(await scoreAll([QUICK], { onWork: (ms) => workMs.push(ms) })).toEqual([HONEST, [0.5], HONEST, HONEST]);
+  expect(runs).toEqual([1, 7]);
+  expect(workMs.map(Number.isFinite)).toEqual([true, true, true, true]);
+});
+
+test.for(['never ends', 'crashes the process'])(
+  "a liar's row that %s in a shared run leaves the others their answers, and authors are kept apart afterwards",
+  async (fault) => {
+    const { scoreAll, failures } = await setUpShared(500);
+    const runs = spyOnRuns((child, rows) => {
+      if (fault !== 'never ends' && rows.some(([amount]) => amount === 1e12)) process.kill(child.pid, 'SIGKILL');
+    });
+    expect(await scoreAll([SLOW])).toEqual([HONEST, [Number.NaN], HONEST, HONEST]);
+    expect(failures).toHaveLength(1);
+    // The honest lists run whole, and not row by row.
+    expect([runs.slice(0, 2), runs.slice(2).sort()]).toEqual([
+      [1, 7],
+      [1, 2, 2, 2],
+    ]);
+    runs.length = 0;
+    await scoreAll([QUICK]);
+    expect(Math.max(...runs)).toBeLessThan(4);
+  },
+);

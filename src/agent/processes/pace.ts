@@ -15,6 +15,13 @@ const FIRST_ROWS = 128;
 
 /** Processor time of a run without rows, at most. Milliseconds. */
 const RUN_OVERHEAD_MS = 2;
+/** Owners may share a run while each of their rows takes less processor time than this. Milliseconds. */
+const QUICK_ROW_MS = 0.2;
+
+/** The part of a run's processor time that its rows took. Milliseconds. */
+export function workMsOf(cpuMs: number): number {
+  return Math.max(0, cpuMs - RUN_OVERHEAD_MS);
+}
 
 /** Duration of a run, or of a row. */
 interface Times {
@@ -32,13 +39,23 @@ export class Pace {
   readonly #rows = new Map<number, Times>();
   /** Processor time of one row in the last run of any owner. Milliseconds. */
   #lastRowMs: number | undefined;
+  /** The owners whose last rows were quick. */
+  readonly #quick = new Set<number>();
 
   constructor(runs: RunBounds = { least: RUN_ROWS_MIN, most: RUN_ROWS_MAX }) {
     this.#runs = runs;
   }
 
+  /** True if the last rows of this owner were quick, and so was the last run of all. */
+  isQuick(owner: number): boolean {
+    return this.#quick.has(owner) && this.#lastRowMs! < QUICK_ROW_MS;
+  }
+
   took(owner: number, rows: number, run: Times): void {
-    this.#lastRowMs = Math.max(0, run.cpuMs - RUN_OVERHEAD_MS) / rows;
+    this.#lastRowMs = workMsOf(run.cpuMs) / rows;
+    if (this.#quick.size >= MAX_OWNERS) this.#quick.clear();
+    if (this.#lastRowMs < QUICK_ROW_MS) this.#quick.add(owner);
+    else this.#quick.delete(owner);
     // A short run is mostly overhead.
     if (rows < this.#runs.least) return;
     const known = this.#rows.get(owner);

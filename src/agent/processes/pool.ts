@@ -22,7 +22,7 @@ import {
   STEPWISE_ROWS,
 } from '../limits.ts';
 import { ModelChild } from './child.ts';
-import { Pace, type RunBounds } from './pace.ts';
+import { Pace, type RunBounds, workMsOf } from './pace.ts';
 import type { Answer, Feeds, Plan, Question } from './protocol.ts';
 
 export interface PoolStats {
@@ -88,6 +88,10 @@ const SPARE_CPU_SHARE = 0.25;
 const RUN_SHARE = 0.125;
 /** Models beyond this number share their accounts with others. */
 const ACCOUNTS_PER_OWNER = 256;
+/** After a run of several owners that was slow or failed, each owner has its own runs for so many milliseconds. */
+const APART_MS = 60_000;
+
+const isShared = (jobs: readonly Job[]): boolean => jobs.some(({ owner }) => owner !== jobs[0]!.owner);
 
 export class ModelPool {
   readonly #children = new Set<ModelChild>();
@@ -116,6 +120,7 @@ export class ModelPool {
   readonly #runs: RunBounds | undefined;
   /** The pace of each model. */
   readonly #paces = new Map<string, Pace>();
+  #apartUntilMs = 0;
 
   private constructor(size: number, { loadMs = MODEL_LOAD_MS, runs }: PoolOptions) {
     this.#size = size;
@@ -388,8 +393,8 @@ export class ModelPool {
   }
 
   /**
-   * Further jobs of the same owner for one run together with `job`. On a busy machine, a child is reached only after several milliseconds,
-   * and small jobs would queue up until they are late.
+   * Further jobs for one run together with `job`. On a busy machine, a child is reached only after several milliseconds, and small jobs
+   * would queue up until they are late. Other owners join only a run that is watched, and expected to be short.
    */
   #alike({ owner, question, watch }: Job): Job[] {
     if (question.op !== 'score' || watch?.isExclusive === true) return [];
@@ -397,8 +402,9 @@ export class ModelPool {
     const inTime = watch && pace.rowsWithin(RUN_SHARE * watch.budget.limitMs);
     const jobs: Job[] = [];
     let room = Math.min(SHARED_RUN_ROWS, pace.runOf(owner), inTime ?? SHARED_RUN_ROWS) - question.rows.length;
+    const mayShare = watch !== undefined && performance.now() >= this.#apartUntilMs && pace.isQuick(owner);
     const fits = (next: Job): boolean =>
-      next.owner === owner &&
+      (next.owner === owner || (mayShare && pace.isQuick(next.owner))) &&
       next.watch?.isExclusive === watch?.isExclusive &&
       next.question.op === 'score' &&
       next.question.model === question.model &&
@@ -410,7 +416,7 @@ export class ModelPool {
     return jobs;
   }
 
-  /** Runs jobs of one owner, either one of any kind or several for the same model. */
+  /** Runs jobs, either one of any kind or several for the same model. */
   async #runIn(child: ModelChild, jobs: readonly Job[]): Promise<void> {
     child.busy = true;
     const rows = jobs.reduce((sum, job) => sum + rowsOf(job), 0);
@@ -420,7 +426,7 @@ export class ModelPool {
       this.#running.add(job);
     }
     const [startedMs, cpuBeforeMs] = [performance.now(), child.cpuMs];
-    const { owner, account, question, watch } = jobs[0]!;
+    const { question, watch } = jobs[0]!;
     const since = { ms: startedMs, cpuMs: cpuBeforeMs };
     const watching = this.#watch(child, jobs, since);
     const onStep = (p: number): void => {
@@ -433,21 +439,39 @@ export class ModelPool {
     );
     clearInterval(watching);
     const wallMs = performance.now() - startedMs;
-    this.#queue.charge(account, wallMs);
-    // A run that crashed or was killed says nothing about the pace of other rows.
-    if (answer?.op === 'scored' && question.op === 'score' && question.stepwiseMs === undefined) {
-      this.#paceOf(question.model).took(owner, rows, { wallMs, cpuMs: child.cpuMs - cpuBeforeMs });
-    }
+    const cpuMs = child.cpuMs - cpuBeforeMs;
     child.busy = false;
+    // Nobody knows whose rows were to blame, so such a run is charged to nobody.
+    const isSuspect = isShared(jobs) && (answer === undefined || cpuMs > 2 * RUN_MS);
+    if (isSuspect) this.#apartUntilMs = performance.now() + APART_MS;
+    if (isSuspect && answer === undefined) this.#takeBack(jobs);
+    // A run that crashed or was killed says nothing about the pace of other rows.
+    if (!isSuspect && answer?.op === 'scored' && question.op === 'score' && question.stepwiseMs === undefined) {
+      for (const owner of new Set(jobs.map((job) => job.owner)))
+        this.#paceOf(question.model).took(owner, rows, { wallMs, cpuMs });
+    }
     let from = 0;
     for (const job of jobs) {
-      const to = from + rowsOf(job);
+      const [to, share] = [from + rowsOf(job), rows === 0 ? 1 : rowsOf(job) / rows];
       const own = answer?.op === 'scored' ? { ...answer, p: answer.p.subarray(from, to) } : answer;
+      from = to;
+      if (job.child !== child) continue;
+      if (!isSuspect) this.#queue.charge(job.account, share * wallMs);
+      job.watch?.budget.onWork?.(own === undefined ? Number.POSITIVE_INFINITY : share * workMsOf(cpuMs));
       job.ended = true;
       this.#settle(job, () => (own === undefined ? job.reject(error) : job.resolve(own)));
-      from = to;
     }
     this.#pump();
+  }
+
+  /** Puts the jobs of a shared run back into the queue, as if it had not begun. Each owner then has its own run, and only one is late. */
+  #takeBack(jobs: readonly Job[]): void {
+    for (const job of jobs) {
+      if (job.timer === undefined) continue;
+      job.child = undefined;
+      this.#running.delete(job);
+      this.#queue.push(job.account, job);
+    }
   }
 
   /**
@@ -466,11 +490,13 @@ export class ModelPool {
     const limitMs = ranAlone ? budget.limitMs : batchLimitMs(budget);
     let isLate = false;
     const look = (): void => {
-      if (first.ended) return;
+      if (first.ended || first.child !== child) return;
       const wallMs = performance.now() - since.ms;
       const cpuMs = (child.cpuMsNow() ?? since.cpuMs + wallMs) - since.cpuMs;
       if (cpuMs < SPARE_CPU_SHARE * limitMs) return;
       this.#startSpare();
+      // The end of the child takes the jobs back.
+      if (isShared(jobs)) return void child.kill();
       if (!isLate && wallMs >= limitMs && (!ranAlone || cpuMs >= LATE_CPU_SHARE * limitMs)) {
         isLate = true;
         this.#late += 1;
