@@ -222,6 +222,7 @@ export class ModuleSet {
     onProblem: (item: number, text: string) => void,
   ): Promise<(ModuleVerdict | null)[] | null> {
     if (typeof module !== 'function') return items.map(() => module);
+    if (items.length > 0) budget.onWork?.(Number.POSITIVE_INFINITY);
     const context = { deadlineMs: budget.limitMs };
     const checked = (given: unknown): ModuleVerdict => {
       if (isVerdict(given)) return given;

@@ -8,6 +8,8 @@ import { SCALED_THRESHOLD, scaledToVote, type Thresholds } from './thresholds.ts
 export interface Answers {
   readonly assessment: Assessment;
   readonly sums: readonly ModuleSum[];
+  /** The processor time that they took, in milliseconds. Infinite if that of any is not known. */
+  readonly workMs?: number;
 }
 
 /** `thresholdsAt`: the thresholds for the models' score of one proposal. Without them, those of the models' files count, or else `confidenceThreshold`. */

@@ -46,6 +46,8 @@ export interface Consensus {
   wantsOpinion(digest: BlockDigest): boolean;
   /** The number of this node's undecided proposals of a lane that are in blocks already. */
   emittedIn(lane: string): number;
+  /** The number of this node's proposals of a lane that may be in blocks without the votes of a quorum. */
+  windowOf(lane: string): number;
   /** The round of a member's newest accepted block in this epoch; 0 if it has none. */
   newestRoundOf(author: AuthorIndex): number;
   /** The committee of the current epoch. */
@@ -162,6 +164,10 @@ class EpochConsensus implements Consensus {
 
   newestRoundOf(author: AuthorIndex): number {
     return this.#engine.newestRoundOf(author);
+  }
+
+  windowOf(lane: string): number {
+    return this.#mempool.lanes.windowOf(lane);
   }
 
   emittedIn(lane: string): number {

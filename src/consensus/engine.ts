@@ -379,7 +379,7 @@ export class Engine {
 
   #opined(digest: BlockDigest, opinion: Opinion | null): void {
     const block = this.#wave.blockOf(digest);
-    if (block === undefined || block.ref.author === this.self) this.#mempool.lanes.judged(digest);
+    if (block === undefined || block.ref.author === this.self) this.#mempool.lanes.judged(digest, opinion?.workMs);
     else if (opinion !== null) this.#mempool.lanes.judgedOthers(block.payload);
     this.#wave.formed(digest, opinion);
   }

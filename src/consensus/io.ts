@@ -30,6 +30,8 @@ export interface Opinion {
   readonly verdicts: Uint8Array;
   /** How sure the models are of each proposal, encoded as in `Vote.logits`. Absent: `confidence` holds for all proposals. */
   readonly logits?: Uint8Array;
+  /** Whole milliseconds that the models worked on the block, without the time in which they waited for a core. Absent if unknown. */
+  readonly workMs?: number;
 }
 
 /** Proposals handed in by a client of this node. */

@@ -123,6 +123,8 @@ export interface ModelSettings {
   readonly ms: Range;
   /** Replaces `ms`: the time for one record at a validator. Each kind has its own model, which judges one record at a time. */
   readonly recordMs?: (validator: number, kind: string) => number;
+  /** The share of `recordMs` that is processor time. In the rest, the model waits for a core. Default: 1. */
+  readonly cpuShare?: number;
   /** Probability that a model judges wrongly. */
   readonly errs: number;
   /** Probability that a model abstains. */

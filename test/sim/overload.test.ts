@@ -19,7 +19,13 @@ interface Load {
   readonly fromMs?: number;
 }
 
-async function run(recordMs: ModelSettings['recordMs'] & {}, loads: readonly Load[], hostileMs = 3000, validators = 4) {
+async function run(
+  recordMs: ModelSettings['recordMs'] & {},
+  loads: readonly Load[],
+  hostileMs = 3000,
+  validators = 4,
+  cpuShare = 1,
+) {
   const results = loads.map(() => ({ taken: 0, refused: 0, approved: 0, slowestMs: 0, lastMs: 0 }));
   const sent = new Map<string, { readonly result: (typeof results)[number]; readonly atMs: number }>();
   let [made, missing] = [0, [] as unknown[]];
@@ -54,7 +60,7 @@ async function run(recordMs: ModelSettings['recordMs'] & {}, loads: readonly Loa
     settleMs: 40_000,
     clients: { ...CALM.clients, proposals: 0 },
     network: { ...CALM.network, delayMs: [20, 30], calmDelayMs: [20, 30] },
-    models: { ...CALM.models, errs: 0, unsure: 0, recordMs },
+    models: { ...CALM.models, errs: 0, unsure: 0, recordMs, cpuShare },
     script,
   };
   const simulation = new Simulation({
@@ -125,4 +131,29 @@ test('a call with 1000 records loses none although two validators need seconds t
   const recordMs = (validator: number) => (validator < 2 ? 0.1 : 4);
   const [call] = (await run(recordMs, [{ kind: 'loan', at: [0], perSecond: 5000 }], CALL_MS + 1)).results;
   expect(call).toMatchObject({ taken: 1000, approved: 1000 });
+});
+
+test.for([
+  [4, 20],
+  [4, 250],
+  [7, 100],
+])(
+  'of %i validators, one has a very fast model, and none of its flood expires at models that need %i ms',
+  async (row) => {
+    const [validators, othersMs] = row;
+    const flood = { kind: 'loan', at: [0], perSecond: 2000 };
+    const others = { kind: 'loan', at: [1, 2, 3], perSecond: 300, fromMs: 2000 };
+    const { results } = await run(
+      (validator) => (validator === 0 ? 0.01 : othersMs),
+      [flood, others],
+      4000,
+      validators,
+    );
+    for (const { taken, refused, approved } of results) expect([approved, refused > 0]).toEqual([taken, true]);
+  },
+);
+
+test.for([5, 40])('models that get a tenth of a core and need %i ms for a record let none expire', async (recordMs) => {
+  const [flood] = (await run(() => recordMs, [{ kind: 'loan', at: ALL, perSecond: 500 }], 4000, 4, 0.1)).results;
+  expect([flood!.approved, flood!.refused > 0]).toEqual([flood!.taken, true]);
 });

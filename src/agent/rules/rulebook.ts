@@ -116,18 +116,20 @@ export class Rulebook {
   /** Judges all items, and reports the rules that fail. Null if the time is up. */
   async ask(items: readonly ProposalData[], budget: Budget): Promise<(RuleOutcome | undefined)[] | null> {
     const outcomes: (RuleOutcome | undefined)[] = [];
-    let turnEndMs = performance.now() + TURN_MS;
+    let turnMs = performance.now();
     for (const item of items) {
-      if (performance.now() > turnEndMs) {
+      if (performance.now() > turnMs + TURN_MS) {
+        budget.onWork?.(performance.now() - turnMs);
         await nextTurn();
         if (budget.signal.aborted || performance.now() > budget.untilMs) return null;
-        turnEndMs = performance.now() + TURN_MS;
+        turnMs = performance.now();
       }
       const outcome = this.judges(item.kind) ? this.judge(item) : undefined;
       for (const { name, problem } of outcome?.failed ?? [])
         budget.onFailure({ cause: 'error', error: problem, source: `The rule ${name}` });
       outcomes.push(outcome);
     }
+    budget.onWork?.(performance.now() - turnMs);
     return outcomes;
   }
 }

@@ -27,6 +27,8 @@ export interface VoteTime {
   readonly delayMs: number;
   /** Milliseconds that this node's models took for the block, as far as they have come. */
   readonly ownMs: number;
+  /** Their processor time for it, if that is known. On a busy machine it is much less. */
+  readonly workMs?: number | undefined;
   /** The proposals of this lane that they judged in that time, of all authors, this block included. */
   readonly judged: number;
   /** True if they judged no other author's proposals of this lane until the votes came. */
@@ -47,6 +49,8 @@ export class EmissionWindow {
   readonly #start: number;
   #limit: number;
   #measuredMs: number | null = null;
+  /** The limit that the newest votes in time allow by themselves, and when they came. */
+  #confirmed = { limit: 1, atMs: 0 };
   /** The time that the models last took for a proposal that had them to itself. */
   #singleMs = 0;
   /** The last size that was too large. It is not tried again before `untilMs`. */
@@ -60,8 +64,10 @@ export class EmissionWindow {
 
   limit({ nowMs, openMs, validators }: Conditions): number {
     if (this.#measuredMs === null || nowMs - this.#measuredMs > EMISSION_FORGOTTEN_MS) return this.#start;
+    if (nowMs - this.#measuredMs <= openMs) return this.#limit;
     // An old limit may have been measured while no other validator used the models.
-    return nowMs - this.#measuredMs > openMs ? Math.max(1, shareOf(this.#limit, validators)) : this.#limit;
+    const confirmed = nowMs - this.#confirmed.atMs > openMs ? 1 : this.#confirmed.limit;
+    return Math.max(1, Math.min(confirmed, this.#limit), shareOf(this.#limit, validators));
   }
 
   measured(time: VoteTime, conditions: Conditions): void {
@@ -81,6 +87,7 @@ export class EmissionWindow {
         fair,
         MAX_EMISSION_WINDOW,
       );
+      this.#confirmed = { limit: next, atMs: conditions.nowMs };
       // A few proposals that are in time do not show that more would be late.
       if (next < before) return;
       this.#limit = next;
@@ -112,10 +119,13 @@ export class EmissionWindow {
  * Votes without delay do not show how busy the models are: a slow round hides their time, and the other authors may have been idle. So a
  * window grows quickly only as far as this node's models could judge such a window of every author in time. Beyond that, it grows slowly.
  */
-function safeLimit({ count, unvoted, totalMs, delayMs, ownMs }: VoteTime, conditions: Conditions): number {
+function safeLimit(
+  { count, unvoted, totalMs, delayMs, ownMs, workMs = ownMs }: VoteTime,
+  conditions: Conditions,
+): number {
   // The voting window also lasts some rounds, so slow rounds allow more.
   const allowedMs = Math.max(allowedDelayMs(conditions), totalMs - delayMs);
-  const judged = Math.floor((count * allowedMs) / (Math.max(1, ownMs) * conditions.validators));
+  const judged = Math.floor((count * allowedMs) / (Math.max(1, Math.min(ownMs, workMs)) * conditions.validators));
   return Math.max(judged, unvoted + Math.ceil(unvoted / EMISSION_SLOW_GROWTH));
 }
 

@@ -64,8 +64,13 @@ interface Part {
 export interface UnvotedBlock {
   readonly round: number;
   readonly sentMs: number;
-  /** Set when the block enters the DAG: since when this node's models judge it, and when they had finished. */
-  judging: { readonly digest: BlockDigest; readonly sinceMs: number; endMs: number | null } | null;
+  /** Set when the block enters the DAG: since when this node's models judge it, when they had finished, and their processor time. */
+  judging: {
+    readonly digest: BlockDigest;
+    readonly sinceMs: number;
+    endMs: number | null;
+    workMs?: number | undefined;
+  } | null;
   /**
    * The validators that have linked it and not voted yet: the round in which they linked it, and since when their vote is delayed. That is
    * from their next block on, so distance and slow rounds do not count as a delay.
@@ -100,6 +105,10 @@ export class Lanes {
   get hasNext(): boolean {
     for (const lane of this.#lanes.values()) if (lane.waiting > 0 && this.#roomOf(lane) > 0) return true;
     return false;
+  }
+
+  windowOf(name: string): number {
+    return this.#lanes.get(name)?.window?.limit(this.#conditions) ?? 0;
   }
 
   emittedIn(name: string): number {
@@ -187,10 +196,11 @@ export class Lanes {
   }
 
   /** This node's models have finished with a block. */
-  judged(digest: BlockDigest): void {
+  judged(digest: BlockDigest, workMs?: number): void {
     for (const { judging, parts } of this.#blocks.values()) {
       if (judging === null || !equalBytes(judging.digest, digest)) continue;
       judging.endMs = this.#conditions.nowMs;
+      judging.workMs = workMs;
       for (const [lane, part] of parts) {
         part.judgedAfter = lane.judged;
         lane.judged = { ...lane.judged, all: lane.judged.all + part.count };
@@ -223,8 +233,8 @@ export class Lanes {
   #end(block: UnvotedBlock, delayMs: number | null): void {
     this.#blocks.delete(block.round);
     const { nowMs } = this.#conditions;
-    const { sinceMs = nowMs, endMs = null } = block.judging ?? {};
-    const times = { totalMs: nowMs - block.sentMs, ownMs: (endMs ?? nowMs) - sinceMs };
+    const { sinceMs = nowMs, endMs = null, workMs } = block.judging ?? {};
+    const times = { totalMs: nowMs - block.sentMs, ownMs: (endMs ?? nowMs) - sinceMs, workMs };
     for (const [lane, { count, unvoted, judgedBefore, judgedAfter = lane.judged }] of block.parts) {
       lane.unvoted -= count;
       // Newer votes say more about the models.

@@ -22,6 +22,8 @@ export interface LaneState {
   readonly recordMs: number;
   /** The pending proposals that are in blocks already. */
   readonly emitted: number;
+  /** The proposals that may be in blocks without the votes of a quorum. */
+  readonly window: number;
 }
 
 /** The proposals of one lane that this node owes a decision for. For records, it knows how many more can be decided in time. */
@@ -64,7 +66,7 @@ export class Backlog {
 
   /** At most so many more records that expire in `lifetimeMs` can be decided in time. `perMs`: the result of {@link pace}. */
   room(session: number, lifetimeMs: number, perMs: number): number {
-    const { validators, recordMs, emitted } = this.#state();
+    const { validators, recordMs, emitted, window } = this.#state();
     // When all validators get busy, each keeps only its share of the models. The records that wait for a block must survive that.
     const turnMs = lifetimeMs / (validators + 1);
     const most =
@@ -75,7 +77,8 @@ export class Backlog {
             perMs * LIFETIME_SHARE * lifetimeMs,
             Math.max(FULL_CALL, perMs * BACKLOG_MS),
           );
-    return Math.max(most, FEWEST_RECORDS) - this.aheadOf(session);
+    // The pace shows only how much was sent, and the window may have held that down.
+    return Math.max(most, Math.min(FULL_CALL, emitted + window), FEWEST_RECORDS) - this.aheadOf(session);
   }
 
   /** True while records without room are refused at once. */

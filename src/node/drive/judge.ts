@@ -40,6 +40,8 @@ const TURN_WORK = 2048;
 const SIGNED_WORK = TURN_WORK / PIECE_PROPOSALS;
 /** Voting windows that the models get for a block that stays undecided. When rounds are slow, votes count for longer than one window. */
 const MAX_WINDOWS = 4;
+/** The least processor time that a record takes beside its models, for its checks and its fields. Milliseconds. */
+const READING_MS = 0.05;
 
 /** Upgrades have no signature of their own, but carry the signed consent of each new member. */
 function hasSignatures({ kind, signature }: Proposal): boolean {
@@ -57,7 +59,10 @@ export interface Judgement extends Opinion {
   readonly logits: Uint8Array;
 }
 
-type Said = Pick<AgentOpinion, 'verdicts' | 'p' | 'scaled' | 'failed'> & { readonly basis?: Basis };
+type Said = Pick<AgentOpinion, 'verdicts' | 'p' | 'scaled' | 'failed'> & {
+  readonly basis?: Basis;
+  readonly workMs?: number | undefined;
+};
 
 export interface JudgeParts {
   /** This node's models and rules. */
@@ -200,7 +205,10 @@ export class Judge {
       if (cause !== undefined) opinions.cause = cause;
       setOpinion(opinions, i, verdicts[expected.position]!, p[expected.position]!);
     }
-    if (!opinions.verdicts.includes(OPINION.NONE)) return judgementOf(opinions);
+    const workMs =
+      shared.length > 0 ? Number.POSITIVE_INFINITY : Math.ceil(opinions.workMs ?? Number.POSITIVE_INFINITY);
+    if (!opinions.verdicts.includes(OPINION.NONE))
+      return Number.isFinite(workMs) ? { ...judgementOf(opinions), workMs } : judgementOf(opinions);
     vote?.onMissing(opinions.cause ?? 'late');
     // An abstention is a vote: it would end a record as SPLIT, and let a shared model be adopted. So lateness under load casts no vote.
     this.#late++;
@@ -267,6 +275,9 @@ export class Judge {
       return;
     }
     this.#scored += proposals.length;
+    // Other proposals have signatures, whose checks are not timed.
+    const modelMs = positions.every((i) => isRecordKind(payload.kinds[i]!)) ? said.workMs : undefined;
+    opinions.workMs = (opinions.workMs ?? 0) + READING_MS * positions.length + (modelMs ?? Number.POSITIVE_INFINITY);
     let next = 0;
     const records: JudgedRecord[] = [];
     for (const [place, i] of positions.entries()) {

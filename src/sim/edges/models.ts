@@ -21,7 +21,7 @@ type SimAgent = NodeParts['agent'];
 export function simulatedAgent(world: SimWorld, life: Life, validator: number): SimAgent {
   const { clock, counters, settings } = world;
   const random = world.streams.models;
-  const { errs, unsure, late, fails, ms, recordMs } = settings.models;
+  const { errs, unsure, late, fails, ms, recordMs, cpuShare = 1 } = settings.models;
   const threshold = DEFAULT_AGENT_CONFIG.confidenceThreshold;
 
   function probabilityOfBad(item: ProposalData): number {
@@ -55,7 +55,10 @@ export function simulatedAgent(world: SimWorld, life: Life, validator: number): 
   const serial = recordMs && new SerialModels(clock, life, (kind) => recordMs(validator, kind));
   const opineInTurn: Agent['opine'] = async (items, _, owner = 0, totalMs = 0, isWanted = () => true) => {
     const isJudged = await serial?.judge(items, owner, totalMs, isWanted);
-    return isJudged ? opinionOf(Float64Array.from(items, probabilityOfBad), threshold) : null;
+    if (!isJudged) return null;
+    const opinion = opinionOf(Float64Array.from(items, probabilityOfBad), threshold);
+    const judgedMs = items.reduce((sum, { kind }) => sum + recordMs!(validator, kind), 0);
+    return { ...opinion, workMs: judgedMs * cpuShare };
   };
 
   return {

@@ -75,3 +75,21 @@ test('a few proposals in time keep the window; an old window shrinks to a share,
   const limits = [0, 2001, EMISSION_FORGOTTEN_MS + 1].map((nowMs) => window.limit({ ...AT_FIRST, nowMs }));
   expect(limits).toEqual([MAX_EMISSION_WINDOW, MAX_EMISSION_WINDOW / 2, 1]);
 });
+
+test('a model that waited for a core does not hold the window down, and one without a processor time does', () => {
+  const limitAfter = (workMs) => {
+    const window = new EmissionWindow(200);
+    window.measured({ ...alone(200), totalMs: 300, delayMs: 0, ownMs: 200, workMs }, AT_FIRST);
+    return window.limit(AT_FIRST);
+  };
+  expect([limitAfter(10), limitAfter(200), limitAfter(undefined)]).toEqual([600, 250, 250]);
+});
+
+test('votes in time confirm a window as far as they show it, and it shrinks when they stop', () => {
+  const window = new EmissionWindow(1000);
+  const at = (nowMs) => ({ ...AT_FIRST, validators: 10, nowMs });
+  const vote = (count, nowMs) => window.measured({ ...alone(count), totalMs: 400, delayMs: 0, ownMs: 1 }, at(nowMs));
+  vote(400, 0);
+  vote(200, 1500);
+  expect([1500, 3000, 4000].map((nowMs) => window.limit(at(nowMs)))).toEqual([1200, 600, 240]);
+});

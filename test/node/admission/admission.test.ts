@@ -57,7 +57,7 @@ async function setUp(parts: Partial<AdmissionParts> = {}) {
     },
     maxExpiryMs: () => MAX_EXPIRY_MS,
     maxProposalsPerSec: 1000,
-    stateOf: () => ({ validators: 4, recordMs: 50, emitted: 0 }),
+    stateOf: () => ({ validators: 4, recordMs: 50, emitted: 0, window: 1 }),
     hasQuorum: () => true,
     isServing: () => true,
     ...parts,

@@ -8,7 +8,7 @@ const LIFETIME_MS = 25_000;
 /** A backlog after `decided` decisions in one second. */
 function setUp(decided: number, state = {}) {
   const clock = new ManualClock();
-  const backlog = new Backlog(clock, () => ({ validators: 4, recordMs: 500, emitted: 0, ...state }));
+  const backlog = new Backlog(clock, () => ({ validators: 4, recordMs: 500, emitted: 0, window: 1, ...state }));
   for (let i = 0; i < decided; i++) backlog.add(1);
   clock.advance(1000);
   if (decided > 0) backlog.remove(1, decided, true);
@@ -36,6 +36,8 @@ test.each([
   ['a long one allows few', 0, { recordMs: 5000 }, 4],
   ['one of nine validators takes what its share of the models can judge', 10, { validators: 9 }, 25],
   ['records that are in blocks already do not count towards that share', 10, { validators: 9, emitted: 15 }, 40],
+  ['a window that is larger than the pace allows is filled', 10, { window: 300, emitted: 20 }, 320],
+  ['a large window adds no more than one full call', 10, { window: 8000 }, 1024],
 ])('%s', (_, perSecond, state, taken) => {
   expect(setUp(perSecond, state).fill(1)).toBe(taken);
 });
