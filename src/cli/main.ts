@@ -9,44 +9,57 @@ import { EXIT, reportError } from './exit.ts';
 
 type AddCommand = (program: Command) => void;
 
-/** Each command is loaded when it is needed: the verifier, for example, needs no sockets, no database and no models. */
-const COMMANDS: Readonly<Record<string, () => Promise<AddCommand>>> = {
-  demo: async () => (await import('./commands/demo.ts')).addDemoCommand,
-  init: async () => (await import('./own/init.ts')).addInitCommand,
-  genesis: async () => (await import('./own/genesis.ts')).addGenesisCommand,
-  start: async () => (await import('./own/start.ts')).addStartCommand,
-  status: async () => (await import('./own/status.ts')).addStatusCommand,
-  config: async () => (await import('./own/config.ts')).addConfigCommand,
-  keys: async () => (await import('./own/keys.ts')).addKeysCommand,
-  signer: async () => (await import('./own/signer.ts')).addSignerCommand,
-  clients: async () => (await import('./own/clients.ts')).addClientsCommand,
-  audit: async () => (await import('./own/audit.ts')).addAuditCommand,
-  backup: async () => (await import('./own/backup.ts')).addBackupCommand,
-  recover: async () => (await import('./own/recover.ts')).addRecoverCommand,
-  doctor: async () => (await import('./own/doctor.ts')).addDoctorCommand,
-  node: async () => (await import('./commands/node.ts')).addNodeCommand,
-  committee: async () => (await import('./commands/committee.ts')).addCommitteeCommand,
-  propose: async () => (await import('./commands/propose.ts')).addProposeCommand,
-  client: async () => (await import('./commands/client.ts')).addClientCommand,
-  decision: async () => (await import('./commands/decision.ts')).addDecisionCommand,
-  decisions: async () => (await import('./commands/decisions.ts')).addDecisionsCommand,
-  report: async () => (await import('./commands/report.ts')).addReportCommand,
-  explain: async () => (await import('./commands/explain.ts')).addExplainCommand,
-  windows: async () => (await import('./commands/windows.ts')).addWindowsCommand,
-  review: async () => (await import('./commands/review.ts')).addReviewCommand,
-  hallucinations: async () => (await import('./commands/hallucinations.ts')).addHallucinationsCommand,
-  testnet: async () => (await import('./commands/testnet.ts')).addTestnetCommand,
-  learn: async () => (await import('./commands/learn.ts')).addLearnCommand,
-  model: async () => (await import('./commands/model.ts')).addModelCommand,
-  rehearse: async () => (await import('./commands/rehearse.ts')).addRehearseCommand,
-  sim: async () => (await import('./commands/sim.ts')).addSimCommand,
-  store: async () => (await import('./commands/store.ts')).addStoreCommand,
-  checkpoint: async () => (await import('./commands/checkpoint.ts')).addCheckpointCommand,
-  proof: async () => (await import('./commands/checkpoint.ts')).addProofCommand,
-  verify: async () => (await import('./commands/verify.ts')).addVerifyCommand,
-  bench: async () => (await import('./commands/bench.ts')).addBenchCommand,
-  completion: async () => (await import('./commands/completion.ts')).addCompletionCommand,
-  version: async () => (await import('./commands/version.ts')).addVersionCommand,
+/**
+ * The commands by task, in the order of the help. Each is loaded when it is needed: the verifier, for example, needs no sockets, no
+ * database and no models.
+ */
+const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddCommand>>>>> = {
+  'Try it on this machine:': {
+    demo: async () => (await import('./commands/demo.ts')).addDemoCommand,
+    testnet: async () => (await import('./commands/testnet.ts')).addTestnetCommand,
+    node: async () => (await import('./commands/node.ts')).addNodeCommand,
+    client: async () => (await import('./commands/client.ts')).addClientCommand,
+    learn: async () => (await import('./commands/learn.ts')).addLearnCommand,
+    sim: async () => (await import('./commands/sim.ts')).addSimCommand,
+    bench: async () => (await import('./commands/bench.ts')).addBenchCommand,
+  },
+  'Judge records:': {
+    model: async () => (await import('./commands/model.ts')).addModelCommand,
+    rehearse: async () => (await import('./commands/rehearse.ts')).addRehearseCommand,
+    propose: async () => (await import('./commands/propose.ts')).addProposeCommand,
+    decision: async () => (await import('./commands/decision.ts')).addDecisionCommand,
+    decisions: async () => (await import('./commands/decisions.ts')).addDecisionsCommand,
+    explain: async () => (await import('./commands/explain.ts')).addExplainCommand,
+    review: async () => (await import('./commands/review.ts')).addReviewCommand,
+    report: async () => (await import('./commands/report.ts')).addReportCommand,
+    windows: async () => (await import('./commands/windows.ts')).addWindowsCommand,
+    hallucinations: async () => (await import('./commands/hallucinations.ts')).addHallucinationsCommand,
+  },
+  'Run a validator:': {
+    init: async () => (await import('./own/init.ts')).addInitCommand,
+    genesis: async () => (await import('./own/genesis.ts')).addGenesisCommand,
+    start: async () => (await import('./own/start.ts')).addStartCommand,
+    status: async () => (await import('./own/status.ts')).addStatusCommand,
+    doctor: async () => (await import('./own/doctor.ts')).addDoctorCommand,
+    config: async () => (await import('./own/config.ts')).addConfigCommand,
+    clients: async () => (await import('./own/clients.ts')).addClientsCommand,
+    keys: async () => (await import('./own/keys.ts')).addKeysCommand,
+    signer: async () => (await import('./own/signer.ts')).addSignerCommand,
+    committee: async () => (await import('./commands/committee.ts')).addCommitteeCommand,
+    audit: async () => (await import('./own/audit.ts')).addAuditCommand,
+    backup: async () => (await import('./own/backup.ts')).addBackupCommand,
+    store: async () => (await import('./commands/store.ts')).addStoreCommand,
+    recover: async () => (await import('./own/recover.ts')).addRecoverCommand,
+  },
+  'Verify decisions:': {
+    verify: async () => (await import('./commands/verify.ts')).addVerifyCommand,
+    proof: async () => (await import('./commands/checkpoint.ts')).addProofCommand,
+    checkpoint: async () => (await import('./commands/checkpoint.ts')).addCheckpointCommand,
+  },
+  'Other commands:': {
+    completion: async () => (await import('./commands/completion.ts')).addCompletionCommand,
+    version: async () => (await import('./commands/version.ts')).addVersionCommand,
+  },
 };
 
 /** Arguments and `--model` name files that are only read, so they may be examples of the package. */
@@ -77,10 +90,13 @@ async function buildProgram(name: string | undefined): Promise<Command> {
     })
     .hook('preAction', (_, command) => findExamples(command))
     .exitOverride();
-  const isOne = name !== undefined && name !== 'completion' && Object.hasOwn(COMMANDS, name);
-  const known = isOne ? [COMMANDS[name]!] : Object.values(COMMANDS);
-  for (const load of known) (await load())(program);
-  return program;
+  const isOne = name !== 'completion' && Object.values(GROUPS).some((group) => Object.hasOwn(group, name ?? ''));
+  for (const [heading, group] of Object.entries(GROUPS)) {
+    program.commandsGroup(heading);
+    for (const [each, load] of Object.entries(group)) if (!isOne || each === name) (await load())(program);
+  }
+  // Asked for by name, the command `help` joins the last group.
+  return program.helpCommand(true);
 }
 
 async function main(): Promise<void> {

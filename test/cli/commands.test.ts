@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { wholeProgram } from '../../scripts/public-interface.ts';
 import { devnetGenesis, devnetHome, devnetSeed } from '../../src/node/devnet.ts';
 import { initHome } from '../../src/node/home.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -68,6 +69,21 @@ describe('pq', () => {
     expect(complete('testnet st')).toEqual(['start', 'status', 'stop']);
     expect(complete('testnet --validators 4 sta')).toEqual(['start', 'status']);
     expect(complete('verify --gen')).toEqual(['--genesis']);
+  });
+
+  it('lists every command once in its help, under a task', async () => {
+    const sections = (await pq(['--help'])).stdout.split('\n\n').slice(3);
+    const groups = Object.fromEntries(sections.map((text) => [text.split('\n')[0], text.match(/(?<=^ {2})\w+/gm)]));
+    expect(groups).toEqual({
+      'Try it on this machine:': expect.arrayContaining(['demo', 'testnet']),
+      'Judge records:': expect.arrayContaining(['model', 'propose']),
+      'Run a validator:': expect.arrayContaining(['init', 'start']),
+      'Verify decisions:': expect.arrayContaining(['verify', 'proof']),
+      'Other commands:': ['completion', 'version', 'help'],
+    });
+    // `wholeProgram` also has `pq store give-up` at its top.
+    const names = (await wholeProgram()).commands.map((command) => command.name()).filter((name) => name !== 'give-up');
+    expect(Object.values(groups).flat().sort()).toEqual([...names, 'help'].sort());
   });
 
   it('helps, and says what is wrong with a command line', async () => {
