@@ -10,6 +10,7 @@ import { modelFile } from '../../node/learning/learned-model.ts';
 import { PRIVATE_ROUNDS, parsePrivacy, totalEpsilon } from '../../node/learning/privacy/accountant.ts';
 import { fieldsOf } from '../../node/learning/source-reader.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
+import { firstPortOption, portsFrom } from '../devnet/first-port.ts';
 import { interruptible } from '../devnet/interruptible.ts';
 import { Testbed } from '../devnet/testbed.ts';
 import { UsageError } from '../exit.ts';
@@ -32,6 +33,7 @@ import { addWindowOptions } from '../windows/options.ts';
 interface LearnOptions extends Omit<FileOptions, 'rounds' | 'privacy'>, AlarmBudget {
   readonly rounds?: number;
   readonly epsilon?: number;
+  readonly firstPort?: number;
   readonly svg?: string;
   readonly json?: string;
   readonly out?: string;
@@ -67,6 +69,7 @@ export function addLearnCommand(program: Command): void {
       'learn with differential privacy, such as 8, and show what it costs',
       (text) => parsePrivacy({ epsilon: Number(text) }).epsilon,
     )
+    .option(...firstPortOption('the members take this port and the next ones; default: any free ports'))
     .option('--svg <file>', 'write the learning curve as a picture')
     .option('--out <file>', 'write the learned model, for pq model and for genesis documents (.json)')
     .option('--json <file>', 'write the figures as JSON')
@@ -90,6 +93,7 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
   }
   const outputs = [out, svg, json].filter((file) => file !== undefined);
   for (const file of outputs) requireFolderOf(file);
+  const ports = options.firstPort === undefined ? undefined : await portsFrom(options.firstPort, members);
   const read = await readTask(path, { ...options, rounds, privacy: epsilon === undefined ? undefined : { epsilon } });
   const { task } = read;
   const terminal = new Terminal(process.stdout, process.env);
@@ -100,7 +104,7 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
     writeFileSync(genesis, JSON.stringify(document));
     const committee = committeeOf(loadKernels(), document);
     const launch = { signer: 'wasm', genesis, models: ['none'], members: memberOptions(task, folder) } as const;
-    const testbed = await Testbed.start(committee, folder, launch);
+    const testbed = await Testbed.start(committee, folder, { ...launch, ports });
     try {
       const run = new LearningRun(testbed, task);
       const learned = await run.learn(terminal, signal);

@@ -24,6 +24,7 @@ import type { SignerName } from '../../node/signer.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import { DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';
 import { isSameEndpoint } from '../../qzmq/endpoint.ts';
+import { firstPortOption, portsFrom, requireFree } from '../devnet/first-port.ts';
 import { freePorts, isFree, launchNode, NO_MODEL, type NodeLaunch, shippedModel } from '../devnet/launch.ts';
 import { lastWordOf } from '../devnet/testbed.ts';
 import { NodeProcess } from '../devnet/testnet-processes.ts';
@@ -49,6 +50,8 @@ const DOUBTFUL = '{"origin":"bank.example","amount":50}';
 /** The network as `init` created it. */
 interface Layout {
   readonly ports: readonly number[];
+  /** The port of node 1's API, if the user chose it. The other APIs follow, and then `ports`. */
+  readonly firstPort?: number;
   /** Ports of the APIs at the last start. */
   readonly apiPorts?: readonly number[];
   /** How much of the past every node keeps. */
@@ -73,6 +76,7 @@ interface Layout {
 
 interface InitOptions extends RetentionSettings {
   readonly validators?: number;
+  readonly firstPort?: number;
   readonly signer?: SignerName;
   readonly timeoutPhase?: number;
   readonly openMs?: number;
@@ -102,6 +106,9 @@ export function addTestnetCommand(program: Command): void {
     `members of the network; default: ${DEFAULT_DEVNET_VALIDATORS}`,
     integer('validators', 1, MAX_DEVNET_VALIDATORS),
   ] as const;
+  const firstPort = firstPortOption(
+    `the APIs take this port and the next ones, and the validators those after them; default: APIs from ${API_PORT_BASE + 1}, and any free ports`,
+  );
   const terminal = new Terminal(process.stdout, process.env);
 
   const passedOn = ['retain', 'retainBytes', 'snapshotEvery', 'timeoutPhase'] as const;
@@ -109,6 +116,7 @@ export function addTestnetCommand(program: Command): void {
     .setOptionValueWithSource('signer', 'wasm', 'default')
     .description('make a network: its size, ports, signer and retention; refuses while there is one')
     .option(...validators)
+    .option(...firstPort)
     .option(...OPEN_MS_OPTION)
     .option(...POOLED_OPTION)
     .option('--force', 'delete the network that is there, with all its data')
@@ -116,6 +124,7 @@ export function addTestnetCommand(program: Command): void {
   addNodeFlags(testnet.command('start', { isDefault: true }), ...passedOn)
     .description('start every node that does not run; makes the network if there is none')
     .option(...validators)
+    .option(...firstPort)
     .option('--windows <file>', 'windows for every node (docs/windows.md); may be repeated', collect(String), [])
     .option('--model <file>', 'a model of your own, for every node; may be repeated', collect(String), [])
     .option(...RULES_OPTION)
@@ -163,7 +172,7 @@ function addSignalCommand(
 }
 
 async function init(terminal: Terminal, options: InitOptions): Promise<void> {
-  const { validators = DEFAULT_DEVNET_VALIDATORS, signer, timeoutPhase, force = false } = options;
+  const { validators = DEFAULT_DEVNET_VALIDATORS, firstPort, signer, timeoutPhase, force = false } = options;
   const { openMs = openMsFor(timeoutPhase ?? 0) } = options;
   checkTimeoutPhase(timeoutPhase ?? DEFAULT_AGENT_CONFIG.timeoutPhase, openMs);
   const history = historyOf(options);
@@ -179,12 +188,17 @@ async function init(terminal: Terminal, options: InitOptions): Promise<void> {
         'The old network is damaged, so its nodes were not looked for: stop them by hand if they still run.',
       );
     });
-    rmSync(FOLDER, { recursive: true });
   }
-  const ports = await freePorts(validators);
+  // The old network may have had these ports, so it stops first. It is deleted only if the new one can be made.
+  const ports =
+    firstPort === undefined
+      ? await freePorts(validators)
+      : (await portsFrom(firstPort, 2 * validators)).slice(validators);
+  rmSync(FOLDER, { recursive: true, force: true });
   mkdirSync(FOLDER, { recursive: true });
   const layout: Layout = {
     ports,
+    ...(firstPort && { firstPort }),
     history,
     ...(signer && { signer }),
     ...(timeoutPhase && { timeoutPhase }),
@@ -352,27 +366,33 @@ async function chooseFiles(
 
 /**
  * Chooses the API port of every node that is about to start: the port that belongs to its number, or a free one if another
- * program uses it.
+ * program uses it. A port that the user chose is never replaced. Throws `USAGE_PORT`.
  */
 async function chooseApiPorts(): Promise<void> {
   const layout = readLayout();
   const apiPorts = await Promise.all(
     members().map(async ({ launch, process: running }) => {
-      const usual = API_PORT_BASE + launch.node;
       if (running.state !== 'stopped') return launch.api!;
+      const usual = usualApiPort(layout, launch.node);
+      if (layout.firstPort !== undefined) return requireFree(usual).then(() => usual);
       return (await isFree(usual)) ? usual : (await freePorts(1))[0]!;
     }),
   );
   writeFileSync(layoutFile(), `${JSON.stringify({ ...layout, apiPorts }, null, 2)}\n`);
 }
 
+function usualApiPort({ firstPort = API_PORT_BASE + 1 }: Layout, node: number): number {
+  return firstPort + node - 1;
+}
+
 /** Throws `TESTNET_EXISTS` for options that differ from those that the network was created with. */
 function requireSame(options: InitOptions): void {
-  const { ports, history = {}, openMs = DEFAULT_PARAMETERS.openMs, pooled } = readLayout();
+  const { ports, firstPort, history = {}, openMs = DEFAULT_PARAMETERS.openMs, pooled } = readLayout();
   const size = ports.length;
   const { validators = size, retain, retainBytes, snapshotEvery } = options;
   const isSame =
     validators === size &&
+    (options.firstPort ?? firstPort) === firstPort &&
     (options.openMs ?? openMs) === openMs &&
     (options.pooled.length === 0 || isDeepStrictEqual(options.pooled.toSorted(), pooled)) &&
     (retain ?? history.retain) === history.retain &&
@@ -492,6 +512,7 @@ export function runningNetwork(): { apis: string[]; genesis: string; models: rea
 
 /** Throws `TESTNET_MISSING`, `TESTNET_LAYOUT`. */
 function members(): Member[] {
+  const layout = readLayout();
   const {
     ports,
     apiPorts = [],
@@ -504,7 +525,7 @@ function members(): Member[] {
     pooled,
     review,
     ruled,
-  } = readLayout();
+  } = layout;
   const times = { ...(timeoutPhase && { timeoutPhase }), ...((openMs || pooled) && { genesis: GENESIS_FILE }) };
   const endpoints = ports.map((port) => `localhost:${port}`);
   return ports.map((port, i) => {
@@ -514,7 +535,7 @@ function members(): Member[] {
     const log = join(FOLDER, `node-${node}.log`);
     const peers = endpoints.filter((_, other) => other !== i);
     const models = [hasShippedModel(ruled) ? shippedModel(node) : NO_MODEL, ...ownModels];
-    const api = apiPorts[i] ?? API_PORT_BASE + node;
+    const api = apiPorts[i] ?? usualApiPort(layout, node);
     const launch = {
       node,
       validators: ports.length,

@@ -26,6 +26,8 @@ interface RunningNode {
 interface TestbedOptions extends Partial<Pick<NodeLaunch, 'environment' | 'signer' | 'genesis' | 'models'>> {
   /** Options of the nodes that learn, in the order of the nodes. */
   readonly members?: readonly MemberOptions[];
+  /** One for each node. Default: any free ports. */
+  readonly ports?: readonly number[] | undefined;
 }
 
 export class Testbed {
@@ -44,9 +46,9 @@ export class Testbed {
   static async start(
     committee: Committee,
     folder: string,
-    { members = [], ...options }: TestbedOptions = {},
+    { members = [], ports: chosen, ...options }: TestbedOptions = {},
   ): Promise<Testbed> {
-    const ports = await freePorts(committee.size);
+    const ports = chosen ?? (await freePorts(committee.size));
     const first = `localhost:${ports[0]}`;
     const nodes = ports.map((port, i): RunningNode => {
       const node = i + 1;

@@ -1,0 +1,83 @@
+import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFinished, test } from 'vitest';
+import { portsFrom } from '../../src/cli/devnet/first-port.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+import { PATIENCE, Running } from './running.ts';
+
+const RECORDS = fileURLToPath(new URL('../../data/origins.csv', import.meta.url));
+const MAX_ATTEMPTS = 20;
+const refusal = (code) => ({ code: 2, output: expect.stringContaining(code) });
+
+/** The first of some free ports. They are below the ports that the system hands out, so other tests do not take them. */
+async function freeRange(count: number): Promise<number> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return (await portsFrom(randomInt(20_000, 30_000), count))[0];
+    } catch (error) {
+      if (attempt === MAX_ATTEMPTS) throw error;
+    }
+  }
+}
+
+async function occupy(port: number): Promise<void> {
+  const server = createServer().listen(port, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+}
+
+function answers(port: number): Promise<boolean> {
+  const socket = connect(port, '127.0.0.1');
+  return once(socket, 'connect')
+    .then(() => true)
+    .catch(() => false)
+    .finally(() => socket.destroy());
+}
+
+function pqIn(folder: string) {
+  return async (...args: (string | number)[]) => {
+    const running = new Running(args.map(String), folder);
+    return { code: await running.code(), output: running.output };
+  };
+}
+
+test('a test network takes its APIs and validators from --first-port on, and never other ports', PATIENCE, async () => {
+  const pq = pqIn(temporaryDirectory());
+  const first = await freeRange(4);
+  onTestFinished(async () => void (await pq('testnet', 'stop')), PATIENCE.timeout);
+  const started = await pq('testnet', 'start', '--validators', 2, '--first-port', first);
+  expect(started).toEqual({ code: 0, output: expect.stringContaining(`on ports ${first + 2} ${first + 3};`) });
+  for (const port of [first, first + 1]) expect((await fetch(`http://127.0.0.1:${port}/healthz`)).status).toBe(200);
+  expect(await answers(first + 3)).toBe(true);
+  expect(await pq('testnet', 'start', '--first-port', first + 1)).toEqual(refusal('TESTNET_EXISTS'));
+
+  expect((await pq('testnet', 'init', '--force', '--validators', 2, '--first-port', first)).code).toBe(0);
+  await occupy(first + 1);
+  expect(await pq('testnet', 'start')).toEqual(refusal(`USAGE_PORT: Port ${first + 1} `));
+});
+
+test('a first port that cannot be used is refused, and --force then keeps the old network', PATIENCE, async () => {
+  const folder = temporaryDirectory();
+  const pq = pqIn(folder);
+  const first = await freeRange(8);
+  await occupy(first + 3);
+  expect(await pq('testnet', 'init', '--first-port', 80)).toEqual(refusal('USAGE_NUMBER'));
+  expect(await pq('testnet', 'init', '--first-port', 65_530)).toEqual(refusal('at most 65528'));
+  expect(await pq('learn', RECORDS, '--first-port', first)).toEqual(refusal(`USAGE_PORT: Port ${first + 3} `));
+  expect((await pq('testnet', 'init')).code).toBe(0);
+  expect(await pq('testnet', 'init', '--force', '--first-port', first)).toEqual(refusal('USAGE_PORT'));
+  expect(existsSync(join(folder, '.pq', 'testnet', 'genesis.json'))).toBe(true);
+});
+
+test('the members of pq learn listen from --first-port on', PATIENCE, async () => {
+  const first = await freeRange(2);
+  const options = ['--members', '2', '--rounds', '10000', '--first-port', String(first)];
+  const learn = new Running(['learn', RECORDS, ...options], temporaryDirectory());
+  onTestFinished(() => learn.stop('SIGINT'), PATIENCE.timeout);
+  await learn.says(/^\W*round +\d/m);
+  expect([await answers(first), await answers(first + 1)]).toEqual([true, true]);
+});
