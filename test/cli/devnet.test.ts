@@ -100,7 +100,7 @@ describe('pq', PATIENCE, () => {
     cut.child.kill('SIGINT');
     expect([await cut.code(), cut.output]).toEqual([1, expect.stringMatching(/\nUNKNOWN .* id [0-9a-f]{64}/)]);
     three.child.kill('SIGCONT');
-    const [, ...ask] = /npx (pq decision .*)\n/.exec(cut.output)![1]!.split(' ');
+    const [, ...ask] = /\$ (pq decision .*)\n/.exec(cut.output)![1]!.split(' ');
     const decision = pq(...ask, '--wait', '60');
     expect([await decision.code(), decision.output]).toEqual([
       0,

@@ -36,7 +36,7 @@ test(
     const rotate = async (name, options) => {
       const to = `${homes.get(name)}2`;
       const printed = await succeeds(`keys rotate --to ${to} ${options}`);
-      const [dryRun, startNew] = [...printed.matchAll(/npx pq (.*)/g)].map((match) => match[1]);
+      const [dryRun, startNew] = [...printed.matchAll(/\$ pq (.*)/g)].map((match) => match[1]);
       await agree(dryRun);
       await members.stop(name);
       homes.set(name, to);

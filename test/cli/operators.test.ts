@@ -103,7 +103,7 @@ test(
     const rotated = await pq('keys rotate --home restored --to dave --endpoint 127.0.0.1:21982');
     expect(rotated.output).toContain('Made dave with new keys for dave.');
     expect(readClients(join(folder, 'dave'))).toMatchObject([{ name: 'shop' }]);
-    const alone = await pq(/npx pq (committee .*) --dry-run(.*)/.exec(rotated.output)!.slice(1).join(''));
+    const alone = await pq(/\$ pq (committee .*) --dry-run(.*)/.exec(rotated.output)!.slice(1).join(''));
     expect(alone.output).toMatch(/CLIENT_DENIED.*--home/s);
 
     const unwritten = await pq('committee propose --home alice --rotate dave=dave/consent.json');

@@ -43,7 +43,7 @@ describe('the results of a client', () => {
     expect(text).toContain('1 refused');
     expect(text).toContain('1 record not submitted');
     expect(text).toContain(`1 unknown`);
-    expect(text).toContain(`$ npx pq decision ${ids[2]} --endpoint localhost:5001`);
+    expect(text).toContain(`$ pq decision ${ids[2]} --endpoint localhost:5001`);
   });
 
   it('are told apart in JSON', () => {

@@ -168,7 +168,7 @@ test(
     const signer = await startSigner(folder);
     await expect.poll(readiness, POLL).toBe('ok\n');
 
-    const [dryRun, startNew] = [...(await succeeds(ROTATE)).matchAll(/\$ npx (.*)/g)].map((match) => match[1]!) as [
+    const [dryRun, startNew] = [...(await succeeds(ROTATE)).matchAll(/\$ (pq .*)/g)].map((match) => match[1]!) as [
       string,
       string,
     ];

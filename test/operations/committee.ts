@@ -91,7 +91,7 @@ export async function rotate(network: Network, member: Member, transport?: Trans
   await agree(network, /--rotate \S+/.exec(printed)![0], member);
   await retire(network, member);
   Object.assign(member, { home: to, signer, keyEpoch: model.epoch, isRestored: false });
-  await start(network, member, /\$ npx pq (start .*)/.exec(printed)![1]);
+  await start(network, member, /\$ (?:npx )?pq (start .*)/.exec(printed)![1]);
   await ready(member);
   if (member.retainsAll && member.release === THIS_RELEASE) {
     assert.equal((await metricsOf(member)).pq_oldest_block_commit, 1, `the oldest commit of ${to}, with retain: all`);

@@ -95,7 +95,7 @@ function printChange(line: string, { json }: ProposeOptions): ExitCode {
 
 function approveCommand(line: string): string {
   // A name may begin with a dash.
-  return `npx pq committee approve --home HOME ${line.startsWith('-') ? '-- ' : ''}${shellWord(harmless(line))}`;
+  return `pq committee approve --home HOME ${line.startsWith('-') ? '-- ' : ''}${shellWord(harmless(line))}`;
 }
 
 /** There may still be a decision on the proposal, unless the node refused it. */
@@ -105,7 +105,7 @@ function explain(error: unknown, id: string, node: NodeChoice): never {
     throw new PqError(error.code, message, {}, error);
   }
   if (!isPqError(error) || error instanceof RefusedError) throw error;
-  const what = `${error.message} The proposal may still be approved: see npx pq decision ${id} ${sameNode(node)}`;
+  const what = `${error.message} The proposal may still be approved: see pq decision ${id} ${sameNode(node)}`;
   throw new PqError(error.code, what, error.data, error);
 }
 
@@ -122,5 +122,5 @@ function printNext(
   terminal.line(
     'The genesis document does not name the new keys. Clients of this validator need --epochs epochs.bin. This command writes the file:',
   );
-  terminal.command(`npx pq committee chain ${sameNode(node)} --out epochs.bin`);
+  terminal.command(`pq committee chain ${sameNode(node)} --out epochs.bin`);
 }

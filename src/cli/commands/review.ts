@@ -70,7 +70,7 @@ export function addReviewCommand(program: Command): void {
         }
         if (options.json === true) return;
         terminal.line('A ruling follows when enough members agree. See it with the same options:');
-        terminal.command(`npx pq review show ${toHex(bytes)}`);
+        terminal.command(`pq review show ${toHex(bytes)}`);
       });
   }
 }

@@ -156,11 +156,11 @@ async function rotate(options: RotateOptions): Promise<void> {
   );
   const change = shellWord(`${harmless(name)}=${consent}`);
   const node = options.endpoint === undefined ? '--home HOME' : sameNode(options);
-  terminal.command(`npx pq committee propose --rotate ${change} --dry-run ${node}`);
+  terminal.command(`pq committee propose --rotate ${change} --dry-run ${node}`);
   terminal.line(`Without a token for a running node, send ${consent} to a member, who runs this command with --home.`);
   if (options.endpoint === undefined)
     terminal.line('In a recovery, send it to the survivor who makes the plan, and go on with docs/recovery.md.');
   if (settings.privacy !== undefined && !hasBudgets) terminal.line(terminal.paint('yellow', BUDGETS_UNKNOWN));
   terminal.line('After the decision, stop the old validator, and start the new one:');
-  terminal.command(`npx pq start --home ${shellWord(to)}`);
+  terminal.command(`pq start --home ${shellWord(to)}`);
 }

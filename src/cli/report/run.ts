@@ -7,6 +7,7 @@ import { DEFAULT_KIND } from '../model/records.ts';
 import { findTarget, type TargetOptions } from '../propose/target.ts';
 import type { Surroundings } from '../surroundings.ts';
 import { ProblemSummary } from '../table/problem.ts';
+import { plural } from '../ui/format.ts';
 import { progressBar } from '../ui/progress.ts';
 import { harmless } from '../ui/terminal.ts';
 import { type LabelRow, LabelRows, type RowOptions } from './rows.ts';
@@ -80,7 +81,7 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
   const kinds = await sender.kinds();
   const kind = kindless === 0 ? undefined : (options.kind ?? onlyKindOf(kinds));
   const total = counts.reject + counts.approve;
-  say(`The file says reject in ${counts.reject} rows, and approve in ${counts.approve}.`);
+  say(`The file says reject in ${plural(counts.reject, 'row')}, and approve in ${counts.approve}.`);
   if (counts.unlabelled > 0) say(`Rows without a label are left out: ${counts.unlabelled}.`);
 
   const nameColumn = options.id === undefined ? 'key' : 'id';

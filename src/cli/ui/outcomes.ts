@@ -97,5 +97,5 @@ function printUnknown(terminal: Terminal, outcomes: readonly Outcome[], endpoint
   if (first === undefined) return;
   const text = `${unknown.length} unknown: submitted, and may still be approved. Ask for each decision by its id:`;
   terminal.line(terminal.paint('yellow', text));
-  terminal.command(`npx pq decision ${first.id} --endpoint ${endpoint}`);
+  terminal.command(`pq decision ${first.id} --endpoint ${endpoint}`);
 }
