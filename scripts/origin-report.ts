@@ -1,5 +1,5 @@
 /**
- * The figures of docs/models.md that the cards do not have: `node scripts/origin-report.ts`. How a committee of the four
+ * The figures of data/README.md that the cards do not have: `node scripts/origin-report.ts`. How a committee of the four
  * models decides per source, how a model fares on a source it never saw, and what length alone would give.
  */
 import { hostOf } from '../src/agent/features/origin.ts';

@@ -24,7 +24,7 @@ export async function runPq(cwd, words, program = mainFile()) {
 
 export const rowsOf = (text) => parse(text, { columns: true });
 
-async function freePorts(count) {
+export async function freePorts(count) {
   const servers = Array.from({ length: count }, () => createServer());
   await Promise.all(servers.map((server) => new Promise((resolve) => server.listen(0, '127.0.0.1', resolve))));
   const ports = servers.map((server) => (server.address() as AddressInfo).port);

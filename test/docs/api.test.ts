@@ -49,7 +49,7 @@ describe('docs/api.md', () => {
       const here = command
         .replace('localhost:8101', `localhost:${api.port}`)
         .replace('curl -sN', 'curl -sN --max-time 1')
-        .replace('npx pq', `'${process.execPath}' '${main}'`)
+        .replace('| pq', `| '${process.execPath}' '${main}'`)
         .replace('.pq/testnet/genesis.json', genesis)
         .replace(/[0-9a-f]{64}/g, (id) => ids.get(id) ?? id);
       // curl ends an endless stream with an error.

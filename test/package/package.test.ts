@@ -10,6 +10,7 @@ import { memberRecords, memberRecordsCsv, originRecords, recordsCsv } from '../.
 import { toHex } from '../../src/bytes.ts';
 import { encodeProof } from '../../src/protocol/proofs/proof.ts';
 import { openKernels } from '../../src/wasm.ts';
+import { patternOf, stepsOf } from '../docs/transcript.ts';
 import { seeded } from '../support/random.ts';
 import { signedGenesis, signedProof } from '../support/signed.ts';
 import { holdTestnetPorts } from '../support/testnet-ports.ts';
@@ -24,7 +25,7 @@ const SHIPPED = [
   /^build\/(?:[\w-]+\/)*[\w-]+\.(?:js|d\.ts)$/,
   /^build\/core(?:\.scalar)?\.wasm$/,
   /^build\/onnxruntime\/(?:ort[\w.-]+\.(?:mjs|wasm)|LICENSE|ThirdPartyNotices\.txt)$/,
-  /^examples\/(?:[\w-]+\/)?[\w.-]+\.(?:md|ts|mjs|py|go|sh|html|json|csv|txt|onnx|sol)$/,
+  /^examples\/(?:[\w-]+\/)?[\w.-]+\.(?:md|ts|mjs|py|go|sh|html|json|csv|txt|onnx|sol|yaml)$/,
   /^data\/(?:(?:origins|labels)\.csv|account-model\.json|README\.md)$/,
   /^models\/origin-\d\.onnx(?:\.json)?$/,
   /^web\/(?:index\.html|(?:[a-z]+\/)?[a-z]+\.(?:js|css))$/,
@@ -159,26 +160,15 @@ describe('the README, in an empty project', () => {
   const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
   const blocksOf = (language) =>
     [...readme.matchAll(new RegExp(`\`\`\`${language}\\n([^]*?)\`\`\``, 'g'))].map(([, text]) => text);
-  /** An ellipsis stands for any text. Ids are random, so the hex digits before one do not count. */
-  const patternOf = (line) =>
-    new RegExp(
-      line
-        .split(/[0-9a-f]*…/)
-        .map(RegExp.escape)
-        .join('.*'),
-    );
 
   it('has commands that run and print what it shows', { timeout: 180_000 }, async () => {
     await holdTestnetPorts();
     onTestFinished(() => void spawnSync('npx', ['pq', 'testnet', 'stop'], { cwd: packed.project }));
-    // A command ends with its line, unless a quote is open. The lines up to the next command are its output.
-    const steps = blocksOf('console').flatMap((block) => [
-      ...block.matchAll(/^\$ ((?:[^'\n]|'[^']*')+)\n((?:(?!\$ ).*\n)*)/gm),
-    ]);
+    const steps = stepsOf(readme);
     expect(steps.length).toBeGreaterThan(2);
     // The network takes other ports if the usual ones are in use.
     let api = 'localhost:8101';
-    for (const [, command, shown] of steps) {
+    for (const { command, shown } of steps) {
       const output = packed.run('sh', ['-c', `exec 2>&1; ${command.replaceAll('localhost:8101', api)}`]);
       api = /browser: http:\/\/(\S+)/.exec(output)?.[1] ?? api;
       for (const line of shown.split('\n')) expect(output, command).toMatch(patternOf(line.trim()));

@@ -1,4 +1,15 @@
-/** Answers to the GET requests of the page: see docs/api.md. */
+/**
+ * Answers to the GET requests of the page.
+ *
+ *   /v1/view               server-sent events: a `hello`, then four messages of view.ts a second. `Last-Event-ID` continues within the last
+ *                          240. After a new `hello`, drop all earlier data. Rulings and failed claims of keys are left out.
+ *   /v1/proof?id=ID        the proof of a decision; empty until it is final
+ *   /v1/record?id=ID       the record; null for a payment, and after its deletion
+ *   /v1/learned            the states of the shared models
+ *   /v1/kinds              the fields that models read
+ *   /v1/genesis            the genesis document
+ *   /v1/epochs?from=EPOCH  the chain from that epoch's committee to the newest one
+ */
 
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';

@@ -1,0 +1,45 @@
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { freePorts, SOON } from '../cli/members.ts';
+import { PATIENCE } from '../cli/running.ts';
+import { freshClone, openShell, stepsOf, wholePatternOf } from './transcript.ts';
+
+const PAGE = readFileSync(new URL('../../docs/tutorial.md', import.meta.url), 'utf8');
+const PORTS = ['6101', '6102', '6103', '6104', '8201', '8202', '8203', '8204'];
+/** The commands that the page tells its reader to repeat. */
+const REPEATED = /^grep REVIEWS_BEGUN|--proofs/;
+
+test('every command of the tutorial prints what the page shows', PATIENCE, async () => {
+  const free = await freePorts(PORTS.length);
+  const withFreePorts = (text) => text.replace(/\b\d{4}\b/g, (port) => free[PORTS.indexOf(port)] ?? port);
+  const clone = freshClone();
+  for (const file of globSync(join(clone, 'examples/tutorial/*.yaml'))) {
+    writeFileSync(file, withFreePorts(readFileSync(file, 'utf8')));
+  }
+  const steps = stepsOf(withFreePorts(PAGE));
+  expect(steps).toHaveLength(PAGE.match(/^\$ /gm).length);
+
+  const enter = openShell(clone);
+  const outputs = [];
+  for (const { command, shown } of steps) {
+    const expected = {
+      code: shown.startsWith('REFUSED') ? 1 : 0,
+      output: expect.stringMatching(wholePatternOf(shown)),
+    };
+    if (REPEATED.test(command)) {
+      await expect.poll(() => enter(command), { ...SOON, message: command }).toEqual(expected);
+    } else {
+      const result = await enter(command);
+      expect(result, command).toEqual(expected);
+      outputs.push(result.output);
+    }
+  }
+
+  // The page shows only Alice's settings, but says that all banks have the thresholds of the rehearsal.
+  const rehearsed = [...outputs.join('').matchAll(/# member \d: (\w+)\.txt\n +(thresholds: .*)/g)];
+  expect(rehearsed).toHaveLength(4);
+  for (const [, bank, line] of rehearsed) {
+    expect(readFileSync(join(clone, `examples/tutorial/${bank}.yaml`), 'utf8')).toContain(line.replaceAll('"', ''));
+  }
+});
