@@ -12,7 +12,7 @@ import { chart } from './consensus/chart.ts';
 import type { Load } from './consensus/client.ts';
 import { cells, headings, type Row, rowOf, sustained } from './consensus/figures.ts';
 import { BenchNetwork } from './consensus/network.ts';
-import { marksTable, RecordsBench } from './consensus/records/marks.ts';
+import { costsTable, marksTable, RecordsBench } from './consensus/records/marks.ts';
 import { WORKLOADS, type Workload } from './consensus/workload.ts';
 
 const { values: options } = parseArgs({
@@ -82,7 +82,13 @@ async function measureAll(validators: number): Promise<void> {
 
 /** After each row, so that a run that is stopped leaves what it has measured. */
 function writeFiles(): void {
-  const report = { machine: thisMachine(), runtime: { node: process.version }, rows, marks: records.marks };
+  const report = {
+    machine: thisMachine(),
+    runtime: { node: process.version },
+    rows,
+    marks: records.marks,
+    costs: records.costs,
+  };
   if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify(report, null, 2)}\n`);
   if (options.markdown !== undefined) writeFileSync(options.markdown, markdown());
   if (options.svg !== undefined && rows.length > 0) writeFileSync(options.svg, chart(rows));
@@ -149,6 +155,7 @@ function markdown(): string {
     `Machine: ${cpu}, ${cores} cores, ${Math.round(memoryBytes / 2 ** 30)} GiB, ${platform}, Node ${node}; all validators and the client on it.`,
     '',
     ...(records.marks.length === 0 ? [] : [marksTable(records.marks), '']),
+    ...(records.costs.length === 0 ? [] : [costsTable(records.costs), '']),
   ];
   if (rows.length === 0) return head.join('\n');
   return [

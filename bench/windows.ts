@@ -55,7 +55,7 @@ try {
     });
   }
   if (wants('rate')) {
-    const [windowed = 0, plain = 0] = await rates(folder);
+    const [windowed = 0, plain = 0] = await rates();
     const figures = `${(windowed / plain).toFixed(2)} (${windowed} against ${plain} a second)`;
     show('highest rate with twelve windows, against none', figures, {
       text: 'at least 0.6',

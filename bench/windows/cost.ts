@@ -6,7 +6,7 @@ import { HttpNode } from '../../src/client/http-node.ts';
 import { highestRates } from '../consensus/records/highest-rate.ts';
 import { RecordsClient } from '../consensus/records/load.ts';
 import { RecordsNetwork } from '../consensus/records/network.ts';
-import { type Cards, PQ, twelveWindows, WINDOW_OPTIONS } from './cards.ts';
+import { type Cards, PQ, WINDOW_OPTIONS } from './cards.ts';
 
 const [TREES, FIRST_RATE, P99_LIMIT_MS] = [100, 1250, 1000];
 const HEAP = ['--max-old-space-size=500'];
@@ -33,14 +33,10 @@ export async function tableSeconds(cards: Cards, times: number): Promise<[large:
   return [await secondsOf('large.csv'), await secondsOf('cards.csv')];
 }
 
-/** The highest rates of four validators with twelve windows and with none. Each record has a new customer, and one of 1000 terminals. */
-export function rates(folder: string): Promise<number[]> {
-  const file = join(folder, 'loans.json');
-  const over = { customer: ['1h', '1d', '7d'], terminal: ['1h', '1d', '7d'] };
-  const windows = twelveWindows({ customer: 'applicant.name', terminal: 'score' }, over);
-  writeFileSync(file, JSON.stringify({ kind: 'loan', windows }));
+/** The highest rates of four validators with twelve windows and with none. */
+export function rates(): Promise<number[]> {
   const options = { pq: PQ, validators: 4, trees: TREES };
-  return RecordsNetwork.run({ ...options, settings: ['--windows', file] }, (windowed) =>
+  return RecordsNetwork.run({ ...options, hasWindows: true }, (windowed) =>
     RecordsNetwork.run(options, async (plain) => {
       const clients = [await RecordsClient.connect(windowed, 'windows'), await RecordsClient.connect(plain, 'none')];
       const subjects = clients.map((client) => ({

@@ -23,6 +23,8 @@ export interface RecordsLoad extends Outcome {
   /** Records that were accepted and then expired or got no decision, and those of calls without an answer. */
   readonly lost: number;
   readonly approved: number;
+  readonly refused: number;
+  readonly rounds: number;
   /** Processor time for one approved record, in microseconds: of all validators with their models, and of this client. */
   readonly cpuUs: number;
   readonly clientCpuUs: number;
@@ -68,6 +70,7 @@ export class RecordsClient {
     const { ports, meters } = this.#network;
     const total = Math.ceil(perSecond * seconds);
     const tally = new Tally(total);
+    const firstRound = await this.#network.round();
     const [before, ownBefore] = [await readCpu(meters), process.cpuUsage()];
     const beginMs = performance.now();
     const dueMs = (k: number): number => beginMs + (1000 * k) / perSecond;
@@ -89,6 +92,8 @@ export class RecordsClient {
       ...outcome,
       perSecond,
       approved,
+      refused: Object.values(outcome.failed).reduce((sum, count) => sum + count, 0),
+      rounds: (await this.#network.round()) - firstRound,
       lost: expired + total - tally.settled + (outcome.failed.NO_ANSWER ?? 0),
       cpuUs: (1000 * (after.ownMs - before.ownMs) - user - system) / approved,
       clientCpuUs: (user + system) / approved,

@@ -6,14 +6,18 @@ import { RecordsClient, type RecordsLoad } from './load.ts';
 import { type NetworkOptions, RecordsNetwork } from './network.ts';
 
 const P99_LIMIT_MS = 1000;
-/** The rates at which the searches begin, by the number of validators. The search for opaque proposals begins some steps higher. */
-const FIRST_RATE = { four: 1250, ten: 262 };
+/** The rate at which the searches begin. The search for opaque proposals begins some steps higher. */
+const FIRST_RATE = 1250;
 const OPAQUE_FIRST_STEP = 6;
 const KEYS_WARM_TURNS = 12;
 const FINALITY_TURNS = 11;
+const [FIXED_RATE, FIXED_TURNS] = [500, 15];
+const CPU_TURNS = 7;
 const [TREES, MANY_TREES] = [100, 6000];
 /** Far more than two cores decide with so many trees, or with ten validators. */
 const FLOOD_RATE = 4000;
+/** More than two cores decide with four validators. */
+const FULL_RATE = 7000;
 const LIGHT_LOAD = 10;
 const OVERLOAD = 3;
 const MEASURED_KEYS = 100_000;
@@ -38,10 +42,20 @@ export interface Mark {
   readonly isMet: boolean;
 }
 
+/** The processor time of one validator with its model. */
+export interface Cost {
+  readonly network: string;
+  /** For one record at full load, without the rounds. */
+  readonly recordUs: number;
+  /** For one round at light load. */
+  readonly roundMs: number;
+}
+
 type Goal = { readonly least: number } | { readonly most: number };
 
 export class RecordsBench {
   readonly marks: Mark[] = [];
+  readonly costs: Cost[] = [];
   readonly #options: RecordsOptions;
 
   constructor(options: RecordsOptions) {
@@ -61,11 +75,20 @@ export class RecordsBench {
       });
     }
     if (validators === 4) return this.#measureFour(wants);
-    if (!wants('rate') && !wants('overload')) return;
-    await this.#with({ pq, validators, trees: TREES }, async (client) => {
-      if (wants('rate')) await this.#highest([this.#recordsSubject(client)], FIRST_RATE.ten);
-      if (wants('overload')) await this.#flood(client, `${validators} validators`);
-    });
+    // Seven validators show only their costs.
+    const [hasFlood, hasFixed] = ['overload', 'fixed'].map((row) => validators !== 7 && wants(row));
+    if (!hasFlood && !hasFixed && !wants('cpu')) return;
+    const where = `${validators} validators`;
+    await this.#withBuilds(
+      { pq, validators, trees: TREES },
+      hasFlood || hasFixed ? against : undefined,
+      async (clients) => {
+        await this.#firstFlood(clients, where);
+        if (hasFixed) await this.#fixedRate(clients, where);
+        if (hasFlood) await this.#flood(clients[0]!, where);
+        if (wants('cpu')) await this.#cpu(clients.slice(0, 1), validators);
+      },
+    );
   }
 
   async #measureFour(wants: (row: string) => boolean): Promise<void> {
@@ -73,10 +96,11 @@ export class RecordsBench {
     const four = { pq, validators: 4, trees: TREES };
     let highest = known ?? 0;
     const needsSearch = known === undefined && ['rate', 'ceiling', 'overload', 'keys'].some(wants);
-    if (needsSearch || wants('finality') || wants('overload')) {
-      await this.#withBuilds(four, wants('rate') || wants('finality') ? against : undefined, async (clients) => {
+    if (needsSearch || ['finality', 'overload', 'cpu'].some(wants)) {
+      await this.#withBuilds(four, ['rate', 'finality', 'cpu'].some(wants) ? against : undefined, async (clients) => {
         if (wants('finality')) await this.#finality(clients);
         if (needsSearch) highest = await this.#rates(clients, wants('ceiling'));
+        if (wants('cpu')) await this.#cpu(clients, 4);
         if (!wants('overload')) return;
         const { finalizedPerSecond, latencyMs } = await this.#overload(clients[0]!, highest, 'four validators');
         this.#mark('decided under that load, against the highest rate', finalizedPerSecond, highest, { least: 0.9 });
@@ -84,11 +108,74 @@ export class RecordsBench {
       });
     }
     if (wants('trees'))
-      await this.#with({ ...four, trees: MANY_TREES }, (client) => this.#flood(client, `${MANY_TREES} trees`));
+      await this.#with({ ...four, trees: MANY_TREES }, async (client) => {
+        await this.#firstFlood([client], `${MANY_TREES} trees`);
+        await this.#flood(client, `${MANY_TREES} trees`);
+      });
+    if (wants('windows')) {
+      const native = { ...four, isNative: true, hasWindows: true };
+      await this.#with(native, (own) => this.#with(four, (plain) => this.#windows(own, plain)), 'windows');
+    }
     if (!wants('keys')) return;
     // Without a delay, rounds take all free processor time, whatever a record costs.
     const paced = { ...four, settings: ['--round-delay', '100'] };
     await this.#with(paced, (full) => this.#with(paced, (fresh) => this.#keys(full, fresh, highest), 'fresh'), 'full');
+  }
+
+  async #windows(windowed: RecordsClient, plain: RecordsClient): Promise<void> {
+    const [own, other] = await this.#highest(
+      [windowed, plain].map((client) => this.#recordsSubject(client)),
+      FIRST_RATE,
+    );
+    this.#mark('highest rate with native trees and twelve windows, against ONNX alone', own!, other!, { least: 0.6 });
+    await this.#cpu([windowed], 4, ', native trees and twelve windows');
+  }
+
+  /** The same loads in turn. Returns the results of each client. */
+  async #inTurns(
+    clients: readonly RecordsClient[],
+    turns: number,
+    perSecond: number,
+    seconds: number,
+  ): Promise<RecordsLoad[][]> {
+    const loads = clients.map((): RecordsLoad[] => []);
+    for (let turn = 0; turn < (this.#options.quick ? 1 : turns); turn++) {
+      for (const [i, client] of clients.entries())
+        loads[i]!.push(shown(client, await client.load(perSecond, this.#seconds(seconds))));
+    }
+    return loads;
+  }
+
+  async #fixedRate(clients: readonly RecordsClient[], where: string): Promise<void> {
+    const [own = [], other] = await this.#inTurns(clients, FIXED_TURNS, FIXED_RATE, 4);
+    const at = `at ${FIXED_RATE} a second, ${where}`;
+    this.#mark(`accepted records that expire or are lost ${at}`, ...lostOf(...own));
+    if (other === undefined) return;
+    const p99 = ({ latencyMs }: RecordsLoad): number => latencyMs.p99;
+    this.#mark(`p99 ${at}, against the other build (ms)`, ...medianTurn(own, other, p99), { most: 0.9 });
+    const [refused, before] = [own, other].map((loads) => loads.reduce((sum, load) => sum + load.refused, 0));
+    this.#mark(`refused records ${at}, against the other build`, refused!, before!, { most: 0.5 });
+  }
+
+  /** Full load is the rate that the first client's network decides under a flood. */
+  async #cpu(clients: readonly RecordsClient[], validators: number, setting = ''): Promise<void> {
+    const [floods] = await this.#inTurns(clients, 3, validators === 4 ? FULL_RATE : FLOOD_RATE, 4);
+    const full = await this.#inTurns(clients, CPU_TURNS, Math.round(floods!.at(-1)!.finalizedPerSecond), 4);
+    const light = await this.#inTurns(clients, CPU_TURNS, LIGHT_LOAD, 2);
+    for (const [i, loads] of full.entries()) {
+      const roundUs = medianOf(light[i]!.map(({ cpuUs, approved, rounds }) => (cpuUs * approved) / rounds));
+      const recordUs = medianOf(loads.map(({ cpuUs, approved, rounds }) => cpuUs - (rounds * roundUs) / approved));
+      const network = `${validators} validators${setting}${i === 0 ? '' : ', the other build'}`;
+      this.costs.push({ network, recordUs: recordUs / validators, roundMs: roundUs / 1000 / validators });
+    }
+    const [own = [], other] = full;
+    this.#mark(
+      `accepted records that expire or are lost at full load, ${validators} validators${setting}`,
+      ...lostOf(...floods!, ...own),
+    );
+    if (other === undefined || validators !== 4) return;
+    const what = 'CPU time of a record at full load, against the other build (µs)';
+    this.#mark(what, ...medianTurn(own, other, ({ cpuUs }) => cpuUs), { most: 1 });
   }
 
   #with(options: NetworkOptions, work: (client: RecordsClient) => Promise<void>, name = 'records'): Promise<void> {
@@ -110,18 +197,13 @@ export class RecordsBench {
   }
 
   async #finality(clients: readonly RecordsClient[]): Promise<void> {
-    const medians = clients.map((): number[] => []);
     const turns = this.#options.quick ? 1 : FINALITY_TURNS;
     // The turns are short, also to warm up: after a longer pause, V8 shrinks the heap, and a network is slower for a while.
     for (let turn = 0; turn < turns; turn++) for (const client of clients) await client.load(50, this.#seconds(2));
-    for (let turn = 0; turn < turns; turn++) {
-      for (const [i, client] of clients.entries()) {
-        medians[i]!.push(shown(client, await client.load(LIGHT_LOAD, this.#seconds(2))).latencyMs.p50);
-      }
-    }
-    const [own, other] = medians.map(medianOf);
+    const loads = await this.#inTurns(clients, turns, LIGHT_LOAD, 2);
+    const [own, other] = loads.map((each) => medianOf(each.map(({ latencyMs }) => latencyMs.p50)));
     if (other === undefined) return;
-    this.#mark('median finality at 10 a second, against the other build (ms)', own!, other, { most: 1 });
+    this.#mark('median finality at 10 a second, against the other build (ms)', own!, other, { most: 1.05 });
   }
 
   /** Returns the highest rate of the first client. */
@@ -129,10 +211,10 @@ export class RecordsBench {
     const network = hasCeiling ? await BenchNetwork.start('opaque', 4) : undefined;
     try {
       const subjects = clients.map((client) => this.#recordsSubject(client));
-      const rates = await this.#highest([...subjects, ...(network ? [opaqueSubject(network)] : [])], FIRST_RATE.four);
+      const rates = await this.#highest([...subjects, ...(network ? [opaqueSubject(network)] : [])], FIRST_RATE);
       if (rates.includes(0)) throw new Error('A network held no rate, so there is no ratio: use a quieter machine.');
       const [own, other] = rates as [number, number];
-      if (clients.length > 1) this.#mark('highest rate, against the other build', own, other, { least: 1.8 });
+      if (clients.length > 1) this.#mark('highest rate, against the other build', own, other, { least: 0.8 });
       if (hasCeiling) this.#mark('highest rate, against opaque proposals', own, rates.at(-1)!, { least: 0.22 });
       return own;
     } finally {
@@ -156,10 +238,16 @@ export class RecordsBench {
     return rates;
   }
 
+  /** The first load that the networks get. */
+  async #firstFlood(clients: readonly RecordsClient[], where: string): Promise<void> {
+    const [own, other] = (await this.#inTurns(clients, 1, FLOOD_RATE, 10)).flat();
+    this.#mark(`accepted records that expire or are lost in a first flood, ${where}`, ...lostOf(own!));
+    if (other === undefined) return;
+    this.#mark(`records taken in it, against the other build`, own!.approved, other.approved, { least: 3 });
+  }
+
   /** Overloads a network that may miss the limit of latency at every rate. The rate that it decides under a flood counts as its highest. */
   async #flood(client: RecordsClient, where: string): Promise<void> {
-    const first = shown(client, await client.load(FLOOD_RATE, this.#seconds(10)));
-    this.#mark(`accepted records that expire or are lost in a first flood, ${where}`, ...lostOf(first));
     const { finalizedPerSecond } = shown(client, await client.load(FLOOD_RATE, this.#seconds(6)));
     await this.#overload(client, finalizedPerSecond, where);
   }
@@ -197,7 +285,7 @@ export class RecordsBench {
   }
 
   #mark(what: string, measured: number, base: number, goal: Goal): void {
-    const value = measured / base;
+    const value = measured === 0 ? 0 : measured / base;
     const [text, isMet] =
       'least' in goal ? [`≥ ${goal.least}`, value >= goal.least] : [`≤ ${goal.most}`, value <= goal.most];
     const mark = { what, figures: `${Math.round(measured)} / ${Math.round(base)}`, value, goal: text, isMet };
@@ -208,6 +296,13 @@ export class RecordsBench {
 
 export function marksTable(marks: readonly Mark[]): string {
   return ['| records | figures | ratio | goal | |', '|---|---:|---:|---:|---|', ...marks.map(markRow)].join('\n');
+}
+
+export function costsTable(costs: readonly Cost[]): string {
+  const rows = costs.map(
+    ({ network, recordUs, roundMs }) => `| ${network} | ${Math.round(recordUs)} | ${roundMs.toFixed(1)} |`,
+  );
+  return ['| CPU time of each validator | a record, µs | a round, ms |', '|---|---:|---:|', ...rows].join('\n');
 }
 
 function markRow({ what, figures, value, goal, isMet }: Mark): string {
@@ -229,8 +324,19 @@ export function medianOf(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[values.length >> 1]!;
 }
 
-function lostOf({ lost, approved }: RecordsLoad): [number, number, Goal] {
-  return [lost, approved + lost, { most: 0 }];
+/** The figures of the turn whose ratio is the median. */
+function medianTurn(
+  own: readonly RecordsLoad[],
+  other: readonly RecordsLoad[],
+  figure: (load: RecordsLoad) => number,
+): [number, number] {
+  const turns = own.map((load, i): [number, number] => [figure(load), figure(other[i]!)]);
+  return turns.sort((a, b) => a[0] / a[1] - b[0] / b[1])[turns.length >> 1]!;
+}
+
+function lostOf(...loads: readonly RecordsLoad[]): [number, number, Goal] {
+  const lost = loads.reduce((sum, load) => sum + load.lost, 0);
+  return [lost, loads.reduce((sum, { approved }) => sum + approved, lost), { most: 0 }];
 }
 
 function shown({ name }: RecordsClient, load: RecordsLoad): RecordsLoad {

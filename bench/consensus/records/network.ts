@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { ChildProcesses } from '../../../src/cli/devnet/child-processes.ts';
 import { freePorts } from '../../../src/cli/devnet/launch.ts';
 import { anonymousMbOf, FLAGS_GIVEN } from '../processes.ts';
-import { writeTrees } from './workload.ts';
+import { writeNativeTrees, writeTrees, writeWindows } from './workload.ts';
 
 const ENVIRONMENT = { ...process.env, PQ_PASSWORD: 'only for the benchmark' };
 const START_MS = 180_000;
@@ -21,6 +21,10 @@ export interface NetworkOptions {
   /** The size of a made-up ONNX model, or the path of another model. */
   readonly trees?: number;
   readonly model?: string;
+  /** True for twelve windows. */
+  readonly hasWindows?: boolean;
+  /** True for native trees in place of ONNX. They read the windows too. */
+  readonly isNative?: boolean;
   /** Further options of `pq genesis create`. */
   readonly genesis?: readonly string[];
   /** Further options of `pq start`, and of Node.js. */
@@ -67,18 +71,27 @@ export class RecordsNetwork {
     }));
   }
 
+  /** The round of the first validator. */
+  async round(): Promise<number> {
+    const text = await (await fetch(`http://127.0.0.1:${this.ports[0]}/metrics`)).text();
+    return Number(/^pq_round (\S+)/m.exec(text)?.[1]);
+  }
+
   anonymousMb(): number {
     return anonymousMbOf(this.#children);
   }
 
   async #start(
-    { pq, trees, model = 'model.onnx', genesis = [], settings = [], nodeFlags = [] }: NetworkOptions,
+    { pq, trees, hasWindows, isNative, genesis = [], nodeFlags = [], ...options }: NetworkOptions,
     peerPorts: readonly number[],
   ): Promise<void> {
     const cwd = this.#folder;
     const run = (...args: string[]) => promisify(execFile)(process.execPath, [pq, ...args], { cwd, env: ENVIRONMENT });
     const homes = peerPorts.map((_, i) => `v${i}`);
-    if (trees !== undefined) writeTrees(join(cwd, model), trees);
+    const model = options.model ?? (isNative ? 'model.txt' : 'model.onnx');
+    const windows = hasWindows ? writeWindows(join(cwd, 'windows.json')) : [];
+    const settings = [...(options.settings ?? []), ...(hasWindows ? ['--windows', 'windows.json'] : [])];
+    if (trees !== undefined) (isNative ? writeNativeTrees : writeTrees)(join(cwd, model), trees, windows);
     await Promise.all(
       homes.map((home, i) => run('init', '--home', home, '--name', home, '--address', `127.0.0.1:${peerPorts[i]}`)),
     );

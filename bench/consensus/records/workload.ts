@@ -1,6 +1,7 @@
 /** The records of the workload `records`, and the model that judges them. */
 import { writeFileSync } from 'node:fs';
 import { node, valueInfo, writeModel } from '../../../src/agent/onnx/write.ts';
+import { twelveWindows } from '../../windows/cards.ts';
 
 const KIND = 'loan';
 const FIELDS = [
@@ -67,4 +68,40 @@ export function writeTrees(file: string, trees: number): void {
   });
   writeFileSync(file, bytes);
   writeFileSync(`${file}.json`, JSON.stringify({ kind: KIND, input: FIELDS }));
+}
+
+/** Twelve windows. Each record has a new customer, which is the dearest case, and one of 1000 terminals. Returns their names. */
+export function writeWindows(file: string): string[] {
+  const over = { customer: ['1h', '1d', '7d'], terminal: ['1h', '1d', '7d'] };
+  const windows = twelveWindows({ customer: 'applicant.name', terminal: 'score' }, over);
+  writeFileSync(file, JSON.stringify({ kind: KIND, windows }));
+  return Object.keys(windows);
+}
+
+/** Writes such trees as LightGBM saves them, and their card. They read the twelve fields and these windows. */
+export function writeNativeTrees(file: string, trees: number, windows: readonly string[]): void {
+  const names = [...FIELDS, ...windows];
+  const branches = 2 ** TREE_DEPTH - 1;
+  const line = (name: string, length: number, at: (i: number) => number | string): string =>
+    `${name}=${Array.from({ length }, (_, i) => at(i)).join(' ')}\n`;
+  // Leaf i has the number ~i.
+  const child = (id: number): number => (id < branches ? id : ~(id - branches));
+  let text = `tree\nversion=v4\nnum_class=1\nnum_tree_per_iteration=1\nmax_feature_idx=${names.length - 1}\n`;
+  text += `objective=binary sigmoid:1\nfeature_names=${names.join(' ')}\n${line('feature_infos', names.length, () => '[0:1000]')}`;
+  for (let tree = 0; tree < trees; tree++) {
+    const random = (i: number): number => spread(64 * tree + i);
+    text += [
+      `\nTree=${tree}\nnum_leaves=${branches + 1}\n`,
+      line('split_feature', branches, (i) => random(i) % names.length),
+      line('threshold', branches, random),
+      line('decision_type', branches, () => 2),
+      line('left_child', branches, (i) => child(2 * i + 1)),
+      line('right_child', branches, (i) => child(2 * i + 2)),
+      line('leaf_value', branches + 1, (i) => (LOGIT - random(branches + i) / 1000) / trees),
+      line('leaf_count', branches + 1, () => 1),
+      line('internal_count', branches, (i) => (branches + 1) >> Math.floor(Math.log2(i + 1))),
+    ].join('');
+  }
+  writeFileSync(file, `${text}\nend of trees\n`);
+  writeFileSync(`${file}.json`, JSON.stringify({ kind: KIND }));
 }
