@@ -46,7 +46,9 @@ export class LmdbMap {
     } catch (cause) {
       throw databaseError(cause as Error, path);
     }
-    this.#worker = new Worker(WORKER, { workerData: path });
+    // A thread inherits the flags of Node.js, and cannot load a file with --input-type among them.
+    const hasInputType = process.execArgv.some((flag) => flag.startsWith('--input-type'));
+    this.#worker = new Worker(WORKER, { workerData: path, ...(hasInputType && { execArgv: [] }) });
     this.#worker.unref();
     this.#worker.on('message', (answer: WorkerAnswer) => {
       const { resolve, reject } = this.#waiting.shift()!;
