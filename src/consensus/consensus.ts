@@ -193,7 +193,8 @@ class EpochConsensus implements Consensus {
   }
 
   status(): ConsensusStatus {
-    return { ...this.#engine.status(), epoch: this.committee.epoch, self: this.self };
+    // This runs for each block, and a spread would copy every field.
+    return Object.assign(this.#engine.status(), { epoch: this.committee.epoch, self: this.self });
   }
 
   step(nowMs: number, input: Input, isLast = true, systemMs = nowMs): Output[] {

@@ -43,6 +43,8 @@ export const VIEW_TOPICS: readonly Topic[] = ['dag', 'wave', 'prism', 'horizon',
 const MAX_ROWS = 500;
 /** Votes in one message. They bound how many blocks are followed: every validator votes on each. */
 const MAX_VOTES = 256;
+/** Blocks that are followed in one message while nobody reads. A page that opens later shows only the newest ones. */
+const UNREAD_BLOCKS = 8;
 /** Blocks and proposals whose votes and decisions are passed on. */
 const MAX_FOLLOWED = 4096;
 /** Stands for the number of every proposal by which the members train a shared model, rule on a case or publish labels. */
@@ -52,6 +54,8 @@ const OWN_SUMMARIES = [LEARNING_SUMMARY, `${RULING_KIND} `, `${LABELS_KIND} `];
 
 /** Converts the events of a node to rows. On a busy node only some blocks are followed, so that messages stay small. */
 export class ViewRows {
+  /** False while no page is open. */
+  isRead = true;
   readonly #nowMs: () => number;
   readonly #blocksAtOnce: number;
   readonly #isAttempt: (id: string) => boolean;
@@ -126,7 +130,11 @@ export class ViewRows {
     const isOwn = (summary: string): boolean => OWN_SUMMARIES.some((start) => summary.startsWith(start));
     const shown = [...described.entries()].filter(([, { summary }]) => !isOwn(summary));
     for (const { id, summary } of described) if (isOwn(summary)) this.#proposals.set(id, OWN);
-    if (shown.length === 0 || this.#followedNow >= this.#blocksAtOnce) return;
+    if (
+      shown.length === 0 ||
+      this.#followedNow >= Math.min(this.#blocksAtOnce, this.isRead ? MAX_VOTES : UNREAD_BLOCKS)
+    )
+      return;
     this.#followedNow += 1;
     this.#blocks.set(`${round}/${author}`, true);
     for (const [at, { id, summary }] of shown) {

@@ -95,6 +95,7 @@ export class View {
     this.#unsubscribe = service.events.subscribe(
       VIEW_TOPICS,
       (event) => {
+        this.#rows.isRead = this.#readers > 0;
         this.#rows.add(event);
         // The node ends right after it.
         if (event.type === 'alarm' && event.fatal) this.#tell();

@@ -51,7 +51,8 @@ export class PassedRecords {
         const votes = this.#blocks.get(digestKey(vote.target.digest))?.votes;
         if (member !== undefined && votes?.has(member) === false) votes.set(member, vote);
       }
-      const positions = [...payload.kinds.keys()].filter((position) => isRecordKind(payload.kinds[position]!));
+      const positions: number[] = [];
+      for (let i = 0; i < payload.count; i++) if (isRecordKind(payload.kinds[i]!)) positions.push(i);
       if (positions.length > 0)
         this.#blocks.set(digestKey(ref.digest), {
           positions,
@@ -64,8 +65,10 @@ export class PassedRecords {
       if (votes.size < members.length && timeMs <= untilMs && this.#blocks.size <= MAX_BLOCKS) continue;
       this.#blocks.delete(key);
       const cast = [...votes];
+      const rejecting = cast.filter(([, { rejects }]) => rejects.bytes.some((byte) => byte !== 0));
+      if (rejecting.length === 0) continue;
       for (const [i, position] of positions.entries()) {
-        if (!cast.some(([, vote]) => verdictOf(vote, position) === 'REJECT')) continue;
+        if (!rejecting.some(([, vote]) => verdictOf(vote, position) === 'REJECT')) continue;
         this.add(
           cast.map(([member, vote]) => [member, verdictOf(vote, position)]),
           kinds[i],

@@ -126,7 +126,7 @@ export class NodeService {
     this.stats = parts.stats;
 
     const freshness = new Freshness(parts);
-    const pending = new PendingRecords();
+    const pending = new PendingRecords(parts.randomSalt());
     admission.onSettled = (ids, at) => pending.settled(ids, at);
     const { standings } = parts.reviews;
     const lookup = new Lookup({ ...parts, archive, keys, pending, standings });

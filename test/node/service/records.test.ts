@@ -19,7 +19,7 @@ const BUSY = { code: 'NODE_BUSY', message: 'busy' };
 
 /** A service whose admission takes everything, unless `node.answers` has another answer for the next call. */
 function nodeOf(secret = 1) {
-  const pending = new PendingRecords();
+  const pending = new PendingRecords(new Uint8Array(16).fill(7));
   const node = { pending, taken: new Set<string>(), answers: [], doubted: [], isOverloaded: false };
   let salts = 0;
   const records = new RecordService({
