@@ -23,7 +23,7 @@ import { Prover } from './prover.ts';
 import { countOf, only } from './ranges.ts';
 import { ArchiveReader } from './reader.ts';
 import { Restorer } from './restorer.ts';
-import { Scrubber } from './scrubber.ts';
+import { LONGEST_REST_MS, Scrubber } from './scrubber.ts';
 import { Seals, type SealsParts } from './seals.ts';
 import { ArchiveServer } from './server.ts';
 import { Upkeep } from './upkeep.ts';
@@ -35,7 +35,6 @@ const SYNC_AFTER_MS = 3000;
 const LOOK_EVERY_MS = 10_000;
 /** In an idle network, the search for damage rests after each pass for this share of the idle time, and for an hour at most. */
 const REST_SHARE = 1 / 20;
-const LONGEST_REST_MS = 60 * 60_000;
 /** Milliseconds until peers are asked again. The time doubles with each round that leaves work. */
 const FIRST_RETRY_MS = 250;
 const LAST_RETRY_MS = 60_000;

@@ -13,27 +13,39 @@ import { fileOf } from './segment.ts';
 const LOOK_WORK = 4096;
 const STEP_WORK = 256;
 const FILE_WORK = 16;
+/** Milliseconds of rest after a pass, for each unit of its work. Otherwise a young archive would be read without end. */
+const REST_MS_PER_WORK = 20;
+export const LONGEST_REST_MS = 60 * 60_000;
 
 export class Scrubber {
   readonly #context: ArchiveContext;
   readonly #seals: Seals;
   /** The present pass over all files. It yields its work. */
   #pass: AsyncGenerator<number> | undefined;
+  #passWork = 0;
+  #restUntilMs = 0;
 
   constructor(context: ArchiveContext, seals: Seals) {
     this.#context = context;
     this.#seals = seals;
   }
 
-  /** Goes on with the pass for a bounded amount of work. Damage is reported where it is found. Returns true if the pass has ended. */
+  /** Goes on with the pass for a bounded amount of work. Damage is reported where it is found. Returns true between two passes. */
   async look(): Promise<boolean> {
-    this.#context.archive.checkState();
+    const { archive, clock } = this.#context;
+    archive.checkState();
+    if (clock.now() < this.#restUntilMs) return true;
+    if (this.#pass === undefined) this.#passWork = 0;
     const pass = this.#pass ?? this.#all();
     this.#pass = undefined;
     for (let [done, paused] = [0, 0]; done < LOOK_WORK; ) {
       const { value: work, done: isOver } = await pass.next();
-      if (isOver) return true;
+      if (isOver) {
+        this.#restUntilMs = clock.now() + Math.min(LONGEST_REST_MS, REST_MS_PER_WORK * this.#passWork);
+        return true;
+      }
       done += work;
+      this.#passWork += work;
       if (done - paused < STEP_WORK) continue;
       paused = done;
       await this.#context.jobs.pause();
@@ -69,7 +81,9 @@ export class Scrubber {
     // Only a file that is opened again shows that somebody has deleted or replaced it.
     for (const file of [archive.segmentAt(first)?.file, fileOf(first, 'bodies')]) if (file) disk.release(file);
     yield FILE_WORK;
-    for (let from = 0; ; ) {
+    // Rows that are written meanwhile wait for the next pass, so that this one ends under any load.
+    const rows = archive.segmentAt(first)?.footer.rows ?? 0;
+    for (let from = 0; from < rows; ) {
       const segment = archive.segmentAt(first);
       if (segment?.head.first !== first || from >= segment.footer.rows) return;
       let next = from;
