@@ -43,8 +43,8 @@ export const VIEW_TOPICS: readonly Topic[] = ['dag', 'wave', 'prism', 'horizon',
 const MAX_ROWS = 500;
 /** Votes in one message. They bound how many blocks are followed: every validator votes on each. */
 const MAX_VOTES = 256;
-/** Blocks that are followed in one message while nobody reads. A page that opens later shows only the newest ones. */
-const UNREAD_BLOCKS = 8;
+/** The same while no page is open. A page that opens later shows only the newest proposals. */
+const UNREAD_VOTES = 16;
 /** Blocks and proposals whose votes and decisions are passed on. */
 const MAX_FOLLOWED = 4096;
 /** Stands for the number of every proposal by which the members train a shared model, rule on a case or publish labels. */
@@ -57,7 +57,7 @@ export class ViewRows {
   /** False while no page is open. */
   isRead = true;
   readonly #nowMs: () => number;
-  readonly #blocksAtOnce: number;
+  readonly #validators: number;
   readonly #isAttempt: (id: string) => boolean;
   #rows: Rows = {};
   /** The commits since the last message. Their decisions are sorted late, when the archive has them. */
@@ -73,7 +73,7 @@ export class ViewRows {
   constructor(nowMs: () => number, validators: number, isAttempt: (id: string) => boolean = () => false) {
     this.#nowMs = nowMs;
     this.#isAttempt = isAttempt;
-    this.#blocksAtOnce = Math.max(1, Math.floor(MAX_VOTES / validators));
+    this.#validators = validators;
   }
 
   /** The number of decisions on the validators' own proposals so far. */
@@ -97,6 +97,10 @@ export class ViewRows {
     return number;
   }
 
+  follows({ round, author }: { readonly round: number; readonly author: number }): boolean {
+    return this.#blocks.has(`${round}/${author}`);
+  }
+
   add(event: NodeEvent): void {
     const ms = this.#nowMs();
     switch (event.type) {
@@ -104,7 +108,7 @@ export class ViewRows {
         return this.#block(ms, event);
       case 'wave': {
         const { voter, round, target, verdicts, sure } = event;
-        if (!this.#blocks.has(`${target.round}/${target.author}`)) return;
+        if (!this.follows(target)) return;
         return this.#push('votes', [ms, voter, round, target.round, target.author, verdicts, sure]);
       }
       case 'prism':
@@ -130,11 +134,8 @@ export class ViewRows {
     const isOwn = (summary: string): boolean => OWN_SUMMARIES.some((start) => summary.startsWith(start));
     const shown = [...described.entries()].filter(([, { summary }]) => !isOwn(summary));
     for (const { id, summary } of described) if (isOwn(summary)) this.#proposals.set(id, OWN);
-    if (
-      shown.length === 0 ||
-      this.#followedNow >= Math.min(this.#blocksAtOnce, this.isRead ? MAX_VOTES : UNREAD_BLOCKS)
-    )
-      return;
+    const most = Math.max(1, Math.floor((this.isRead ? MAX_VOTES : UNREAD_VOTES) / this.#validators));
+    if (shown.length === 0 || this.#followedNow >= most) return;
     this.#followedNow += 1;
     this.#blocks.set(`${round}/${author}`, true);
     for (const [at, { id, summary }] of shown) {

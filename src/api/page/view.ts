@@ -1,9 +1,11 @@
 /** The live view of a node, for its page. A reader with a scope has a view of its own, and all others share one. */
 
 import { toHex } from '../../bytes.ts';
+import type { NodeEvent } from '../../client/events.ts';
 import type { LearnedState } from '../../client/learning.ts';
 import type { NodeStatus } from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
+import type { Listener } from '../../node/monitor/event-hub.ts';
 import type { Visibility } from '../../node/owners/visibility.ts';
 import type { NodeService } from '../../node/service/service.ts';
 import type { Submitter } from '../access/scope.ts';
@@ -92,17 +94,15 @@ export class View {
     this.#service = service;
     this.#visibility = visibility;
     this.#greet(service.status());
-    this.#unsubscribe = service.events.subscribe(
-      VIEW_TOPICS,
-      (event) => {
-        this.#rows.isRead = this.#readers > 0;
-        this.#rows.add(event);
-        // The node ends right after it.
-        if (event.type === 'alarm' && event.fatal) this.#tell();
-        else this.#tellSoon();
-      },
-      visibility,
-    );
+    const listener = (event: NodeEvent): void => {
+      this.#rows.isRead = this.#readers > 0;
+      this.#rows.add(event);
+      // The node ends right after it.
+      if (event.type === 'alarm' && event.fatal) this.#tell();
+      else this.#tellSoon();
+    };
+    const follows: Listener['follows'] = (block) => this.#rows.follows(block);
+    this.#unsubscribe = service.events.subscribe(VIEW_TOPICS, Object.assign(listener, { follows }), visibility);
   }
 
   close(): void {

@@ -13,6 +13,8 @@ import { fileOf } from './segment.ts';
 const LOOK_WORK = 4096;
 const STEP_WORK = 256;
 const FILE_WORK = 16;
+/** After a pause that took longer, the node is short of processor time, and the look ends. Milliseconds. */
+const BUSY_PAUSE_MS = 25;
 /** Milliseconds of rest after a pass, for each unit of its work. Otherwise a young archive would be read without end. */
 const REST_MS_PER_WORK = 20;
 export const LONGEST_REST_MS = 60 * 60_000;
@@ -48,7 +50,9 @@ export class Scrubber {
       this.#passWork += work;
       if (done - paused < STEP_WORK) continue;
       paused = done;
+      const pausedMs = clock.now();
       await this.#context.jobs.pause();
+      if (clock.now() - pausedMs > BUSY_PAUSE_MS) break;
     }
     this.#pass = pass;
     return false;

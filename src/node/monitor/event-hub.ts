@@ -1,7 +1,13 @@
 import type { NodeEvent } from '../../client/events.ts';
 import type { Topic } from '../../client/messages.ts';
 
-type Listener = (event: NodeEvent) => void;
+type Slot = { readonly round: number; readonly author: number };
+
+export interface Listener {
+  (event: NodeEvent): void;
+  /** False if it ignores the votes on this block. A round has a vote of each validator on each block, so most events are votes. */
+  readonly follows?: (block: Slot) => boolean;
+}
 
 /** Subscribers by topic. Events are built only for topics that somebody listens to. */
 export class EventHub {
@@ -27,6 +33,12 @@ export class EventHub {
   /** True when somebody listens: ask before building an event. */
   wants(topic: Topic): boolean {
     return this.#listeners.has(topic);
+  }
+
+  /** True when somebody listens to the votes on this block. */
+  wantsVotesOn(block: Slot): boolean {
+    for (const { follows } of this.#listeners.get('wave') ?? []) if (follows?.(block) !== false) return true;
+    return false;
   }
 
   emit(event: NodeEvent): void {

@@ -192,6 +192,7 @@ export class Reporter {
     const atMs = this.#clock.systemMs();
     for (const vote of block.header.votes) {
       const { target, confidence, rejects, abstains } = vote;
+      if (!this.#hub.wantsVotesOn(target)) continue;
       const rejected = countBits(rejects.bytes);
       const abstained = countBits(abstains.bytes);
       // If the target block is no longer remembered, a list that is not empty still shows its number of proposals.
