@@ -1,5 +1,5 @@
 /**
- * The quality of a shared model on labelled tables, beside LightGBM, as medians of five splits:
+ * The quality of a shared model and of forests on labelled tables, beside LightGBM, as medians of five splits:
  * `npm run bench:quality -- [FOLDER] [--lightgbm PYTHON] [--json F] [--filter TEXT] [--quick]`.
  * The members run the learning code of real nodes, without a network between them. All draws are seeded.
  */
@@ -15,6 +15,7 @@ import { harmless } from '../src/cli/ui/terminal.ts';
 import { isPqError } from '../src/errors.ts';
 import { leakOf } from './quality/leak.ts';
 import { type Figures, measurementsOf, Split } from './quality/split.ts';
+import { accountRecords } from './robust/data.ts';
 import { problemOf } from './robust/own-models.ts';
 
 const { values: options, positionals } = parseArgs({
@@ -46,7 +47,15 @@ if (files.length === 0)
 if (options.lightgbm === undefined) console.error('Add --lightgbm PYTHON to compare with trees.');
 
 const rows: { name: string; params: { splits: number }; unit: string; values: Figures }[] = [];
-for (const file of files) await measureTable(file).catch((error: unknown) => skip(file, error));
+for (const file of files)
+  await measureTable(file.replace(TABLE_ENDING, ''), () => readSplits(file)).catch((error: unknown) =>
+    skip(file, error),
+  );
+const accounts = positionals.length === 0 ? accountRecords() : undefined;
+if (accounts !== undefined) {
+  const columns = Object.keys(accounts[0]!.data).map((path) => ({ path, isText: false }));
+  await measureTable('accounts', async () => SEEDS.map((seed) => new Split(accounts, columns, seed)));
+}
 for (const epsilon of [undefined, 8]) {
   const name = `leak test, ${epsilon === undefined ? 'no privacy' : `epsilon ${epsilon}`}`;
   await measure(name, (seed) => leakOf(epsilon === undefined ? undefined : { epsilon }, seed));
@@ -61,13 +70,17 @@ if (rows.length === 0 && files.length > 0 && process.exitCode === undefined) {
 }
 if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify({ ...report([]), rows }, null, 2)}\n`);
 
-async function measureTable(file: string): Promise<void> {
+async function readSplits(file: string): Promise<Split[]> {
+  const { task, columns } = await readTask(join(folder, file), { without: [], members: 4, liars: 0, rounds: 1 });
+  return SEEDS.map((seed) => new Split([...task.members.flat(), ...task.heldOut], columns, seed));
+}
+
+async function measureTable(title: string, read: () => Promise<Split[]>): Promise<void> {
   const measurements = Object.entries(measurementsOf(options.lightgbm))
-    .map(([name, run]) => ({ name: `${file.replace(TABLE_ENDING, '')} ${name}`, run }))
+    .map(([name, run]) => ({ name: `${title} ${name}`, run }))
     .filter(({ name }) => name.includes(options.filter));
   if (measurements.length === 0) return;
-  const { task, columns } = await readTask(join(folder, file), { without: [], members: 4, liars: 0, rounds: 1 });
-  const splits = SEEDS.map((seed) => new Split([...task.members.flat(), ...task.heldOut], columns, seed));
+  const splits = await read();
   for (const { name, run } of measurements)
     await measure(name, (seed) => run(splits[seed]!)).catch((error: unknown) => skip(name, error));
 }
@@ -83,7 +96,7 @@ async function measure(name: string, run: (seed: number) => Promise<Figures>): P
       0.5,
     );
   const values = Object.fromEntries(Object.keys(runs[0]!).map((column) => [column, medianOf(column)]));
-  rows.push({ name, params: { splits: SEEDS.length }, unit: 'share of 0 to 1, or round', values });
+  rows.push({ name, params: { splits: SEEDS.length }, unit: 'share of 0 to 1, round, or bytes', values });
 }
 
 /** A table that `pq learn` would refuse costs only its own rows. */

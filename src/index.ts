@@ -13,6 +13,7 @@ export { NeuralModel, type NeuralTrainingOptions } from './agent/neural-model.ts
 export { OnnxModel, type OnnxModelOptions } from './agent/onnx-model.ts';
 export { EnsembleModel, type ModelStanding } from './agent/pooling/ensemble-model.ts';
 export type { ProposalData } from './agent/proposals.ts';
+export type { ForestReasons } from './agent/reasons/forests.ts';
 export type { ShadowStanding } from './agent/shadows.ts';
 export { SimpleModel, type SimpleModelFile } from './agent/simple-model.ts';
 export type { Thresholds, ThresholdsByKind } from './agent/thresholds.ts';

@@ -6,20 +6,21 @@ import type { SharedModelSpec } from '../../src/app/learning/model-spec.ts';
 import { tryBudget } from '../../src/cli/learning/budgets.ts';
 import { type Column, specOf } from '../../src/cli/learning/columns.ts';
 import { Evaluation, type Scored } from '../../src/cli/learning/evaluation.ts';
+import { dealtUnevenly, sourceReaderOf } from '../../src/cli/learning/families.ts';
 import { requirePrivateRows } from '../../src/cli/learning/labelled-file.ts';
-import { learnOffline } from '../../src/cli/learning/offline.ts';
+import { learnOffline, type OfflineOptions } from '../../src/cli/learning/offline.ts';
+import { pooledScores } from '../../src/cli/learning/offline-forests.ts';
 import { DEFAULT_ROUNDS, type LearningTask } from '../../src/cli/learning/task.ts';
 import { areaUnderCurve, recallAt } from '../../src/cli/statistics.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { PRIVATE_ROUNDS, type Privacy } from '../../src/node/learning/privacy/accountant.ts';
 import type { TrainingItem } from '../../src/node/learning/private-labels.ts';
-import { SourceReader } from '../../src/node/learning/source-reader.ts';
 import { trees } from '../robust/own-models.ts';
-import { familiesOf } from './families.ts';
+import { forestMeasurements } from './forests.ts';
 
 export type Figures = Readonly<Record<string, number>>;
 type Items = readonly TrainingItem[];
-type Dealing = 'even' | 'uneven';
+export type Dealing = 'even' | 'uneven';
 
 const MEMBERS = 4;
 const TEST_SHARE = 0.3;
@@ -36,22 +37,24 @@ export function measurementsOf(python: string | undefined): Record<string, (spli
     }),
     'even shared model': (split) => split.sharedModel('even'),
     'uneven shared model': (split) => split.sharedModel('uneven'),
+    'uneven shared model, 1 of 4 lies: negated mean': (split) => split.sharedModel('uneven', 1),
     'one liar': (split) => split.withLiar(),
     'one liar, epsilon 8': (split) => split.withLiar({ epsilon: 8 }),
+    ...forestMeasurements(),
   };
 }
 
 export class Split {
   readonly #seed: number;
   readonly #train: Items;
-  readonly #test: Items;
+  readonly test: Items;
   readonly #spec: SharedModelSpec;
 
-  constructor(items: Items, columns: readonly Column[], seed: number) {
+  constructor(items: Items, columns: readonly Pick<Column, 'path' | 'isText'>[], seed: number) {
     const mixed = [...items];
     shuffle(mixed, generator(seed));
     this.#seed = seed;
-    [this.#test, this.#train] = divided(mixed, TEST_SHARE);
+    [this.test, this.#train] = divided(mixed, TEST_SHARE);
     this.#spec = specOf(this.#train, columns);
   }
 
@@ -65,7 +68,7 @@ export class Split {
     const task = { spec: this.#spec, members, liars: 1, privacy, rounds: privacy ? PRIVATE_ROUNDS : DEFAULT_ROUNDS };
     if (privacy !== undefined) requirePrivateRows(task);
     const { weights, round } = await this.#learn(task);
-    const scored = this.#scores(weights, this.#test);
+    const scored = this.#scores(weights, this.test);
     const { badRejected, badApproved, goodRejected, undecided } = tryBudget(
       DEFAULT_ALARM_BUDGET,
       this.#scores(weights, heldOut),
@@ -74,48 +77,46 @@ export class Split {
     return { auc: areaUnderCurve(scored)!, inForceRound: round, badRejected, badApproved, goodRejected, undecided };
   }
 
-  /** Four honest members. The rule still allows for one liar. */
-  async sharedModel(dealing: Dealing): Promise<Figures> {
-    const task = { spec: this.#spec, members: this.#members(dealing), liars: 0, rounds: DEFAULT_ROUNDS };
-    return figuresOf(this.#scores((await this.#learn(task)).weights, this.#test));
+  /** Four members. The rule allows for one liar even if there is none. A liar sends the negated mean of the honest gradients. */
+  async sharedModel(dealing: Dealing, liars = 0): Promise<Figures> {
+    const task = { spec: this.#spec, members: this.members(dealing, MEMBERS - liars), liars, rounds: DEFAULT_ROUNDS };
+    return figuresOf(this.#scores((await this.#learn(task, 'negated mean')).weights, this.test));
   }
 
   pooledTrees(python: string): Figures {
-    return this.#figuresOfTest(this.#trees(python, [this.#train])[0]!);
+    return this.figuresOfTest(this.#trees(python, [this.#train])[0]!);
   }
 
   /** The pooled score of four members is the mean of the two middle log-odds. */
   ownTrees(python: string, dealing: Dealing): Figures {
-    const members = this.#trees(python, this.#members(dealing));
-    const sorted = this.#test.map((_, row) => members.map((scores) => scores[row]!).sort((a, b) => a - b));
-    return this.#figuresOfTest(sorted.map((votes) => (votes[1]! + votes[2]!) / 2));
+    return this.figuresOfTest(pooledScores(this.#trees(python, this.members(dealing)), this.test, 0));
   }
 
-  /** Each member has a quarter of the good rows. `uneven`: it has seen only one family of bad rows. */
-  #members(dealing: Dealing): Items[] {
-    if (dealing === 'even') return dealt(this.#train, MEMBERS);
-    const [bad, good] = byLabel(this.#train);
-    const families = familiesOf(this.#spec, bad.map(this.#reader()), MEMBERS, generator(this.#seed));
-    return dealt(good, MEMBERS).map((own, member) => [...own, ...bad.filter((_, i) => families[i] === member)]);
+  /** Each member has an equal share of the good rows. `uneven`: it has seen only one family of bad rows. */
+  members(dealing: Dealing, count = MEMBERS): Items[] {
+    return dealing === 'even'
+      ? dealt(this.#train, count)
+      : dealtUnevenly(this.#spec, this.#train, count, generator(this.#seed));
   }
 
-  async #learn(task: Omit<LearningTask, 'heldOut'>) {
-    return (await learnOffline(loadKernels(), task, { rule: 'robust', random: generator(this.#seed) })).inForce.state;
+  async #learn(task: Omit<LearningTask, 'heldOut'>, lie: OfflineOptions['lie'] = 'scaled') {
+    return (await learnOffline(loadKernels(), task, { rule: 'robust', lie, random: generator(this.#seed) })).inForce
+      .state;
   }
 
   #scores(weights: Float32Array, items: Items): Scored[] {
     return new Evaluation(loadKernels(), this.#spec, items).scores(weights);
   }
 
-  #figuresOfTest(scores: readonly number[]): Figures {
-    return figuresOf(this.#test.map(({ reject }, row) => ({ score: scores[row]!, positive: reject })));
+  figuresOfTest(scores: readonly number[]): Figures {
+    return figuresOf(this.test.map(({ reject }, row) => ({ score: scores[row]!, positive: reject })));
   }
 
   /** Trees get the numbers as they are, and a column for each category. They get no other texts. */
   #trees(python: string, members: readonly Items[]): number[][] {
     const { features } = this.#spec;
     const parts = features.type === 'joined' ? features.parts : [features];
-    const read = this.#reader();
+    const read = sourceReaderOf(this.#spec);
     const rowOf = (item: TrainingItem): Source =>
       read(item).flatMap((value, i) => {
         const part = parts[i]!;
@@ -126,12 +127,7 @@ export class Split {
       rows: items.map(rowOf),
       labels: items.map(({ reject }) => Number(reject)),
     }));
-    return trees(python, tables, this.#test.map(rowOf));
-  }
-
-  #reader(): (item: TrainingItem) => Source {
-    const sources = new SourceReader(this.#spec.features);
-    return ({ kind, data }) => sources.read({ kind, data, text: '' }) ?? sources.reader.fields.map(() => null);
+    return trees(python, tables, this.test.map(rowOf));
   }
 }
 

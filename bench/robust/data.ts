@@ -103,6 +103,18 @@ const COLUMNS: readonly (readonly [name: string, column: string, unit: number])[
   ['balance', 'total ether balance', AMOUNT],
 ];
 
+/** The Ethereum accounts as records with named fields; undefined where their file is missing. */
+export function accountRecords():
+  | { readonly kind: string; readonly data: Record<string, unknown>; readonly reject: boolean }[]
+  | undefined {
+  if (!existsSync(ACCOUNTS)) return undefined;
+  const { train, test } = accounts(0);
+  return [...train.examples, ...test.examples].map(({ source, reject }) => ({
+    ...{ kind: 'account', reject },
+    data: Object.fromEntries(COLUMNS.map(([name], i) => [name, source[i]])),
+  }));
+}
+
 /** One fifth of the rows is held out: part `fold`, 0 … 4. The bins follow from the others alone. */
 export function loadData(fold = 0): DataSet {
   return existsSync(ACCOUNTS) ? accounts(fold) : origins(fold);

@@ -4,6 +4,7 @@ import { assess } from './assessment.ts';
 import { type Budget, type Failure, failureText } from './budget.ts';
 import { logit } from './calibration.ts';
 import { cannotJudgeText } from './features/fields.ts';
+import { askPanels, type ForestPanel } from './forest-panel.ts';
 import type { Jury } from './jury.ts';
 import type { Model } from './model.ts';
 import { modelKeyOf } from './model-source.ts';
@@ -11,6 +12,7 @@ import type { ModuleSet, NamedVerdict } from './modules.ts';
 import { VERDICT_NAMES, type Verdict } from './opinion.ts';
 import { type Policy, thresholdsIn } from './policy.ts';
 import { type Contribution, exactContributions, replacedContributions, type Subject } from './reasons/contributions.ts';
+import type { ForestReasons } from './reasons/forests.ts';
 import { Basis, type Grounds, groundsOf, type Score } from './reasons/grounds.ts';
 import { type Data, plainName } from './reasons/leaves.ts';
 import type { ReasonCard, Wording } from './reasons/reason-card.ts';
@@ -48,6 +50,8 @@ export interface Explanation {
   readonly thresholds: Thresholds;
   /** The models for this kind. `p` is null where a model gave no number. */
   readonly models: readonly { readonly name: string; readonly sha256: string; readonly p: number | null }[];
+  /** The rarity of the record by each member's forest. Absent if no forest has judged it. */
+  readonly forests?: ForestReasons;
   /** The rules that fired, and the modules that approved or rejected. */
   readonly modules: readonly NamedVerdict[];
   /** Up to three, the strongest first. */
@@ -69,6 +73,7 @@ export interface Judges {
   readonly policy: Policy;
   readonly jury: Jury;
   readonly modules: ModuleSet;
+  readonly panels?: ReadonlyMap<string, ForestPanel>;
 }
 
 /** Finds a model by its key; undefined if it is not kept. */
@@ -76,23 +81,31 @@ export type ModelFinder = (key: string) => Promise<Model | undefined>;
 
 /** Judges the record now, and explains that verdict. Throws `MODEL_LATE`. */
 export async function judgeAndExplain(judges: Judges, explained: Explained, budget: Budget): Promise<Explanation> {
-  const { policy, jury, modules } = judges;
+  const { policy, jury, modules, panels = new Map<string, ForestPanel>() } = judges;
   const { item } = explained;
   const failures = new Set<string>();
   const onFailure = (failure: Failure): void =>
     void failures.add(`${failure.source} ${failureText(failure, budget.limitMs)}.`);
   const own = { ...budget, onFailure };
-  const [assessment, sums] = await Promise.all([jury.assess([item], own), modules.ask([item], own)]);
+  const [assessment, sums, forests] = await Promise.all([
+    jury.assess([item], own),
+    modules.ask([item], own),
+    askPanels(panels, [item], own),
+  ]);
   if (assessment === null || sums === null) throw busy();
   const thresholds = thresholdsIn(policy.thresholds, item.kind);
-  const opinion = voteOn({ assessment, sums }, policy.confidenceThreshold, () => thresholds);
-  const basis = new Basis(policy, { assessment, sums }, undefined);
+  const opinion = voteOn({ assessment, sums, forests }, policy.confidenceThreshold, () => thresholds);
+  const basis = new Basis(policy, { assessment, sums, forests }, undefined);
   const verdict = VERDICT_NAMES[opinion.verdicts[0] as Verdict];
   const grounds = groundsOf(policy, item.kind, { verdict, p: basis.pAt(0), details: basis.detailsAt(0, item.kind) });
-  const find: ModelFinder = async (key) => basis.voices.find(({ model }) => modelKeyOf(model) === key)?.model;
+  const asked = [...basis.voices.map(({ model }) => model), ...(panels.get(item.kind)?.models ?? [])];
+  const find: ModelFinder = async (key) => asked.find((model) => modelKeyOf(model) === key);
   const explanation = await explain(grounds, explained, { find, budget, isFresh: true });
   return { ...explanation, notes: [...new Set([...failures, ...explanation.notes])] };
 }
+
+/** A forest has no `p`. Its copy has a checksum and its leaves are whole numbers, so it always repeats its score. */
+type Voice = Pick<Score, 'key' | 'name' | 'weight'> & Partial<Pick<Score, 'p'>>;
 
 interface Means {
   readonly find: ModelFinder;
@@ -108,11 +121,15 @@ export async function explain(grounds: Grounds, explained: Explained, means: Mea
   for (const { name, problem } of grounds.rules?.failed ?? [])
     notes.add(`The rule ${name} ${failureText({ cause: 'error', error: problem }, 0)}.`);
   if (grounds.problem !== undefined) notes.add(grounds.problem);
-  if (grounds.failed) notes.add('A model or module was late or failed on this record, so it could not be approved.');
-  const heardWeight = scores.reduce((sum, score) => sum + (score.p === null ? 0 : score.weight), 0);
+  if (grounds.failed && (grounds.forests?.problem === undefined || scores.length > 0))
+    notes.add('A model or module was late or failed on this record, so it could not be approved.');
+  const panel =
+    grounds.forests && (await import('./reasons/forests.ts')).explainForests(grounds, grounds.forests, notes);
+  const voices: readonly Voice[] = panel?.leading ?? scores;
+  const heardWeight = voices.reduce((sum, score) => sum + (score.p === null ? 0 : score.weight), 0);
   const sums = new Map<string, Contribution & Wording>();
   let isWhole = true;
-  for (const score of scores) {
+  for (const score of voices) {
     const parts = await contributionsOf(score, explained, means, notes);
     // The fields of the other models alone might name the wrong cause.
     isWhole &&= parts !== null;
@@ -127,6 +144,7 @@ export async function explain(grounds: Grounds, explained: Explained, means: Mea
   const contributions = all.filter((each) => listed.includes(each));
   return {
     ...{ verdict, p, thresholds, modules, contributions },
+    ...(panel && { forests: panel.reasons }),
     models: scores.map(({ name, sha256, p }) => ({ name, sha256, p })),
     fields: contributions.slice(0, STRONGEST_FIELDS),
     notes: [...notes],
@@ -145,7 +163,7 @@ function shown({ field, value, effect, code, text }: Contribution & Wording): Fi
 
 /** The contributions of one model, with the wording of its card. Null if they cannot be known; `notes` then says why. */
 async function contributionsOf(
-  { key, name, p, weight }: Score,
+  { key, name, p, weight }: Voice,
   explained: Explained,
   { find, budget, isFresh = false }: Means,
   notes: Set<string>,
@@ -166,9 +184,9 @@ async function contributionsOf(
     return [];
   }
   if (model === undefined) return unknown(`The fields are unknown, because no copy of the model ${name} is kept.`);
-  const now = isFresh ? p : (await assess(model, [item], budget))?.p[0];
+  const now = isFresh && p !== undefined ? p : (await assess(model, [item], budget))?.p[0];
   if (now === undefined) throw busy();
-  if (!(Math.abs(logit(now) - logit(p)) <= MAX_SCORE_CHANGE))
+  if (p !== undefined && !(Math.abs(logit(now) - logit(p)) <= MAX_SCORE_CHANGE))
     return unknown(`The fields are unknown, because the model ${name} does not repeat the score of the vote.`);
   const parts = await measure(model, explained, now, budget, notes);
   if (parts === null) return unknown('The models are too slow to try each field.');

@@ -24,7 +24,7 @@ export interface OpenModelOptions extends Omit<OnnxModelOptions, 'pool'> {
 }
 
 /**
- * Opens a model's file. Files of LightGBM and XGBoost are known by their content. The "type" in another `.json` file is `simple`
+ * Opens a model's file. Files of LightGBM and XGBoost, and forests, are known by their content. The "type" in another `.json` file is `simple`
  * (default), `neural` or `llm`. Any other file is ONNX. Throws `MODEL_TYPE`, and the errors of the model.
  */
 export async function openModel(path: string, { pool, ...options }: OpenModelOptions = {}): Promise<FileModel> {
@@ -44,6 +44,6 @@ export async function openModel(path: string, { pool, ...options }: OpenModelOpt
       throw new PqError(error.code, `${file}: ${error.message}`, error.data, error);
     });
   }
-  const message = `${file} holds a model of type ${JSON.stringify(type)}: there are "simple", "neural" and "llm".`;
+  const message = `${file} holds a model of type ${JSON.stringify(type)}: there are "simple", "neural" and "llm". A forest must begin with its type.`;
   throw new PqError('MODEL_TYPE', message, { file, type });
 }

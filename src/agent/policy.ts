@@ -1,6 +1,7 @@
-/** A policy is all that an operator has chosen to judge by: models with their cards, thresholds, modules, rules, lists and windows. Votes carry its id. */
+/** A policy is all that an operator has chosen to judge by: models with their cards, thresholds, modules, rules, lists, windows and forests. Votes carry its id. */
 import { createHash } from 'node:crypto';
 import type { AgentConfig } from './config.ts';
+import type { PolicyForests } from './forest-panel.ts';
 import type { Model } from './model.ts';
 import { hashOfJson, modelKeyOf } from './model-source.ts';
 import type { PolicyModule } from './modules.ts';
@@ -37,6 +38,8 @@ export interface Policy {
   readonly confidenceThreshold: number;
   /** Absent if there are none. */
   readonly windows?: readonly WindowSet[];
+  /** Absent if there are none. */
+  readonly forests?: readonly PolicyForests[];
 }
 
 export function policyOf(
@@ -45,6 +48,7 @@ export function policyOf(
   config: AgentConfig,
   windows: readonly WindowSet[],
   { rules, lists }: Rulebook,
+  forests: readonly PolicyForests[] = [],
 ): Policy {
   const modules = added.filter(({ kinds }) => kinds?.length !== 0);
   const { thresholds = {}, confidenceThreshold } = config;
@@ -65,9 +69,12 @@ export function policyOf(
     confidenceThreshold,
     ...windows.toSorted((a, b) => (a.kind < b.kind ? -1 : 1)),
     ...(rules.length === 0 ? [] : [rules.toSorted(byName), lists.toSorted(byName)]),
+    ...forests.toSorted((a, b) => (a.kind < b.kind ? -1 : 1)),
   ];
   const id =
-    models.length + modules.length + rules.length + windows.length === 0 ? NO_ID : hashOfJson('sha3-256', covered);
+    models.length + modules.length + rules.length + windows.length + forests.length === 0
+      ? NO_ID
+      : hashOfJson('sha3-256', covered);
   return {
     id,
     filesId: filesIdOf(own),
@@ -77,6 +84,7 @@ export function policyOf(
     confidenceThreshold,
     ...(windows.length > 0 && { windows }),
     ...(rules.length > 0 && { rules, lists }),
+    ...(forests.length > 0 && { forests }),
   };
 }
 

@@ -22,6 +22,9 @@ const MIN_LOGIT_DISTANCE = 0.25;
 /** The threshold that gives the verdicts of {@link verdictBy} on the results of {@link scaledToVote}. */
 export const SCALED_THRESHOLD = sigmoid((POOLED_MARGIN - 0.5) / STEPS_PER_LOGIT);
 
+/** The highest result of {@link scaledToVote} that does not reject. */
+export const HIGHEST_ABSTENTION = sigmoid((POOLED_MARGIN - 1) / STEPS_PER_LOGIT);
+
 /** NaN abstains. */
 export function verdictBy(p: number, { approveBelow, rejectAbove }: Thresholds): Verdict {
   if (p > rejectAbove) return VERDICT.REJECT;

@@ -1,8 +1,9 @@
-/** The trees of LightGBM or XGBoost as a judge of proposals, from the library's own file. They run in the pool. */
+/** The trees of LightGBM or XGBoost, or a member's forest, as a judge of proposals. Those of a file run in the pool. */
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isPqError, PqError } from '../errors.ts';
+import { decodeText } from '../text.ts';
 import type { Budget } from './budget.ts';
 import { calibrate } from './calibration.ts';
 import { exampleOr } from './example-file.ts';
@@ -21,6 +22,7 @@ import { startSharedPool } from './processes/shared-pool.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
 import { type ReasonCard, reasonCardOf, requireWorded } from './reasons/reason-card.ts';
 import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
+import { formOf } from './trees/forms.ts';
 import type { TrainedTrees } from './trees/trained.ts';
 import { readTrees } from './trees/tree-file.ts';
 import { treePlanOf } from './trees/tree-plan.ts';
@@ -31,14 +33,14 @@ export type TreeModelOptions = Omit<OnnxModelOptions, 'allowOperators'>;
 
 interface TreeFile {
   readonly name: string;
-  readonly file: string;
+  readonly file: ModelSource['file'];
   readonly hash: string;
 }
 
 /** Nodes whose contributions are computed in one turn of the event loop. That takes about a millisecond. */
 const NODES_PER_TURN = 2048;
 
-/** A binary classifier of LightGBM (`model.txt`) or XGBoost (`model.json`, `model.ubj`). It needs no card. */
+/** A binary classifier of LightGBM (`model.txt`) or XGBoost (`model.json`, `model.ubj`), or a forest. It needs no card. */
 export class TreeModel implements Model {
   readonly name: string;
   readonly kind: string;
@@ -49,7 +51,7 @@ export class TreeModel implements Model {
   readonly source: ModelSource;
   /** @internal */
   readonly reasonCard: ReasonCard;
-  readonly library: 'LightGBM' | 'XGBoost';
+  readonly library: 'LightGBM' | 'XGBoost' | 'forest';
   /** The number of trees that count. */
   readonly trees: number;
   /** Its features in the order of training. */
@@ -60,20 +62,25 @@ export class TreeModel implements Model {
   readonly card: FoundCard | null;
   /** @internal */
   readonly plan: TreePlan;
-  /** @internal */
-  readonly pool: ModelPool;
+  /** Undefined if it runs in this process. @internal */
+  readonly pool: ModelPool | undefined;
   readonly #key: string;
   readonly #scorer: TreeScorer;
   readonly #reader: FieldReader;
 
-  private constructor({ name, file, hash }: TreeFile, trained: TrainedTrees, found: FoundCard | null, pool: ModelPool) {
+  private constructor(
+    { name, file, hash }: TreeFile,
+    trained: TrainedTrees,
+    found: FoundCard | null,
+    pool?: ModelPool,
+  ) {
     const card: Card = found?.card ?? { facts: {} };
     this.name = name;
-    this.kind = card.kind ?? ANY_KIND;
+    this.kind = card.kind ?? trained.kind ?? ANY_KIND;
     this.sha256 = hash;
     this.brier = brierOfCard(card);
     this.thresholds = thresholdsOfFile(card.facts);
-    this.source = { file: resolve(file), card: found?.card };
+    this.source = { file, card: found?.card };
     this.reasonCard = reasonCardOf(card.facts);
     this.library = trained.library;
     this.trees = trained.ensemble.roots.length;
@@ -103,23 +110,32 @@ export class TreeModel implements Model {
 
   /**
    * Reads a file, and its card if it has one. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`, `MODEL_TREES_DAMAGED`, `MODEL_TREES_UNSUPPORTED`,
-   * `MODEL_NO_CARD`, `MODEL_CARD`, `MODEL_FEATURE`, `MODEL_HASH`.
+   * `MODEL_NO_CARD`, `MODEL_CARD`, `MODEL_FEATURE`, `MODEL_HASH`, `FOREST_INVALID`.
    */
   static async open(path: string, options: TreeModelOptions = {}): Promise<TreeModel> {
     const file = exampleOr(path);
     const bytes = await readBounded(file, MAX_TREE_FILE_BYTES);
-    const [trained, hash] = [readTrees(bytes, file), sha256(bytes)];
+    const trained =
+      formOf(bytes) === 'forest'
+        ? (await import('./forest/format.ts')).readForest(decodeText(bytes, file)).trained
+        : readTrees(bytes, file);
+    const hash = sha256(bytes);
     const found = options.card ? { card: options.card, source: 'given' } : await cardBeside(file);
     requireHash(found?.card, hash, file);
     const pool = options.pool ?? (await startSharedPool());
     try {
-      const model = new TreeModel({ name: options.name ?? path, file, hash }, trained, found, pool);
+      const model = new TreeModel({ name: options.name ?? path, file: resolve(file), hash }, trained, found, pool);
       await pool.load(model.#key, new Uint8Array(0), model.plan);
       return model;
     } catch (error) {
       if (!isPqError(error)) throw error;
       throw new PqError(error.code, `${found?.source ?? `${file}.json`}: ${error.message}`, error.data, error);
     }
+  }
+
+  /** A forest that has no file. Its size is bounded, so it runs in this process. `bytes`: the content of its copy. @internal */
+  static ofForest(name: string, bytes: Uint8Array, trained: TrainedTrees): TreeModel {
+    return new TreeModel({ name, file: () => bytes, hash: sha256(bytes) }, trained, null);
   }
 
   /** @internal */
@@ -141,12 +157,18 @@ export class TreeModel implements Model {
 
   /** See {@link Model}. Throws `MODEL_CHILD`. */
   score(items: readonly ProposalData[], deadlineMs: number, owner?: number): Promise<Float64Array | null> {
-    return this.#reader.score(items, (rows) => this.pool.score(this.#key, rows, deadlineMs, owner));
+    return this.#reader.score(
+      items,
+      async (rows) => this.pool?.score(this.#key, rows, deadlineMs, owner) ?? this.#scorer.score(rows),
+    );
   }
 
   /** @internal */
   scoreInBudget(items: readonly ProposalData[], budget: Budget): Promise<Float64Array | null> {
-    return this.#reader.score(items, (rows) => this.pool.scoreEach(this.#key, rows, budget));
+    return this.#reader.score(
+      items,
+      async (rows) => this.pool?.scoreEach(this.#key, rows, budget) ?? this.#scorer.score(rows),
+    );
   }
 
   /** The log-odds of each item before the calibration, or NaN. It runs in this process. @internal */
@@ -188,7 +210,7 @@ export class TreeModel implements Model {
   }
 
   expectedMs(waiting: ReadonlyMap<number, number>, owner: number): number {
-    return this.pool.expectedMs(this.#key, waiting, owner);
+    return this.pool?.expectedMs(this.#key, waiting, owner) ?? 0;
   }
 
   problem(): string | null {

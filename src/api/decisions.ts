@@ -162,12 +162,18 @@ export class DecisionsService {
   ): Promise<MessageInitShape<typeof StatusResponseSchema>> {
     const service = this.#service();
     const { problem, commit, certified, ...status } = service.networkStatus();
+    const whole = votes && readsAll(caller) ? service.status() : undefined;
     return {
       ...status,
       problem: problem ?? '',
       commit: BigInt(commit),
       certified: BigInt(certified),
-      votes: votes && readsAll(caller) ? service.status().memberVotes.map(memberVotesOf) : [],
+      votes: whole?.memberVotes.map(memberVotesOf) ?? [],
+      forests: (whole?.forests ?? []).map((each) => ({
+        ...each,
+        judged: BigInt(each.judged),
+        stoppedAlone: BigInt(each.stoppedAlone),
+      })),
       pooledKinds: Object.keys(service.rules).filter(
         (kind) => service.rules[kind] === 'pooled' && hasKind(caller, kind),
       ),
@@ -218,6 +224,7 @@ export class DecisionsService {
       notes,
       period,
       windows,
+      forests,
       unrecorded = false,
     } = await this.#service().reasons.explain(id, visibility);
     const shown = (note: string): string => withoutFolders(note, { models: models.map(({ name }) => name) });
@@ -226,6 +233,7 @@ export class DecisionsService {
       unrecorded,
       contributions: [...contributions],
       ...(windows && { windows: windowMessagesOf(windows) }),
+      ...(forests && { forests: { ...forests, members: [...forests.members] } }),
       ...(period && { policy: policyMessageOf(period) }),
       ...(vote !== null && { vote: VERDICTS[vote] }),
       ...(p !== null && { p }),

@@ -228,6 +228,27 @@ export interface NotSigning {
   readonly reason: NotSigningReason;
 }
 
+/** One member's forest at this validator. The counts go on when the member sends a new forest. */
+export interface ForestStatus {
+  readonly kind: string;
+  /** Empty for this validator while it is no member. */
+  readonly member: string;
+  readonly isOwn: boolean;
+  /** The forest's hash, and the time since it was trained here or received. Both are absent if no forest of this member is in use. */
+  readonly sha256?: string;
+  readonly ageMs?: number;
+  readonly judged: number;
+  /** Records that the forests would have approved without this one. */
+  readonly stoppedAlone: number;
+  /** The number of the newest records that the guard looks at, and those of them that only this peer's forest would reject. */
+  readonly recent: number;
+  readonly rejectedAlone: number;
+  /** True while the guard turns these rejections into abstentions. */
+  readonly isGuarded: boolean;
+  /** True if the member's newest forest is refused. `modelProblems` says why. */
+  readonly isRefused: boolean;
+}
+
 /** A model that scores records after the vote. Brier scores are null before the first label. */
 export interface ShadowStatus {
   readonly name: string;
@@ -277,6 +298,8 @@ export interface NodeStatus {
   readonly modelProblems: readonly string[];
   /** The shadow models, each with the Brier score of the best voting model of its kind. Absent if there is none. */
   readonly shadows?: readonly ShadowStatus[];
+  /** One entry for each member and kind. Absent without the setting `forests`. */
+  readonly forests?: readonly ForestStatus[];
   /** This node's place in the current committee; null while it has none. */
   readonly validator: number | null;
   readonly validators: number;

@@ -143,7 +143,9 @@ export class LocalNode implements OwnNode {
 
   addTrainingData(record: TrainingData | FeedbackRecord<JsonRecord>): boolean {
     const { kind, data } = record.input;
-    return this.#service.learning.teach({ kind, data, reject: shouldReject(record) }) > 0;
+    const item = { kind, data, reject: shouldReject(record) };
+    const isForForests = this.#service.forests?.teach(item) === true;
+    return this.#service.learning.teach(item) > 0 || isForForests;
   }
 
   async report(id: string, label: Label, { publish = false, proposed }: ReportOptions = {}): Promise<Reported> {

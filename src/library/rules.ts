@@ -56,12 +56,13 @@ export function ruleWarnings(
     models,
   }: Pick<Policy, 'rules' | 'modules'> & { readonly models: readonly { readonly kind: string }[] },
   review: Settings['review'] = {},
+  forests: Settings['forests'] = {},
 ): string[] {
   return [...Map.groupBy(rules, ({ kind }) => kind)].flatMap(([kind, own]) => {
     const first = (verdict: PolicyRule['verdict']): string | undefined =>
       own.find((rule) => rule.verdict === verdict)?.name;
     const [approving, reviewing] = [first('approve'), first('review')];
-    const hasModel = judgesOf(models, kind).length > 0;
+    const hasModel = judgesOf(models, kind).length > 0 || Object.hasOwn(forests, kind);
     const stopsOthers = own.some(({ when, verdict }) => when === OTHERWISE && verdict !== 'approve');
     return [
       reviewing !== undefined &&

@@ -34,6 +34,13 @@ export interface Setting {
 /** Less than the time for which the other validators wait for a leader's block. Milliseconds. */
 const MAX_ROUND_DELAY_MS = 200;
 
+/** The longest time between two trainings of a forest: a year. Milliseconds. */
+const MAX_EVERY_MS = 365 * 86_400_000;
+
+const recordKind = read.scalar('a kind of records, such as loan', (kind) =>
+  RECORD_KIND_NAME.test(kind) && kind !== RULING_KIND && kind !== LABELS_KIND ? kind : undefined,
+);
+
 export const SETTINGS = {
   listen: {
     what: 'address for other validators, and for clients if they have none of their own',
@@ -175,16 +182,31 @@ export const SETTINGS = {
         within: read.duration(1000, MAX_WITHIN_MS),
         limit: read.whole(1, MAX_CASES),
       }),
-      read.scalar('a kind of records, such as loan', (kind) =>
-        RECORD_KIND_NAME.test(kind) && kind !== RULING_KIND && kind !== LABELS_KIND ? kind : undefined,
-      ),
+      recordKind,
     ),
   },
 
   learn: {
-    what: 'table of labelled records to learn from; the gradients that it sends can reveal them: see privacy (docs/learning.md)',
+    what: 'table of labelled records to learn from; the gradients and forests that it sends can reveal them: see privacy (docs/learning.md)',
     example: 'labels.csv',
     read: read.text,
+  },
+  forests: {
+    what: 'kinds for which members exchange the trees that they learn; the example shows the defaults (docs/forests.md)',
+    example: '{loan: {falseAlarms: 1, reviews: 5, alone: review, ignore: [], without: [], every: 1h}}',
+    read: read.mapOf(
+      read.fieldsOf({
+        falseAlarms: read.decimal({ above: 0, below: 50 }),
+        reviews: read.scalar('a number from 0 to 49', (text) =>
+          /^[0-4]?\d(?:\.\d+)?$/.test(text) && Number(text) <= 49 ? Number(text) : undefined,
+        ),
+        alone: read.oneOf(['review', 'reject']),
+        ignore: read.listOf(read.text),
+        without: read.listOf(read.text),
+        every: read.duration(1000, MAX_EVERY_MS),
+      }),
+      recordKind,
+    ),
   },
   privacy: {
     what: 'differential privacy for the gradients that this validator sends; default: none (docs/learning.md)',

@@ -57,6 +57,8 @@ export interface TestNetworkOptions {
   readonly lists?: SettingOptions['lists'];
   /** The setting `windows` of every validator: a file for each kind. */
   readonly windows?: SettingOptions['windows'];
+  /** The setting `forests` of every validator. Give each its records with `node(index).addTrainingData`. */
+  readonly forests?: SettingOptions['forests'];
   /** Gives each validator an API, for tests of programs that use `connect` or HTTP: see `urls`. Default: false. */
   readonly api?: boolean;
   /** Default: warnings and errors on stderr. */
@@ -200,6 +202,7 @@ export class TestNetwork implements Decisions {
       ...(this.#options.rules && { rules: this.#options.rules }),
       ...(this.#options.lists && { lists: this.#options.lists }),
       ...(this.#options.windows && { windows: this.#options.windows }),
+      ...(this.#options.forests && { forests: this.#options.forests }),
       peers: this.#nodes.flatMap((other) => (other === null ? [] : [other.address])),
       ...(this.#options.api === true && { api: this.#ports[index] ?? 0 }),
       log,
@@ -215,7 +218,8 @@ export class TestNetwork implements Decisions {
     if (this.#options.agent !== undefined) return this.#options.agent(index);
     const agent = new Agent();
     const isRuled = ({ kind }: ProposalData): boolean =>
-      agent.policy.rules?.some((rule) => rule.kind === kind && rule.verdict === 'approve') === true;
+      agent.policy.rules?.some((rule) => rule.kind === kind && rule.verdict === 'approve') === true ||
+      Object.hasOwn(this.#options.forests ?? {}, kind);
     const { judge = (record) => (isRuled(record) ? 'abstain' : 'approve') } = this.#options;
     agent.addModule('judge', async (record) => {
       try {

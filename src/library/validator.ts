@@ -25,6 +25,7 @@ import { requireEndpoint } from '../qzmq/endpoint.ts';
 import { decodeText } from '../text.ts';
 import type { Agent } from './agent.ts';
 import { approvals } from './approvals.ts';
+import { checkForests } from './forest-settings.ts';
 import { openReviews } from './review-models.ts';
 import { openRules, rulesText, ruleWarnings } from './rules.ts';
 import { historyOf, picked, requireLoopbackSettings, type Settings } from './settings.ts';
@@ -67,6 +68,8 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
   try {
     if (isDevnetSeed(seed)) requireLoopbackSettings(settings);
     const history = historyOf(settings);
+    for (const message of checkForests(settings, genesis.application.decide))
+      log({ level: 'warn', code: 'FOREST_NO_REVIEW', message });
     await takeClients(home);
     const access = new Access({ ...accessOptionsOf(home, settings, config.apiToken), log });
     closers.unshift(() => access.close());
@@ -92,7 +95,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
       ...{ home, genesis, identity, joining, history, agent, access, review, log },
       listen: settings.listen === undefined ? FREE_LOOPBACK_PORT : requireEndpoint(settings.listen),
       ...(settings.clientListen !== undefined && { clientListen: requireEndpoint(settings.clientListen) }),
-      ...picked(settings, 'advertise', 'peers'),
+      ...picked(settings, 'advertise', 'peers', 'forests'),
       ...(settings.epochs !== undefined && { epochs: readEpochs(settings.epochs) }),
       ...(settings.checkpoint !== undefined && { checkpoint: readCheckpoint(settings.checkpoint) }),
       local: { ...(settings.roundDelay !== undefined && { minRoundDelayMs: settings.roundDelay }) },
@@ -202,6 +205,6 @@ async function prepareRules({ genesis, settings, agent, log }: ValidatorConfig):
   agent.useRules(rulebook);
   if (rulebook.rules.length > 0)
     log({ level: 'info', code: 'RULES', message: `This validator has ${rulesText(rulebook)}.` });
-  for (const message of [...notes, ...ruleWarnings(agent.policy, settings.review)])
+  for (const message of [...notes, ...ruleWarnings(agent.policy, settings.review, settings.forests)])
     log({ level: 'warn', code: 'RULES_DOUBTFUL', message });
 }

@@ -32,6 +32,7 @@ export interface HomePaths {
   /** The policies that the validator has voted by, and the log of its opinions. */
   readonly policies: string;
   readonly windows: string;
+  readonly forests: string;
   /** The last-signed record. Losing it means that this validator may not sign any more. */
   readonly record: string;
   /** Marks a home whose keys have never signed. A copy of the keys alone lacks it, and must not sign. */
@@ -53,6 +54,7 @@ export function homePaths(home: string): HomePaths {
     archive: join(data, 'archive'),
     policies: join(data, 'policies'),
     windows: join(data, 'windows'),
+    forests: join(data, 'forests'),
     record: join(data, 'last-signed'),
     neverSigned: join(data, 'never-signed'),
     diskCheck: join(data, 'disk-check'),

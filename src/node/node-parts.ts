@@ -14,6 +14,7 @@ import type { Store } from '../store/store.ts';
 import type { Audit } from './audit-log.ts';
 import type { Clock } from './clock.ts';
 import type { NodeApplication } from './drive/application.ts';
+import type { ForestHost, Forests } from './forests/forests.ts';
 import type { HistoryOptions } from './history/history.ts';
 import type { SnapshotStore } from './history/snapshots.ts';
 import type { LearningOptions } from './learning/learner.ts';
@@ -45,7 +46,7 @@ export interface NodeParts {
     | ('opine' | 'ruleFor' | 'unjudged' | 'modelId' | 'config' | 'stats' | 'onProblem' | 'close')
     | ('isIdle' | 'shareModel' | 'noteLabel')
   > &
-    Partial<Pick<Agent, 'onPolicy' | 'models' | 'canScore'>>;
+    Partial<Pick<Agent, 'onPolicy' | 'models' | 'canScore' | 'forestReaders'>>;
   readonly application: NodeApplication;
   readonly local: Partial<LocalParameters>;
   readonly snapshots: SnapshotStore;
@@ -55,6 +56,8 @@ export interface NodeParts {
   readonly history: HistoryOptions;
   /** `sets` is asked at the start, and whenever the policy changes. Default: no windows. */
   readonly windows?: { readonly sets: () => readonly WindowSet[]; readonly open: () => Promise<WindowDatabase> };
+  /** Default: the node neither trains nor fetches forests. */
+  readonly forests?: ((host: ForestHost) => Forests) | undefined;
   /** Without it, the node gives no reasons. */
   readonly policies?: Pick<PolicyParts, 'agent' | 'disk' | 'models'>;
   /** Encoded closing certificates that lead to a later committee than the store knows. */

@@ -34,9 +34,13 @@ export async function freePorts(count) {
 
 /**
  * Starts one member for each model of the kind `loan`, and waits until reviews have begun. `models`: by the member's name. `genesis`: more
- * options for `pq genesis create`. `program`: the `pq` of the validators.
+ * options for `pq genesis create`. `program`: the `pq` of the validators. `configOf` gives the lines of a member's config.yaml that
+ * take the place of its model, and `programOf` its `pq`.
  */
-export async function startMembers(models, { review = '{}', genesis = [], program = mainFile() } = {}) {
+export async function startMembers(
+  models,
+  { review = '{}', genesis = [], program = mainFile(), configOf, programOf = (_name) => program } = {},
+) {
   const folder = temporaryDirectory();
   vi.stubEnv('PQ_PASSWORD', 'correct horse');
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -45,10 +49,10 @@ export async function startMembers(models, { review = '{}', genesis = [], progra
   const apiOf = (name) => `http://127.0.0.1:${ports[names.length + names.indexOf(name)]}`;
   const pq = (words) => runPq(folder, words);
   const made = names.map(async (name, i) => {
-    await runPq(folder, `init --home ${name} --name ${name} --address 127.0.0.1:${ports[i]}`, program);
+    await runPq(folder, `init --home ${name} --name ${name} --address 127.0.0.1:${ports[i]}`, programOf(name));
     const model = join(folder, `${name}.json`);
     writeFileSync(model, JSON.stringify({ kind: 'loan', ...models[name] }));
-    const config = `api: ${new URL(apiOf(name)).host}\nmodels: [${model}]\nreview: {loan: ${review}}\n`;
+    const config = `api: ${new URL(apiOf(name)).host}\n${configOf?.(name, folder) ?? `models: [${model}]`}\nreview: {loan: ${review}}\n`;
     writeFileSync(join(folder, name, 'config.yaml'), config);
   });
   await Promise.all(made);
@@ -61,7 +65,7 @@ export async function startMembers(models, { review = '{}', genesis = [], progra
     table: (file) => rowsOf(readFileSync(join(folder, file))),
     client: (name) => connect(apiOf(name)),
     stop: (name, signal?) => running.get(name).stop(signal),
-    start(name, home = name, own = program) {
+    start(name, home = name, own = programOf(name)) {
       const node = new Running(['start', '--home', home, '--genesis', 'genesis.json'], folder, own);
       onTestFinished(() => node.stop('SIGKILL'));
       running.set(name, node);

@@ -3,6 +3,7 @@
  * reference that they are measured against. Nothing here runs while a vote waits, except {@link Basis.detailsAt}.
  */
 import { NOT_ASKED, type Voice } from '../assessment.ts';
+import type { ForestFacts, PolicyForests } from '../forest-panel.ts';
 import { modelKeyOf } from '../model-source.ts';
 import { isAsked, type NamedVerdict, shownVerdict } from '../modules.ts';
 import { modelsFor, type Policy, thresholdsIn } from '../policy.ts';
@@ -39,6 +40,7 @@ export interface Details {
   readonly problem?: string;
   /** The values of the policy's windows for the kind, in their order. */
   readonly windows?: readonly WindowValue[];
+  readonly forests?: ForestFacts;
 }
 
 /** The facts of one vote on one record. */
@@ -52,6 +54,7 @@ export interface Grounds {
   readonly failed: boolean;
   readonly problem?: string | undefined;
   readonly rules?: RuleOutcome | undefined;
+  readonly forests?: (PolicyForests & ForestFacts) | undefined;
 }
 
 /** The policy and the answers behind an opinion on a list of proposals. */
@@ -84,7 +87,8 @@ export class Basis {
     const voices = this.voices.filter(({ p }) => p[place] !== NOT_ASKED);
     const isPlain = voices.length < 2 && (voices[0] ? modelKeyOf(voices[0].model) : '') === this.#onlyModelFor(kind);
     const hasFailed = this.#failed?.[place] === 1;
-    if (isPlain && fired.length === 0 && rules === undefined && !hasFailed) return undefined;
+    const forests = this.#answers.forests?.[place]?.facts;
+    if (isPlain && fired.length === 0 && rules === undefined && !hasFailed) return forests && { forests };
     const scoreOf = ({ model, p, weight }: Voice): NonNullable<Details['scores']>[number] => {
       const key = modelKeyOf(model);
       const isOwn = this.policy.models.some((each) => each.key === key);
@@ -94,6 +98,7 @@ export class Basis {
       ...(!isPlain && { scores: voices.map(scoreOf), thresholds: assessment.thresholds?.[place] }),
       ...(fired.length > 0 && { modules: fired }),
       ...(rules && { rules }),
+      ...(forests && { forests }),
       ...(hasFailed && { failed: true, ...(problem && { problem }) }),
     };
   }
@@ -150,6 +155,7 @@ export function groundsOf(
         ...(reason && { reason }),
       };
     });
+  const panel = policy.forests?.find((each) => each.kind === kind);
   const modules = [...fired, ...fixed, ...(details.modules ?? [])];
   return {
     verdict,
@@ -159,6 +165,7 @@ export function groundsOf(
     modules,
     failed: details.failed === true,
     problem: details.problem,
+    ...(panel && details.forests && { forests: { ...panel, ...details.forests } }),
     ...(rules && { rules }),
   };
 }

@@ -1,4 +1,4 @@
-/** Recognises the files of LightGBM and XGBoost by their content, because both libraries save under any name. */
+/** Recognises the files of LightGBM and XGBoost by their content, because both libraries save under any name. A forest begins with its type. */
 import { open, stat } from 'node:fs/promises';
 
 const HEAD_BYTES = 1024;
@@ -8,6 +8,7 @@ const FORMS = {
   lightgbm: /^tree\r?\nversion=/,
   xgboost: /^\s*\{\s*(?:"version"\s*:\s*\[[^\]]*\]\s*,\s*)?"learner"\s*:\s*\{/,
   ubjson: /^\{[LlIiU].learner\{/s,
+  forest: /^\s*\{\s*"type"\s*:\s*"forest"/,
   dump: /^\s*(?:\{\s*"name"\s*:\s*"tree"\s*,\s*"version"|\[\s*\{\s*"nodeid"|booster\[0\])/,
   pickle: /^\x80[^\w\s]\x95|^binf/,
 } as const;

@@ -13,7 +13,9 @@ export interface TrainedColumn {
 }
 
 export interface TrainedTrees {
-  readonly library: 'LightGBM' | 'XGBoost';
+  readonly library: 'LightGBM' | 'XGBoost' | 'forest';
+  /** Only a forest names the kind of its records. */
+  readonly kind?: string;
   readonly ensemble: Ensemble;
   readonly columns: readonly TrainedColumn[];
   /** Facts for people, such as the number of trees that count. */

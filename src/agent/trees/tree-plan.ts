@@ -14,7 +14,7 @@ export function treePlanOf(trained: TrainedTrees, card: Card): TreePlan {
   return {
     ensemble: trained.ensemble,
     columns: columnsOf(trained, card),
-    takesUnknown: trained.library === 'LightGBM',
+    takesUnknown: trained.library !== 'XGBoost',
     sign: signOf(card),
     calibration: card.calibration ?? { method: 'none' },
   };

@@ -22,7 +22,7 @@ export interface TreeColumn {
 export interface TreePlan {
   readonly ensemble: Ensemble;
   readonly columns: readonly TreeColumn[];
-  /** LightGBM takes an unknown category as missing. XGBoost refuses it. */
+  /** LightGBM and forests take an unknown category as missing. XGBoost refuses it. */
   readonly takesUnknown: boolean;
   /** −1 if class 0 means "reject". */
   readonly sign: 1 | -1;

@@ -9,7 +9,7 @@ import type { WindowSet } from './window-set.ts';
 export function requireWindows(
   before: readonly WindowSet[],
   after: readonly WindowSet[],
-  models: readonly Model[],
+  models: readonly Pick<Model, 'name' | 'kind' | 'reader'>[],
   rulebook: Rulebook,
 ): void {
   const readers = [

@@ -21,7 +21,7 @@ import { curveSvg } from '../learning/curve-svg.ts';
 import { Evaluation } from '../learning/evaluation.ts';
 import { type FileOptions, type FileTask, readTask } from '../learning/labelled-file.ts';
 import { LearningRun } from '../learning/learning-run.ts';
-import { DEFAULT_ROUNDS, memberOptions } from '../learning/task.ts';
+import { DEFAULT_ROUNDS, type LearningTask, memberOptions } from '../learning/task.ts';
 import { addBudgetOptions } from '../model/budget-options.ts';
 import { collect, integer } from '../options.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table/options.ts';
@@ -34,6 +34,7 @@ interface LearnOptions extends Omit<FileOptions, 'rounds' | 'privacy'>, AlarmBud
   readonly rounds?: number;
   readonly epsilon?: number;
   readonly firstPort?: number;
+  readonly forests?: boolean;
   readonly svg?: string;
   readonly json?: string;
   readonly out?: string;
@@ -70,6 +71,7 @@ export function addLearnCommand(program: Command): void {
       (text) => parsePrivacy({ epsilon: Number(text) }).epsilon,
     )
     .option(...firstPortOption('the members take this port and the next ones; default: any free ports'))
+    .option('--forests', 'compare own trees, forests and the shared model on the table, without a network')
     .option('--svg <file>', 'write the learning curve as a picture')
     .option('--out <file>', 'write the learned model, for pq model and for genesis documents (.json)')
     .option('--json <file>', 'write the figures as JSON')
@@ -91,13 +93,26 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
     const message = `${plural(members, 'member')} can learn with ${tolerated} that lie, not with ${liars}: give more --members, or fewer --liars.`;
     throw new UsageError('USAGE_LIARS', message, { members, liars, tolerated });
   }
+  if (options.forests === true && (out ?? svg ?? epsilon) !== undefined) {
+    const message =
+      '--forests only compares the ways to learn, and forests have no differential privacy: leave out --out, --svg and --epsilon.';
+    throw new UsageError('USAGE_LEARN', message);
+  }
+  if (options.forests === true && !(options.falseAlarms > 0 && options.falseAlarms < 50 && options.reviews <= 49))
+    throw new UsageError('USAGE_NUMBER', 'Forests need --false-alarms above 0 and below 50, and --reviews up to 49.');
   const outputs = [out, svg, json].filter((file) => file !== undefined);
   for (const file of outputs) requireFolderOf(file);
   const ports = options.firstPort === undefined ? undefined : await portsFrom(options.firstPort, members);
   const read = await readTask(path, { ...options, rounds, privacy: epsilon === undefined ? undefined : { epsilon } });
   const { task } = read;
   const terminal = new Terminal(process.stdout, process.env);
-  describe(terminal, path, read);
+  describeTable(terminal, path, read);
+  if (options.forests === true) {
+    const ways = await (await import('../learning/ways.ts')).compareWays(terminal, task, options);
+    if (json !== undefined) writeFileSync(json, `${JSON.stringify({ ways }, null, 2)}\n`);
+    return 0;
+  }
+  describeMembers(terminal, task);
   return interruptible(terminal, async (folder, signal) => {
     const document = devnetGenesis(members, [task.spec]);
     const genesis = join(folder, 'genesis.json');
@@ -162,9 +177,9 @@ function showAdoption(terminal: Terminal, rounds: number, inForceRound: number, 
     );
 }
 
-function describe(terminal: Terminal, path: string, read: FileTask): void {
+function describeTable(terminal: Terminal, path: string, read: FileTask): void {
   const { task, label, columns, unlabelled, notes, leftOut } = read;
-  const { members, liars, heldOut, spec, privacy } = task;
+  const { members, heldOut, spec } = task;
   const all = [...members.flat(), ...heldOut];
   const rejected = all.filter(({ reject }) => reject).length;
   const name = path === '-' ? 'standard input' : path;
@@ -185,6 +200,9 @@ function describe(terminal: Terminal, path: string, read: FileTask): void {
     ['numbers', names(false)],
   ] as const)
     if (list !== '') terminal.line(harmless(`  ${kind.padEnd(9)}${list}`));
+}
+
+function describeMembers(terminal: Terminal, { members, liars, heldOut, privacy }: LearningTask): void {
   const [least, most] = [Math.min, Math.max].map((of) => of(...members.map(({ length }) => length)));
   const shares = least === most ? `${most}` : `${least} to ${most}`;
   const exchanged =

@@ -1,4 +1,5 @@
 /** A node of a development network that learns as a member: its options, its labels, and its reports to the process that started it. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { fieldText } from '../../agent/features/fields.ts';
 import type { Settings } from '../../library/settings.ts';
@@ -10,11 +11,11 @@ import type { NodeService } from '../../node/service/service.ts';
 import { encodeState } from '../../protocol/proofs/model-state.ts';
 import { UsageError } from '../exit.ts';
 import { columnNotes } from '../model/columns.ts';
-import { DEFAULT_LABEL, readingFor, soundRecords } from '../model/records.ts';
+import { DEFAULT_LABEL, type RecordOptions, readingFor, soundRecords } from '../model/records.ts';
 import { integer } from '../options.ts';
 import { labelColumnOf } from '../table/labels.ts';
 import { KEPT } from '../table/limits.ts';
-import { openTable } from '../table/table.ts';
+import { openTable, type Table } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
 import { harmless } from '../ui/terminal.ts';
 
@@ -38,6 +39,8 @@ export interface StateReport {
 }
 
 const MAX_ROUNDS = 1_000_000;
+/** Records that forests get in one turn of the event loop, because the validator votes meanwhile. */
+const RECORDS_PER_TURN = 200;
 
 export function addMember(command: Command): Command {
   return command
@@ -54,7 +57,7 @@ export function learningOf({ learn, learnRounds, lie = false }: MemberOptions): 
 
 /** Gives the node the records of a file. Returns lines that tell of them, and warnings about rows that are left out. Throws `RECORD_…`. */
 export async function teach(
-  node: Pick<NodeService, 'learning'>,
+  node: Pick<NodeService, 'learning' | 'forests'>,
   file: string,
   options: ReadingOptions = {},
 ): Promise<{ lines: string[]; warnings: string[] }> {
@@ -73,6 +76,8 @@ export async function teach(
   const models = node.learning.models.map(({ spec }) => fieldsOf(spec.features));
   const leftOut = columnNotes(table, models, reading);
   const labels: boolean[] = [];
+  const forForests = node.forests === undefined ? 0 : await teachForests(node.forests, table, reading, leftOut);
+  const ofForests = forForests === 0 ? [] : [`its forests learn from ${plural(forForests, 'labelled record')}`];
   for (const kind of kinds) {
     // The node must get all records at once. Otherwise it would begin to learn from the top of the file alone.
     const records = await Array.fromAsync(soundRecords(table, { ...reading, kind }, leftOut));
@@ -80,14 +85,43 @@ export async function teach(
       if (label !== null && node.learning.teach({ kind: item.kind, data: item.data, reject: label }) > 0)
         labels.push(label);
   }
-  if (labels.length > 0) {
-    const told = `it learns from ${plural(labels.length, 'labelled record')}`;
-    const hasBoth = new Set(labels).size === 2;
-    const waits = hasBoth ? [] : ['all of them have the same label: it cannot begin before it has some of the other'];
-    return { lines: [told, ...waits, ...table.notes.map(harmless)], warnings: [...new Set(leftOut.map(harmless))] };
+  if (labels.length + forForests > 0) {
+    const told = labels.length === 0 ? [] : [`it learns from ${plural(labels.length, 'labelled record')}`];
+    const waits =
+      new Set(labels).size !== 1
+        ? []
+        : ['all of them have the same label: it cannot begin before it has some of the other'];
+    return {
+      lines: [...told, ...waits, ...ofForests, ...table.notes.map(harmless)],
+      warnings: [...new Set(leftOut.map(harmless))],
+    };
   }
-  const message = `No record of ${file} has a label and ${fields.map(fieldText).join(', ') || 'a shared model to learn for'}: name the columns so.`;
+  const message = `No record of ${file} has a label and ${fields.map(fieldText).join(', ') || 'a shared model or forests to learn for'}: name the columns so.${node.forests === undefined ? '' : ` ${leftOut.join(' ')}`}`;
   throw new UsageError('RECORD_LEARN', message, { file });
+}
+
+/** Returns the number of records that the forests take. With forests for several kinds, each row must name its kind. */
+async function teachForests(
+  forests: NonNullable<NodeService['forests']>,
+  table: Table,
+  { needs: _, ...reading }: RecordOptions,
+  leftOut: string[],
+): Promise<number> {
+  const [kind, other] = forests.kinds;
+  // A long pause between two records would begin a training on the top of the file alone.
+  const records = await Array.fromAsync(
+    soundRecords(table, { ...reading, ...(other === undefined && { kind: kind! }) }, leftOut),
+  );
+  let taken = 0;
+  for (const [i, { item, label }] of records.entries()) {
+    if (label !== null && forests.teach({ kind: item.kind, data: item.data, reject: label })) taken++;
+    if (i % RECORDS_PER_TURN === 0) await nextTurn();
+  }
+  if (taken === 0 && other !== undefined)
+    leftOut.push(
+      'There are forests for several kinds, so each record must name its kind, as in {"kind": "loan", "data": {…}, "label": 0}.',
+    );
+  return taken;
 }
 
 /** Tells the process that started this one, if there is one, that the members have refused a state. */

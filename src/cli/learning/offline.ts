@@ -13,6 +13,8 @@ type OfflineTask = Omit<LearningTask, 'heldOut'>;
 export interface OfflineOptions extends Pick<GradientOptions, 'random'> {
   /** `average` allows for no liar, which makes the robust rule the plain average. */
   readonly rule: 'robust' | 'average';
+  /** Liars send −10 times their own gradient, which is the default, or the negated mean of the honest ones. */
+  readonly lie?: 'scaled' | 'negated mean';
   readonly signal?: AbortSignal;
   /** Is called with each encoded gradient. */
   readonly onGradient?: (member: number, code: Uint8Array) => void;
@@ -21,7 +23,7 @@ export interface OfflineOptions extends Pick<GradientOptions, 'random'> {
 /** Returns the model after the task's last round. Ends early with the reason of `signal`. */
 export async function learnOffline(kernels: Kernels, task: OfflineTask, options: OfflineOptions): Promise<SharedModel> {
   const { spec, members, liars, rounds } = task;
-  const { rule, signal, random, onGradient } = options;
+  const { rule, lie, signal, random, onGradient } = options;
   const honest = members.map((items) => offlineMember(kernels, task, items, random));
   const lying = Array.from({ length: liars }, () => offlineMember(kernels, { spec }, members.flat(), random));
   const all = [...honest, ...lying];
@@ -31,7 +33,10 @@ export async function learnOffline(kernels: Kernels, task: OfflineTask, options:
     const { state, hash } = model.head;
     for (const [i, member] of all.entries()) {
       if (!member.isReady) continue;
-      const code = member.next(state.weights, i < honest.length ? 1 : LIE);
+      const code =
+        i >= honest.length && lie === 'negated mean'
+          ? member.against(honest.filter(({ isReady }) => isReady))
+          : member.next(state.weights, i < honest.length ? 1 : LIE);
       onGradient?.(i, code);
       model.takeGradient(i, hash, code);
     }

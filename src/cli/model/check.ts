@@ -79,7 +79,7 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
     say('card', model.card?.source ?? `none; you may write one into ${file}.json`);
     say(
       'says',
-      `P(reject) from ${plural(model.trees, 'tree')} of ${model.library}; calibration ${model.plan.calibration.method}`,
+      `P(reject) from ${plural(model.trees, 'tree')} of ${model.library === 'forest' ? 'a forest' : model.library}; calibration ${model.plan.calibration.method}`,
     );
     for (const [i, text] of model.inferred.entries()) say(i === 0 ? 'assumed' : '', text);
   }

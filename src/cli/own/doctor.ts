@@ -14,6 +14,7 @@ import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { type Expiry, expiryWarning } from '../../crypto/tls-files.ts';
 import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
+import { checkForests } from '../../library/forest-settings.ts';
 import { openRules, ruleWarnings } from '../../library/rules.ts';
 import { parseSettings, type Settings } from '../../library/settings.ts';
 import { accessOptionsOf, apiTlsOf } from '../../library/validator.ts';
@@ -146,12 +147,26 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     const warnings: string[] = [];
     await add('rules and lists', async () => {
       const { rulebook, notes } = await openRules(settings, genesis?.application.decide);
-      warnings.push(...notes, ...ruleWarnings({ rules: rulebook.rules, models: opened, modules: [] }, settings.review));
+      warnings.push(
+        ...notes,
+        ...ruleWarnings({ rules: rulebook.rules, models: opened, modules: [] }, settings.review, settings.forests),
+      );
       return null;
     });
     findings.push(...warnings.map((mend): Finding => ({ about: 'rules', mend, isWarning: true })));
   }
-  if (models.length + Object.values(settings.rules ?? {}).flat().length === 0) {
+  if (settings.forests !== undefined) {
+    const warnings: string[] = [];
+    await add('forests', async () => {
+      warnings.push(...checkForests(settings, genesis?.application.decide));
+      return null;
+    });
+    findings.push(...warnings.map((mend): Finding => ({ about: 'forests', mend, isWarning: true })));
+  }
+  if (
+    models.length + Object.values(settings.rules ?? {}).flat().length + Object.keys(settings.forests ?? {}).length ===
+    0
+  ) {
     findings.push({
       about: 'models',
       mend: 'the settings name none. Set models in config.yaml, or give --models at each start: without a model, this validator casts no votes',

@@ -17,6 +17,7 @@ import { requireWindows } from '../../agent/windows/trial.ts';
 import { readWindowSets, type WindowSet } from '../../agent/windows/window-set.ts';
 import { withAnyWindows } from '../../agent/windows/window-values.ts';
 import { isPqError, PqError } from '../../errors.ts';
+import { checkForests } from '../../library/forest-settings.ts';
 import { openRules, rulesText, ruleWarnings } from '../../library/rules.ts';
 import type { Settings } from '../../library/settings.ts';
 import { startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
@@ -101,9 +102,9 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
   return started;
 }
 
-/** Models, shadow models, thresholds, rules and lists change together, or not at all. */
+/** Models, shadow models, thresholds, rules, lists and the settings of forests change together, or not at all. */
 async function reload(
-  { agent, genesis, settings: { review } }: ValidatorConfig,
+  { agent, genesis, settings: { review, privacy } }: ValidatorConfig,
   readSettings: () => Settings,
   service: NodeService,
   isForced: boolean,
@@ -122,9 +123,11 @@ async function reload(
     const windows = await readWindowSets(more.windows ?? []);
     service.windows.check(windows);
     const { rulebook, notes } = await openRules(more, genesis.application.decide);
+    const { forests = {} } = more;
     const hadRules = agent.policy.rules !== undefined;
     const warnings = [
       ...notes,
+      ...checkForests({ forests, review, privacy }, genesis.application.decide),
       ...tryRules(rulebook, isForced ? rulebook.rules : (agent.policy.rules ?? []), recent(windows)),
     ];
     const loaded = await agent.changeModels({
@@ -135,10 +138,12 @@ async function reload(
       rulebook,
       windows,
       check: (added) => {
-        if (!isForced) requireWindows(service.windows.sets, windows, added, rulebook);
+        if (!isForced) requireWindows(service.windows.sets, windows, [...added, ...agent.forestReaders()], rulebook);
         warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent(windows)));
       },
     });
+    if (!(service.forests?.configure(forests) ?? Object.keys(forests).length === 0))
+      warnings.push('The setting forests names other kinds than at the start. That change needs a restart.');
     const lines = loaded.map(
       ({ name, kind, sha256, thresholds: own }) =>
         `${basename(name)} for ${kind} (sha256 ${sha256.slice(0, 12)}${own ? `, thresholds ${own.approveBelow} to ${own.rejectAbove}` : ''})`,
@@ -149,11 +154,11 @@ async function reload(
     const warning = [
       ...warnings,
       ...service.windows.lackedImports(),
-      ...ruleWarnings(agent.policy, review),
+      ...ruleWarnings(agent.policy, review, forests),
       misspeltThresholds(thresholds, loaded) ?? '',
     ].join(' ');
     const message =
-      `This validator now has the policy ${agent.policy.id.slice(0, 16)}, and judges with ${lines.join(', ') || 'no model'}.${rules} Thresholds in its settings: ${after}. ${warning}`.trimEnd();
+      `This validator now has the policy ${agent.policy.id.slice(0, 16)}, and judges with ${[...lines, ...(service.forests?.kinds ?? []).map((kind) => `the forests for ${kind}`)].join(', ') || 'no model'}.${rules} Thresholds in its settings: ${after}. ${warning}`.trimEnd();
     return { code: 'MODEL_RELOADED', message };
   } catch (error) {
     const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);

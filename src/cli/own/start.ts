@@ -55,7 +55,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
   const { name, endpoint } = await entryOfHome(home);
   const listen = formatEndpoint(await listenAddress(settings.listen, endpoint));
   const agent = new Agent();
-  if ((settings.models ?? []).length === 0) {
+  if ((settings.models ?? []).length + Object.keys(settings.forests ?? {}).length === 0) {
     const message = 'This validator has no model, so it casts no votes: give --models, or the setting models.';
     if (Object.values(settings.rules ?? {}).flat().length === 0) log({ level: 'warn', code: 'NO_MODEL', message });
     // An agent with nothing at all would take the records of clients, and leave them to the other validators.

@@ -1,13 +1,20 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { MemberVotes } from '../../client/learning.ts';
-import type { KeptHistory, NodeProblem, NodeStatus, NotSigningReason, ShadowStatus } from '../../client/messages.ts';
+import type {
+  ForestStatus,
+  KeptHistory,
+  NodeProblem,
+  NodeStatus,
+  NotSigningReason,
+  ShadowStatus,
+} from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
 import { refusalText, wantedText } from '../../node/archive/wanted.ts';
 import { homePaths } from '../../node/home.ts';
 import { EXIT } from '../exit.ts';
 import { reach } from '../reach.ts';
-import { bytes } from '../ui/format.ts';
+import { age, bytes, percent } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { runningAddress } from './running.ts';
 import { statusInFile } from './status-file.ts';
@@ -121,6 +128,7 @@ function describe(status: NodeStatus): string[] {
     ...notSigningLines(status),
     ...modelProblems,
     ...labelLines(status.memberVotes),
+    ...(status.forests ?? []).map(forestText),
     ...(status.shadows ?? []).map(shadowText),
   ].map(harmless);
 }
@@ -138,6 +146,15 @@ function labelLines(members: readonly MemberVotes[]): string[] {
     const warning = notJudging ? `; it is no better than approving everything${where}` : '';
     return `${validator}: ${share('caught', 'bad', caught, bad)}, ${share('refused', 'good', refused, good)}${warning}`;
   });
+}
+
+function forestText(forest: ForestStatus): string {
+  const { kind, member, isOwn, ageMs, judged, stoppedAlone, recent, rejectedAlone, isGuarded } = forest;
+  const name = `forest of ${member || 'this validator'} for ${kind}`;
+  if (ageMs === undefined) return `${name}: none in use`;
+  const rejects =
+    isOwn || recent === 0 ? '' : `, alone rejects ${percent(rejectedAlone / recent)} of the last ${recent}`;
+  return `${name}: ${age(ageMs)} old, alone stopped ${stoppedAlone} of ${judged} records${rejects}${isGuarded ? '; that is too many, so this validator abstains on them' : ''}`;
 }
 
 function shadowText({ name, compared, disagreed, skipped, brier, votingBrier }: ShadowStatus): string {

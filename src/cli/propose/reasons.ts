@@ -108,13 +108,14 @@ export class RowReasons {
 
 /** A rule or module that rejected comes first, then a rule that asked for a review. Fields follow, unless the models alone would have approved. */
 function cellsOf(reasons: JsonReasons): ReasonCells {
-  const { modules = [], p = 0, approveBelow = 0, contributions = [], notes = [] } = reasons;
+  const { modules = [], p = 0, approveBelow = 0, contributions = [], notes = [], forests } = reasons;
+  const wouldApprove = forests?.isLeading ? forests.rarity < forests.approveBelow : p < approveBelow;
   const rules = ['REJECT', 'ABSTAIN'].flatMap((wanted) =>
     modules.filter(({ verdict, weight = 0, rule }) => verdict === wanted && (weight > 0 || rule)),
   );
   const all = [
     ...rules.map(({ name, reason }) => ({ text: reason ?? `rule ${name}`, code: '' })),
-    ...(p < approveBelow ? [] : adverseFields(reasons)).map((each) => ({
+    ...(wouldApprove ? [] : adverseFields(reasons)).map((each) => ({
       text: each.text ?? `${each.field} is ${valueText(each)}`,
       code: each.code ?? '',
     })),

@@ -30,6 +30,17 @@ export function duration(ms: number): string {
   return ms < 1000 ? `${ms.toFixed(0)} ms` : `${(ms / 1000).toFixed(2)} s`;
 }
 
+/** Milliseconds in the largest whole unit, e.g. `40 s`, `5 min`, `3 h` or `12 d`. */
+export function age(ms: number): string {
+  const units = [
+    ['d', 86_400_000],
+    ['h', 3_600_000],
+    ['min', 60_000],
+  ] as const;
+  const [unit, size] = units.find(([, each]) => ms >= each) ?? ['s', 1000];
+  return `${Math.floor(ms / size)} ${unit}`;
+}
+
 /** `1 block`, `3 blocks`. */
 export function plural(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;

@@ -37,6 +37,13 @@ export interface JsonReasons {
   readonly approveBelow: number;
   readonly rejectAbove: number;
   readonly models?: readonly { readonly name: string; readonly p?: number }[];
+  readonly forests?: {
+    readonly rarity: number;
+    readonly approveBelow: number;
+    readonly rejectAbove: number;
+    readonly isLeading?: boolean;
+    readonly members: readonly { readonly member?: string; readonly isOwn?: boolean; readonly rarity: number }[];
+  };
   readonly modules?: readonly {
     readonly name: string;
     readonly verdict: string;
@@ -63,14 +70,29 @@ export interface JsonReasons {
 
 const scoreText = (p: number | undefined): string => (p === undefined ? 'no score' : `P(reject) = ${p.toPrecision(3)}`);
 
+const rarityText = (rarity: number): string => String(Number(rarity.toPrecision(3)));
+
 export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
   const { verdict, vote, p, approveBelow, rejectAbove, models = [], modules = [], fields = [], notes = [] } = reasons;
   const say = (line: string): void => terminal.line(harmless(line));
-  say(`${verdict}: ${scoreText(p)}. This validator approves below ${approveBelow}, and rejects above ${rejectAbove}.`);
+  const { forests } = reasons;
+  const limits = (low: number | string, high: number | string): string =>
+    `This validator approves below ${low}, and rejects above ${high}.`;
+  const scores = [
+    ...(forests !== undefined && p === undefined ? [] : [`${scoreText(p)}. ${limits(approveBelow, rejectAbove)}`]),
+    ...(forests === undefined
+      ? []
+      : [
+          `The forests' mean rarity is ${rarityText(forests.rarity)}. ${limits(rarityText(forests.approveBelow), rarityText(forests.rejectAbove))}`,
+        ]),
+  ];
+  say(`${verdict}: ${scores.join(' ')}`);
   if (reasons.changed === true)
     say(`Its models or rules have changed since it voted ${vote}. These reasons are those of the present ones.`);
   if (vote === undefined && reasons.unrecorded !== true) say('No vote of this validator was counted for this record.');
   for (const model of models) say(`  model ${model.name}: ${scoreText(model.p)}`);
+  for (const { member = '', isOwn, rarity } of forests?.members ?? [])
+    say(`  ${isOwn ? 'own forest' : `forest of ${member}`}: rarity ${rarityText(rarity)}`);
   for (const { name, verdict, weight = 0, reason, rule } of modules) {
     const said = rule
       ? `rule ${name} (${rule}): ${verdict === 'ABSTAIN' ? 'REVIEW' : verdict}`
@@ -90,22 +112,18 @@ export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
   for (const { field, code, text } of adverse)
     if (code ?? text) say(`  for the customer: ${code === undefined ? '' : `${code} `}${text ?? field}`);
   for (const note of notes) say(note);
-  if (reasons.policy !== undefined) say(policyText(reasons.policy));
+  if (reasons.policy !== undefined) say(policyText(reasons.policy, forests?.members.length));
   say('These are the reasons of this validator alone. They are not certified.');
 }
 
-function policyText({
-  id,
-  fromTime,
-  untilTime,
-  models = [],
-  modules = [],
-  rules = [],
-  lists = [],
-}: NonNullable<JsonReasons['policy']>): string {
+function policyText(
+  { id, fromTime, untilTime, models = [], modules = [], rules = [], lists = [] }: NonNullable<JsonReasons['policy']>,
+  forests = 0,
+): string {
   const times = untilTime === undefined ? `since ${fromTime}` : `from ${fromTime} until ${untilTime}`;
   const parts = [
     ...models.map(({ name, sha256 }) => `${name} (sha256 ${sha256.slice(0, 12)})`),
+    ...(forests > 0 ? [plural(forests, 'forest')] : []),
     ...modules.map((name) => `module ${name}`),
     ...(rules.length > 0 ? [plural(rules.length, 'rule')] : []),
     ...lists.map(({ name, sha256 }) => `list ${name} (sha256 ${sha256.slice(0, 12)})`),

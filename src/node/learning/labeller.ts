@@ -11,6 +11,7 @@ import type { Audit } from '../audit-log.ts';
 import type { Clock } from '../clock.ts';
 import type { NodeApplication } from '../drive/application.ts';
 import { ownData } from '../drive/described.ts';
+import type { Forests } from '../forests/forests.ts';
 import { sendLabels } from '../labels/outbox.ts';
 import type { LabelPublisher } from '../labels/publisher.ts';
 import { type KeptLabel, type Label, LabelBook, type LabelBookParts, recordOf } from './label-book.ts';
@@ -24,6 +25,7 @@ export interface LabellerParts extends LabelBookParts {
   /** Adds the values that a record's windows had at the vote. */
   readonly withWindows?: (id: Uint8Array, item: Content['item']) => Content['item'];
   readonly agent: Pick<Agent, 'noteLabel'> & Partial<Pick<Agent, 'canScore'>>;
+  readonly forests?: Pick<Forests, 'report'> | undefined;
   readonly clock: Pick<Clock, 'systemMs'>;
   readonly publisher: LabelPublisher;
   readonly audit?: Audit | undefined;
@@ -136,6 +138,8 @@ export class Labeller {
     await this.book.add(changed.map(({ label }) => label));
     const audited = labelling.isFinding ? undefined : this.#audit('reported', changed, labelling);
     for (const step of steps) if (!step.isTaught) this.#teach(step, labelling);
+    // Forests also get labels that came before they were set up, if these are reported again.
+    for (const { label, content } of steps) this.#parts.forests?.report(label.id, label.reject, content?.item);
     await Promise.all([store.sync(), audited]);
     if (labelling.publish !== undefined) await this.#publishAll(steps, labelling, labelling.publish.stands);
     return steps.map(({ change, content, label: { published, inRecord, reject }, problem, recordId }) => {
@@ -203,7 +207,7 @@ export class Labeller {
     const { id, reject, isFinding } = label;
     const isCorrection = change === 'CORRECTED';
     // The learner may have the record's values although its body is deleted.
-    const sources = content?.sources ?? (isCorrection ? this.#reports.sourcesOf(id) : undefined) ?? {};
+    const sources = content?.sources ?? (isCorrection ? this.#reports.get(id)?.sources : undefined) ?? {};
     const isShared = Object.keys(sources).length > 0;
     const fingerprint = content && this.#learner.fingerprintOf(() => ownData(content.described));
     const taught = isShared ? this.#learner.report(id, sources, reject, fingerprint) : undefined;

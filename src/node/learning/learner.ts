@@ -194,11 +194,11 @@ export class Learner {
       this.#parts.log({ level: 'warn', code: 'PRIVACY_PAUSED', message });
     }
     pupil.isPaused = isPaused;
-    return isReady && !this.#withholds();
+    return isReady && !this.withholds();
   }
 
   /** True if this member has spent privacy budgets, and now runs without the setting. Tells the operator once. */
-  #withholds(): boolean {
+  withholds(): boolean {
     if (this.#isWithholding !== undefined) return this.#isWithholding;
     const { options, store, models, log } = this.#parts;
     const isPlain = options.privacy === undefined && options.plainGradients !== true;

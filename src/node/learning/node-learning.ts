@@ -21,7 +21,7 @@ import { VoteBook } from './vote-book.ts';
 
 export interface NodeLearningParts
   extends Omit<LearnerParts, 'models' | 'parameters'>,
-    Pick<LabellerParts, 'withWindows'> {
+    Pick<LabellerParts, 'withWindows' | 'forests'> {
   readonly application: Pick<NodeApplication, 'sharedModels' | 'modelRoots' | 'paymentSources' | 'describe'>;
   readonly agent: LabellerParts['agent'];
   readonly audit?: LabellerParts['audit'];

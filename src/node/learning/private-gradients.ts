@@ -79,6 +79,12 @@ export class PrivateGradients {
     );
   }
 
+  /** The encoded gradient of a liar: the negated mean of those that the `honest` members have sent last. */
+  against(honest: readonly PrivateGradients[]): Uint8Array {
+    const meanAt = (i: number): number => honest.reduce((sum, member) => sum + member.#momentum[i]! / honest.length, 0);
+    return this.#kernels.aggregator.encode(this.#momentum.map((_, i) => -meanAt(i)));
+  }
+
   /**
    * The share of the held-out rows that `weights` judge right, 0 … 1: the mean of the shares for both labels. A row counts as rejected if
    * its probability is above the share of bad rows. Null with too few labels.

@@ -25,6 +25,7 @@ export interface StatsSources {
   readonly history: KeptHistory;
   readonly counters: Counters;
   readonly agent: ReturnType<Agent['stats']>;
+  readonly forests?: NodeStatus['forests'] | undefined;
   readonly missingVotes: NonNullable<NodeStats['missingVotes']>;
   readonly memberVotes: readonly MemberVotes[];
   readonly transport: Pick<TransportStats, 'bytesIn' | 'bytesOut'>;
@@ -88,6 +89,7 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
     version: packageVersion(),
     modelProblems: sources.agent.problems.map((text) => withoutFolders(text, { models })),
     ...(sources.agent.shadows && { shadows: shadowsOf(sources.agent) }),
+    ...(sources.forests && { forests: sources.forests }),
     validator: consensus.self,
     validators: committee.size,
     members: committee.validators.map(({ name, stake }) => ({ name, stake })),

@@ -42,7 +42,7 @@ export function policyFilesIn(folder: string): PolicyFiles {
 }
 
 export interface PolicyParts extends PolicyFiles {
-  readonly agent: Pick<Agent, 'policy' | 'models' | 'explaining' | 'explainItem' | 'requireWindows'>;
+  readonly agent: Pick<Agent, 'policy' | 'models' | 'forestModels' | 'explaining' | 'explainItem' | 'requireWindows'>;
   readonly clock: Clock;
   readonly log: Log;
   /** The newest commit of the node. */
@@ -185,7 +185,7 @@ export class Policies {
   }
 
   get #ownModels(): Model[] {
-    return this.agent.models().flatMap(singleModelsOf);
+    return [...this.agent.models().flatMap(singleModelsOf), ...this.agent.forestModels()];
   }
 
   #use(model: Model): void {

@@ -57,7 +57,8 @@ export function reasonsOfVote(policies: Policies, vote: PastVote, explained: Exp
     });
     const check = logged.details?.check;
     const shown = check === undefined ? grounds : { ...grounds, scores: [], modules: [] };
-    const find = (key: string) => policies.model(key, grounds.scores.find((score) => score.key === key)!.name);
+    const find = (key: string) =>
+      policies.model(key, grounds.scores.find((score) => score.key === key)?.name ?? 'forest');
     const windows = check === undefined ? windowsOf(period.policy, explained, logged.details?.windows) : undefined;
     const judged = asJudged(explained, windows);
     const explanation = await policies.agent.explaining((budget) => explain(shown, judged, { find, budget }));
@@ -124,8 +125,14 @@ function withUnknownWindows(policy: Policy, explained: Explained): Explained {
 
 function hasFunctions(policy: Policy, kind: string): boolean {
   return (
-    hasRules(policy, kind) || policy.modules.some((module) => module.verdict === undefined && isAsked(module, kind))
+    hasRules(policy, kind) ||
+    hasForests(policy, kind) ||
+    policy.modules.some((module) => module.verdict === undefined && isAsked(module, kind))
   );
+}
+
+function hasForests({ forests = [] }: Policy, kind: string): boolean {
+  return forests.some((each) => each.kind === kind);
 }
 
 function hasRules({ rules = [] }: Policy, kind: string): boolean {
@@ -151,9 +158,9 @@ export async function isKeptForPerson(
   );
 }
 
-/** Undefined unless all of the policy's models for the record are kept, and it has no rules for it. Modules that are functions are left out. */
+/** Undefined unless all of the policy's models for the record are kept, and it has no rules or forests for it. Modules that are functions are left out. */
 async function explainBy(policies: Policies, policy: Policy, explained: Explained): Promise<Explanation | undefined> {
-  if (hasRules(policy, explained.item.kind)) return undefined;
+  if (hasRules(policy, explained.item.kind) || hasForests(policy, explained.item.kind)) return undefined;
   const models = await Promise.all(
     modelsFor(policy, explained.item.kind).map(({ key, name }) => policies.model(key, name)),
   );

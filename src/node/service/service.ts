@@ -19,6 +19,7 @@ import type { DecisionRules } from '../../protocol/types.ts';
 import type { Checkpoints } from '../archive/checkpoints.ts';
 import type { ArchivedProposals } from '../archive/proposals.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
+import type { Forests } from '../forests/forests.ts';
 import type { Epochs } from '../history/epochs.ts';
 import type { EvidenceBook } from '../history/evidence-book.ts';
 import type { NodeLearning } from '../learning/node-learning.ts';
@@ -61,6 +62,7 @@ export interface ServiceParts
   readonly evidence: EvidenceBook;
   readonly hub: EventHub;
   readonly learning: NodeLearning;
+  readonly forests?: Forests | undefined;
   readonly owners: Owners;
   readonly reviews: Reviews;
   readonly policies: Policies | undefined;
@@ -99,6 +101,8 @@ export class NodeService {
     subscribe(topics: readonly Topic[], listener: (event: NodeEvent) => void, visibility?: Visibility): () => void;
   };
   readonly learning: Pick<NodeLearning, 'models' | 'teach' | 'modelProof' | 'hallucinations'>;
+  /** Undefined without the setting `forests`. */
+  readonly forests: Pick<Forests, 'kinds' | 'teach' | 'configure'> | undefined;
   readonly metrics: NodeMetrics;
   readonly status: () => NodeStatus;
   readonly stats: () => NodeStats;
@@ -121,6 +125,7 @@ export class NodeService {
         visibility ? subscribeWithin({ hub, archive }, visibility, topics, listener) : hub.subscribe(topics, listener),
     };
     this.learning = parts.learning;
+    this.forests = parts.forests;
     this.metrics = parts.metrics;
     this.status = status;
     this.stats = parts.stats;
@@ -214,7 +219,7 @@ export class NodeService {
     }
   }
 
-  /** The kinds that this node's models judge, also its shared ones. Each has the fields of each of its models, and all of them in one list. */
+  /** The kinds that this node's models judge, also its shared ones and its forests. Each has the fields of each of its models, and all of them in one list. */
   kinds(): {
     readonly kind: string;
     readonly fields: readonly Field[];
@@ -225,7 +230,13 @@ export class NodeService {
       kind,
       fields: reader?.fields ?? [],
     }));
-    const shared = this.learning.models.map(({ spec }) => ({ kind: spec.kind, fields: fieldsOf(spec.features) }));
+    const shared = [
+      ...this.learning.models.map(({ spec }) => ({ kind: spec.kind, fields: fieldsOf(spec.features) })),
+      ...(this.#parts.agent.forestReaders?.() ?? []).map(({ kind, reader }) => ({
+        kind,
+        fields: reader?.fields ?? [],
+      })),
+    ];
     return Array.from(new Set([...own, ...shared, ...this.windows.sets].map(({ kind }) => kind)), (kind) => {
       const judges = [...judgesOf(own, kind), ...shared.filter((model) => model.kind === kind)];
       const set = this.windows.setOf(kind);
@@ -249,7 +260,7 @@ export class NodeService {
   /** The kinds that this node's models are made for. */
   namedKinds(): string[] {
     const kinds = new Set(this.#parts.agent.models?.().map(({ kind }) => kind));
-    return [...kinds].filter((kind) => KIND_NAME.test(kind));
+    return [...kinds.union(new Set(this.forests?.kinds))].filter((kind) => KIND_NAME.test(kind));
   }
 
   /** The short status for programs. */

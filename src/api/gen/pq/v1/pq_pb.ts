@@ -19,7 +19,7 @@ import type { JsonObject, Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file pq/v1/pq.proto.
  */
 export const file_pq_v1_pq: GenFile = /*@__PURE__*/
-  fileDesc("Cg5wcS92MS9wcS5wcm90bxIFcHEudjEiSgoGUmVjb3JkEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEiUKBGRhdGEYAyABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0IqsBCg5Qcm9wb3NlUmVxdWVzdBIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtleHBpcmVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2FsdBgEIAEoDBISCgpyZWNvbnNpZGVyGAUgASgIIrEBChJQcm9wb3NlTWFueVJlcXVlc3QSHgoHcmVjb3JkcxgBIAMoCzINLnBxLnYxLlJlY29yZBIvCgtleHBpcmVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc2FsdHMYAyADKAwSEgoKcmVjb25zaWRlchgEIAEoCBInCgR3YWl0GAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIvEBChNQcm9wb3NlTWFueVJlc3BvbnNlEjIKB3Jlc3VsdHMYASADKAsyIS5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlLlJlc3VsdBqlAQoGUmVzdWx0EgoKAmlkGAEgASgJEgwKBGNvZGUYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIOCgZ3aW5uZXIYBCABKAkSDAoEc2FsdBgFIAEoDBIvCgtleHBpcmVfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoIcHJvcG9zYWwYByABKAsyDy5wcS52MS5Qcm9wb3NhbCKeAQoKR2V0UmVxdWVzdBIKCgJpZBgBIAEoCRInCgR3YWl0GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBXZvdGVzGAMgASgIEg0KBXByb29mGAQgASgIEg4KBnNlYWxlZBgFIAEoCBISCgpjaGVja3BvaW50GBAgASgJEgwKBGtpbmQYBiABKAkSCwoDa2V5GAcgASgJIs0CCgtMaXN0UmVxdWVzdBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRIqCghkZWNpc2lvbhgDIAEoDjIYLnBxLnYxLlByb3Bvc2FsLkRlY2lzaW9uEhAKCHByb3Bvc2VyGAQgASgJEi4KCnN0YXJ0X3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiwKCGVuZF90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVhZnRlchgHIAEoCRIRCglwYWdlX3NpemUYCCABKAUSEgoKcGFnZV90b2tlbhgJIAEoCRINCgV2b3RlcxgKIAEoCBINCgVwcm9vZhgLIAEoCBIVCghhdHRlbXB0cxgMIAEoCEgAiAEBEg8KB3J1bGluZ3MYDSABKAhCCwoJX2F0dGVtcHRzImwKDExpc3RSZXNwb25zZRIiCglwcm9wb3NhbHMYASADKAsyDy5wcS52MS5Qcm9wb3NhbBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkSDwoHd2FybmluZxgDIAEoCRIOCgZjdXJzb3IYBCABKAkigQgKCFByb3Bvc2FsEgoKAmlkGAEgASgJEiQKBXN0YXRlGAIgASgOMhUucHEudjEuUHJvcG9zYWwuU3RhdGUSIAoDYWN0GBcgASgOMhMucHEudjEuUHJvcG9zYWwuQWN0EhUKCGFjY2VwdGVkGAMgASgISACIAQESKgoIZGVjaXNpb24YBCABKA4yGC5wcS52MS5Qcm9wb3NhbC5EZWNpc2lvbhIOCgZyZWFzb24YBSABKAkSEgoKY29uZmlkZW5jZRgGIAEoARIRCglleGVjdXRpb24YByABKAkSDgoGY29tbWl0GAggASgEEg4KBndpbm5lchgJIAEoCRIPCgdjb3B5X29mGBggASgJEhoKBXZvdGVzGAogAygLMgsucHEudjEuVm90ZRINCgVwcm9vZhgLIAEoDBIqCghldmlkZW5jZRgZIAEoCzIYLnBxLnYxLlByb3Bvc2FsLkV2aWRlbmNlEh0KBnJlY29yZBgMIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GA0gASgMEi8KC2V4cGlyZV90aW1lGA4gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdwcm9ibGVtGA8gASgJEgwKBGtpbmQYECABKAkSCwoDa2V5GBEgASgJEi8KC2RlY2lkZV90aW1lGBIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZjdXJzb3IYEyABKAkSEAoIcHJvcG9zZXIYFCABKAkSDgoGY2xpZW50GBUgASgJEh0KBnJldmlldxgWIAEoCzINLnBxLnYxLlJldmlldxqpAQoIRXZpZGVuY2USDAoEaGVhZBgBIAEoDBIUCgx3aW5uZXJfcHJvb2YYAiABKAwSEwoLd2lubmVyX2hlYWQYAyABKAwSKQoJcmVqZWN0aW9uGAQgASgLMhYucHEudjEuUmV2aWV3LkV2aWRlbmNlEhMKC3dpbm5lcl9zYWx0GAUgASgMEiQKBmFuc3dlchgGIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXIiQwoFU3RhdGUSFQoRU1RBVEVfVU5TUEVDSUZJRUQQABILCgdQRU5ESU5HEAESCwoHREVDSURFRBACEgkKBUZJTkFMEAMiWwoIRGVjaXNpb24SGAoUREVDSVNJT05fVU5TUEVDSUZJRUQQABIMCghBUFBST1ZFRBABEgwKCFJFSkVDVEVEEAISDAoIQ09ORkxJQ1QQAxILCgdFWFBJUkVEEAQiOAoDQWN0EhMKD0FDVF9VTlNQRUNJRklFRBAAEgcKA1lFUxABEgYKAk5PEAISCwoHTk9UX1lFVBADQgsKCV9hY2NlcHRlZCK+BAoGUmV2aWV3EiIKBXN0YXRlGAEgASgOMhMucHEudjEuUmV2aWV3LlN0YXRlEiQKBmFuc3dlchgCIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXISLAoIZGVhZGxpbmUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBnJ1bGluZxgEIAEoCRIoCghldmlkZW5jZRgFIAEoCzIWLnBxLnYxLlJldmlldy5FdmlkZW5jZRIMCgRjYXNlGAYgASgJEi0KCXJ1bGVfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFY2F1c2UYCCABKAkSDwoHZWFybGllchgJIAEoCRIuCgpyZXRyeV90aW1lGAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBppCghFdmlkZW5jZRINCgVwcm9vZhgBIAEoDBIPCgdhdHRlbXB0GAIgASgFEgwKBHNhbHQYAyABKAwSLwoLZXhwaXJlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIk8KBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASCAoET1BFThABEgkKBVJVTEVEEAISCgoGQ0xPU0VEEAMSDgoKUVVFVUVfRlVMTBAEIjkKBkFuc3dlchIWChJBTlNXRVJfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAIihwMKBENhc2USIQoIcHJvcG9zYWwYASABKAsyDy5wcS52MS5Qcm9wb3NhbBIkCgdmaW5kaW5nGAIgASgLMhMucHEudjEuQ2FzZS5GaW5kaW5nEiUKCGZpbmRpbmdzGAMgAygLMhMucHEudjEuQ2FzZS5GaW5kaW5nGqUBCgdGaW5kaW5nEiQKBmFuc3dlchgBIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXISIgoGc291cmNlGAIgASgOMhIucHEudjEuQ2FzZS5Tb3VyY2USCgoCYnkYAyABKAkSKAoEdGltZRgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEbm90ZRgFIAEoCRIMCgRjYXNlGAYgASgJImcKBlNvdXJjZRIWChJTT1VSQ0VfVU5TUEVDSUZJRUQQABIICgRWT1RFEAESCQoFTU9ERUwQAhIKCgZQRVJTT04QAxIICgRWRVRPEAQSDAoIREVBRExJTkUQBRIMCghPVkVSRkxPVxAGIkYKEkxpc3RSZXZpZXdzUmVxdWVzdBISCgp1bmFuc3dlcmVkGAEgASgIEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJIocBChNMaXN0UmV2aWV3c1Jlc3BvbnNlEhoKBWNhc2VzGAEgAygLMgsucHEudjEuQ2FzZRIMCgRuZXh0GAIgASgJEgwKBG9wZW4YAyABKA0SEgoKdW5hbnN3ZXJlZBgEIAEoDRINCgVraW5kcxgFIAMoCRIVCg13YWl0aW5nX2tpbmRzGAYgAygJIh4KEEdldFJldmlld1JlcXVlc3QSCgoCaWQYASABKAkiVQoTQW5zd2VyUmV2aWV3UmVxdWVzdBIKCgJpZBgBIAEoCRIkCgZhbnN3ZXIYAiABKA4yFC5wcS52MS5SZXZpZXcuQW5zd2VyEgwKBG5vdGUYAyABKAkirAEKBFZvdGUSEQoJdmFsaWRhdG9yGAEgASgJEg0KBW1vZGVsGAIgASgJEiQKB3ZlcmRpY3QYAyABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSEgoKY29uZmlkZW5jZRgEIAEoASJICgdWZXJkaWN0EhcKE1ZFUkRJQ1RfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAISCwoHQUJTVEFJThADIokCCgxXYXRjaFJlcXVlc3QSDgoGdG9waWNzGAEgAygJEg0KBWFmdGVyGAIgASgJEgwKBGtpbmQYAyABKAkSCwoDa2V5GAQgASgJEioKCGRlY2lzaW9uGAUgASgOMhgucHEudjEuUHJvcG9zYWwuRGVjaXNpb24SEAoIcHJvcG9zZXIYBiABKAkSLgoKc3RhcnRfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFdm90ZXMYCCABKAgSDQoFcHJvb2YYCSABKAgSFQoIYXR0ZW1wdHMYCiABKAhIAIgBARIPCgdydWxpbmdzGAsgASgIQgsKCV9hdHRlbXB0cyJfCgVFdmVudBIMCgR0eXBlGAEgASgJEiUKBGRhdGEYAiABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0EiEKCHByb3Bvc2FsGAMgASgLMg8ucHEudjEuUHJvcG9zYWwiHgoNU3RhdHVzUmVxdWVzdBINCgV2b3RlcxgBIAEoCCKIAgoOU3RhdHVzUmVzcG9uc2USEAoIY2hhaW5faWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRISCgVyZWFkeRgDIAEoCEgAiAEBEg8KB3Byb2JsZW0YBCABKAkSEQoJY29ubmVjdGVkGAUgASgNEhIKCnZhbGlkYXRvcnMYBiABKA0SEwoGY29tbWl0GAcgASgESAGIAQESFgoJY2VydGlmaWVkGAggASgESAKIAQESFAoMcG9vbGVkX2tpbmRzGAkgAygJEiEKBXZvdGVzGAogAygLMhIucHEudjEuTWVtYmVyVm90ZXNCCAoGX3JlYWR5QgkKB19jb21taXRCDAoKX2NlcnRpZmllZCLXAQoLTWVtYmVyVm90ZXMSEQoJdmFsaWRhdG9yGAEgASgJEg4KBmFncmVlZBgCIAEoBBIRCglkaXNhZ3JlZWQYAyABKAQSEQoJYWJzdGFpbmVkGAQgASgEEhAKCGxhYmVsbGVkGAUgASgEEhIKBWJyaWVyGAYgASgBSACIAQESCwoDYmFkGAcgASgEEg4KBmNhdWdodBgIIAEoBBIMCgRnb29kGAkgASgEEg8KB3JlZnVzZWQYCiABKAQSEwoLbm90X2p1ZGdpbmcYCyABKAhCCAoGX2JyaWVyIu4BCg1SZXBvcnRSZXF1ZXN0EgoKAmlkGAEgASgJEikKBWxhYmVsGAIgASgOMhoucHEudjEuUmVwb3J0UmVxdWVzdC5MYWJlbBIPCgdwdWJsaXNoGAMgASgIEh0KBnJlY29yZBgEIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GAUgASgMEi8KC2V4cGlyZV90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCI3CgVMYWJlbBIVChFMQUJFTF9VTlNQRUNJRklFRBAAEgsKB0FQUFJPVkUQARIKCgZSRUpFQ1QQAiIzCg5SZXBvcnRSZXNwb25zZRIOCgZtb2RlbHMYASADKAkSEQoJcHVibGlzaGVkGAIgAygJIr0BChFSZXBvcnRNYW55UmVxdWVzdBItCgZsYWJlbHMYASADKAsyHS5wcS52MS5SZXBvcnRNYW55UmVxdWVzdC5JdGVtEg8KB3B1Ymxpc2gYAiABKAgSDgoGc2FtcGxlGAMgASgIGlgKBEl0ZW0SCgoCaWQYASABKAkSDAoEa2luZBgCIAEoCRILCgNrZXkYAyABKAkSKQoFbGFiZWwYBCABKA4yGi5wcS52MS5SZXBvcnRSZXF1ZXN0LkxhYmVsIr4CChJSZXBvcnRNYW55UmVzcG9uc2USMQoHcmVzdWx0cxgBIAMoCzIgLnBxLnYxLlJlcG9ydE1hbnlSZXNwb25zZS5SZXN1bHQSDQoFa2luZHMYAiADKAkaoQEKBlJlc3VsdBIKCgJpZBgBIAEoCRIwCgZjaGFuZ2UYAiABKA4yIC5wcS52MS5SZXBvcnRNYW55UmVzcG9uc2UuQ2hhbmdlEg4KBm1vZGVscxgDIAMoCRIRCglwdWJsaXNoZWQYBCADKAkSFwoPcHVibGlzaGVkX3dyb25nGAUgASgIEgwKBGNvZGUYBiABKAkSDwoHbWVzc2FnZRgHIAEoCSJCCgZDaGFuZ2USFgoSQ0hBTkdFX1VOU1BFQ0lGSUVEEAASBwoDTkVXEAESCAoEU0FNRRACEg0KCUNPUlJFQ1RFRBADIhwKDkV4cGxhaW5SZXF1ZXN0EgoKAmlkGAEgASgJIsEICg9FeHBsYWluUmVzcG9uc2USJAoHdmVyZGljdBgBIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBIhCgR2b3RlGAIgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0Eg8KB2NoYW5nZWQYAyABKAgSDgoBcBgEIAEoAUgAiAEBEhoKDWFwcHJvdmVfYmVsb3cYBSABKAFIAYgBARIZCgxyZWplY3RfYWJvdmUYBiABKAFIAogBARIsCgZtb2RlbHMYByADKAsyHC5wcS52MS5FeHBsYWluUmVzcG9uc2UuTW9kZWwSLgoHbW9kdWxlcxgIIAMoCzIdLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Nb2R1bGUSLAoGZmllbGRzGAkgAygLMhwucHEudjEuRXhwbGFpblJlc3BvbnNlLkZpZWxkEg0KBW5vdGVzGAogAygJEjMKDWNvbnRyaWJ1dGlvbnMYCyADKAsyHC5wcS52MS5FeHBsYWluUmVzcG9uc2UuRmllbGQSLQoGcG9saWN5GAwgASgLMh0ucHEudjEuRXhwbGFpblJlc3BvbnNlLlBvbGljeRIeCgd3aW5kb3dzGBQgAygLMg0ucHEudjEuV2luZG93EhIKCnVucmVjb3JkZWQYFSABKAgaOwoFTW9kZWwSDAoEbmFtZRgBIAEoCRIOCgZzaGEyNTYYAiABKAkSDgoBcBgDIAEoAUgAiAEBQgQKAl9wGjUKBExpc3QSDAoEbmFtZRgBIAEoCRIPCgdlbnRyaWVzGAIgASgNEg4KBnNoYTI1NhgDIAEoCRpqCgZNb2R1bGUSDAoEbmFtZRgBIAEoCRIkCgd2ZXJkaWN0GAIgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0Eg4KBndlaWdodBgDIAEoARIOCgZyZWFzb24YBCABKAkSDAoEcnVsZRgFIAEoCRphCgVGaWVsZBINCgVmaWVsZBgBIAEoCRINCgV2YWx1ZRgCIAEoCRIOCgZlZmZlY3QYAyABKAESDgoGYWJzZW50GAQgASgIEgwKBGNvZGUYBSABKAkSDAoEdGV4dBgGIAEoCRrtAQoGUG9saWN5EgoKAmlkGAEgASgJEi0KCWZyb21fdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLgoKdW50aWxfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLAoGbW9kZWxzGAQgAygLMhwucHEudjEuRXhwbGFpblJlc3BvbnNlLk1vZGVsEg8KB21vZHVsZXMYBSADKAkSDQoFcnVsZXMYBiADKAkSKgoFbGlzdHMYByADKAsyGy5wcS52MS5FeHBsYWluUmVzcG9uc2UuTGlzdEIECgJfcEIQCg5fYXBwcm92ZV9iZWxvd0IPCg1fcmVqZWN0X2Fib3ZlIkUKBldpbmRvdxIMCgRuYW1lGAEgASgJEhIKBXZhbHVlGAIgASgBSACIAQESDwoHdW5rbm93bhgDIAEoCUIICgZfdmFsdWUicwoSU2hvd1dpbmRvd3NSZXF1ZXN0EgwKBGtpbmQYASABKAkSJQoEZGF0YRgCIAEoCzIXLmdvb2dsZS5wcm90b2J1Zi5TdHJ1Y3QSKAoEdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiXAoTU2hvd1dpbmRvd3NSZXNwb25zZRIeCgd3aW5kb3dzGAEgAygLMg0ucHEudjEuV2luZG93EiUKBHNldHMYAiADKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0ItsBChRJbXBvcnRXaW5kb3dzUmVxdWVzdBIMCgRraW5kGAEgASgJEi0KBHJvd3MYAiADKAsyHy5wcS52MS5JbXBvcnRXaW5kb3dzUmVxdWVzdC5Sb3cSCwoDcnVuGAMgASgNGnkKA1JvdxIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSKAoEdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKQoFbGFiZWwYAyABKA4yGi5wcS52MS5SZXBvcnRSZXF1ZXN0LkxhYmVsIm8KFUltcG9ydFdpbmRvd3NSZXNwb25zZRIPCgdjb3VudGVkGAEgASgNEg0KBWtub3duGAIgASgNEg8KB3NraXBwZWQYAyABKA0SJQoEc2V0cxgEIAMoCzIXLmdvb2dsZS5wcm90b2J1Zi5TdHJ1Y3QiMwoSU2hhcmVkTW9kZWxSZXF1ZXN0Eg0KBW1vZGVsGAEgASgJEg4KBmNvbW1pdBgCIAEoBCIkChNTaGFyZWRNb2RlbFJlc3BvbnNlEg0KBXByb29mGAEgASgMIh4KDUVwb2Noc1JlcXVlc3QSDQoFZXBvY2gYASABKA0iHwoORXBvY2hzUmVzcG9uc2USDQoFY2hhaW4YASABKAwiIgoRQ2hlY2twb2ludFJlcXVlc3QSDQoFcmFuZ2UYASABKAkiUAoSQ2hlY2twb2ludFJlc3BvbnNlEisKCmNoZWNrcG9pbnQYASABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0Eg0KBWVwb2NoGAIgASgNMq8ICglEZWNpc2lvbnMSMQoHUHJvcG9zZRIVLnBxLnYxLlByb3Bvc2VSZXF1ZXN0Gg8ucHEudjEuUHJvcG9zYWwSRAoLUHJvcG9zZU1hbnkSGS5wcS52MS5Qcm9wb3NlTWFueVJlcXVlc3QaGi5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlEi4KA0dldBIRLnBxLnYxLkdldFJlcXVlc3QaDy5wcS52MS5Qcm9wb3NhbCIDkAIBEjQKBExpc3QSEi5wcS52MS5MaXN0UmVxdWVzdBoTLnBxLnYxLkxpc3RSZXNwb25zZSIDkAIBEiwKBVdhdGNoEhMucHEudjEuV2F0Y2hSZXF1ZXN0GgwucHEudjEuRXZlbnQwARI6CgZTdGF0dXMSFC5wcS52MS5TdGF0dXNSZXF1ZXN0GhUucHEudjEuU3RhdHVzUmVzcG9uc2UiA5ACARI1CgZSZXBvcnQSFC5wcS52MS5SZXBvcnRSZXF1ZXN0GhUucHEudjEuUmVwb3J0UmVzcG9uc2USQQoKUmVwb3J0TWFueRIYLnBxLnYxLlJlcG9ydE1hbnlSZXF1ZXN0GhkucHEudjEuUmVwb3J0TWFueVJlc3BvbnNlEj0KB0V4cGxhaW4SFS5wcS52MS5FeHBsYWluUmVxdWVzdBoWLnBxLnYxLkV4cGxhaW5SZXNwb25zZSIDkAIBEkkKC1Nob3dXaW5kb3dzEhkucHEudjEuU2hvd1dpbmRvd3NSZXF1ZXN0GhoucHEudjEuU2hvd1dpbmRvd3NSZXNwb25zZSIDkAIBEkoKDUltcG9ydFdpbmRvd3MSGy5wcS52MS5JbXBvcnRXaW5kb3dzUmVxdWVzdBocLnBxLnYxLkltcG9ydFdpbmRvd3NSZXNwb25zZRJJCgtMaXN0UmV2aWV3cxIZLnBxLnYxLkxpc3RSZXZpZXdzUmVxdWVzdBoaLnBxLnYxLkxpc3RSZXZpZXdzUmVzcG9uc2UiA5ACARI2CglHZXRSZXZpZXcSFy5wcS52MS5HZXRSZXZpZXdSZXF1ZXN0GgsucHEudjEuQ2FzZSIDkAIBEjcKDEFuc3dlclJldmlldxIaLnBxLnYxLkFuc3dlclJldmlld1JlcXVlc3QaCy5wcS52MS5DYXNlEkkKC1NoYXJlZE1vZGVsEhkucHEudjEuU2hhcmVkTW9kZWxSZXF1ZXN0GhoucHEudjEuU2hhcmVkTW9kZWxSZXNwb25zZSIDkAIBEjoKBkVwb2NocxIULnBxLnYxLkVwb2Noc1JlcXVlc3QaFS5wcS52MS5FcG9jaHNSZXNwb25zZSIDkAIBEkYKCkNoZWNrcG9pbnQSGC5wcS52MS5DaGVja3BvaW50UmVxdWVzdBoZLnBxLnYxLkNoZWNrcG9pbnRSZXNwb25zZSIDkAIBQhpaGHBob3Rvbi1xdWFzYXIvcHEvdjE7cHF2MWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_struct, file_google_protobuf_timestamp]);
+  fileDesc("Cg5wcS92MS9wcS5wcm90bxIFcHEudjEiSgoGUmVjb3JkEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEiUKBGRhdGEYAyABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0IqsBCg5Qcm9wb3NlUmVxdWVzdBIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtleHBpcmVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2FsdBgEIAEoDBISCgpyZWNvbnNpZGVyGAUgASgIIrEBChJQcm9wb3NlTWFueVJlcXVlc3QSHgoHcmVjb3JkcxgBIAMoCzINLnBxLnYxLlJlY29yZBIvCgtleHBpcmVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc2FsdHMYAyADKAwSEgoKcmVjb25zaWRlchgEIAEoCBInCgR3YWl0GAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIvEBChNQcm9wb3NlTWFueVJlc3BvbnNlEjIKB3Jlc3VsdHMYASADKAsyIS5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlLlJlc3VsdBqlAQoGUmVzdWx0EgoKAmlkGAEgASgJEgwKBGNvZGUYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIOCgZ3aW5uZXIYBCABKAkSDAoEc2FsdBgFIAEoDBIvCgtleHBpcmVfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoIcHJvcG9zYWwYByABKAsyDy5wcS52MS5Qcm9wb3NhbCKeAQoKR2V0UmVxdWVzdBIKCgJpZBgBIAEoCRInCgR3YWl0GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBXZvdGVzGAMgASgIEg0KBXByb29mGAQgASgIEg4KBnNlYWxlZBgFIAEoCBISCgpjaGVja3BvaW50GBAgASgJEgwKBGtpbmQYBiABKAkSCwoDa2V5GAcgASgJIs0CCgtMaXN0UmVxdWVzdBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRIqCghkZWNpc2lvbhgDIAEoDjIYLnBxLnYxLlByb3Bvc2FsLkRlY2lzaW9uEhAKCHByb3Bvc2VyGAQgASgJEi4KCnN0YXJ0X3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiwKCGVuZF90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVhZnRlchgHIAEoCRIRCglwYWdlX3NpemUYCCABKAUSEgoKcGFnZV90b2tlbhgJIAEoCRINCgV2b3RlcxgKIAEoCBINCgVwcm9vZhgLIAEoCBIVCghhdHRlbXB0cxgMIAEoCEgAiAEBEg8KB3J1bGluZ3MYDSABKAhCCwoJX2F0dGVtcHRzImwKDExpc3RSZXNwb25zZRIiCglwcm9wb3NhbHMYASADKAsyDy5wcS52MS5Qcm9wb3NhbBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkSDwoHd2FybmluZxgDIAEoCRIOCgZjdXJzb3IYBCABKAkigQgKCFByb3Bvc2FsEgoKAmlkGAEgASgJEiQKBXN0YXRlGAIgASgOMhUucHEudjEuUHJvcG9zYWwuU3RhdGUSIAoDYWN0GBcgASgOMhMucHEudjEuUHJvcG9zYWwuQWN0EhUKCGFjY2VwdGVkGAMgASgISACIAQESKgoIZGVjaXNpb24YBCABKA4yGC5wcS52MS5Qcm9wb3NhbC5EZWNpc2lvbhIOCgZyZWFzb24YBSABKAkSEgoKY29uZmlkZW5jZRgGIAEoARIRCglleGVjdXRpb24YByABKAkSDgoGY29tbWl0GAggASgEEg4KBndpbm5lchgJIAEoCRIPCgdjb3B5X29mGBggASgJEhoKBXZvdGVzGAogAygLMgsucHEudjEuVm90ZRINCgVwcm9vZhgLIAEoDBIqCghldmlkZW5jZRgZIAEoCzIYLnBxLnYxLlByb3Bvc2FsLkV2aWRlbmNlEh0KBnJlY29yZBgMIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GA0gASgMEi8KC2V4cGlyZV90aW1lGA4gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdwcm9ibGVtGA8gASgJEgwKBGtpbmQYECABKAkSCwoDa2V5GBEgASgJEi8KC2RlY2lkZV90aW1lGBIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZjdXJzb3IYEyABKAkSEAoIcHJvcG9zZXIYFCABKAkSDgoGY2xpZW50GBUgASgJEh0KBnJldmlldxgWIAEoCzINLnBxLnYxLlJldmlldxqpAQoIRXZpZGVuY2USDAoEaGVhZBgBIAEoDBIUCgx3aW5uZXJfcHJvb2YYAiABKAwSEwoLd2lubmVyX2hlYWQYAyABKAwSKQoJcmVqZWN0aW9uGAQgASgLMhYucHEudjEuUmV2aWV3LkV2aWRlbmNlEhMKC3dpbm5lcl9zYWx0GAUgASgMEiQKBmFuc3dlchgGIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXIiQwoFU3RhdGUSFQoRU1RBVEVfVU5TUEVDSUZJRUQQABILCgdQRU5ESU5HEAESCwoHREVDSURFRBACEgkKBUZJTkFMEAMiWwoIRGVjaXNpb24SGAoUREVDSVNJT05fVU5TUEVDSUZJRUQQABIMCghBUFBST1ZFRBABEgwKCFJFSkVDVEVEEAISDAoIQ09ORkxJQ1QQAxILCgdFWFBJUkVEEAQiOAoDQWN0EhMKD0FDVF9VTlNQRUNJRklFRBAAEgcKA1lFUxABEgYKAk5PEAISCwoHTk9UX1lFVBADQgsKCV9hY2NlcHRlZCK+BAoGUmV2aWV3EiIKBXN0YXRlGAEgASgOMhMucHEudjEuUmV2aWV3LlN0YXRlEiQKBmFuc3dlchgCIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXISLAoIZGVhZGxpbmUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBnJ1bGluZxgEIAEoCRIoCghldmlkZW5jZRgFIAEoCzIWLnBxLnYxLlJldmlldy5FdmlkZW5jZRIMCgRjYXNlGAYgASgJEi0KCXJ1bGVfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFY2F1c2UYCCABKAkSDwoHZWFybGllchgJIAEoCRIuCgpyZXRyeV90aW1lGAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBppCghFdmlkZW5jZRINCgVwcm9vZhgBIAEoDBIPCgdhdHRlbXB0GAIgASgFEgwKBHNhbHQYAyABKAwSLwoLZXhwaXJlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIk8KBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASCAoET1BFThABEgkKBVJVTEVEEAISCgoGQ0xPU0VEEAMSDgoKUVVFVUVfRlVMTBAEIjkKBkFuc3dlchIWChJBTlNXRVJfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAIihwMKBENhc2USIQoIcHJvcG9zYWwYASABKAsyDy5wcS52MS5Qcm9wb3NhbBIkCgdmaW5kaW5nGAIgASgLMhMucHEudjEuQ2FzZS5GaW5kaW5nEiUKCGZpbmRpbmdzGAMgAygLMhMucHEudjEuQ2FzZS5GaW5kaW5nGqUBCgdGaW5kaW5nEiQKBmFuc3dlchgBIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXISIgoGc291cmNlGAIgASgOMhIucHEudjEuQ2FzZS5Tb3VyY2USCgoCYnkYAyABKAkSKAoEdGltZRgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEbm90ZRgFIAEoCRIMCgRjYXNlGAYgASgJImcKBlNvdXJjZRIWChJTT1VSQ0VfVU5TUEVDSUZJRUQQABIICgRWT1RFEAESCQoFTU9ERUwQAhIKCgZQRVJTT04QAxIICgRWRVRPEAQSDAoIREVBRExJTkUQBRIMCghPVkVSRkxPVxAGIkYKEkxpc3RSZXZpZXdzUmVxdWVzdBISCgp1bmFuc3dlcmVkGAEgASgIEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJIocBChNMaXN0UmV2aWV3c1Jlc3BvbnNlEhoKBWNhc2VzGAEgAygLMgsucHEudjEuQ2FzZRIMCgRuZXh0GAIgASgJEgwKBG9wZW4YAyABKA0SEgoKdW5hbnN3ZXJlZBgEIAEoDRINCgVraW5kcxgFIAMoCRIVCg13YWl0aW5nX2tpbmRzGAYgAygJIh4KEEdldFJldmlld1JlcXVlc3QSCgoCaWQYASABKAkiVQoTQW5zd2VyUmV2aWV3UmVxdWVzdBIKCgJpZBgBIAEoCRIkCgZhbnN3ZXIYAiABKA4yFC5wcS52MS5SZXZpZXcuQW5zd2VyEgwKBG5vdGUYAyABKAkirAEKBFZvdGUSEQoJdmFsaWRhdG9yGAEgASgJEg0KBW1vZGVsGAIgASgJEiQKB3ZlcmRpY3QYAyABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSEgoKY29uZmlkZW5jZRgEIAEoASJICgdWZXJkaWN0EhcKE1ZFUkRJQ1RfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAISCwoHQUJTVEFJThADIokCCgxXYXRjaFJlcXVlc3QSDgoGdG9waWNzGAEgAygJEg0KBWFmdGVyGAIgASgJEgwKBGtpbmQYAyABKAkSCwoDa2V5GAQgASgJEioKCGRlY2lzaW9uGAUgASgOMhgucHEudjEuUHJvcG9zYWwuRGVjaXNpb24SEAoIcHJvcG9zZXIYBiABKAkSLgoKc3RhcnRfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFdm90ZXMYCCABKAgSDQoFcHJvb2YYCSABKAgSFQoIYXR0ZW1wdHMYCiABKAhIAIgBARIPCgdydWxpbmdzGAsgASgIQgsKCV9hdHRlbXB0cyJfCgVFdmVudBIMCgR0eXBlGAEgASgJEiUKBGRhdGEYAiABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0EiEKCHByb3Bvc2FsGAMgASgLMg8ucHEudjEuUHJvcG9zYWwiHgoNU3RhdHVzUmVxdWVzdBINCgV2b3RlcxgBIAEoCCKuAgoOU3RhdHVzUmVzcG9uc2USEAoIY2hhaW5faWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRISCgVyZWFkeRgDIAEoCEgAiAEBEg8KB3Byb2JsZW0YBCABKAkSEQoJY29ubmVjdGVkGAUgASgNEhIKCnZhbGlkYXRvcnMYBiABKA0SEwoGY29tbWl0GAcgASgESAGIAQESFgoJY2VydGlmaWVkGAggASgESAKIAQESFAoMcG9vbGVkX2tpbmRzGAkgAygJEiEKBXZvdGVzGAogAygLMhIucHEudjEuTWVtYmVyVm90ZXMSJAoHZm9yZXN0cxgLIAMoCzITLnBxLnYxLk1lbWJlckZvcmVzdEIICgZfcmVhZHlCCQoHX2NvbW1pdEIMCgpfY2VydGlmaWVkIuMBCgxNZW1iZXJGb3Jlc3QSDAoEa2luZBgBIAEoCRIOCgZtZW1iZXIYAiABKAkSDgoGaXNfb3duGAMgASgIEg4KBnNoYTI1NhgEIAEoCRITCgZhZ2VfbXMYBSABKAFIAIgBARIOCgZqdWRnZWQYBiABKAQSFQoNc3RvcHBlZF9hbG9uZRgHIAEoBBIOCgZyZWNlbnQYCCABKA0SFgoOcmVqZWN0ZWRfYWxvbmUYCSABKA0SEgoKaXNfZ3VhcmRlZBgKIAEoCBISCgppc19yZWZ1c2VkGAsgASgIQgkKB19hZ2VfbXMi1wEKC01lbWJlclZvdGVzEhEKCXZhbGlkYXRvchgBIAEoCRIOCgZhZ3JlZWQYAiABKAQSEQoJZGlzYWdyZWVkGAMgASgEEhEKCWFic3RhaW5lZBgEIAEoBBIQCghsYWJlbGxlZBgFIAEoBBISCgVicmllchgGIAEoAUgAiAEBEgsKA2JhZBgHIAEoBBIOCgZjYXVnaHQYCCABKAQSDAoEZ29vZBgJIAEoBBIPCgdyZWZ1c2VkGAogASgEEhMKC25vdF9qdWRnaW5nGAsgASgIQggKBl9icmllciLuAQoNUmVwb3J0UmVxdWVzdBIKCgJpZBgBIAEoCRIpCgVsYWJlbBgCIAEoDjIaLnBxLnYxLlJlcG9ydFJlcXVlc3QuTGFiZWwSDwoHcHVibGlzaBgDIAEoCBIdCgZyZWNvcmQYBCABKAsyDS5wcS52MS5SZWNvcmQSDAoEc2FsdBgFIAEoDBIvCgtleHBpcmVfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiNwoFTGFiZWwSFQoRTEFCRUxfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAIiMwoOUmVwb3J0UmVzcG9uc2USDgoGbW9kZWxzGAEgAygJEhEKCXB1Ymxpc2hlZBgCIAMoCSK9AQoRUmVwb3J0TWFueVJlcXVlc3QSLQoGbGFiZWxzGAEgAygLMh0ucHEudjEuUmVwb3J0TWFueVJlcXVlc3QuSXRlbRIPCgdwdWJsaXNoGAIgASgIEg4KBnNhbXBsZRgDIAEoCBpYCgRJdGVtEgoKAmlkGAEgASgJEgwKBGtpbmQYAiABKAkSCwoDa2V5GAMgASgJEikKBWxhYmVsGAQgASgOMhoucHEudjEuUmVwb3J0UmVxdWVzdC5MYWJlbCK+AgoSUmVwb3J0TWFueVJlc3BvbnNlEjEKB3Jlc3VsdHMYASADKAsyIC5wcS52MS5SZXBvcnRNYW55UmVzcG9uc2UuUmVzdWx0Eg0KBWtpbmRzGAIgAygJGqEBCgZSZXN1bHQSCgoCaWQYASABKAkSMAoGY2hhbmdlGAIgASgOMiAucHEudjEuUmVwb3J0TWFueVJlc3BvbnNlLkNoYW5nZRIOCgZtb2RlbHMYAyADKAkSEQoJcHVibGlzaGVkGAQgAygJEhcKD3B1Ymxpc2hlZF93cm9uZxgFIAEoCBIMCgRjb2RlGAYgASgJEg8KB21lc3NhZ2UYByABKAkiQgoGQ2hhbmdlEhYKEkNIQU5HRV9VTlNQRUNJRklFRBAAEgcKA05FVxABEggKBFNBTUUQAhINCglDT1JSRUNURUQQAyIcCg5FeHBsYWluUmVxdWVzdBIKCgJpZBgBIAEoCSLRCgoPRXhwbGFpblJlc3BvbnNlEiQKB3ZlcmRpY3QYASABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSIQoEdm90ZRgCIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBIPCgdjaGFuZ2VkGAMgASgIEg4KAXAYBCABKAFIAIgBARIaCg1hcHByb3ZlX2JlbG93GAUgASgBSAGIAQESGQoMcmVqZWN0X2Fib3ZlGAYgASgBSAKIAQESLAoGbW9kZWxzGAcgAygLMhwucHEudjEuRXhwbGFpblJlc3BvbnNlLk1vZGVsEi4KB21vZHVsZXMYCCADKAsyHS5wcS52MS5FeHBsYWluUmVzcG9uc2UuTW9kdWxlEiwKBmZpZWxkcxgJIAMoCzIcLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5GaWVsZBINCgVub3RlcxgKIAMoCRIzCg1jb250cmlidXRpb25zGAsgAygLMhwucHEudjEuRXhwbGFpblJlc3BvbnNlLkZpZWxkEi0KBnBvbGljeRgMIAEoCzIdLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Qb2xpY3kSHgoHd2luZG93cxgUIAMoCzINLnBxLnYxLldpbmRvdxISCgp1bnJlY29yZGVkGBUgASgIEi8KB2ZvcmVzdHMYFiABKAsyHi5wcS52MS5FeHBsYWluUmVzcG9uc2UuRm9yZXN0cxo7CgVNb2RlbBIMCgRuYW1lGAEgASgJEg4KBnNoYTI1NhgCIAEoCRIOCgFwGAMgASgBSACIAQFCBAoCX3AaNQoETGlzdBIMCgRuYW1lGAEgASgJEg8KB2VudHJpZXMYAiABKA0SDgoGc2hhMjU2GAMgASgJGmoKBk1vZHVsZRIMCgRuYW1lGAEgASgJEiQKB3ZlcmRpY3QYAiABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSDgoGd2VpZ2h0GAMgASgBEg4KBnJlYXNvbhgEIAEoCRIMCgRydWxlGAUgASgJGmEKBUZpZWxkEg0KBWZpZWxkGAEgASgJEg0KBXZhbHVlGAIgASgJEg4KBmVmZmVjdBgDIAEoARIOCgZhYnNlbnQYBCABKAgSDAoEY29kZRgFIAEoCRIMCgR0ZXh0GAYgASgJGu0BCgZQb2xpY3kSCgoCaWQYASABKAkSLQoJZnJvbV90aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgp1bnRpbF90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIsCgZtb2RlbHMYBCADKAsyHC5wcS52MS5FeHBsYWluUmVzcG9uc2UuTW9kZWwSDwoHbW9kdWxlcxgFIAMoCRINCgVydWxlcxgGIAMoCRIqCgVsaXN0cxgHIAMoCzIbLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5MaXN0GtwBCgdGb3Jlc3RzEg4KBnJhcml0eRgBIAEoARIVCg1hcHByb3ZlX2JlbG93GAIgASgBEhQKDHJlamVjdF9hYm92ZRgDIAEoARISCgppc19sZWFkaW5nGAQgASgIEjYKB21lbWJlcnMYBSADKAsyJS5wcS52MS5FeHBsYWluUmVzcG9uc2UuRm9yZXN0cy5NZW1iZXIaSAoGTWVtYmVyEg4KBm1lbWJlchgBIAEoCRIOCgZpc19vd24YAiABKAgSDgoGc2hhMjU2GAMgASgJEg4KBnJhcml0eRgEIAEoAUIECgJfcEIQCg5fYXBwcm92ZV9iZWxvd0IPCg1fcmVqZWN0X2Fib3ZlIkUKBldpbmRvdxIMCgRuYW1lGAEgASgJEhIKBXZhbHVlGAIgASgBSACIAQESDwoHdW5rbm93bhgDIAEoCUIICgZfdmFsdWUicwoSU2hvd1dpbmRvd3NSZXF1ZXN0EgwKBGtpbmQYASABKAkSJQoEZGF0YRgCIAEoCzIXLmdvb2dsZS5wcm90b2J1Zi5TdHJ1Y3QSKAoEdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiXAoTU2hvd1dpbmRvd3NSZXNwb25zZRIeCgd3aW5kb3dzGAEgAygLMg0ucHEudjEuV2luZG93EiUKBHNldHMYAiADKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0ItsBChRJbXBvcnRXaW5kb3dzUmVxdWVzdBIMCgRraW5kGAEgASgJEi0KBHJvd3MYAiADKAsyHy5wcS52MS5JbXBvcnRXaW5kb3dzUmVxdWVzdC5Sb3cSCwoDcnVuGAMgASgNGnkKA1JvdxIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSKAoEdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKQoFbGFiZWwYAyABKA4yGi5wcS52MS5SZXBvcnRSZXF1ZXN0LkxhYmVsIm8KFUltcG9ydFdpbmRvd3NSZXNwb25zZRIPCgdjb3VudGVkGAEgASgNEg0KBWtub3duGAIgASgNEg8KB3NraXBwZWQYAyABKA0SJQoEc2V0cxgEIAMoCzIXLmdvb2dsZS5wcm90b2J1Zi5TdHJ1Y3QiMwoSU2hhcmVkTW9kZWxSZXF1ZXN0Eg0KBW1vZGVsGAEgASgJEg4KBmNvbW1pdBgCIAEoBCIkChNTaGFyZWRNb2RlbFJlc3BvbnNlEg0KBXByb29mGAEgASgMIh4KDUVwb2Noc1JlcXVlc3QSDQoFZXBvY2gYASABKA0iHwoORXBvY2hzUmVzcG9uc2USDQoFY2hhaW4YASABKAwiIgoRQ2hlY2twb2ludFJlcXVlc3QSDQoFcmFuZ2UYASABKAkiUAoSQ2hlY2twb2ludFJlc3BvbnNlEisKCmNoZWNrcG9pbnQYASABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0Eg0KBWVwb2NoGAIgASgNMq8ICglEZWNpc2lvbnMSMQoHUHJvcG9zZRIVLnBxLnYxLlByb3Bvc2VSZXF1ZXN0Gg8ucHEudjEuUHJvcG9zYWwSRAoLUHJvcG9zZU1hbnkSGS5wcS52MS5Qcm9wb3NlTWFueVJlcXVlc3QaGi5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlEi4KA0dldBIRLnBxLnYxLkdldFJlcXVlc3QaDy5wcS52MS5Qcm9wb3NhbCIDkAIBEjQKBExpc3QSEi5wcS52MS5MaXN0UmVxdWVzdBoTLnBxLnYxLkxpc3RSZXNwb25zZSIDkAIBEiwKBVdhdGNoEhMucHEudjEuV2F0Y2hSZXF1ZXN0GgwucHEudjEuRXZlbnQwARI6CgZTdGF0dXMSFC5wcS52MS5TdGF0dXNSZXF1ZXN0GhUucHEudjEuU3RhdHVzUmVzcG9uc2UiA5ACARI1CgZSZXBvcnQSFC5wcS52MS5SZXBvcnRSZXF1ZXN0GhUucHEudjEuUmVwb3J0UmVzcG9uc2USQQoKUmVwb3J0TWFueRIYLnBxLnYxLlJlcG9ydE1hbnlSZXF1ZXN0GhkucHEudjEuUmVwb3J0TWFueVJlc3BvbnNlEj0KB0V4cGxhaW4SFS5wcS52MS5FeHBsYWluUmVxdWVzdBoWLnBxLnYxLkV4cGxhaW5SZXNwb25zZSIDkAIBEkkKC1Nob3dXaW5kb3dzEhkucHEudjEuU2hvd1dpbmRvd3NSZXF1ZXN0GhoucHEudjEuU2hvd1dpbmRvd3NSZXNwb25zZSIDkAIBEkoKDUltcG9ydFdpbmRvd3MSGy5wcS52MS5JbXBvcnRXaW5kb3dzUmVxdWVzdBocLnBxLnYxLkltcG9ydFdpbmRvd3NSZXNwb25zZRJJCgtMaXN0UmV2aWV3cxIZLnBxLnYxLkxpc3RSZXZpZXdzUmVxdWVzdBoaLnBxLnYxLkxpc3RSZXZpZXdzUmVzcG9uc2UiA5ACARI2CglHZXRSZXZpZXcSFy5wcS52MS5HZXRSZXZpZXdSZXF1ZXN0GgsucHEudjEuQ2FzZSIDkAIBEjcKDEFuc3dlclJldmlldxIaLnBxLnYxLkFuc3dlclJldmlld1JlcXVlc3QaCy5wcS52MS5DYXNlEkkKC1NoYXJlZE1vZGVsEhkucHEudjEuU2hhcmVkTW9kZWxSZXF1ZXN0GhoucHEudjEuU2hhcmVkTW9kZWxSZXNwb25zZSIDkAIBEjoKBkVwb2NocxIULnBxLnYxLkVwb2Noc1JlcXVlc3QaFS5wcS52MS5FcG9jaHNSZXNwb25zZSIDkAIBEkYKCkNoZWNrcG9pbnQSGC5wcS52MS5DaGVja3BvaW50UmVxdWVzdBoZLnBxLnYxLkNoZWNrcG9pbnRSZXNwb25zZSIDkAIBQhpaGHBob3Rvbi1xdWFzYXIvcHEvdjE7cHF2MWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_struct, file_google_protobuf_timestamp]);
 
 /**
  * @generated from message pq.v1.Record
@@ -1520,6 +1520,13 @@ export type StatusResponse = Message<"pq.v1.StatusResponse"> & {
    * @generated from field: repeated pq.v1.MemberVotes votes = 10;
    */
   votes: MemberVotes[];
+
+  /**
+   * With `votes`: every member's forest for each kind of the setting `forests`.
+   *
+   * @generated from field: repeated pq.v1.MemberForest forests = 11;
+   */
+  forests: MemberForest[];
 };
 
 /**
@@ -1528,6 +1535,87 @@ export type StatusResponse = Message<"pq.v1.StatusResponse"> & {
  */
 export const StatusResponseSchema: GenMessage<StatusResponse> = /*@__PURE__*/
   messageDesc(file_pq_v1_pq, 18);
+
+/**
+ * The forest of one member at this validator. The counts go on when the member sends a new forest.
+ *
+ * @generated from message pq.v1.MemberForest
+ */
+export type MemberForest = Message<"pq.v1.MemberForest"> & {
+  /**
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * Its name in the committee. Empty for this validator while it is no member.
+   *
+   * @generated from field: string member = 2;
+   */
+  member: string;
+
+  /**
+   * @generated from field: bool is_own = 3;
+   */
+  isOwn: boolean;
+
+  /**
+   * The forest's hash, and the time since it was trained here or received. Both are absent if no forest of this member is in use.
+   *
+   * @generated from field: string sha256 = 4;
+   */
+  sha256: string;
+
+  /**
+   * @generated from field: optional double age_ms = 5;
+   */
+  ageMs?: number | undefined;
+
+  /**
+   * @generated from field: uint64 judged = 6;
+   */
+  judged: bigint;
+
+  /**
+   * Records that the forests would have approved without this one.
+   *
+   * @generated from field: uint64 stopped_alone = 7;
+   */
+  stoppedAlone: bigint;
+
+  /**
+   * The number of the newest records that the guard looks at, and those of them that only this peer's forest would reject.
+   *
+   * @generated from field: uint32 recent = 8;
+   */
+  recent: number;
+
+  /**
+   * @generated from field: uint32 rejected_alone = 9;
+   */
+  rejectedAlone: number;
+
+  /**
+   * The guard turns these rejections into abstentions.
+   *
+   * @generated from field: bool is_guarded = 10;
+   */
+  isGuarded: boolean;
+
+  /**
+   * The member's newest forest is refused. `pq status` says why.
+   *
+   * @generated from field: bool is_refused = 11;
+   */
+  isRefused: boolean;
+};
+
+/**
+ * Describes the message pq.v1.MemberForest.
+ * Use `create(MemberForestSchema)` to create a new message.
+ */
+export const MemberForestSchema: GenMessage<MemberForest> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 19);
 
 /**
  * Votes of one member since this node started, on one proposal of each block.
@@ -1610,7 +1698,7 @@ export type MemberVotes = Message<"pq.v1.MemberVotes"> & {
  * Use `create(MemberVotesSchema)` to create a new message.
  */
 export const MemberVotesSchema: GenMessage<MemberVotes> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 19);
+  messageDesc(file_pq_v1_pq, 20);
 
 /**
  * @generated from message pq.v1.ReportRequest
@@ -1658,7 +1746,7 @@ export type ReportRequest = Message<"pq.v1.ReportRequest"> & {
  * Use `create(ReportRequestSchema)` to create a new message.
  */
 export const ReportRequestSchema: GenMessage<ReportRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 20);
+  messageDesc(file_pq_v1_pq, 21);
 
 /**
  * @generated from enum pq.v1.ReportRequest.Label
@@ -1689,7 +1777,7 @@ export type ReportRequest_Label = (typeof ReportRequest_Label)[keyof typeof Repo
  * Describes the enum pq.v1.ReportRequest.Label.
  */
 export const ReportRequest_LabelSchema: GenEnum<ReportRequest_Label> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 20, 0);
+  enumDesc(file_pq_v1_pq, 21, 0);
 
 /**
  * @generated from message pq.v1.ReportResponse
@@ -1715,7 +1803,7 @@ export type ReportResponse = Message<"pq.v1.ReportResponse"> & {
  * Use `create(ReportResponseSchema)` to create a new message.
  */
 export const ReportResponseSchema: GenMessage<ReportResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 21);
+  messageDesc(file_pq_v1_pq, 22);
 
 /**
  * @generated from message pq.v1.ReportManyRequest
@@ -1746,7 +1834,7 @@ export type ReportManyRequest = Message<"pq.v1.ReportManyRequest"> & {
  * Use `create(ReportManyRequestSchema)` to create a new message.
  */
 export const ReportManyRequestSchema: GenMessage<ReportManyRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 22);
+  messageDesc(file_pq_v1_pq, 23);
 
 /**
  * @generated from message pq.v1.ReportManyRequest.Item
@@ -1780,7 +1868,7 @@ export type ReportManyRequest_Item = Message<"pq.v1.ReportManyRequest.Item"> & {
  * Use `create(ReportManyRequest_ItemSchema)` to create a new message.
  */
 export const ReportManyRequest_ItemSchema: GenMessage<ReportManyRequest_Item> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 22, 0);
+  messageDesc(file_pq_v1_pq, 23, 0);
 
 /**
  * @generated from message pq.v1.ReportManyResponse
@@ -1804,7 +1892,7 @@ export type ReportManyResponse = Message<"pq.v1.ReportManyResponse"> & {
  * Use `create(ReportManyResponseSchema)` to create a new message.
  */
 export const ReportManyResponseSchema: GenMessage<ReportManyResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 23);
+  messageDesc(file_pq_v1_pq, 24);
 
 /**
  * @generated from message pq.v1.ReportManyResponse.Result
@@ -1859,7 +1947,7 @@ export type ReportManyResponse_Result = Message<"pq.v1.ReportManyResponse.Result
  * Use `create(ReportManyResponse_ResultSchema)` to create a new message.
  */
 export const ReportManyResponse_ResultSchema: GenMessage<ReportManyResponse_Result> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 23, 0);
+  messageDesc(file_pq_v1_pq, 24, 0);
 
 /**
  * @generated from enum pq.v1.ReportManyResponse.Change
@@ -1899,7 +1987,7 @@ export type ReportManyResponse_Change = (typeof ReportManyResponse_Change)[keyof
  * Describes the enum pq.v1.ReportManyResponse.Change.
  */
 export const ReportManyResponse_ChangeSchema: GenEnum<ReportManyResponse_Change> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 23, 0);
+  enumDesc(file_pq_v1_pq, 24, 0);
 
 /**
  * @generated from message pq.v1.ExplainRequest
@@ -1916,7 +2004,7 @@ export type ExplainRequest = Message<"pq.v1.ExplainRequest"> & {
  * Use `create(ExplainRequestSchema)` to create a new message.
  */
 export const ExplainRequestSchema: GenMessage<ExplainRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 24);
+  messageDesc(file_pq_v1_pq, 25);
 
 /**
  * @generated from message pq.v1.ExplainResponse
@@ -2013,6 +2101,13 @@ export type ExplainResponse = Message<"pq.v1.ExplainResponse"> & {
    * @generated from field: bool unrecorded = 21;
    */
   unrecorded: boolean;
+
+  /**
+   * Absent if no forest has judged the record.
+   *
+   * @generated from field: pq.v1.ExplainResponse.Forests forests = 22;
+   */
+  forests?: ExplainResponse_Forests | undefined;
 };
 
 /**
@@ -2020,7 +2115,7 @@ export type ExplainResponse = Message<"pq.v1.ExplainResponse"> & {
  * Use `create(ExplainResponseSchema)` to create a new message.
  */
 export const ExplainResponseSchema: GenMessage<ExplainResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 25);
+  messageDesc(file_pq_v1_pq, 26);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Model
@@ -2049,7 +2144,7 @@ export type ExplainResponse_Model = Message<"pq.v1.ExplainResponse.Model"> & {
  * Use `create(ExplainResponse_ModelSchema)` to create a new message.
  */
 export const ExplainResponse_ModelSchema: GenMessage<ExplainResponse_Model> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 25, 0);
+  messageDesc(file_pq_v1_pq, 26, 0);
 
 /**
  * @generated from message pq.v1.ExplainResponse.List
@@ -2076,7 +2171,7 @@ export type ExplainResponse_List = Message<"pq.v1.ExplainResponse.List"> & {
  * Use `create(ExplainResponse_ListSchema)` to create a new message.
  */
 export const ExplainResponse_ListSchema: GenMessage<ExplainResponse_List> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 25, 1);
+  messageDesc(file_pq_v1_pq, 26, 1);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Module
@@ -2115,7 +2210,7 @@ export type ExplainResponse_Module = Message<"pq.v1.ExplainResponse.Module"> & {
  * Use `create(ExplainResponse_ModuleSchema)` to create a new message.
  */
 export const ExplainResponse_ModuleSchema: GenMessage<ExplainResponse_Module> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 25, 2);
+  messageDesc(file_pq_v1_pq, 26, 2);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Field
@@ -2165,7 +2260,7 @@ export type ExplainResponse_Field = Message<"pq.v1.ExplainResponse.Field"> & {
  * Use `create(ExplainResponse_FieldSchema)` to create a new message.
  */
 export const ExplainResponse_FieldSchema: GenMessage<ExplainResponse_Field> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 25, 3);
+  messageDesc(file_pq_v1_pq, 26, 3);
 
 /**
  * The models, cards, thresholds and modules that a validator judges by.
@@ -2224,7 +2319,82 @@ export type ExplainResponse_Policy = Message<"pq.v1.ExplainResponse.Policy"> & {
  * Use `create(ExplainResponse_PolicySchema)` to create a new message.
  */
 export const ExplainResponse_PolicySchema: GenMessage<ExplainResponse_Policy> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 25, 4);
+  messageDesc(file_pq_v1_pq, 26, 4);
+
+/**
+ * A rarity of 500 means that one in 500 of this validator's good records scores as high.
+ *
+ * @generated from message pq.v1.ExplainResponse.Forests
+ */
+export type ExplainResponse_Forests = Message<"pq.v1.ExplainResponse.Forests"> & {
+  /**
+   * The mean of the members' rarities, and its two limits.
+   *
+   * @generated from field: double rarity = 1;
+   */
+  rarity: number;
+
+  /**
+   * @generated from field: double approve_below = 2;
+   */
+  approveBelow: number;
+
+  /**
+   * @generated from field: double reject_above = 3;
+   */
+  rejectAbove: number;
+
+  /**
+   * The forests' score is above that of the models. The fields are then those of the forests.
+   *
+   * @generated from field: bool is_leading = 4;
+   */
+  isLeading: boolean;
+
+  /**
+   * @generated from field: repeated pq.v1.ExplainResponse.Forests.Member members = 5;
+   */
+  members: ExplainResponse_Forests_Member[];
+};
+
+/**
+ * Describes the message pq.v1.ExplainResponse.Forests.
+ * Use `create(ExplainResponse_ForestsSchema)` to create a new message.
+ */
+export const ExplainResponse_ForestsSchema: GenMessage<ExplainResponse_Forests> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 26, 5);
+
+/**
+ * @generated from message pq.v1.ExplainResponse.Forests.Member
+ */
+export type ExplainResponse_Forests_Member = Message<"pq.v1.ExplainResponse.Forests.Member"> & {
+  /**
+   * @generated from field: string member = 1;
+   */
+  member: string;
+
+  /**
+   * @generated from field: bool is_own = 2;
+   */
+  isOwn: boolean;
+
+  /**
+   * @generated from field: string sha256 = 3;
+   */
+  sha256: string;
+
+  /**
+   * @generated from field: double rarity = 4;
+   */
+  rarity: number;
+};
+
+/**
+ * Describes the message pq.v1.ExplainResponse.Forests.Member.
+ * Use `create(ExplainResponse_Forests_MemberSchema)` to create a new message.
+ */
+export const ExplainResponse_Forests_MemberSchema: GenMessage<ExplainResponse_Forests_Member> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 26, 5, 0);
 
 /**
  * @generated from message pq.v1.Window
@@ -2255,7 +2425,7 @@ export type Window = Message<"pq.v1.Window"> & {
  * Use `create(WindowSchema)` to create a new message.
  */
 export const WindowSchema: GenMessage<Window> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 26);
+  messageDesc(file_pq_v1_pq, 27);
 
 /**
  * @generated from message pq.v1.ShowWindowsRequest
@@ -2288,7 +2458,7 @@ export type ShowWindowsRequest = Message<"pq.v1.ShowWindowsRequest"> & {
  * Use `create(ShowWindowsRequestSchema)` to create a new message.
  */
 export const ShowWindowsRequestSchema: GenMessage<ShowWindowsRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 27);
+  messageDesc(file_pq_v1_pq, 28);
 
 /**
  * @generated from message pq.v1.ShowWindowsResponse
@@ -2312,7 +2482,7 @@ export type ShowWindowsResponse = Message<"pq.v1.ShowWindowsResponse"> & {
  * Use `create(ShowWindowsResponseSchema)` to create a new message.
  */
 export const ShowWindowsResponseSchema: GenMessage<ShowWindowsResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 28);
+  messageDesc(file_pq_v1_pq, 29);
 
 /**
  * @generated from message pq.v1.ImportWindowsRequest
@@ -2344,7 +2514,7 @@ export type ImportWindowsRequest = Message<"pq.v1.ImportWindowsRequest"> & {
  * Use `create(ImportWindowsRequestSchema)` to create a new message.
  */
 export const ImportWindowsRequestSchema: GenMessage<ImportWindowsRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 29);
+  messageDesc(file_pq_v1_pq, 30);
 
 /**
  * @generated from message pq.v1.ImportWindowsRequest.Row
@@ -2375,7 +2545,7 @@ export type ImportWindowsRequest_Row = Message<"pq.v1.ImportWindowsRequest.Row">
  * Use `create(ImportWindowsRequest_RowSchema)` to create a new message.
  */
 export const ImportWindowsRequest_RowSchema: GenMessage<ImportWindowsRequest_Row> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 29, 0);
+  messageDesc(file_pq_v1_pq, 30, 0);
 
 /**
  * @generated from message pq.v1.ImportWindowsResponse
@@ -2411,7 +2581,7 @@ export type ImportWindowsResponse = Message<"pq.v1.ImportWindowsResponse"> & {
  * Use `create(ImportWindowsResponseSchema)` to create a new message.
  */
 export const ImportWindowsResponseSchema: GenMessage<ImportWindowsResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 30);
+  messageDesc(file_pq_v1_pq, 31);
 
 /**
  * @generated from message pq.v1.SharedModelRequest
@@ -2437,7 +2607,7 @@ export type SharedModelRequest = Message<"pq.v1.SharedModelRequest"> & {
  * Use `create(SharedModelRequestSchema)` to create a new message.
  */
 export const SharedModelRequestSchema: GenMessage<SharedModelRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 31);
+  messageDesc(file_pq_v1_pq, 32);
 
 /**
  * @generated from message pq.v1.SharedModelResponse
@@ -2456,7 +2626,7 @@ export type SharedModelResponse = Message<"pq.v1.SharedModelResponse"> & {
  * Use `create(SharedModelResponseSchema)` to create a new message.
  */
 export const SharedModelResponseSchema: GenMessage<SharedModelResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 32);
+  messageDesc(file_pq_v1_pq, 33);
 
 /**
  * @generated from message pq.v1.EpochsRequest
@@ -2475,7 +2645,7 @@ export type EpochsRequest = Message<"pq.v1.EpochsRequest"> & {
  * Use `create(EpochsRequestSchema)` to create a new message.
  */
 export const EpochsRequestSchema: GenMessage<EpochsRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 33);
+  messageDesc(file_pq_v1_pq, 34);
 
 /**
  * @generated from message pq.v1.EpochsResponse
@@ -2494,7 +2664,7 @@ export type EpochsResponse = Message<"pq.v1.EpochsResponse"> & {
  * Use `create(EpochsResponseSchema)` to create a new message.
  */
 export const EpochsResponseSchema: GenMessage<EpochsResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 34);
+  messageDesc(file_pq_v1_pq, 35);
 
 /**
  * @generated from message pq.v1.CheckpointRequest
@@ -2513,7 +2683,7 @@ export type CheckpointRequest = Message<"pq.v1.CheckpointRequest"> & {
  * Use `create(CheckpointRequestSchema)` to create a new message.
  */
 export const CheckpointRequestSchema: GenMessage<CheckpointRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 35);
+  messageDesc(file_pq_v1_pq, 36);
 
 /**
  * @generated from message pq.v1.CheckpointResponse
@@ -2539,7 +2709,7 @@ export type CheckpointResponse = Message<"pq.v1.CheckpointResponse"> & {
  * Use `create(CheckpointResponseSchema)` to create a new message.
  */
 export const CheckpointResponseSchema: GenMessage<CheckpointResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 36);
+  messageDesc(file_pq_v1_pq, 37);
 
 /**
  * @generated from service pq.v1.Decisions

@@ -1,12 +1,35 @@
 /** Divides records into families of similar ones, by k-means on the rows of a shared model. */
-import { rowLength, type Source, writeRow } from '../../src/app/learning/agreed-features.ts';
-import type { SharedModelSpec } from '../../src/app/learning/model-spec.ts';
+import { rowLength, type Source, writeRow } from '../../app/learning/agreed-features.ts';
+import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
+import type { TrainingItem } from '../../node/learning/private-labels.ts';
+import { SourceReader } from '../../node/learning/source-reader.ts';
 
 const STARTS = 3;
 const STEPS = 20;
 
+/** Gives each member an equal share of the good items, and one family of the bad ones. */
+export function dealtUnevenly(
+  spec: SharedModelSpec,
+  items: readonly TrainingItem[],
+  members: number,
+  random: () => number,
+): TrainingItem[][] {
+  const [bad, good] = [items.filter(({ reject }) => reject), items.filter(({ reject }) => !reject)];
+  const families = familiesOf(spec, bad.map(sourceReaderOf(spec)), members, random);
+  return Array.from({ length: members }, (_, member) => [
+    ...good.filter((_, i) => i % members === member),
+    ...bad.filter((_, i) => families[i] === member),
+  ]);
+}
+
+/** Every value of an item that the model cannot read is missing. */
+export function sourceReaderOf({ features }: SharedModelSpec): (item: TrainingItem) => Source {
+  const sources = new SourceReader(features);
+  return ({ kind, data }) => sources.read({ kind, data, text: '' }) ?? sources.reader.fields.map(() => null);
+}
+
 /** The family of each source, from 0. Of several random starts, the one with the tightest families counts. */
-export function familiesOf(
+function familiesOf(
   { features }: SharedModelSpec,
   sources: readonly Source[],
   count: number,

@@ -1,0 +1,69 @@
+/** The forests of all members for one kind, as one validator judges by them. A panel never changes: a new forest makes a new one. */
+import { GAP } from '../assessment.ts';
+import { cannotJudgeText, type FieldReader, type Row } from '../features/fields.ts';
+import type { ForestOpinion, ForestPanel, ForestRule, PolicyForests } from '../forest-panel.ts';
+import { modelKeyOf } from '../model-source.ts';
+import { type Reference, rarityOf } from '../pooling/rarity.ts';
+import type { ProposalData } from '../proposals.ts';
+import type { TreeModel } from '../tree-model.ts';
+import type { ForestScorer } from './scorer.ts';
+import { type Weighed, Weigher } from './weigher.ts';
+
+const NOT_READY: ForestOpinion = {
+  ...{ gap: GAP.NONE, scaled: Number.NaN, firm: Number.NaN },
+  facts: { problem: 'This validator had no forest for this kind yet.' },
+};
+
+/** One member's forest in a panel. */
+export interface Juror extends Weighed {
+  readonly member: string;
+  /** Of the published forest. */
+  readonly sha256: string;
+  readonly model: TreeModel;
+  readonly scorer: ForestScorer;
+  readonly reference: Reference;
+}
+
+export class Panel implements ForestPanel {
+  readonly policy: PolicyForests;
+  readonly reader: FieldReader | undefined;
+  readonly models: readonly TreeModel[];
+  readonly #jurors: readonly Juror[];
+  readonly #weigher: Weigher;
+
+  /** `reader` reads the validator's own columns. Without jurors, the panel gives no score. */
+  constructor(kind: string, rule: ForestRule, reader: FieldReader | undefined, jurors: readonly Juror[]) {
+    const members = jurors.map(({ member, isOwn, sha256, model }) => ({
+      member,
+      isOwn,
+      sha256,
+      key: modelKeyOf(model),
+    }));
+    this.policy = { kind, ...rule, members };
+    this.reader = jurors.length === 0 ? undefined : reader;
+    this.models = jurors.map(({ model }) => model);
+    this.#jurors = jurors;
+    this.#weigher = new Weigher(rule, jurors);
+  }
+
+  async judge(items: readonly ProposalData[], isVote: boolean): Promise<ForestOpinion[]> {
+    const { reader } = this;
+    if (reader === undefined) return items.map(() => NOT_READY);
+    let opinions: ForestOpinion[] = [];
+    const places = await reader.score(items, async (rows) => {
+      const isEmpty = (row: Row): boolean => row.every((value) => value === undefined);
+      const scores = this.#jurors.map(({ scorer }) => scorer.scores(rows));
+      const raritiesAt = (row: number): number[] =>
+        this.#jurors.map(({ reference, isOwn }, i) => rarityOf(reference, scores[i]![row]!, isOwn));
+      opinions = rows.map((row, place) => (isEmpty(row) ? NOT_READY : this.#weigher.weigh(raritiesAt(place), isVote)));
+      return Float64Array.from(opinions, (opinion, place) => (opinion === NOT_READY ? Number.NaN : place));
+    });
+    return items.map(
+      (item, i) =>
+        opinions[places![i]!] ?? {
+          ...{ ...NOT_READY, gap: GAP.UNREADABLE },
+          facts: { problem: `The panel of forests ${cannotJudgeText(reader.missing(item))}.` },
+        },
+    );
+  }
+}
