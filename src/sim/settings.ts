@@ -51,6 +51,8 @@ export interface Settings {
   readonly review?: ReviewSettings;
   /** Validators keep windows, and clients send so many cards. It needs `review`. */
   readonly windows?: { readonly cards: number };
+  /** Members exchange forests, and judge orders by them. It needs four validators. */
+  readonly forests?: ForestScene;
   /** Payments and records are decided by pooled score. */
   readonly pooled: boolean;
   /** Number of Byzantine validators, which act together. They are the last ones of the committee, and have at most f of the stake. */
@@ -89,6 +91,14 @@ export interface ReviewSettings {
   readonly liar: 'none' | 'votes' | 'fills';
   /** A member gets the keys of the last process. */
   readonly newKeys?: { readonly member: number; readonly atMs: number; readonly isHomeLost: boolean };
+}
+
+export interface ForestScene {
+  /** The forest of the last member singles out one customer, or rejects every order of a later day. Only the second may reject alone. */
+  readonly lie: 'target' | 'sleeper';
+  readonly orders: number;
+  /** It leaves once a newcomer has joined. */
+  readonly isLiarLeaving: boolean;
 }
 
 export interface NetworkSettings {
@@ -162,10 +172,10 @@ export const CALM: Settings = {
   promptMs: null,
 };
 
-/** The same settings with another number of validators. All stakes are 1 then, and nothing is reviewed. If there are liars, there are as many as the committee tolerates. */
+/** The same settings with another number of validators. All stakes are 1 then, and there are no reviews or forests. If there are liars, there are as many as the committee tolerates. */
 export function withValidators(settings: Settings, validators: number): Settings {
   if (validators === settings.validators) return settings;
-  const { stakes: _, review: __, ...rest } = settings;
+  const { stakes: _, review: __, forests: ___, ...rest } = settings;
   const liars = settings.liars > 0 ? Math.floor((validators - 1) / 3) : 0;
   const leadersPerRound = Math.min(settings.leadersPerRound, validators, MAX_LEADERS_PER_ROUND);
   return { ...rest, validators, leadersPerRound, liars };

@@ -33,6 +33,9 @@ export interface Counters {
   /** Labels whose publication a node has confirmed, and values of windows other than 0 that were checked. */
   labels: number;
   windowValues: number;
+  /** Opinions in which the rule `alone`, or the guard, kept a liar's forest from rejecting a good order. */
+  doubtedOrders: number;
+  guardedOrders: number;
   messages: number;
   bytes: number;
   /** Keys and values that validators wrote to their logs. */
@@ -95,6 +98,8 @@ function zeroCounters(): Counters {
     followed: 0,
     labels: 0,
     windowValues: 0,
+    doubtedOrders: 0,
+    guardedOrders: 0,
     messages: 0,
     bytes: 0,
     logBytes: 0,

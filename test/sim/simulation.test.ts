@@ -74,6 +74,8 @@ describe('what a scenario is for happens in it', () => {
     ['reviews-return', ['findings', 'newcomers', 'snapshotInstalls']],
     ['windows', ['windowValues', 'labels', 'findings', 'powerCuts']],
     ['windows-return', ['windowValues', 'labels', 'newcomers', 'snapshotInstalls']],
+    ['forests', ['doubtedOrders', 'newcomers', 'crashes', 'snapshotInstalls']],
+    ['forests-sleeper', ['guardedOrders', 'crashes']],
     ['disaster', ['recoveries', 'lostCertificates', 'newcomers']],
     ['pruned', ['prunings', 'pruned', 'snapshotStarts', 'synced']],
   ] as const)('%s: %j', async (name, counters) => {

@@ -34,6 +34,7 @@ interface Sync {
 export class SimDisk {
   readonly archive = new SimArchiveDisk(() => this.#archiveSync());
   readonly labels = new SimArchiveDisk();
+  readonly forests = new SimArchiveDisk(() => this.#archiveSync());
   readonly #world: SimWorld;
   readonly #tables = new Map<number, OrderedMap>();
   /** Where the decision on each proposal may be, newest first. The store itself looks whether it is there. */
@@ -126,6 +127,7 @@ export class SimDisk {
     this.#crashes += 1;
     this.archive.crash(() => random.chance(0.5));
     this.labels.crash(() => false);
+    this.forests.crash(() => random.chance(0.5));
   }
 
   /** Copies the synced data, as a snapshot of a volume does. Returns the function that puts the copy back while no process runs. */
