@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { addClient } from '../../src/api/access/clients-file.ts';
 import { Agent, SimpleModel, startNode } from '../../src/index.ts';
 import { startTestNetwork } from '../../src/testing.ts';
+import { FAMILIES, loans, USUAL } from '../forests/loans.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { findChromium } from '../verify/chromium.ts';
 
@@ -157,4 +158,24 @@ test('a finding needs the token of a reviewer: the cookie of the page gives none
   await page.fill('input[name="token"]', reviewer);
   await page.click('button[value="REJECT"]');
   await reads(page, '[data-section="review"]', 'Your browser has checked the ruling');
+});
+
+test("the page shows each member's forest, and a case shows the rarities of its record", async ({ skip }) => {
+  const page = await browse(skip);
+  const network = await startTestNetwork({ api: true, log: () => {}, review: REVIEW, forests: { loan: {} } });
+  onTestFinished(() => network.stop());
+  for (const [index, family] of [0, 1, 2, undefined].entries())
+    for (const { reject, ...input } of loans(index, 600, family))
+      network.node(index).addTrainingData({ input, label: reject ? 'reject' : 'approve' });
+  await page.goto(network.urls[0]);
+  const ages = () => page.locator('.forests td:nth-child(2)').allInnerTexts().then(String);
+  await expect.poll(ages, SOON).toMatch(/^(\d+ (s|min),){3}no forest$/);
+  await network.propose({ kind: 'loan', data: USUAL });
+  const { id } = await network.propose({ kind: 'loan', data: { ...USUAL, ...FAMILIES[1] } });
+  await reads(page, '.forests td:nth-child(3)', '0 of 2,1 of 2,0 of 2');
+  await fits(page, 'forests');
+  await page.goto(`${network.urls[0]}/#/decisions/${id}`);
+  await reads(page, '.pairs td', 'rarity 601');
+  await reads(page, '.contributions th', 'age = 5');
+  await fits(page, 'forest-reasons');
 });

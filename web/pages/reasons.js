@@ -15,6 +15,7 @@ import { askAsReviewer } from './review.js';
  * @property {string[]} [notes]
  * @property {{ name: string, p?: number }[]} [models]
  * @property {{ name: string, verdict: string, reason?: string, rule?: string }[]} [modules]
+ * @property {{ rarity: number, approveBelow: number, rejectAbove: number, members: { member?: string, isOwn?: boolean, rarity: number }[] }} [forests]
  * @property {Field[]} [contributions]
  * @property {{ name: string, value?: number, unknown?: string }[]} [windows]
  * @property {{ id: string, fromTime: string, untilTime?: string }} [policy]
@@ -31,10 +32,14 @@ export async function drawReasons(body, { answer: { id, record }, signal }) {
   /** @type {Reasons | undefined} */
   const reasons = record && (await askAsReviewer('Explain', id, signal));
   if (reasons === undefined) return;
-  const { p, approveBelow, rejectAbove, changed, policy } = reasons;
+  const { p, approveBelow, rejectAbove, changed, policy, forests } = reasons;
   const { models = [], modules = [], contributions = [], windows = [], notes = [] } = reasons;
   const rows = [
     ...models.map((model) => [`model ${model.name}`, scoreText(model.p)]),
+    ...(forests?.members ?? []).map(({ member, isOwn, rarity }) => [
+      isOwn ? 'own forest' : `forest of ${member}`,
+      `rarity ${rarityText(rarity)}`,
+    ]),
     ...modules.map(({ name, verdict, reason, rule }) => [
       `${rule ? 'rule' : 'module'} ${name}`,
       `${verdict === 'ABSTAIN' ? 'review' : verdict.toLowerCase()}${rule ? ` (${rule})` : ''}${reason ? `: ${reason}` : ''}`,
@@ -47,12 +52,22 @@ export async function drawReasons(body, { answer: { id, record }, signal }) {
   ];
   put(
     body,
-    html`<p>This validator has ${scoreText(p)}. ${p !== undefined && `It approves below ${approveBelow}, and rejects above ${rejectAbove}.`}
+    html`<p>${(p !== undefined || !forests) && `This validator has ${scoreText(p)}.`} ${p !== undefined && `It approves below ${approveBelow}, and rejects above ${rejectAbove}.`}
+    ${forests && forestsText(forests)}
     ${changed && html`<b>Its models or rules have changed since the vote.</b>`}</p>
     ${contributions.length > 0 && bars(contributions)}
     <table class="pairs">${rows.map(([name = '', text = '']) => html`<tr><th><bdi>${visible(name)}</bdi></th><td><bdi>${visible(text)}</bdi></td></tr>`)}</table>
     <p>${notes.map(visible).join(' ')} These are the reasons of this validator alone. They are not certified.</p>`,
   );
+}
+
+/** @param {number} rarity */
+const rarityText = (rarity) => String(Number(rarity.toPrecision(3)));
+
+/** @param {NonNullable<Reasons['forests']>} forests */
+function forestsText({ rarity, approveBelow, rejectAbove }) {
+  const limits = `This validator approves below ${rarityText(approveBelow)}, and rejects above ${rarityText(rejectAbove)}.`;
+  return `The forests' mean rarity is ${rarityText(rarity)}. ${limits} A rarity of 100 means that one good record in 100 scores as high.`;
 }
 
 /** @param {NonNullable<Reasons['policy']>} policy */

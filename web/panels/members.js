@@ -3,6 +3,7 @@
 import { ask } from '../api.js';
 import { byId, html, put } from '../markup.js';
 import { percent } from '../words.js';
+import { forestTables } from './forests.js';
 
 /** Labels come rarely, and no event tells of them. */
 const ASK_MS = 5000;
@@ -16,7 +17,7 @@ export async function drawMembers() {
   askedMs = performance.now();
   // The headline tells when the node does not answer.
   const status = await ask('Status', { votes: true }).catch(() => null);
-  if (status !== null) put(byId('members'), tableOf(status.votes ?? []));
+  if (status !== null) put(byId('members'), html`${tableOf(status.votes ?? [])}${forestTables(status.forests ?? [])}`);
 }
 
 /** @typedef {{ validator: string, notJudging?: boolean, bad?: string, caught?: string, good?: string, refused?: string }} Votes */
