@@ -30,6 +30,8 @@ export interface NetworkOptions {
   /** Further options of `pq start`, and of Node.js. */
   readonly settings?: readonly string[];
   readonly nodeFlags?: readonly string[];
+  /** Options of `pq start` that differ between the validators. */
+  readonly settingsOf?: (validator: number) => readonly string[];
 }
 
 export class RecordsNetwork {
@@ -115,6 +117,7 @@ export class RecordsNetwork {
         model,
         '--api',
         `${this.ports[i]}`,
+        ...(options.settingsOf?.(i) ?? []),
       ];
       const child = spawn(process.execPath, [...FLAGS_GIVEN, ...nodeFlags, pq, ...args, ...settings], {
         cwd,
