@@ -180,14 +180,20 @@ test('further records under an imported key count', async () => {
 
 test('a window that is newer than an import is unknown until the import is repeated', async () => {
   const { agent, node, call, show } = await start(temporaryDirectory(), { n: COUNT });
-  const rows = [{ record: card({}, 'k'), time: new Date().toISOString() }];
+  const rows = [0, 1, 2].map((i) => ({
+    record: card({}, `k${i}`),
+    time: new Date(Date.now() - 1000 * i).toISOString(),
+  }));
   await call('ImportWindows', { kind: 'card', rows });
   agent.setWindows([parseWindowSet({ kind: 'card', windows: { n: COUNT, sum: SUM } })]);
   await node.propose(card({ customer: 'Bob' }));
   await expect.poll(async () => (await fetch(`${node.api}/metrics`)).text(), SOON).toMatch(/model_problems\S* 1$/m);
-  expect(await show()).toEqual({ n: 1, sum: 'NOT_FILLED' });
+  for (const part of [[], rows.slice(1, 2), rows.slice(0, 1)]) {
+    await call('ImportWindows', { kind: 'card', rows: part });
+    expect(await show()).toEqual({ n: 3, sum: 'NOT_FILLED' });
+  }
   await call('ImportWindows', { kind: 'card', rows });
-  expect(await show()).toEqual({ n: 1, sum: 10 });
+  expect(await show()).toEqual({ n: 3, sum: 30 });
 });
 
 test('a node does not start without a window that its model has read so far', async () => {

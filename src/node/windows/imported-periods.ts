@@ -11,8 +11,8 @@ interface Period {
 /** Plain data, which a node stores as JSON. */
 export interface ImportedPeriods {
   readonly kind: string;
-  /** Series from this id on have begun after the last import. */
-  nextSeries: number;
+  /** Series from this id on have begun after the first import. */
+  readonly nextSeries: number;
   keyed?: Period;
   keyless?: Period;
 }

@@ -1,5 +1,6 @@
 /** Counts history from before the network in the windows of one kind. A second import counts no row again. */
 import type { Counter, Placed } from '../../agent/windows/counter.ts';
+import { bucketMsOf, reachMsOf } from '../../agent/windows/series.ts';
 import { type JsonRecord, recordKey } from '../../app/record-format.ts';
 import { type CountedRecords, textOf } from './counted-records.ts';
 import { addToPeriods } from './imported-periods.ts';
@@ -40,14 +41,28 @@ export class KindImports {
     const periods = imports.find((each) => each.kind === kind) ?? imports[imports.push({ kind, nextSeries }) - 1]!;
     const timed = rows.map((row) => ({ hasKey: row.record.key !== undefined, timeMs: this.#placed(row).timeMs }));
     addToPeriods(periods, timed, run);
-    if (rows.length > 0) periods.nextSeries = nextSeries;
+    const times = timed.map(({ timeMs }) => timeMs).filter((timeMs) => !Number.isNaN(timeMs));
+    for (const progress of times.length === 0 ? [] : this.#kind.progress) {
+      if (progress.series.id < periods.nextSeries) continue;
+      const all = [...times, ...(progress.importedMs ?? [])];
+      progress.importedMs = [Math.min(...all), Math.max(...all)];
+    }
   }
 
-  /** The time of the newest imported row, if a series has begun since the last import. */
-  lackedMs({ series }: Progress): number | undefined {
+  /** True if a series has begun after the first import, and has not got the imported rows of its whole time since. */
+  areLacking({ series, importedMs }: Progress): boolean {
     const periods = this.#parts.book.head.imports.find(({ kind }) => kind === series.kind);
-    if (periods === undefined || series.id < periods.nextSeries) return undefined;
-    return Math.max(periods.keyed?.toMs ?? 0, periods.keyless?.toMs ?? 0);
+    if (periods === undefined || series.id < periods.nextSeries) return false;
+    const both = [periods.keyed, periods.keyless].flatMap((period) => period ?? []);
+    const [oldestMs, newestMs] = [
+      Math.min(...both.map(({ fromMs }) => fromMs)),
+      Math.max(...both.map(({ toMs }) => toMs)),
+    ];
+    const nowMs = this.#parts.clock.systemMs();
+    if (newestMs + reachMsOf(series) < nowMs) return false;
+    if (importedMs === undefined) return true;
+    // An export of exactly the window's time begins a little later than the window.
+    return importedMs[1] < newestMs || importedMs[0] > Math.max(oldestMs, nowMs - series.overMs + bucketMsOf(series));
   }
 
   /** Counts a row in all series that lack it, and takes its label. Returns `no time`, or whether any series lacked it. */

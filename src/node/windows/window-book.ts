@@ -25,6 +25,8 @@ export interface Progress {
   readonly fromMs: number;
   /** The newest time at which a decision or its record was deleted before it was read. */
   lackingMs?: number;
+  /** The oldest and the newest time of the rows that it has got from imports, if it began after the first one. */
+  importedMs?: readonly [oldest: number, newest: number];
   /** Absent while a window uses it. */
   unusedSinceMs?: number | undefined;
 }

@@ -185,10 +185,10 @@ export class Windows {
   /** Says which windows are unknown because they are newer than the imported history. */
   lackedImports(): string[] {
     return [...this.#kinds].flatMap(([kind, windows]) => {
-      const lacking = windows.counter.set.windows.filter((_, i) => this.#lacksImport(windows, windows.progressOf(i)));
+      const lacking = windows.counter.set.windows.filter((_, i) => windows.imports.areLacking(windows.progressOf(i)));
       if (lacking.length === 0) return [];
       const names = lacking.map(({ name }) => name).join(', ');
-      return `These windows of ${kind} are unknown while they lack your imported history: ${names}. Run pq windows import again.`;
+      return `These windows of ${kind} are unknown while they lack your imported history: ${names}. Run pq windows import again, with all rows of their time.`;
     });
   }
 
@@ -233,14 +233,9 @@ export class Windows {
     return untilMs < this.#parts.clock.systemMs() ? 0 : untilMs;
   }
 
-  #lacksImport(windows: KindWindows, progress: Progress): boolean {
-    const newestMs = windows.imports.lackedMs(progress);
-    return newestMs !== undefined && newestMs + reachMsOf(progress.series) >= this.#parts.clock.systemMs();
-  }
-
   #known(windows: KindWindows, values: readonly WindowValue[]): readonly WindowValue[] {
     const isKnown = (progress: Progress): boolean =>
-      this.#unknownUntil(progress) === 0 && !this.#lacksImport(windows, progress);
+      this.#unknownUntil(progress) === 0 && !windows.imports.areLacking(progress);
     if (windows.progress.every(isKnown)) return values;
     return values.map((value, i) => (isKnown(windows.progressOf(i)) ? value : 'unknown'));
   }
