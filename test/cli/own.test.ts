@@ -43,6 +43,7 @@ test('an option counts before a variable, and a variable before config.yaml', ()
 test('a mistake in config.yaml is refused with the place and the remedy', () => {
   const check = (config: string) => parseSettings(givenSettings(homeWith(config), {}, {}));
   expect(codeOf(() => check('api: ['))).toBe('CONFIG_FILE');
+  expect(() => check('api: 1\napi: 2')).toThrow(/The name api is there twice/);
   expect(codeOf(() => check('- api'))).toBe('CONFIG_FILE');
   expect(codeOf(() => check('models: *.onnx'))).toBe('CONFIG_FILE');
   expect(() => check('api_token_file: x')).toThrow(/write apiTokenFile/);

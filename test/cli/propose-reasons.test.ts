@@ -85,6 +85,7 @@ test('--reasons sends nothing with a token that may not ask for them', async () 
   await expect(proposer()({ api: [node.api], apiTokenFile, reasons: true })).rejects.toMatchObject({
     code: 'CLIENT_DENIED',
   });
+  await expect(proposer()({ api: [node.api], kind: undefined })).rejects.toMatchObject({ code: 'API_TOKEN' });
   expect(await node.get({ kind: 'loan', key: 'good' }).catch(({ code }) => code)).toMatch(/UNKNOWN/);
 });
 

@@ -13,7 +13,7 @@ test.for([
   { name: 'files.md' },
   { name: 'trees.md' },
   { name: 'rules.md', saved: 'rules.yaml' },
-  { name: 'windows.md', saved: 'windows.json' },
+  { name: 'windows.md', saved: 'card-windows.json' },
   { name: 'reviews.md' },
 ])('the example of docs/$name prints what the page shows', PATIENCE, async ({ name, saved }) => {
   const page = read(name);

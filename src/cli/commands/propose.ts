@@ -74,6 +74,7 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
   const target = await findTarget(options);
   const models = options.model === undefined ? await readingsOf(target.models, say) : [await readingOf(options.model)];
   const told = await askForReadings(target.nodes);
+  if (isPqError(told.error, 'API_TOKEN')) throw told.error;
   const records = await readRecords(file, options, { models, nodes: told.nodes }, say);
   await out?.recover();
   await out?.requireOf(records);

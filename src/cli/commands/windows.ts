@@ -22,7 +22,9 @@ const KIND = ['--kind <kind>', 'kind of the records; default: the only one with 
 export function addWindowsCommand(program: Command): void {
   const windows = program.command('windows').description('figures over earlier records (docs/windows.md)');
   addTableOptions(addLabelOptions(addTargetOptions(windows.command('import'), 'report')))
-    .description("count a table of your own earlier records in a node's windows; a second run changes nothing")
+    .description(
+      "count a table of your own earlier records in a node's windows; a second run with the same --key changes nothing",
+    )
     .argument('<file>', TABLE_HELP)
     .option(...KIND)
     .option('--key <column>', 'column with the keys, so that a record that the network decides too counts once')

@@ -96,6 +96,7 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     settings = settingsOf();
     return null;
   });
+  const hasSettings = findings.at(-1)!.mend === null;
   const { passwordFile, models = [], signer = 'openssl', signerTls } = settings;
   const open = (keys: StoredKeys): Identity => openIdentity(keys, signer, () => undefined, signerTls);
   const expiries: Expiry[] = [];
@@ -164,8 +165,8 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     findings.push(...warnings.map((mend): Finding => ({ about: 'forests', mend, isWarning: true })));
   }
   if (
-    models.length + Object.values(settings.rules ?? {}).flat().length + Object.keys(settings.forests ?? {}).length ===
-    0
+    hasSettings &&
+    models.length + Object.values(settings.rules ?? {}).flat().length + Object.keys(settings.forests ?? {}).length === 0
   ) {
     findings.push({
       about: 'models',

@@ -102,6 +102,11 @@ function fromYaml(text: string, path: string, code: string): unknown {
   } catch (error) {
     // The latter for an alias that stands for nothing, such as `*.onnx`.
     if (!(error instanceof YAMLParseError || error instanceof ReferenceError)) throw error;
-    throw new UsageError(code, `${path} is not YAML: ${error.message.split('\n')[0]}`, { path }, error);
+    const what = error.message.split('\n')[0]!.replace(/:$/, '.');
+    const isRepeated = error instanceof YAMLParseError && error.code === 'DUPLICATE_KEY';
+    const mend = isRepeated
+      ? ` The name ${/^[^:\n]{0,64}/.exec(text.slice(error.pos[0]))![0]} is there twice: join the two.`
+      : '';
+    throw new UsageError(code, `${path} is not YAML: ${what}${mend}`, { path }, error);
   }
 }

@@ -14,6 +14,7 @@ import type { TableFlags } from '../table/options.ts';
 import { ProblemSummary, problemAt, quoted, type RowProblem } from '../table/problem.ts';
 import { valueIn, without } from '../table/row.ts';
 import type { Table } from '../table/table.ts';
+import { plural } from '../ui/format.ts';
 import { progressBar } from '../ui/progress.ts';
 import { harmless } from '../ui/terminal.ts';
 import { setOfNode } from './node-windows.ts';
@@ -79,8 +80,8 @@ export async function importTable(file: string, options: ImportOptions, around: 
     failure = { error };
   }
   terminal.clearStatus();
-  say(`Counted: ${sums.counted} rows. Known already: ${sums.known}.`);
-  if (sums.skipped > 0) say(`Left out: ${sums.skipped} rows that are ahead of the node's clock.`);
+  say(`Counted: ${plural(sums.counted, 'row')}. Known already: ${sums.known}.`);
+  if (sums.skipped > 0) say(`Left out: ${plural(sums.skipped, 'row')} ahead of the node's clock.`);
   if (failure === undefined) return sums.skipped === 0 ? EXIT.OK : EXIT.NEGATIVE;
   if (!isPqError(failure.error, 'INTERRUPTED')) say(errorLine(failure.error));
   if (!isPqError(failure.error, 'WINDOWS_IMPORTED'))
