@@ -190,16 +190,16 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
   {
     name: 'runs of models cost nothing',
     file: 'agent/processes/pool.ts',
-    from: 'this.#queue.charge(account, wallMs);',
+    from: 'if (!isSuspect) this.#queue.charge(job.account, share * wallMs);',
     to: '',
     tests: ['agent/onnx-model'],
   },
   {
-    name: 'lists of several authors share a run of the models',
+    name: 'authors go on sharing runs after one has failed',
     file: 'agent/processes/pool.ts',
-    from: 'next.owner === owner &&',
+    from: 'if (isSuspect) this.#apartUntilMs = performance.now() + APART_MS;',
     to: '',
-    tests: ['agent/onnx-model'],
+    tests: ['agent/onnx-failures.system'],
   },
   {
     name: 'any number of lists share a run of the models',

@@ -1,6 +1,6 @@
 /** The forests of some members, with real channels between them, on a clock that the test moves. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Workshop } from '../../src/agent/forest/workshop.ts';
+import { ForestBuilder } from '../../src/agent/forest/builder.ts';
 import { Agent } from '../../src/library/agent.ts';
 import { Forests } from '../../src/node/forests/forests.ts';
 import { PeerChannel } from '../../src/node/peer-channel.ts';
@@ -33,7 +33,7 @@ export class Members {
     };
     all[index] = member;
     member.agent.setWindows(windows);
-    const workshop = new Workshop('loan');
+    const builder = new ForestBuilder('loan');
     const members = this;
     const indexOf = (peer) => members.committee.validators.findIndex(({ name }) => name === NAMES[peer]);
     if (answer !== undefined) channel.offer('forests/1', answer);
@@ -50,9 +50,9 @@ export class Members {
         log: (line) => member.lines.push(line),
         onAlarm: (line) => member.lines.push(line),
         store: { getMeta: (name) => member.meta.get(name), setMeta: (name, value) => member.meta.set(name, value) },
-        workshops: {
-          add: (_, lessons) => workshop.add(lessons),
-          build: async (_, order) => workshop.build(order),
+        builders: {
+          add: (_, lessons) => builder.add(lessons),
+          build: async (_, order) => builder.build(order),
           close: async () => {},
         },
         consensus: {

@@ -15,7 +15,7 @@ const NOT_READY: ForestOpinion = {
 };
 
 /** One member's forest in a panel. */
-export interface Juror extends Weighed {
+export interface PanelMember extends Weighed {
   readonly member: string;
   /** Of the published forest. */
   readonly sha256: string;
@@ -28,22 +28,22 @@ export class Panel implements ForestPanel {
   readonly policy: PolicyForests;
   readonly reader: FieldReader | undefined;
   readonly models: readonly TreeModel[];
-  readonly #jurors: readonly Juror[];
+  readonly #forests: readonly PanelMember[];
   readonly #weigher: Weigher;
 
-  /** `reader` reads the validator's own columns. Without jurors, the panel gives no score. */
-  constructor(kind: string, rule: ForestRule, reader: FieldReader | undefined, jurors: readonly Juror[]) {
-    const members = jurors.map(({ member, isOwn, sha256, model }) => ({
+  /** `reader` reads the validator's own columns. Without forests, the panel gives no score. */
+  constructor(kind: string, rule: ForestRule, reader: FieldReader | undefined, forests: readonly PanelMember[]) {
+    const members = forests.map(({ member, isOwn, sha256, model }) => ({
       member,
       isOwn,
       sha256,
       key: modelKeyOf(model),
     }));
     this.policy = { kind, ...rule, members };
-    this.reader = jurors.length === 0 ? undefined : reader;
-    this.models = jurors.map(({ model }) => model);
-    this.#jurors = jurors;
-    this.#weigher = new Weigher(rule, jurors);
+    this.reader = forests.length === 0 ? undefined : reader;
+    this.models = forests.map(({ model }) => model);
+    this.#forests = forests;
+    this.#weigher = new Weigher(rule, forests);
   }
 
   async judge(items: readonly ProposalData[], isVote: boolean): Promise<ForestOpinion[]> {
@@ -52,9 +52,9 @@ export class Panel implements ForestPanel {
     let opinions: ForestOpinion[] = [];
     const places = await reader.score(items, async (rows) => {
       const isEmpty = (row: Row): boolean => row.every((value) => value === undefined);
-      const scores = this.#jurors.map(({ scorer }) => scorer.scores(rows));
+      const scores = this.#forests.map(({ scorer }) => scorer.scores(rows));
       const raritiesAt = (row: number): number[] =>
-        this.#jurors.map(({ reference, isOwn }, i) => rarityOf(reference, scores[i]![row]!, isOwn));
+        this.#forests.map(({ reference, isOwn }, i) => rarityOf(reference, scores[i]![row]!, isOwn));
       opinions = rows.map((row, place) => (isEmpty(row) ? NOT_READY : this.#weigher.weigh(raritiesAt(place), isVote)));
       return Float64Array.from(opinions, (opinion, place) => (opinion === NOT_READY ? Number.NaN : place));
     });

@@ -1,12 +1,12 @@
 /** The exchange of forests without a network: training, references and votes are those of real validators. */
 import { unknown } from '../../agent/assessment.ts';
 import type { Row } from '../../agent/features/fields.ts';
+import { type Built, ForestBuilder } from '../../agent/forest/builder.ts';
 import { readerOf, valuesOf } from '../../agent/forest/columns.ts';
 import { readForest } from '../../agent/forest/format.ts';
 import { Guard } from '../../agent/forest/guard.ts';
 import { ForestScorer } from '../../agent/forest/scorer.ts';
 import { Weigher } from '../../agent/forest/weigher.ts';
-import { type Built, Workshop } from '../../agent/forest/workshop.ts';
 import type { ForestRule } from '../../agent/forest-panel.ts';
 import { NO_MODULES } from '../../agent/modules.ts';
 import { logitByte, type Opinion, VERDICT } from '../../agent/opinion.ts';
@@ -25,7 +25,7 @@ export type Lie = (items: Items, validator: number) => Float64Array;
 /** One honest member with its records. */
 export class OfflineMember {
   readonly good: Items;
-  readonly #workshop: Workshop;
+  readonly #builder: ForestBuilder;
   readonly #order: { readonly windows: []; readonly ignore: readonly string[]; readonly leastGood: number };
   readonly #rarities = new Map<Items, Float64Array[]>();
   #built: Built;
@@ -33,10 +33,10 @@ export class OfflineMember {
   /** Trains its forest. Throws `RECORD_FEW`. */
   constructor(items: Items, budget: AlarmBudget, ignore: readonly string[] = []) {
     this.good = items.filter(({ reject }) => !reject);
-    this.#workshop = new Workshop(items[0]?.kind ?? '');
-    this.#workshop.add(items.map(({ data, reject }) => ({ values: valuesOf(data, ignore), reject })));
+    this.#builder = new ForestBuilder(items[0]?.kind ?? '');
+    this.#builder.add(items.map(({ data, reject }) => ({ values: valuesOf(data, ignore), reject })));
     this.#order = { windows: [], ignore, leastGood: leastGoodFor(budget) };
-    this.#built = this.#workshop.build({ ...this.#order, own: undefined, mayTrain: true, peers: [] });
+    this.#built = this.#builder.build({ ...this.#order, own: undefined, mayTrain: true, peers: [] });
     if (this.#built.seats !== undefined) return;
     const message = `For forests, each member needs ${this.#order.leastGood} good records with numbers or categories, and one has ${this.#built.good}. Give more records, or fewer --members. Only a shared model learns from free text.`;
     throw new UsageError('RECORD_FEW', message, { approved: this.#built.good });
@@ -55,7 +55,7 @@ export class OfflineMember {
 
   receive(forests: readonly string[]): void {
     const peers = forests.map((offered) => ({ seat: undefined, offered }));
-    this.#built = this.#workshop.build({ ...this.#order, own: this.#built.seats!.own, mayTrain: false, peers });
+    this.#built = this.#builder.build({ ...this.#order, own: this.#built.seats!.own, mayTrain: false, peers });
     this.#rarities.clear();
   }
 

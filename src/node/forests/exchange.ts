@@ -22,7 +22,7 @@ interface Request {
 }
 
 /** The forests of one kind, as the exchange sees them. */
-export interface Trader {
+export interface HeldForests {
   /** The forest that peers may have. */
   readonly published: { readonly sha256: string; readonly published: string } | undefined;
   /** The hash of the last forest that came from this member, even if it was refused. */
@@ -50,13 +50,13 @@ interface Link {
 
 export class Exchange {
   readonly #parts: ExchangeParts;
-  readonly #traders: ReadonlyMap<string, Trader>;
+  readonly #kinds: ReadonlyMap<string, HeldForests>;
   readonly #links = new Map<PeerNumber, Map<string, Link>>();
 
-  /** `traders`: by kind. */
-  constructor(parts: ExchangeParts, traders: ReadonlyMap<string, Trader>) {
+  /** `kinds`: by kind. */
+  constructor(parts: ExchangeParts, kinds: ReadonlyMap<string, HeldForests>) {
     this.#parts = parts;
-    this.#traders = traders;
+    this.#kinds = kinds;
     parts.channel.offer(FORESTS_FEATURE, (peer, body) => this.#answer(peer, body));
     parts.channel.onAnnounced((peer) => this.#links.delete(peer));
   }
@@ -66,10 +66,10 @@ export class Exchange {
     const { clock, channel, memberOf } = this.#parts;
     for (const peer of channel.peersWith(FORESTS_FEATURE)) {
       const member = memberOf(peer);
-      for (const [kind, trader] of member === undefined ? [] : this.#traders) {
+      for (const [kind, held] of member === undefined ? [] : this.#kinds) {
         const link = this.#linkOf(peer, kind);
-        const own = trader.published?.sha256 ?? '';
-        const has = trader.takesFrom(member!) ? trader.hashOf(member!) : null;
+        const own = held.published?.sha256 ?? '';
+        const has = held.takesFrom(member!) ? held.hashOf(member!) : null;
         const isDue = link.told !== own || (has !== null && clock.now() >= link.askMs);
         if (isDue && clock.now() >= link.pauseMs) void this.#ask(peer, member!, link, { kind, has, own });
       }
@@ -85,7 +85,7 @@ export class Exchange {
 
   async #ask(peer: PeerNumber, member: string, link: Link, request: Request): Promise<void> {
     const { clock, channel } = this.#parts;
-    const trader = this.#traders.get(request.kind)!;
+    const held = this.#kinds.get(request.kind)!;
     link.pauseMs = Number.POSITIVE_INFINITY;
     if (request.has !== null) link.askMs = clock.now() + ASK_AGAIN_MS;
     const answer = await channel.request(peer, FORESTS_FEATURE, utf8(JSON.stringify(request)));
@@ -95,9 +95,9 @@ export class Exchange {
       return;
     }
     Object.assign(link, { pauseMs: 0, failures: 0, told: request.own });
-    if (answer.length === 0 || !trader.takesFrom(member)) return;
+    if (answer.length === 0 || !held.takesFrom(member)) return;
     const sha256 = hash('sha256', answer);
-    if (sha256 !== trader.hashOf(member)) trader.take(member, answer, sha256);
+    if (sha256 !== held.hashOf(member)) held.take(member, answer, sha256);
   }
 
   /** A peer that this node does not know as a member gets no answer, and so asks again later. */
@@ -105,10 +105,10 @@ export class Exchange {
     const member = this.#parts.memberOf(peer);
     const request = member === undefined ? undefined : requestOf(body);
     if (request === undefined) return undefined;
-    const trader = this.#traders.get(request.kind);
-    if (trader === undefined) return NOTHING;
-    if (request.own !== '' && request.own !== trader.hashOf(member!)) this.#linkOf(peer, request.kind).askMs = 0;
-    const { published } = trader;
+    const held = this.#kinds.get(request.kind);
+    if (held === undefined) return NOTHING;
+    if (request.own !== '' && request.own !== held.hashOf(member!)) this.#linkOf(peer, request.kind).askMs = 0;
+    const { published } = held;
     return published === undefined || [null, published.sha256].includes(request.has)
       ? NOTHING
       : utf8(published.published);

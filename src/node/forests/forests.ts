@@ -14,12 +14,12 @@ import type { Store } from '../../store/store.ts';
 import type { TrainingItem } from '../learning/private-labels.ts';
 import { Reports } from '../learning/reports.ts';
 import type { Log } from '../log.ts';
+import type { Builders } from './builders.ts';
 import { Exchange, type ExchangeParts } from './exchange.ts';
 import { KindForests, type Members } from './kind-forests.ts';
 import type { ForestProblem } from './problems.ts';
 import { DEFAULT_FOREST_SETTING, type ForestSettings } from './setting.ts';
 import { readKind, writeKind } from './stored.ts';
-import type { Workshops } from './workshops.ts';
 
 /** Time between two looks at all that may be due, and between two writes of references and counts. Milliseconds. */
 const [LOOK_MS, STORE_MS] = [250, 60_000];
@@ -40,7 +40,7 @@ export interface ForestParts extends ForestHost {
   readonly settings: ForestSettings;
   readonly agent: Pick<Agent, 'usePanel' | 'policy'>;
   readonly disk: ArchiveDisk;
-  readonly workshops: Workshops;
+  readonly builders: Builders;
 }
 
 /** A reported label with the values of its record. They are kept because the record itself may be deleted later. */
@@ -137,11 +137,11 @@ export class Forests {
   }
 
   async close(): Promise<void> {
-    const { disk, workshops } = this.#parts;
+    const { disk, builders } = this.#parts;
     for (const forests of this.#kinds.values()) forests.close();
     if (this.#cancel !== undefined) this.#store();
     this.#cancel?.();
-    await Promise.all([this.#syncing, workshops.close()]);
+    await Promise.all([this.#syncing, builders.close()]);
     disk.close();
   }
 

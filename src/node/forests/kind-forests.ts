@@ -2,12 +2,12 @@
 import type { Agent } from '../../agent/agent.ts';
 import { errorText } from '../../agent/budget.ts';
 import type { FieldReader } from '../../agent/features/fields.ts';
+import type { Built, OwnSeat, Seat } from '../../agent/forest/builder.ts';
 import { type Column, isIgnored, type Lesson, readerOf } from '../../agent/forest/columns.ts';
 import { MAX_FOREST_BYTES, readForest } from '../../agent/forest/format.ts';
 import { Guard } from '../../agent/forest/guard.ts';
-import { type Juror, Panel } from '../../agent/forest/panel.ts';
+import { Panel, type PanelMember } from '../../agent/forest/panel.ts';
 import { ForestScorer } from '../../agent/forest/scorer.ts';
-import type { Built, OwnSeat, Seat } from '../../agent/forest/workshop.ts';
 import { leastGoodFor } from '../../agent/pooling/rarity.ts';
 import { TreeModel } from '../../agent/tree-model.ts';
 import { utf8 } from '../../bytes.ts';
@@ -15,11 +15,11 @@ import type { ForestStatus } from '../../client/messages.ts';
 import { isPqError } from '../../errors.ts';
 import type { Clock } from '../clock.ts';
 import type { Log } from '../log.ts';
-import type { Trader } from './exchange.ts';
+import type { Builders } from './builders.ts';
+import type { HeldForests } from './exchange.ts';
 import { type ForestProblem, guardProblem, labelProblems, refusalProblem } from './problems.ts';
 import type { ForestSetting } from './setting.ts';
 import type { StoredKind, StoredSeat } from './stored.ts';
-import type { Workshops } from './workshops.ts';
 
 /** A build waits until no record has come for the first time, but no longer than the second. Milliseconds. */
 const [QUIET_MS, MAX_WAIT_MS] = [1000, 30_000];
@@ -29,7 +29,7 @@ const FIRST_BUILD_MS = 3000;
 const TABLE_WAIT_MS = 600_000;
 /** New labels begin a build only after this multiple of the time that the last measuring took. */
 const REST = 4;
-/** Lessons that go to the workshop in one message. */
+/** Lessons that go to the builder in one message. */
 const LESSONS_PER_MESSAGE = 500;
 
 /** The committee, as forests need it. */
@@ -46,7 +46,7 @@ export interface KindParts {
   readonly clock: Clock;
   readonly log: Log;
   readonly agent: Pick<Agent, 'usePanel'>;
-  readonly workshops: Workshops;
+  readonly builders: Builders;
   /** The names of this kind's windows. */
   readonly windows: () => readonly string[];
   /** True if the own forest must not leave this validator. */
@@ -66,7 +66,7 @@ interface Holder<Kept extends Seat = Seat> {
   problem?: string | undefined;
 }
 
-export class KindForests implements Trader {
+export class KindForests implements HeldForests {
   #setting: ForestSetting;
   readonly #parts: KindParts;
   #members: Members;
@@ -76,7 +76,7 @@ export class KindForests implements Trader {
   #reader: FieldReader;
   #freeTexts: readonly string[];
   /** By the text of each copy in use. */
-  #opened = new Map<string, Pick<Juror, 'model' | 'scorer'>>();
+  #opened = new Map<string, Pick<PanelMember, 'model' | 'scorer'>>();
   #built: Built | undefined;
   #lessons: Lesson[] = [];
   #isTaught = false;
@@ -197,16 +197,16 @@ export class KindForests implements Trader {
   }
 
   #sendLessons(): void {
-    this.#parts.workshops.add(this.#parts.kind, this.#lessons);
+    this.#parts.builders.add(this.#parts.kind, this.#lessons);
     this.#lessons = [];
   }
 
   async #build(): Promise<void> {
-    const { kind, clock, log, workshops, windows, onChanged } = this.#parts;
+    const { kind, clock, log, builders, windows, onChanged } = this.#parts;
     const [startedMs, isTaught] = [clock.now(), this.#isTaught];
     const asked = Array.from(this.#peers.values(), (peer) => ({ peer, received: peer.received }));
     this.#sendLessons();
-    const built = await workshops.build(kind, {
+    const built = await builders.build(kind, {
       ...{ windows: windows(), ignore: this.#setting.ignore, leastGood: leastGoodFor(this.#setting) },
       ...{ own: this.#own.seat, mayTrain: startedMs >= this.#trainMs },
       peers: asked.map(({ peer, received }) => ({ seat: peer.seat, offered: received?.text })),
@@ -261,7 +261,7 @@ export class KindForests implements Trader {
     const { kind, agent } = this.#parts;
     const before = this.#opened;
     this.#opened = new Map();
-    const jurors = this.#holders.flatMap((holder): Juror[] => {
+    const forests = this.#holders.flatMap((holder): PanelMember[] => {
       if (!this.#isUsed(holder)) return [];
       const { member, seat, guard } = holder;
       const { copy, sha256, reference } = seat!;
@@ -272,12 +272,12 @@ export class KindForests implements Trader {
     });
     const { falseAlarms, reviews, alone } = this.#setting;
     agent.usePanel(
-      new Panel(kind, { falseAlarms, reviews, alone, faulty: this.#members.faulty }, this.#reader, jurors),
+      new Panel(kind, { falseAlarms, reviews, alone, faulty: this.#members.faulty }, this.#reader, forests),
     );
   }
 
   /** A stored forest may read a field that is ignored now. It is dropped then. */
-  #open(holder: Holder, copy: string): Pick<Juror, 'model' | 'scorer'> | undefined {
+  #open(holder: Holder, copy: string): Pick<PanelMember, 'model' | 'scorer'> | undefined {
     try {
       const { trained } = readForest(copy);
       const scorer = new ForestScorer(trained, this.#columns);

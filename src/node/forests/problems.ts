@@ -1,7 +1,8 @@
 /** The problems of a validator's forests, as text for its operator. */
+
+import { type Built, LEAST_BAD } from '../../agent/forest/builder.ts';
 import { MAX_INPUTS } from '../../agent/forest/format.ts';
 import { GUARD_RECORDS, GUARD_REJECTIONS } from '../../agent/forest/guard.ts';
-import { type Built, LEAST_BAD } from '../../agent/forest/workshop.ts';
 import { advisedGoodFor, leastGoodFor } from '../../agent/pooling/rarity.ts';
 import type { ForestSetting } from './setting.ts';
 

@@ -3,9 +3,9 @@
  * peers. A damaged file costs one forest, which is trained or fetched again.
  */
 import { hash } from 'node:crypto';
+import type { OwnSeat, Seat } from '../../agent/forest/builder.ts';
 import type { Column } from '../../agent/forest/columns.ts';
 import type { GuardState } from '../../agent/forest/guard.ts';
-import type { OwnSeat, Seat } from '../../agent/forest/workshop.ts';
 import { utf8 } from '../../bytes.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import { readJson, writeJson } from '../policies/json-files.ts';

@@ -4,15 +4,15 @@
  */
 import { hash } from 'node:crypto';
 import { Agent } from '../../agent/agent.ts';
+import { ForestBuilder } from '../../agent/forest/builder.ts';
 import { GUARD_REJECTIONS } from '../../agent/forest/guard.ts';
-import { Workshop } from '../../agent/forest/workshop.ts';
 import { VERDICT } from '../../agent/opinion.ts';
 import { PROTOCOL_DATA } from '../../agent/proposals.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
 import { isPqError } from '../../errors.ts';
 import type { Clock } from '../../node/clock.ts';
+import type { Builders } from '../../node/forests/builders.ts';
 import { Forests } from '../../node/forests/forests.ts';
-import type { Workshops } from '../../node/forests/workshops.ts';
 import type { NodeParts } from '../../node/node-parts.ts';
 import type { PlayParts } from '../reviews/play.ts';
 import type { ForestScene } from '../settings.ts';
@@ -44,7 +44,7 @@ export class ForestPlay {
           settings,
           agent,
           disk: validator.disk.forests,
-          workshops: this.#workshopsOf(validator.index, clock),
+          builders: this.#buildersOf(validator.index, clock),
         };
         const forests: NodeParts['forests'] = (host) => {
           const made = new Forests({ ...host, ...own });
@@ -108,14 +108,14 @@ export class ForestPlay {
     });
   }
 
-  /** The liar's workshop puts a false forest in the place of the published one. */
-  #workshopsOf(validator: number, clock: Clock): Workshops {
-    const workshop = new Workshop(ORDER);
+  /** The liar's builder puts a false forest in the place of the published one. */
+  #buildersOf(validator: number, clock: Clock): Builders {
+    const builder = new ForestBuilder(ORDER);
     const published = lyingForest(this.#scene.lie === 'target' ? 'customer' : 'day');
     return {
-      add: (_, lessons) => workshop.add(lessons),
+      add: (_, lessons) => builder.add(lessons),
       build: async (_, order) => {
-        const built = workshop.build(order);
+        const built = builder.build(order);
         await new Promise<void>((resolve) =>
           clock.after(this.#parts.world.streams.models.between(...BUILD_MS), resolve),
         );

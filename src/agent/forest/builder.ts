@@ -60,7 +60,7 @@ export interface Built extends Layout {
   };
 }
 
-export class Workshop {
+export class ForestBuilder {
   readonly #kind: string;
   readonly #taught: [good: Lesson[], bad: Lesson[]] = [[], []];
   readonly #reported = new Map<string, Lesson>();
