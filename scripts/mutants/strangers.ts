@@ -190,14 +190,14 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
   {
     name: 'runs of models cost nothing',
     file: 'agent/processes/pool.ts',
-    from: 'if (!isSuspect) this.#queue.charge(job.account, share * wallMs);',
+    from: 'if (!isDoubtful) this.#queue.charge(job.account, share * wallMs);',
     to: '',
     tests: ['agent/onnx-model'],
   },
   {
     name: 'authors go on sharing runs after one has failed',
     file: 'agent/processes/pool.ts',
-    from: 'if (isSuspect) this.#apartUntilMs = performance.now() + APART_MS;',
+    from: 'if (isDoubtful) this.#apartUntilMs = performance.now() + APART_MS;',
     to: '',
     tests: ['agent/onnx-failures.system'],
   },

@@ -125,3 +125,13 @@ test.for(['never ends', 'crashes the process'])(
     expect(Math.max(...runs)).toBeLessThan(4);
   },
 );
+
+test('an author whose row was late never gets the last child, so the others are answered while it hangs again', async () => {
+  const { pool, score } = await setUp(1000);
+  await score([SLOW], { owner: 9 });
+  const { late } = pool.stats();
+  const again = [0, 1, 2].map(() => score([SLOW], { owner: 9 }));
+  await expect.poll(() => pool.stats().children, { timeout: 30_000, interval: 5 }).toBe(2);
+  expect([await score([QUICK], { owner: 1 }), pool.stats().late]).toEqual([[0.5], late]);
+  await Promise.all(again);
+});

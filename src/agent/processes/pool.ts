@@ -121,6 +121,12 @@ export class ModelPool {
   /** The pace of each model. */
   readonly #paces = new Map<string, Pace>();
   #apartUntilMs = 0;
+  /** The owners whose run was late or ended its child. They are suspects while the pool keeps its spare child. */
+  readonly #suspects = new Set<number>();
+  /** Jobs of suspects that have left the queue, and wait until they would not take the last child of the others. */
+  #held: Job[] = [];
+  /** The owner of each child's present run. */
+  readonly #owners = new Map<ModelChild, number>();
 
   private constructor(size: number, { loadMs = MODEL_LOAD_MS, runs }: PoolOptions) {
     this.#size = size;
@@ -280,7 +286,7 @@ export class ModelPool {
     for (const timer of this.#timers) clearTimeout(timer);
     this.#timers.clear();
     clearTimeout(this.#spareTimer);
-    for (const job of [...this.#waiting(), ...this.#running]) this.#settle(job, () => job.resolve(null));
+    for (const job of [...this.#waiting(), ...this.#held, ...this.#running]) this.#settle(job, () => job.resolve(null));
     await Promise.all([...this.#children].map((child) => child.kill()));
   }
 
@@ -367,6 +373,8 @@ export class ModelPool {
       const idle = [...this.#children].find(({ busy }) => !busy);
       if (idle === undefined || this.#loading + this.#starting > 0) return void this.#spareTimer?.refresh();
       this.#spareTimer = undefined;
+      this.#suspects.clear();
+      this.#pump();
       if (this.#children.size <= this.#size) return;
       this.#children.delete(idle);
       void idle.kill();
@@ -385,11 +393,28 @@ export class ModelPool {
 
   /** The rows of a late run are never dropped, so that the operator learns of the row that is to blame. */
   #nextWanted(): Job | undefined {
-    for (const job of this.#waiting()) {
-      if (job.watch?.isExclusive !== false || job.watch.budget.isWanted?.() !== false) return job;
-      this.#settle(job, () => job.resolve(null));
+    const hasRoom = this.#suspects.size === 0 || this.#hasRoomForSuspect();
+    if (this.#held.length > 0) this.#held = this.#held.filter(({ timer }) => timer !== undefined);
+    const next = (): Job | undefined => (hasRoom ? this.#held.shift() : undefined) ?? this.#queue.shift();
+    for (let job = next(); job !== undefined; job = next()) {
+      if (job.watch?.isExclusive === false && job.watch.budget.isWanted?.() === false)
+        this.#settle(job, () => job.resolve(null));
+      else if (hasRoom || !this.#suspects.has(job.owner)) return job;
+      else this.#held.push(job);
     }
     return undefined;
+  }
+
+  /** A new child takes longer to start than a vote may wait, so one child stays free of suspects. Without hope of a second one, they get it. */
+  #hasRoomForSuspect(): boolean {
+    const others = [...this.#children].filter((child) => !this.#suspects.has(this.#owners.get(child) ?? Number.NaN));
+    return others.length > 1 || (this.#children.size === 1 && this.#starting === 0);
+  }
+
+  #suspect(owner: number): void {
+    if (this.#closed) return;
+    this.#suspects.add(owner);
+    this.#startSpare();
   }
 
   /**
@@ -402,7 +427,8 @@ export class ModelPool {
     const inTime = watch && pace.rowsWithin(RUN_SHARE * watch.budget.limitMs);
     const jobs: Job[] = [];
     let room = Math.min(SHARED_RUN_ROWS, pace.runOf(owner), inTime ?? SHARED_RUN_ROWS) - question.rows.length;
-    const mayShare = watch !== undefined && performance.now() >= this.#apartUntilMs && pace.isQuick(owner);
+    const isApart = this.#suspects.size > 0 || performance.now() < this.#apartUntilMs;
+    const mayShare = watch !== undefined && !isApart && pace.isQuick(owner);
     const fits = (next: Job): boolean =>
       (next.owner === owner || (mayShare && pace.isQuick(next.owner))) &&
       next.watch?.isExclusive === watch?.isExclusive &&
@@ -419,6 +445,7 @@ export class ModelPool {
   /** Runs jobs, either one of any kind or several for the same model. */
   async #runIn(child: ModelChild, jobs: readonly Job[]): Promise<void> {
     child.busy = true;
+    this.#owners.set(child, jobs[0]!.owner);
     const rows = jobs.reduce((sum, job) => sum + rowsOf(job), 0);
     for (const job of jobs) {
       if (job.watch !== undefined) job.watch.ranAlone = rows === 1;
@@ -441,12 +468,14 @@ export class ModelPool {
     const wallMs = performance.now() - startedMs;
     const cpuMs = child.cpuMs - cpuBeforeMs;
     child.busy = false;
+    this.#owners.delete(child);
+    if (watch !== undefined && !this.#children.has(child) && !isShared(jobs)) this.#suspect(jobs[0]!.owner);
     // Nobody knows whose rows were to blame, so such a run is charged to nobody.
-    const isSuspect = isShared(jobs) && (answer === undefined || cpuMs > 2 * RUN_MS);
-    if (isSuspect) this.#apartUntilMs = performance.now() + APART_MS;
-    if (isSuspect && answer === undefined) this.#takeBack(jobs);
+    const isDoubtful = isShared(jobs) && (answer === undefined || cpuMs > 2 * RUN_MS);
+    if (isDoubtful) this.#apartUntilMs = performance.now() + APART_MS;
+    if (isDoubtful && answer === undefined) this.#takeBack(jobs);
     // A run that crashed or was killed says nothing about the pace of other rows.
-    if (!isSuspect && answer?.op === 'scored' && question.op === 'score' && question.stepwiseMs === undefined) {
+    if (!isDoubtful && answer?.op === 'scored' && question.op === 'score' && question.stepwiseMs === undefined) {
       for (const owner of new Set(jobs.map((job) => job.owner)))
         this.#paceOf(question.model).took(owner, rows, { wallMs, cpuMs });
     }
@@ -456,7 +485,7 @@ export class ModelPool {
       const own = answer?.op === 'scored' ? { ...answer, p: answer.p.subarray(from, to) } : answer;
       from = to;
       if (job.child !== child) continue;
-      if (!isSuspect) this.#queue.charge(job.account, share * wallMs);
+      if (!isDoubtful) this.#queue.charge(job.account, share * wallMs);
       job.watch?.budget.onWork?.(own === undefined ? Number.POSITIVE_INFINITY : share * workMsOf(cpuMs));
       job.ended = true;
       this.#settle(job, () => (own === undefined ? job.reject(error) : job.resolve(own)));
@@ -499,6 +528,7 @@ export class ModelPool {
       if (isShared(jobs)) return void child.kill();
       if (!isLate && wallMs >= limitMs && (!ranAlone || cpuMs >= LATE_CPU_SHARE * limitMs)) {
         isLate = true;
+        this.#suspect(first.owner);
         this.#late += 1;
         for (const job of jobs) this.#settle(job, () => job.reject(LATE));
         this.#endIfStuck(first, child);
