@@ -3,7 +3,7 @@ import type { Jury } from './jury.ts';
 import { ProblemLog } from './problem-log.ts';
 
 const OVERLOADED =
-  'The models could not judge all records of a block in time, so this validator casts no vote on it. Send fewer records at once, or use faster models.';
+  'The models, modules and rules could not judge all records of a block in time, so this validator casts no vote on it. Send fewer records at once, or make these faster.';
 
 /** Counts an agent's opinions, and tells the operator what goes wrong in them. `AgentStats` explains the figures. */
 export class Health {

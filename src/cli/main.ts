@@ -76,7 +76,7 @@ function findExamples(command: Command): void {
 async function buildProgram(name: string | undefined): Promise<Command> {
   const program = new Command('pq')
     .description(
-      'photon-quasar: a post-quantum DAG consensus node whose proposals are judged by AI models before they are final',
+      'photon-quasar: parties let their AI models judge records, and get one agreed answer with a proof. Begin with docs/tutorial.md.',
     )
     .version(packageVersion(), '-V, --version')
     .showSuggestionAfterError()

@@ -202,3 +202,14 @@ test('a node does not start without a window that its model has read so far', as
   await expect(start(home, { sum: SUM })).rejects.toMatchObject({ code: 'MODEL_UNREADABLE' });
   expect(await (await start(home, { n: COUNT })).show()).toEqual({ n: 0 });
 });
+
+test('the operator is told while the newest records have no usable time', async () => {
+  const { node } = await start(temporaryDirectory(), { n: COUNT }, { time: 'at' });
+  const problems = async () => /model_problems\S* (\d+)$/m.exec(await (await fetch(`${node.api}/metrics`)).text())[1];
+  await Promise.all(Array.from({ length: 19 }, (_, i) => node.propose(card({}, `k${i}`))));
+  const before = Number(await problems());
+  await node.propose(card({}));
+  await expect.poll(problems, SOON).toBe(String(before + 1));
+  await node.propose(card({ at: new Date().toISOString() }));
+  await expect.poll(problems, SOON).toBe('0');
+});

@@ -63,6 +63,14 @@ export async function readWindowSets(files: readonly string[]): Promise<WindowSe
   return sets;
 }
 
+/** Throws `WINDOWS_INVALID` for a window that is longer than `keepMs`, the time for which a node keeps records. */
+export function requireKeptFor(sets: readonly WindowSet[], keepMs: number): void {
+  const long = sets.flatMap(({ windows }) => windows).find(({ overMs }) => overMs > keepMs);
+  if (long === undefined) return;
+  const message = `The window ${long.name} is longer than the time for which this node keeps records (${Number((keepMs / UNIT_MS.d!).toFixed(2))}d), so it could not be filled again. Shorten it, or raise keepDecisions if that is shorter than the network's --keep-records.`;
+  throw new PqError('WINDOWS_INVALID', message, { name: long.name });
+}
+
 function refuse(message: string): never {
   throw new PqError('WINDOWS_INVALID', message);
 }

@@ -26,6 +26,6 @@ export async function portsFrom(first: number, count: number): Promise<number[]>
 /** Throws `USAGE_PORT`. */
 export async function requireFree(port: number): Promise<void> {
   if (await isFree(port)) return;
-  const message = `Port ${port} is in use: stop the program that listens there, or make the network with another --first-port.`;
+  const message = `Port ${port} is in use: stop the program that listens there, or give another --first-port. A test network keeps its ports until it is made anew.`;
   throw new UsageError('USAGE_PORT', message, { port });
 }

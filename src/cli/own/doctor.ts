@@ -4,7 +4,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { createServer, type ListenOptions } from 'node:net';
 import type { Command } from 'commander';
-import { readWindowSets } from '../../agent/windows/window-set.ts';
+import { readWindowSets, requireKeptFor } from '../../agent/windows/window-set.ts';
 import { closesQzmq, openPortWarning } from '../../api/access/access.ts';
 import { readClients } from '../../api/access/clients-file.ts';
 import { readTlsFiles } from '../../api/tls.ts';
@@ -21,6 +21,7 @@ import { accessOptionsOf, apiTlsOf } from '../../library/validator.ts';
 import { StoredArchive } from '../../node/archive/stored-archive.ts';
 import { refusalText, wantedText } from '../../node/archive/wanted.ts';
 import { requireNoHold } from '../../node/disaster/hold.ts';
+import { keepBodiesMsIn } from '../../node/drive/applications.ts';
 import { homePaths, readGenesis, readHomeKeys } from '../../node/home.ts';
 import { addressOf, chainFile, knownAddresses, notedMembers } from '../../node/known-network.ts';
 import { openModelFile } from '../../node/learning/learned-model.ts';
@@ -142,7 +143,12 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   }
   if (settings.windows !== undefined) {
     const { windows } = settings;
-    await add('windows', () => readWindowSets(windows).then(() => null));
+    const limits = [genesis && keepBodiesMsIn(genesis), settings.keepDecisions];
+    const keepMs = Math.min(...limits.filter((limit) => typeof limit === 'number'));
+    await add('windows', async () => {
+      requireKeptFor(await readWindowSets(windows), keepMs);
+      return null;
+    });
   }
   if ((settings.rules ?? settings.lists) !== undefined) {
     const warnings: string[] = [];

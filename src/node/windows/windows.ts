@@ -5,7 +5,7 @@
 import { errorText } from '../../agent/budget.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
 import { reachMsOf } from '../../agent/windows/series.ts';
-import type { WindowSet } from '../../agent/windows/window-set.ts';
+import { requireKeptFor, type WindowSet } from '../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../agent/windows/window-values.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
 import { PqError } from '../../errors.ts';
@@ -25,7 +25,8 @@ const FLUSH_MS = 5000;
 const [SWEEP_PAGES, SWEEP_PAUSE_MS] = [1024, 50];
 /** The time between two passes is ten times that of a pass, within these bounds. Milliseconds. */
 const [MIN_SWEEP_MS, MAX_SWEEP_MS] = [60_000, 3_600_000];
-const DAY_MS = 86_400_000;
+/** The operator is told when so many records in a row have no usable time. */
+const UNTIMED_RECORDS = 20;
 
 export interface WindowParts extends Omit<KindParts, 'book'> {
   /** Opens the database. It is called once, when there is a first window. */
@@ -63,6 +64,8 @@ export class Windows {
   /** The last failure that was logged. */
   #logged: string | undefined;
   readonly #cancel: Partial<Record<'read' | 'sweep' | 'listen', () => void>> = {};
+  /** For the windows of each kind, the newest records in a row without a usable time. */
+  readonly #untimed = new WeakMap<WindowSet, number>();
   #isReadDue = false;
   #isClosed = false;
 
@@ -80,11 +83,7 @@ export class Windows {
 
   /** Throws `WINDOWS_INVALID` for a window that is longer than records are kept. */
   check(sets: readonly WindowSet[]): void {
-    const { keepMs } = this.#parts;
-    const long = sets.flatMap(({ windows }) => windows).find(({ overMs }) => overMs > keepMs);
-    if (long === undefined) return;
-    const message = `The window ${long.name} is longer than the ${Number((keepMs / DAY_MS).toFixed(2))} days for which this node keeps records, so it could not be filled again: shorten it.`;
-    throw new PqError('WINDOWS_INVALID', message, { name: long.name });
+    requireKeptFor(sets, this.#parts.keepMs);
   }
 
   /** From now on, these are the windows. Resolves when the database is open, or has failed to open. */
@@ -136,6 +135,7 @@ export class Windows {
     const windows = this.#kinds.get(kind);
     try {
       const values = windows?.see(proposal, data, this.#nowMs, isOwn);
+      this.#untimed.set(set, values?.[0] === 'no time' ? (this.#untimed.get(set) ?? 0) + 1 : 0);
       if (values !== undefined) return { set, values: this.#known(windows!, values) };
     } catch (error) {
       this.#fail(error);
@@ -179,7 +179,13 @@ export class Windows {
         return `These windows of ${kind} are unknown ${until}: ${names}. Models and rules that read them cannot approve.`;
       });
     });
-    return [...unfilled, ...this.lackedImports()];
+    const untimed = this.sets
+      .filter((set) => (this.#untimed.get(set) ?? 0) >= UNTIMED_RECORDS)
+      .map(
+        ({ kind, time }) =>
+          `The newest records of ${kind} have no past time in ISO 8601 in their field ${time}, so all their windows are unknown. Correct the records, or "time" in the file of windows.`,
+      );
+    return [...unfilled, ...untimed, ...this.lackedImports()];
   }
 
   /** Says which windows are unknown because they are newer than the imported history. */
