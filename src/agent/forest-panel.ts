@@ -10,6 +10,8 @@ export interface ForestRule extends AlarmBudget {
   readonly alone: 'review' | 'reject';
   /** The number of peers that may lie. */
   readonly faulty: number;
+  /** By pooled score, an abstention can help to approve. Fraudsters can close a guard, so it then only warns. */
+  readonly isPooled?: true;
 }
 
 /** The forests of one kind in a policy. Their references change with each label, so a vote keeps its rarities instead. */

@@ -54,8 +54,10 @@ test('the forests abstain on a value that they cannot read, and say why', async 
   const { alice } = await pair();
   for (const [data, problem] of [
     [{ ...USUAL, amount: '9000' }, 'amount is text'],
-    [{ Amount: 9000, age: 40 }, 'other capitals'],
-    [{ other: 1 }, 'every other field'],
+    [{ Amount: 9000, age: 40, purpose: 'car' }, 'amount'],
+    [{ other: 1 }, 'amount'],
+    [{ ...LARGE, amount: null }, 'amount'],
+    [{ ...LARGE, amount: '' }, 'amount'],
   ]) {
     expect(await alice.agent.explain({ kind: 'loan', data })).toMatchObject({
       verdict: 'abstain',
@@ -257,4 +259,40 @@ test('forests are refused together with privacy, and for a pooled kind unless th
   expect(checkForests({ forests: { loan: {}, card: {} }, review: { loan: {} } })).toEqual([
     expect.stringContaining('review: {card: {}}'),
   ]);
+});
+
+test('a field may be missing only if a good record of the table lacks it, also after a restart', async () => {
+  const members = new Members();
+  const withGaps = (item, i) => (i % 9 === 0 ? { ...item, data: { ...item.data, age: null } } : item);
+  members.start(0).teach(loans(0, 500, 0).map(withGaps));
+  await members.pass(SOON);
+  const verdicts = (alice) =>
+    Promise.all([{ age: null }, { amount: null }].map((gap) => alice.verdict({ ...USUAL, ...gap })));
+  expect(await verdicts(members.all[0])).toEqual(['approve', 'abstain']);
+  await members.all[0].forests.close();
+  expect(await verdicts(members.start(0))).toEqual(['approve', 'abstain']);
+});
+
+test("peers' forests come back when a field is no longer ignored, and a wrong name in without is reported", async () => {
+  const { members, alice } = await pair();
+  alice.forests.configure({ loan: { ignore: ['age'], without: ['Bob'] } });
+  await members.pass(SOON);
+  expect(alice.used()).toEqual(['alice']);
+  expect(alice.codes()).toContain('FOREST_UNKNOWN_MEMBER');
+  alice.forests.configure({ loan: {} });
+  await members.pass(SOON);
+  expect([alice.used(), await alice.verdict(YOUNG)]).toEqual([['alice', 'bob'], 'abstain']);
+});
+
+test('by pooled score, a wave of fraud raises the alarm of the guard, and is still rejected', async () => {
+  const members = new Members();
+  const [alice, bob] = [0, 1].map((i) =>
+    members.start(i, { setting: { alone: 'reject' }, decide: { loan: 'pooled' } }),
+  );
+  alice.teach(loans(0, 500, 0));
+  bob.teach(loans(1, 500, 1));
+  await members.pass(SOON);
+  await alice.agent.opine(Array(300).fill({ kind: 'loan', data: YOUNG }), 500, 0, 2000, () => true);
+  await members.pass(SOON);
+  expect([alice.codes().includes('FOREST_GUARD'), await alice.verdict(YOUNG)]).toEqual([true, 'reject']);
 });

@@ -15,7 +15,7 @@ export class Members {
   committee = { validators: NAMES.map((name) => ({ name, stake: 1 })), faulty: 1 };
 
   /** Starts a member, or starts it again on its disk. `answer` replaces its forests by a handler of requests. */
-  start(index, { setting = {}, answer, disk, meta, withholds = false, windows = [] } = {}) {
+  start(index, { setting = {}, answer, disk, meta, withholds = false, windows = [], decide } = {}) {
     const { clock, all } = this;
     const before = all[index];
     for (const [peer, other] of all.entries()) if (peer !== index) other?.channel.peerDown(index);
@@ -46,6 +46,7 @@ export class Members {
           disk: member.disk,
           settings: { loan: setting },
           withholds: () => withholds,
+          decide,
         },
         log: (line) => member.lines.push(line),
         onAlarm: (line) => member.lines.push(line),

@@ -56,11 +56,12 @@ export function isIgnored(path: string, ignore: readonly string[]): boolean {
   return ignore.some((name) => path === name || path.startsWith(`${name}.`));
 }
 
-export function readerOf(columns: readonly Column[]): FieldReader {
+/** `required`: see {@link Layout}. */
+export function readerOf(columns: readonly Column[], required: readonly string[] = []): FieldReader {
   const fields = columns.map(
-    ({ path, isText }): Field => ({ path, wants: isText ? 'text' : 'number', isOptional: true }),
+    ({ path, isText }): Field => ({ path, wants: isText ? 'text' : 'number', isOptional: !required.includes(path) }),
   );
-  // Every field may be missing, but a record without any is not what the forests were trained on.
+  // Even if every field may be missing, a record without any is not what the forests were trained on.
   const problem = 'is missing, and so is every other field of the forests';
   return new FieldReader(fields, (row) =>
     row.every((value) => value === undefined) ? { ...fields[0]!, isOptional: false, problem } : null,
@@ -69,6 +70,8 @@ export function readerOf(columns: readonly Column[]): FieldReader {
 
 export interface Layout {
   readonly columns: readonly Column[];
+  /** The columns that every good record has. A tree takes a missing value for the smallest one, so leaving it out could help to approve. */
+  readonly required: readonly string[];
   /** Fields with texts that seldom repeat. */
   readonly freeTexts: readonly string[];
   /** Fields for which a forest has no room. */
@@ -107,6 +110,9 @@ export function layoutOf(lessons: readonly Lesson[], windows: readonly string[],
   const usable = common.filter(({ isFree }) => !isFree).map(({ path, isText }) => ({ path, isText }));
   return {
     columns: usable.slice(0, MAX_INPUTS).sort((a, b) => (a.path < b.path ? -1 : 1)),
+    required: usable
+      .flatMap(({ path }) => (tallies.get(path)!.rows === good.length && !windows.includes(path) ? path : []))
+      .sort(),
     freeTexts: common.flatMap(({ path, isFree }) => (isFree ? [path] : [])),
     surplus: usable.slice(MAX_INPUTS).map(({ path }) => path),
   };

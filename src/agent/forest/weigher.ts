@@ -31,7 +31,7 @@ export class Weigher {
     const scaled = scaledRarity(rarity, this.#limits);
     const facts: ForestFacts = { rarities: rarities.map((each) => Math.round(10 * each) / 10) };
     if (isVote) this.#count(rarities, rarity);
-    const guarded = this.#peers.filter((place) => this.#forests[place]!.guard.isClosed);
+    const guarded = this.#rule.isPooled ? [] : this.#peers.filter((place) => this.#forests[place]!.guard.isClosed);
     // Fraudsters can close the guard of an honest forest, so the liars may still be among the others.
     const others = this.#peers.filter((place) => !guarded.includes(place));
     const doubted = this.#rule.alone === 'review' ? highestOf(rarities, others, this.#rule.faulty) : [];

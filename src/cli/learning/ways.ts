@@ -71,9 +71,13 @@ export async function compareWays(terminal: Terminal, task: LearningTask, option
   const advised = advisedGoodFor(options, members.length + liars);
   const warning = `A member has only ${good} good records. With fewer than ${advised}, forests miss bad records that only one member knows.`;
   if (good < advised) terminal.line(terminal.paint('yellow', warning));
+  for (const name of serialFieldsOf([...members.flat(), ...heldOut]).filter((each) => !ignore.includes(each))) {
+    const doubt = `Each record has another whole number in ${harmless(name)}. If that is a serial number or a time, these figures are misleading: run this again with --without, which also adds it to ignore.`;
+    terminal.line(terminal.paint('yellow', doubt));
+  }
   const bad = heldOut.filter(({ reject }) => reject).length;
   terminal.line(
-    `\nThe figures rest on ${bad} bad records, so each of them is ${percent(1 / bad)}. For forests, add to config.yaml:`,
+    `\nThe figures rest on ${bad} bad records, so each of them is ${percent(1 / bad)}. For forests, name your table in the setting learn, and add to config.yaml:`,
   );
   const ignored = ignore.length === 0 ? '' : `, ignore: ${JSON.stringify(ignore)}`;
   // The line is not wrapped, so that it can be copied.
@@ -81,6 +85,13 @@ export async function compareWays(terminal: Terminal, task: LearningTask, option
     `${harmless(`  forests: {${spec.kind}: {falseAlarms: ${falseAlarms}, reviews: ${reviews}${ignored}}}`)}\n`,
   );
   return all;
+}
+
+function serialFieldsOf(items: LearningTask['heldOut']): string[] {
+  return Object.keys(items[0]?.data ?? {}).filter((name) => {
+    const values = items.map(({ data }) => data[name]);
+    return values.every(Number.isInteger) && new Set(values).size === values.length;
+  });
 }
 
 async function measure(

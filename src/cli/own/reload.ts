@@ -127,7 +127,7 @@ async function reload(
     const hadRules = agent.policy.rules !== undefined;
     const warnings = [
       ...notes,
-      ...checkForests({ forests, review, privacy }, genesis.application.decide),
+      ...checkForests({ forests, review, privacy: privacy ?? more.privacy }, genesis.application.decide),
       ...tryRules(rulebook, isForced ? rulebook.rules : (agent.policy.rules ?? []), recent(windows)),
     ];
     const loaded = await agent.changeModels({

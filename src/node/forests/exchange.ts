@@ -46,6 +46,8 @@ interface Link {
   failures: number;
   /** The own forest that the peer knows of. */
   told: string;
+  /** The peer's forest that this node had at the last look. */
+  had: string;
 }
 
 export class Exchange {
@@ -70,6 +72,8 @@ export class Exchange {
         const link = this.#linkOf(peer, kind);
         const own = held.published?.sha256 ?? '';
         const has = held.takesFrom(member!) ? held.hashOf(member!) : null;
+        if (has === '' && link.had !== '') link.askMs = 0;
+        link.had = held.hashOf(member!);
         const isDue = link.told !== own || (has !== null && clock.now() >= link.askMs);
         if (isDue && clock.now() >= link.pauseMs) void this.#ask(peer, member!, link, { kind, has, own });
       }
@@ -78,7 +82,7 @@ export class Exchange {
 
   #linkOf(peer: PeerNumber, kind: string): Link {
     const links = this.#links.get(peer) ?? new Map<string, Link>();
-    const link = links.get(kind) ?? { askMs: 0, pauseMs: 0, failures: 0, told: '' };
+    const link = links.get(kind) ?? { askMs: 0, pauseMs: 0, failures: 0, told: '', had: '' };
     this.#links.set(peer, links.set(kind, link));
     return link;
   }

@@ -2,6 +2,7 @@
  * This folder holds a validator's part in the exchange of forests: its labelled records, the thread that trains, the requests to peers, and
  * the stored files. Nothing here is agreed, and a failure here never costs a vote. Only a validator with the setting `forests` loads it.
  */
+
 import type { Agent } from '../../agent/agent.ts';
 import { errorText } from '../../agent/budget.ts';
 import { type Values, valuesOf } from '../../agent/forest/columns.ts';
@@ -9,6 +10,7 @@ import type { ProposalData } from '../../agent/proposals.ts';
 import type { ForestStatus } from '../../client/messages.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
+import type { DecisionRules } from '../../protocol/types.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import type { Store } from '../../store/store.ts';
 import type { TrainingItem } from '../learning/private-labels.ts';
@@ -33,6 +35,8 @@ export interface ForestHost extends Omit<ExchangeParts, 'memberOf'> {
   readonly consensus: Pick<Consensus, 'committee' | 'self' | 'authorsOf'>;
   /** True if this member has spent privacy budgets on its records. */
   readonly withholds: () => boolean;
+  /** The decision rules of the genesis document. */
+  readonly decide?: DecisionRules | undefined;
   readonly onAlarm: (problem: ForestProblem) => void;
 }
 
@@ -73,7 +77,13 @@ export class Forests {
       const onChanged = (): void => {
         this.#storeMs = 0;
       };
-      const own = { ...parts, kind, windows: () => this.#windowsOf(kind), onChanged };
+      const own = {
+        ...parts,
+        kind,
+        isPooled: parts.decide?.[kind] === 'pooled',
+        windows: () => this.#windowsOf(kind),
+        onChanged,
+      };
       this.#kinds.set(kind, new KindForests(own, { ...DEFAULT_FOREST_SETTING, ...given }, readKind(disk, kind)));
     }
     const memberOf: ExchangeParts['memberOf'] = (peer) =>

@@ -17,7 +17,7 @@ import type { Clock } from '../clock.ts';
 import type { Log } from '../log.ts';
 import type { Builders } from './builders.ts';
 import type { HeldForests } from './exchange.ts';
-import { type ForestProblem, guardProblem, labelProblems, refusalProblem } from './problems.ts';
+import { type ForestProblem, guardProblem, labelProblems, refusalProblem, unknownMemberProblem } from './problems.ts';
 import type { ForestSetting } from './setting.ts';
 import type { StoredKind, StoredSeat } from './stored.ts';
 
@@ -43,6 +43,7 @@ export interface Members {
 
 export interface KindParts {
   readonly kind: string;
+  readonly isPooled: boolean;
   readonly clock: Clock;
   readonly log: Log;
   readonly agent: Pick<Agent, 'usePanel'>;
@@ -73,6 +74,7 @@ export class KindForests implements HeldForests {
   #own: Holder<OwnSeat>;
   readonly #peers = new Map<string, Holder>();
   #columns: readonly Column[];
+  #required: readonly string[];
   #reader: FieldReader;
   #freeTexts: readonly string[];
   /** By the text of each copy in use. */
@@ -97,7 +99,8 @@ export class KindForests implements HeldForests {
     this.#parts = parts;
     this.#setting = setting;
     this.#columns = (stored?.columns ?? []).filter(({ path }) => !isIgnored(path, setting.ignore));
-    this.#reader = readerOf(this.#columns);
+    this.#required = stored?.required ?? [];
+    this.#reader = readerOf(this.#columns, this.#required);
     this.#freeTexts = stored?.freeTexts ?? [];
     this.#wasTaught = stored?.wasTaught === true;
     this.#windows = JSON.stringify(parts.windows());
@@ -213,13 +216,13 @@ export class KindForests implements HeldForests {
     });
     if (this.#isClosed) return;
     this.#built = built;
-    const { columns, seats, good, bad } = built;
+    const { columns, required, seats, good, bad } = built;
     const isTrained = seats?.own !== undefined && seats.own.rowsHash !== this.#own.seat?.rowsHash;
     if (!isTrained) this.#restMs = clock.now() + REST * (clock.now() - startedMs);
     // Without enough records, the forests in use stay as they were last measured.
     if (seats === undefined) return;
-    if (JSON.stringify(columns) !== JSON.stringify(this.#columns)) {
-      [this.#columns, this.#reader] = [columns, readerOf(columns)];
+    if (JSON.stringify([columns, required]) !== JSON.stringify([this.#columns, this.#required])) {
+      [this.#columns, this.#required, this.#reader] = [columns, required, readerOf(columns, required)];
       this.#opened.clear();
     }
     [this.#freeTexts, this.#wasTaught, this.#own.seat] = [built.freeTexts, isTaught, seats.own];
@@ -233,6 +236,8 @@ export class KindForests implements HeldForests {
     }
     for (const [i, { peer, received }] of asked.entries()) {
       const { seat, problem } = seats.peers[i]!;
+      // A forest that no longer fits the columns is fetched again, and kept until later columns fit it.
+      if (seat === undefined && peer.seat !== undefined && peer.received?.text === undefined) delete peer.received;
       peer.seat = seat;
       if (received?.text !== undefined || problem !== undefined) peer.problem = problem;
       if (received?.text === undefined || problem !== undefined) continue;
@@ -258,7 +263,7 @@ export class KindForests implements HeldForests {
   }
 
   #seatPanel(): void {
-    const { kind, agent } = this.#parts;
+    const { kind, agent, isPooled } = this.#parts;
     const before = this.#opened;
     this.#opened = new Map();
     const forests = this.#holders.flatMap((holder): PanelMember[] => {
@@ -272,7 +277,12 @@ export class KindForests implements HeldForests {
     });
     const { falseAlarms, reviews, alone } = this.#setting;
     agent.usePanel(
-      new Panel(kind, { falseAlarms, reviews, alone, faulty: this.#members.faulty }, this.#reader, forests),
+      new Panel(
+        kind,
+        { falseAlarms, reviews, alone, faulty: this.#members.faulty, ...(isPooled && { isPooled }) },
+        this.#reader,
+        forests,
+      ),
     );
   }
 
@@ -296,6 +306,7 @@ export class KindForests implements HeldForests {
     return {
       ...{
         columns: this.#columns,
+        required: this.#required,
         freeTexts: this.#freeTexts,
         wasTaught: this.#wasTaught,
         faulty: this.#members.faulty,
@@ -307,20 +318,20 @@ export class KindForests implements HeldForests {
 
   /** One entry for each member, also without a forest. */
   status(): ForestStatus[] {
-    const { kind, clock } = this.#parts;
+    const { kind, clock, isPooled } = this.#parts;
     return this.#holders.map((holder) => {
       const { member, seat, sinceMs, guard } = holder;
       const { judged, stopped, recent, rejectedAlone, isClosed } = guard;
       const used = this.#isUsed(holder) && { sha256: seat!.sha256, ageMs: Math.max(0, clock.systemMs() - sinceMs) };
       return {
         ...{ kind, member, isOwn: holder === this.#own, ...used, judged, stoppedAlone: stopped, recent, rejectedAlone },
-        ...{ isGuarded: isClosed, isRefused: holder.problem !== undefined },
+        ...{ isGuarded: isClosed && !isPooled, isRefused: holder.problem !== undefined },
       };
     });
   }
 
   problems(): ForestProblem[] {
-    const { kind, withholds } = this.#parts;
+    const { kind, withholds, isPooled } = this.#parts;
     const forests = this.#holders.filter((holder) => this.#isUsed(holder)).length;
     const peers = [...this.#peers.values()].filter(({ member }) => !this.#setting.without.includes(member));
     return [
@@ -330,8 +341,11 @@ export class KindForests implements HeldForests {
         forests,
         withholds: withholds(),
       }),
+      ...this.#setting.without.flatMap((name) => (this.#peers.has(name) ? [] : unknownMemberProblem(kind, name))),
       ...peers.flatMap(({ member, problem }) => (problem === undefined ? [] : refusalProblem(kind, member, problem))),
-      ...peers.flatMap(({ member, guard, seat }) => (guard.isClosed && seat ? guardProblem(kind, member) : [])),
+      ...peers.flatMap(({ member, guard, seat }) =>
+        guard.isClosed && seat ? guardProblem(kind, member, isPooled) : [],
+      ),
     ];
   }
 }

@@ -73,7 +73,15 @@ export function refusalProblem(kind: string, member: string, problem: string): F
   return { code: 'FOREST_REFUSED', message, data: { kind, member } };
 }
 
-export function guardProblem(kind: string, member: string): ForestProblem {
-  const message = `The forest of ${member} alone has rejected more than ${GUARD_REJECTIONS} of ${GUARD_RECORDS} recent records of kind ${kind}, so this validator abstains on such records. Look at them: they may be a wave of fraud. If they are good, add this member to forests.${kind}.without, and run pq model reload.`;
+export function unknownMemberProblem(kind: string, member: string): ForestProblem {
+  const message = `The setting forests.${kind}.without names ${JSON.stringify(member)}, but no other member has that name, so it leaves out no forest. Check the spelling.`;
+  return { code: 'FOREST_UNKNOWN_MEMBER', message, data: { kind, member } };
+}
+
+export function guardProblem(kind: string, member: string, isPooled: boolean): ForestProblem {
+  const effect = isPooled
+    ? 'This validator goes on rejecting them, because by pooled score an abstention can help to approve'
+    : 'This validator now abstains on such records';
+  const message = `The forest of ${member} alone has rejected more than ${GUARD_REJECTIONS} of ${GUARD_RECORDS} recent records of kind ${kind}. ${effect}. Look at them: they may be a wave of fraud. If they are good, add this member to forests.${kind}.without, and run pq model reload.`;
   return { code: 'FOREST_GUARD', message, data: { kind, member } };
 }

@@ -20,6 +20,7 @@ export interface StoredSeat<Kept extends Seat = Seat> {
 
 export interface StoredKind {
   readonly columns: readonly Column[];
+  readonly required?: readonly string[];
   readonly freeTexts: readonly string[];
   /** True if a table or a program had given records, which the node does not keep. */
   readonly wasTaught: boolean;
