@@ -11,8 +11,6 @@ import { type Cards, PQ, WINDOW_OPTIONS } from './cards.ts';
 const [TREES, FIRST_RATE, P99_LIMIT_MS] = [100, 1250, 1000];
 const HEAP = ['--max-old-space-size=500'];
 const FEW_VALUES = 1000;
-/** Records for the validator with few values. Its memory is level by then. */
-const WARM_RECORDS = 200_000;
 
 /** Processor seconds of `pq model features` for the table, and for one with `times` as many customers and terminals. */
 export async function tableSeconds(cards: Cards, times: number): Promise<[large: number, small: number]> {
@@ -54,7 +52,7 @@ export function rates(): Promise<number[]> {
   );
 }
 
-/** The peak of a validator's private memory in MB, while it imports `values` records with a value each, and records with few values. */
+/** The peak of a validator's private memory in MB, while it imports `values` records with a value each, and as many with few values. */
 export async function memoryMb(folder: string, values: number): Promise<[many: number, few: number]> {
   const file = join(folder, 'count.json');
   writeFileSync(file, JSON.stringify({ kind: 'card', windows: { count: { by: 'card', over: '7d', value: 'count' } } }));
@@ -74,5 +72,5 @@ export async function memoryMb(folder: string, values: number): Promise<[many: n
       }
       return peak;
     });
-  return [await peakWith(values, values), await peakWith(WARM_RECORDS, FEW_VALUES)];
+  return [await peakWith(values, values), await peakWith(values, FEW_VALUES)];
 }

@@ -40,12 +40,13 @@ export function voteOn(
     }
     if (ruled === 'review') continue;
     const thresholds = Number.isNaN(score) ? undefined : (thresholdsAt(i) ?? stated?.[i]);
+    const isComplete = gap === GAP.NONE || (gap === GAP.SILENT && !Number.isNaN(score));
     if (forest !== undefined && !Number.isNaN(forest.scaled)) {
       const usual = { approveBelow: 1 - confidenceThreshold, rejectAbove: confidenceThreshold };
       const own = Number.isNaN(score) ? 0 : scaledToVote(score, thresholds ?? usual);
       const all = withForests(own, forest, sum);
       const verdict = verdictOf(all, SCALED_THRESHOLD);
-      if (gap > GAP.SILENT && all < SCALED_THRESHOLD) continue;
+      if (!isComplete && all < SCALED_THRESHOLD) continue;
       [verdicts[i], p[i], scaled[i], isScaled] = [verdict, all === own ? score : all, all, true];
       continue;
     }
@@ -55,7 +56,6 @@ export function voteOn(
     }
     const all = poolVerdicts(thresholds === undefined ? score : scaledToVote(score, thresholds), sum);
     const verdict = verdictOf(all, thresholds === undefined ? confidenceThreshold : SCALED_THRESHOLD);
-    const isComplete = gap === GAP.NONE || (gap === GAP.SILENT && !Number.isNaN(score));
     // A missing opinion might have been a rejection, so the others may only reject.
     if (Number.isNaN(all) || (!isComplete && verdict !== VERDICT.REJECT)) continue;
     verdicts[i] = verdict;

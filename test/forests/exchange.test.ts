@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { SimpleModel } from '../../src/agent/simple-model.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { withWindows } from '../../src/agent/windows/window-values.ts';
 import { utf8 } from '../../src/bytes.ts';
@@ -295,4 +296,12 @@ test('by pooled score, a wave of fraud raises the alarm of the guard, and is sti
   await alice.agent.opine(Array(300).fill({ kind: 'loan', data: YOUNG }), 500, 0, 2000, () => true);
   await members.pass(SOON);
   expect([alice.codes().includes('FOREST_GUARD'), await alice.verdict(YOUNG)]).toEqual([true, 'reject']);
+});
+
+test("forests do not approve a record that the validator's own model cannot judge", async () => {
+  const { alice } = await pair();
+  alice.agent.addModel(SimpleModel.of({ kind: 'loan', input: ['debt'], weights: [1], bias: -4 }));
+  const records = [{ ...USUAL, debt: 0 }, USUAL, LARGE];
+  expect(await Promise.all(records.map(alice.verdict))).toEqual(['approve', 'abstain', 'reject']);
+  expect(alice.agent.unjudged({ kind: 'loan', data: USUAL, text: '' })).toContain('debt');
 });

@@ -231,7 +231,9 @@ export class KindForests implements HeldForests {
       this.#own.sinceMs = clock.systemMs();
       // The first records of a table may have come during this training.
       if (isTaught === this.#isTaught) this.#trainMs = clock.now() + this.#setting.every;
-      const message = `This validator has trained its forest for ${kind} on ${good} good and ${bad} bad records. It can reveal something about them to the members that get it.`;
+      const texts =
+        built.freeTexts.length === 0 ? '' : ` It leaves out these fields as free text: ${built.freeTexts.join(', ')}.`;
+      const message = `This validator has trained its forest for ${kind} on ${good} good and ${bad} bad records. It can reveal something about them to the members that get it.${texts}`;
       log({ level: 'info', code: 'FOREST_TRAINED', message, data: { kind, good, bad, sha256: seats.own!.sha256 } });
     }
     for (const [i, { peer, received }] of asked.entries()) {
