@@ -16,7 +16,10 @@ export class TemporaryPages implements PageDisk {
     const root = this.#root ?? openUnlinked();
     this.#root = root;
     root.transactionSync(() => {
-      for (const { key, value } of writes) root.putSync(key, value!);
+      for (const { key, value } of writes) {
+        if (value === undefined) root.removeSync(key);
+        else root.putSync(key, value);
+      }
     });
   }
 
