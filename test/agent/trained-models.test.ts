@@ -72,7 +72,7 @@ test('training refuses too few labels, other words than the two labels, features
 
 test('a model file of an unknown type, or with damaged weights, is refused', async () => {
   const file = join(temporaryDirectory(), 'model.json');
-  writeFileSync(file, '{"type": "forest"}');
+  writeFileSync(file, '{"type": "genetic"}');
   await expect(openModel(file)).rejects.toMatchObject({ code: 'MODEL_TYPE' });
   writeFileSync(file, JSON.stringify({ type: 'neural', ...LOAN, layers: [2], weights: 'AAAA' }));
   await expect(openModel(file)).rejects.toMatchObject({ code: 'MODEL_CARD' });
