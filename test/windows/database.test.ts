@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Counter } from '../../src/agent/windows/counter.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { notePreviousHome } from '../../src/node/previous-home.ts';
@@ -13,13 +13,14 @@ const [HOUR, NOW] = [3_600_000, Date.parse('2025-01-01')];
 const SET = parseWindowSet({ kind: 'card', time: 'at', windows: { n: { by: 'card', over: '1h', value: 'count' } } });
 
 async function bookIn(home) {
-  const book = new WindowBook(await openWindows(home), () => crypto.getRandomValues(new Uint8Array(16)));
+  const database = await openWindows(home);
+  const book = new WindowBook(database, () => crypto.getRandomValues(new Uint8Array(16)));
   onTestFinished(() => book.close());
   const series = book.progressFor(SET, NOW).map((each) => each.series);
   const counter = new Counter(SET, series, book.pages, book.head.secret);
   const placed = (card) => counter.place(counter.read({ card, at: '2001-01-01' }), NOW, true);
   const count = (card, nowMs) => counter.count(placed(card), 0, nowMs);
-  return { book, count, countOf: (card) => counter.valuesOf(placed(card), { isQuery: true })[0] };
+  return { book, database, count, countOf: (card) => counter.valuesOf(placed(card), { isQuery: true })[0] };
 }
 
 test('buckets are deleted by the time of their last change, and not by the time of their records', async () => {
@@ -33,6 +34,20 @@ test('buckets are deleted by the time of their last change, and not by the time 
   };
   expect(sweep(NOW + HOUR)).toEqual([2, ...Array(49).fill(1)]);
   expect(sweep(NOW + 2 * HOUR)).toEqual([2, ...Array(49).fill(0)]);
+});
+
+test('after a pass over all pages, new values are hardly looked for on the disk, and stored ones are found', async () => {
+  const home = temporaryDirectory();
+  const first = await bookIn(home);
+  for (let card = 0; card < 500; card++) first.count(card, NOW);
+  await first.book.flush();
+  await first.book.close();
+  const { book, countOf, database } = await bookIn(home);
+  while (!book.sweep(NOW, 7));
+  const get = vi.spyOn(database, 'get');
+  expect(Array.from({ length: 500 }, (_, card) => countOf(500 + card))).toEqual(Array(500).fill(0));
+  expect(get.mock.calls.length).toBeLessThan(10);
+  expect(Array.from({ length: 500 }, (_, card) => countOf(card))).toEqual(Array(500).fill(1));
 });
 
 test('a home with new keys takes the windows of the previous one, or warns if that still runs', async () => {

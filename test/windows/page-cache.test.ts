@@ -26,7 +26,7 @@ test.each([1, 2, 3, 4])('no change is lost while flushes are slow, overlap or fa
   const random = generator(seed);
   const below = (count) => Math.floor(random() * count);
   const disk = slowDisk();
-  const cache = new PageCache(disk, { generation: 200, changedPages: 50, changedNumbers: 1e6 });
+  const cache = new PageCache(disk, { generation: 200, changedGroups: 50, changedPages: 50, changedNumbers: 1e6 });
   const truth = new Map();
   for (let step = 0; step < 4000; step++) {
     // The first group has more spans than the cache keeps of one group.
@@ -62,4 +62,37 @@ test('a page that changes after its deletion begins anew, and one that has chang
   await flush();
   expect(groups.map((group) => new PageCache(disk).read(group, 1, 0))).toEqual([[], [2], [1, 2]]);
   expect(disk.stored.size).toBe(2);
+});
+
+test.each([1, 2, 3])('a gap between stored keys never hides a page or a mark (seed %i)', async (seed) => {
+  const random = generator(seed);
+  const below = (count) => Math.floor(random() * count);
+  const disk = slowDisk();
+  const cache = new PageCache(disk, { generation: 100, changedGroups: 50, changedPages: 50, changedNumbers: 1e6 });
+  // Prefixes are neighbours, or the same. Those of zeros are the first of all.
+  const anyGroup = () => String.fromCharCode(0, 0, below(12), below(256)).padEnd(12);
+  const [pages, marks] = [new Map(), new Map()];
+  for (let step = 0; step < 3000; step++) {
+    const [group, action] = [
+      pages.size > 0 && random() < 0.5 ? [...pages.keys()][below(pages.size)] : anyGroup(),
+      random(),
+    ];
+    expect([cache.read(group, 1, 0), cache.readMark(`${group}m`)]).toEqual([
+      pages.get(group) ?? [],
+      marks.get(group) ?? [],
+    ]);
+    if (action < 0.02) {
+      cache.change(group, 1, 0, 1).push(step);
+      pages.set(group, [...(pages.get(group) ?? []), step]);
+    } else if (action < 0.03) {
+      cache.writeMark(`${group}m`, [step], 1);
+      marks.set(group, [step]);
+    } else if (action < 0.06) cache.flush().catch(() => undefined);
+    else if (action < 0.1) await disk.end(random() < 0.3);
+    else if (action < 0.3) {
+      const keys = ['w', ...[...disk.stored.keys()].sort()].map((name) => Buffer.from(name, 'latin1'));
+      const at = below(keys.length);
+      cache.noteGap(keys[at], keys[at + 1]);
+    }
+  }
 });

@@ -85,7 +85,10 @@ test.each(Array.from({ length: 12 }, (_, seed) => seed))(
 );
 
 test.each([
-  ['a node', (disk) => new PageCache(disk, { generation: 100, changedPages: 7, changedNumbers: 1e6 })],
+  [
+    'a node',
+    (disk) => new PageCache(disk, { generation: 100, changedGroups: 7, changedPages: 7, changedNumbers: 1e6 }),
+  ],
   ['a table with room for few numbers', (disk) => new TablePages(disk, { numbers: 300, pages: 1e6 })],
   ['a table with room for few pages', (disk) => new TablePages(disk, { numbers: 1e6, pages: 100 })],
 ])('the pages of %s give the same values as a cache that holds all', async (_, pagesOn) => {

@@ -13,11 +13,20 @@ const PER_FIELD = 4;
 
 export type Page = number[];
 
-/** The first and the last bucket of a window, and the pages that may have them. */
+/** A record that is in no page. `numbers` has one list for each series. */
+export interface Single {
+  readonly timeMs: number;
+  readonly numbers: readonly (readonly number[])[];
+}
+
+/** The first and the last bucket of a window, the pages that may have them, and further records within them. */
 export interface Span {
   readonly first: number;
   readonly last: number;
   readonly pages: readonly ArrayLike<number>[];
+  readonly singles: readonly Single[];
+  /** The place of the series in {@link Single.numbers}. */
+  readonly place: number;
 }
 
 function rowOf(page: Page, width: number, bucket: number, second?: number): number {
@@ -64,7 +73,8 @@ export function addReport(page: Page, bucket: number, member: number, change: nu
 }
 
 /** `column`: the field's place among the `fields` of the rows. Null if no record has a number. */
-export function sumOver({ first, last, pages }: Span, fields: number, measure: Measure, column: number): number | null {
+export function sumOver(span: Span, fields: number, measure: Measure, column: number): number | null {
+  const { first, last, pages, singles, place } = span;
   const width = SUMS_HEAD + PER_FIELD * fields;
   const offset = SUMS_HEAD + PER_FIELD * column;
   let [count, sum, least, most] = [0, 0, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY];
@@ -78,15 +88,23 @@ export function sumOver({ first, last, pages }: Span, fields: number, measure: M
       most = Math.max(most, page[at + offset + 3]!);
     }
   }
-  if (measure === 'count') return count;
+  if (measure === 'count') return count + singles.length;
+  for (const { numbers } of singles) {
+    const value = numbers[place]![column]!;
+    if (Number.isNaN(value)) continue;
+    count++;
+    sum += value;
+    least = Math.min(least, value);
+    most = Math.max(most, value);
+  }
   if (count === 0) return null;
   if (measure === 'min' || measure === 'max') return measure === 'min' ? least : most;
   return measure === 'sum' ? sum : sum / count;
 }
 
 /** The newest time in the span; -1 if there is none. `ownMs`: the time of one record that is left out. */
-export function newestOver({ first, last, pages }: Span, fields: number, ownMs: number | undefined): number {
-  const times: number[] = [];
+export function newestOver({ first, last, pages, singles }: Span, fields: number, ownMs: number | undefined): number {
+  const times = singles.map(({ timeMs }) => timeMs);
   for (const page of pages) {
     for (let at = 0; at < page.length; at += SUMS_HEAD + PER_FIELD * fields)
       if (page[at]! >= first && page[at]! <= last) times.push(page[at + 2]!, page[at + 3]!);
@@ -95,13 +113,14 @@ export function newestOver({ first, last, pages }: Span, fields: number, ownMs: 
   return times.reduce((newest, time, i) => (i === own ? newest : Math.max(newest, time)), -1);
 }
 
-export function distinctOver({ first, last, pages }: Span): number {
+export function distinctOver({ first, last, pages, singles, place }: Span): number {
   const hashes = new Set<number>();
   for (const page of pages) {
     for (let at = 0; at < page.length && hashes.size < MAX_DISTINCT; at += 2)
       if (page[at]! >= first && page[at]! <= last) hashes.add(page[at + 1]!);
   }
-  return hashes.size;
+  for (const { numbers } of singles) if (!Number.isNaN(numbers[place]![0])) hashes.add(numbers[place]![0]!);
+  return Math.min(MAX_DISTINCT, hashes.size);
 }
 
 export function reportsOver({ first, last, pages }: Span, measure: Measure): number {

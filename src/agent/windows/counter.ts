@@ -30,11 +30,16 @@ export interface Pages {
   change(group: string, series: number, span: number, untilMs: number): Page;
 }
 
-/** Records that count, but are in no page yet. */
+/** Records that count, but are in no stored page yet. */
 export interface FurtherRecords {
-  /** Adds pages with their buckets in the series at `place`. They cover at least `span` and the span before it. */
-  addPages(pages: ArrayLike<number>[], group: string, place: number, span: number): void;
+  /** Those of one group. Undefined if there are none. */
+  of(group: string): FurtherGroup | undefined;
 }
+
+/** A few records are given one by one, and many as pages. */
+export type FurtherGroup =
+  | { readonly records: readonly Placed[] }
+  | { readonly pagesOf: (place: number) => ReadonlyMap<number, Page> };
 
 /** The parts of a record that its windows count. Both lists have one entry for each of {@link Counter.series}. */
 export interface Counted {
@@ -164,26 +169,24 @@ export class Counter {
   /** One value for each window. Each has the record itself, once. */
   valuesOf(record: Placed, { countedMs, isQuery = false, more }: Viewpoint = {}): WindowValue[] {
     if (Number.isNaN(record.timeMs)) return this.#places.map(() => 'no time');
+    let [name, further]: [string?, (FurtherGroup | undefined)?] = [];
     const spans = this.series.map((series, place): (Span & { readonly ownMs: number | undefined }) | undefined => {
       const group = record.groups[place];
       if (group === undefined) return undefined;
+      if (group !== name) [name, further] = [group, more?.of(group)];
       const bucketMs = bucketMsOf(series);
       const last = Math.floor(record.timeMs / bucketMs);
       const first = last - BUCKETS;
-      const pages: ArrayLike<number>[] = [];
-      const span = Math.floor(last / BUCKETS);
-      for (let at = span - 1; at <= span; at++) {
-        const stored = this.#pages.read(group, series.id, at);
-        if (stored.length > 0) pages.push(stored);
-      }
-      if (series.type !== 'labels') more?.addPages(pages, group, place, span);
-      const isCounted = countedMs !== undefined && countedMs >= first * bucketMs && countedMs < (last + 1) * bucketMs;
-      if (isCounted || isQuery || !this.counts(record, place))
-        return { first, last, pages, ownMs: isCounted ? countedMs : undefined };
-      const own: Page = [];
-      this.addTo(own, record, place);
-      pages.push(own);
-      return { first, last, pages, ownMs: record.timeMs };
+      const isWithin = (timeMs: number): boolean => timeMs >= first * bucketMs && timeMs < (last + 1) * bucketMs;
+      const pages = this.#pagesUpTo(Math.floor(last / BUCKETS), group, place, further);
+      const isCounted = countedMs !== undefined && isWithin(countedMs);
+      const isAdded = !isCounted && !isQuery && this.counts(record, place);
+      const singles = isAdded ? [record] : [];
+      if (further !== undefined && 'records' in further)
+        for (const other of further.records)
+          if (this.counts(other, place) && isWithin(other.timeMs)) singles.push(other);
+      const ownMs = isAdded ? record.timeMs : isCounted ? countedMs : undefined;
+      return { first, last, pages, singles, place, ownMs };
     });
     return this.#places.map(({ series: place, column }, i): WindowValue => {
       const span = spans[place];
@@ -198,6 +201,15 @@ export class Counter {
       const value = sumOver(span, fields.length, measure, column);
       return value === null || Number.isFinite(value) ? value : 'unknown';
     });
+  }
+
+  /** The pages of a span, and of the span before it. */
+  #pagesUpTo(span: number, group: string, place: number, further: FurtherGroup | undefined): ArrayLike<number>[] {
+    const { id } = this.series[place]!;
+    const pages = [this.#pages.read(group, id, span - 1), this.#pages.read(group, id, span)];
+    if (further === undefined || 'records' in further) return pages;
+    const bySpan = further.pagesOf(place);
+    return [...pages, bySpan.get(span - 1) ?? NOTHING, bySpan.get(span) ?? NOTHING];
   }
 
   #change(record: Placed, place: number, nowMs: number): Page {

@@ -1,6 +1,7 @@
 /** Lists of numbers by key, on a disk behind a bounded cache. Changes stay in memory until {@link PageCache.flush}. */
 import type { Page } from './buckets.ts';
 import { HASH_BYTES, type Pages } from './counter.ts';
+import { KeyGaps } from './key-gaps.ts';
 
 /** The first byte of each key on the disk. Keys of other tables must begin with another one. */
 export const PAGE_TABLE = 'w';
@@ -13,12 +14,21 @@ export interface CacheLimits {
   /** Numbers in each of the cache's two generations. A number takes 8 bytes, or more while its page has room to grow. */
   readonly generation: number;
   /** Changes that make a flush due. */
+  readonly changedGroups: number;
   readonly changedPages: number;
   readonly changedNumbers: number;
 }
 
-/** Packing a flush blocks the event loop. Keys are hashes, so each changed group takes a page of memory in LMDB's transaction. */
-const NODE_LIMITS: CacheLimits = { generation: 700_000, changedPages: 8000, changedNumbers: 400_000 };
+/**
+ * Each flush writes the busy groups again, so flushes should be rare. But packing one blocks the event loop, and each changed group or mark
+ * takes a page of memory in LMDB's transaction, because keys are hashes.
+ */
+const NODE_LIMITS: CacheLimits = {
+  generation: 700_000,
+  changedGroups: 8000,
+  changedPages: 24_000,
+  changedNumbers: 400_000,
+};
 
 const NO_PAGE: Page = [];
 
@@ -66,6 +76,7 @@ function keyOf(group: string, series: number, span: number): string {
 export class PageCache implements Pages {
   readonly #disk: PageDisk;
   readonly #limits: CacheLimits;
+  readonly #gaps = new KeyGaps();
   #young = new Map<string, Slot[]>();
   #old = new Map<string, Slot[]>();
   #weight = 0;
@@ -76,8 +87,7 @@ export class PageCache implements Pages {
   readonly #changedMarks = new Map<string, Entry>();
   #nextFlush = 1;
   /** The changes that no flush is writing. */
-  #changedPages = 0;
-  #changedNumbers = 0;
+  #unwritten = { groups: 0, pages: 0, numbers: 0 };
 
   constructor(disk: PageDisk, limits = NODE_LIMITS) {
     this.#disk = disk;
@@ -86,6 +96,8 @@ export class PageCache implements Pages {
 
   /** Empty if there is none. The caller must not change it. */
   read(group: string, series: number, span: number): Page {
+    // Many groups are new. They get no place in the cache before they change.
+    if (group !== this.#group && this.#gaps.has(group) && !this.#changedGroups.has(group)) return NO_PAGE;
     return this.#slotOf(group, series, span).page;
   }
 
@@ -93,11 +105,14 @@ export class PageCache implements Pages {
   change(group: string, series: number, span: number, untilMs: number): Page {
     const slot = this.#slotOf(group, series, span);
     if (slot.flush !== this.#nextFlush) {
+      if (!this.#slots.some(({ flush }) => flush === this.#nextFlush)) {
+        this.#changedGroups.set(group, this.#slots);
+        this.#unwritten.groups++;
+      }
       slot.flush = this.#nextFlush;
       if (slot.page === NO_PAGE) slot.page = [];
-      this.#changedGroups.set(group, this.#slots);
-      this.#changedPages++;
-      this.#changedNumbers += slot.page.length;
+      this.#unwritten.pages++;
+      this.#unwritten.numbers += slot.page.length;
       this.#weight += SLOT_WEIGHT;
     }
     slot.untilMs = Math.max(slot.untilMs, untilMs);
@@ -111,12 +126,15 @@ export class PageCache implements Pages {
 
   writeMark(key: string, page: Page, untilMs: number): void {
     this.#changedMarks.set(key, { page, untilMs, flush: this.#nextFlush });
-    this.#changedPages++;
-    this.#changedNumbers += page.length;
+    this.#unwritten.groups++;
+    this.#unwritten.pages++;
+    this.#unwritten.numbers += page.length;
   }
 
   get isFlushDue(): boolean {
-    return this.#changedPages >= this.#limits.changedPages || this.#changedNumbers >= this.#limits.changedNumbers;
+    const { groups, pages, numbers } = this.#unwritten;
+    const { changedGroups, changedPages, changedNumbers } = this.#limits;
+    return groups >= changedGroups || pages >= changedPages || numbers >= changedNumbers;
   }
 
   get isChanged(): boolean {
@@ -125,17 +143,20 @@ export class PageCache implements Pages {
 
   /** Writes the changes together with `others`. Pages may change meanwhile. If the disk fails, the changes stay. */
   async flush(others: readonly PageWrite[] = []): Promise<void> {
-    const [flush, pages, numbers] = [this.#nextFlush++, this.#changedPages, this.#changedNumbers];
-    [this.#changedPages, this.#changedNumbers] = [0, 0];
+    const [flush, taken] = [this.#nextFlush++, this.#unwritten];
+    this.#unwritten = { groups: 0, pages: 0, numbers: 0 };
     try {
       await this.#disk.writeThrough([...this.#changes(), ...others]);
     } catch (error) {
-      this.#changedPages += pages;
-      this.#changedNumbers += numbers;
+      for (const count of ['groups', 'pages', 'numbers'] as const) this.#unwritten[count] += taken[count];
       throw error;
     }
-    for (const [key, mark] of this.#changedMarks) if (mark.flush <= flush) this.#changedMarks.delete(key);
+    for (const [key, mark] of this.#changedMarks) {
+      this.#gaps.close(key);
+      if (mark.flush <= flush) this.#changedMarks.delete(key);
+    }
     for (const [group, slots] of this.#changedGroups) {
+      this.#gaps.close(group);
       for (const slot of slots) if (slot.flush <= flush) slot.flush = slot.untilMs = 0;
       if (slots.every((slot) => slot.flush === 0)) this.#changedGroups.delete(group);
     }
@@ -147,6 +168,11 @@ export class PageCache implements Pages {
     for (const [group, slots] of this.#changedGroups)
       for (const slot of slots) if (slot.flush > 0) writes.push(writeOf(keyOf(group, slot.series, slot.span), slot));
     return writes;
+  }
+
+  /** Notes that the disk has no page between these two of its keys. Without `before`, it has none behind `after`. */
+  noteGap(after: Buffer, before: Buffer | undefined): void {
+    this.#gaps.open(after.toString('latin1', 1), before?.toString('latin1', 1));
   }
 
   /** Deletes a stored page by its key on the disk, unless it has changed since. */
@@ -167,7 +193,8 @@ export class PageCache implements Pages {
     if (group !== this.#group) this.#use(group);
     const slots = this.#slots;
     for (const slot of slots) if (slot.series === series && slot.span === span) return slot;
-    const slot = { series, span, page: this.#load(keyOf(group, series, span)), untilMs: 0, flush: 0 };
+    const page = this.#gaps.has(group) ? NO_PAGE : this.#load(keyOf(group, series, span));
+    const slot = { series, span, page, untilMs: 0, flush: 0 };
     if (slots.length >= MAX_SLOTS) slots.splice(0, slots.length, ...slots.filter(({ flush }) => flush > 0));
     slots.push(slot);
     this.#weight += SLOT_WEIGHT + slot.page.length;
@@ -189,7 +216,7 @@ export class PageCache implements Pages {
   #load(key: string): Page {
     const changed = this.#changedMarks.size === 0 ? undefined : this.#changedMarks.get(key);
     if (changed !== undefined) return changed.page;
-    const value = this.#disk.get(diskKeyOf(key));
+    const value = this.#gaps.has(key) ? undefined : this.#disk.get(diskKeyOf(key));
     if (value === undefined) return NO_PAGE;
     const view = new DataView(value.buffer, value.byteOffset, value.length);
     const page: Page = [];

@@ -1,7 +1,7 @@
 /** Records that this node has seen in a block, and not yet read from the archive. They count at once, but only in memory. */
 import type { ProposalData } from '../../agent/proposals.ts';
 import type { Page } from '../../agent/windows/buckets.ts';
-import type { Counter, FurtherRecords, Placed } from '../../agent/windows/counter.ts';
+import type { Counter, FurtherGroup, FurtherRecords, Placed } from '../../agent/windows/counter.ts';
 import type { WindowValue } from '../../agent/windows/window-values.ts';
 
 /** With more, the oldest ones count only from their decision on. */
@@ -29,7 +29,7 @@ export interface Sighting {
 /** The records with one value of `by`. */
 interface Group {
   /** It may still have some that have left, while `hasLeft` is true. */
-  records: Sighting[];
+  sightings: Sighting[];
   count: number;
   hasLeft: boolean;
   /** For the place of a series, their pages by span. A sum cannot be taken back exactly, so they are made again after a record has left. */
@@ -64,9 +64,10 @@ export class InFlight implements FurtherRecords {
     this.#byId.set(seen.id, seen);
     for (const name of groupsOf(seen)) {
       const group = this.#groups.get(name);
-      if (group === undefined) this.#groups.set(name, { records: [seen], count: 1, hasLeft: false, pages: undefined });
+      if (group === undefined)
+        this.#groups.set(name, { sightings: [seen], count: 1, hasLeft: false, pages: undefined });
       else {
-        group.records.push(seen);
+        group.sightings.push(seen);
         group.count++;
         group.pages?.forEach((pages, place) => {
           this.#addTo(pages, seen.record, place);
@@ -94,26 +95,24 @@ export class InFlight implements FurtherRecords {
     this.#deleteOldest(Number.POSITIVE_INFINITY, nowMs - MAX_AGE_MS);
   }
 
-  addPages(pages: ArrayLike<number>[], name: string, place: number, span: number): void {
+  of(name: string): FurtherGroup | undefined {
     const group = this.#groups.get(name);
-    if (group === undefined) return;
-    if (group.hasLeft) group.records = group.records.filter((seen) => this.#byId.get(seen.id) === seen);
+    if (group === undefined) return undefined;
+    if (group.hasLeft) group.sightings = group.sightings.filter((seen) => this.#byId.get(seen.id) === seen);
     group.hasLeft = false;
-    if (group.count <= FEW_RECORDS) {
-      const page: Page = [];
-      for (const { record } of group.records)
-        if (this.#counter.counts(record, place)) this.#counter.addTo(page, record, place);
-      pages.push(page);
-      return;
-    }
+    if (group.count <= FEW_RECORDS) return { records: group.sightings.map(({ record }) => record) };
+    return { pagesOf: (place) => this.#pagesOf(group, place) };
+  }
+
+  #pagesOf(group: Group, place: number): Map<number, Page> {
     group.pages ??= [];
     let bySpan = group.pages[place];
     if (bySpan === undefined) {
       bySpan = new Map();
       group.pages[place] = bySpan;
-      for (const { record } of group.records) this.#addTo(bySpan, record, place);
+      for (const { record } of group.sightings) this.#addTo(bySpan, record, place);
     }
-    pages.push(bySpan.get(span - 1) ?? [], bySpan.get(span) ?? []);
+    return bySpan;
   }
 
   #addTo(bySpan: Map<number, Page>, record: Placed, place: number): void {

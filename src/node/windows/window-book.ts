@@ -90,10 +90,16 @@ export class WindowBook {
     this.#written = head;
   }
 
-  /** Looks at `count` pages, and deletes those whose time has passed. Returns true at the end of a pass over all pages. */
+  /** Looks at `count` pages, deletes those whose time has passed, and tells the cache where none are. Returns true at the end of a pass over all pages. */
   sweep(nowMs: number, count: number): boolean {
     const entries = this.#database.range(this.#sweptTo, BEHIND_PAGES).take(count).toArray();
-    for (const [key, value] of entries) if (deletionTimeOf(value) < nowMs) this.pages.delete(key);
+    let previous = this.#sweptTo;
+    for (const [key, value] of entries) {
+      if (deletionTimeOf(value) < nowMs) this.pages.delete(key);
+      this.pages.noteGap(previous, key);
+      previous = key;
+    }
+    if (entries.length < count) this.pages.noteGap(previous, undefined);
     this.#sweptTo = entries.length < count ? FIRST_PAGE : Buffer.concat([entries.at(-1)![0], Buffer.of(0)]);
     return entries.length < count;
   }

@@ -23,7 +23,7 @@ const TICK_MS = 1000;
 const FLUSH_MS = 5000;
 /** A pass that deletes old pages looks at so many of them at once, with this pause in milliseconds. */
 const [SWEEP_PAGES, SWEEP_PAUSE_MS] = [1024, 50];
-/** The time between two passes is ten times that of a pass, within these bounds. Milliseconds. */
+/** The time between two passes is half the shortest window, or ten times that of a pass, within these bounds. Milliseconds. */
 const [MIN_SWEEP_MS, MAX_SWEEP_MS] = [60_000, 3_600_000];
 /** The operator is told when so many records in a row have no usable time. */
 const UNTIMED_RECORDS = 20;
@@ -109,8 +109,8 @@ export class Windows {
     }
     if (this.#isClosed) return;
     this.#cancel.listen = this.#parts.archive.onFinal(() => this.#readSoon());
-    this.#sweep(this.#parts.clock.now());
     this.#arrange();
+    this.#sweep(this.#parts.clock.now());
   }
 
   #arrange(): void {
@@ -301,7 +301,8 @@ export class Windows {
     } catch (error) {
       this.#fail(error);
     }
-    const restMs = Math.min(MAX_SWEEP_MS, Math.max(MIN_SWEEP_MS, 10 * (clock.now() - beganMs)));
+    const shortestMs = Math.min(...book.head.progress.map(({ series }) => series.overMs));
+    const restMs = Math.min(MAX_SWEEP_MS, Math.max(MIN_SWEEP_MS, shortestMs / 2, 10 * (clock.now() - beganMs)));
     this.#cancel.sweep = clock.after(isDone ? restMs : SWEEP_PAUSE_MS, () =>
       this.#sweep(isDone ? clock.now() : beganMs),
     );
