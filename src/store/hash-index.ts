@@ -21,7 +21,7 @@ const CHAIN_BITS = 15;
 /** The most records that may wait in memory. A record's number and four bytes of its hash must fit into a safe integer. */
 const MAX_WAITING = 2 ** 21;
 const PREFIXES = 2 ** 32;
-/** A filter has this many bits for each record, so one of sixteen searches without a result reads its run. Longer runs get no filter. */
+/** A filter has this many bits for each record, so about one in 200 searches without a result reads its run. Longer runs get no filter. */
 const FILTER_BITS = 16;
 const MAX_FILTERED_RECORDS = 2 ** 22;
 
@@ -331,25 +331,30 @@ export class HashIndex {
   }
 }
 
-/** A Bloom filter with one hash: each bit stands for an equal range of prefixes. */
+/** A Bloom filter in which a prefix has all its bits in one word. Each word stands for an equal range of prefixes. */
 class PrefixFilter {
-  readonly #bytes: Uint8Array;
-  readonly #bitsPerPrefix: number;
+  readonly #words: Int32Array;
+  readonly #wordsPerPrefix: number;
 
   constructor(records: number) {
-    this.#bytes = new Uint8Array((records * FILTER_BITS) / 8);
-    this.#bitsPerPrefix = (records * FILTER_BITS) / PREFIXES;
+    this.#words = new Int32Array(Math.ceil((records * FILTER_BITS) / 32));
+    this.#wordsPerPrefix = this.#words.length / PREFIXES;
   }
 
   add(prefix: number): void {
-    const bit = Math.floor(prefix * this.#bitsPerPrefix);
-    this.#bytes[bit >>> 3]! |= 1 << (bit & 7);
+    this.#words[Math.floor(prefix * this.#wordsPerPrefix)]! |= filterBitsOf(prefix);
   }
 
   mayHave(prefix: number): boolean {
-    const bit = Math.floor(prefix * this.#bitsPerPrefix);
-    return (this.#bytes[bit >>> 3]! & (1 << (bit & 7))) !== 0;
+    const bits = filterBitsOf(prefix);
+    return (this.#words[Math.floor(prefix * this.#wordsPerPrefix)]! & bits) === bits;
   }
+}
+
+/** Up to four bits of a word. A shift uses only the lowest five bits of its count. */
+function filterBitsOf(prefix: number): number {
+  const mixed = Math.imul(prefix, 0x9e3779b1);
+  return (1 << (mixed >>> 27)) | (1 << (mixed >>> 22)) | (1 << (mixed >>> 17)) | (1 << (mixed >>> 12));
 }
 
 /** Blocks that are written to a file at once. */

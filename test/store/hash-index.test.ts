@@ -63,7 +63,8 @@ test('with filters, most searches without a result read nothing, and a run from 
   let reads = 0;
   disk.read = (...args) => ++reads > 0 && read(...args);
   for (let i = 0; i < 1000; i++) index.find(even());
-  expect(reads / 1000).toBeLessThan(0.2 * index.runs.length);
+  expect(reads / 1000).toBeLessThan(0.02 * index.runs.length);
+  expect(prefixes.every((prefix) => index.mayHave(prefix))).toBe(true);
   const restarted = new HashIndex(disk, 'test', 8, structuredClone(index.runs), true);
   for (const each of [index, restarted]) {
     expect(prefixes.slice(0, 3).map((prefix) => each.mayHave(prefix) && valuesOf(each.find(prefix)))).toEqual([
