@@ -285,6 +285,29 @@ test("peers' forests come back when a field is no longer ignored, and a wrong na
   expect([alice.used(), await alice.verdict(YOUNG)]).toEqual([['alice', 'bob'], 'abstain']);
 });
 
+test('a name in ignore that no labelled record has is reported, at the start and after a reload', async () => {
+  const { members, alice } = await pair({ ignore: ['purpose', 'Age'] });
+  const unknown = () => alice.lines.flatMap(({ code, data }) => (code === 'FOREST_UNKNOWN_FIELD' ? data.field : []));
+  expect(unknown()).toEqual(['Age']);
+  alice.forests.configure({ loan: { ignore: ['purpose', 'age', 'amout'] } });
+  await members.pass(SOON);
+  expect(unknown()).toEqual(['Age', 'amout']);
+});
+
+test('a table that is read slowly causes no warning about labels, and no training on its top', async () => {
+  const members = new Members();
+  const alice = members.start(0);
+  await alice.forests.whileReading(async () => {
+    await members.pass(SOON);
+    alice.teach(loans(0, 200, 0));
+    await members.pass(SOON);
+    alice.teach(loans(1, 300, 1));
+  });
+  expect(alice.codes()).toEqual([]);
+  await members.pass(SOON);
+  expect(alice.lines).toMatchObject([{ code: 'FOREST_TRAINED', data: { good: 500 } }]);
+});
+
 test('by pooled score, a wave of fraud raises the alarm of the guard, and is still rejected', async () => {
   const members = new Members();
   const [alice, bob] = [0, 1].map((i) =>

@@ -55,12 +55,20 @@ export function learningOf({ learn, learnRounds, lie = false }: MemberOptions): 
   return { lies: lie, ...(learnRounds !== undefined && { lastRound: learnRounds }) };
 }
 
+type Learners = Pick<NodeService, 'learning' | 'forests'>;
+
+interface Taught {
+  readonly lines: string[];
+  readonly warnings: string[];
+}
+
 /** Gives the node the records of a file. Returns lines that tell of them, and warnings about rows that are left out. Throws `RECORD_…`. */
-export async function teach(
-  node: Pick<NodeService, 'learning' | 'forests'>,
-  file: string,
-  options: ReadingOptions = {},
-): Promise<{ lines: string[]; warnings: string[] }> {
+export function teach(node: Learners, file: string, options: ReadingOptions = {}): Promise<Taught> {
+  const read = (): Promise<Taught> => teachTable(node, file, options);
+  return node.forests?.whileReading(read) ?? read();
+}
+
+async function teachTable(node: Learners, file: string, options: ReadingOptions): Promise<Taught> {
   const { learnReject: reject = [], learnApprove: approve = [], learnDecimal: decimal, learnSheet: sheet } = options;
   const kinds = new Set(node.learning.models.map(({ spec }) => spec.kind));
   const fields = node.learning.models.flatMap(({ spec }) => fieldsOf(spec.features));
@@ -108,14 +116,11 @@ async function teachForests(
   leftOut: string[],
 ): Promise<number> {
   const [kind, other] = forests.kinds;
-  // A long pause between two records would begin a training on the top of the file alone.
-  const records = await Array.fromAsync(
-    soundRecords(table, { ...reading, ...(other === undefined && { kind: kind! }) }, leftOut),
-  );
-  let taken = 0;
-  for (const [i, { item, label }] of records.entries()) {
+  const records = soundRecords(table, { ...reading, ...(other === undefined && { kind: kind! }) }, leftOut);
+  let [read, taken] = [0, 0];
+  for await (const { item, label } of records) {
     if (label !== null && forests.teach({ kind: item.kind, data: item.data, reject: label })) taken++;
-    if (i % RECORDS_PER_TURN === 0) await nextTurn();
+    if (++read % RECORDS_PER_TURN === 0) await nextTurn();
   }
   if (taken === 0 && other !== undefined)
     leftOut.push(

@@ -63,6 +63,7 @@ export class Forests {
   #committee: Committee | undefined;
   /** The problems that the operator was told of, and that still last. */
   #told = new Set<string>();
+  #readers = 0;
   #storeMs = 0;
   #storeFailure: string | undefined;
   #syncing: Promise<void> = Promise.resolve();
@@ -104,8 +105,18 @@ export class Forests {
   /** Takes a labelled record of a table or a program, until the node stops. Returns false if its kind has no forests. */
   teach({ kind, data, reject }: TrainingItem): boolean {
     const forests = this.#kinds.get(kind);
-    forests?.add({ values: valuesOf(data, forests.setting.ignore), reject });
+    forests?.teach(data, reject);
     return forests !== undefined;
+  }
+
+  /** Nothing is trained or measured until `read` has ended, because the top of a table is no sample of it. */
+  async whileReading<Result>(read: () => Promise<Result>): Promise<Result> {
+    this.#readers++;
+    try {
+      return await read();
+    } finally {
+      this.#readers--;
+    }
   }
 
   /**
@@ -167,7 +178,7 @@ export class Forests {
       this.#committee = consensus.committee;
       for (const forests of this.#kinds.values()) forests.setMembers(membersOf(consensus.committee, consensus.self));
     }
-    for (const forests of this.#kinds.values()) forests.run();
+    if (this.#readers === 0) for (const forests of this.#kinds.values()) forests.run();
     this.#exchange.run();
     this.#tell();
     if (clock.now() >= this.#storeMs) this.#store();

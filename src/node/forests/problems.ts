@@ -12,7 +12,7 @@ const MAX_UNREAD_SHARE = 0.05;
 export interface ForestProblem {
   readonly code: string;
   readonly message: string;
-  readonly data: { readonly kind: string; readonly member?: string };
+  readonly data: { readonly kind: string; readonly member?: string; readonly field?: string };
 }
 
 interface Labels {
@@ -76,6 +76,11 @@ export function refusalProblem(kind: string, member: string, problem: string): F
 export function unknownMemberProblem(kind: string, member: string): ForestProblem {
   const message = `The setting forests.${kind}.without names ${JSON.stringify(member)}, but no other member has that name, so it leaves out no forest. Check the spelling.`;
   return { code: 'FOREST_UNKNOWN_MEMBER', message, data: { kind, member } };
+}
+
+export function unknownFieldProblem(kind: string, field: string): ForestProblem {
+  const message = `The setting forests.${kind}.ignore names ${JSON.stringify(field)}, but the labelled records have no such field, so it leaves out nothing. Check the spelling.`;
+  return { code: 'FOREST_UNKNOWN_FIELD', message, data: { kind, field } };
 }
 
 export function guardProblem(kind: string, member: string, isPooled: boolean): ForestProblem {

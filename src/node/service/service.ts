@@ -102,7 +102,7 @@ export class NodeService {
   };
   readonly learning: Pick<NodeLearning, 'models' | 'teach' | 'modelProof' | 'hallucinations'>;
   /** Undefined without the setting `forests`. */
-  readonly forests: Pick<Forests, 'kinds' | 'teach' | 'configure'> | undefined;
+  readonly forests: Pick<Forests, 'kinds' | 'teach' | 'whileReading' | 'configure'> | undefined;
   readonly metrics: NodeMetrics;
   readonly status: () => NodeStatus;
   readonly stats: () => NodeStats;
