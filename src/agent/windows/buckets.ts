@@ -77,7 +77,10 @@ export function sumOver(span: Span, fields: number, measure: Measure, column: nu
   const { first, last, pages, singles, place } = span;
   const width = SUMS_HEAD + PER_FIELD * fields;
   const offset = SUMS_HEAD + PER_FIELD * column;
-  let [count, sum, least, most] = [0, 0, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY];
+  let count = 0;
+  let sum = 0;
+  let least = Number.POSITIVE_INFINITY;
+  let most = Number.NEGATIVE_INFINITY;
   for (const page of pages) {
     for (let at = 0; at < page.length; at += width) {
       if (page[at]! < first || page[at]! > last) continue;
@@ -124,7 +127,8 @@ export function distinctOver({ first, last, pages, singles, place }: Span): numb
 }
 
 export function reportsOver({ first, last, pages }: Span, measure: Measure): number {
-  let [records, members]: [number, Set<number> | undefined] = [0, undefined];
+  let records = 0;
+  let members: Set<number> | undefined;
   for (const page of pages) {
     for (let at = 0; at < page.length; at += 3) {
       if (page[at]! < first || page[at]! > last) continue;

@@ -1,5 +1,6 @@
 /** Counts the records of one kind, and gives the values of their windows. */
 import { hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { valueAt } from '../features/values.ts';
 import type { ProposalData } from '../proposals.ts';
 import {
@@ -20,7 +21,7 @@ import type { WindowValue } from './window-values.ts';
 
 /** The length of a group's name, which begins the keys of its pages. */
 export const HASH_BYTES = 12;
-const NOTHING: readonly number[] = [];
+const NONE: readonly never[] = [];
 
 /** A page has the buckets of one group, which is a value of `by`, in one series and one span of {@link BUCKETS} buckets. */
 export interface Pages {
@@ -37,9 +38,11 @@ export interface FurtherRecords {
 }
 
 /** A few records are given one by one, and many as pages. */
-export type FurtherGroup =
-  | { readonly records: readonly Placed[] }
-  | { readonly pagesOf: (place: number) => ReadonlyMap<number, Page> };
+export interface FurtherGroup {
+  readonly records?: readonly Placed[];
+  /** The pages of the series at `place`, by span. */
+  readonly pagesOf?: (place: number) => ReadonlyMap<number, Page>;
+}
 
 /** The parts of a record that its windows count. Both lists have one entry for each of {@link Counter.series}. */
 export interface Counted {
@@ -67,6 +70,23 @@ export interface Viewpoint {
   readonly more?: FurtherRecords;
 }
 
+/** `own` says how the record that is seen is within the span. Undefined if it is not. */
+interface SeenSpan extends Span {
+  readonly own: 'added' | 'counted' | undefined;
+}
+
+/** How the values of one series are read from a record. */
+interface Reading {
+  /** The places of the first series with the same group, and with the same numbers. */
+  readonly groupAs: number;
+  readonly numbersAs: number;
+  /** Paths, split at their dots. */
+  readonly by: string[][];
+  readonly fields: string[][];
+  /** The start of the text whose hash is the group. */
+  readonly head: string;
+}
+
 export class Counter {
   readonly set: WindowSet;
   /** Each one once. */
@@ -75,8 +95,8 @@ export class Counter {
   readonly #secret: string;
   /** For each window, the place of its series and that of its field. */
   readonly #places: readonly { readonly series: number; readonly column: number }[];
-  /** For each series, the first one with the same `by`, and the paths of its fields. */
-  readonly #reading: readonly { readonly like: number; readonly by: string[][]; readonly fields: string[][] }[];
+  /** One for each series. */
+  readonly #reading: readonly Reading[];
 
   /** `ofWindows`: the series of each window. `secret` keys the hashes. */
   constructor(set: WindowSet, ofWindows: readonly Series[], pages: Pages, secret: string) {
@@ -89,8 +109,10 @@ export class Counter {
       column: series.fields.indexOf(set.windows[i]!.field ?? ''),
     }));
     const stepsOf = (path: string): string[] => path.split('.');
-    this.#reading = this.series.map(({ by, fields }) => ({
-      like: this.series.findIndex((other) => JSON.stringify(other.by) === JSON.stringify(by)),
+    this.#reading = this.series.map(({ by, type, fields }) => ({
+      groupAs: this.series.findIndex((other) => isDeepStrictEqual(other.by, by)),
+      numbersAs: this.series.findIndex((other) => other.type === type && isDeepStrictEqual(other.fields, fields)),
+      head: `[${JSON.stringify(by.map(stepsOf))},[`,
       by: by.map(stepsOf),
       fields: fields.map(stepsOf),
     }));
@@ -102,14 +124,13 @@ export class Counter {
   }
 
   read(data: ProposalData['data']): Counted {
-    const groups: (string | undefined)[] = [];
-    const numbers = this.#reading.map(({ like, by, fields }, i) => {
-      groups.push(like < i ? groups[like] : this.#groupOf(data, by));
-      if (fields.length === 0) return NOTHING;
-      if (this.series[i]!.type === 'sums') return fields.map((steps) => numberIn(valueAt(data, steps)));
-      const text = textIn(valueAt(data, fields[0]!));
-      return [text === undefined ? Number.NaN : this.#numberOf(text)];
-    });
+    const groups = new Array<string | undefined>(this.series.length);
+    const numbers = new Array<readonly number[]>(this.series.length);
+    for (let place = 0; place < groups.length; place++) {
+      const reading = this.#reading[place]!;
+      groups[place] = reading.groupAs < place ? groups[reading.groupAs] : this.#groupOf(data, reading);
+      numbers[place] = reading.numbersAs < place ? numbers[reading.numbersAs]! : this.#numbersOf(data, place);
+    }
     const { time } = this.set;
     return { statedMs: time === undefined ? undefined : recordTimeOf(valueAt(data, time.split('.'))), groups, numbers };
   }
@@ -167,27 +188,16 @@ export class Counter {
   }
 
   /** One value for each window. Each has the record itself, once. */
-  valuesOf(record: Placed, { countedMs, isQuery = false, more }: Viewpoint = {}): WindowValue[] {
+  valuesOf(record: Placed, viewpoint: Viewpoint = {}): WindowValue[] {
     if (Number.isNaN(record.timeMs)) return this.#places.map(() => 'no time');
-    let [name, further]: [string?, (FurtherGroup | undefined)?] = [];
-    const spans = this.series.map((series, place): (Span & { readonly ownMs: number | undefined }) | undefined => {
+    const spans = new Array<SeenSpan | undefined>(this.series.length);
+    let further: FurtherGroup | undefined;
+    for (let place = 0; place < spans.length; place++) {
       const group = record.groups[place];
-      if (group === undefined) return undefined;
-      if (group !== name) [name, further] = [group, more?.of(group)];
-      const bucketMs = bucketMsOf(series);
-      const last = Math.floor(record.timeMs / bucketMs);
-      const first = last - BUCKETS;
-      const isWithin = (timeMs: number): boolean => timeMs >= first * bucketMs && timeMs < (last + 1) * bucketMs;
-      const pages = this.#pagesUpTo(Math.floor(last / BUCKETS), group, place, further);
-      const isCounted = countedMs !== undefined && isWithin(countedMs);
-      const isAdded = !isCounted && !isQuery && this.counts(record, place);
-      const singles = isAdded ? [record] : [];
-      if (further !== undefined && 'records' in further)
-        for (const other of further.records)
-          if (this.counts(other, place) && isWithin(other.timeMs)) singles.push(other);
-      const ownMs = isAdded ? record.timeMs : isCounted ? countedMs : undefined;
-      return { first, last, pages, singles, place, ownMs };
-    });
+      if (group === undefined) continue;
+      if (place === 0 || group !== record.groups[place - 1]) further = viewpoint.more?.of(group);
+      spans[place] = this.#spanAround(record, place, viewpoint, further);
+    }
     return this.#places.map(({ series: place, column }, i): WindowValue => {
       const span = spans[place];
       if (span === undefined) return null;
@@ -195,7 +205,8 @@ export class Counter {
       const { measure } = this.set.windows[i]!;
       if (type !== 'sums') return type === 'distinct' ? distinctOver(span) : reportsOver(span, measure);
       if (measure === 'since') {
-        const newestMs = newestOver(span, fields.length, span.ownMs);
+        const ownMs = span.own && (span.own === 'added' ? record.timeMs : viewpoint.countedMs);
+        const newestMs = newestOver(span, fields.length, ownMs);
         return newestMs < 0 ? null : Math.max(0, record.timeMs - newestMs) / 1000;
       }
       const value = sumOver(span, fields.length, measure, column);
@@ -203,13 +214,26 @@ export class Counter {
     });
   }
 
-  /** The pages of a span, and of the span before it. */
-  #pagesUpTo(span: number, group: string, place: number, further: FurtherGroup | undefined): ArrayLike<number>[] {
-    const { id } = this.series[place]!;
-    const pages = [this.#pages.read(group, id, span - 1), this.#pages.read(group, id, span)];
-    if (further === undefined || 'records' in further) return pages;
-    const bySpan = further.pagesOf(place);
-    return [...pages, bySpan.get(span - 1) ?? NOTHING, bySpan.get(span) ?? NOTHING];
+  /** The window of a record in the series at `place`. Most windows are empty, so lists are made only when they get an entry. */
+  #spanAround(record: Placed, place: number, { countedMs, isQuery }: Viewpoint, further?: FurtherGroup): SeenSpan {
+    const series = this.series[place]!;
+    const bucketMs = bucketMsOf(series);
+    const last = Math.floor(record.timeMs / bucketMs);
+    const first = last - BUCKETS;
+    const newest = Math.floor(last / BUCKETS);
+    let pages: Span['pages'] = NONE;
+    for (let at = newest - 1; at <= newest; at++) {
+      const stored = this.#pages.read(record.groups[place]!, series.id, at);
+      if (stored.length > 0) pages = [...pages, stored];
+      const unstored = further?.pagesOf?.(place).get(at);
+      if (unstored !== undefined) pages = [...pages, unstored];
+    }
+    const isCounted = countedMs !== undefined && isBetween(countedMs / bucketMs, first, last);
+    const isAdded = !isCounted && isQuery !== true && this.counts(record, place);
+    const singles = isAdded ? [record] : [];
+    for (const other of further?.records ?? NONE)
+      if (this.counts(other, place) && isBetween(other.timeMs / bucketMs, first, last)) singles.push(other);
+    return { first, last, pages, singles, place, own: isAdded ? 'added' : isCounted ? 'counted' : undefined };
   }
 
   #change(record: Placed, place: number, nowMs: number): Page {
@@ -218,14 +242,33 @@ export class Counter {
     return this.#pages.change(record.groups[place]!, series.id, this.spanOf(record, place), untilMs);
   }
 
-  #groupOf(data: ProposalData['data'], by: readonly string[][]): string | undefined {
-    const texts = by.map((steps) => textIn(valueAt(data, steps)));
-    return texts.includes(undefined) ? undefined : this.hashOf(JSON.stringify([by, texts]));
+  /** The hash is that of `[by, texts]` as JSON. */
+  #groupOf(data: ProposalData['data'], { by, head }: Reading): string | undefined {
+    let texts = '';
+    for (const steps of by) {
+      const text = textIn(valueAt(data, steps));
+      if (text === undefined) return undefined;
+      texts += texts === '' ? JSON.stringify(text) : `,${JSON.stringify(text)}`;
+    }
+    return this.hashOf(`${head}${texts}]]`);
+  }
+
+  #numbersOf(data: ProposalData['data'], place: number): readonly number[] {
+    const { fields } = this.#reading[place]!;
+    if (fields.length === 0) return NONE;
+    if (this.series[place]!.type === 'sums') return fields.map((steps) => numberIn(valueAt(data, steps)));
+    const text = textIn(valueAt(data, fields[0]!));
+    return [text === undefined ? Number.NaN : this.#numberOf(text)];
   }
 
   #numberOf(text: string): number {
     return Buffer.from(this.hashOf(text), 'latin1').readUIntLE(0, 6);
   }
+}
+
+/** True if a time, counted in buckets, is in one of the buckets `first` … `last`. */
+function isBetween(buckets: number, first: number, last: number): boolean {
+  return buckets >= first && buckets < last + 1;
 }
 
 function hasPage({ groups, timeMs }: Placed, place: number): boolean {

@@ -240,8 +240,9 @@ export class Windows {
   }
 
   #known(windows: KindWindows, values: readonly WindowValue[]): readonly WindowValue[] {
+    const hasImports = this.#state!.book.head.imports.length > 0;
     const isKnown = (progress: Progress): boolean =>
-      this.#unknownUntil(progress) === 0 && !windows.imports.areLacking(progress);
+      this.#unknownUntil(progress) === 0 && !(hasImports && windows.imports.areLacking(progress));
     if (windows.progress.every(isKnown)) return values;
     return values.map((value, i) => (isKnown(windows.progressOf(i)) ? value : 'unknown'));
   }
