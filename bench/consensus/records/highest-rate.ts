@@ -9,6 +9,7 @@ const TRIES = 3;
 const WARM_STEPS = 6;
 /** On a slow machine, no rate may hold. */
 const MAX_STEPS_DOWN = 6;
+const QUICK_STEP = -8;
 
 export interface Subject {
   /** Steps by which its search begins above the first rate. */
@@ -17,42 +18,42 @@ export interface Subject {
   holds(perSecond: number, seconds: number): Promise<boolean>;
 }
 
+interface Search {
+  readonly subject: Subject;
+  /** The step that is tried next, and its failures so far. */
+  step: number;
+  failures: number;
+  /** The highest step that has held. */
+  held?: number;
+}
+
 /** Returns the highest rate of each subject; 0 if it holds none. `isQuick`: tries only one low rate. */
 export async function highestRates(subjects: readonly Subject[], first: number, isQuick: boolean): Promise<number[]> {
   const rateAt = (step: number): number => Math.round(first * STEP ** step);
-  const searches = subjects.map((subject) => ({ subject, steps: stepsOf(subject.firstStep, rateAt), highest: 0 }));
+  const searches = subjects.map((subject): Search => ({ subject, step: subject.firstStep, failures: 0 }));
+  const results = (): number[] => searches.map(({ held }) => (held === undefined ? 0 : rateAt(held)));
   if (isQuick) {
-    const rate = rateAt(-8);
     for (const search of searches) {
-      for (let step = 0; step < WARM_STEPS && search.highest === 0; step++) {
-        if (await search.subject.holds(rate, 1)) search.highest = rate;
+      for (let tries = 0; tries < WARM_STEPS && search.held === undefined; tries++) {
+        if (await search.subject.holds(rateAt(QUICK_STEP), 1)) search.held = QUICK_STEP;
       }
     }
-    return searches.map(({ highest }) => highest);
+    return results();
   }
   for (const subject of subjects) {
     for (let step = 0; step < WARM_STEPS; step++) await subject.holds(rateAt(subject.firstStep), STEP_SECONDS);
   }
-  const turns = searches.map((search) => ({ search, next: search.steps.next() }));
-  for (let turn = turns.shift(); turn !== undefined; turn = turns.shift()) {
-    const { search, next } = turn;
-    if (next.done) search.highest = next.value;
-    else turns.push({ search, next: search.steps.next(await search.subject.holds(next.value, STEP_SECONDS)) });
+  // A subject that has failed goes on trying while others rise. Otherwise a quick minute of the machine would help only those.
+  while (searches.some(({ failures }) => failures < TRIES)) {
+    for (const search of searches) record(search, await search.subject.holds(rateAt(search.step), STEP_SECONDS));
   }
-  return searches.map(({ highest }) => highest);
+  return results();
 }
 
-/** Yields the rates to try, and takes whether each held. It goes up from a rate that holds, and down from one that does not. */
-function* stepsOf(from: number, rateAt: (step: number) => number): Generator<number, number, boolean> {
-  function* holds(step: number): Generator<number, boolean, boolean> {
-    for (let tries = 0; tries < TRIES; tries++) if (yield rateAt(step)) return true;
-    return false;
-  }
-  let step = from;
-  if (yield* holds(step)) while (yield* holds(step + 1)) step++;
-  else {
-    do step--;
-    while (from - step <= MAX_STEPS_DOWN && !(yield* holds(step)));
-  }
-  return from - step <= MAX_STEPS_DOWN ? rateAt(step) : 0;
+/** A search goes up from a step that holds. Until one has held, it goes down. */
+function record(search: Search, holds: boolean): void {
+  if (holds) Object.assign(search, { held: search.step, step: search.step + 1, failures: 0 });
+  else search.failures++;
+  const mayDescend = search.held === undefined && search.subject.firstStep - search.step < MAX_STEPS_DOWN;
+  if (search.failures === TRIES && mayDescend) Object.assign(search, { step: search.step - 1, failures: 0 });
 }
