@@ -10,9 +10,9 @@ const P99_LIMIT_MS = 1000;
 const FIRST_RATE = 1250;
 const OPAQUE_FIRST_STEP = 6;
 const KEYS_WARM_TURNS = 12;
-const FINALITY_TURNS = 11;
+const [FINALITY_WARM_TURNS, FINALITY_TURNS] = [11, 21];
 const [FIXED_RATE, FIXED_TURNS] = [500, 15];
-const CPU_TURNS = 7;
+const CPU_TURNS = 9;
 const [TREES, MANY_TREES] = [100, 6000];
 /** Far more than two cores decide with so many trees, or with ten validators. */
 const FLOOD_RATE = 4000;
@@ -131,7 +131,7 @@ export class RecordsBench {
     await this.#cpu([windowed], 4, ', native trees and twelve windows');
   }
 
-  /** The same loads in turn. Returns the results of each client. */
+  /** The same loads in turn. The order alternates, so that no client is always the first. Returns the results of each client. */
   async #inTurns(
     clients: readonly RecordsClient[],
     turns: number,
@@ -140,7 +140,8 @@ export class RecordsBench {
   ): Promise<RecordsLoad[][]> {
     const loads = clients.map((): RecordsLoad[] => []);
     for (let turn = 0; turn < (this.#options.quick ? 1 : turns); turn++) {
-      for (const [i, client] of clients.entries())
+      const order = [...clients.entries()];
+      for (const [i, client] of turn % 2 === 0 ? order : order.reverse())
         loads[i]!.push(shown(client, await client.load(perSecond, this.#seconds(seconds))));
     }
     return loads;
@@ -197,10 +198,10 @@ export class RecordsBench {
   }
 
   async #finality(clients: readonly RecordsClient[]): Promise<void> {
-    const turns = this.#options.quick ? 1 : FINALITY_TURNS;
+    const turns = this.#options.quick ? 1 : FINALITY_WARM_TURNS;
     // The turns are short, also to warm up: after a longer pause, V8 shrinks the heap, and a network is slower for a while.
     for (let turn = 0; turn < turns; turn++) for (const client of clients) await client.load(50, this.#seconds(2));
-    const loads = await this.#inTurns(clients, turns, LIGHT_LOAD, 2);
+    const loads = await this.#inTurns(clients, FINALITY_TURNS, LIGHT_LOAD, 2);
     const [own, other] = loads.map((each) => medianOf(each.map(({ latencyMs }) => latencyMs.p50)));
     if (other === undefined) return;
     this.#mark('median finality at 10 a second, against the other build (ms)', own!, other, { most: 1.05 });
