@@ -294,6 +294,40 @@ test('a name in ignore that no labelled record has is reported, at the start and
   expect(unknown()).toEqual(['Age', 'amout']);
 });
 
+test('a field that was ignored at the start is read after a reload', async () => {
+  const members = new Members();
+  const [alice, bob] = [members.start(0, { setting: { ignore: ['age'] } }), members.start(1)];
+  alice.teach(loans(0, 500, 0));
+  bob.teach(loans(1, 500, 1));
+  await members.pass(SOON);
+  expect(await alice.verdict(YOUNG)).toBe('approve');
+  alice.forests.configure({ loan: {} });
+  await members.pass(SOON);
+  expect([alice.used(), await alice.verdict(YOUNG)]).toEqual([['alice', 'bob'], 'abstain']);
+});
+
+test('the operator is told of labels that teach nothing, because their record is deleted or unreadable', async () => {
+  const { members, alice } = await pair();
+  alice.forests.report('deleted', true, undefined, 'loan');
+  alice.forests.report('of another kind', true, undefined, 'card');
+  alice.forests.report('unreadable', true, { kind: 'loan', data: { ...USUAL, amount: 'much' } });
+  await members.pass(SOON);
+  expect(alice.lines.filter(({ data }) => data.reports !== undefined)).toMatchObject([
+    { code: 'FOREST_RECORD_GONE', data: { reports: 1 } },
+    { code: 'FOREST_UNREAD', data: { reports: 1 } },
+  ]);
+});
+
+test('a record without a window that every good record has gets an abstention', async () => {
+  const members = new Members();
+  const set = parseWindowSet({ kind: 'loan', windows: { count: { by: 'customer', over: '1h', value: 'count' } } });
+  const alice = members.start(0, { windows: [set] });
+  alice.teach(loans(0, 500, 0).map((item) => ({ ...item, data: { ...item.data, count: 1 } })));
+  await members.pass(SOON);
+  const verdictWith = (count) => alice.verdict(withWindows({ kind: 'loan', data: USUAL }, set, [count]).data);
+  expect([await verdictWith(1), await verdictWith(null)]).toEqual(['approve', 'abstain']);
+});
+
 test('a table that is read slowly causes no warning about labels, and no training on its top', async () => {
   const members = new Members();
   const alice = members.start(0);

@@ -50,6 +50,8 @@ export interface Built extends Layout {
   readonly bad: number;
   /** Records with a value of the wrong type, or with an unknown window. */
   readonly unread: number;
+  /** Those of them that were reported. */
+  readonly unreadReports: number;
   /** Absent with too few good records. */
   readonly seats?: {
     readonly own: OwnSeat | undefined;
@@ -87,7 +89,9 @@ export class ForestBuilder {
     const rows = rowsOf(lessons, columns, order.windows);
     const good = rows.flatMap(({ row, reject }) => (reject ? [] : [row]));
     const unread = columns.length === 0 ? 0 : lessons.length - rows.length;
-    const counts = { ...layout, good: good.length, bad: rows.length - good.length, unread };
+    const reports = [...this.#reported.values()];
+    const unreadReports = unread === 0 ? 0 : reports.length - rowsOf(reports, columns, order.windows).length;
+    const counts = { ...layout, good: good.length, bad: rows.length - good.length, unread, unreadReports };
     if (good.length < order.leastGood) return counts;
     const rowsHash = hash('sha256', JSON.stringify([columns, rows]));
     const kept = order.own && remeasured(order.own, columns, rows);

@@ -76,6 +76,8 @@ export interface Layout {
   readonly freeTexts: readonly string[];
   /** Fields for which a forest has no room. */
   readonly surplus: readonly string[];
+  /** Names in `ignore` that no good record of the table has. Reported records cannot tell, because they are stored without these. */
+  readonly unknown: readonly string[];
 }
 
 /**
@@ -86,12 +88,13 @@ export function layoutOf(lessons: readonly Lesson[], windows: readonly string[],
   const allGood = lessons.filter(({ reject }) => !reject);
   const ofTable = allGood.filter(({ id }) => id === undefined);
   const good = ofTable.length >= LEAST_ROWS ? ofTable : allGood;
-  const tallies = new Map<string, { rows: number; texts: number; readonly different: Set<string> }>();
+  const tallies = new Map<string, { rows: number; nulls: number; texts: number; readonly different: Set<string> }>();
   for (const { values } of good) {
     for (const [path, value] of Object.entries(values)) {
-      const tally = tallies.get(path) ?? { rows: 0, texts: 0, different: new Set() };
+      const tally = tallies.get(path) ?? { rows: 0, nulls: 0, texts: 0, different: new Set() };
       tallies.set(path, tally);
       tally.rows++;
+      if (value === null) tally.nulls++;
       if (typeof value !== 'string') continue;
       tally.texts++;
       tally.different.add(value);
@@ -111,10 +114,11 @@ export function layoutOf(lessons: readonly Lesson[], windows: readonly string[],
   return {
     columns: usable.slice(0, MAX_INPUTS).sort((a, b) => (a.path < b.path ? -1 : 1)),
     required: usable
-      .flatMap(({ path }) => (tallies.get(path)!.rows === good.length && !windows.includes(path) ? path : []))
+      .flatMap(({ path }) => (tallies.get(path)!.rows - tallies.get(path)!.nulls === good.length ? path : []))
       .sort(),
     freeTexts: common.flatMap(({ path, isFree }) => (isFree ? [path] : [])),
     surplus: usable.slice(MAX_INPUTS).map(({ path }) => path),
+    unknown: good === ofTable ? ignore.filter((name) => !tallies.keys().some((path) => isIgnored(path, [name]))) : [],
   };
 }
 

@@ -88,7 +88,9 @@ async function report(id: Uint8Array, label: Label, options: ReportOptions): Pro
   if (json) return terminal.line(JSON.stringify({ models, published }, null, 2));
   if (models.length === 0 && publish) return terminal.line(`Labelled: ${label}. It is published to all members.`);
   if (models.length === 0)
-    return terminal.line(`Labelled: ${label}. Your node measures its own models with it. No shared model reads it.`);
+    return terminal.line(
+      `Labelled: ${label}. Your node measures its own models with it. No shared model reads it. Your forest learns from it, if you have one.`,
+    );
   terminal.line(`Labelled: ${label}. Your node trains with it: ${models.join(', ')}.`);
   if (!publish) {
     terminal.line("The label is not published, but your node's gradients can reveal it to the other members.");

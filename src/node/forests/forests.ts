@@ -19,7 +19,7 @@ import type { Log } from '../log.ts';
 import type { Builders } from './builders.ts';
 import { Exchange, type ExchangeParts } from './exchange.ts';
 import { KindForests, type Members } from './kind-forests.ts';
-import type { ForestProblem } from './problems.ts';
+import { deletedProblem, type ForestProblem } from './problems.ts';
 import { DEFAULT_FOREST_SETTING, type ForestSettings } from './setting.ts';
 import { readKind, writeKind } from './stored.ts';
 
@@ -63,6 +63,8 @@ export class Forests {
   #committee: Committee | undefined;
   /** The problems that the operator was told of, and that still last. */
   #told = new Set<string>();
+  /** For each kind, the number of labels whose records were deleted. */
+  readonly #deleted = new Map<string, number>();
   #readers = 0;
   #storeMs = 0;
   #storeFailure: string | undefined;
@@ -121,13 +123,17 @@ export class Forests {
 
   /**
    * Takes the label of a decided record, or corrects it. It is durable after the store's next sync. `item` has the windows of the vote, and
-   * is undefined once the record is deleted.
+   * is undefined once the record is deleted. `statedKind` may still be known then.
    */
-  report(id: string, reject: boolean, item: ProposalData | undefined): void {
+  report(id: string, reject: boolean, item: ProposalData | undefined, statedKind = ''): void {
     const known = this.#reports.get(id);
-    const kind = known?.kind ?? item?.kind ?? '';
+    const kind = known?.kind ?? item?.kind ?? statedKind;
     const forests = this.#kinds.get(kind);
     if (forests === undefined || known?.reject === reject) return;
+    if (known === undefined && item === undefined) {
+      this.#deleted.set(kind, (this.#deleted.get(kind) ?? 0) + 1);
+      return;
+    }
     const missing = this.#windowsOf(kind).flatMap((name) => (item?.data[name] === undefined ? [[name, null]] : []));
     const values = known?.values ?? { ...Object.fromEntries(missing), ...valuesOf(item!.data, forests.leftOut) };
     this.#reports.add({ id, kind, reject, values });
@@ -152,6 +158,7 @@ export class Forests {
 
   #problems(): ForestProblem[] {
     const problems = [...this.#kinds.values()].flatMap((forests) => forests.problems());
+    for (const [kind, reports] of this.#deleted) problems.push(deletedProblem(kind, reports));
     if (this.#storeFailure === undefined) return problems;
     const message = `This validator goes on voting, but it must train and fetch its forests again after a restart. ${this.#storeFailure}`;
     return [...problems, { code: 'FOREST_NOT_KEPT', message, data: { kind: '' } }];

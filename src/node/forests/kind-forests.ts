@@ -2,7 +2,6 @@
 import type { Agent } from '../../agent/agent.ts';
 import { errorText } from '../../agent/budget.ts';
 import type { FieldReader } from '../../agent/features/fields.ts';
-import { valueAt } from '../../agent/features/values.ts';
 import type { Built, OwnSeat, Seat } from '../../agent/forest/builder.ts';
 import { type Column, isIgnored, type Lesson, readerOf, valuesOf } from '../../agent/forest/columns.ts';
 import { MAX_FOREST_BYTES, readForest } from '../../agent/forest/format.ts';
@@ -19,14 +18,7 @@ import type { Clock } from '../clock.ts';
 import type { Log } from '../log.ts';
 import type { Builders } from './builders.ts';
 import type { HeldForests } from './exchange.ts';
-import {
-  type ForestProblem,
-  guardProblem,
-  labelProblems,
-  refusalProblem,
-  unknownFieldProblem,
-  unknownMemberProblem,
-} from './problems.ts';
+import { type ForestProblem, guardProblem, labelProblems, refusalProblem, unknownMemberProblem } from './problems.ts';
 import type { ForestSetting } from './setting.ts';
 import type { StoredKind, StoredSeat } from './stored.ts';
 
@@ -89,8 +81,6 @@ export class KindForests implements HeldForests {
   /** By the text of each copy in use. */
   #opened = new Map<string, Pick<PanelMember, 'model' | 'scorer'>>();
   #built: Built | undefined;
-  /** The fields that the labelled records are known to have, also the ignored ones. */
-  readonly #fields = new Set<string>();
   #lessons: Lesson[] = [];
   #isTaught = false;
   #wasTaught: boolean;
@@ -148,12 +138,11 @@ export class KindForests implements HeldForests {
     this.#parts.onChanged();
   }
 
-  /** Takes a record of a table or a program. */
+  /** Takes a record of a table or a program. Its ignored fields are kept too, because a reload may want them. */
   teach(data: ProposalData['data'], reject: boolean): void {
     const { ignore } = this.#setting;
-    for (const name of ignore)
-      if (!this.#fields.has(name) && valueAt(data, name.split('.')) !== undefined) this.#fields.add(name);
-    this.add({ values: valuesOf(data, ignore), reject });
+    // A record has a bound on its values, and the wanted ones must not lose their room.
+    this.add({ values: { ...(ignore.length > 0 && valuesOf(data, [])), ...valuesOf(data, ignore) }, reject });
   }
 
   add(lesson: Lesson): void {
@@ -236,8 +225,6 @@ export class KindForests implements HeldForests {
     if (this.#isClosed) return;
     this.#built = built;
     const { columns, required, seats, good, bad } = built;
-    for (const path of [...columns.map(({ path }) => path), ...built.freeTexts, ...built.surplus])
-      this.#fields.add(path);
     const isTrained = seats?.own !== undefined && seats.own.rowsHash !== this.#own.seat?.rowsHash;
     if (!isTrained) this.#restMs = clock.now() + REST * (clock.now() - startedMs);
     // Without enough records, the forests in use stay as they were last measured.
@@ -364,19 +351,12 @@ export class KindForests implements HeldForests {
         forests,
         withholds: withholds(),
       }),
-      ...this.#unknownIgnored().map((name) => unknownFieldProblem(kind, name)),
       ...this.#setting.without.flatMap((name) => (this.#peers.has(name) ? [] : unknownMemberProblem(kind, name))),
       ...peers.flatMap(({ member, problem }) => (problem === undefined ? [] : refusalProblem(kind, member, problem))),
       ...peers.flatMap(({ member, guard, seat }) =>
         guard.isClosed && seat ? guardProblem(kind, member, isPooled) : [],
       ),
     ];
-  }
-
-  /** Only a table can tell: reported records are stored without the ignored fields. */
-  #unknownIgnored(): string[] {
-    if (!this.#isTaught || this.#built?.seats === undefined) return [];
-    return this.#setting.ignore.filter((name) => !this.#fields.values().some((path) => isIgnored(path, [name])));
   }
 }
 

@@ -6,13 +6,18 @@ import { GUARD_RECORDS, GUARD_REJECTIONS } from '../../agent/forest/guard.ts';
 import { advisedGoodFor, leastGoodFor } from '../../agent/pooling/rarity.ts';
 import type { ForestSetting } from './setting.ts';
 
-/** With a larger share of unreadable records, the operator is told. */
+/** With a larger share of unreadable records, the operator is told. So is each reported one, which may be the only example of its fraud. */
 const MAX_UNREAD_SHARE = 0.05;
 
 export interface ForestProblem {
   readonly code: string;
   readonly message: string;
-  readonly data: { readonly kind: string; readonly member?: string; readonly field?: string };
+  readonly data: {
+    readonly kind: string;
+    readonly member?: string;
+    readonly field?: string;
+    readonly reports?: number;
+  };
 }
 
 interface Labels {
@@ -26,7 +31,8 @@ interface Labels {
 export function labelProblems(kind: string, setting: ForestSetting, labels: Labels): ForestProblem[] {
   const { built, failure, forests, withholds } = labels;
   const problems: ForestProblem[] = [];
-  const add = (code: string, message: string): void => void problems.push({ code, message, data: { kind } });
+  const add = (code: string, message: string, data = {}): void =>
+    void problems.push({ code, message, data: { kind, ...data } });
   if (failure !== undefined)
     add(
       'FOREST_FAILED',
@@ -38,7 +44,7 @@ export function labelProblems(kind: string, setting: ForestSetting, labels: Labe
       `This validator keeps its forest for ${kind} to itself, because it has learned with the setting privacy. A forest can reveal the same records.`,
     );
   if (built === undefined) return problems;
-  const { good, bad, unread, surplus, seats } = built;
+  const { good, bad, unread, unreadReports, surplus, unknown, seats } = built;
   const advised = advisedGoodFor(setting, forests);
   if (seats === undefined)
     add(
@@ -55,15 +61,22 @@ export function labelProblems(kind: string, setting: ForestSetting, labels: Labe
       'FOREST_UNTRAINED',
       `This validator has no forest of its own for ${kind}. That needs ${LEAST_BAD} bad records and a field that tells them from good ones, and it has ${bad}.`,
     );
-  if (unread > MAX_UNREAD_SHARE * (good + bad + unread))
+  if (unreadReports > 0 || unread > MAX_UNREAD_SHARE * (good + bad + unread))
     add(
       'FOREST_UNREAD',
       `The forests for ${kind} leave out ${unread} labelled records, because a value has the wrong type or a window was unknown.`,
+      { reports: unreadReports },
     );
   if (surplus.length > 0)
     add(
       'FOREST_MANY_FIELDS',
       `A forest reads ${MAX_INPUTS} fields at most, so those for ${kind} leave out ${surplus.length}, such as ${JSON.stringify(surplus[0])}. Choose them yourself with ignore.`,
+    );
+  for (const field of unknown)
+    add(
+      'FOREST_UNKNOWN_FIELD',
+      `The setting forests.${kind}.ignore names ${JSON.stringify(field)}, which is no field of the table's good records, so it leaves out nothing. Check the spelling. The label is no field.`,
+      { field },
     );
   return problems;
 }
@@ -78,9 +91,9 @@ export function unknownMemberProblem(kind: string, member: string): ForestProble
   return { code: 'FOREST_UNKNOWN_MEMBER', message, data: { kind, member } };
 }
 
-export function unknownFieldProblem(kind: string, field: string): ForestProblem {
-  const message = `The setting forests.${kind}.ignore names ${JSON.stringify(field)}, but the labelled records have no such field, so it leaves out nothing. Check the spelling.`;
-  return { code: 'FOREST_UNKNOWN_FIELD', message, data: { kind, field } };
+export function deletedProblem(kind: string, reports: number): ForestProblem {
+  const message = `The forests for ${kind} cannot learn from ${reports} of the labels since the start, because their records were deleted before. Add these records to the table of the setting learn, or report each with --record.`;
+  return { code: 'FOREST_RECORD_GONE', message, data: { kind, reports } };
 }
 
 export function guardProblem(kind: string, member: string, isPooled: boolean): ForestProblem {

@@ -139,7 +139,8 @@ export class Labeller {
     const audited = labelling.isFinding ? undefined : this.#audit('reported', changed, labelling);
     for (const step of steps) if (!step.isTaught) this.#teach(step, labelling);
     // Forests also get labels that came before they were set up, if these are reported again.
-    for (const { label, content } of steps) this.#parts.forests?.report(label.id, label.reject, content?.item);
+    for (const { label, content, given } of steps)
+      this.#parts.forests?.report(label.id, label.reject, content?.item, given.kind);
     await Promise.all([store.sync(), audited]);
     if (labelling.publish !== undefined) await this.#publishAll(steps, labelling, labelling.publish.stands);
     return steps.map(({ change, content, label: { published, inRecord, reject }, problem, recordId }) => {
