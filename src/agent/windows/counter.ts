@@ -70,7 +70,7 @@ export interface Viewpoint {
   readonly more?: FurtherRecords;
 }
 
-/** `own` says how the record that is seen is within the span. Undefined if it is not. */
+/** `own`: the judged record was added to the span, or is counted in its pages already. Undefined if the span does not have it. */
 interface SeenSpan extends Span {
   readonly own: 'added' | 'counted' | undefined;
 }

@@ -89,7 +89,7 @@ async function report(id: Uint8Array, label: Label, options: ReportOptions): Pro
   if (models.length === 0 && publish) return terminal.line(`Labelled: ${label}. It is published to all members.`);
   if (models.length === 0)
     return terminal.line(
-      `Labelled: ${label}. Your node measures its own models with it. No shared model reads it. Your forest learns from it, if you have one.`,
+      `Labelled: ${label}. Your node measures its own models with it. No shared model reads it. If you have a forest, it may learn from it.`,
     );
   terminal.line(`Labelled: ${label}. Your node trains with it: ${models.join(', ')}.`);
   if (!publish) {

@@ -65,6 +65,7 @@ export class Forests {
   #told = new Set<string>();
   /** For each kind, the number of labels whose records were deleted. */
   readonly #deleted = new Map<string, number>();
+  /** The number of tables that are being read. */
   #readers = 0;
   #storeMs = 0;
   #storeFailure: string | undefined;

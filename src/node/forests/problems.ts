@@ -6,7 +6,7 @@ import { GUARD_RECORDS, GUARD_REJECTIONS } from '../../agent/forest/guard.ts';
 import { advisedGoodFor, leastGoodFor } from '../../agent/pooling/rarity.ts';
 import type { ForestSetting } from './setting.ts';
 
-/** With a larger share of unreadable records, the operator is told. So is each reported one, which may be the only example of its fraud. */
+/** With a larger share of unreadable records, the operator is told. One unreadable report is enough, because it may be a rare fraud. */
 const MAX_UNREAD_SHARE = 0.05;
 
 export interface ForestProblem {
@@ -75,7 +75,7 @@ export function labelProblems(kind: string, setting: ForestSetting, labels: Labe
   for (const field of unknown)
     add(
       'FOREST_UNKNOWN_FIELD',
-      `The setting forests.${kind}.ignore names ${JSON.stringify(field)}, which is no field of the table's good records, so it leaves out nothing. Check the spelling. The label is no field.`,
+      `The setting forests.${kind}.ignore names ${JSON.stringify(field)}, which is no field of the table's good records, so it leaves out nothing. Check the spelling. The column of labels need not be ignored.`,
       { field },
     );
   return problems;
@@ -92,7 +92,7 @@ export function unknownMemberProblem(kind: string, member: string): ForestProble
 }
 
 export function deletedProblem(kind: string, reports: number): ForestProblem {
-  const message = `The forests for ${kind} cannot learn from ${reports} of the labels since the start, because their records were deleted before. Add these records to the table of the setting learn, or report each with --record.`;
+  const message = `The forests for ${kind} cannot learn from ${reports} labels that came since this validator started, because their records are deleted. Add these records to the table of the setting learn, or report each with --record.`;
   return { code: 'FOREST_RECORD_GONE', message, data: { kind, reports } };
 }
 
