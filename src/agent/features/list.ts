@@ -29,6 +29,7 @@ interface Column {
   readonly name: string;
   /** The element type of its input. */
   readonly type: string;
+  readonly range: Range;
   readonly feature: Feature;
   /** Places of the feature's fields in the row. */
   readonly places: readonly number[];
@@ -55,7 +56,7 @@ export function listExtractor(names: readonly string[], slots: readonly InputSlo
       // The categories of a wider input may be those of another column.
       const feature = isText ? textFeature(name, width === 1 ? categories : undefined) : numberFeature(name);
       const places = feature.fields.map((field) => placeOf(field, fields));
-      columns.push({ name, type, feature, places, tensor, offset });
+      columns.push({ name, type, range: RANGES[type] ?? FLOAT64, feature, places, tensor, offset });
     }
   }
   return {
@@ -82,12 +83,12 @@ export function listExtractor(names: readonly string[], slots: readonly InputSlo
 }
 
 /** The value of a column. A number that its input would round to an integer, wrap around or make infinite is {@link Unusable}. */
-function cellOf({ feature, places, type }: Column, values: Row): unknown {
-  const value = feature.valueOf(places.map((place) => values[place]));
+function cellOf({ feature, places, type, range }: Column, values: Row): unknown {
+  const value = feature.isField ? values[places[0]!] : feature.valueOf(places.map((place) => values[place]));
   // The WebAssembly build of ONNX Runtime ends a text at this character, so the rest would be hidden from the model.
   if (typeof value === 'string' && value.includes('\0')) return new Unusable('has the character U+0000');
   if (typeof value !== 'number') return value;
-  const { least, most, isWhole } = RANGES[type] ?? FLOAT64;
+  const { least, most, isWhole } = range;
   if (value < least || value > most) return new Unusable(`is outside the range of the model's ${type} input`);
   // A float input takes NaN, because `default(x, nan)` asks for it.
   if (!isWhole || Number.isInteger(value)) return value;

@@ -92,6 +92,8 @@ export interface Feature {
   readonly fields: readonly Field[];
   /** Computes the feature from the values of its fields. The result may be {@link Unusable}. */
   readonly valueOf: (values: readonly unknown[]) => unknown;
+  /** True if the feature is the value of its only field. */
+  readonly isField?: boolean;
 }
 
 /** `log1p(amount)`: name and arguments. */
@@ -107,10 +109,14 @@ function refuse(name: string, message: string): never {
   throw new PqError('MODEL_FEATURE', message, { name });
 }
 
+function plainFeature(field: Field): Feature {
+  return { fields: [field], valueOf: ([value]) => value, isField: true };
+}
+
 /** A feature for a numeric input. Throws `MODEL_FEATURE`. */
 export function numberFeature(text: string): Feature {
   const [, name, list = ''] = TRANSFORMATION_CALL.exec(text) ?? [];
-  if (name === undefined) return { fields: [fieldAt(text, 'number', text)], valueOf: ([value]) => value };
+  if (name === undefined) return plainFeature(fieldAt(text, 'number', text));
   const transformation = Object.hasOwn(TRANSFORMATIONS, name) ? TRANSFORMATIONS[name] : undefined;
   if (transformation === undefined) {
     const known = Object.keys(TRANSFORMATIONS).join(', ');
@@ -146,7 +152,7 @@ export function numberFeature(text: string): Feature {
 export function textFeature(text: string, categories?: readonly string[]): Feature {
   const fieldOf = (path: string): Field => ({ ...fieldAt(path, 'text', text), ...(categories && { categories }) });
   const [, name, list = ''] = TRANSFORMATION_CALL.exec(text) ?? [];
-  if (name === undefined || text === WHOLE_RECORD) return { fields: [fieldOf(text)], valueOf: ([value]) => value };
+  if (name === undefined || text === WHOLE_RECORD) return plainFeature(fieldOf(text));
   const [path = '', constant = '', ...rest] = argumentsOf(list);
   const otherwise = quotedText(constant);
   if (name !== 'default' || otherwise === undefined || rest.length > 0) {

@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { PqError } from '../../errors.ts';
 import { CHILD_START_MS, MAX_CHILD_STDERR } from '../limits.ts';
 import { noteFallback, type RuntimeKind, requireModelRuntime } from '../runtime.ts';
+import { packRows } from './packed-rows.ts';
 import type { Answer, Question, Reply, Request } from './protocol.ts';
 
 /** The worker is TypeScript when this file is, and JavaScript after a build. */
@@ -111,7 +112,8 @@ export class ModelChild {
       this.#nextId += 1;
       this.#pending.set(id, { resolve, reject, onStep });
       this.#process.channel?.ref();
-      const request: Request = { id, question };
+      const sent = question.op === 'score' ? { ...question, rows: packRows(question.rows) } : question;
+      const request: Request = { id, question: sent };
       this.#process.send(request);
     });
   }

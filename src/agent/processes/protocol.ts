@@ -1,6 +1,7 @@
 /** Messages between the pool and its child processes. Sent with `advanced` serialization: typed arrays stay typed arrays. */
 import type { Row } from '../features/fields.ts';
 import type { TreePlan } from '../trees/tree-scorer.ts';
+import type { PackedRows } from './packed-rows.ts';
 import type { ScorePlan } from './scorer.ts';
 
 /** How a model's rows are scored. */
@@ -27,7 +28,7 @@ export interface TensorMessage {
 export type Feeds = Readonly<Record<string, TensorMessage>>;
 
 /** Requests to a child. `run`: raw tensors, one run per batch. `score`: values of proposals, by the model's plan. */
-export type Question =
+export type Question<Rows = readonly Row[]> =
   | { readonly op: 'load'; readonly model: string; readonly bytes: Uint8Array; readonly plan: Plan | null }
   | { readonly op: 'unload'; readonly model: string }
   | {
@@ -37,7 +38,7 @@ export type Question =
       readonly outputs: readonly string[];
     }
   /** With `stepwiseMs`, the rows run one by one, and a `step` follows each. The child stops after this time, and answers for the rows so far. */
-  | { readonly op: 'score'; readonly model: string; readonly rows: readonly Row[]; readonly stepwiseMs?: number };
+  | { readonly op: 'score'; readonly model: string; readonly rows: Rows; readonly stepwiseMs?: number };
 
 export type Answer =
   | { readonly op: 'ready'; readonly nativeError: string | undefined }
@@ -49,7 +50,7 @@ export type Answer =
 
 export interface Request {
   readonly id: number;
-  readonly question: Question;
+  readonly question: Question<PackedRows>;
 }
 
 /** Id 0 means that the child is ready. `cpuMs` is the total processor time of the child so far, user and system. */

@@ -128,22 +128,22 @@ const tensorOf = (type: string, dims: readonly number[], values: FeatureArray): 
   data: convert(type, values),
 });
 
-/** The sum of the head's columns in one row of an output. */
-function sumOf({ columns, transform }: Head, row: Float32Array | Float64Array): number {
+/** The sum of the head's columns in the row of an output that begins at `start`. */
+function sumOf({ columns, transform }: Head, data: Float32Array | Float64Array, start: number, width: number): number {
   const sum = (termOf: (value: number) => number): number =>
-    columns.reduce((total, column) => total + termOf(row[column]!), 0);
+    columns.reduce((total, column) => total + termOf(data[start + column]!), 0);
   if (transform === 'exp') return sum(Math.exp);
-  if (transform !== 'softmax') return sum((value) => value);
-  if (row.length === 1) return sigmoid(row[0]!);
-  const logits = Array.from(row);
+  if (transform !== 'softmax') return sum(Number);
+  if (width === 1) return sigmoid(data[start]!);
+  const logits = Array.from(data.subarray(start, start + width));
   const largest = logits.reduce((a, b) => Math.max(a, b));
   const weightOf = (logit: number): number => Math.exp(logit - largest);
   return sum(weightOf) / logits.reduce((total, logit) => total + weightOf(logit), 0);
 }
 
 /** The number of one row of an output, for the classes that reject. */
-function resultOf(head: Head, row: Float32Array | Float64Array): number {
-  const sum = sumOf(head, row);
+function resultOf(head: Head, data: Float32Array | Float64Array, start: number, width: number): number {
+  const sum = sumOf(head, data, start, width);
   if (!head.isNegated) return sum;
   return head.scale === 'probability' ? 1 - sum : -sum;
 }
@@ -290,10 +290,11 @@ export class Scorer {
         },
       );
     }
-    if (task !== 'autoencoder')
-      return Float64Array.from({ length: rows }, (_, row) =>
-        resultOf(head, data.subarray(row * width, (row + 1) * width)),
-      );
+    if (task !== 'autoencoder') {
+      const results = new Float64Array(rows);
+      for (let row = 0; row < rows; row++) results[row] = resultOf(head, data, row * width, width);
+      return results;
+    }
     const input = Object.values(feeds)[0]?.data ?? new Float32Array(0);
     if (input.length !== data.length) {
       throw new PqError('MODEL_OUTPUT', 'An autoencoder must give back as many numbers as it takes.', {

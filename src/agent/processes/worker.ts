@@ -10,7 +10,8 @@ import { isPqError } from '../../errors.ts';
 import type { Row } from '../features/fields.ts';
 import { TreeScorer } from '../trees/tree-scorer.ts';
 import { loadRuntime } from './load-runtime.ts';
-import type { Answer, Feeds, Plan, Question, Reply, Request, TensorData, TensorMessage } from './protocol.ts';
+import { unpackRows } from './packed-rows.ts';
+import type { Answer, Feeds, Plan, Reply, Request, TensorData, TensorMessage } from './protocol.ts';
 import { type RunBatches, Scorer } from './scorer.ts';
 
 const { ort, nativeError } = await loadRuntime(process.argv[2] === 'wasm' ? 'wasm' : 'native');
@@ -87,7 +88,7 @@ function modelNamed(name: string): Loaded {
   return loaded;
 }
 
-async function answer(id: number, question: Question): Promise<Answer> {
+async function answer(id: number, question: Request['question']): Promise<Answer> {
   switch (question.op) {
     case 'load':
       models.set(question.model, await load(question.bytes, question.plan));
@@ -104,7 +105,8 @@ async function answer(id: number, question: Question): Promise<Answer> {
     case 'score': {
       const { score } = modelNamed(question.model);
       if (score === null) throw new Error(`the model ${question.model} was loaded without a plan`);
-      const { rows, stepwiseMs } = question;
+      const { stepwiseMs } = question;
+      const rows = unpackRows(question.rows);
       if (stepwiseMs === undefined) return { op: 'scored', p: await score(rows) };
       const untilMs = performance.now() + stepwiseMs;
       const steps: number[] = [];

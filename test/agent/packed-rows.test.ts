@@ -1,0 +1,26 @@
+import { deserialize, serialize } from 'node:v8';
+import { expect, test } from 'vitest';
+import { packRows, unpackRows } from '../../src/agent/processes/packed-rows.ts';
+
+const sent = (rows) => unpackRows(deserialize(serialize(packRows(rows))));
+
+test('rows of numbers travel as one array, and keep every bit', () => {
+  const rows = [
+    [1, -0, 0.1],
+    [Number.NaN, Number.MAX_SAFE_INTEGER, -5e-324],
+  ];
+  expect(packRows(rows)).toHaveProperty('width', 3);
+  expect(sent(rows)).toStrictEqual(rows);
+});
+
+test.each([
+  ['an absent value', [[1], [undefined]]],
+  ['a text of digits', [[1], ['2']]],
+  ['a truth value', [[1], [true]]],
+  ['null', [[1], [null]]],
+  ['different lengths', [[1], [2, 3]]],
+  ['no fields', [[], []]],
+  ['no rows', []],
+])('rows with %s reach the child process unchanged', (_, rows) => {
+  expect(sent(rows)).toStrictEqual(rows);
+});
