@@ -158,10 +158,11 @@ export class RecordsBench {
     this.#mark(`refused records ${at}, against the other build`, refused!, before!, { most: 0.5 });
   }
 
-  /** Full load is the rate that the first client's network decides under a flood. */
+  /** Full load is the rate that the first client's network decides under a flood: the median of three. */
   async #cpu(clients: readonly RecordsClient[], validators: number, setting = ''): Promise<void> {
     const [floods] = await this.#inTurns(clients, 3, validators === 4 ? FULL_RATE : FLOOD_RATE, 4);
-    const full = await this.#inTurns(clients, CPU_TURNS, Math.round(floods!.at(-1)!.finalizedPerSecond), 4);
+    const rate = Math.round(medianOf(floods!.map(({ finalizedPerSecond }) => finalizedPerSecond)));
+    const full = await this.#inTurns(clients, CPU_TURNS, rate, 4);
     const light = await this.#inTurns(clients, CPU_TURNS, LIGHT_LOAD, 2);
     for (const [i, loads] of full.entries()) {
       const roundUs = medianOf(light[i]!.map(({ cpuUs, approved, rounds }) => (cpuUs * approved) / rounds));
