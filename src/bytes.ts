@@ -68,6 +68,11 @@ export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
   return joined;
 }
 
+/** The bytes [start, end) as a view. The caller knows that they exist. This takes half the time of `subarray`, which looks up a constructor. */
+export function bytesIn(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start);
+}
+
 /** UTF-8 bytes of a text. Lone surrogates become U+FFFD: refuse them before where it matters. */
 export function utf8(text: string): Uint8Array {
   return encoder.encode(text);

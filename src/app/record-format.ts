@@ -1,5 +1,5 @@
 /** Records: JSON objects that the network judges, and their canonical encoding. */
-import { concatBytes, equalBytes, utf8 } from '../bytes.ts';
+import { bytesIn, concatBytes, equalBytes, utf8 } from '../bytes.ts';
 import { PqError } from '../errors.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { statedKind } from '../protocol/blocks/stated-kind.ts';
@@ -98,13 +98,9 @@ function checkKey(key: unknown): void {
 
 /** `steps`: the names and indexes that lead from `data` to the value. Recursion is bounded by {@link MAX_RECORD_DEPTH}. */
 function canonical(value: unknown, steps: (string | number)[]): string {
-  if (typeof value === 'string' && PLAIN_TEXT.test(value)) return `"${value}"`;
-  if (typeof value === 'string' && value.isWellFormed()) return JSON.stringify(value);
-  if (value === null || typeof value === 'boolean') return String(value);
-  if (typeof value === 'number' && Number.isFinite(value)) {
-    if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) return String(value);
-    refuseValue('RECORD_VALUE', steps, 'is a whole number beyond 2^53: write it as text.');
-  }
+  const scalar = scalarText(value);
+  if (scalar !== undefined) return scalar;
+  if (Number.isFinite(value)) refuseValue('RECORD_VALUE', steps, 'is a whole number beyond 2^53: write it as text.');
   if (typeof value !== 'object') refuseValue('RECORD_VALUE', steps, 'is not a JSON value.');
   if (steps.length === MAX_RECORD_DEPTH) {
     const problem = `is nested deeper than ${MAX_RECORD_DEPTH} levels: make the record flatter.`;
@@ -116,15 +112,30 @@ function canonical(value: unknown, steps: (string | number)[]): string {
     refuseValue('RECORD_VALUE', steps, 'is not a JSON value: write it as text, a list or a plain object.');
   }
   let text = '';
-  const inner = (step: string | number): string => {
-    steps.push(step);
-    const inside = canonical((value as Readonly<Record<string, unknown>>)[step], steps);
-    steps.pop();
-    return inside;
-  };
-  if (isList) for (let i = 0; i < value.length; i++) text += i === 0 ? inner(i) : `,${inner(i)}`;
-  else for (const { name, head } of layoutOf(Object.keys(value), steps).members) text += head + inner(name);
-  return isList ? `[${text}]` : `{${text}}`;
+  if (isList) {
+    for (let i = 0; i < value.length; i++) text += (i === 0 ? '' : ',') + innerText(value[i], i, steps);
+    return `[${text}]`;
+  }
+  for (const { name, head } of layoutOf(Object.keys(value!), steps).members)
+    text += head + innerText((value as JsonObject)[name], name, steps);
+  return `{${text}}`;
+}
+
+function innerText(value: unknown, step: string | number, steps: (string | number)[]): string {
+  const scalar = scalarText(value);
+  if (scalar !== undefined) return scalar;
+  steps.push(step);
+  const text = canonical(value, steps);
+  steps.pop();
+  return text;
+}
+
+/** Undefined for a list, an object, and a value that a record must not have. */
+function scalarText(value: unknown): string | undefined {
+  if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER ? `${value}` : undefined;
+  if (typeof value !== 'string') return value === null || typeof value === 'boolean' ? String(value) : undefined;
+  if (PLAIN_TEXT.test(value)) return `"${value}"`;
+  return value.isWellFormed() ? JSON.stringify(value) : undefined;
 }
 
 function layoutOf(names: readonly string[], steps: (string | number)[]): Layout {
@@ -192,7 +203,7 @@ export function recordKey(kernels: Kernels, kind: string, key: string): Uint8Arr
   const name = `${kind}\0${key}`;
   const { read, written } = ENCODER.encodeInto(name, KEY_ROOM);
   if (read < name.length) return kernels.sha3_256(KEY_PREFIX, utf8(name));
-  return kernels.sha3_256(KEY_INPUT.subarray(0, KEY_PREFIX.length + written));
+  return kernels.sha3_256(bytesIn(KEY_INPUT, 0, KEY_PREFIX.length + written));
 }
 
 /** True for the keys that only validators use, in every network. */
@@ -204,7 +215,7 @@ export function isRulingKey(kind: string, key: string | undefined): boolean {
 export function readRecord(kernels: Kernels, proposal: Proposal): JsonRecord | null {
   if (!hasRecordHead(proposal)) return null;
   if (quickKindOf(kernels, proposal) === undefined) return parsedAndCompared(kernels, proposal);
-  return JSON.parse(DECODER.decode(proposal.body.subarray(SALT_BYTES))) as JsonRecord;
+  return JSON.parse(DECODER.decode(bytesIn(proposal.body, SALT_BYTES, proposal.body.length))) as JsonRecord;
 }
 
 /** The kind of the record that {@link readRecord} would return; undefined if it would return null. Most records are not parsed for this. */
@@ -237,7 +248,7 @@ function quickKindOf(kernels: Kernels, { sender, body }: Proposal): string | und
   for (let i = 0; i < kind.length; i++) KEY_INPUT[at++] = kind.charCodeAt(i);
   KEY_INPUT[at++] = 0;
   for (let i = 1; i <= keyBytes; i++) KEY_INPUT[at++] = body[keyStart + i]!;
-  return equalBytes(sender, kernels.sha3_256(KEY_INPUT.subarray(0, at))) ? kind : undefined;
+  return equalBytes(sender, kernels.sha3_256(bytesIn(KEY_INPUT, 0, at))) ? kind : undefined;
 }
 
 function parsedAndCompared(kernels: Kernels, { sender, body }: Proposal): JsonRecord | null {

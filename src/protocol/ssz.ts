@@ -4,7 +4,7 @@
  *
  * Source: the SSZ specification of the Ethereum consensus (`ssz/simple-serialize.md`); little-endian, offsets of 4 bytes.
  */
-import { concatBytes } from '../bytes.ts';
+import { bytesIn, concatBytes } from '../bytes.ts';
 import { PqError } from '../errors.ts';
 
 /** Bytes of an offset, which is the position of a variable part inside its container or list. */
@@ -68,13 +68,31 @@ export class SszWriter {
 
   /** The encoding. Throws `SSZ_LENGTH` when the fixed part is not filled. */
   finish(): Uint8Array {
+    this.#requireFilled();
+    return this.#parts.length === 1 ? this.#fixed : concatBytes(...this.#parts);
+  }
+
+  /** As {@link finish} for each writer. The encodings share one buffer. */
+  static finishAll(writers: readonly SszWriter[]): Uint8Array[] {
+    const all = new Uint8Array(writers.reduce((bytes, writer) => bytes + writer.#end, 0));
+    let at = 0;
+    return writers.map((writer) => {
+      writer.#requireFilled();
+      for (const part of writer.#parts) {
+        all.set(part, at);
+        at += part.length;
+      }
+      return bytesIn(all, at - writer.#end, at);
+    });
+  }
+
+  #requireFilled(): void {
     if (this.#position !== this.#fixed.length) {
       throw new PqError('SSZ_LENGTH', 'Write every field of the container before finishing it.', {
         written: this.#position,
         expected: this.#fixed.length,
       });
     }
-    return this.#parts.length === 1 ? this.#fixed : concatBytes(...this.#parts);
   }
 
   /** Writes the lowest bytes of a number, the lowest one first. A `DataView` would take longer to make than a small container. */

@@ -357,6 +357,8 @@ export class Admission {
     const nowMs = this.#parts.clock.systemMs();
     const intervalMs = this.#pace.intervalMs(this.#backlogOf(LANE.other).size);
     const paces = new Map<Backlog, number>();
+    /** The longest lifetime for which a backlog had no room. It has none for a shorter one either. */
+    const fullForMs = new Map<Backlog, number>();
     let hasQuorum: boolean | undefined;
     const taken: number[] = [];
     for (const i of places) {
@@ -370,11 +372,16 @@ export class Admission {
         continue;
       }
       if (!paces.has(backlog)) paces.set(backlog, backlog.pace());
+      if (lifetimeMs <= (fullForMs.get(backlog) ?? Number.NEGATIVE_INFINITY)) {
+        left.get(backlog)!.push(i);
+        continue;
+      }
       if (isRecordLane(lane) && backlog.room(client.session, lifetimeMs, paces.get(backlog)!) <= 0) {
         hasQuorum ??= this.#parts.hasQuorum();
         if (hasQuorum) {
           if (!left.has(backlog)) left.set(backlog, []);
           left.get(backlog)!.push(i);
+          fullForMs.set(backlog, lifetimeMs);
           continue;
         }
       }

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import { concatBytes, toHex } from '../../bytes.ts';
+import { bytesIn, concatBytes, toHex } from '../../bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { ARCHIVE_PAGE_ENTRIES } from '../../protocol/constants.ts';
@@ -120,7 +120,7 @@ export class SegmentWriter {
     }
     this.#rowEnd += this.#rowBytes;
     const crcAt = this.#rowEnd - CRC_BYTES;
-    view.setUint32(crcAt, crc32(this.#rowBuffer.subarray(start, crcAt), this.#rows), true);
+    view.setUint32(crcAt, crc32(bytesIn(this.#rowBuffer, start, crcAt), this.#rows), true);
     this.#take(entry);
     if (body === undefined) return;
     this.#bodyBuffer.set(body, this.#bodyEnd);

@@ -259,9 +259,9 @@ export class Judge {
     const seen = items.map((item, place) =>
       item instanceof CheckedRecord ? this.#parts.windows?.see(proposals[place]!, item, author === OWN) : undefined,
     );
-    const judged = items.flatMap((item, place) =>
-      item ? withWindows(item, seen[place]?.set, seen[place]?.values ?? []) : [],
-    );
+    const judged = items
+      .map((item, place) => item && (seen[place] ? withWindows(item, seen[place].set, seen[place].values) : item))
+      .filter((item) => item !== null);
     const endTimer = judged.length === 0 ? undefined : this.#parts.metrics?.startTimer('model_seconds');
     // The models are asked first: signatures are checked while a child process runs them.
     const opining = judged.length === 0 ? NOTHING_JUDGED : this.#opine(judged, piece);

@@ -125,17 +125,20 @@ export class VoteLog {
 
 function frameOf(policy: string, votes: readonly (LoggedVote & { readonly id: Uint8Array })[]): Buffer {
   const count = votes.length;
-  const detailed = votes.flatMap(({ details }, place) => (details === undefined ? [] : [[place, details]]));
-  const json = detailed.length === 0 ? '' : JSON.stringify(Object.fromEntries(detailed));
+  // JSON leaves out the places without details.
+  const hasDetails = votes.some(({ details }) => details !== undefined);
+  const json = hasDetails ? JSON.stringify({ ...votes.map(({ details }) => details) }) : '';
   const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + BODY_HEAD_BYTES + count * ROW_BYTES + Buffer.byteLength(json));
   const body = frame.subarray(FRAME_HEAD_BYTES);
   body.write(policy, 0, POLICY_BYTES, 'hex');
   body.writeUInt16LE(count, POLICY_BYTES);
   const rows = body.subarray(BODY_HEAD_BYTES);
-  for (const [place, { id, verdict, p }] of votes.entries()) {
+  const view = new DataView(rows.buffer, rows.byteOffset);
+  for (let place = 0; place < count; place++) {
+    const { id, verdict, p } = votes[place]!;
     for (let i = 0; i < ID_BYTES; i++) rows[place * ID_BYTES + i] = id[i]!;
     rows[count * ID_BYTES + place] = verdict;
-    rows.writeDoubleLE(p, count * (ID_BYTES + 1) + 8 * place);
+    view.setFloat64(count * (ID_BYTES + 1) + 8 * place, p, true);
   }
   rows.write(json, count * ROW_BYTES);
   frame.writeUInt32LE(body.length, 0);

@@ -10,7 +10,7 @@ import { equalBytes, toHex } from '../../bytes.ts';
 import { clientMessageOf } from '../../client/file-names.ts';
 import { ID_BYTES, type Refusal, type SubmitResult } from '../../client/messages.ts';
 import { PqError } from '../../errors.ts';
-import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
+import { encodeProposal, encodeProposals, identifyProposal } from '../../protocol/blocks/proposal.ts';
 import { spansOf } from '../../protocol/proofs/checkpoint.ts';
 import type { DecisionRules, Proposal, ProposalId } from '../../protocol/types.ts';
 import { LOCAL_CLIENT } from '../../qzmq/shares.ts';
@@ -347,7 +347,7 @@ export class RecordService {
 
   async #admit(proposals: readonly Proposal[], caller: RecordCaller): Promise<SubmitResult[]> {
     const { queue, pending, admission } = this.#parts;
-    const encoded = proposals.map((proposal) => encodeProposal(proposal));
+    const encoded = encodeProposals(proposals);
     let answers: SubmitResult[] = [];
     try {
       if (encoded.length > 0) answers = await queue.submit(encoded, caller);

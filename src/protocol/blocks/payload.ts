@@ -2,7 +2,7 @@
  * The proposals of a block. A payload is one range of bytes, from the client to the disk and to the peers. What is known about its proposals
  * is in flat arrays beside it, and a proposal becomes an object only when somebody asks for it.
  */
-import { concatBytes, equalBytes } from '../../bytes.ts';
+import { bytesIn, concatBytes, equalBytes } from '../../bytes.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { PayloadLimits, PayloadTable } from '../../kernels/payload-table.ts';
 import { MAX_BODY_BYTES, MAX_PROPOSAL_SIGNATURE_BYTES, MAX_PROPOSALS, MAX_SENDER_BYTES } from '../constants.ts';
@@ -203,12 +203,13 @@ export class Payload implements Iterable<IdentifiedProposal> {
   /** Proposal i as an object, which is a new one in most payloads. */
   at(i: number): IdentifiedProposal {
     if (this.#proposals) return this.#proposals[i]!;
-    const { bounds, bodyHashes } = this.#table;
-    const [start, end] = [bounds[i]!, bounds[i + 1]!];
+    const { bounds, bodyHashes, ids } = this.#table;
+    const start = bounds[i]!;
+    const end = bounds[i + 1]!;
     return {
-      id: this.idOf(i),
-      bodyHash: bodyHashes.subarray(i * DIGEST_BYTES, (i + 1) * DIGEST_BYTES),
-      bytes: this.bytes.subarray(start, end),
+      id: bytesIn(ids, i * DIGEST_BYTES, (i + 1) * DIGEST_BYTES) as ProposalId,
+      bodyHash: bytesIn(bodyHashes, i * DIGEST_BYTES, (i + 1) * DIGEST_BYTES),
+      bytes: bytesIn(this.bytes, start, end),
       proposal: proposalIn(this.bytes, this.#view, start, end, this.expiryOf(i)),
     };
   }

@@ -1,5 +1,5 @@
 /** Encodes and decodes proposals, and computes their ids. Records may have lost their bodies. */
-import { concatBytes } from '../../bytes.ts';
+import { bytesIn, concatBytes } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { isRecordKind, MAX_BODY_BYTES, MAX_PROPOSAL_SIGNATURE_BYTES, MAX_SENDER_BYTES } from '../constants.ts';
@@ -20,6 +20,15 @@ const LEAF_PREFIX = Uint8Array.of(0);
 
 /** The canonical encoding (SSZ) of a proposal: the bytes that clients submit. Throws `SSZ_NUMBER`, `SSZ_LIMIT`. */
 export function encodeProposal(proposal: Proposal): Uint8Array {
+  return writerOf(proposal).finish();
+}
+
+/** As {@link encodeProposal} for many, as views of one buffer: an allocation for each would cost more than encoding it. */
+export function encodeProposals(proposals: readonly Proposal[]): Uint8Array[] {
+  return SszWriter.finishAll(proposals.map(writerOf));
+}
+
+function writerOf(proposal: Proposal): SszWriter {
   refuseAbove(proposal.sender.length, MAX_SENDER_BYTES);
   refuseAbove(proposal.body.length, MAX_BODY_BYTES);
   refuseAbove(proposal.signature.length, MAX_PROPOSAL_SIGNATURE_BYTES);
@@ -29,8 +38,7 @@ export function encodeProposal(proposal: Proposal): Uint8Array {
     .u64(proposal.expiryMs)
     .variable(proposal.sender)
     .variable(proposal.body)
-    .variable(proposal.signature)
-    .finish();
+    .variable(proposal.signature);
 }
 
 /**
@@ -68,7 +76,7 @@ export function readProposal(reader: SszReader, start: number, end: number): Pro
 export function proposalIn(bytes: Uint8Array, view: DataView, start: number, end: number, expiryMs: number): Proposal {
   const bodyAt = bodyStart(view, start);
   const signatureAt = bodyEnd(view, start);
-  const part = (from: number, to: number): Uint8Array => (from === to ? NOTHING : bytes.subarray(from, to));
+  const part = (from: number, to: number): Uint8Array => (from === to ? NOTHING : bytesIn(bytes, from, to));
   return {
     version: bytes[start]!,
     kind: view.getUint16(start + KIND_AT, true),

@@ -5,6 +5,7 @@ import { loadKernels } from '../../../src/kernels/load.ts';
 import {
   decodeProposal,
   encodeProposal,
+  encodeProposals,
   identifyProposal,
   identifyProposals,
 } from '../../../src/protocol/blocks/proposal.ts';
@@ -36,6 +37,14 @@ describe('proposals', () => {
       { id, ...identified },
       { id, ...identified },
     ]);
+  });
+
+  it('have the same encodings together as alone', () => {
+    fc.assert(
+      fc.property(fc.array(proposalArb, { maxLength: 5 }), (list) => {
+        expect(encodeProposals(list)).toEqual(list.map((each) => encodeProposal(each)));
+      }),
+    );
   });
 
   it('have another id when a byte moves from one part to the next', () => {
