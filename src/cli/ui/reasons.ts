@@ -78,8 +78,10 @@ export function showReasons(terminal: Terminal, reasons: JsonReasons): void {
   const { forests } = reasons;
   const limits = (low: number | string, high: number | string): string =>
     `This validator approves below ${low}, and rejects above ${high}.`;
+  const hasScore = p !== undefined || modules.some(({ weight = 0 }) => weight > 0);
+  const own = hasScore ? `${scoreText(p)}. ${limits(approveBelow, rejectAbove)}` : `${scoreText(p)}.`;
   const scores = [
-    ...(forests !== undefined && p === undefined ? [] : [`${scoreText(p)}. ${limits(approveBelow, rejectAbove)}`]),
+    ...(forests !== undefined && p === undefined ? [] : [own]),
     ...(forests === undefined
       ? []
       : [

@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest';
+import { showReasons } from '../../src/cli/ui/reasons.ts';
+import { Terminal } from '../../src/cli/ui/terminal.ts';
+
+function firstLine(reasons) {
+  let text = '';
+  const write = (part) => {
+    text += part;
+  };
+  const terminal = new Terminal({ write }, {});
+  showReasons(terminal, { verdict: 'ABSTAIN', approveBelow: 0.3, rejectAbove: 0.7, ...reasons });
+  return text.split('\n')[0];
+}
+
+test('reasons without a score name no thresholds', () => {
+  expect(firstLine({})).toBe('ABSTAIN: no score.');
+});
+
+test("reasons name the thresholds for a model's score, and for modules with a weight", () => {
+  const thresholds = 'This validator approves below 0.3, and rejects above 0.7.';
+  expect(firstLine({ p: 0.5 })).toBe(`ABSTAIN: P(reject) = 0.500. ${thresholds}`);
+  expect(firstLine({ modules: [{ name: 'list', verdict: 'ABSTAIN', weight: 1 }] })).toContain(thresholds);
+});
