@@ -60,8 +60,11 @@ export class CaseTracker {
     this.#book.saveHead();
   }
 
-  /** Reads some new decisions. Returns true if none is left. Throws `NODE_STARTING` at a gap in the archive, and `ARCHIVE_DAMAGED`. */
-  read(): boolean {
+  /**
+   * Reads some new decisions. Returns true if none is left. `commitMs`: the time of the newest commit. Throws `NODE_STARTING` at a gap in
+   * the archive or at a record whose kind is wanted, and `ARCHIVE_DAMAGED`.
+   */
+  read(commitMs: number): boolean {
     const { archive } = this.#parts;
     const { head } = this.#book;
     if (head.cursor === undefined) return true;
@@ -69,6 +72,7 @@ export class CaseTracker {
     try {
       archive.requireSettled();
       for (const decision of archive.after(head.cursor)) {
+        this.#requireKind(decision, commitMs);
         this.#take(decision);
         head.cursor = decision.cursor;
         if (++count === DECISIONS_PER_TURN) return false;
@@ -129,9 +133,28 @@ export class CaseTracker {
     return Math.max(1, Math.floor(this.#book.termsOf(kind)!.limit / members));
   }
 
-  /** The archive may lack the kind of a deleted record. Once reviews have begun, only validators can have proposed a ruling on it. */
+  /**
+   * The archive may lack the kind of a deleted record. Once reviews have begun, only validators can have proposed a ruling on it. Without a
+   * ruling, its case may be open, so this throws `NODE_STARTING` while the kind is wanted.
+   */
   #isRuledWithoutKind(decision: ArchivedDecision): boolean {
-    if (!isUndecided(decision) || decision.isKindKnown || this.#rulings.on(decision) === undefined) return false;
+    if (!this.#mayBeReviewed(decision)) return false;
+    if (this.#rulings.on(decision) !== undefined) return true;
+    this.#parts.archive.requireWhole('details', decision.cursor.commit);
+    return false;
+  }
+
+  /** Throws `NODE_STARTING` while the kind of a record is wanted. After its latest deadline, a lost kind no longer holds up newer cases. */
+  #requireKind(decision: ArchivedDecision, commitMs: number): void {
+    if (!this.#mayBeReviewed(decision)) return;
+    const withinMs = Math.max(...Object.values(this.#book.head.kinds).map((terms) => terms.withinMs));
+    if (commitMs < decision.entry.timeMs + withinMs)
+      this.#parts.archive.requireWhole('details', decision.cursor.commit);
+  }
+
+  /** True for an undecided record of an unknown kind, if the reviews of any kind had begun. */
+  #mayBeReviewed(decision: ArchivedDecision): boolean {
+    if (!isUndecided(decision) || decision.isKindKnown) return false;
     const begins = Object.keys(this.#book.head.kinds).flatMap((kind) => this.#rulings.beginOf(kind) ?? []);
     return begins.some((begin) => compareCursors(decision.cursor, begin) > 0);
   }

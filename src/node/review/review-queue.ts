@@ -39,7 +39,7 @@ export class ReviewQueue {
     this.#parts = parts;
   }
 
-  /** Throws `REVIEW_QUERY`. */
+  /** Throws `REVIEW_QUERY`, and the codes of the archive. */
   list(
     { unanswered = false, limit = DEFAULT_PAGE_CASES, after }: ListReviewsOptions = {},
     visibility?: Visibility,
@@ -50,6 +50,7 @@ export class ReviewQueue {
     const place = after === undefined ? ['', '0', '0'] : /^(\d{1,15})\.(\d{1,8})$/.exec(after);
     if (place === null) throw new PqError('REVIEW_QUERY', 'Continue after the `next` of the previous page.');
     freshness.require('this decision was made');
+    reviews.requireAllCases();
     const start = { commit: Number(place[1]), position: Number(place[2]) };
     const isListed = (open: Case): boolean =>
       reviews.isOpen(open) && compareCursors(open.cursor, start) > 0 && !(unanswered && reviews.findingOn(open));

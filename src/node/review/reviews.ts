@@ -7,7 +7,7 @@ import type { FindingSource, Review } from '../../api/review.ts';
 import type { Answer } from '../../app/ruling-format.ts';
 import { equalBytes, fromHex, toHex } from '../../bytes.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
-import { isPqError } from '../../errors.ts';
+import { isPqError, type PqError } from '../../errors.ts';
 import { decodeCommit } from '../../protocol/blocks/commit.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
@@ -77,6 +77,8 @@ export class Reviews {
   #isStarted = false;
   #isReading = false;
   #isReadDue = false;
+  /** The reason why the last read has stopped, if it was a wanted part of the archive. */
+  #wanting: PqError | undefined;
   #nextLook: { readonly atMs: number; readonly cancel: () => void } | undefined;
 
   constructor(parts: ReviewsParts) {
@@ -185,6 +187,11 @@ export class Reviews {
     const { cursor } = this.book.head;
     if (cursor === undefined) return Number.POSITIVE_INFINITY;
     return compareCursors(cursor, cursorBehind(cursor.commit)) < 0 ? cursor.commit - 1 : cursor.commit;
+  }
+
+  /** Throws `NODE_STARTING` or `ARCHIVE_DAMAGED` while a wanted part of the archive may hide cases. */
+  requireAllCases(): void {
+    if (this.#wanting !== undefined) throw this.#wanting;
   }
 
   isOpen(open: Case): boolean {
@@ -352,24 +359,26 @@ export class Reviews {
     if (this.#isReading || this.#clock.isStopped) return;
     const hadReadAll = this.hasReadAll;
     this.hasReadAll = false;
-    this.#attempt(() => {
+    this.#wanting = this.#attempt(() => {
       for (const kind of this.beginning.waiting) this.#begin(kind);
       [this.#isReading, this.#isReadDue] = [true, false];
-      this.hasReadAll = this.tracker.read();
+      this.hasReadAll = this.tracker.read(this.#commitMs);
       if (!this.hasReadAll || !this.tracker.noteOldRulings()) this.#readSoon();
     });
     this.#isReading = false;
     if (this.hasReadAll && !hadReadAll) this.#lookIn(LOOK_MS);
   }
 
-  /** Runs work that reads the archive. The archive calls its listeners again when it has filled a gap. */
-  #attempt(work: () => void): void {
+  /** Runs work that reads the archive. Returns its error if a part is wanted. The archive calls its listeners again when it has that part. */
+  #attempt(work: () => void): PqError | undefined {
     try {
       work();
     } catch (error) {
       this.#isReadDue = false;
-      if (!isPqError(error, 'NODE_STARTING') && !isPqError(error, 'ARCHIVE_DAMAGED')) this.#warn(error);
+      if (isPqError(error, 'NODE_STARTING') || isPqError(error, 'ARCHIVE_DAMAGED')) return error;
+      this.#warn(error);
     }
+    return undefined;
   }
 
   #schedule(open: Case, delayMs?: number): void {

@@ -8,6 +8,7 @@ import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { parseCursor } from '../../protocol/cursor.ts';
 import type { SimValidator } from '../validator.ts';
 import type { SimWorld } from '../world.ts';
+import { queueAt } from './queue.ts';
 
 export class LyingMember {
   readonly #world: SimWorld;
@@ -44,7 +45,7 @@ export class LyingMember {
   act(): void {
     const { kernels, streams } = this.#world;
     const random = streams.byzantine;
-    const cases = this.#validator.node?.service.reviews.list().cases ?? [];
+    const cases = queueAt(this.#validator)?.cases ?? [];
     if (cases.length === 0 || random.chance(0.5)) return;
     const { id: of, record, cursor, decidedMs } = random.pick(cases);
     const { commit, position } = parseCursor(cursor!);

@@ -15,6 +15,7 @@ import type { SimValidator } from '../validator.ts';
 import type { SimWorld } from '../world.ts';
 import { Follower } from './follower.ts';
 import { LyingMember } from './lying-member.ts';
+import { queueAt } from './queue.ts';
 
 /** Milliseconds between two visits of people to a queue, and between two looks at something that must happen first. */
 const VISIT_MS = 120;
@@ -66,14 +67,12 @@ export class ReviewPlay {
 
   /** True when every client has its last answer, no case is open, and the follower has caught up. */
   get isDone(): boolean {
-    const isIdle = this.honest.every(({ node }) => node?.service.reviews.list().open === 0);
+    const isIdle = this.honest.every((member) => queueAt(member)?.open === 0);
     return this.#waiting === 0 && isIdle && this.#follower.hasAllOf(this.honest[0]!);
   }
 
   describeWaiting(): unknown {
-    const open = this.honest.map(({ node }) =>
-      node?.service.reviews.list().cases.map(({ id, finding }) => [id, finding]),
-    );
+    const open = this.honest.map((member) => queueAt(member)?.cases.map(({ id, finding }) => [id, finding]));
     return { clients: this.#waiting, open, followed: this.#follower.rows.length };
   }
 
@@ -82,7 +81,7 @@ export class ReviewPlay {
     const { world } = this.#parts;
     const random = world.streams.callers;
     this.#waiting += 1;
-    while (!this.honest.some(({ node }) => node?.service.reviews.list().kinds.length)) await this.#sleep(LOOK_MS);
+    while (!this.honest.some((member) => queueAt(member)?.kinds.length)) await this.#sleep(LOOK_MS);
     this.#follower.start();
     if (this.#settings.liar === 'fills') this.#liar!.fill(this.#settings.limit, () => this.#loan('----', 'ignored'));
     const sendingMs = Math.max(1, (world.settings.hostileMs - world.elapsedMs) / 2);
@@ -162,7 +161,7 @@ export class ReviewPlay {
     const { node, life } = this.#members[member]!;
     if (node === null) return;
     life.do(() => {
-      for (const shown of node.service.reviews.list().cases) {
+      for (const shown of queueAt(this.#members[member]!)?.cases ?? []) {
         const loan = shown.record as Loan;
         this.rules.shown(member, shown);
         if (loan.data.truth === 'ignored' || !random.chance(shown.finding?.source === 'PERSON' ? 0.1 : 0.6)) continue;

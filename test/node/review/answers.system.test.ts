@@ -181,6 +181,28 @@ describe('the answer on a record', () => {
     expect(net.list({}, 1).filter((each) => each.id === id)).toMatchObject([{ act: 'YES' }]);
   });
 
+  test('is never a no at a member that fetches an open case after its record is deleted', async () => {
+    const net = await honestNetwork({ settings: { keepBodiesMs: DAY_MS }, terms: () => ({ withinMs: 3 * DAY_MS }) });
+    net.validators[2].crash('kill');
+    const ids = [(await net.call(0, loan('keyed'))).id, (await net.call(0, loan(undefined))).id];
+    await net.run(2 * DAY_MS);
+    for (let i = 0; i < 20; i++) await net.propose(0, loan(undefined, 'aaaa'));
+    await net.wait(net.validators[2].start());
+    const seen = new Set();
+    for (let i = 0; i < 300; i++) {
+      for (const id of ids) {
+        const outcome = await net.get(id, 2).catch(() => undefined);
+        if (outcome?.state === 'FINAL') seen.add(`${outcome.act} ${outcome.review?.state}`);
+      }
+      await net.run(20);
+    }
+    expect([...seen]).toEqual(['NOT_YET OPEN']);
+    expect(net.reviews(2).list().cases).toMatchObject(ids.map((id) => ({ id })));
+    await net.answer(ids[1], 'APPROVE');
+    await net.run(5_000);
+    expect(await net.get(ids[1], 2)).toMatchObject({ act: 'YES' });
+  });
+
   test('is not given, and never becomes an open case, while every archive lacks the ruling', async () => {
     const net = await honestNetwork({ settings: { history: { retain: 20, snapshotEvery: 20 } } });
     const { id } = await net.call(0, loan(undefined));
