@@ -74,6 +74,7 @@ export class TestNetwork implements Decisions {
   /** Ports of the APIs. A restarted validator has the same port again. */
   readonly #ports: number[] = [];
   readonly #gone = new AbortController();
+  #lastStart: Promise<unknown> = Promise.resolve();
 
   private constructor(options: TestNetworkOptions) {
     this.#options = options;
@@ -135,7 +136,7 @@ export class TestNetwork implements Decisions {
   /** Starts validator `index` again, with the state that it had. Resolves when it takes part. */
   async restart(index: number): Promise<void> {
     await this.stop(index);
-    const node = await this.#startNode(index);
+    const node = await this.#startInTurn(index);
     await node.ready();
   }
 
@@ -189,6 +190,13 @@ export class TestNetwork implements Decisions {
 
   #homeOf(index: number): string {
     return join(this.#folder, `validator-${index}`);
+  }
+
+  /** A validator gets the addresses of those that run already. So validators that started together would never meet. */
+  #startInTurn(index: number): Promise<OwnNode> {
+    const started = this.#lastStart.then(() => this.#startNode(index));
+    this.#lastStart = started.catch(() => undefined);
+    return started;
   }
 
   async #startNode(index: number): Promise<OwnNode> {

@@ -28,6 +28,13 @@ test('a network for tests decides by its judges, also while one validator is dow
   expect(readdirSync(tmpdir()).filter((name) => name.startsWith(`pq-trial-${process.pid}-`))).toEqual([]);
 });
 
+test('a network for tests decides again after all its validators restart at once', async () => {
+  const network = await started({});
+  await network.propose({ kind: 'order', data: { amount: 1 } });
+  await Promise.all([0, 1, 2, 3].map((index) => network.restart(index)));
+  expect(await network.propose({ kind: 'order', data: { amount: 2 } })).toMatchObject({ accepted: true });
+});
+
 test('judges can differ by validator, and one that throws or returns no verdict costs its validator the vote', async () => {
   const lines: LogLine[] = [];
   const network = await started({
