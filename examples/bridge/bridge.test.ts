@@ -1,11 +1,13 @@
 /** Each test has its own contracts and four real validators, on two anvil chains. */
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { createGenesis, type JsonRecord, type Outcome, validatorEntry } from 'photon-quasar';
 import { openVerifier } from 'photon-quasar/verify';
 import { type Address, type Hash, parseEther, toHex } from 'viem';
@@ -14,7 +16,7 @@ import type { Deposit, Route } from './deposit.ts';
 import { CONFIRMATIONS, MAX_HEAD_AGE_MS, WINDOW_LIMIT } from './guard.ts';
 import { type BridgeOptions, type LocalBridge, startBridge } from './local-bridge.ts';
 import { startChain } from './local-chain.ts';
-import { decide, releaseArguments } from './relayer.ts';
+import { confirmedRecord, decide, releaseArguments } from './relayer.ts';
 import { type Member, signRelease, typedRelease } from './signer.ts';
 
 const ETHER = parseEther('1');
@@ -101,6 +103,25 @@ test('a deposit that is proposed too early is rejected, and paid after its confi
   await assertRejected(bridge, await bridge.recordNow(deposit));
   await mine(1);
   await assertPaid(bridge, deposit);
+});
+
+test('relayers wait for the confirmations, and their four proposals of a deposit count once', async (t) => {
+  const bridge = await bridgeFor(t);
+  const deposit = await bridge.deposit(newAddress(), (WINDOW_LIMIT * 6n) / 10n);
+  const records = [];
+  for (let blocks = 0; blocks < CONFIRMATIONS + 4; blocks++) {
+    records.push(await confirmedRecord(source.client, bridge.route, deposit));
+    await mine(1);
+  }
+  assert.deepEqual(records.splice(0, CONFIRMATIONS), new Array(CONFIRMATIONS).fill(undefined));
+  const answers = await Promise.all(records.map((record, i) => decide(bridge.network.node(i), record!)));
+  assert.ok(answers.some(({ act }) => act === 'YES'));
+  await assertPaid(bridge, await confirmedDeposit(bridge, (WINDOW_LIMIT * 4n) / 10n));
+});
+
+test('the transfer prints what the page shows', async () => {
+  const { stdout } = await promisify(execFile)(process.execPath, [join(import.meta.dirname, 'transfer.ts')]);
+  assert.ok(readFileSync(join(import.meta.dirname, 'README.md'), 'utf8').includes(`--silent\n${stdout}\`\`\``), stdout);
 });
 
 test('a replay pays nothing: not with the same signatures, a new head, or another spelling of the key', async (t) => {

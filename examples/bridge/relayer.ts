@@ -1,6 +1,8 @@
 /** Carries a deposit to the network, and its signatures to the target chain. A relayer cannot change or invent a payment. */
 import { type Decisions, isPqError, type JsonRecord, type Outcome } from 'photon-quasar';
-import { parseAbi, parseSignature } from 'viem';
+import { type PublicClient, parseAbi, parseSignature } from 'viem';
+import { type Deposit, type Route, recordOf } from './deposit.ts';
+import { CONFIRMATIONS, MAX_HEAD_AGE_MS } from './guard.ts';
 import type { SignedRelease } from './signer.ts';
 
 export const PAYOUT_ABI = parseAbi([
@@ -13,6 +15,23 @@ export const PAYOUT_ABI = parseAbi([
   'error PaymentFailed()',
 ]);
 const DECISION_MS = 30_000;
+
+/**
+ * The record to propose for a deposit; undefined while it has too few confirmations. Each different record counts against the limit. So its
+ * head is the block that gave the last confirmation, which is the same for all relayers. Once that block is old, it is the newest one.
+ */
+export async function confirmedRecord(
+  chain: Pick<PublicClient, 'getBlock' | 'getTransactionReceipt'>,
+  route: Route,
+  deposit: Deposit,
+): Promise<ReturnType<typeof recordOf> | undefined> {
+  const { blockNumber } = await chain.getTransactionReceipt({ hash: deposit.transaction });
+  const [newest, confirmedAt] = [await chain.getBlock(), blockNumber + BigInt(CONFIRMATIONS)];
+  if (newest.number < confirmedAt) return undefined;
+  const confirming = await chain.getBlock({ blockNumber: confirmedAt });
+  const isRecent = Date.now() - Number(confirming.timestamp) * 1000 < MAX_HEAD_AGE_MS - DECISION_MS;
+  return recordOf(route, deposit, isRecent ? confirming : newest);
+}
 
 /** The network's answer, with its record and its proof. If the deposit was approved earlier, it is that answer. */
 export async function decide(network: Decisions, record: JsonRecord & { readonly key: string }): Promise<Outcome> {
