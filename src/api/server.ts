@@ -160,9 +160,13 @@ export async function openApi({
 
   const listener = await listen(host, port, handle, { tls }).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'EADDRINUSE') throw error;
-    throw new PqError('API_PORT', `Port ${port} of the API is in use: choose another one, or end what listens there.`, {
-      port,
-    });
+    throw new PqError(
+      'API_PORT',
+      `Port ${port} of the API is in use. Unless this validator runs already, choose another port.`,
+      {
+        port,
+      },
+    );
   });
   let closed: Promise<void> | undefined;
   const close = (): Promise<void> => {
