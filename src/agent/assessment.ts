@@ -60,7 +60,7 @@ export async function assess(model: Model, items: readonly ProposalData[], budge
   try {
     const direct = keepsBudget(model) ? model : undefined;
     if (direct?.assessInBudget !== undefined) return await direct.assessInBudget(items, own);
-    // Only a pool knows the processor time of its models.
+    // Only a pool knows how long its models were at work.
     if (direct?.pool === undefined) budget.onWork?.(Number.POSITIVE_INFINITY);
     const p = await (direct?.scoreInBudget?.(items, own) ?? scoreInQueue(model, items, own));
     if (p === null) return null;

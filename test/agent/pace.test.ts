@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { RUN_MS, RUN_ROWS_MAX, RUN_ROWS_MIN } from '../../src/agent/limits.ts';
-import { Pace } from '../../src/agent/processes/pace.ts';
+import { Pace, workMsOf } from '../../src/agent/processes/pace.ts';
 
 const [FAST, SLOW, HEAVY] = [1, 2, 3];
 
@@ -18,6 +18,13 @@ test('runs have as many rows as take the same processor time, within bounds, for
   pace.took(FAST, 100, { wallMs: 0, cpuMs: 0 });
   for (let i = 0; i < 20; i += 1) pace.took(FAST, 100, { wallMs: 0, cpuMs: 0 });
   expect(pace.runOf(FAST)).toBe(RUN_ROWS_MAX);
+});
+
+test('waiting for a core counts as work in a long run, and not in a short one', () => {
+  expect(workMsOf({ wallMs: 300, cpuMs: 1.5 })).toBe(0);
+  expect(workMsOf({ wallMs: 25, cpuMs: 25 })).toBe(23);
+  expect(workMsOf({ wallMs: 250, cpuMs: 25 })).toBe(230);
+  expect(workMsOf({ wallMs: 0, cpuMs: 0 })).toBe(0);
 });
 
 test('a run of few rows does not count, since it is mostly overhead', () => {

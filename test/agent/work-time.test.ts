@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { slowForBigAmounts, transaction, write } from './fixtures.ts';
 
-test('an opinion has a processor time only if every model and module that was asked has one', async () => {
+test('an opinion has a time at work only if every model and module that was asked has one', async () => {
   const agent = new Agent();
   onTestFinished(() => agent.close());
   await agent.loadModel(write(slowForBigAmounts(), { kind: 'transaction', input: ['log1p(amount)'] }));

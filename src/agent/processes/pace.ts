@@ -19,7 +19,7 @@ const RUN_OVERHEAD_MS = 2;
 const QUICK_ROW_MS = 0.2;
 
 /** The part of a run's processor time that its rows took. Milliseconds. */
-export function workMsOf(cpuMs: number): number {
+function rowsCpuMsOf(cpuMs: number): number {
   return Math.max(0, cpuMs - RUN_OVERHEAD_MS);
 }
 
@@ -27,6 +27,15 @@ export function workMsOf(cpuMs: number): number {
 interface Times {
   readonly wallMs: number;
   readonly cpuMs: number;
+}
+
+/**
+ * The part of a run's elapsed time that grows with its rows, in milliseconds. A short run mostly waits to be scheduled, which more rows do not
+ * prolong. A long run shares its core with other programs throughout, so its processor time alone would promise too much.
+ */
+export function workMsOf({ wallMs, cpuMs }: Times): number {
+  const rowsMs = rowsCpuMsOf(cpuMs);
+  return rowsMs === 0 ? 0 : rowsMs * Math.max(1, wallMs / cpuMs);
 }
 
 /**
@@ -52,7 +61,7 @@ export class Pace {
   }
 
   took(owner: number, rows: number, run: Times): void {
-    this.#lastRowMs = workMsOf(run.cpuMs) / rows;
+    this.#lastRowMs = rowsCpuMsOf(run.cpuMs) / rows;
     if (this.#quick.size >= MAX_OWNERS) this.#quick.clear();
     if (this.#lastRowMs < QUICK_ROW_MS) this.#quick.add(owner);
     else this.#quick.delete(owner);

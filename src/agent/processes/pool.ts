@@ -486,7 +486,7 @@ export class ModelPool {
       from = to;
       if (job.child !== child) continue;
       if (!isDoubtful) this.#queue.charge(job.account, share * wallMs);
-      job.watch?.budget.onWork?.(own === undefined ? Number.POSITIVE_INFINITY : share * workMsOf(cpuMs));
+      job.watch?.budget.onWork?.(own === undefined ? Number.POSITIVE_INFINITY : share * workMsOf({ wallMs, cpuMs }));
       job.ended = true;
       this.#settle(job, () => (own === undefined ? job.reject(error) : job.resolve(own)));
     }

@@ -64,7 +64,7 @@ interface Part {
 export interface UnvotedBlock {
   readonly round: number;
   readonly sentMs: number;
-  /** Set when the block enters the DAG: since when this node's models judge it, when they had finished, and their processor time. */
+  /** Set when the block enters the DAG: since when this node's models judge it, when they had finished, and their time at work. */
   judging: {
     readonly digest: BlockDigest;
     readonly sinceMs: number;

@@ -20,7 +20,7 @@ export interface Opinions {
   readonly p: Float64Array;
   /** Why a piece has ended without opinions, unless it was late. */
   cause?: MissingCause;
-  /** The processor time of the pieces that have ended, in milliseconds; infinite if it is not known. */
+  /** The models' time at work on the pieces that have ended, in milliseconds; infinite if it is not known. */
   workMs?: number;
 }
 
