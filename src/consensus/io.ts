@@ -30,7 +30,7 @@ export interface Opinion {
   readonly verdicts: Uint8Array;
   /** How sure the models are of each proposal, encoded as in `Vote.logits`. Absent: `confidence` holds for all proposals. */
   readonly logits?: Uint8Array;
-  /** Whole milliseconds that the models worked on the block, without the time in which they waited for a core. Absent if unknown. */
+  /** Whole milliseconds that the models were at work on the block, without the time in queues. Absent if unknown. */
   readonly workMs?: number;
 }
 

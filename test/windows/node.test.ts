@@ -19,7 +19,7 @@ const card = (data, key?) => ({
 });
 
 /** The model rejects from the fourth payment on. `seen` gets the data of each record that is judged. */
-async function start(home, windows, more = {}) {
+async function start(home, windows, more = {}, isFilled = true) {
   const file = join(home, 'windows.json');
   writeFileSync(file, JSON.stringify({ kind: 'card', windows, ...more }));
   const agent = new Agent();
@@ -33,9 +33,8 @@ async function start(home, windows, more = {}) {
     const { windows } = await call('ShowWindows', { kind: 'card', data: { customer: 'Ada-4711' }, time });
     return Object.fromEntries(windows.map(({ name, value, unknown }) => [name, unknown ?? value]));
   };
-  await expect
-    .poll(async () => Object.values(await show().catch(() => ({ n: 'NOT_FILLED' }))), SOON)
-    .not.toContain('NOT_FILLED');
+  const values = async () => Object.values(await show().catch(() => ({ n: 'NOT_FILLED' })));
+  if (isFilled) await expect.poll(values, SOON).not.toContain('NOT_FILLED');
   return { agent, node, seen, call, show };
 }
 
@@ -75,6 +74,18 @@ test('a record counts once, also with a new id, after a restart, and after its d
   await second.node.stop();
   rmSync(join(home, 'data/windows'), { recursive: true });
   expect(await (await start(home, { n: COUNT })).show()).toEqual({ n: 4 });
+});
+
+test('a record that comes right after a start waits until the windows have caught up', async () => {
+  const home = temporaryDirectory();
+  const first = await start(home, { n: COUNT });
+  for (let i = 0; i < 2; i++)
+    await first.call('ProposeMany', { records: Array.from({ length: 1000 }, () => card({})), wait: '30s' });
+  await first.node.stop();
+  rmSync(join(home, 'data/windows'), { recursive: true });
+  const { node, seen } = await start(home, { n: COUNT }, {}, false);
+  await node.propose(card({}));
+  expect(seen).toMatchObject([{ n: 2001 }]);
 });
 
 test('a new window is filled from the archive, and is unknown until then while the others go on', async () => {

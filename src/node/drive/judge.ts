@@ -91,7 +91,7 @@ export interface JudgeParts {
   readonly pooledKinds: PooledKinds;
   readonly clock: Clock;
   readonly metrics?: Pick<NodeMetrics, 'startTimer'>;
-  readonly windows?: Pick<Windows, 'see'>;
+  readonly windows?: Pick<Windows, 'see' | 'untilKnown'>;
   /** Keeps the facts of the opinions on records. */
   readonly policies?: Pick<Policies, 'noteVotes'> | undefined;
   /** Called when no opinion can be formed because of an error. The agent reports the failures of single models itself. */
@@ -256,6 +256,8 @@ export class Judge {
     const items = proposals.map((proposal, place) =>
       ruled[place] === undefined ? application.describe(proposal) : null,
     );
+    const catchingUp = this.#parts.windows?.untilKnown(items, windowMs());
+    if (catchingUp !== undefined) await catchingUp;
     const seen = items.map((item, place) =>
       item instanceof CheckedRecord ? this.#parts.windows?.see(proposals[place]!, item, author === OWN) : undefined,
     );

@@ -66,6 +66,8 @@ export class Windows {
   readonly #cancel: Partial<Record<'read' | 'sweep' | 'listen', () => void>> = {};
   /** For the windows of each kind, the newest records in a row without a usable time. */
   readonly #untimed = new WeakMap<WindowSet, number>();
+  /** Undefined once the windows have caught up after the start, or nobody waits for that any longer. */
+  #firstRead: (PromiseWithResolvers<void> & { cancel?: () => void }) | undefined = Promise.withResolvers();
   #isReadDue = false;
   #isClosed = false;
 
@@ -94,6 +96,7 @@ export class Windows {
     };
     this.#sets = new Map(sets.map((set) => [set.kind, same(set)]));
     if (sets.length > 0) this.#opening ??= this.#open().catch((error: unknown) => this.#fail(error));
+    else this.#endFirstRead();
     this.#arrange();
     return this.#opening ?? Promise.resolve();
   }
@@ -126,6 +129,23 @@ export class Windows {
     const used = [...this.#kinds.values()].flatMap(({ progress }) => progress);
     state.book.keepOnly(used, state.clock.systemMs());
     this.#read();
+  }
+
+  /**
+   * After a start, the windows need a moment to catch up with the archive. If all members restart, votes in that time would leave good records
+   * undecided. Returns a promise if one of these records should wait. All waiting ends `mostMs` after the first.
+   */
+  untilKnown(items: readonly (ProposalData | null)[], mostMs: number): Promise<void> | undefined {
+    const first = this.#firstRead;
+    if (first === undefined || !items.some((item) => item !== null && this.#sets.has(item.kind))) return undefined;
+    first.cancel ??= this.#parts.clock.after(mostMs, () => this.#endFirstRead());
+    return first.promise;
+  }
+
+  #endFirstRead(): void {
+    this.#firstRead?.cancel?.();
+    this.#firstRead?.resolve();
+    this.#firstRead = undefined;
   }
 
   /** The values of a record that is to be judged; undefined if its kind has no windows. Never throws. */
@@ -200,6 +220,7 @@ export class Windows {
 
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#endFirstRead();
     await this.#opening;
     for (const cancel of Object.values(this.#cancel)) cancel();
     await this.#flushing?.catch(() => undefined);
@@ -270,6 +291,8 @@ export class Windows {
         );
       hasMore = follower.read(this.#kinds.values()) && !(book.pages.isFlushDue && this.#flushing);
       if (!book.pages.isFlushDue) this.#failure = undefined;
+      const isCurrent = ({ progress }: KindWindows): boolean => progress.every((each) => follower.isCurrent(each));
+      if (this.#firstRead !== undefined && this.#kinds.values().every(isCurrent)) this.#endFirstRead();
     } catch (error) {
       this.#fail(error);
     }
@@ -313,5 +336,6 @@ export class Windows {
     const message = `All windows are unknown, so models and rules that read them cannot approve. ${errorText(error)}`;
     if (this.#logged !== message) this.#parts.log({ level: 'error', code: 'WINDOWS_UNKNOWN', message });
     [this.#failure, this.#logged] = [message, message];
+    this.#endFirstRead();
   }
 }
