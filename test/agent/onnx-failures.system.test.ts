@@ -3,6 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Failure } from '../../src/agent/budget.ts';
 import { OnnxModel } from '../../src/agent/onnx-model.ts';
 import { ModelChild } from '../../src/agent/processes/child.ts';
+import { Pace } from '../../src/agent/processes/pace.ts';
 import { ModelPool } from '../../src/agent/processes/pool.ts';
 import { budgetOf } from './budget.ts';
 import { slowForBigAmounts, torchMlp, transaction, write } from './fixtures.ts';
@@ -71,11 +72,43 @@ test.skipIf(process.platform !== 'linux')('a row whose process gets no processor
   expect([await waiting, failures]).toEqual([[0.5], []]);
 });
 
-/** Owner 9 is the liar. All have had quick rows, and the first list keeps the child busy while the others gather. */
+test('a model whose sizes follow its values has a spare child before a row hangs, and one author never takes both', async () => {
+  const { pool, score, failures } = await setUp(30_000);
+  for (const owner of [1, 9]) await score([QUICK], { owner });
+  await expect.poll(() => pool.stats().children, { timeout: 30_000 }).toBe(2);
+  for (const _ of [0, 1]) void score([SLOW], { owner: 9 });
+  expect(await Promise.all([1, 2, 3].map((owner) => score([QUICK], { owner })))).toEqual([[0.5], [0.5], [0.5]]);
+  expect([failures, pool.stats().restarts]).toEqual([[], 0]);
+});
+
+test('a model with fixed sizes needs no spare child', async () => {
+  const pool = await ModelPool.start();
+  onTestFinished(() => pool.close());
+  const file = write(torchMlp('Sigmoid'), { kind: 'transaction', input: ['amount', 'log1p(amount)'] });
+  const model = await OnnxModel.open(file, { pool });
+  const start = vi.spyOn(ModelChild, 'start');
+  onTestFinished(() => start.mockRestore());
+  for (const owner of [1, 2]) await model.scoreInBudget([QUICK], budgetOf({ owner }));
+  expect(start).not.toHaveBeenCalled();
+});
+
+/**
+ * Owner 9 is the liar. All have had quick rows, and the first list keeps the child busy while the others gather. The pool is not told that
+ * the model can hang, as with a fault that no graph shows.
+ */
 async function setUpShared(limitMs) {
+  const { load } = ModelPool.prototype;
+  vi.spyOn(ModelPool.prototype, 'load').mockImplementationOnce(function (model, bytes, plan) {
+    return load.call(this, model, bytes, { ...plan, canHang: false });
+  });
+  // One garbage collection in a child can make an author's rows look slow.
+  const isQuick = vi.spyOn(Pace.prototype, 'isQuick').mockReturnValue(true);
+  onTestFinished(() => {
+    for (const spy of [ModelPool.prototype.load, isQuick]) spy.mockRestore();
+  });
   const { score, failures } = await setUp(limitMs);
   const owners = [1, 9, 2, 3];
-  for (let turn = 0; turn < 10; turn++) for (const owner of owners) await score(Array(16).fill(QUICK), { owner });
+  for (const owner of owners) await score(Array(16).fill(QUICK), { owner });
   const scoreAll = (ofLiar, changes = {}) => {
     void score([QUICK], { owner: 1 });
     return Promise.all(owners.map((owner) => score(owner === 9 ? ofLiar : [QUICK, QUICK], { owner, ...changes })));
@@ -98,7 +131,7 @@ function spyOnRuns(onRun = (_child, _rows) => undefined) {
 
 const HONEST = [0.5, 0.5];
 
-test('authors with quick rows share a run, and each is told its processor time', async () => {
+test('authors with quick rows share a run, and each is told its time at work', async () => {
   const { scoreAll } = await setUpShared(500);
   const [runs, workMs] = [spyOnRuns(), []];
   expect(await scoreAll([QUICK], { onWork: (ms) => workMs.push(ms) })).toEqual([HONEST, [0.5], HONEST, HONEST]);

@@ -44,3 +44,11 @@ test('an owner with much or slow work delays the others by no more than they tak
   expect(pace.expectedMs(waiting, FAST)).toBeCloseTo(60, 6);
   expect(pace.expectedMs(new Map([[7, 4000]]), 7)).toBe(0);
 });
+
+test("an owner's rows are quick only while its own last run was, and the last run of all", () => {
+  const pace = new Pace();
+  pace.took(FAST, 100, { wallMs: 500, cpuMs: 5 });
+  expect([pace.isQuick(FAST), pace.isQuick(SLOW)]).toEqual([true, false]);
+  pace.took(SLOW, 100, { wallMs: 100, cpuMs: 100 });
+  expect([pace.isQuick(FAST), pace.isQuick(SLOW)]).toEqual([false, false]);
+});

@@ -7,6 +7,7 @@ import type { Classes } from './classes.ts';
 import { columnsWithoutDirection } from './lossy-exports.ts';
 import { type ScoreKind, scoreKindOf } from './margins.ts';
 import { type TensorFacts, widthOf } from './tensor-facts.ts';
+import { sizesFollowValues } from './value-sizes.ts';
 import { type TextStep, textStepsOf } from './vectorizers.ts';
 import { attributeOf, operatorOf, Wiring } from './wiring.ts';
 
@@ -43,6 +44,8 @@ export interface GraphFacts {
   readonly textSteps: Readonly<Record<string, readonly TextStep[]>>;
   /** True if the result of a row depends on the other rows of its batch. */
   readonly mixesRows: boolean;
+  /** True if the values of a row can make its run take any time. */
+  readonly canHang: boolean;
 }
 
 function factsOf(value: ValueInfoProto): TensorFacts {
@@ -106,5 +109,9 @@ export function graphFacts(graph: GraphProto, classes: Classes, float16: readonl
     unusedInputs: unusedOf(wiring, inputs),
     textSteps: Object.fromEntries(inputs.map(({ name }) => [name, textStepsOf(wiring, name)])),
     mixesRows: graph.node.some(mixesRows),
+    canHang: sizesFollowValues(
+      wiring,
+      inputs.map(({ name }) => name),
+    ),
   };
 }

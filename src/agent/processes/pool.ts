@@ -123,8 +123,12 @@ export class ModelPool {
   #apartUntilMs = 0;
   /** The owners whose run was late or ended its child. They are suspects while the pool keeps its spare child. */
   readonly #suspects = new Set<number>();
-  /** Jobs of suspects that have left the queue, and wait until they would not take the last child of the others. */
+  /** Jobs that have left the queue, and wait until they would not take the last child of the others. */
   #held: Job[] = [];
+  /** For each model that {@link #canHang}, its first owner. */
+  readonly #firstOwners = new Map<string, number>();
+  /** Those of these models that have had a second owner. For them, the pool always has a spare child, and no owner takes two children. */
+  readonly #guarded = new Set<string>();
   /** The owner of each child's present run. */
   readonly #owners = new Map<ModelChild, number>();
 
@@ -178,6 +182,9 @@ export class ModelPool {
   async unload(model: string): Promise<void> {
     this.#models.delete(model);
     this.#paces.delete(model);
+    this.#firstOwners.delete(model);
+    // The timer ends the spare child.
+    if (this.#guarded.delete(model)) this.#startSpare();
     await Promise.all([...this.#children].map((child) => child.ask({ op: 'unload', model })));
   }
 
@@ -226,6 +233,7 @@ export class ModelPool {
     const { owner, limitMs, untilMs, signal, onFailure } = budget;
     const p = new Float64Array(rows.length).fill(Number.NaN);
     const pace = this.#paceOf(model);
+    this.#guard(model, owner);
     // After a late run, the child itself takes the rows one by one: on a busy node, a message for each would take longer than the window.
     let isStepwise = false;
     for (let from = 0, suspectsEnd = 0; from < rows.length; ) {
@@ -256,6 +264,20 @@ export class ModelPool {
       }
     }
     return p;
+  }
+
+  #canHang(model: string): boolean {
+    const plan = this.#models.get(model)?.plan;
+    return plan != null && 'canHang' in plan && plan.canHang;
+  }
+
+  /** On a busy machine, a child takes longer to start than a vote may wait. So one is ready before any owner's row hangs. */
+  #guard(model: string, owner: number): void {
+    if (this.#guarded.has(model) || !this.#canHang(model)) return;
+    if (!this.#firstOwners.has(model)) this.#firstOwners.set(model, owner);
+    if (this.#firstOwners.get(model) === owner) return;
+    this.#guarded.add(model);
+    this.#fillUpTo(this.#wantedChildren);
   }
 
   #paceOf(model: string): Pace {
@@ -340,6 +362,7 @@ export class ModelPool {
     this.#startMs = performance.now() - startedMs;
     this.#startCpuMs = child.cpuMs;
     this.#children.add(child);
+    if (this.#wantedChildren > this.#size) this.#fillUpTo(this.#wantedChildren);
     this.#pump();
   }
 
@@ -348,12 +371,18 @@ export class ModelPool {
     // A child that ended while loading was never added. The caller that started it gets the error.
     if (!this.#children.delete(child) || this.#closed) return;
     this.#restarts += 1;
-    this.#fillUpTo(this.#spareTimer === undefined ? this.#size : this.#size + 1);
+    this.#fillUpTo(this.#wantedChildren);
+  }
+
+  get #wantedChildren(): number {
+    return this.#spareTimer === undefined && this.#guarded.size === 0 ? this.#size : this.#size + 1;
   }
 
   /** Starts a child if there are fewer than `count`. If that fails and the pool is short of children, tries again after `backoffMs`. */
   #fillUpTo(count: number, backoffMs = CHILD_BACKOFF_MS_MIN): void {
     if (this.#closed || this.#children.size + this.#starting >= count) return;
+    // Votes wait for the child that is starting. On a busy machine, a spare one beside it would double that time.
+    if (this.#starting > 0 && this.#children.size + this.#starting >= this.#size) return;
     this.#startChild().catch((error: unknown) => {
       if (!isPqError(error)) throw error;
       if (this.#closed) return;
@@ -375,7 +404,7 @@ export class ModelPool {
       this.#spareTimer = undefined;
       this.#suspects.clear();
       this.#pump();
-      if (this.#children.size <= this.#size) return;
+      if (this.#children.size <= this.#wantedChildren) return;
       this.#children.delete(idle);
       void idle.kill();
     }, SPARE_CHILD_MS).unref();
@@ -395,11 +424,17 @@ export class ModelPool {
   #nextWanted(): Job | undefined {
     const hasRoom = this.#suspects.size === 0 || this.#hasRoomForSuspect();
     if (this.#held.length > 0) this.#held = this.#held.filter(({ timer }) => timer !== undefined);
-    const next = (): Job | undefined => (hasRoom ? this.#held.shift() : undefined) ?? this.#queue.shift();
+    const mayRun = ({ owner }: Job): boolean =>
+      (hasRoom || !this.#suspects.has(owner)) &&
+      (this.#guarded.size === 0 || ![...this.#owners.values()].includes(owner));
+    const next = (): Job | undefined => {
+      const at = this.#held.findIndex(mayRun);
+      return at < 0 ? this.#queue.shift() : this.#held.splice(at, 1)[0];
+    };
     for (let job = next(); job !== undefined; job = next()) {
       if (job.watch?.isExclusive === false && job.watch.budget.isWanted?.() === false)
         this.#settle(job, () => job.resolve(null));
-      else if (hasRoom || !this.#suspects.has(job.owner)) return job;
+      else if (mayRun(job)) return job;
       else this.#held.push(job);
     }
     return undefined;
@@ -428,7 +463,7 @@ export class ModelPool {
     const jobs: Job[] = [];
     let room = Math.min(SHARED_RUN_ROWS, pace.runOf(owner), inTime ?? SHARED_RUN_ROWS) - question.rows.length;
     const isApart = this.#suspects.size > 0 || performance.now() < this.#apartUntilMs;
-    const mayShare = watch !== undefined && !isApart && pace.isQuick(owner);
+    const mayShare = watch !== undefined && !isApart && pace.isQuick(owner) && !this.#canHang(question.model);
     const fits = (next: Job): boolean =>
       (next.owner === owner || (mayShare && pace.isQuick(next.owner))) &&
       next.watch?.isExclusive === watch?.isExclusive &&

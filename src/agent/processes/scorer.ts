@@ -22,7 +22,7 @@ import type { TextStep } from '../onnx/vectorizers.ts';
 import type { Feeds, TensorData, TensorMessage } from './protocol.ts';
 
 /** Everything that scoring needs besides the graph. It is plain data, because it is sent to the child process. */
-export interface ScorePlan extends Pick<GraphFacts, 'categories' | 'textSteps' | 'mixesRows'> {
+export interface ScorePlan extends Pick<GraphFacts, 'categories' | 'textSteps' | 'mixesRows' | 'canHang'> {
   readonly input: string | readonly string[];
   readonly parameters: unknown;
   /** The inputs that get features. */
