@@ -2,9 +2,11 @@
  * Reads and writes the usual JSON messages of `ProposeMany` directly. The library makes an object for each value of each record, which takes
  * longer than parsing. Unusual and wrong messages are left to the library, so its results and errors stay.
  */
+
 import { fromJson, type JsonObject, type MessageInitShape, toJson } from '@bufbuild/protobuf';
 import { type Timestamp, TimestampSchema } from '@bufbuild/protobuf/wkt';
 import { MAX_RECORD_DEPTH } from '../app/record-format.ts';
+import { parseJson } from '../json.ts';
 import {
   type ProposeManyRequest,
   ProposeManyRequestSchema,
@@ -22,7 +24,7 @@ export function readBatch(bytes: Uint8Array, text: string): ProposeManyRequest |
   const written = membersInText(bytes);
   if (written === TOO_DEEP) return undefined;
   try {
-    const json = JSON.parse(text) as JsonObject;
+    const json = parseJson(text) as JsonObject;
     const { records, ...rest } = json;
     // JSON.parse keeps only the last of two members with one name. Another program may have read the first.
     if (!Array.isArray(records) || membersIn(json) !== written) return undefined;

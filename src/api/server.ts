@@ -2,13 +2,16 @@
  * The API for programs: this folder serves a node's service over HTTP and gRPC. It imports the formats of `src/app`, `src/client` and
  * `src/protocol`, and only types of the node. This file routes requests and decodes their messages.
  */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import {
   create,
   type DescMessage,
   type DescMethod,
   fromBinary,
+  fromJson,
   fromJsonString,
+  type JsonValue,
   type Message,
   type MessageInitShape,
   toBinary,
@@ -19,6 +22,7 @@ import { type ConnectError, createContextKey, createContextValues, type HandlerC
 import { connectNodeAdapter } from '@connectrpc/connect-node';
 import type { Expiry } from '../crypto/tls-files.ts';
 import { PqError } from '../errors.ts';
+import { hasEscapedName, parseJson } from '../json.ts';
 import type { Log } from '../node/log.ts';
 import type { NodeService } from '../node/service/service.ts';
 import { Access, type Caller } from './access/access.ts';
@@ -261,7 +265,9 @@ const JSON_FORMS = {
 
 function readJson(input: DescMessage, text: string): Message {
   try {
-    return fromJsonString(input, text);
+    // The library finds the errors, among them a name that is there twice.
+    const message = fromJsonString(input, text);
+    return hasEscapedName(text) ? fromJson(input, parseJson(text) as JsonValue) : message;
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     const form = Object.entries(JSON_FORMS).find(([type]) => message.includes(type))?.[1];

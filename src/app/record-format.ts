@@ -1,6 +1,8 @@
 /** Records: JSON objects that the network judges, and their canonical encoding. */
+
 import { bytesIn, concatBytes, equalBytes, utf8 } from '../bytes.ts';
 import { PqError } from '../errors.ts';
+import { parseJson } from '../json.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { statedKind } from '../protocol/blocks/stated-kind.ts';
 import { isRecordKind, MAX_BODY_BYTES, RECORD_KIND_NAME } from '../protocol/constants.ts';
@@ -215,7 +217,7 @@ export function isRulingKey(kind: string, key: string | undefined): boolean {
 export function readRecord(kernels: Kernels, proposal: Proposal): JsonRecord | null {
   if (!hasRecordHead(proposal)) return null;
   if (quickKindOf(kernels, proposal) === undefined) return parsedAndCompared(kernels, proposal);
-  return JSON.parse(DECODER.decode(bytesIn(proposal.body, SALT_BYTES, proposal.body.length))) as JsonRecord;
+  return parseJson(DECODER.decode(bytesIn(proposal.body, SALT_BYTES, proposal.body.length))) as JsonRecord;
 }
 
 /** The kind of the record that {@link readRecord} would return; undefined if it would return null. Most records are not parsed for this. */
@@ -254,7 +256,7 @@ function quickKindOf(kernels: Kernels, { sender, body }: Proposal): string | und
 function parsedAndCompared(kernels: Kernels, { sender, body }: Proposal): JsonRecord | null {
   try {
     const text = DECODER.decode(body.subarray(SALT_BYTES));
-    const record = JSON.parse(text) as JsonRecord;
+    const record = parseJson(text) as JsonRecord;
     if (recordText(record) !== text) return null;
     const expected = record.key === undefined ? NOTHING : recordKey(kernels, record.kind, record.key);
     return equalBytes(sender, expected) ? record : null;

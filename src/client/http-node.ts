@@ -1,4 +1,5 @@
 import { PqError } from '../errors.ts';
+import { parseJson } from '../json.ts';
 
 /** Milliseconds that a node may take beyond the time that the request lets it wait. After that, the request fails. */
 const GRACE_MS = 5_000;
@@ -121,7 +122,7 @@ function remedyFor(url: string, code: string): string {
 
 function parse(text: string): { readonly message?: unknown } | undefined {
   try {
-    return JSON.parse(text) as { readonly message?: unknown };
+    return parseJson(text) as { readonly message?: unknown };
   } catch {
     return undefined;
   }

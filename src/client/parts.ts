@@ -1,5 +1,7 @@
 /** Cuts answers that are longer than one message into parts, and joins the parts again, within a bound. */
+
 import { PqError } from '../errors.ts';
+import { parseJson } from '../json.ts';
 import { MAX_BLOCK_BYTES } from '../protocol/constants.ts';
 import { decodeText, type MessageReader, MessageWriter } from './codec.ts';
 
@@ -64,7 +66,7 @@ export class PartAssembler {
 export function decodeJson(bytes: Uint8Array): Readonly<Record<string, unknown>> {
   let value: unknown;
   try {
-    value = JSON.parse(decodeText(bytes));
+    value = parseJson(decodeText(bytes));
   } catch (cause) {
     throw new PqError('CLIENT_JSON', 'An answer is not JSON.', {}, cause);
   }

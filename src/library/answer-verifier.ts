@@ -1,4 +1,5 @@
 /** Holds a node's answer against its proof. `pq verify`, both clients and the page use this one check. It runs in a browser too. */
+
 import type { Act, Outcome } from '../api/outcome.ts';
 import type { ReviewAnswer } from '../api/review.ts';
 import { RECEIPT, receiptName } from '../app/application.ts';
@@ -6,6 +7,7 @@ import { type JsonRecord, recordKey, recordProposal, recordText } from '../app/r
 import { readRuling, rulingRecord } from '../app/ruling-format.ts';
 import { toHex, utf8 } from '../bytes.ts';
 import { isPqError, PqError } from '../errors.ts';
+import { parseJson } from '../json.ts';
 import type { Kernels } from '../kernels/kernels.ts';
 import { encodeProposal, identifyOldProposals, identifyProposal } from '../protocol/blocks/proposal.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
@@ -245,7 +247,7 @@ export class AnswerVerifier extends Verifier {
     }
     const record = expected ?? shown;
     // The text that was hashed, and nothing besides it.
-    return record && (JSON.parse(recordText(record)) as JsonRecord);
+    return record && (parseJson(recordText(record)) as JsonRecord);
   }
 
   /** The proved values of the fields by which a decision is found, in the answer's form where that is the same value. */

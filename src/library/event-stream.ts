@@ -1,4 +1,5 @@
 import { PqError } from '../errors.ts';
+import { parseJson } from '../json.ts';
 
 /** Characters of one event; a node sends less. */
 const MAX_EVENT_LENGTH = 4 * 1024 * 1024;
@@ -24,7 +25,7 @@ export async function* eventsIn(chunks: AsyncIterable<string>): AsyncGenerator<S
       const field = (name: string): string | undefined =>
         lines.find((line) => line.startsWith(name))?.slice(name.length);
       const data = field('data: ');
-      if (data !== undefined) yield { type: field('event: ') ?? '', data: JSON.parse(data) };
+      if (data !== undefined) yield { type: field('event: ') ?? '', data: parseJson(data) };
     }
   }
   throw new PqError('API_UNREACHABLE', 'The node has ended the events: is it still running?');

@@ -2,7 +2,9 @@
  * Windows: figures over earlier records, which become fields of a record. This folder holds their definition and the counting, for tables
  * and for nodes alike. It has no clock, and gets its disk as an argument. docs/windows.md defines each value.
  */
+
 import { isPqError, PqError } from '../../errors.ts';
+import { parseJson } from '../../json.ts';
 import { decodeText } from '../../text.ts';
 import type { Field } from '../features/fields.ts';
 import { isRecord } from '../onnx/card.ts';
@@ -48,7 +50,7 @@ export async function readWindowSets(files: readonly string[]): Promise<WindowSe
   for (const file of files) {
     const text = decodeText(await readBounded(file, MAX_FILE_BYTES), file);
     try {
-      const set = parseWindowSet(JSON.parse(text));
+      const set = parseWindowSet(parseJson(text));
       if (sets.some(({ kind }) => kind === set.kind))
         refuse(`Another file has the kind ${set.kind} too: join the two.`);
       const repeated = set.windows.find(({ name }) => text.split(new RegExp(`"${name}"\\s*:\\s*\\{`)).length > 2);

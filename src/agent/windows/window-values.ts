@@ -1,4 +1,5 @@
 /** The values of a record's windows, and the record as models and modules see it. */
+import { parseJson } from '../../json.ts';
 import { Unusable } from '../features/values.ts';
 import { LazyData, type ProposalData } from '../proposals.ts';
 import type { WindowSet } from './window-set.ts';
@@ -48,7 +49,7 @@ export function withWindows(
 ): ProposalData {
   if (set === undefined) return item;
   return new LazyData(item.kind, dataWithWindows(item.data, set, values), () => {
-    const record = JSON.parse(item.text) as Pick<ProposalData, 'data'>;
+    const record = parseJson(item.text) as Pick<ProposalData, 'data'>;
     const entries = Object.entries(dataWithWindows(record.data, set, values)).sort(([a], [b]) => (a < b ? -1 : 1));
     return JSON.stringify({ ...record, data: Object.fromEntries(entries) });
   });

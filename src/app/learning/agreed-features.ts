@@ -2,7 +2,9 @@
  * Computes the numbers that a shared model reads of a proposal. Every validator must compute the same bits, so all arithmetic is
  * on integers. The results are multiples of a power of two, which single precision holds exactly.
  */
+
 import { PqError } from '../../errors.ts';
+import { parseJson } from '../../json.ts';
 import { namedValue } from '../../protocol/named-value.ts';
 import { hashEnd, hashStart, hashStep } from '../../protocol/text-hash.ts';
 import {
@@ -140,7 +142,7 @@ function isSource(spec: FeatureSpec, source: unknown): source is Source {
  */
 export function readSource(spec: FeatureSpec, json: string): Source | null {
   try {
-    const source: unknown = JSON.parse(json);
+    const source: unknown = parseJson(json);
     return isSource(spec, source) && JSON.stringify(source) === json ? source : null;
   } catch {
     return null;

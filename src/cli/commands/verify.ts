@@ -1,9 +1,11 @@
 /** `pq verify FILE --genesis FILE`: checks a certificate or a proof with nothing but the two files. No node, no network. */
+
 import type { Command } from 'commander';
 import { escapeControls } from '../../api/escape.ts';
 import { receiptName } from '../../app/application.ts';
 import { recordText } from '../../app/record-format.ts';
 import { isPqError, PqError } from '../../errors.ts';
+import { parseJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { DECISION_FIELDS, fieldsOf } from '../../library/answer-fields.ts';
 import { AnswerVerifier, type VerifiedAnswer } from '../../library/answer-verifier.ts';
@@ -262,7 +264,7 @@ function contentOf(file: Uint8Array): Content {
 function jsonContent(text: string): Content {
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseJson(text);
   } catch (cause) {
     throw new PqError('CERTIFICATE_FILE', 'The file begins like JSON and is not.', {}, cause);
   }

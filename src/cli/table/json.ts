@@ -1,5 +1,7 @@
 /** Finds the objects of a JSON text: one on each line, several that span lines, or a list of them. */
+
 import type { JsonObject } from '../../app/record-format.ts';
+import { parseJson } from '../../json.ts';
 import type { Text } from './encoding.ts';
 import { MAX_ROW_BYTES, refuseLongRow } from './limits.ts';
 import { errorOf, problemAt, type RowProblem } from './problem.ts';
@@ -103,7 +105,7 @@ function itemOf(text: string, line: number): JsonItem {
 /** As `JSON.parse`. It also takes Python's `NaN` and `Infinity`, and keeps the digits of whole numbers that it would round. */
 function parse(text: string): unknown {
   const strict = /NaN|Infinity/.test(text) ? text.replace(PYTHON_WORD, jsonWord) : text;
-  return /\d{16}/.test(strict) ? JSON.parse(strict, keepDigits) : JSON.parse(strict);
+  return parseJson(strict, /\d{16}/.test(strict) ? keepDigits : undefined);
 }
 
 function jsonWord(word: string): string {
@@ -111,7 +113,6 @@ function jsonWord(word: string): string {
   return word === 'NaN' ? 'null' : `"${word}"`;
 }
 
-function keepDigits(_name: string, value: unknown, context?: { readonly source?: string }): unknown {
-  const digits = context?.source ?? '';
+function keepDigits(value: unknown, digits = ''): unknown {
   return typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d+$/.test(digits) ? digits : value;
 }

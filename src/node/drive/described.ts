@@ -1,4 +1,5 @@
 /** Proposals as models and modules see them. */
+
 import type { Explained } from '../../agent/explanation.ts';
 import { LazyData, PROTOCOL_DATA, type ProposalData } from '../../agent/proposals.ts';
 import type { DescribedTransfer, ProposalDescription } from '../../app/application.ts';
@@ -6,6 +7,7 @@ import { ROLLBACK_KIND } from '../../app/learning/learning-format.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
 import { toHex } from '../../bytes.ts';
+import { parseJson } from '../../json.ts';
 
 /** A record as models see it, also outside of a network. */
 export function recordData(record: JsonRecord): ProposalData {
@@ -30,7 +32,7 @@ export class CheckedRecord extends LazyData {
  * commits, so other members could not check it.
  */
 export function ownData({ text }: Pick<ProposalData, 'text'>): JsonRecord['data'] {
-  return (JSON.parse(text) as JsonRecord).data;
+  return (parseJson(text) as JsonRecord).data;
 }
 
 /** Data of the protocol itself, not of a client's record. The names in `data` must be in alphabetical order, so that the text is canonical. */

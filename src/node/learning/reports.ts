@@ -1,7 +1,9 @@
 /** The rows that shared models and forests learn from, made of the labels that people give at this node. They outlive a restart. */
+
 import type { Source } from '../../app/learning/agreed-features.ts';
 import { BoundedMap } from '../../bounded-map.ts';
 import { utf8 } from '../../bytes.ts';
+import { parseJson } from '../../json.ts';
 import type { Store } from '../../store/store.ts';
 import { MAX_ROWS } from './private-labels.ts';
 
@@ -73,6 +75,6 @@ export class Reports<Row extends { readonly id: string } = Report> {
 
   #read<Value>(name: string): Value | undefined {
     const bytes = this.#store.getMeta(name);
-    return bytes && (JSON.parse(new TextDecoder().decode(bytes)) as Value);
+    return bytes && (parseJson(new TextDecoder().decode(bytes)) as Value);
   }
 }

@@ -1,6 +1,8 @@
 /** Small JSON files that are written once. Each has its format and a checksum. */
+
 import { crc32 } from 'node:zlib';
 import { utf8 } from '../../bytes.ts';
+import { parseJson } from '../../json.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 
 const FORMAT = 1;
@@ -13,7 +15,7 @@ export function jsonFileOf(content: unknown): Uint8Array {
 /** Undefined if the file is damaged, or of a later format. */
 export function contentOf<Content>(file: Buffer): Content | undefined {
   try {
-    const { format, crc32: stored, content } = JSON.parse(file.toString()) as Readonly<Record<string, unknown>>;
+    const { format, crc32: stored, content } = parseJson(file.toString()) as Readonly<Record<string, unknown>>;
     return format === FORMAT && stored === crc32(JSON.stringify(content)) ? (content as Content) : undefined;
   } catch {
     return undefined;

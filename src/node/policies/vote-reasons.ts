@@ -1,4 +1,5 @@
 /** The reasons of one of this node's votes, from the policy that cast it. */
+
 import { type Explained, type Explanation, explain, judgeAndExplain } from '../../agent/explanation.ts';
 import { Jury } from '../../agent/jury.ts';
 import { isAsked, ModuleSet } from '../../agent/modules.ts';
@@ -8,6 +9,7 @@ import { LazyData } from '../../agent/proposals.ts';
 import { groundsOf } from '../../agent/reasons/grounds.ts';
 import { needsPerson } from '../../agent/rules/rulebook.ts';
 import { withWindows } from '../../agent/windows/window-values.ts';
+import { parseJson } from '../../json.ts';
 import type { SeenWindows } from '../windows/windows.ts';
 import type { Period } from './periods.ts';
 import type { Policies } from './policies.ts';
@@ -115,7 +117,7 @@ function asJudged(explained: Explained, windows: SeenWindows | undefined): Expla
   if (windows === undefined) return explained;
   const item = withWindows(explained.item, windows.set, windows.values);
   const withData: Explained['withData'] = (data) =>
-    new LazyData(item.kind, data, () => JSON.stringify({ ...JSON.parse(item.text), data }));
+    new LazyData(item.kind, data, () => JSON.stringify({ ...(parseJson(item.text) as object), data }));
   return { ...explained, item, withData };
 }
 
