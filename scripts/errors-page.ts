@@ -33,6 +33,7 @@ const OTHERS: readonly (readonly [code: string, text: string])[] = [
     'RATE_LIMITED',
     'This node takes only so many proposals a second, and looks up only so many expired ones: the message says how long to wait.',
   ],
+  ['NODE_BUSY', 'This node has too much work of this kind at the moment: call again in a second.'],
   ['SIGNED_BLOCK_MISSING', 'The store lacks a block that this validator has signed: the message says what to do.'],
   ['SIGNED_VOTE_MISSING', 'The store lacks a vote that this validator has signed: the message says what to do.'],
   ['SNAPSHOT_UNUSABLE', 'No snapshot of this store can be used: the message says why.'],
