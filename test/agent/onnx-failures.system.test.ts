@@ -1,5 +1,6 @@
 /** Rows that hang or crash a real child process. */
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { Agent } from '../../src/agent/agent.ts';
 import type { Failure } from '../../src/agent/budget.ts';
 import { OnnxModel } from '../../src/agent/onnx-model.ts';
 import { ModelChild } from '../../src/agent/processes/child.ts';
@@ -79,6 +80,20 @@ test('a model whose sizes follow its values has a spare child before a row hangs
   for (const _ of [0, 1]) void score([SLOW], { owner: 9 });
   expect(await Promise.all([1, 2, 3].map((owner) => score([QUICK], { owner })))).toEqual([[0.5], [0.5], [0.5]]);
   expect([failures, pool.stats().restarts]).toEqual([[], 0]);
+});
+
+test('such a model has its spare child at once when it replaces one that several authors have used', async () => {
+  const agent = new Agent();
+  onTestFinished(() => agent.close());
+  const old = await agent.loadModel(
+    write(torchMlp('Sigmoid'), { kind: 'transaction', input: ['amount', 'log1p(amount)'] }),
+  );
+  for (const author of [1, 9]) await agent.opine([QUICK], 500, author, 30_000);
+  const model = await agent.replaceModel(
+    old,
+    write(slowForBigAmounts(), { kind: 'transaction', input: ['log1p(amount)'] }),
+  );
+  expect(model.pool.stats().children).toBe(2);
 });
 
 test('a model with fixed sizes needs no spare child', async () => {

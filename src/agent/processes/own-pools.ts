@@ -11,6 +11,7 @@ export interface LazyPool {
 export class OwnPools {
   readonly #children: number;
   readonly #started = new Set<Promise<ModelPool>>();
+  readonly #firstOwners = new Set<number>();
   #main: Promise<ModelPool> | null = null;
 
   constructor(children: number) {
@@ -39,7 +40,7 @@ export class OwnPools {
   }
 
   #start(): Promise<ModelPool> {
-    const pool = ModelPool.start(this.#children);
+    const pool = ModelPool.start(this.#children, { firstOwners: this.#firstOwners });
     this.#started.add(pool);
     return pool;
   }

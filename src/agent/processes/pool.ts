@@ -41,6 +41,8 @@ export interface PoolOptions {
   readonly loadMs?: number;
   /** Bounds on the rows of one run. */
   readonly runs?: RunBounds;
+  /** Gets the first two owners of rows. Pools that replace each other share it. */
+  readonly firstOwners?: Set<number>;
 }
 
 /** The time limit of a job's run. */
@@ -125,14 +127,14 @@ export class ModelPool {
   readonly #suspects = new Set<number>();
   /** Jobs that have left the queue, and wait until they would not take the last child of the others. */
   #held: Job[] = [];
-  /** For each model that {@link #canHang}, its first owner. */
-  readonly #firstOwners = new Map<string, number>();
-  /** Those of these models that have had a second owner. For them, the pool always has a spare child, and no owner takes two children. */
+  readonly #firstOwners: Set<number>;
+  /** The models that {@link #canHang}, once there are two owners. The pool then always has a spare child, and no owner takes two children. */
   readonly #guarded = new Set<string>();
   /** The owner of each child's present run. */
   readonly #owners = new Map<ModelChild, number>();
 
-  private constructor(size: number, { loadMs = MODEL_LOAD_MS, runs }: PoolOptions) {
+  private constructor(size: number, { loadMs = MODEL_LOAD_MS, runs, firstOwners = new Set() }: PoolOptions) {
+    this.#firstOwners = firstOwners;
     this.#size = size;
     this.#loadMs = loadMs;
     this.#runs = runs;
@@ -163,9 +165,11 @@ export class ModelPool {
     this.#loading += 1;
     try {
       await Promise.all([...this.#children].map((child) => this.#loadInto(child, { op: 'load', model, bytes, plan })));
+      if (this.#guard(model) && this.#children.size + this.#starting === this.#size) await this.#startChild();
     } catch (error) {
       // If the model were kept, every new child would load it, and fail as well.
       this.#models.delete(model);
+      this.#guarded.delete(model);
       const reason = error instanceof Error ? error.message : String(error);
       throw new PqError('MODEL_LOAD', `ONNX Runtime cannot load the model: ${reason}`, { model }, error);
     } finally {
@@ -182,7 +186,6 @@ export class ModelPool {
   async unload(model: string): Promise<void> {
     this.#models.delete(model);
     this.#paces.delete(model);
-    this.#firstOwners.delete(model);
     // The timer ends the spare child.
     if (this.#guarded.delete(model)) this.#startSpare();
     await Promise.all([...this.#children].map((child) => child.ask({ op: 'unload', model })));
@@ -233,7 +236,8 @@ export class ModelPool {
     const { owner, limitMs, untilMs, signal, onFailure } = budget;
     const p = new Float64Array(rows.length).fill(Number.NaN);
     const pace = this.#paceOf(model);
-    this.#guard(model, owner);
+    if (this.#firstOwners.size < 2) this.#firstOwners.add(owner);
+    if (this.#guard(model)) this.#fillUpTo(this.#wantedChildren);
     // After a late run, the child itself takes the rows one by one: on a busy node, a message for each would take longer than the window.
     let isStepwise = false;
     for (let from = 0, suspectsEnd = 0; from < rows.length; ) {
@@ -271,13 +275,11 @@ export class ModelPool {
     return plan != null && 'canHang' in plan && plan.canHang;
   }
 
-  /** On a busy machine, a child takes longer to start than a vote may wait. So one is ready before any owner's row hangs. */
-  #guard(model: string, owner: number): void {
-    if (this.#guarded.has(model) || !this.#canHang(model)) return;
-    if (!this.#firstOwners.has(model)) this.#firstOwners.set(model, owner);
-    if (this.#firstOwners.get(model) === owner) return;
-    this.#guarded.add(model);
-    this.#fillUpTo(this.#wantedChildren);
+  /** On a busy machine, a child takes longer to start than a vote may wait. So one is ready before any owner's row hangs. True if new. */
+  #guard(model: string): boolean {
+    const isNew = this.#firstOwners.size > 1 && !this.#guarded.has(model) && this.#canHang(model);
+    if (isNew) this.#guarded.add(model);
+    return isNew;
   }
 
   #paceOf(model: string): Pace {
