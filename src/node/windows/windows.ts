@@ -27,6 +27,8 @@ const [SWEEP_PAGES, SWEEP_PAUSE_MS] = [1024, 50];
 const [MIN_SWEEP_MS, MAX_SWEEP_MS] = [60_000, 3_600_000];
 /** The operator is told when so many records in a row have no usable time. */
 const UNTIMED_RECORDS = 20;
+/** Voting windows for which votes wait after a restart. A missing vote lets a record time out, and its client repeats it. An abstention is final. */
+const RESUME_WINDOWS = 15;
 
 export interface WindowParts extends Omit<KindParts, 'book'> {
   /** Opens the database. It is called once, when there is a first window. */
@@ -68,6 +70,8 @@ export class Windows {
   readonly #untimed = new WeakMap<WindowSet, number>();
   /** Undefined once the windows have caught up after the start, or nobody waits for that any longer. */
   #firstRead: (PromiseWithResolvers<void> & { cancel?: () => void }) | undefined = Promise.withResolvers();
+  /** True if all windows were filled before this start. */
+  #isResumed: boolean | undefined;
   #isReadDue = false;
   #isClosed = false;
 
@@ -127,18 +131,22 @@ export class Windows {
       }),
     );
     const used = [...this.#kinds.values()].flatMap(({ progress }) => progress);
+    this.#isResumed ??= used.every(({ cursor }) => cursor !== undefined);
     state.book.keepOnly(used, state.clock.systemMs());
     this.#read();
   }
 
   /**
    * After a start, the windows need a moment to catch up with the archive. If all members restart, votes in that time would leave good records
-   * undecided. Returns a promise if one of these records should wait. All waiting ends `mostMs` after the first.
+   * undecided. Returns a promise if one of these records should wait. All waiting ends one voting window after the first, or
+   * {@link RESUME_WINDOWS} if no window is new.
    */
-  untilKnown(items: readonly (ProposalData | null)[], mostMs: number): Promise<void> | undefined {
+  untilKnown(items: readonly (ProposalData | null)[], windowMs: number): Promise<void> | undefined {
     const first = this.#firstRead;
     if (first === undefined || !items.some((item) => item !== null && this.#sets.has(item.kind))) return undefined;
-    first.cancel ??= this.#parts.clock.after(mostMs, () => this.#endFirstRead());
+    first.cancel ??= this.#parts.clock.after((this.#isResumed ? RESUME_WINDOWS : 1) * windowMs, () =>
+      this.#endFirstRead(),
+    );
     return first.promise;
   }
 
