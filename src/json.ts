@@ -2,6 +2,7 @@
 
 /** A text, and its colon if it is a name. */
 const TEXT = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g;
+const TEXT_OR_BRACE = new RegExp(`${TEXT.source}|[{}]`, 'g');
 
 /** Gets each number, text and list, with its source text where the engine gives it. */
 type Reviver = (value: unknown, source: string | undefined) => unknown;
@@ -35,4 +36,18 @@ export function parseJson(json: string, reviver?: Reviver): unknown {
       ? Object.fromEntries(Object.entries(value).map(([standIn, inner]) => [names.get(standIn), inner]))
       : revived(name, value, context),
   );
+}
+
+/** The first name that an object of this valid JSON text has twice. `JSON.parse` keeps only its last value. */
+export function repeatedName(json: string): string | undefined {
+  const open: Set<string>[] = [];
+  for (const [token, text, colon] of json.matchAll(TEXT_OR_BRACE)) {
+    if (token === '{') open.push(new Set());
+    else if (token === '}') open.pop();
+    if (colon === undefined) continue;
+    const name = text!.includes('\\') ? (JSON.parse(text!) as string) : text!.slice(1, -1);
+    if (open.at(-1)!.has(name)) return name;
+    open.at(-1)!.add(name);
+  }
+  return undefined;
 }

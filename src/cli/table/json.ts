@@ -1,7 +1,7 @@
 /** Finds the objects of a JSON text: one on each line, several that span lines, or a list of them. */
 
 import type { JsonObject } from '../../app/record-format.ts';
-import { parseJson } from '../../json.ts';
+import { parseJson, repeatedName } from '../../json.ts';
 import type { Text } from './encoding.ts';
 import { MAX_ROW_BYTES, refuseLongRow } from './limits.ts';
 import { errorOf, problemAt, type RowProblem } from './problem.ts';
@@ -94,6 +94,12 @@ function itemOf(text: string, line: number): JsonItem {
   const place = { line, column: 1 };
   try {
     const value = parse(text.trim());
+    const repeated = repeatedName(text);
+    if (repeated !== undefined)
+      return {
+        line,
+        problem: problemAt('RECORD_JSON', `The name ${JSON.stringify(repeated)} is there twice: remove one`, place),
+      };
     if (isObject(value)) return { line, value };
     return { line, problem: problemAt('RECORD_JSON', 'A line must hold one JSON object', place) };
   } catch (error) {

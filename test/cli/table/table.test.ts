@@ -217,6 +217,13 @@ describe('JSON', () => {
     expect([data[1], data[3]]).toEqual([{ a: 2 }, { a: 4 }]);
   });
 
+  test('loses a line that has a name twice in one object, however the name is spelled', async () => {
+    const lines = ['{"a":1,"a":2}', '{"a":{"a":"}"},"b":[{"a":1},{"a":2}]}', String.raw`{"a":1,"\u0061":2}`];
+    const { data, problems } = await read(lines.join('\n'));
+    expect(problems).toMatchObject([1, 3].map((line) => ({ code: 'RECORD_JSON', line })));
+    expect(data[1]).toEqual(JSON.parse(lines[1]));
+  });
+
   test('may be a list on one line that is longer than a row may be', async () => {
     const records = Array.from({ length: 3000 }, (_, i) => ({ i, memo: 'ü"{\\'.repeat(70) }));
     expect((await read(JSON.stringify(records))).data).toEqual(records);
