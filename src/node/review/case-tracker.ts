@@ -191,10 +191,11 @@ export class CaseTracker {
       return undefined;
     }
     const copies = this.#earlierCopiesOf(decision);
-    const last = copies.findIndex(
-      (copy) => (this.#rulings.on(copy)?.decision.cursor.commit ?? Infinity) <= cursor.commit,
-    );
-    const earlier = last < 0 ? undefined : idOf(this.#rulings.on(this.#firstRuledOf(copies[last]!))!.decision);
+    // The first ruling of a case may name any of its ids, and ends the case for all of them.
+    const rulingOn = (copy: ArchivedDecision): ArchivedDecision | undefined =>
+      this.#rulings.on(this.#firstRuledOf(copy))?.decision;
+    const last = copies.findIndex((copy) => (rulingOn(copy)?.cursor.commit ?? Infinity) <= cursor.commit);
+    const earlier = last < 0 ? undefined : idOf(rulingOn(copies[last]!)!);
     const first = copies.findLast(isUndecided) ?? (by === decision ? undefined : decision);
     const proposal = entry.keyHash && decision.proposal()?.proposal;
     const opened: Case = {
