@@ -73,12 +73,16 @@ test.skipIf(process.platform !== 'linux')('a row whose process gets no processor
   expect([await waiting, failures]).toEqual([[0.5], []]);
 });
 
-test('a model whose sizes follow its values has a spare child before a row hangs, and one author never takes both', async () => {
+test('a model whose sizes follow its values has a spare child before a row hangs, and each author gets one child and runs of its own', async () => {
   const { pool, score, failures } = await setUp(30_000);
   for (const owner of [1, 9]) await score([QUICK], { owner });
   await expect.poll(() => pool.stats().children, { timeout: 30_000 }).toBe(2);
   for (const _ of [0, 1]) void score([SLOW], { owner: 9 });
+  const isQuick = vi.spyOn(Pace.prototype, 'isQuick').mockReturnValue(true);
+  onTestFinished(() => isQuick.mockRestore());
+  const runs = spyOnRuns();
   expect(await Promise.all([1, 2, 3].map((owner) => score([QUICK], { owner })))).toEqual([[0.5], [0.5], [0.5]]);
+  expect(runs).toEqual([1, 1, 1]);
   expect([failures, pool.stats().restarts]).toEqual([[], 0]);
 });
 
@@ -116,14 +120,15 @@ async function setUpShared(limitMs) {
   vi.spyOn(ModelPool.prototype, 'load').mockImplementationOnce(function (model, bytes, plan) {
     return load.call(this, model, bytes, { ...plan, canHang: false });
   });
-  // One garbage collection in a child can make an author's rows look slow.
+  // One garbage collection in a child can make rows look slow, and then fewer of them share a run.
   const isQuick = vi.spyOn(Pace.prototype, 'isQuick').mockReturnValue(true);
+  const rowsWithin = vi.spyOn(Pace.prototype, 'rowsWithin').mockReturnValue(512);
   onTestFinished(() => {
-    for (const spy of [ModelPool.prototype.load, isQuick]) spy.mockRestore();
+    for (const spy of [ModelPool.prototype.load, isQuick, rowsWithin]) spy.mockRestore();
   });
   const { score, failures } = await setUp(limitMs);
   const owners = [1, 9, 2, 3];
-  for (const owner of owners) await score(Array(16).fill(QUICK), { owner });
+  for (let turn = 0; turn < 10; turn++) for (const owner of owners) await score(Array(16).fill(QUICK), { owner });
   const scoreAll = (ofLiar, changes = {}) => {
     void score([QUICK], { owner: 1 });
     return Promise.all(owners.map((owner) => score(owner === 9 ? ofLiar : [QUICK, QUICK], { owner, ...changes })));

@@ -1,12 +1,13 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { Terminal } from '../../src/cli/ui/terminal.ts';
 import { importTable } from '../../src/cli/windows/import.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { Agent, SimpleModel, startNode } from '../../src/index.ts';
+import { ArchiveFollower } from '../../src/node/windows/archive-follower.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const SOON = { timeout: 30_000 };
@@ -86,6 +87,21 @@ test('a record that comes right after a start waits until the windows have caugh
   const { node, seen } = await start(home, { n: COUNT }, {}, false);
   await node.propose(card({}));
   expect(seen).toMatchObject([{ n: 2001 }]);
+});
+
+test('after a restart, a validator does not abstain when its windows need longer than one voting window', async () => {
+  const home = temporaryDirectory();
+  const first = await start(home, { n: COUNT });
+  await first.node.propose(card({}));
+  await first.node.stop();
+  const isCurrent = vi.spyOn(ArchiveFollower.prototype, 'isCurrent').mockReturnValue(false);
+  onTestFinished(() => isCurrent.mockRestore());
+  const { node, seen } = await start(home, { n: COUNT }, {}, false);
+  const outcome = node.propose(card({}));
+  await new Promise((resolve) => setTimeout(resolve, 3000));
+  isCurrent.mockRestore();
+  expect((await outcome).reason).not.toBe('SPLIT');
+  expect(seen.map(({ n }) => n)).not.toContain('unknown');
 });
 
 test('a new window is filled from the archive, and is unknown until then while the others go on', async () => {
