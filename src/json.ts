@@ -4,7 +4,7 @@
 const TEXT = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g;
 const TEXT_OR_BRACE = new RegExp(`${TEXT.source}|[{}]`, 'g');
 
-/** Gets each number, text and list, with its source text where the engine gives it. */
+/** Replaces a number or a text, and must return objects unchanged. `source`: its spelling, where the engine gives it. */
 type Reviver = (value: unknown, source: string | undefined) => unknown;
 
 /** True if a name in this valid JSON text is written with an escape. */

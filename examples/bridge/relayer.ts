@@ -18,7 +18,8 @@ const DECISION_MS = 30_000;
 
 /**
  * The record to propose for a deposit; undefined while it has too few confirmations. Each different record counts against the limit. So its
- * head is the block that gave the last confirmation, which is the same for all relayers. Once that block is old, it is the newest one.
+ * head is the block that gave the last confirmation, which is the same for all relayers. If that block is too old, the head is the
+ * newest block.
  */
 export async function confirmedRecord(
   chain: Pick<PublicClient, 'getBlock' | 'getTransactionReceipt'>,

@@ -26,7 +26,7 @@ export interface Budget {
   /** Once this returns false, work that still waits for a model is dropped. Running work goes on, so that its failures are noticed. */
   readonly isWanted?: (() => boolean) | undefined;
   readonly onFailure: (failure: Failure) => void;
-  /** Gets the time of each part of the work without its waiting in queues, in milliseconds. It is infinite for a part whose time is not known. */
+  /** Gets the milliseconds that each part of the work took, without its time in queues. They are infinite if they are not known. */
   readonly onWork?: ((ms: number) => void) | undefined;
 }
 

@@ -9,7 +9,7 @@ import { HIGHEST_ABSTENTION, SCALED_THRESHOLD, scaledToVote, type Thresholds } f
 export interface Answers {
   readonly assessment: Assessment;
   readonly sums: readonly ModuleSum[];
-  /** The time in which they were at work, in milliseconds. Infinite if that of any is not known. */
+  /** Milliseconds that the models and modules worked. Infinite if the time of one of them is not known. */
   readonly workMs?: number;
   /** For each proposal of a kind that has forests. */
   readonly forests?: readonly (ForestOpinion | undefined)[] | undefined;

@@ -1,4 +1,4 @@
-/** Rows on their way to a child process. One typed array takes a fifth of the time to send that an array for each row takes. */
+/** Rows on their way to a child process. One typed array is much faster to send than an array for each row. */
 import type { Row } from '../features/fields.ts';
 
 export type PackedRows = readonly Row[] | { readonly width: number; readonly numbers: Float64Array };

@@ -275,7 +275,10 @@ export class ModelPool {
     return plan != null && 'canHang' in plan && plan.canHang;
   }
 
-  /** On a busy machine, a child takes longer to start than a vote may wait. So one is ready before any owner's row hangs. True if new. */
+  /**
+   * Returns true if this model needs a spare child from now on. On a busy machine, a child takes longer to start than a vote may wait, so it
+   * must be ready before a row hangs.
+   */
   #guard(model: string): boolean {
     const isNew = this.#firstOwners.size > 1 && !this.#guarded.has(model) && this.#canHang(model);
     if (isNew) this.#guarded.add(model);

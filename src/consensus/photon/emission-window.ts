@@ -27,7 +27,7 @@ export interface VoteTime {
   readonly delayMs: number;
   /** Milliseconds that this node's models took for the block, as far as they have come. */
   readonly ownMs: number;
-  /** The part of that time in which they were at work on it, if that is known. The rest was spent in queues. */
+  /** The part of `ownMs` in which the models worked on the block, if that is known. The block spent the rest in queues. */
   readonly workMs?: number | undefined;
   /** The proposals of this lane that they judged in that time, of all authors, this block included. */
   readonly judged: number;

@@ -27,7 +27,7 @@ const [SWEEP_PAGES, SWEEP_PAUSE_MS] = [1024, 50];
 const [MIN_SWEEP_MS, MAX_SWEEP_MS] = [60_000, 3_600_000];
 /** The operator is told when so many records in a row have no usable time. */
 const UNTIMED_RECORDS = 20;
-/** Voting windows for which votes wait after a restart. A missing vote lets a record time out, and its client repeats it. An abstention is final. */
+/** After a restart, votes wait for at most this many voting windows. Clients repeat a record that times out, but not one that ends as SPLIT. */
 const RESUME_WINDOWS = 15;
 
 export interface WindowParts extends Omit<KindParts, 'book'> {
@@ -138,8 +138,8 @@ export class Windows {
 
   /**
    * After a start, the windows need a moment to catch up with the archive. If all members restart, votes in that time would leave good records
-   * undecided. Returns a promise if one of these records should wait. All waiting ends one voting window after the first, or
-   * {@link RESUME_WINDOWS} if no window is new.
+   * undecided. Returns a promise if one of these records should wait. The wait happens once after each start. It lasts at most
+   * {@link RESUME_WINDOWS} times `windowMs`, or `windowMs` if a window is new.
    */
   untilKnown(items: readonly (ProposalData | null)[], windowMs: number): Promise<void> | undefined {
     const first = this.#firstRead;
