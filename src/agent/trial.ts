@@ -2,10 +2,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { PqError } from '../errors.ts';
 import { cannotJudgeText, WHOLE_RECORD } from './features/fields.ts';
-import { isAbsent } from './features/values.ts';
 import type { Model } from './model.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
 import { leafAt, leavesOf } from './reasons/leaves.ts';
+import { isAbsent } from './records/values.ts';
 
 /** Number of recent records of each kind. */
 export const TRIAL_RECORDS = 100;

@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { recordTimeOf } from '../../src/agent/records/time.ts';
 import { generator } from '../../src/agent/training/random.ts';
 import { Counter } from '../../src/agent/windows/counter.ts';
 import { PageCache } from '../../src/agent/windows/page-cache.ts';
-import { recordTimeOf } from '../../src/agent/windows/record-time.ts';
 import { seriesFor } from '../../src/agent/windows/series.ts';
 import { parseWindowSet, readWindowSets } from '../../src/agent/windows/window-set.ts';
 import { TablePages } from '../../src/cli/windows/table-pages.ts';

@@ -1,6 +1,6 @@
 /** Reads the fields that a model needs from proposals, and says why a proposal cannot be read. */
 import type { ProposalData } from '../proposals.ts';
-import { converted, isAbsent, Unusable, valueAt, type Wanted } from './values.ts';
+import { converted, isAbsent, Unusable, valueAt, type Wanted } from '../records/values.ts';
 
 /** One value that a model reads. */
 export interface Field {

@@ -1,9 +1,9 @@
 /** A list of features, written into the inputs of a model in order. */
 import { PqError } from '../../errors.ts';
+import { Unusable } from '../records/values.ts';
 import type { Extractor, FeatureTensor, InputSlot } from './extractor.ts';
 import type { Field, Row } from './fields.ts';
 import { type Feature, numberFeature, textFeature } from './transformations.ts';
-import { Unusable } from './values.ts';
 
 /** Maximum number of features of one model. */
 const MAX_FEATURES = 4096;

@@ -4,8 +4,8 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { PqError } from '../../errors.ts';
+import { isScalar, scalarOf, Unusable, type Wanted, wrongType } from '../records/values.ts';
 import { type Field, WHOLE_RECORD } from './fields.ts';
-import { isScalar, scalarOf, Unusable, type Wanted, wrongType } from './values.ts';
 
 interface Transformation {
   /** The type of each argument. */

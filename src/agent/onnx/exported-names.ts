@@ -1,7 +1,7 @@
 /** Finds fields by the names that an exporter gave to their inputs: `Loan_Amount` is the field `Loan Amount`. */
 import { type Field, FieldReader, fieldValue, type Refusal, type Row, type Unread } from '../features/fields.ts';
-import { Unusable } from '../features/values.ts';
 import { LazyData, type ProposalData } from '../proposals.ts';
+import { Unusable } from '../records/values.ts';
 
 const withUnderscores = (name: string): string => name.replace(/[^\p{L}\p{N}_+]/gu, '_');
 

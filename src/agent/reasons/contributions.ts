@@ -2,9 +2,9 @@
 import { assess } from '../assessment.ts';
 import type { Budget } from '../budget.ts';
 import { logit } from '../calibration.ts';
-import { isAbsent } from '../features/values.ts';
 import type { Model } from '../model.ts';
 import type { ProposalData } from '../proposals.ts';
+import { isAbsent } from '../records/values.ts';
 import { type Data, leafAt, leavesOf, plainName, type Steps, withLeaf } from './leaves.ts';
 
 /** Number of changed records that a model gets at once. Votes on other records take turns with these calls. */

@@ -2,8 +2,8 @@
 import { type CelInput, celError, isCelError, parse, plan, unparse } from '@bufbuild/cel';
 import { PqError } from '../../errors.ts';
 import type { Field } from '../features/fields.ts';
-import { isAbsent, Unusable, valueAt } from '../features/values.ts';
 import type { ProposalData } from '../proposals.ts';
+import { isAbsent, Unusable, valueAt } from '../records/values.ts';
 import type { EntryList } from './entry-list.ts';
 import { environmentOf, Meter, type Operands } from './functions.ts';
 import { MAX_RULE_STEPS } from './limits.ts';

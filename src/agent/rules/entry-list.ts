@@ -1,7 +1,7 @@
 /** The entries of a list, sorted in one buffer. The garbage collector has no work with them, and a thread hands them over without a copy. */
 import { createHash } from 'node:crypto';
 import { PqError } from '../../errors.ts';
-import { converted, Unusable } from '../features/values.ts';
+import { converted, Unusable } from '../records/values.ts';
 import { MAX_ENTRY_LENGTH, MAX_LIST_ENTRIES } from './limits.ts';
 
 /** Texts in UTF-8, in the order of their UTF-16 code units. */

@@ -18,7 +18,7 @@ import {
 } from '@bufbuild/cel';
 import { strings } from '@bufbuild/cel/ext';
 import type { RE2JS } from '@bufbuild/re2';
-import { scalarOf, Unusable } from '../features/values.ts';
+import { scalarOf, Unusable } from '../records/values.ts';
 import type { EntryList } from './entry-list.ts';
 import { CHARACTERS_PER_STEP } from './limits.ts';
 

@@ -3,7 +3,7 @@ import { type Calibration, calibrate, sigmoid } from '../calibration.ts';
 import type { Extractor } from '../features/extractor.ts';
 import type { Field, Row, Unread } from '../features/fields.ts';
 import { type Feature, numberFeature } from '../features/transformations.ts';
-import { Unusable } from '../features/values.ts';
+import { Unusable } from '../records/values.ts';
 import type { Ensemble } from './ensemble.ts';
 import { marginScorer } from './margins.ts';
 import { contributionsOf } from './shap.ts';

@@ -1,8 +1,9 @@
 /** Counts the records of one kind, and gives the values of their windows. */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { valueAt } from '../features/values.ts';
 import type { ProposalData } from '../proposals.ts';
+import { MAX_AHEAD_MS, recordTimeOf } from '../records/time.ts';
+import { valueAt } from '../records/values.ts';
 import {
   addDistinct,
   addReport,
@@ -14,7 +15,6 @@ import {
   type Span,
   sumOver,
 } from './buckets.ts';
-import { MAX_AHEAD_MS, recordTimeOf } from './record-time.ts';
 import { bucketMsOf, reachMsOf, type Series } from './series.ts';
 import { BUCKETS, type WindowSet } from './window-set.ts';
 import type { WindowValue } from './window-values.ts';

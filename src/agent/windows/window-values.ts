@@ -1,7 +1,7 @@
 /** The values of a record's windows, and the record as models and modules see it. */
 import { parseJson } from '../../json.ts';
-import { Unusable } from '../features/values.ts';
 import { LazyData, type ProposalData } from '../proposals.ts';
+import { Unusable } from '../records/values.ts';
 import type { WindowSet } from './window-set.ts';
 
 /**

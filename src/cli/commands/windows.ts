@@ -1,6 +1,6 @@
 /** `pq windows`: gives a node's windows the history from before the network, and shows their values. */
 import type { Command } from 'commander';
-import { recordTimeOf } from '../../agent/windows/record-time.ts';
+import { recordTimeOf } from '../../agent/records/time.ts';
 import { UsageError } from '../exit.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../propose/target.ts';
 import { withSurroundings } from '../surroundings.ts';

@@ -1,6 +1,6 @@
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import { FieldReader } from '../../agent/features/fields.ts';
-import { valueAt } from '../../agent/features/values.ts';
+import { valueAt } from '../../agent/records/values.ts';
 import { toHex, utf8 } from '../../bytes.ts';
 import { sha3_256 } from '../../crypto/bytes.ts';
 import { loadKernels } from '../../kernels/load.ts';

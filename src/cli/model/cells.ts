@@ -1,6 +1,6 @@
 /** Finds columns whose cells a model takes as missing, although it judges the rows. */
 import type { Field } from '../../agent/features/fields.ts';
-import { converted, isAbsent } from '../../agent/features/values.ts';
+import { converted, isAbsent } from '../../agent/records/values.ts';
 import { UsageError } from '../exit.ts';
 import { quoted } from '../table/problem.ts';
 import { valueIn } from '../table/row.ts';

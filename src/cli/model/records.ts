@@ -1,7 +1,7 @@
 /** The rows of a table as records for a model, with their labels. */
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
-import { scalarOf } from '../../agent/features/values.ts';
 import { ANY_KIND, type ProposalData } from '../../agent/proposals.ts';
+import { scalarOf } from '../../agent/records/values.ts';
 import { isPqError } from '../../errors.ts';
 import { recordData } from '../../node/drive/described.ts';
 import { type LabelFlags, labelReader } from '../table/labels.ts';

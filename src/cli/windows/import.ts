@@ -1,7 +1,7 @@
 /** `pq windows import`: sends the rows of a table to one node, a batch at a time. They are not proposed, and no other member sees them. */
 
 import { randomInt } from 'node:crypto';
-import { MAX_AHEAD_MS, recordTimeOf } from '../../agent/windows/record-time.ts';
+import { MAX_AHEAD_MS, recordTimeOf } from '../../agent/records/time.ts';
 import { countsLabels, sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
 import { MAX_BATCH, MAX_REQUEST_BYTES } from '../../api/limits.ts';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';

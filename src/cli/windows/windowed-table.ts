@@ -1,7 +1,7 @@
 /** A table with one more column for each window. Its rows are counted in their order, as a node would have seen them. */
 import { randomBytes } from 'node:crypto';
+import { MAX_AHEAD_MS } from '../../agent/records/time.ts';
 import { Counter, type Placed } from '../../agent/windows/counter.ts';
-import { MAX_AHEAD_MS } from '../../agent/windows/record-time.ts';
 import { seriesFor } from '../../agent/windows/series.ts';
 import { countsLabels, readWindowSets, sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
 import { dataWithWindows } from '../../agent/windows/window-values.ts';

@@ -1,8 +1,8 @@
 /** Explains this validator's vote on a decided record. */
 import type { Explanation } from '../../agent/explanation.ts';
-import { Unusable } from '../../agent/features/values.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
 import { REFERENCE_RECORDS, References } from '../../agent/reasons/reference.ts';
+import { Unusable } from '../../agent/records/values.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
 import { PqError } from '../../errors.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';

@@ -1,6 +1,7 @@
 /** Tells which records of a kind are the same, and which of them its series have counted. */
+
+import { MAX_AHEAD_MS } from '../../agent/records/time.ts';
 import type { Counted, Counter, Placed } from '../../agent/windows/counter.ts';
-import { MAX_AHEAD_MS } from '../../agent/windows/record-time.ts';
 import { reachMsOf } from '../../agent/windows/series.ts';
 import { textIn } from '../../app/record-format.ts';
 import { equalBytes } from '../../bytes.ts';

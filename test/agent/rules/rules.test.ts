@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Agent } from '../../../src/agent/agent.ts';
-import { Unusable } from '../../../src/agent/features/values.ts';
 import { logitByte, VERDICT } from '../../../src/agent/opinion.ts';
+import { Unusable } from '../../../src/agent/records/values.ts';
 import { tryRules } from '../../../src/agent/rules/trial.ts';
 import { SimpleModel } from '../../../src/agent/simple-model.ts';
 import { openRules, ruleWarnings } from '../../../src/library/rules.ts';
