@@ -18,7 +18,7 @@ import { plural } from '../ui/format.ts';
 import { progressBar } from '../ui/progress.ts';
 import { harmless } from '../ui/terminal.ts';
 import { setOfNode } from './node-windows.ts';
-import { openSources } from './windowed-table.ts';
+import { openSources } from './sources.ts';
 
 /** Time for the node to count and store one batch, milliseconds. */
 const CALL_MS = 60_000;

@@ -12,20 +12,9 @@ import { type TableOptions, type TableRow, valueIn } from '../table/row.ts';
 import { openTable, type Table } from '../table/table.ts';
 import { harmless } from '../ui/terminal.ts';
 import type { WindowFlags } from './options.ts';
+import { openSources } from './sources.ts';
 import { TablePages } from './table-pages.ts';
 import { TemporaryPages } from './temporary-pages.ts';
-
-/** Opens a table whose columns fit a set of windows. Throws `RECORD_HEADER`, and the errors of the table. */
-export async function openSources(path: string, set: WindowSet, options: TableOptions): Promise<Table> {
-  const sources = sourcesOf(set);
-  const expects: TableOptions['expects'] = (name) => {
-    const wants = sources.find((field) => field.path === name)?.wants;
-    return wants === 'number' || wants === 'text' ? wants : options.expects?.(name);
-  };
-  const table = await openTable(path, { ...options, expects });
-  for (const field of sources) table.require(field.path);
-  return table;
-}
 
 /** As `openTable`, with the windows of `--windows`. Throws `USAGE_WINDOWS`, `WINDOWS_INVALID`, and the errors of the table. */
 export async function openWindowed(path: string, options: TableOptions & WindowFlags): Promise<Table> {
