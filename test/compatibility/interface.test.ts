@@ -9,6 +9,7 @@ test.for([
   ['export, argument, command, flag, call and field', '5bab973', 'interface.txt'],
   ['export, argument, command, flag, call and field', '4606d6c0', 'interface.txt'],
   ['metric and label', '4606d6c0', 'metrics.txt'],
+  ['export, argument, command, flag, call, field and metric', '6a719d6f', 'interface.txt'],
 ])('every %s of release %s still exists', async ([, release, list]) => {
   const present = new Set(await lines);
   // A type that has become a value too is no break.

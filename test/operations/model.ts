@@ -1,7 +1,7 @@
 /** The facts that must be true of the network. Events change them, and checks compare the validators with them. */
 
 export const THIS_RELEASE = 'this';
-export const RELEASES = [THIS_RELEASE, '4606d6c0', '5bab973'] as const;
+export const RELEASES = [THIS_RELEASE, '6a719d6f', '4606d6c0', '5bab973'] as const;
 export type Release = (typeof RELEASES)[number];
 
 /** `follows`: a copy of its backup runs. `lost`: it is down, and has only its backup. */
