@@ -9,7 +9,6 @@ import { calibrate } from './calibration.ts';
 import { exampleOr } from './example-file.ts';
 import type { Extractor } from './features/extractor.ts';
 import { FieldReader } from './features/fields.ts';
-import { SpacedNameReader } from './features/spaced-names.ts';
 import { MAX_TREE_FILE_BYTES } from './limits.ts';
 import type { FeatureEffect, Model } from './model.ts';
 import type { ModelSource } from './model-source.ts';
@@ -21,6 +20,7 @@ import type { ModelPool } from './processes/pool.ts';
 import { startSharedPool } from './processes/shared-pool.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
 import { type ReasonCard, reasonCardOf, requireWorded } from './reasons/reason-card.ts';
+import { withSpelling } from './records/spellings.ts';
 import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import { formOf } from './trees/forms.ts';
 import type { TrainedTrees } from './trees/trained.ts';
@@ -100,7 +100,7 @@ export class TreeModel implements Model {
     this.#scorer = new TreeScorer(this.plan);
     const { fields, refusal } = this.#scorer.extractor;
     const isSpaced = trained.library === 'LightGBM' && card.input === undefined;
-    this.#reader = new (isSpaced ? SpacedNameReader : FieldReader)(fields, refusal);
+    this.#reader = new FieldReader(withSpelling(fields, isSpaced ? 'withoutSpaces' : undefined), refusal);
     requireWorded(
       this.reasonCard,
       this.input.flatMap((_, column) => this.#scorer.pathsOf(column)).map((path) => ({ path })),

@@ -62,7 +62,7 @@ describe('the fields of an explanation', () => {
     const agent = agentOf(linear(['default(amount, 0)', 'x'], [1, -1]));
     const verdictOn = async (data) => (await agent.validateProposal(loan({ x: 9, ...data }))).verdict;
     const records = [{}, { Amount: 48_000 }, { 'amount ': 48_000 }, { Amount: 48_000, amount: 1 }, { Amount: null }];
-    expect(await Promise.all(records.map(verdictOn))).toEqual(['approve', 'abstain', 'abstain', 'approve', 'approve']);
+    expect(await Promise.all(records.map(verdictOn))).toEqual(['approve', 'abstain', 'abstain', 'abstain', 'approve']);
   });
 
   test('a category of trees is found without its outer blanks', async () => {

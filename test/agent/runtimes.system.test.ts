@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'csv-parse/sync';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { exportedName } from '../../src/agent/onnx/exported-names.ts';
 import { OnnxModel } from '../../src/agent/onnx-model.ts';
 import { ModelPool } from '../../src/agent/processes/pool.ts';
+import { exportedName } from '../../src/agent/records/spellings.ts';
 import { recordData } from '../../src/node/drive/described.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));

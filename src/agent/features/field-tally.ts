@@ -1,7 +1,7 @@
 /** Counts why a model cannot read the records of a file. Its memory does not grow with the number of records. */
 import type { ProposalData } from '../proposals.ts';
+import { withoutSpaces } from '../records/spellings.ts';
 import { type Field, type FieldReader, fieldText, fieldValue, unreadText } from './fields.ts';
-import { withoutSpaces } from './spaced-names.ts';
 
 type Reader = Pick<FieldReader, 'fields' | 'missing'>;
 

@@ -1,6 +1,9 @@
 /** Reads the fields that a model needs from proposals, and says why a proposal cannot be read. */
 import type { ProposalData } from '../proposals.ts';
-import { converted, isAbsent, Unusable, valueAt, type Wanted } from '../records/values.ts';
+import { Column } from '../records/column.ts';
+import { RecordReader } from '../records/reader.ts';
+import type { Spelling } from '../records/spellings.ts';
+import { Unusable, valueAt, type Wanted } from '../records/values.ts';
 
 /** One value that a model reads. */
 export interface Field {
@@ -12,7 +15,9 @@ export interface Field {
   /** The texts that the model knows for this field, if its file names them. */
   readonly categories?: readonly string[];
   /** How a library has changed the field's name into `path`, if the model also finds the field by its first name. */
-  readonly spelling?: 'exported' | 'withoutSpaces';
+  readonly spelling?: Spelling;
+  /** Present if a window or a rule reads it as an id or as a time. */
+  readonly use?: 'id' | 'time';
 }
 
 /** A field, or a feature made of fields, that keeps a model from judging a proposal. */
@@ -26,9 +31,6 @@ export const WHOLE_RECORD = 'text()';
 
 /** Number of proposals without an optional field after which the operator is told. */
 const OPTIONAL_PATIENCE = 100;
-
-/** `Amount` in place of `amount` must not pass as a missing value. */
-const MISSPELT = new Unusable('is absent, but the record has this name with other capitals or with spaces');
 
 const ARTICLES: Readonly<Record<Wanted, string>> = { number: 'a number', text: 'a text', value: 'any value' };
 
@@ -53,18 +55,17 @@ export type Row = readonly unknown[];
 /** Says why a model cannot use values that each have the right type; null if it can. */
 export type Refusal = (values: Row) => Unread | null;
 
-/** The value of a field before it is converted; undefined if it is absent. `steps`: the path, split at its dots. */
-export function fieldValue(item: ProposalData, path: string, steps: readonly string[] = path.split('.')): unknown {
-  return path === WHOLE_RECORD ? item.text : valueAt(item.data, steps);
+/** The value of a field before it is converted; undefined if it is absent. */
+export function fieldValue(item: ProposalData, path: string): unknown {
+  return path === WHOLE_RECORD ? item.text : valueAt(item.data, path.split('.'));
 }
 
 /** Reads proposals for one model, and keeps track of problems that keep the model from judging. */
 export class FieldReader {
   readonly fields: readonly Field[];
   readonly #refusal: Refusal | undefined;
-  readonly #paths: ReadonlySet<string>;
-  readonly #lowerPaths: readonly string[];
-  readonly #steps: readonly (readonly string[])[];
+  readonly #reader: RecordReader;
+  readonly #columns: readonly Column[];
   /** Fields of which no proposal has had a usable value yet, with the last problem of such a value. */
   readonly #unseen: Map<Field, string | undefined>;
   #asked = 0;
@@ -77,9 +78,8 @@ export class FieldReader {
   constructor(fields: readonly Field[], refusal?: Refusal) {
     this.fields = fields;
     this.#refusal = refusal;
-    this.#paths = new Set(fields.map(({ path }) => path));
-    this.#lowerPaths = fields.map(({ path }) => path.toLowerCase());
-    this.#steps = fields.map(({ path }) => path.split('.'));
+    this.#reader = new RecordReader(fields);
+    this.#columns = fields.map((field) => new Column(field.path, field.wants, field));
     this.#unseen = new Map(fields.map((field) => [field, undefined]));
   }
 
@@ -159,21 +159,9 @@ export class FieldReader {
   }
 
   #valuesOf(item: ProposalData): Row {
-    const values: unknown[] = [];
-    let strangers: ReadonlySet<string> | undefined;
-    for (let i = 0; i < this.fields.length; i++) {
-      const { path, wants, categories, isOptional } = this.fields[i]!;
-      const value = fieldValue(item, path, this.#steps[i]);
-      if (value === undefined && isOptional) strangers ??= this.#strangersIn(item);
-      const absent = isOptional && strangers?.has(this.#lowerPaths[i]!) ? MISSPELT : undefined;
-      values.push(value === undefined ? absent : converted(value, wants, categories));
-    }
-    return values;
-  }
-
-  /** The fields of a record that have a value and that the model does not read, in lower case and without outer spaces. */
-  #strangersIn({ data }: ProposalData): Set<string> {
-    const names = Object.keys(data).filter((name) => !this.#paths.has(name) && !isAbsent(data[name]));
-    return new Set(names.map((name) => name.trim().toLowerCase()));
+    const record = this.#reader.of(item);
+    return this.#columns.map((column) =>
+      column.path === WHOLE_RECORD ? column.cellOf(item.text) : record.value(column),
+    );
   }
 }

@@ -2,8 +2,8 @@
 import { PqError } from '../../errors.ts';
 import { WHOLE_RECORD } from '../features/fields.ts';
 import { isTextDefault, numberFeature, TRANSFORMATION_CALL, textFeature } from '../features/transformations.ts';
+import { exportedName } from '../records/spellings.ts';
 import { findMistakes } from './card-mistakes.ts';
-import { exportedName } from './exported-names.ts';
 import type { OnnxFile } from './load.ts';
 import { type TensorFacts, widthOf } from './tensor-facts.ts';
 import { TOKENS, takesTokens } from './tokens.ts';

@@ -1,14 +1,21 @@
 /**
- * Finds a value in a record and converts it to the type that a model wants. A value that the record has is never taken as absent:
+ * Finds a value in a record and converts it to the type that is wanted. A value that the record has is never taken as absent:
  * it is converted, or it is {@link Unusable}.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { namedValue } from '../../protocol/named-value.ts';
+import { timeOf } from './time.ts';
 
 /** `number`: a finite number, or true (1) or false (0). `text`: a text, or a whole number as its digits. `value`: any type. */
 export type Wanted = 'number' | 'text' | 'value';
 
-/** Stands for a value that a model cannot use. The model abstains. */
+/** `id`: a text in its plain form, by which records are grouped or looked up. `time`: milliseconds since 1970. */
+export type ValueType = Wanted | 'id' | 'time';
+
+/** The named values of a record, as JSON has them. */
+export type Data = Readonly<Record<string, unknown>>;
+
+/** Stands for a value that cannot be used. A model abstains on it, a rule cannot be computed, and a window is unknown. */
 export class Unusable {
   /** Follows the name of the field: `is text and must be a number`. It never quotes the value, so equal problems can be counted. */
   readonly problem: string;
@@ -41,6 +48,7 @@ export function valueAt(data: unknown, steps: readonly string[]): unknown {
       name = to === from ? steps[to]! : `${name}.${steps[to]}`;
       const value = namedValue(holder, [name]);
       if (isAbsent(value)) continue;
+      if (value instanceof Unusable) return value;
       if (to + 1 < steps.length) open.push({ holder: value, from: to + 1 });
       else if (found === undefined || isDeepStrictEqual(found, value)) found = value;
       else return new Unusable('is there twice, with different values');
@@ -51,10 +59,12 @@ export function valueAt(data: unknown, steps: readonly string[]): unknown {
 
 const NO_CATEGORIES: readonly string[] = [];
 
-/** Converts a value that is not absent. `categories`: the texts that the model knows for this field. */
-export function converted(value: unknown, wants: Wanted, categories = NO_CATEGORIES): unknown {
+/** Converts a value that is not absent. An id of nothing but blanks gives undefined. `categories`: the texts that a model knows for this field. */
+export function converted(value: unknown, wants: ValueType, categories = NO_CATEGORIES): unknown {
   if (wants === 'value' || value instanceof Unusable) return value;
   if (wants === 'text') return textOf(value, categories);
+  if (wants === 'id') return idOf(value);
+  if (wants === 'time') return typeof value === 'string' ? (timeOf(value)?.ms ?? NO_TIME) : wrongType(value, 'a time');
   if (typeof value === 'boolean') return Number(value);
   return Number.isFinite(value) ? value : wrongType(value, 'a number');
 }
@@ -69,6 +79,32 @@ function textOf(value: unknown, categories: readonly string[]): string | Unusabl
   const [known, other] = categories.filter((text) => spells(text, value));
   if (other !== undefined) return new Unusable('fits several categories of the model and must be text');
   return known ?? (Number.isSafeInteger(value) ? String(value) : wrongType(value, 'text'));
+}
+
+const NO_TIME = new Unusable('is no time in ISO 8601');
+/** A spreadsheet writes a long number like this, and loses its last digits. */
+const ROUNDED = /^-?\d(?:[.,]\d+)?E\+\d\d$/i;
+const IS_ROUNDED = new Unusable('is a number that a spreadsheet has rounded: export the column as text');
+const VISIBLE_ASCII = /^[!-~]*$/;
+
+/** A text in NFKC, without outer blanks and without characters that nobody sees. */
+export function plainText(text: string): string {
+  return VISIBLE_ASCII.test(text)
+    ? text
+    : text
+        .replace(/\p{Default_Ignorable_Code_Point}/gu, '')
+        .normalize('NFKC')
+        .trim();
+}
+
+/** A table does not say whether 4711 is a number or a text, so both are the same id. */
+function idOf(value: unknown): string | Unusable | undefined {
+  if (typeof value !== 'string')
+    return isScalar(value) && Math.abs(Number(value)) <= Number.MAX_SAFE_INTEGER
+      ? String(value)
+      : wrongType(value, 'text');
+  const id = plainText(value);
+  return ROUNDED.test(id) ? IS_ROUNDED : id || undefined;
 }
 
 export function isScalar(value: unknown): value is number | boolean {

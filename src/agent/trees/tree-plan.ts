@@ -1,9 +1,9 @@
 /** Joins the content of a library's file with its card. */
 import { PqError } from '../../errors.ts';
-import { withoutSpaces } from '../features/spaced-names.ts';
 import { isTransformation } from '../features/transformations.ts';
 import { type Card, isRecord } from '../onnx/card.ts';
 import { findMistakes, isTypoOf } from '../onnx/card-mistakes.ts';
+import { withoutSpaces } from '../records/spellings.ts';
 import { categoriesIn, type TrainedTrees } from './trained.ts';
 import type { TreeColumn, TreePlan } from './tree-scorer.ts';
 

@@ -3,12 +3,10 @@
  * and for nodes alike. It has no clock, and gets its disk as an argument. docs/windows.md defines each value.
  */
 
-import { isPqError, PqError } from '../../errors.ts';
-import { parseJson } from '../../json.ts';
-import { decodeText } from '../../text.ts';
+import { PqError } from '../../errors.ts';
 import type { Field } from '../features/fields.ts';
+import { readJsonFile } from '../json-file.ts';
 import { isRecord } from '../onnx/card.ts';
-import { readBounded } from '../onnx/read-bounded.ts';
 import { KIND_NAME } from '../proposals.ts';
 
 /** A window has its record's bucket, and so many buckets before it. */
@@ -44,24 +42,18 @@ export interface WindowSet {
   readonly windows: readonly Window[];
 }
 
-/** Reads one file for each kind. Throws `WINDOWS_INVALID`, `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`. */
+/** Reads one file for each kind. Throws `WINDOWS_INVALID`, `MODEL_FILE_MISSING`. */
 export async function readWindowSets(files: readonly string[]): Promise<WindowSet[]> {
   const sets: WindowSet[] = [];
-  for (const file of files) {
-    const text = decodeText(await readBounded(file, MAX_FILE_BYTES), file);
-    try {
-      const set = parseWindowSet(parseJson(text));
-      if (sets.some(({ kind }) => kind === set.kind))
-        refuse(`Another file has the kind ${set.kind} too: join the two.`);
-      const repeated = set.windows.find(({ name }) => text.split(new RegExp(`"${name}"\\s*:\\s*\\{`)).length > 2);
-      if (repeated && repeated.name !== 'windows') refuse(`Two windows are called ${repeated.name}: rename one.`);
-      sets.push(set);
-    } catch (error) {
-      if (!isPqError(error) && !(error instanceof SyntaxError)) throw error;
-      const what = isPqError(error) ? error.message : `It is not JSON: ${error.message}.`;
-      throw new PqError('WINDOWS_INVALID', `Correct the windows in ${file}: ${what}`, { file }, error);
-    }
-  }
+  const check = (content: unknown): WindowSet => {
+    const set = parseWindowSet(content);
+    if (sets.some(({ kind }) => kind === set.kind)) refuse(`Another file has the kind ${set.kind} too: join the two.`);
+    return set;
+  };
+  for (const file of files)
+    sets.push(
+      await readJsonFile(file, { code: 'WINDOWS_INVALID', subject: 'the windows', maxBytes: MAX_FILE_BYTES }, check),
+    );
   return sets;
 }
 
@@ -136,13 +128,16 @@ export function countsLabels({ measure }: Window): boolean {
 
 /** The fields that some of a set's windows are made from. A record may lack each of them. */
 export function sourcesOf({ time, windows: all }: WindowSet, windows = all): Field[] {
-  const wanted = new Map<string, Field['wants']>(time === undefined || windows.length === 0 ? [] : [[time, 'text']]);
+  const fields = new Map<string, Field>();
+  if (time !== undefined && windows.length > 0)
+    fields.set(time, { path: time, wants: 'text', isOptional: true, use: 'time' });
   for (const { by, measure, field } of windows) {
-    for (const path of [...by, ...(field === undefined ? [] : [field])])
-      if (!wanted.has(path)) wanted.set(path, 'value');
-    if (field !== undefined && measure !== 'distinct') wanted.set(field, 'number');
+    for (const path of measure === 'distinct' ? [...by, field!] : by)
+      if (!fields.has(path)) fields.set(path, { path, wants: 'value', isOptional: true, use: 'id' });
+    if (field !== undefined && measure !== 'distinct')
+      fields.set(field, { path: field, wants: 'number', isOptional: true });
   }
-  return Array.from(wanted, ([path, wants]) => ({ path, wants, isOptional: true }));
+  return [...fields.values()];
 }
 
 /** The fields that a client must send for a model: each window is replaced by the fields that it is made from. */

@@ -1,8 +1,7 @@
 /** The one check of a table's columns against the fields that models read. */
 import { Option } from 'commander';
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
-import { withoutSpaces } from '../../agent/features/spaced-names.ts';
-import { exportedName } from '../../agent/onnx/exported-names.ts';
+import { exportedName, withoutSpaces } from '../../agent/records/spellings.ts';
 import { UsageError } from '../exit.ts';
 import { collect } from '../options.ts';
 import { listed } from '../table/problem.ts';

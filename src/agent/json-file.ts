@@ -1,0 +1,35 @@
+/** Reads the files of a policy that an operator writes in JSON. */
+import { isPqError, PqError } from '../errors.ts';
+import { parseJson, repeatedName } from '../json.ts';
+import { decodeText } from '../text.ts';
+import { readBounded } from './onnx/read-bounded.ts';
+
+interface FileKind {
+  /** The code of every mistake in the content. */
+  readonly code: string;
+  /** Such as `the windows`. */
+  readonly subject: string;
+  readonly maxBytes: number;
+}
+
+/** `check` gets the parsed content, and throws for a mistake. Throws `code`, `MODEL_FILE_MISSING`, `FILE_TEXT`. */
+export async function readJsonFile<Content>(
+  file: string,
+  { code, subject, maxBytes }: FileKind,
+  check: (content: unknown) => Content | Promise<Content>,
+): Promise<Content> {
+  const mistake = (what: string, cause: unknown): PqError =>
+    new PqError(code, `Correct ${subject} in ${file}: ${what}`, { file }, cause);
+  try {
+    const text = decodeText(await readBounded(file, maxBytes), file);
+    const [content, repeated] = [parseJson(text), repeatedName(text)];
+    if (repeated === undefined) return await check(content);
+    throw new PqError(code, `One object has the name ${JSON.stringify(repeated)} twice: rename or remove one.`);
+  } catch (error) {
+    if (error instanceof SyntaxError) throw mistake(`It is not JSON: ${error.message}.`, error);
+    if (error instanceof RangeError) throw mistake('It is nested too deeply.', error);
+    if (!isPqError(error)) throw error;
+    if (error.code === 'MODEL_TOO_BIG') throw mistake(`It has more than ${maxBytes} bytes. Is it another file?`, error);
+    throw error.code === code ? mistake(error.message, error) : error;
+  }
+}

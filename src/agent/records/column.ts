@@ -1,0 +1,62 @@
+/** A column is one field of records, read as one type. */
+import { namedValue } from '../../protocol/named-value.ts';
+import { type Spelling, valuesNamed } from './spellings.ts';
+import { converted, type Data, isAbsent, Unusable, type ValueType, valueAt } from './values.ts';
+
+interface Values {
+  readonly number: number;
+  readonly text: string;
+  readonly id: string;
+  /** Milliseconds since 1970. */
+  readonly time: number;
+  readonly value: unknown;
+}
+
+/** Undefined stands for an absent field. */
+export type Cell<Type extends ValueType> = Values[Type] | Unusable | undefined;
+
+interface ModelFacts {
+  /** The texts that a model knows for this field. */
+  readonly categories?: readonly string[];
+  readonly spelling?: Spelling;
+}
+
+const SEVERAL = new Unusable('fits several fields: name one in the card');
+
+export class Column<Type extends ValueType = ValueType> {
+  readonly path: string;
+  /** The path, split at its dots. */
+  readonly steps: readonly string[];
+  /** Columns with the same key have the same cells. */
+  readonly key: unknown;
+  readonly #type: Type;
+  readonly #categories: readonly string[] | undefined;
+  readonly #spelling: Spelling | undefined;
+  readonly #knowsEmptyText: boolean;
+
+  constructor(path: string, type: Type, { categories, spelling }: ModelFacts = {}) {
+    this.path = path;
+    this.steps = path.split('.');
+    this.key = categories === undefined ? JSON.stringify([path, type, spelling]) : this;
+    this.#type = type;
+    this.#categories = categories;
+    this.#spelling = spelling;
+    this.#knowsEmptyText = categories?.includes('') === true;
+  }
+
+  /** The value before it is converted; undefined if it is absent. A field with exactly the column's name comes first. */
+  find(data: Data): unknown {
+    const exact = valueAt(data, this.steps);
+    if (exact !== undefined) return exact;
+    if (this.#knowsEmptyText && (data[this.path] ?? namedValue(data, this.steps)) === '') return '';
+    if (this.#spelling === undefined) return undefined;
+    const values = valuesNamed(data, this.path, this.#spelling);
+    const [first, second] = values.filter((value) => !isAbsent(value) || (value === '' && this.#knowsEmptyText));
+    return second === undefined ? first : SEVERAL;
+  }
+
+  /** Converts a result of {@link find}. */
+  cellOf(value: unknown): Cell<Type> {
+    return value === undefined ? undefined : (converted(value, this.#type, this.#categories) as Cell<Type>);
+  }
+}

@@ -1,0 +1,128 @@
+/** Lists the fields that a JSON Schema declares, with their types. The list types tables and checks a policy. It decides on no record. */
+import { PqError } from '../../errors.ts';
+import { namedValue } from '../../protocol/named-value.ts';
+import { isRecord } from '../onnx/card.ts';
+import type { Data } from './values.ts';
+
+/** Parts of a schema that are visited, with each reference counted wherever it is used. */
+const MAX_PARTS = 100_000;
+const ALL_TYPES = ['number', 'integer', 'string', 'boolean', 'object', 'array', 'null'] as const;
+export type JsonType = (typeof ALL_TYPES)[number];
+
+export interface DeclaredField {
+  /** The types that it may have. `number` always comes with `integer`. */
+  readonly types: readonly JsonType[];
+  /** Such as `date-time`. */
+  readonly format: string | undefined;
+  /** True if the object around it must have it. */
+  readonly isRequired: boolean;
+  /** True for an object that may have only declared fields. */
+  readonly isClosed: boolean;
+}
+
+interface Shape extends DeclaredField {
+  readonly required: readonly string[];
+  readonly inner: ReadonlyMap<string, Shape>;
+}
+
+const ANYTHING: Shape = {
+  types: ALL_TYPES,
+  format: undefined,
+  isRequired: false,
+  isClosed: false,
+  required: [],
+  inner: new Map(),
+};
+
+/** By path, such as `shop.id`. The empty path is the record itself. The schema must be valid. Throws `SCHEMA_INVALID`. */
+export function declaredFields(document: Data): Map<string, DeclaredField> {
+  let parts = 0;
+  // The recursion is as deep as the operator's schema. `around` ends it where a part refers to itself.
+  const shapeOf = (part: unknown, around: readonly unknown[]): Shape => {
+    if (++parts > MAX_PARTS)
+      throw new PqError('SCHEMA_INVALID', `It has more than ${MAX_PARTS} parts with its references: simplify it.`);
+    if (!isRecord(part) || around.includes(part)) return part === false ? { ...ANYTHING, types: [] } : ANYTHING;
+    const below = (each: unknown): Shape => shapeOf(each, [...around, part]);
+    const { $ref, allOf = [], anyOf, oneOf, properties = {}, required = [] } = part;
+    const own: Shape = {
+      types: typesOf(part),
+      format: part.format as string | undefined,
+      isRequired: false,
+      isClosed: part.additionalProperties === false && part.patternProperties === undefined,
+      required: required as string[],
+      inner: new Map(Object.entries(properties as Data).map(([name, each]) => [name, below(each)])),
+    };
+    return [
+      ...(typeof $ref === 'string' ? [below(namedValue(document, stepsOfPointer(decodeURIComponent($ref))))] : []),
+      ...(allOf as unknown[]).map(below),
+      ...[anyOf, oneOf].flatMap((choices) => (Array.isArray(choices) ? choices.map(below).reduce(either) : [])),
+    ].reduce(both, own);
+  };
+  const shapes = new Map([['', shapeOf(document, [])]]);
+  // The loop also visits the entries that are added while it runs.
+  for (const [path, { inner, required }] of shapes) {
+    for (const [name, shape] of inner) {
+      if (name === '') continue;
+      shapes.set(path === '' ? name : `${path}.${name}`, { ...shape, isRequired: required.includes(name) });
+    }
+  }
+  return shapes;
+}
+
+/** The names in a JSON pointer, such as `/shop/id`. */
+export function stepsOfPointer(pointer: string): string[] {
+  const steps = pointer.split('/').slice(1);
+  return steps.map((step) => step.replaceAll('~1', '/').replaceAll('~0', '~'));
+}
+
+function typesOf({ type, nullable, enum: values, const: only }: Data): JsonType[] {
+  const listed = (only === undefined ? values : [only]) as unknown[] | undefined;
+  const typeOf = (value: unknown): string => (value === null ? 'null' : Array.isArray(value) ? 'array' : typeof value);
+  const named: unknown[] = [type ?? listed?.map(typeOf) ?? ALL_TYPES, nullable === true ? 'null' : []].flat();
+  return ALL_TYPES.filter((each) => named.includes(each) || (each === 'integer' && named.includes('number')));
+}
+
+function both(one: Shape, other: Shape): Shape {
+  return {
+    types: one.types.filter((type) => other.types.includes(type)),
+    format: one.format ?? other.format,
+    isRequired: false,
+    isClosed: one.isClosed || other.isClosed,
+    required: [...one.required, ...other.required],
+    inner: joined(one, other, both),
+  };
+}
+
+function either(one: Shape, other: Shape): Shape {
+  const objects = [one, other].filter(({ types }) => types.includes('object'));
+  return {
+    types: ALL_TYPES.filter((type) => one.types.includes(type) || other.types.includes(type)),
+    format: one.format ?? other.format,
+    isRequired: false,
+    isClosed: objects.length > 0 && objects.every(({ isClosed }) => isClosed),
+    required: objects[0]?.required.filter((name) => objects.at(-1)!.required.includes(name)) ?? [],
+    inner: joined(one, other, either),
+  };
+}
+
+function joined(one: Shape, other: Shape, join: typeof both): Shape['inner'] {
+  const inner = new Map(one.inner);
+  for (const [name, shape] of other.inner) inner.set(name, inner.has(name) ? join(inner.get(name)!, shape) : shape);
+  return inner;
+}
+
+const TYPE_WORDS: Readonly<Record<JsonType, string>> = {
+  number: 'a number',
+  integer: 'a whole number',
+  string: 'text',
+  boolean: 'true or false',
+  object: 'an object',
+  array: 'a list',
+  null: 'null',
+};
+
+/** Such as `a number or null`. */
+export function typesText(types: readonly JsonType[]): string {
+  const named = types.filter((type) => type !== 'integer' || !types.includes('number'));
+  return [...new Set(named)].map((type) => TYPE_WORDS[type]).join(' or ') || 'absent';
+}

@@ -1,0 +1,123 @@
+/** Finds the fields that a record has under a wrong name or in a wrong shape. They must not pass as absent. */
+import { isDeepStrictEqual } from 'node:util';
+import { BoundedMap } from '../../bounded-map.ts';
+import type { Field } from '../features/fields.ts';
+import { Column } from './column.ts';
+import { isInside, spelt } from './spellings.ts';
+import { type Data, isAbsent, plainText, Unusable } from './values.ts';
+
+/** The meanings of so many names are remembered, up to this length. Clients choose the names. */
+const [MAX_NAMES, MAX_NAME_LENGTH] = [8192, 200];
+
+const MISSPELT = new Unusable('is absent, but the record has this name with other capitals or with spaces');
+const TWICE = new Unusable('is there again with other capitals or with spaces, and has another value there');
+const NO_HOLDER = new Unusable('is absent, because the field around it is no object');
+const SPLIT = new Unusable('is absent, but the record has fields inside of it');
+
+export type NamedField = Pick<Field, 'path' | 'wants' | 'spelling'>;
+
+interface Wanted extends NamedField {
+  readonly column: Column;
+}
+
+/** The wanted fields that one path of a record concerns. */
+interface Meaning {
+  readonly misspells: readonly Wanted[];
+  readonly holds: readonly Wanted[];
+  /** A name with dots, such as `amount.value`, that lies inside of these fields. */
+  readonly splits: readonly Wanted[];
+}
+
+/** Names that differ only in capitals, outer blanks or their Unicode form have the same folded name. */
+export function foldedName(path: string): string {
+  return path.split('.').map(plainText).join('.').toLowerCase();
+}
+
+export class FieldNames {
+  /** For each spelling: the exact paths, and the fields by their folded paths and by each start of those. */
+  readonly #spellings: readonly {
+    readonly spelling: Field['spelling'];
+    readonly exact: ReadonlySet<string>;
+    readonly at: ReadonlyMap<string, readonly Wanted[]>;
+    readonly inside: ReadonlyMap<string, readonly Wanted[]>;
+  }[];
+  /** Paths that are wanted as a number or a text. A table may have both `amount` and `amount.net`. */
+  readonly #scalars: ReadonlySet<string>;
+  readonly #meanings = new BoundedMap<string, Meaning | null>(MAX_NAMES);
+
+  /** A name among `fields` is never taken for a misspelling, so a policy may read both `Time` and `time`. */
+  constructor(fields: readonly NamedField[]) {
+    this.#scalars = new Set(fields.flatMap(({ path, wants }) => (wants === 'value' ? [] : path)));
+    this.#spellings = Array.from(
+      Map.groupBy(fields, ({ spelling }) => spelling),
+      ([spelling, some]) => {
+        const wanted = some.map((field) => ({ ...field, column: new Column(field.path, 'value', field) }));
+        const at = Map.groupBy(wanted, ({ path }) => foldedName(path));
+        const inside = new Map<string, Wanted[]>();
+        for (const [path, own] of at) {
+          for (const { index } of path.matchAll(/[._]/g)) {
+            const holder = path.slice(0, index);
+            if (!isInside(path, holder, spelling)) continue;
+            if (!inside.has(holder)) inside.set(holder, []);
+            inside.get(holder)!.push(...own);
+          }
+        }
+        return { spelling, exact: new Set(some.map(({ path }) => path)), at, inside };
+      },
+    );
+  }
+
+  /** The wanted paths that the record's names make unusable; undefined if there is none. */
+  problemsIn(data: Data): ReadonlyMap<string, Unusable> | undefined {
+    let problems: Map<string, Unusable> | undefined;
+    // The loop also visits the entries that are added while it runs. It visits each object of the record at most once.
+    const open = [{ holder: data, before: '' }];
+    for (const { holder, before } of open) {
+      for (const name of Object.keys(holder)) {
+        const path = before + name;
+        const meaning = this.#meaningOf(path);
+        if (meaning === null || isAbsent(holder[name])) continue;
+        const value = holder[name];
+        if (meaning.holds.length > 0 && typeof value === 'object')
+          open.push({ holder: value as Data, before: `${path}.` });
+        for (const [field, problem] of this.#problemsAt(data, path, value, meaning))
+          problems = (problems ?? new Map<string, Unusable>()).set(field.path, problem);
+      }
+    }
+    return problems;
+  }
+
+  *#problemsAt(data: Data, path: string, value: unknown, meaning: Meaning): Generator<[Wanted, Unusable]> {
+    for (const field of meaning.misspells) {
+      const exact = field.column.find(data);
+      if (!isDeepStrictEqual(exact, value)) yield [field, exact === undefined ? MISSPELT : TWICE];
+    }
+    for (const field of meaning.splits) if (field.column.find(data) === undefined) yield [field, SPLIT];
+    if (typeof value === 'object' ? !Array.isArray(value) : this.#scalars.has(path)) return;
+    const depth = path.split('.').length;
+    for (const field of meaning.holds) {
+      // A list may be too short for an index, and pandas calls a repeated column `amount.1`.
+      const step = field.column.steps[depth];
+      if (step !== undefined && !/^\d+$/.test(step) && field.column.find(data) === undefined) yield [field, NO_HOLDER];
+    }
+  }
+
+  /** Null for a path that needs no look at its value. */
+  #meaningOf(path: string): Meaning | null {
+    const known = this.#meanings.get(path);
+    if (known !== undefined) return known;
+    const folded = foldedName(path);
+    const among = (table: 'at' | 'inside', name: string): Wanted[] =>
+      this.#spellings.flatMap((each) => each[table].get(spelt(name, each.spelling)) ?? []);
+    const isExact = this.#spellings.some(({ exact, spelling }) => exact.has(path) || exact.has(spelt(path, spelling)));
+    const outer = /^(.+)\.\D[^.]*$/s.exec(folded)?.[1];
+    const lists = {
+      misspells: isExact ? [] : among('at', folded),
+      holds: among('inside', folded),
+      splits: isExact || outer === undefined ? [] : among('at', outer),
+    };
+    const meaning = Object.values(lists).some(({ length }) => length > 0) ? lists : null;
+    if (path.length <= MAX_NAME_LENGTH) this.#meanings.set(path, meaning);
+    return meaning;
+  }
+}

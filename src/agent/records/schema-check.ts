@@ -1,0 +1,131 @@
+/** Compiles a JSON Schema to a check of records. This file loads Ajv, so it is imported on demand. */
+import { isIP } from 'node:net';
+import { Ajv, type ErrorObject, type Format } from 'ajv';
+import { Ajv2019 } from 'ajv/dist/2019.js';
+import { Ajv2020 } from 'ajv/dist/2020.js';
+import { fullFormats } from 'ajv-formats/dist/formats.js';
+import { isPqError, PqError } from '../../errors.ts';
+import { isRecord } from '../onnx/card.ts';
+import { type JsonType, stepsOfPointer, typesText } from './declared-fields.ts';
+import type { SchemaCheck } from './reader.ts';
+import { linearPattern } from './schema-patterns.ts';
+import { timeOf } from './time.ts';
+import type { Data } from './values.ts';
+
+const DRAFTS = { 'draft/2020-12': Ajv2020, 'draft/2019-09': Ajv2019, 'draft-07': Ajv };
+/** Notes of OpenAPI, which restrict no record. So are all keywords that begin with `x-`. */
+const NOTES = ['discriminator', 'example', 'externalDocs', 'xml'];
+/** Ajv takes these, and checks nothing. */
+const UNCHECKED = ['contentEncoding', 'contentMediaType', 'contentSchema', '$async'];
+const PART_MAPS = ['properties', 'patternProperties', 'dependentSchemas', 'dependencies', '$defs', 'definitions'];
+const PARTS =
+  /^(?:(?:all|any|one)Of|not|if|then|else|contains|propertyNames|items|(?:prefix|additional|unevaluated)\w+)$/;
+/** Zod writes these formats together with a pattern that checks them. */
+const ZOD_FORMATS =
+  /^(?:base64(?:url)?|e164|starts_with|ends_with|includes|(?:upp|low)ercase|hex|cidrv[46]|(?:ul|nano|x|ksu|cu)id|cuid2)$/;
+/** A client chooses the names in a message. */
+const MAX_PATH_LENGTH = 100;
+const MAX_DETAIL_LENGTH = 200;
+
+/** Other formats of the library check nothing, or can take very long. */
+const LIBRARY_FORMATS = /^(?:date|time|duration|uri|email|hostname|ipv[46]|uuid|int32|int64|float|double)$/;
+const FORMATS: Record<string, Format> = {
+  ...Object.fromEntries(Object.entries(fullFormats).filter(([name]) => LIBRARY_FORMATS.test(name))),
+  'date-time': (text) => timeOf(text)?.hasZone === true && text === text.trim(),
+  // The following formats are those of Pydantic.
+  ipvanyaddress: (text) => isIP(text) !== 0,
+  ...Object.fromEntries(
+    Array.from('1345678', (version) => [
+      `uuid${version}`,
+      (text: string) => (fullFormats.uuid as RegExp).test(text) && text.at(-22) === version,
+    ]),
+  ),
+};
+
+function refuse(message: string, cause?: unknown): never {
+  throw new PqError('SCHEMA_INVALID', message, {}, cause);
+}
+
+/** Throws `SCHEMA_INVALID`, also for a keyword or a format that would not be checked. */
+export function compileSchema({ $schema = 'draft/2020-12', ...document }: Data): SchemaCheck {
+  const [, Validator] = Object.entries(DRAFTS).find(([name]) => String($schema).includes(name)) ?? [];
+  if (Validator === undefined) refuse('"$schema" must name JSON Schema 2020-12, 2019-09 or draft 7, or be left out.');
+  const ajv = new Validator({
+    formats: FORMATS,
+    code: { regExp: Object.assign((pattern: string) => linearPattern(pattern), { code: 'linearPattern' }) },
+    ownProperties: true,
+    allowMatchingProperties: true,
+    // Otherwise 19.99 is no multiple of 0.01.
+    multipleOfPrecision: 4,
+    strictTypes: false,
+    strictTuples: false,
+    logger: false,
+  });
+  try {
+    const validate = ajv.compile(withoutNotes(document));
+    // A schema that only refers to itself fails here.
+    validate({});
+    return (data) => {
+      try {
+        return validate(data) ? undefined : breachText(validate.errors!);
+      } catch {
+        // A record must cost only itself, even if a name such as `valueOf` makes the library fail.
+        return 'the record cannot be checked';
+      }
+    };
+  } catch (cause) {
+    if (isPqError(cause)) throw cause;
+    const what = (cause as Error).message.replace(/^strict mode: /, '').slice(0, MAX_DETAIL_LENGTH);
+    return refuse(`It cannot be checked (${what}): correct or remove that part.`, cause);
+  }
+}
+
+/** A copy that has only keywords which Ajv checks, or refuses. Throws `SCHEMA_INVALID`. */
+function withoutNotes(document: Data): Data {
+  const copy = structuredClone(document);
+  const open: unknown[] = [copy];
+  // The loop also visits the entries that are added while it runs.
+  for (const each of open) {
+    if (!isRecord(each)) continue;
+    const part = each as Record<string, unknown>;
+    if (part.pattern !== undefined && ZOD_FORMATS.test(String(part.format)))
+      for (const keyword of ['format', 'contentEncoding']) delete part[keyword];
+    for (const [keyword, value] of Object.entries(part)) {
+      // Some versions of Zod write the name of a part as `id`.
+      if (NOTES.includes(keyword) || keyword.startsWith('x-') || (keyword === 'id' && typeof value === 'string'))
+        delete part[keyword];
+      else if (UNCHECKED.includes(keyword)) refuse(`The keyword ${keyword} is not checked: remove it.`);
+      else if (keyword === 'format' && !Object.hasOwn(FORMATS, String(value)))
+        refuse(
+          `The format ${JSON.stringify(value)} is not checked: write a pattern, or use ${Object.keys(FORMATS).join(', ')}.`,
+        );
+      else if (keyword === '$ref' && !/^#(?:\/|$)/.test(String(value)))
+        refuse(
+          `The reference ${JSON.stringify(value)} is not followed: put that part into "$defs", and write "#/$defs/NAME".`,
+        );
+      else if (PART_MAPS.includes(keyword) && isRecord(value)) open.push(...Object.values(value));
+      else if (PARTS.test(keyword)) open.push(...[value].flat());
+    }
+  }
+  return copy;
+}
+
+/** Each choice of `anyOf` gives an error. The deepest one that is not about the type belongs to the choice that the client meant. */
+function breachText(errors: readonly ErrorObject[]): string {
+  const longest = Math.max(...errors.map(({ instancePath }) => instancePath.length));
+  const { instancePath } = errors.find((error) => error.instancePath.length === longest)!;
+  const own = errors.filter((error) => error.instancePath === instancePath);
+  const { keyword, params, message } = own.find((error) => !/^(?:type|anyOf|oneOf)$/.test(error.keyword)) ?? own[0]!;
+  const undeclared: string | undefined = params.additionalProperty ?? params.unevaluatedProperty;
+  const path = [stepsOfPointer(instancePath), params.missingProperty ?? undeclared ?? []].flat().join('.');
+  const shown = path.slice(0, MAX_PATH_LENGTH);
+  const field = /^[\p{L}\p{N}_.]*$/u.test(shown) ? shown || 'the record' : JSON.stringify(shown);
+  if (params.missingProperty !== undefined) return `${field} is missing`;
+  if (undeclared !== undefined) return `${field} is not declared`;
+  if (keyword === 'type')
+    return `${field} must be ${typesText(own.flatMap((error): JsonType[] => error.params.type ?? []))}`;
+  if (params.format === 'date-time') return `${field} must be a time with a zone, such as 2024-03-31T08:20:00Z`;
+  if (keyword === 'minLength' && params.limit === 1) return `${field} must not be empty`;
+  const detail = keyword === 'enum' ? `must be one of ${JSON.stringify(params.allowedValues)}` : message!;
+  return `${field} ${detail.slice(0, MAX_DETAIL_LENGTH).replace(' NOT ', ' not ')}`;
+}

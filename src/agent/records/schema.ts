@@ -1,0 +1,47 @@
+/** The JSON Schema of a kind of records. It is a member's own setting, and nothing about it is agreed. */
+import { PqError } from '../../errors.ts';
+import { readJsonFile } from '../json-file.ts';
+import { hashOfJson } from '../model-source.ts';
+import { isRecord } from '../onnx/card.ts';
+import { type DeclaredField, declaredFields } from './declared-fields.ts';
+import type { SchemaCheck } from './reader.ts';
+import type { Data } from './values.ts';
+
+const MAX_SCHEMA_BYTES = 1024 * 1024;
+
+export interface RecordSchema {
+  readonly document: Data;
+  /** In hex. It does not depend on the layout of the file. */
+  readonly sha256: string;
+  /** By path. The empty path stands for the record itself. */
+  readonly fields: ReadonlyMap<string, DeclaredField>;
+  /** Such as `amount must be a number`. It never quotes a value. */
+  readonly breachOf: SchemaCheck;
+}
+
+/** By kind. */
+export type Schemas = ReadonlyMap<string, RecordSchema>;
+
+/** Compiles a parsed schema. Throws `SCHEMA_INVALID`. */
+export async function schemaOf(document: unknown): Promise<RecordSchema> {
+  const form =
+    'It must describe the data of a record, such as {"type": "object", "properties": {"amount": {"type": "number"}}}. pq schema writes one from a table.';
+  if (!isRecord(document)) throw new PqError('SCHEMA_INVALID', form);
+  const { compileSchema } = await import('./schema-check.ts');
+  const breachOf = compileSchema(document);
+  const fields = declaredFields(document);
+  if (fields.size < 2 || !fields.get('')!.types.includes('object')) throw new PqError('SCHEMA_INVALID', form);
+  return { document, sha256: hashOfJson('sha256', document), fields, breachOf };
+}
+
+/** Throws `SCHEMA_INVALID`, `MODEL_FILE_MISSING`, `FILE_TEXT`. */
+export function readSchema(file: string): Promise<RecordSchema> {
+  return readJsonFile(file, { code: 'SCHEMA_INVALID', subject: 'the schema', maxBytes: MAX_SCHEMA_BYTES }, schemaOf);
+}
+
+/** Reads the setting `schemas`. Throws as {@link readSchema}. */
+export async function readSchemas(files: Readonly<Record<string, string>> = {}): Promise<Schemas> {
+  const schemas = new Map<string, RecordSchema>();
+  for (const [kind, file] of Object.entries(files)) schemas.set(kind, await readSchema(file));
+  return schemas;
+}
