@@ -45,14 +45,16 @@ const MAX_SKIPPED_SHARE = 0.05;
 /** How to read a table for a model with these fields. A CSV file does not tell numbers from texts. */
 export function readingFor(
   fields: readonly Field[],
-): Required<Pick<TableOptions, 'expects'> & Pick<RecordOptions, 'needs'>> {
+): Required<Pick<TableOptions, 'expects' | 'uses'> & Pick<RecordOptions, 'needs'>> {
   const types = new Map<string, 'number' | 'text'>();
   for (const { path, wants, categories = [] } of fields) {
     // `equal(children, 'none')` looks for a word, which a column of numbers would lose.
     const type = wants === 'value' && categories.some((text) => scalarOf(text) === undefined) ? 'text' : wants;
     if (type !== 'value' && types.get(path) !== 'number') types.set(path, type);
   }
+  const uses = new Map(fields.flatMap(({ path, use }) => (use === undefined ? [] : [[path, use] as const])));
   return {
+    uses: (name) => uses.get(name),
     // A model without a card knows its fields by the names that the exporter gave them.
     expects: (name) =>
       namesOfColumn(name)

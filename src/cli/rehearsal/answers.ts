@@ -49,10 +49,11 @@ export async function judgeTable(
   const models = agents.flatMap((agent) => agent.models());
   const named = options.kind ?? kindOf(models.some(({ kind }) => kind !== ANY_KIND) ? models : rulebook.rules);
   const ruleFields = rulebook.rules.flatMap((rule) => (rule.kind === named ? rulebook.fieldsOf(rule) : []));
-  const { expects, needs } = readingFor([...models.flatMap(({ reader }) => reader?.fields ?? []), ...ruleFields]);
+  const { expects, uses, needs } = readingFor([...models.flatMap(({ reader }) => reader?.fields ?? []), ...ruleFields]);
   const { amount, time } = options;
   const table = await openWindowed(path, {
     ...options,
+    uses,
     expects: (name) => expects(name) ?? (name === amount ? 'number' : undefined),
   });
   for (const name of [amount, time]) if (name !== undefined) table.require(name);

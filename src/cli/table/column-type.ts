@@ -21,7 +21,7 @@ const LEADING_ZERO = /^[-+]?0\d/;
 /** Card and account numbers. */
 const LONG_ID = /^\d{16,}$/;
 /** Calculations that failed. They cost their rows, but do not make a column text. */
-const FAILED = /^(?:#[A-Z/0 ]+[!?]|[-+]?(?:inf|Inf|Infinity))$/;
+export const FAILED = /^(?:#[A-Z/0 ]+[!?]|[-+]?(?:inf|Inf|Infinity))$/;
 const IP_ADDRESS = /^\d{3}(?:\.\d{3}){3}$/;
 
 interface Cell {

@@ -1,7 +1,9 @@
 /** Turns the cells of a grid into typed rows. */
+
 import type { Json } from '../../app/record-format.ts';
 import { ColumnProfile, markNotes, type Notation, notationOf, numberIn, Unreadable } from './column-type.ts';
 import { type Grid, type GridRow, isEmpty, NOT_CALCULATED, namesOf } from './grid.ts';
+import { IdColumn, type IdReading } from './ids.ts';
 import { refuseRows, STREAMED } from './limits.ts';
 import { errorOf, problemAt, type RowProblem } from './problem.ts';
 import {
@@ -21,6 +23,9 @@ import { totalIn } from './total.ts';
 interface TypedColumn extends Column {
   readonly steps: readonly string[];
   readonly notation: Notation;
+  readonly ids: IdColumn | undefined;
+  /** Undefined for ids that something reads as numbers. */
+  readonly idReading: IdReading | undefined;
 }
 
 /** Reads the grid once to find the types. Throws `RECORD_MANY`, `RECORD_COLUMNS` if no row fits the header, and the grid's errors. */
@@ -36,6 +41,8 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
     return problemAt('RECORD_COLUMNS', `A row has ${cells.length} cells where the header has ${names.length}`, place);
   };
   const profiles = names.map(() => new ColumnProfile());
+  const isTyped = grid.isTyped === true;
+  const ids = names.map((name) => (name !== null && options.uses?.(name) === 'id' ? new IdColumn(isTyped) : undefined));
   const { rows: maxRows } = options.limits ?? STREAMED;
   let count = 0;
   let misfits = 0;
@@ -46,14 +53,14 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
       if (isHeaderAgain(row)) continue;
       if (++count > maxRows) refuseRows(maxRows);
       const misfit = misfitOf(row);
-      if (misfit === null) profileRow(profiles, row, grid.isTyped === true);
+      if (misfit === null) profileRow(profiles, ids, row, isTyped);
       else misfits += 1;
       firstMisfit ??= misfit;
       last = row;
     }
   }
   if (firstMisfit !== null && misfits === count) throw errorOf(firstMisfit);
-  const columns = typedColumns(grid, names, profiles, options, notes);
+  const columns = typedColumns(grid, names, profiles, ids, options, notes);
   const total = last !== undefined && count > 2 ? await totalIn(last, grid, columns) : null;
   return {
     columns,
@@ -71,19 +78,26 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
   };
 }
 
-function profileRow(profiles: readonly ColumnProfile[], { line, cells }: GridRow, isTyped: boolean): void {
+function profileRow(
+  profiles: readonly ColumnProfile[],
+  ids: readonly (IdColumn | undefined)[],
+  { line, cells }: GridRow,
+  isTyped: boolean,
+): void {
   for (let i = 0; i < profiles.length; i++) {
     const cell = cells[i];
     if (isEmpty(cell)) continue;
+    ids[i]?.add(cell, line);
     if (typeof cell === 'string' && !isTyped) profiles[i]!.addCell(cell, line);
     else profiles[i]!.addValue(cell, line);
   }
 }
 
 function typedColumns(
-  { header, usualMark }: Grid,
+  { header, usualMark, isTyped = false }: Grid,
   names: readonly (string | null)[],
   profiles: readonly ColumnProfile[],
+  ids: readonly (IdColumn | undefined)[],
   options: TableOptions,
   notes: string[],
 ): TypedColumn[] {
@@ -93,10 +107,14 @@ function typedColumns(
     if (name === null && i > 0 && profile.type !== 'other') notes.push(`Column ${i + 1} has no name and is skipped.`);
     if (name === null) return [];
     const given = namedType(name, options) ?? options.expects?.(name);
-    if (given === undefined) notes.push(...typeNotes(name, profile));
-    return [{ name, column: i + 1, type: given ?? profile.type, profile }];
+    const type = given ?? profile.type;
+    const isLiteral = isTyped || namedType(name, options) === 'text';
+    const idReading = ids[i] && given !== 'number' ? { isNumeric: type === 'number', isLiteral } : undefined;
+    if (idReading !== undefined) notes.push(...ids[i]!.notes(name, idReading));
+    else if (given === undefined) notes.push(...typeNotes(name, profile));
+    return [{ name, column: i + 1, type, profile, ids: ids[i], idReading }];
   });
-  const numeric = named.filter(({ type }) => type === 'number');
+  const numeric = named.filter(({ type, idReading }) => type === 'number' && !idReading);
   const tableMarks = {
     point: numeric.reduce((sum, { profile }) => sum + profile.marks.point, 0),
     comma: numeric.reduce((sum, { profile }) => sum + profile.marks.comma, 0),
@@ -107,7 +125,7 @@ function typedColumns(
     const notation =
       decimal === undefined ? notationOf(profile.marks, tableMarks, usualMark) : { mark: decimal, isCertain: true };
     const isPlain = usualMark === 'point' && notation.mark === 'point';
-    if (column.type === 'number' && decimal === undefined && !isPlain)
+    if (column.type === 'number' && !column.idReading && decimal === undefined && !isPlain)
       notes.push(...markNotes(column.name, profile, notation));
     const written = String(header?.cells[column.column - 1] ?? column.name);
     return {
@@ -135,9 +153,12 @@ function typedRow({ line, cells }: GridRow, columns: readonly TypedColumn[]): Ta
   return { line, data, problems };
 }
 
-function typedValue(cell: Json, { type, notation }: TypedColumn): Json | undefined | Unreadable {
+function typedValue(cell: Json, { type, notation, ids, idReading }: TypedColumn): Json | undefined | Unreadable {
   if (typeof cell === 'object') return cell;
   if (cell === NOT_CALCULATED) return new Unreadable('a formula without a result: open and save the workbook');
+  const refusal = ids?.refusalOf(cell);
+  if (refusal !== undefined) return refusal;
+  if (idReading !== undefined) return ids!.read(cell, idReading);
   if (type === 'text') return String(cell);
   return typeof cell === 'boolean' ? cell : numberIn(cell, notation);
 }

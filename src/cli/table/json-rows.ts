@@ -1,13 +1,17 @@
 /** Turns JSON objects into rows. They keep their shape and their types, unless the user names the type of a column. */
-import { type Json, type JsonObject, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
+
+import type { Json, JsonObject } from '../../app/record-format.ts';
 import { UsageError } from '../exit.ts';
 import { ColumnProfile, numberIn, Unreadable } from './column-type.ts';
+import { IdColumn } from './ids.ts';
 import type { JsonItem, JsonItems } from './json.ts';
 import { MAX_COLUMNS, refuseColumns, refuseRows, STREAMED } from './limits.ts';
 import { isMissing } from './numbers.ts';
 import { errorOf, problemAt } from './problem.ts';
 import {
+  forEachValue,
   isObject,
+  kindIn,
   type MutableObject,
   NO_PROBLEMS,
   namedType,
@@ -21,6 +25,7 @@ import {
 export async function jsonRows(items: JsonItems, options: TableOptions, notes: string[]): Promise<Rows> {
   const { rows: maxRows } = options.limits ?? STREAMED;
   const profiles = new Map<string, ColumnProfile>();
+  const ids = new Map<string, IdColumn>();
   const envelopeNames = new Set<string>();
   let count = 0;
   let first: TableRow | undefined;
@@ -34,6 +39,9 @@ export async function jsonRows(items: JsonItems, options: TableOptions, notes: s
       forEachValue(row.data, (name, value) => {
         if (!profiles.has(name) && profiles.set(name, new ColumnProfile()).size > MAX_COLUMNS) refuseColumns();
         profiles.get(name)!.addValue(value, row.line);
+        if (options.uses?.(name, kindIn(row)) !== 'id') return;
+        if (!ids.has(name)) ids.set(name, new IdColumn(true));
+        ids.get(name)!.add(value, row.line);
       });
     }
   }
@@ -41,7 +49,11 @@ export async function jsonRows(items: JsonItems, options: TableOptions, notes: s
   if (first !== undefined && count === 1) checkOnlyObject(first.data, notes);
   const columns = [...profiles].map(([name, profile]) => {
     const named = namedType(name, options);
-    if (named === undefined && options.expects?.(name) === undefined) notes.push(...typeNotes(name, profile));
+    const expected = named ?? options.expects?.(name);
+    const isNumeric = (expected ?? profile.type) === 'number';
+    if (ids.has(name) && expected !== 'number')
+      notes.push(...ids.get(name)!.notes(name, { isNumeric, isLiteral: true }));
+    else if (expected === undefined) notes.push(...typeNotes(name, profile));
     return { name, type: named ?? profile.type, column: 0 };
   });
   const numeric = new Set(columns.flatMap(({ name, type }) => (type === 'number' ? [name] : [])));
@@ -50,7 +62,7 @@ export async function jsonRows(items: JsonItems, options: TableOptions, notes: s
     envelopeNames: [...envelopeNames],
     count,
     async *batches() {
-      for await (const batch of items()) yield batch.map((item) => typedRow(rowOf(item), numeric, options));
+      for await (const batch of items()) yield batch.map((item) => typedRow(rowOf(item), numeric, ids, options));
     },
   };
 }
@@ -78,36 +90,32 @@ function checkOnlyObject(data: JsonObject, notes: string[]): void {
     notes.push(`The file is read as one record. If the list ${list[0]} holds the records, save this list alone.`);
 }
 
-function typedRow(row: TableRow, numeric: ReadonlySet<string>, options: TableOptions): TableRow {
+function typedRow(
+  row: TableRow,
+  numeric: ReadonlySet<string>,
+  ids: ReadonlyMap<string, IdColumn>,
+  options: TableOptions,
+): TableRow {
   const { decimal } = options;
   let { problems } = row;
   forEachValue(row.data, (name, value, holder, key) => {
     const named = namedType(name, options);
+    const refuse = ({ reason }: Unreadable): void => {
+      problems = [...problems, problemAt('RECORD_NUMBER', `${name} is ${reason}`, { line: row.line, column: 1 }, name)];
+    };
+    const id = ids.has(name) && options.uses?.(name, kindIn(row)) === 'id' ? ids.get(name) : undefined;
+    const refusal = typeof value === 'object' ? undefined : id?.refusalOf(value);
+    if (refusal !== undefined) return refuse(refusal);
     if (named === 'text' && typeof value !== 'object') holder[key] = String(value);
     if (typeof value !== 'string' || !numeric.has(name)) return;
     if (named === undefined && (!isMissing(value) || options.expects?.(name) === 'text')) return;
+    if (named === undefined && id?.read(value, { isNumeric: true, isLiteral: true }) !== undefined) return;
     const number = numberIn(value, { mark: decimal ?? 'point', isCertain: decimal !== undefined });
-    if (number instanceof Unreadable) {
-      const place = { line: row.line, column: 1 };
-      problems = [...problems, problemAt('RECORD_NUMBER', `${name} is ${number.reason}`, place, name)];
-    } else if (number === undefined) delete holder[key];
+    if (number instanceof Unreadable) refuse(number);
+    else if (number === undefined) delete holder[key];
     else holder[key] = number;
   });
   for (const name of options.text ?? [])
     if (typeof row.envelope?.[name] === 'number') (row.envelope as MutableObject)[name] = String(row.envelope[name]);
   return problems === row.problems ? row : { ...row, problems };
-}
-
-/** Visits all values that are no objects, with names such as `applicant.risk`. The recursion ends at the depth that a record may have. */
-function forEachValue(
-  data: JsonObject,
-  visit: (name: string, value: Json, holder: MutableObject, key: string) => void,
-  before = '',
-  depth = 1,
-): void {
-  for (const key of Object.keys(data)) {
-    const value = data[key]!;
-    if (!isObject(value)) visit(before + key, value, data as MutableObject, key);
-    else if (depth < MAX_RECORD_DEPTH) forEachValue(value, visit, `${before}${key}.`, depth + 1);
-  }
 }

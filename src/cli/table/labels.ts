@@ -46,7 +46,7 @@ export function labelColumnOf(table: Table, wanted: string | undefined): string 
 }
 
 function usualColumns(table: Table): string[] {
-  const names = [...table.envelopeNames, ...table.columns.map(({ name }) => name)];
+  const names = [...table.envelopeNames, ...table.asideNames, ...table.columns.map(({ name }) => name)];
   return LABEL_NAMES.flatMap((usual) =>
     table.has(usual) ? [usual] : names.filter((name) => name.toLowerCase() === usual),
   );
@@ -59,7 +59,7 @@ export function requireLabelColumn(table: Table, wanted: string | undefined, not
   if (others.length > 0)
     notes.push(`The labels are read from ${found}, not from ${listed(others)}: --label names another column.`);
   if (found !== undefined) return found;
-  const names = [...table.envelopeNames, ...table.columns.map(({ name }) => name)];
+  const names = [...table.envelopeNames, ...table.asideNames, ...table.columns.map(({ name }) => name)];
   const message = `No column has a usual name for labels, such as label or class: name it with --label. There are: ${listed(names)}.`;
   throw new UsageError('RECORD_LABEL', message, { names });
 }

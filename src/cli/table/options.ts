@@ -8,12 +8,22 @@ export interface TableFlags {
   readonly number?: readonly string[];
   readonly decimal?: DecimalMark;
   readonly sheet?: string;
+  /** The path of a JSON Schema. */
+  readonly schema?: string;
+  readonly zone?: string;
 }
 
 export const TABLE_HELP = 'CSV, JSON, xlsx or Parquet (docs/files.md); - for standard input';
 
-/** `--text`, `--number`, and the options of {@link addFormatOptions}. */
+/** `--schema`, `--zone`, and the options of {@link addTypeOptions}. */
 export function addTableOptions(command: Command): Command {
+  return addTypeOptions(command)
+    .option('--schema <file>', "JSON Schema that gives the columns' types, and that each row must fit")
+    .option('--zone <zone>', 'zone of times that state none, such as Europe/Berlin, UTC or +01:00');
+}
+
+/** `--text`, `--number`, and the options of {@link addFormatOptions}. */
+export function addTypeOptions(command: Command): Command {
   return addFormatOptions(command)
     .option('--text <column>', 'read this column as text; may be given several times', collect(String), [])
     .option('--number <column>', 'read this column as numbers; may be given several times', collect(String), []);

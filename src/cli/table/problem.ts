@@ -13,6 +13,8 @@ export interface RowProblem extends Place {
   readonly message: string;
   /** The name of the column that cannot be read; null if the whole row cannot be read. */
   readonly field: string | null;
+  /** Problems with different causes are counted apart, and the summary names their first lines. */
+  readonly cause?: string;
 }
 
 const MAX_QUOTED = 40;
@@ -41,7 +43,7 @@ export function listed(names: readonly string[]): string {
 
 /** Counts problems by code and column, and keeps the first of each. */
 export class ProblemSummary {
-  readonly #kinds = new Map<string, { readonly first: RowProblem; count: number }>();
+  readonly #kinds = new Map<string, { readonly first: RowProblem; readonly lines: number[]; count: number }>();
   #others = 0;
   #hasBrokenRow = false;
 
@@ -52,16 +54,18 @@ export class ProblemSummary {
 
   add(problem: RowProblem): void {
     this.#hasBrokenRow ||= problem.field === null;
-    const key = `${problem.code} ${problem.field}`;
+    const key = `${problem.code} ${problem.field} ${problem.cause}`;
     const kind = this.#kinds.get(key);
+    if (kind !== undefined && kind.count < MAX_LISTED) kind.lines.push(problem.line);
     if (kind !== undefined) kind.count += 1;
-    else if (this.#kinds.size < MAX_LISTED) this.#kinds.set(key, { first: problem, count: 1 });
+    else if (this.#kinds.size < MAX_LISTED) this.#kinds.set(key, { first: problem, lines: [problem.line], count: 1 });
     else this.#others += 1;
   }
 
   lines(): string[] {
-    const lines = [...this.#kinds.values()].map(({ first, count }) => {
-      return `${first.code}: ${first.message}${count > 1 ? ` ${count} rows have this problem.` : ''}`;
+    const lines = [...this.#kinds.values()].map(({ first, lines: at, count }) => {
+      const where = first.cause === undefined ? '' : `: lines ${at.join(', ')}${count > at.length ? ' and more' : ''}`;
+      return `${first.code}: ${first.message}${count > 1 ? ` ${count} rows have this problem${where}.` : ''}`;
     });
     return this.#others === 0 ? lines : [...lines, `There are ${this.#others} further problems.`];
   }

@@ -1,4 +1,5 @@
 /** The rows that the readers of all table formats produce. */
+import type { RecordSchema } from '../../agent/records/schema.ts';
 import { type Json, type JsonObject, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
 import { namedValue } from '../../protocol/named-value.ts';
 import type { ColumnProfile, ColumnType } from './column-type.ts';
@@ -14,6 +15,8 @@ export interface TableRow {
   readonly data: JsonObject;
   /** For JSON of the form `{kind, data}`: the fields beside `data`. */
   readonly envelope?: JsonObject;
+  /** The values of the columns that a schema keeps out of `data`. */
+  readonly aside?: ReadonlyMap<string, Json>;
   readonly problems: readonly RowProblem[];
 }
 
@@ -34,6 +37,20 @@ export interface TableOptions {
   readonly number?: readonly string[];
   /** The type that the caller expects of a column. It does not change the values of JSON, which state their types. */
   readonly expects?: (name: string) => 'number' | 'text' | undefined;
+  /** Says whether a window or a rule reads a column as ids or as times. `kind`: the kind that a row of JSON states. */
+  readonly uses?: (name: string, kind?: string) => 'id' | 'time' | undefined;
+  /** The schema of all rows, or its file. It comes before `schemaFor`. */
+  readonly schema?: string | RecordSchema | undefined;
+  /** The schema of the rows that state this kind, or that state none. */
+  readonly schemaFor?: ((kind: string | undefined) => RecordSchema | undefined) | undefined;
+  /** The zone of times that state none. */
+  readonly zone?: string | undefined;
+  /** The columns with the keys, the labels and the times, if the command has them. */
+  readonly key?: string | undefined;
+  readonly label?: string | false | undefined;
+  readonly time?: string | undefined;
+  /** Columns that stay in the data, although the schema forbids them. */
+  readonly keep?: readonly string[];
   readonly decimal?: DecimalMark;
   /** The sheet of a workbook; default: the only one with a table. */
   readonly sheet?: string;
@@ -43,10 +60,14 @@ export interface TableOptions {
   readonly headless?: { readonly names: readonly string[]; readonly applies: LacksHeader };
 }
 
+/** The options after `schema` has become `schemaFor`. */
+export type ReadOptions = Omit<TableOptions, 'schema'>;
+
 /** The rows of a file, after a first reading has counted them and found the types. */
 export interface Rows {
   readonly columns: readonly Column[];
   readonly envelopeNames?: readonly string[];
+  readonly asideNames?: readonly string[];
   readonly count: number;
   batches(): AsyncIterable<readonly TableRow[]>;
 }
@@ -71,9 +92,38 @@ export function typeNotes(name: string, { type, looksNumeric, firstText }: Colum
 }
 
 /** The value of a column in a row; undefined if there is none. */
-export function valueIn({ data, envelope }: TableRow, name: string): Json | undefined {
+export function valueIn({ data, envelope, aside }: TableRow, name: string): Json | undefined {
+  if (aside?.has(name)) return aside.get(name) ?? undefined;
   const value = Object.hasOwn(data, name) ? data[name] : (namedValue(data, name.split('.')) as Json | undefined);
   return value ?? (envelope !== undefined && Object.hasOwn(envelope, name) ? envelope[name] : undefined) ?? undefined;
+}
+
+/** The kind that a row of JSON states beside its data. */
+export function kindIn({ envelope }: TableRow): string | undefined {
+  return envelope?.kind as string | undefined;
+}
+
+export function mappedRows(rows: Rows, change: (row: TableRow) => TableRow): Rows {
+  return {
+    ...rows,
+    async *batches() {
+      for await (const batch of rows.batches()) yield batch.map(change);
+    },
+  };
+}
+
+/** Visits all values that are no objects, with names such as `applicant.risk`. The recursion ends at the depth that a record may have. */
+export function forEachValue(
+  data: JsonObject,
+  visit: (name: string, value: Json, holder: MutableObject, key: string) => void,
+  before = '',
+  depth = 1,
+): void {
+  for (const key of Object.keys(data)) {
+    const value = data[key]!;
+    if (!isObject(value)) visit(before + key, value, data as MutableObject, key);
+    else if (depth < MAX_RECORD_DEPTH) forEachValue(value, visit, `${before}${key}.`, depth + 1);
+  }
 }
 
 /** Where the value of a column goes: `applicant.risk` inside of `applicant`, unless `applicant` is a column too. */

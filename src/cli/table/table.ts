@@ -2,7 +2,9 @@
  * The one reader of tables, for every command: CSV, JSON, xlsx and Parquet become typed rows. This folder knows nothing of models or
  * networks. docs/files.md describes the formats.
  */
+
 import { createHash } from 'node:crypto';
+import { readSchema } from '../../agent/records/schema.ts';
 import { binaryFormatOf } from '../../text.ts';
 import { UsageError } from '../exit.ts';
 import { csvGrid } from './csv.ts';
@@ -13,7 +15,10 @@ import { jsonRows } from './json-rows.ts';
 import { STREAMED } from './limits.ts';
 import { listed } from './problem.ts';
 import type { Column, Rows, TableOptions, TableRow } from './row.ts';
+import { schemaRows, withDeclaredTypes } from './schema-rows.ts';
 import { openSource, type Source } from './source.ts';
+import { zoneOf } from './zone.ts';
+import { zonedRows } from './zoned-rows.ts';
 
 export interface Table {
   /** The path, or `standard input`. */
@@ -21,6 +26,8 @@ export interface Table {
   readonly columns: readonly Column[];
   /** Names of the fields beside `data`, if the file holds JSON of the form `{kind, data}`. */
   readonly envelopeNames: readonly string[];
+  /** Names of the columns that a schema keeps out of the records. `valueIn` still finds them. */
+  readonly asideNames: readonly string[];
   /** Number of rows, at least 1. */
   readonly count: number;
   /** Lines that tell the user about the reader's own choices, such as a skipped title. */
@@ -55,15 +62,16 @@ async function tableOf(source: Source, options: TableOptions): Promise<Table> {
   if (source.head.length === 0)
     throw new UsageError('RECORD_NONE', `${name} holds no records: it is empty.`, { isEmpty: true });
   const notes: string[] = [];
-  const { columns, envelopeNames = [], count, batches } = await rowsOf(source, options, notes);
+  const { columns, envelopeNames = [], asideNames = [], count, batches } = await fittedRowsOf(source, options, notes);
   if (count === 0) throw new UsageError('RECORD_NONE', `${name} holds no records: a header alone is none.`);
   const hash = createHash('sha256');
   for await (const chunk of source.chunks()) hash.update(chunk);
-  const names = [...columns.map((column) => column.name), ...envelopeNames];
+  const names = [...columns.map((column) => column.name), ...envelopeNames, ...asideNames];
   const table: Table = {
     name,
     columns,
     envelopeNames,
+    asideNames,
     count,
     notes:
       notes.length > MAX_NOTES
@@ -82,6 +90,17 @@ async function tableOf(source: Source, options: TableOptions): Promise<Table> {
   };
   for (const named of [...(options.text ?? []), ...(options.number ?? [])]) table.require(named);
   return table;
+}
+
+/** The rows with the zone and the schema of the options. */
+async function fittedRowsOf(source: Source, given: TableOptions, notes: string[]): Promise<Rows> {
+  const zone = given.zone === undefined ? undefined : zoneOf(given.zone);
+  const schema = typeof given.schema === 'string' ? await readSchema(given.schema) : given.schema;
+  const schemaFor = schema === undefined ? given.schemaFor : () => schema;
+  if (schemaFor === undefined && zone === undefined) return rowsOf(source, given, notes);
+  const options = withDeclaredTypes({ ...given, schemaFor });
+  const zoned = await zonedRows(await rowsOf(source, options, notes), options, zone, notes);
+  return schemaFor === undefined ? zoned : schemaRows(zoned, options, notes);
 }
 
 async function rowsOf(source: Source, options: TableOptions, notes: string[]): Promise<Rows> {

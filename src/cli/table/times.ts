@@ -1,10 +1,13 @@
-/** Reads a column of times, to put rows into order. */
+/** Reads the times of a table. ISO 8601 goes to the parser of records, and this file knows the other notations. */
+import { timeOf } from '../../agent/records/time.ts';
 import type { Json } from '../../app/record-format.ts';
 import { UsageError } from '../exit.ts';
 import { quoted } from './problem.ts';
 
 const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ');
-const CLOCK = /(?:T|,? +)(\d\d?):(\d\d)(?::(\d\d(?:[.,]\d+)?))? ?([ap]m)? ?(?:z|utc|gmt|([-+])(\d\d):?(\d\d)?)?$/i;
+const CLOCK = /(?:T|,? +)(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?([ap]m)? ?(z|utc|gmt|[-+]\d\d(?::?\d\d)?)?$/i;
+const ZONE = /(?:z|[-+]\d\d(?::?\d\d)?)$/i;
+const DAY_MS = 86_400_000;
 const YEAR_FIRST = /^(\d{4})[-/.](\d\d?)(?:[-/.](\d\d?))?$/;
 const YEAR_LAST = /^(\d\d?)([-/.]) ?(\d\d?)\2 ?(\d{4}|\d\d)$/;
 const DAY_AND_NAME = /^(?<day>\d\d?)\.?[- ](?<month>[a-z]{3,9})\.?[- ,]+(?<year>\d{4}|\d\d)$/i;
@@ -13,16 +16,29 @@ const MAX_TIME_LENGTH = 64;
 /** Years of two digits are read as in POSIX: 69 to 99 mean 1969 to 1999, and 00 to 68 mean 2000 to 2068. */
 const FIRST_SHORT_YEAR = 69;
 
-/** Milliseconds since 1970 under each order of day and month; NaN under one that the text does not fit. */
-type Readings = readonly [dayFirst: number, monthFirst: number];
-
-function dayOf(written: string, month: number, day: number): number {
-  const year = Number(written) + (written.length > 2 ? 0 : Number(written) < FIRST_SHORT_YEAR ? 2000 : 1900);
-  const date = new Date(Date.UTC(year, month - 1, day));
-  return date.getUTCMonth() === month - 1 && date.getUTCDate() === day ? date.getTime() : Number.NaN;
+export interface WrittenTime {
+  /** The date and the time of day, read as UTC. Milliseconds since 1970. */
+  readonly clockMs: number;
+  /** The fraction of its second, in nanoseconds. */
+  readonly nanos: number;
+  /** Undefined if the text states no zone. */
+  readonly offsetMs: number | undefined;
+  /** False if the text lacks the day or the century. That is enough to order rows, but not for a record. */
+  readonly isWhole: boolean;
 }
 
-function daysOf(text: string): Readings {
+/** The time under each order of day and month; undefined under one that the text does not fit. */
+type Readings = readonly [dayFirst: WrittenTime | undefined, monthFirst: WrittenTime | undefined];
+
+const twoDigits = (number: number): string => String(number).padStart(2, '0');
+
+function dayOf(written: string, month: number, day: number): string {
+  const year = Number(written) + (written.length > 2 ? 0 : Number(written) < FIRST_SHORT_YEAR ? 2000 : 1900);
+  return `${year}-${twoDigits(month)}-${twoDigits(day)}`;
+}
+
+/** The date in ISO 8601, under each order of day and month. It need not exist. */
+function daysOf(text: string): [string, string] {
   const [, first, mark, second, last] = YEAR_LAST.exec(text) ?? [];
   if (last !== undefined) {
     const dayFirst = dayOf(last, Number(second), Number(first));
@@ -31,44 +47,49 @@ function daysOf(text: string): Readings {
   }
   const named = (DAY_AND_NAME.exec(text) ?? NAME_AND_DAY.exec(text))?.groups;
   const [, year = '', month, day = 1] = YEAR_FIRST.exec(text) ?? [];
-  const ms = named
+  const date = named
     ? dayOf(named.year!, MONTHS.indexOf(named.month!.slice(0, 3).toLowerCase()) + 1, Number(named.day))
     : dayOf(year, Number(month), Number(day));
-  return [ms, ms];
+  return [date, date];
 }
 
-/** Milliseconds from midnight in UTC. A time without a zone counts as UTC. */
-function clockOf([
-  ,
-  hour,
-  minute,
-  second = '0',
-  half,
-  sign,
-  zoneHours = '0',
-  zoneMinutes = '0',
-]: RegExpExecArray): number {
-  const hours = half === undefined ? Number(hour) : (Number(hour) % 12) + (/p/i.test(half) ? 12 : 0);
-  const seconds = Number(second.replace(',', '.'));
-  if (Number(hour) > (half === undefined ? 24 : 12) || Number(minute) > 59 || seconds >= 61) return Number.NaN;
-  const zone = (sign === '-' ? -1 : 1) * (60 * Number(zoneHours) + Number(zoneMinutes));
-  return 1000 * (60 * (60 * hours + Number(minute) - zone) + seconds);
+/** The time of day in ISO 8601. The hour 24 becomes 0. */
+function clockOf([, written, minute, second = '00', fraction = '0', half, zone = '']: RegExpExecArray): string {
+  const hour = Number(written);
+  const hours = half === undefined ? hour % 24 : (hour % 12) + (/p/i.test(half) ? 12 : 0);
+  const shown = twoDigits(hour > (half === undefined ? 24 : 12) ? Number.NaN : hours);
+  return `T${shown}:${minute}:${second}.${fraction.slice(0, 9)}${zone.replace(/utc|gmt/i, 'Z')}`;
 }
 
-function readingsOf(cell: string): Readings {
+function isoTimeOf(text: string, isWhole = true, laterMs = 0): WrittenTime | undefined {
+  const time = timeOf(text);
+  if (time === undefined) return undefined;
+  const clockMs = time.hasZone ? timeOf(text.replace(ZONE, ''))!.ms : time.ms;
+  const offsetMs = time.hasZone ? clockMs - time.ms : undefined;
+  return { clockMs: clockMs + laterMs, nanos: time.nanos, offsetMs, isWhole };
+}
+
+export function readingsOf(cell: string): Readings {
   const text = cell.length > MAX_TIME_LENGTH ? '' : cell.trim().replace(/\s/g, ' ');
+  const iso = isoTimeOf(text);
+  if (iso !== undefined) return [iso, iso];
   const clock = CLOCK.exec(text);
-  const [dayFirst, monthFirst] = daysOf(text.slice(0, clock?.index));
-  const ms = clock === null ? 0 : clockOf(clock);
-  return [dayFirst + ms, monthFirst + ms];
+  const date = text.slice(0, clock?.index);
+  const isWhole = /\d{4}/.test(date) && !/^\d+\D\d+$/.test(date);
+  const [dayFirst, monthFirst] = daysOf(date).map((day) =>
+    isoTimeOf(clock === null ? day : day + clockOf(clock), isWhole, clock?.[1] === '24' ? DAY_MS : 0),
+  );
+  return [dayFirst, monthFirst];
 }
 
-/** Collects the cells of one column. They are dates, or numbers that grow with time, such as seconds or the number of a day. */
-export class TimeColumn {
+/** Milliseconds since 1970, with their fraction. A time without a zone counts as UTC. */
+function msOf(time: WrittenTime | undefined): number {
+  return time === undefined ? Number.NaN : time.clockMs - (time.offsetMs ?? 0) + (time.nanos % 1e6) / 1e6;
+}
+
+/** Finds out whether the dates of a column begin with the day or with the month. */
+export class DayOrder {
   readonly #name: string;
-  readonly #numbers: number[] = [];
-  readonly #dayFirst: number[] = [];
-  readonly #monthFirst: number[] = [];
   /** The first cell that fits only this order, and the first one that fits both with different results. */
   readonly #first: Partial<Record<'day' | 'month' | 'both', string>> = {};
 
@@ -76,22 +97,18 @@ export class TimeColumn {
     this.#name = name;
   }
 
-  /** `number`: the cell as a number; NaN if it is none. */
-  add(cell: Json | undefined, number: number, line: number): void {
-    const [dayFirst, monthFirst] = typeof cell === 'string' ? readingsOf(cell) : [Number.NaN, Number.NaN];
-    this.#numbers.push(number);
-    this.#dayFirst.push(dayFirst);
-    this.#monthFirst.push(monthFirst);
-    if (Object.is(dayFirst, monthFirst)) return;
-    const order = Number.isNaN(monthFirst) ? 'day' : Number.isNaN(dayFirst) ? 'month' : 'both';
-    this.#first[order] ??= `${quoted(cell as string)} (line ${line})`;
+  get matters(): boolean {
+    return Object.keys(this.#first).length > 0;
   }
 
-  /**
-   * The time of each cell; NaN if it is unknown. Numbers cannot be compared with dates, so the rarer of the two are unknown. Throws
-   * `RECORD_TIME` unless the column shows whether the day or the month comes first.
-   */
-  times(): { readonly values: Float64Array; readonly areDates: boolean } {
+  add([dayFirst, monthFirst]: Readings, cell: string, line: number): void {
+    if (dayFirst?.clockMs === monthFirst?.clockMs) return;
+    const order = monthFirst === undefined ? 'day' : dayFirst === undefined ? 'month' : 'both';
+    this.#first[order] ??= `${quoted(cell)} (line ${line})`;
+  }
+
+  /** The place of the right reading; undefined if no cell depends on it. Throws `RECORD_TIME` unless the column shows the order. */
+  choice(): 0 | 1 | undefined {
     const { day, month, both } = this.#first;
     const isMixed = day !== undefined && month !== undefined;
     if (isMixed || (both !== undefined && (day ?? month) === undefined)) {
@@ -100,7 +117,37 @@ export class TimeColumn {
         : `${both} may begin with the day or the month`;
       throw new UsageError('RECORD_TIME', `In the column ${this.#name}, ${cause}: write dates as 2024-03-31.`);
     }
-    const dates = month === undefined ? this.#dayFirst : this.#monthFirst;
+    if (month !== undefined) return 1;
+    return day === undefined ? undefined : 0;
+  }
+}
+
+/** Collects the cells of one column. They are dates, or numbers that grow with time, such as seconds or the number of a day. */
+export class TimeColumn {
+  readonly #order: DayOrder;
+  readonly #numbers: number[] = [];
+  readonly #dayFirst: number[] = [];
+  readonly #monthFirst: number[] = [];
+
+  constructor(name: string) {
+    this.#order = new DayOrder(name);
+  }
+
+  /** `number`: the cell as a number; NaN if it is none. */
+  add(cell: Json | undefined, number: number, line: number): void {
+    const readings: Readings = typeof cell === 'string' ? readingsOf(cell) : [undefined, undefined];
+    this.#numbers.push(number);
+    this.#dayFirst.push(msOf(readings[0]));
+    this.#monthFirst.push(msOf(readings[1]));
+    this.#order.add(readings, cell as string, line);
+  }
+
+  /**
+   * The time of each cell; NaN if it is unknown. Numbers cannot be compared with dates, so the rarer of the two are unknown. Throws
+   * `RECORD_TIME` unless the column shows whether the day or the month comes first.
+   */
+  times(): { readonly values: Float64Array; readonly areDates: boolean } {
+    const dates = this.#order.choice() === 1 ? this.#monthFirst : this.#dayFirst;
     const known = (values: readonly number[]): number => values.filter(Number.isFinite).length;
     const areDates = known(dates) >= known(this.#numbers);
     return { values: Float64Array.from(areDates ? dates : this.#numbers), areDates };

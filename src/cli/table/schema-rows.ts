@@ -1,0 +1,150 @@
+/** Fits the rows of a table to the schema of their kind. */
+import type { DeclaredField } from '../../agent/records/declared-fields.ts';
+import { foldedName } from '../../agent/records/names.ts';
+import type { RecordSchema } from '../../agent/records/schema.ts';
+import { scalarOf } from '../../agent/records/values.ts';
+import type { Json, JsonObject } from '../../app/record-format.ts';
+import { namedValue } from '../../protocol/named-value.ts';
+import { listed, type RowProblem } from './problem.ts';
+import {
+  type Column,
+  forEachValue,
+  isObject,
+  kindIn,
+  type MutableObject,
+  mappedRows,
+  put,
+  type ReadOptions,
+  type Rows,
+  type TableRow,
+} from './row.ts';
+
+/** The options with the types of the schema. They come before those that the caller expects. */
+export function withDeclaredTypes(options: ReadOptions): ReadOptions {
+  const typesOf = (name: string, kind?: string) => options.schemaFor?.(kind)?.fields.get(name)?.types ?? [];
+  return {
+    ...options,
+    expects(name) {
+      const types = typesOf(name);
+      const isNumeric = types.includes('integer') || types.includes('boolean');
+      if (isNumeric === types.includes('string')) return options.expects?.(name);
+      return isNumeric ? 'number' : 'text';
+    },
+    uses(name, kind) {
+      const types = typesOf(name, kind);
+      const isId = types.includes('string') && types.includes('integer') && !types.includes('number');
+      return options.uses?.(name, kind) ?? (isId ? 'id' : undefined);
+    },
+  };
+}
+
+/** Sets aside the columns that the schema forbids. A row that still breaks it gets the problem `RECORD_SCHEMA`. */
+export async function schemaRows(rows: Rows, options: ReadOptions, notes: string[]): Promise<Rows> {
+  const fitters = new Map<RecordSchema, RowFitter>();
+  const fitterOf = (kind: string | undefined): RowFitter | undefined => {
+    const schema = options.schemaFor?.(kind);
+    if (schema && !fitters.has(schema)) fitters.set(schema, new RowFitter(schema, rows.columns, options));
+    return schema && fitters.get(schema);
+  };
+  const fitted = mappedRows(rows, (row) => fitterOf(kindIn(row))?.fit(row) ?? row);
+  const [aside, kept] = [new Set<string>(), new Set(options.keep)];
+  if (rows.envelopeNames?.includes('kind')) {
+    for await (const batch of rows.batches())
+      for (const row of batch)
+        forEachValue(row.data, (name) => (fitterOf(kindIn(row))?.forbidden.has(name) ? aside : kept).add(name));
+  } else for (const { name } of rows.columns) if (fitterOf(undefined)?.forbidden.has(name)) aside.add(name);
+  if (options.label) aside.delete(options.label);
+  if (aside.size > 0)
+    notes.unshift(`The schema does not declare these columns, so the records do not have them: ${listed([...aside])}.`);
+  const gone = aside.difference(kept);
+  return { ...fitted, columns: rows.columns.filter(({ name }) => !gone.has(name)), asideNames: [...gone] };
+}
+
+class RowFitter {
+  /** The columns that no record may have, and the undeclared objects around them. */
+  readonly forbidden = new Set<string>();
+  readonly #schema: RecordSchema;
+  readonly #options: ReadOptions;
+  /** False for JSON, which states its own types. */
+  readonly #isGrid: boolean;
+  /** The fields in which an empty cell means null, because they must not be absent. */
+  readonly #nullable: readonly (readonly string[])[];
+  /** Columns such as `loan.amount` that the schema declares as one name with dots. */
+  readonly #dotted: ReadonlySet<string>;
+
+  constructor(schema: RecordSchema, columns: readonly Column[], options: ReadOptions) {
+    const { fields } = schema;
+    const names = new Set(columns.map(({ name }) => name));
+    this.#schema = schema;
+    this.#options = options;
+    this.#isGrid = columns.some(({ column }) => column > 0);
+    const declared = this.#isGrid ? [...names].filter((name) => fields.has(name)) : [];
+    this.#dotted = new Set(declared.filter((name) => !fields.has(name.split('.')[0]!)));
+    this.#nullable = declared
+      .filter((name) => fields.get(name)!.isRequired && fields.get(name)!.types.includes('null'))
+      .map((name) => (this.#dotted.has(name) ? [name] : name.split('.')));
+    // A misspelt name stays, and breaks the schema. Otherwise its field would pass as absent.
+    const wanted = new Set(new Set(fields.keys()).difference(new Set(declared)).values().map(foldedName));
+    for (const name of names) {
+      const paths = name.split('.').map((_, i, steps) => steps.slice(0, i + 1).join('.'));
+      const known = paths.findLastIndex((path) => fields.has(path));
+      const undeclared = paths.slice(known + 1);
+      if (!fields.get(paths[known] ?? '')!.isClosed || undeclared.some((path) => wanted.has(foldedName(path))))
+        continue;
+      for (const path of undeclared) this.forbidden.add(path);
+    }
+  }
+
+  fit(row: TableRow): TableRow {
+    if (row.problems.some(({ field }) => field === null)) return row;
+    const { line } = row;
+    const aside = new Map<string, Json>();
+    const data = this.#declaredPart(row.data, '', aside);
+    for (const steps of this.#nullable)
+      if (isObject(namedValue(data, steps.slice(0, -1))) && namedValue(data, steps) === undefined)
+        put(data, steps, null);
+    const cause = this.#schema.breachOf(data);
+    const { keep = [], key, label, expects } = this.#options;
+    for (const name of keep) if (aside.has(name)) put(data, [name], aside.get(name)!);
+    const isUsed = (name: string): boolean => [key, label, ...keep].includes(name) || expects?.(name) !== undefined;
+    const problems = row.problems.filter(({ field }) => !this.forbidden.has(field!) || isUsed(field!));
+    if (cause === undefined) return { ...row, data, aside, problems };
+    // The problem of a cell says more than the breach that follows from it.
+    const own = problems.find(({ field }) => cause.startsWith(`${field} `));
+    const message = `Line ${line} breaks the schema: ${cause}.`;
+    const breach: RowProblem = { code: 'RECORD_SCHEMA', message, line, column: 0, ...own, field: null, cause };
+    return { ...row, data, aside, problems: [breach, ...problems.filter((each) => each !== own)] };
+  }
+
+  /** The recursion is as deep as the schema. */
+  #declaredPart(object: JsonObject, before: string, aside: Map<string, Json>): MutableObject {
+    const part: MutableObject = {};
+    const { fields } = this.#schema;
+    for (const [name, value] of Object.entries(object)) {
+      const path = before + name;
+      const field = fields.get(path);
+      if (field === undefined && !this.forbidden.has(path) && this.#dotted.size === 0) put(part, [name], value);
+      else if (field === undefined) {
+        forEachValue({ [name]: value }, (inner, each) => {
+          if (this.forbidden.has(before + inner)) aside.set(before + inner, each);
+          else put(part, [inner], each);
+        });
+      } else if (isObject(value)) put(part, [name], this.#declaredPart(value, `${path}.`, aside));
+      else if (path === this.#options.key && typeof value === 'string' && !field.types.includes('string')) {
+        // The key keeps its spelling, although the record has it as a number.
+        aside.set(path, value);
+        put(part, [name], scalarOf(value) ?? value);
+      } else put(part, [name], this.#isGrid ? declaredValue(value, field) : value);
+    }
+    return part;
+  }
+}
+
+/** Tables write true as 1, and a column of ids may have `1.5` among whole numbers. */
+function declaredValue(value: Json, { types }: DeclaredField): Json {
+  if (typeof value !== 'number' && typeof value !== 'boolean') return value;
+  const type = typeof value === 'boolean' ? 'boolean' : Number.isInteger(value) ? 'integer' : 'number';
+  if (types.includes(type)) return value;
+  if (types.includes('string')) return String(value);
+  return types.includes('boolean') && (value === 0 || value === 1) ? value === 1 : value;
+}
