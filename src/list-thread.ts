@@ -9,7 +9,10 @@ import type { ListAnswer, ListRequest } from './library/lists.ts';
 
 try {
   const { packed, notes } = await readListFile(workerData as ListRequest);
-  const buffers = [packed.entries, packed.respelt].flatMap(({ bytes, starts }) => [bytes.buffer, starts.buffer]);
+  const buffers = [packed.entries, packed.cleaned, packed.respelt].flatMap(({ bytes, starts }) => [
+    bytes.buffer,
+    starts.buffer,
+  ]);
   parentPort!.postMessage({ packed, notes } satisfies ListAnswer, buffers);
 } catch (error) {
   parentPort!.postMessage({ problem: errorText(error) } satisfies ListAnswer);

@@ -4,6 +4,7 @@ import type { Policy } from '../agent/policy.ts';
 import { judgesOf } from '../agent/proposals.ts';
 import type { EntryList } from '../agent/rules/entry-list.ts';
 import { OTHERWISE, type PolicyRule, Rulebook } from '../agent/rules/rulebook.ts';
+import { readWindowSets, type WindowSet } from '../agent/windows/window-set.ts';
 import { PqError } from '../errors.ts';
 import type { DecisionRules } from '../protocol/types.ts';
 import { loadList } from './lists.ts';
@@ -18,8 +19,12 @@ export interface OpenRules {
   readonly notes: readonly string[];
 }
 
-/** `decide`: the decision rules of the network. Throws `CONFIG_RULE` and `CONFIG_LIST`. */
-export async function openRules(settings: RuleSettings, decide: DecisionRules = {}): Promise<OpenRules> {
+/** `decide`: the decision rules of the network. `sets`: the windows, if they are read already. Throws `CONFIG_RULE`, `CONFIG_LIST` and `WINDOWS_INVALID`. */
+export async function openRules(
+  settings: RuleSettings & Pick<Settings, 'windows'>,
+  decide: DecisionRules = {},
+  sets?: readonly WindowSet[],
+): Promise<OpenRules> {
   const rules = namedRules(settings.rules ?? {});
   requireNoPooledReview(rules, decide);
   const pooled = new Set(rules.flatMap(({ kind, when }) => (decide[kind] === 'pooled' && when ? kind : [])));
@@ -36,7 +41,8 @@ export async function openRules(settings: RuleSettings, decide: DecisionRules = 
     const fields = uses.flatMap(([, plain, quoted]) => plain ?? quoted ?? []);
     lists.set(name, await loadList(name, setting, [name, ...fields], notes));
   }
-  return { rulebook: await Rulebook.of(rules, lists), notes };
+  const rulebook = await Rulebook.of(rules, lists, sets ?? (await readWindowSets(settings.windows ?? [])));
+  return { rulebook, notes: [...notes, ...rulebook.warnings] };
 }
 
 /** Throws `CONFIG_RULE`. */

@@ -42,7 +42,7 @@ test('a file of one line is one entry, or an empty list if the line is a header'
 test.each([
   ['', 'empty list'],
   ['a,b\n1,2\n', 'column: NAME'],
-  ['id\n1\n4.11111E+15\n', 'Line 3 is 4.11111E+15'],
+  ['id\n1\n4.11111E+15\n', 'Line 3 is a number that a spreadsheet has rounded'],
   ['id\n1\n"2\n3"\n', 'line break'],
   ['name\nAnn\nDoe, John\nBob\n', 'line 3'],
   [`id\n${'x'.repeat(300)}\n`, '256 characters'],

@@ -13,6 +13,8 @@ interface SortedTexts {
 
 export interface PackedList {
   readonly entries: SortedTexts;
+  /** The ids of entries with invisible characters. The entries keep these characters, because their hash is a part of a policy's id. */
+  readonly cleaned: SortedTexts;
   /** The whole numbers that entries spell in an unusual way, such as 4711 for `004711`. */
   readonly respelt: SortedTexts;
   /** The hash of the entries, in hex. It does not depend on their order, on repeats, or on the format of their file. */
@@ -23,14 +25,18 @@ export interface PackedList {
 const RESPELT = /^(?:[0+]\d{1,30}|[1-9]\d{0,2}(?:[ ,.'’]\d{3})+)$/;
 /** pandas writes a column of whole numbers like this, if it has an empty cell. */
 const WITH_ZERO_FRACTION = /^([1-9]\d*)[.,]00?$/;
-/** A spreadsheet writes a long number like this, and loses its last digits. */
-const ROUNDED = /^\d[.,]\d+E\+\d\d$/i;
 
-const plain = (text: string): string => text.trim().normalize('NFKC');
+/** `4711` for `4711.0`; undefined for a text of another form. */
+export const withoutZeroFraction = (id: string): string | undefined => WITH_ZERO_FRACTION.exec(id)?.[1];
+
+/** A fraction or a boolean has lost its spelling, so a list cannot find it. */
+const idOf = (value: unknown): string | Unusable | undefined =>
+  converted(converted(value, 'text'), 'id') as string | Unusable | undefined;
 
 /** Collects the entries of a list. */
 export class ListPacker {
   readonly #entries: string[] = [];
+  readonly #cleaned: string[] = [];
   readonly #respelt: string[] = [];
   #count = 0;
 
@@ -39,23 +45,24 @@ export class ListPacker {
     const refuse = (problem: string): never => {
       throw new PqError('CONFIG_LIST', `${place} ${problem}.`, { place });
     };
-    const text = converted(value, 'text') as string | Unusable;
-    const entry = text instanceof Unusable ? refuse(text.problem) : plain(text);
+    const read = idOf(value) ?? '';
+    const id = read instanceof Unusable ? refuse(read.problem) : read;
+    const entry = id === value ? id : String(value).trim().normalize('NFKC');
     if (entry === '') return;
     if (entry.length > MAX_ENTRY_LENGTH) refuse(`has more than ${MAX_ENTRY_LENGTH} characters`);
     if (/\p{Cc}/u.test(entry)) refuse('has a line break or another control character: look for a wrong quote');
-    if (ROUNDED.test(entry)) refuse(`is ${entry}, a number that a spreadsheet has rounded: export the column as text`);
     if (++this.#count > MAX_LIST_ENTRIES) refuse(`is beyond the ${MAX_LIST_ENTRIES} entries of a list: split the list`);
     this.#entries.push(entry);
-    const whole = WITH_ZERO_FRACTION.exec(entry)?.[1];
-    if (whole !== undefined) this.#entries.push(whole);
-    else if (RESPELT.test(entry)) this.#respelt.push(entry.replace(/\D/g, '').replace(/^0+(?=\d)/, ''));
+    if (id !== entry) this.#cleaned.push(id);
+    const whole = withoutZeroFraction(id);
+    if (whole !== undefined) (id === entry ? this.#entries : this.#cleaned).push(whole);
+    else if (RESPELT.test(id)) this.#respelt.push(id.replace(/\D/g, '').replace(/^0+(?=\d)/, ''));
   }
 
   pack(): PackedList {
     const entries = sortedTexts(this.#entries);
     const sha256 = createHash('sha256').update(entries.bytes).digest('hex');
-    return { entries, respelt: sortedTexts(this.#respelt), sha256 };
+    return { entries, cleaned: sortedTexts(this.#cleaned), respelt: sortedTexts(this.#respelt), sha256 };
   }
 }
 
@@ -90,19 +97,21 @@ export class EntryList {
   readonly #isEntry: (text: string) => boolean;
   readonly #isRespelt: (text: string) => boolean;
 
-  constructor({ entries, respelt, sha256 }: PackedList) {
+  constructor({ entries, cleaned, respelt, sha256 }: PackedList) {
     this.size = entries.starts.length - 1;
     this.sha256 = sha256;
-    this.#isEntry = finderIn(entries);
+    const [isWritten, isCleaned] = [finderIn(entries), finderIn(cleaned)];
+    this.#isEntry = (id) => isWritten(id) || isCleaned(id);
     this.#isRespelt = finderIn(respelt);
   }
 
   /** A whole number is found by its digits. It cannot have leading zeros, so nobody knows whether 4711 is the entry `004711`. */
   has(value: unknown): boolean | Unusable {
-    const text = converted(value, 'text') as string | Unusable;
-    if (text instanceof Unusable) return text;
-    if (this.#isEntry(plain(text))) return true;
-    if (typeof value === 'string' || !this.#isRespelt(text)) return false;
+    const id = idOf(value);
+    if (typeof id !== 'string') return id ?? false;
+    const whole = withoutZeroFraction(id);
+    if (this.#isEntry(id) || (whole !== undefined && this.#isEntry(whole))) return true;
+    if ((typeof value === 'string' && whole === undefined) || !this.#isRespelt(whole ?? id)) return false;
     return new Unusable('is a number, and the list has it with leading zeros or separators: send it as text');
   }
 }

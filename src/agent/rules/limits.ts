@@ -5,7 +5,7 @@ export const MAX_CONDITION_LENGTH = 2000;
 export const MAX_REASON_LENGTH = 500;
 /** Work of one rule on one record. A step is about one operator, one element of a list, or {@link CHARACTERS_PER_STEP} of a text. */
 export const MAX_RULE_STEPS = 20_000;
-/** Work of all rules on one record. Each rule has an equal share, so that none can use up the steps of another. */
+/** Work of all rules on one record. Each rule has an equal share, so that none can use up the steps of another. A second run on plain texts has its own. */
 export const MAX_RECORD_STEPS = 200_000;
 export const CHARACTERS_PER_STEP = 32;
 

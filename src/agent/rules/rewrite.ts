@@ -2,28 +2,36 @@
  * Checks the syntax tree of a condition, and changes it for evaluation. Fields become variables, lists and patterns become numbers, and each
  * loop pays for its work before it begins.
  */
-import type { CelEnv, parse } from '@bufbuild/cel';
+import type { CelEnv } from '@bufbuild/cel';
 import { RE2JS } from '@bufbuild/re2';
+import { Column } from '../records/column.ts';
+import { plainText } from '../records/values.ts';
 import type { EntryList } from './entry-list.ts';
-import type { Operands } from './functions.ts';
-
-export type Expr = ReturnType<typeof parse>['expr'];
-type Call = Extract<Expr['exprKind'], { case: 'callExpr' }>['value'];
+import type { Evaluation } from './evaluation.ts';
+import { constantOf, type Role, Roles } from './roles.ts';
+import { type Call, type Expr, literalOf, nameOf, numberedCall, partsOf, stepOf } from './syntax.ts';
 
 /** The name of the whole record, for fields whose names are no identifiers. */
 const RECORD = 'data';
 const TYPE_NAMES = ['int', 'uint', 'double', 'bool', 'string', 'bytes', 'list', 'map'];
 /** Operators that the library evaluates without a function. */
 const BUILT_IN = ['_&&_', '_||_', '_?_:_', '_[_]', '@not_strictly_false'];
-const NUMERIC = /^_(?:[<>]=?|[-+*/%])_$/;
+/** The parser's name for the result that a loop builds. */
+const ACCUMULATOR = '@result';
 
 /** A variable of the rewritten condition: the value of a field, or the answer of `has`. */
 export interface FieldUse {
   readonly variable: string;
   readonly path: string;
   readonly isTest: boolean;
-  /** True if the condition computes or orders it with a number. */
-  isNumber: boolean;
+  readonly roles: Set<Role>;
+}
+
+/** A comparison of a field with a fixed number, as if the field stood on the left. */
+interface Limit {
+  readonly path: string;
+  readonly operator: string;
+  readonly number: number;
 }
 
 /** Its message continues the name of a rule. */
@@ -34,25 +42,35 @@ export class Rewriter {
   readonly uses: FieldUse[] = [];
   /** Calls without fields. If one fails, it fails on every record. */
   readonly constantCalls: Expr[] = [];
+  readonly limits: Limit[] = [];
+  /** True if a text of the condition differs from its plain form. */
+  isUntidy = false;
   readonly #env: CelEnv;
-  readonly #operands: Operands;
+  readonly #run: Evaluation;
   readonly #lists: ReadonlyMap<string, EntryList>;
+  readonly #roles: Roles;
   #nodes = 0;
 
-  constructor(env: CelEnv, operands: Operands, lists: ReadonlyMap<string, EntryList>) {
+  /** `numbers`: the fields that are known to be numbers. */
+  constructor(env: CelEnv, run: Evaluation, lists: ReadonlyMap<string, EntryList>, numbers: readonly string[]) {
     this.#env = env;
-    this.#operands = operands;
+    this.#run = run;
     this.#lists = lists;
+    this.#roles = new Roles(numbers);
   }
 
   /** Changes `expr` in place. `bound`: the variables of the loops around it. Throws {@link Mistake}. */
-  rewrite(expr: Expr, bound: readonly string[] = []): void {
+  rewrite(expr: Expr, bound: readonly string[] = [], role?: Role): void {
+    if (nameOf(expr) === ACCUMULATOR) return;
     this.#nodes += 1;
     const path = this.#pathOf(expr, bound);
     const { case: form, value } = expr.exprKind;
-    if (path !== undefined) this.#use(expr, path, form === 'selectExpr' && value.testOnly);
-    else if (form === 'callExpr') this.#call(expr, value, bound);
-    else if (form === 'selectExpr') this.rewrite(value.operand!, bound);
+    const isTest = form === 'selectExpr' && value.testOnly;
+    const literal = literalOf(expr);
+    if (path !== undefined) this.#use(expr, path, isTest, role);
+    else if (typeof literal === 'string') this.isUntidy ||= plainText(literal) !== literal;
+    else if (stepOf(expr) !== undefined) this.#inner(expr, expr, isTest, bound);
+    else if (form === 'callExpr') this.#call(expr, value, bound, role);
     else if (form === 'listExpr') for (const element of value.elements) this.rewrite(element, bound);
     else if (form === 'structExpr') {
       for (const { keyKind, value: entry } of value.entries) {
@@ -62,39 +80,68 @@ export class Rewriter {
     } else if (form === 'comprehensionExpr') {
       this.rewrite(value.iterRange!, bound);
       const before = this.#nodes;
-      this.rewrite(value.loopStep!, [...bound, value.iterVar, value.accuVar]);
+      this.rewrite(value.loopStep!, [...bound, value.iterVar]);
       value.iterRange = numberedCall(expr, '@range', value.iterRange!, this.#nodes - before);
     }
   }
 
-  #call(expr: Expr, call: Call, bound: readonly string[]): void {
-    const { function: name, target, args } = call;
-    const parts = target === undefined ? args : [target, ...args];
-    const [first, second] = parts;
-    const literals = parts.map(literalOf);
+  #call(expr: Expr, call: Call, bound: readonly string[], role: Role | undefined): void {
+    const name = call.function;
+    const parts = partsOf(call);
+    const [first, second] = parts as [Expr, Expr];
     if (name === 'has') {
-      const path = parts.length === 1 ? this.#pathOf(first!, bound) : undefined;
-      if (path === undefined) throw new Mistake('uses has() without a field: write has(amount)');
-      this.#use(expr, path, true);
-    } else if (name === '@in' && this.#isFree(second!, bound)) this.#membership(expr, first!, nameOf(second!)!, bound);
+      const path = parts.length === 1 ? this.#pathOf(first, bound) : undefined;
+      if (path !== undefined) this.#use(expr, path, true);
+      else if (parts.length === 1 && stepOf(first) !== undefined) this.#inner(expr, first, true, bound);
+      else throw new Mistake('uses has() without a field: write has(amount)');
+    } else if (name === '@in' && this.#isFree(second, bound)) this.#membership(expr, first, nameOf(second)!, bound);
     else if (name === 'matches' && parts.length === 2) {
-      this.rewrite(first!, bound);
-      const number = this.#operands.patterns.push(patternOf(literals[1])) - 1;
-      expr.exprKind = numberedCall(expr, '@matches', first!, number).exprKind;
-    } else {
-      this.#requireFunction(call);
-      if (/^_[!=]=_$/.test(name) && literals.some((each) => each === null || each === ''))
-        throw new Mistake(
-          'compares with null or an empty text, which count as absent: write has(FIELD) or !has(FIELD)',
-        );
-      const comparesType = parts.some(
-        ({ exprKind }) => exprKind.case === 'callExpr' && exprKind.value.function === 'type',
-      );
-      for (const part of parts) if (!comparesType || !TYPE_NAMES.includes(nameOf(part)!)) this.rewrite(part, bound);
-      if (!literals.includes(undefined)) this.constantCalls.push(expr);
-      if (!NUMERIC.test(name) || !literals.some((each) => typeof each === 'number')) return;
-      for (const use of this.uses) use.isNumber ||= parts.some((part) => nameOf(part) === use.variable);
+      this.rewrite(first, bound, 'text');
+      const number = this.#run.patterns.push(patternOf(literalOf(second))) - 1;
+      expr.exprKind = numberedCall(expr, '@matches', first, number).exprKind;
+    } else if (name === '_+_' && nameOf(first) === ACCUMULATOR && second.exprKind.case === 'listExpr') {
+      // `filter` and `map` would copy their result for each element.
+      call.function = '@append';
+      call.args = [first, ...second.exprKind.value.elements];
+      this.rewrite(call.args[1]!, bound);
+    } else this.#ordinaryCall(expr, call, bound, role);
+  }
+
+  #ordinaryCall(expr: Expr, call: Call, bound: readonly string[], role: Role | undefined): void {
+    const name = call.function;
+    const parts = partsOf(call);
+    const literals = parts.map(literalOf);
+    this.#requireFunction(call);
+    if (/^_[!=]=_$/.test(name) && literals.some((each) => each === null || each === ''))
+      throw new Mistake('compares with null or an empty text, which count as absent: write has(FIELD) or !has(FIELD)');
+    if (/^_(?:[<>]=?|[!=]=)_$/.test(name)) {
+      const mirrored = name.includes('<') ? name.replace('<', '>') : name.replace('>', '<');
+      this.#noteLimit(parts[0]!, name, parts[1]!, bound);
+      this.#noteLimit(parts[1]!, mirrored, parts[0]!, bound);
     }
+    const roles = this.#roles.ofParts(call, role);
+    const comparesType = parts.some(
+      ({ exprKind }) => exprKind.case === 'callExpr' && exprKind.value.function === 'type',
+    );
+    for (const [i, part] of parts.entries())
+      if (!comparesType || !TYPE_NAMES.includes(nameOf(part)!)) this.rewrite(part, bound, roles[i]);
+    if (!literals.includes(undefined)) this.constantCalls.push(expr);
+    if (name === '_[_]') call.function = '@index';
+    if (name === '_+_' && roles[0] === 'text') call.function = '@join';
+  }
+
+  #noteLimit(field: Expr, operator: string, limit: Expr, bound: readonly string[]): void {
+    const number = constantOf(limit);
+    const path = Number.isNaN(number) ? undefined : this.#pathOf(field, bound);
+    if (path !== undefined) this.limits.push({ path, operator, number });
+  }
+
+  /** `access` names a field of a value that has no fixed path, such as `x.price` in a loop. */
+  #inner(expr: Expr, access: Expr, isTest: boolean, bound: readonly string[]): void {
+    const { holder, name } = stepOf(access)!;
+    this.rewrite(holder, bound);
+    const number = this.#run.innerColumns.push(new Column(name, 'value')) - 1;
+    expr.exprKind = numberedCall(expr, isTest ? '@has' : '@field', holder, number).exprKind;
   }
 
   /** `value in name`. A misspelt list must not be taken for a field, which a client could send. */
@@ -103,8 +150,8 @@ export class Rewriter {
     const literal = literalOf(value);
     if (list !== undefined) {
       const subject = this.#pathOf(value, bound) ?? `the value for ${name}`;
-      this.rewrite(value, bound);
-      const number = this.#operands.lookups.push({ list, subject }) - 1;
+      this.rewrite(value, bound, 'id');
+      const number = this.#run.lookups.push({ list, subject }) - 1;
       expr.exprKind = numberedCall(expr, '@listed', value, number).exprKind;
     } else if (name === RECORD && typeof literal === 'string') this.#use(expr, literal, true);
     else if (literal !== undefined) this.#use((expr.exprKind.value as Call).args[1]!, name, false);
@@ -152,12 +199,13 @@ export class Rewriter {
     throw new Mistake(`uses ${RECORD} without the name of a field: write ${RECORD}["card number"]`);
   }
 
-  #use(expr: Expr, path: string, isTest: boolean): void {
+  #use(expr: Expr, path: string, isTest: boolean, role?: Role): void {
     let use = this.uses.find((each) => each.path === path && each.isTest === isTest);
     if (use === undefined) {
-      use = { variable: `@${this.uses.length}`, path, isTest, isNumber: false };
+      use = { variable: `@${this.uses.length}`, path, isTest, roles: new Set() };
       this.uses.push(use);
     }
+    if (role !== undefined && !isTest) use.roles.add(role);
     expr.exprKind = { case: 'identExpr', value: { $typeName: 'cel.expr.Expr.Ident', name: use.variable } };
   }
 }
@@ -169,43 +217,13 @@ export function mayBeTruth(expr: Expr): boolean {
   return form === 'constExpr' ? typeof literalOf(expr) === 'boolean' : form !== 'listExpr' && form !== 'structExpr';
 }
 
-function nameOf({ exprKind }: Expr): string | undefined {
-  return exprKind.case === 'identExpr' ? exprKind.value.name : undefined;
-}
-
-/** Undefined if the expression is no literal. */
-function literalOf({ exprKind }: Expr): unknown {
-  if (exprKind.case !== 'constExpr') return undefined;
-  const { case: type, value } = exprKind.value.constantKind;
-  if (type === 'nullValue') return null;
-  return typeof value === 'bigint' ? Number(value) : value;
-}
-
-/** The parts of `holder.name` and of `holder["name"]`. */
-function stepOf({ exprKind }: Expr): { readonly holder: Expr; readonly name: string } | undefined {
-  if (exprKind.case === 'selectExpr') return { holder: exprKind.value.operand!, name: exprKind.value.field };
-  if (exprKind.case !== 'callExpr' || exprKind.value.function !== '_[_]') return undefined;
-  const [holder, index] = exprKind.value.args;
-  const name = literalOf(index!);
-  return typeof name === 'string' ? { holder: holder!, name } : undefined;
-}
-
 function patternOf(literal: unknown): RE2JS {
   if (typeof literal !== 'string') throw new Mistake('needs its pattern in quotes: write FIELD.matches("^DE[0-9]+$")');
+  if (literal.includes('\b'))
+    throw new Mistake('has a pattern in which \\b is a backspace: write r before its quotes, as in r"\\bcasino\\b"');
   try {
     return RE2JS.compile(literal);
   } catch (cause) {
     throw new Mistake(`has a pattern that RE2 refuses (${(cause as Error).message})`, { cause });
   }
-}
-
-function numberedCall({ $typeName, id }: Expr, name: string, argument: Expr, number: number): Expr {
-  const constantKind = { case: 'int64Value', value: BigInt(number) } as const;
-  const constant = { case: 'constExpr', value: { $typeName: 'cel.expr.Constant', constantKind } } as const;
-  const args = [argument, { $typeName, id, exprKind: constant }];
-  return {
-    $typeName,
-    id,
-    exprKind: { case: 'callExpr', value: { $typeName: 'cel.expr.Expr.Call', function: name, args } },
-  };
 }

@@ -6,7 +6,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Budget } from '../budget.ts';
 import type { Field } from '../features/fields.ts';
 import type { ProposalData } from '../proposals.ts';
-import type { Condition } from './conditions.ts';
+import type { WindowSet } from '../windows/window-set.ts';
+import type { Compiler, Condition } from './conditions.ts';
 import type { EntryList } from './entry-list.ts';
 import { MAX_RECORD_STEPS, MAX_RULE_STEPS } from './limits.ts';
 
@@ -55,24 +56,46 @@ interface CompiledRule extends PolicyRule {
 }
 
 export class Rulebook {
-  static readonly EMPTY = new Rulebook([], new Map());
+  static readonly EMPTY = new Rulebook([], new Map(), new Map());
   readonly rules: readonly PolicyRule[];
   readonly lists: readonly PolicyList[];
+  /** Warnings about limits that their windows cannot reach. */
+  readonly warnings: readonly string[];
+  readonly #compilers: ReadonlyMap<string, Compiler>;
   readonly #byKind: ReadonlyMap<string, readonly CompiledRule[]>;
 
-  private constructor(rules: readonly CompiledRule[], lists: ReadonlyMap<string, EntryList>) {
+  private constructor(
+    rules: readonly CompiledRule[],
+    lists: ReadonlyMap<string, EntryList>,
+    compilers: ReadonlyMap<string, Compiler>,
+  ) {
+    this.#compilers = compilers;
+    this.warnings = rules.flatMap(({ name, condition }) =>
+      Array.from(
+        new Set(condition?.unreachable),
+        (problem) =>
+          `The rule ${name} has a limit that its window cannot reach, so records may stay undecided. The window ${problem}.`,
+      ),
+    );
     this.rules = rules.map(({ condition, ...rule }) => rule);
     this.lists = Array.from(lists, ([name, { size, sha256 }]) => ({ name, entries: size, sha256 }));
     this.#byKind = Map.groupBy(rules, ({ kind }) => kind);
   }
 
   /** Throws `CONFIG_RULE`. */
-  static async of(rules: readonly PolicyRule[], lists: ReadonlyMap<string, EntryList>): Promise<Rulebook> {
+  static async of(
+    rules: readonly PolicyRule[],
+    lists: ReadonlyMap<string, EntryList>,
+    sets: readonly WindowSet[] = [],
+  ): Promise<Rulebook> {
     if (rules.length === 0) return Rulebook.EMPTY;
     const { Compiler } = await import('./conditions.ts');
-    const compiler = new Compiler(lists);
+    const compilers = new Map<string, Compiler>();
     const compiled: CompiledRule[] = [];
     for (const rule of rules) {
+      const windows = sets.find(({ kind }) => kind === rule.kind)?.windows ?? [];
+      const compiler = compilers.get(rule.kind) ?? new Compiler(lists, windows);
+      compilers.set(rule.kind, compiler);
       compiled.push({
         ...rule,
         condition: rule.when === OTHERWISE ? undefined : compiler.compile(rule.name, rule.when),
@@ -80,7 +103,7 @@ export class Rulebook {
       // A validator goes on voting during a reload.
       await nextTurn();
     }
-    return new Rulebook(compiled, lists);
+    return new Rulebook(compiled, lists, compilers);
   }
 
   get kinds(): string[] {
@@ -97,13 +120,15 @@ export class Rulebook {
   }
 
   /** Undefined if there is no rule for the record's kind, or if all were computed and none has fired. */
-  judge({ kind, data }: Pick<ProposalData, 'kind' | 'data'>): RuleOutcome | undefined {
-    const rules = this.#byKind.get(kind) ?? [];
+  judge(item: Pick<ProposalData, 'kind' | 'data'>): RuleOutcome | undefined {
+    const rules = this.#byKind.get(item.kind);
+    if (rules === undefined) return undefined;
+    const inputs = this.#compilers.get(item.kind)!.inputsOf(item);
     const steps = Math.min(MAX_RULE_STEPS, MAX_RECORD_STEPS / rules.length);
     const fired: CompiledRule[] = [];
     const failed: { name: string; problem: string }[] = [];
     for (const rule of rules) {
-      const result = rule.condition?.test(data, steps);
+      const result = rule.condition?.program.test(inputs, steps, rule.verdict !== 'approve');
       if (result === true) fired.push(rule);
       else if (typeof result === 'string') failed.push({ name: rule.name, problem: result });
     }

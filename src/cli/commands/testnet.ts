@@ -313,7 +313,10 @@ async function chooseRules(terminal: Terminal, file: string): Promise<void> {
     const message = 'The nodes run with other rules: stop them first (pq testnet stop), then start them with --rules.';
     throw new UsageError('TESTNET_RUNNING', message);
   }
-  const { rulebook, notes } = await openRules(ruled, genesisOf(layout).application.decide);
+  const { rulebook, notes } = await openRules(
+    { ...ruled, windows: layout.windows ?? [] },
+    genesisOf(layout).application.decide,
+  );
   const own = await Promise.all((layout.models ?? []).map((model) => openModelFile(model, {})));
   const models = [...own, ...(hasShippedModel(ruled) ? [{ kind: ANY_KIND }] : [])];
   const review = layout.review === undefined ? {} : { [layout.review]: {} };

@@ -122,7 +122,7 @@ async function reload(
       );
     const windows = await readWindowSets(more.windows ?? []);
     service.windows.check(windows);
-    const { rulebook, notes } = await openRules(more, genesis.application.decide);
+    const { rulebook, notes } = await openRules(more, genesis.application.decide, windows);
     const { forests = {} } = more;
     const hadRules = agent.policy.rules !== undefined;
     const warnings = [

@@ -1,0 +1,91 @@
+/** The functions that compare values and look into lists, maps and objects. They count their own steps. */
+import {
+  type CelFunc,
+  type CelList,
+  type CelMap,
+  CelScalar,
+  type CelValue,
+  celEnv,
+  celFunc,
+  celList,
+  isCelList,
+  isCelMap,
+  listType,
+  mapType,
+} from '@bufbuild/cel';
+import { foldedName } from '../records/names.ts';
+import { plainText, Unusable } from '../records/values.ts';
+import { numberOr, sameScalars } from './comparisons.ts';
+import type { Evaluation } from './evaluation.ts';
+import { isInterval, withIntervals } from './intervals.ts';
+import { stepsFor } from './meter.ts';
+
+const { BOOL, DOUBLE, DYN, INT, STRING, UINT } = CelScalar;
+const [LIST, MAP] = [listType(DYN), mapType(DYN, DYN)];
+const STANDARD_EQUALS = celEnv().funcs.find('_==_')!;
+/** The elements of the lists that `filter` and `map` are building. */
+const growing = new WeakMap<CelList, CelValue[]>();
+
+export function collectionFunctions(run: Evaluation): CelFunc[] {
+  return [
+    celFunc('_==_', [DYN, DYN], BOOL, (left, right) => same(run, left, right)),
+    celFunc('_!=_', [DYN, DYN], BOOL, (left, right) => !same(run, left, right)),
+    celFunc('@in', [DYN, LIST], BOOL, (value, list) => Iterator.from(list).some((each) => same(run, value, each))),
+    ...[STRING, DOUBLE, INT, UINT, BOOL, DYN].map((type) =>
+      celFunc('@in', [type, MAP], BOOL, (key, map) => entryOf(run, map, key) !== undefined),
+    ),
+    celFunc('@index', [DYN, DYN], DYN, (holder, key) => {
+      if (isCelMap(holder)) return present(entryOf(run, holder, key));
+      const place = numberOr(key);
+      return present(isCelList(holder) && Number.isInteger(place) ? holder.get(place as number) : undefined);
+    }),
+    celFunc('@field', [DYN, INT], DYN, (holder, number) => present(fieldOf(run, holder, number))),
+    celFunc('@has', [DYN, INT], BOOL, (holder, number) => fieldOf(run, holder, number) !== undefined),
+    celFunc('@append', [LIST, DYN], LIST, (list, element) => {
+      const elements = growing.get(list) ?? [];
+      if (elements.push(element) > 1) return list;
+      const begun = celList(elements);
+      growing.set(begun, elements);
+      return begun;
+    }),
+  ];
+}
+
+function present(value: CelValue | undefined): CelValue {
+  if (value === undefined) throw new Error('an element or a field inside a value is missing');
+  return value;
+}
+
+function same(run: Evaluation, left: CelValue, right: CelValue): boolean {
+  run.meter.spend(1 + Math.max(stepsFor(left), stepsFor(right)));
+  if (isInterval(left) || isInterval(right)) return withIntervals('_==_', [left, right]) as boolean;
+  if (isCelList(left) && isCelList(right))
+    return left.size === right.size && [...left].every((each, i) => same(run, each, right.get(i)!));
+  const scalar = (value: CelValue): unknown =>
+    run.inputs?.isPlain && typeof value === 'string' ? plainText(value) || value : numberOr(value);
+  return sameScalars(scalar(left), scalar(right)) ?? (STANDARD_EQUALS.call(0, undefined, [left, right]) as boolean);
+}
+
+/** A map finds its keys as a list finds its elements. */
+function entryOf(run: Evaluation, map: CelMap, key: CelValue): CelValue | undefined {
+  run.meter.spend(1 + stepsFor(key));
+  const exact = typeof key === 'string' ? map.get(key) : undefined;
+  if (exact !== undefined) return exact;
+  for (const [each, value] of map) if (same(run, key, each)) return value;
+  if (typeof key !== 'string' || run.inputs?.objectOf(map) === undefined) return undefined;
+  const folded = foldedName(key);
+  if ([...map.keys()].some((name) => foldedName(name as string) === folded))
+    throw new Error('an object has a wanted name with other capitals or with spaces');
+  return undefined;
+}
+
+function fieldOf(run: Evaluation, holder: CelValue, number: bigint): CelValue | undefined {
+  const column = run.innerColumns[Number(number)]!;
+  if (holder === null) return undefined;
+  if (!isCelMap(holder)) throw new Error(`the value around ${column.path} is no object`);
+  const object = run.inputs?.objectOf(holder);
+  if (object === undefined) return entryOf(run, holder, column.path);
+  const value = object.value(column);
+  if (value instanceof Unusable) throw new Error(`${column.path} ${value.problem}`);
+  return holder.get(column.path) ?? holder.get(plainText(column.path));
+}

@@ -1,0 +1,114 @@
+/** Compares the values of records. A comparison throws if its result would depend on the way a client has written a value. */
+import { type CelValue, isCelList, isCelMap, isCelUint } from '@bufbuild/cel';
+import { timeOf } from '../records/time.ts';
+import { converted, plainText, scalarOf, Unusable } from '../records/values.ts';
+import { withoutZeroFraction } from './entry-list.ts';
+
+/** Each operator gets a number that is negative if its left value is the smaller one, and 0 if both are equal. */
+export const ORDERINGS: Readonly<Record<string, (order: number) => boolean>> = {
+  '_<_': (order) => order < 0,
+  '_<=_': (order) => order <= 0,
+  '_>_': (order) => order > 0,
+  '_>=_': (order) => order >= 0,
+};
+
+/** A number as people write it: `1,000.00`, `(12)`, `$5` or `900 EUR`. */
+const FORMATTED = /^(?:[A-Z]{3} )?[-+−(\p{Sc} .,]*\p{Nd}[\p{Nd} ,.'’_]*[-)%\p{Sc}]?(?: [A-Z]{3})?$/u;
+/** `1.000` is a thousand in many countries. */
+const MAYBE_THOUSANDS = /^[-+]?[1-9]\d{0,2}\.\d{3}$/;
+const YEAR_LAST = /^\d\d?[-/.]\d\d?[-/.]\d\d/;
+
+export function numberOr(value: CelValue): unknown {
+  const plain = isCelUint(value) ? value.value : value;
+  return typeof plain === 'bigint' ? Number(plain) : plain;
+}
+
+/** The number that a text spells. NaN if that depends on the writer's country, and undefined for other texts. */
+export function numberSpelt(text: string): number | undefined {
+  const plain = plainText(text);
+  const scalar = scalarOf(plain);
+  if (typeof scalar === 'number' && !MAYBE_THOUSANDS.test(plain)) return scalar;
+  return FORMATTED.test(plain) ? Number.NaN : undefined;
+}
+
+/** Undefined for two times, durations or types. Throws if nobody can know. */
+export function sameScalars(left: unknown, right: unknown): boolean | undefined {
+  if (typeof left === 'string' && typeof right === 'string') return sameTexts(left, right);
+  const [one, other] = [typeOf(left), typeOf(right)];
+  if (one === 'another value' && other === one) return undefined;
+  const [number, text] = typeof left === 'number' ? [left, right] : [right, left];
+  if (typeof number === 'number' && (typeof text === 'number' || typeof text === 'string') && Number(text) === number)
+    requireDigits(number);
+  if (one === other && one !== 'an object') return left === right;
+  // The number 4711 equals the text "4711", as it does in lists.
+  if (typeof number === 'number' && typeof text === 'string') {
+    if (converted(number, 'id') === idOf(text)) return true;
+    if (!maySpell(text, number)) return false;
+  }
+  throw new Error(`it compares ${one} with ${other}`);
+}
+
+export function requireDigits(number: number): void {
+  if (Math.abs(number) > Number.MAX_SAFE_INTEGER)
+    throw new Error('a number beyond 2^53 has lost digits: write it as text');
+}
+
+function idOf(text: string): string {
+  const id = converted(text, 'id') as string | Unusable | undefined;
+  if (id instanceof Unusable) throw new Error(`a text ${id.problem}`);
+  return id ?? '';
+}
+
+function maySpell(text: string, number: number): boolean {
+  if (Number(scalarOf(plainText(text))) === number) return true;
+  const digitsOf = (each: string): string => /[1-9](?:\d*[1-9])?/.exec(each.replace(/\D/g, ''))?.[0] ?? '';
+  return Number.isNaN(numberSpelt(text)) && digitsOf(text) === digitsOf(String(number));
+}
+
+function sameTexts(left: string, right: string): boolean {
+  if (left === right) return true;
+  if (!/^\d/.test(left) || !/^\d/.test(right)) return false;
+  if (withoutZeroFraction(idOf(left)) === right || withoutZeroFraction(idOf(right)) === left)
+    throw new Error('it compares two spellings of one number');
+  return orderOfTimes(left, right) === 0;
+}
+
+/** Undefined unless both texts are times. */
+function orderOfTimes(left: string, right: string): number | undefined {
+  const one = timeOf(left);
+  const other = one && timeOf(right);
+  return one && other && (one.ms - other.ms || one.nanos - other.nanos);
+}
+
+/** See {@link ORDERINGS}. Times are ordered as times, and other texts by their code points. */
+export function orderOfTexts(left: string, right: string): number {
+  const byLetters = Buffer.compare(Buffer.from(left), Buffer.from(right));
+  if (byLetters === 0) return 0;
+  if ([left, right].some((text) => timeOf(text) !== undefined || YEAR_LAST.test(text))) {
+    // A year or a month stands for its beginning.
+    const dayOf = (text: string): string => (/^\d{4}(?:-\d\d)?$/.test(text) ? `${text}-01-01`.slice(0, 10) : text);
+    const order = orderOfTimes(dayOf(left), dayOf(right));
+    if (order === undefined) throw new Error('it orders times, and one is not in ISO 8601');
+    return order;
+  }
+  if ((orderOfNumbers(left, right) ?? byLetters) === byLetters) return byLetters;
+  throw new Error('it orders texts that spell numbers: send numbers, or write double(FIELD)');
+}
+
+/** -1, 0 or 1. NaN if only one text is surely a number. Undefined if the letters decide. */
+function orderOfNumbers(left: string, right: string): number | undefined {
+  if (left.length === right.length && /^\d+$/.test(left + right)) return undefined;
+  const [one, other] = [numberSpelt(left), numberSpelt(right)];
+  if (one !== undefined || other !== undefined) return Math.sign(Number(one) - Number(other));
+  // Texts such as 9:30 and 10:15, or USD900 and USD1000.
+  if (left.replace(/\d[\d,.]*/g, '0') !== right.replace(/\d[\d,.]*/g, '0')) return undefined;
+  return left.replace(/\d/g, '0') === right.replace(/\d/g, '0') ? undefined : Number.NaN;
+}
+
+function typeOf(value: unknown): string {
+  if (typeof value === 'string') return 'text';
+  if (typeof value !== 'object') return `a ${typeof value}`;
+  if (value === null) return 'null';
+  if (isCelList(value)) return 'a list';
+  return isCelMap(value) ? 'an object' : 'another value';
+}

@@ -1,0 +1,85 @@
+/** Gives the values of the reader to the CEL library. Each field is copied once for a record, however many rules read it. */
+import { type CelInput, type CelMap, celMap } from '@bufbuild/cel';
+import type { Column } from '../records/column.ts';
+import type { ReadRecord, RecordReader } from '../records/reader.ts';
+import { type Data, isAbsent, plainText, Unusable } from '../records/values.ts';
+
+export interface Input {
+  /** Undefined for an absent field. */
+  readonly value: CelInput | Unusable | undefined;
+  /** True if a text in it differs from its plain form. */
+  readonly isUntidy: boolean;
+}
+
+/** One record, with its texts as they were written or in their plain form. */
+export class Inputs {
+  readonly isPlain: boolean;
+  readonly #record: ReadRecord;
+  readonly #innerReader: RecordReader;
+  readonly #fields = new Map<string, Input>();
+  /** The objects of the record, by their copies. */
+  #objects: Map<CelMap, { readonly data: Data; read?: ReadRecord }> | undefined;
+  #plain: Inputs | undefined;
+
+  /** `innerReader` reads objects that have no fixed path, such as those of a loop. */
+  constructor(record: ReadRecord, innerReader: RecordReader, isPlain = false) {
+    this.isPlain = isPlain;
+    this.#record = record;
+    this.#innerReader = innerReader;
+  }
+
+  get plain(): Inputs {
+    this.#plain ??= new Inputs(this.#record, this.#innerReader, true);
+    return this.#plain;
+  }
+
+  field(column: Column<'value'>): Input {
+    let input = this.#fields.get(column.path);
+    if (input === undefined) {
+      input = this.#inputOf(this.#record.value(column));
+      this.#fields.set(column.path, input);
+    }
+    return input;
+  }
+
+  /** Undefined for a map that the condition has made. */
+  objectOf(map: CelMap): ReadRecord | undefined {
+    const object = this.#objects?.get(map);
+    if (object !== undefined) object.read ??= this.#innerReader.of(object);
+    return object?.read;
+  }
+
+  /** Objects become maps, because the library takes an object with `$typeName` for a protobuf message. */
+  #inputOf(value: unknown): Input {
+    if (value === undefined || typeof value === 'number' || value instanceof Unusable)
+      return { value, isUntidy: false };
+    let isUntidy = false;
+    const textOf = (text: string): string => {
+      const plain = plainText(text);
+      isUntidy ||= plain !== text;
+      return this.isPlain ? plain : text;
+    };
+    const open: (readonly [from: object, to: CelInput[] | Map<string, CelInput>])[] = [];
+    const begun = (inner: unknown): CelInput => {
+      if (typeof inner === 'string') return textOf(inner);
+      if (typeof inner !== 'object' || inner === null) return inner as CelInput;
+      const to = Array.isArray(inner) ? [] : new Map<string, CelInput>();
+      open.push([inner, to]);
+      if (Array.isArray(to)) return to;
+      const map = celMap(to);
+      this.#objects ??= new Map();
+      this.#objects.set(map, { data: inner as Data });
+      return map;
+    };
+    const input = begun(value);
+    // The loop also visits the entries that are added while it runs.
+    for (const [from, to] of open) {
+      for (const [name, inner] of Object.entries(from)) {
+        const copy = begun(inner);
+        if (Array.isArray(to)) to.push(copy);
+        else if (!isAbsent(copy)) to.set(Object.hasOwn(from, textOf(name)) ? name : textOf(name), copy);
+      }
+    }
+    return { value: isAbsent(input) ? undefined : input, isUntidy };
+  }
+}
