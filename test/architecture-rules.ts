@@ -3,7 +3,7 @@
 /** A breach: which file, which rule, and what of it. */
 export interface Breach {
   readonly file: string;
-  readonly rule: 'arrow' | 'purity' | 'web' | 'default-export' | 'any' | 'barrel' | 'extension';
+  readonly rule: 'arrow' | 'purity' | 'web' | 'default-export' | 'any' | 'barrel' | 'extension' | 'json';
   readonly what: string;
 }
 
@@ -100,11 +100,20 @@ const IMPORT =
   /\b(?:import|export)\s+(type\s+)?(?:[\w$*{},\s]+?\s+from\s*)?['"]([^'"]+)['"]|\bimport\s*\(\s*['"]([^'"]+)['"]/g;
 const ANY = /(?:[:<|&=,]|\bas|\bextends|=>)\s*any\b(?!\s*[:(.])|\bany\[\]/;
 
+/** Ways to the engine's JSON parser, which can mistake a name that has an escape. */
+const ENGINE_PARSER = /\bJSON\b(?!\s*\.(?:stringify|rawJSON)\b)|\.json\s*\(\s*\)|\b(?:from|mergeFrom)JsonString\b/;
+
+/** Only src/json.ts may use the engine's parser. This rule holds for web/ too. */
+export function jsonBreachesOf(path: string, source: string): Breach[] {
+  const used = path === 'json.ts' ? null : ENGINE_PARSER.exec(blank(source, true));
+  return used === null ? [] : [{ file: path, rule: 'json', what: `${used[0]}: use parseUserJson or parseJson` }];
+}
+
 /** Every breach in one file. `path` is relative to src/, with forward slashes. */
 export function breachesOf(path: string, source: string): Breach[] {
   const withStrings = blank(source, false);
   const bare = blank(source, true);
-  const breaches: Breach[] = [];
+  const breaches: Breach[] = jsonBreachesOf(path, source);
   const report = (rule: Breach['rule'], what: string): void => void breaches.push({ file: path, rule, what });
 
   for (const found of importsOf(withStrings)) checkImport(path, found, report);

@@ -2,7 +2,15 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { blank, breachesOf, folderOf, isKnownFolder, WEB_ENTRIES, webBreachesOf } from './architecture-rules.ts';
+import {
+  blank,
+  breachesOf,
+  folderOf,
+  isKnownFolder,
+  jsonBreachesOf,
+  WEB_ENTRIES,
+  webBreachesOf,
+} from './architecture-rules.ts';
 
 const SRC = fileURLToPath(new URL('../src', import.meta.url));
 
@@ -27,6 +35,25 @@ describe('src/', () => {
   it('keeps every rule', () => {
     const breaches = files.flatMap((path) => breachesOf(path, readFileSync(join(SRC, path), 'utf8')));
     expect(breaches).toEqual([]);
+  });
+});
+
+describe("the engine's JSON parser", () => {
+  it('is not used by the page', () => {
+    const web = join(SRC, '../web');
+    const scripts = readdirSync(web, { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.js'));
+    expect(scripts).toContain('main.js');
+    expect(scripts.flatMap((path) => jsonBreachesOf(path, readFileSync(join(web, path), 'utf8')))).toEqual([]);
+  });
+
+  it.each([
+    'JSON.parse(text)',
+    'lines.map(JSON.parse)',
+    'const { parse } = JSON',
+    'await response.json()',
+    'fromJsonString(schema, text)',
+  ])('is found in %s', (source) => {
+    expect(breachesOf('api/a.ts', source)).toMatchObject([{ rule: 'json' }]);
   });
 });
 

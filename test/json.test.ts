@@ -1,8 +1,10 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import fc from 'fast-check';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { openModel } from '../src/agent/model-file.ts';
 import { readRecord, recordProposal } from '../src/app/record-format.ts';
-import { Agent, startNode } from '../src/index.ts';
-import { parseJson } from '../src/json.ts';
+import { parseJson, parseUserJson, RefusedJson, repeatedName } from '../src/json.ts';
 import { loadKernels } from '../src/kernels/load.ts';
 import { temporaryDirectory } from './node/temporary.ts';
 
@@ -17,12 +19,13 @@ test('an earlier text renames no field that is written with escapes', () => {
 });
 
 test('every value comes back, with the order of its names', () => {
-  const name = fc.oneof(fc.constantFrom('\\', '\n', '"', 'q', '__proto__', 'n0', '1'), fc.string());
+  const name = fc.oneof(fc.constantFrom('\\', '\n', '"', 'q', '__proto__', '\x7f0', '\ud800', '1'), fc.string());
   const object = (value) => fc.array(fc.tuple(name, value), { maxLength: 4 }).map(Object.fromEntries);
   fc.assert(
     fc.property(object(fc.oneof(fc.jsonValue({ maxDepth: 1 }), object(name))), (value) => {
       const text = JSON.stringify(value);
       expect(JSON.stringify(parseJson(text))).toBe(text);
+      expect(JSON.stringify(parseUserJson(text))).toBe(text);
     }),
   );
 });
@@ -40,18 +43,48 @@ test('a validator reads a record with such a name as it was proposed', () => {
   expect(readRecord(kernels, recordProposal(kernels, record, new Uint8Array(16), 1))).toEqual(record);
 });
 
-test('the API decides a record under the names that it was sent with', async () => {
-  const [agent, seen] = [new Agent(), []];
-  agent.addModule('watch', ({ data }) => ({ verdict: 'approve', weight: Math.sign(seen.push(data)) }));
-  const node = await startNode({ agent, home: temporaryDirectory(), api: 0, log: () => {} });
-  onTestFinished(() => node.stop());
-  const record = `{"kind":"a","data":${ESCAPED}}`;
-  for (const [method, body] of [
-    ['Propose', `{"record":${record},"wait":"20s"}`],
-    ['ProposeMany', `{"records":[${record}],"wait":"20s"}`],
-  ]) {
-    const headers = { 'content-type': 'application/json' };
-    await (await fetch(`${node.api}/pq.v1.Decisions/${method}`, { method: 'POST', headers, body })).text();
-  }
-  expect(seen).toEqual([0, 1].map(() => ({ q: 1, größe: 180 })));
+test.each([
+  ['a', '{"a":1,"a":1}'],
+  ['a', String.raw`[{"b":{"a":{"c":1},"\u0061" :2}}]`],
+  ['\n', String.raw`{"\n":1,"\u000A":2}`],
+  ['😀', String.raw`{"😀":1,"\ud83d\ude00":2}`],
+  ['__proto__', String.raw`{"\t":0,"__proto__":1,"__proto__":2}`],
+])("a user's text that repeats the name %j is refused: %s", (name, text) => {
+  expect(repeatedName(text)).toBe(name);
+  expect(() => parseUserJson(text)).toThrow(RefusedJson);
+});
+
+test.each([String.raw`{"\u00f6":1,}`, String.raw`{"\x":1}`, '{"\\t\n":1}', '{"a\\', ''])(
+  'the error for %j names its place in that text',
+  (text) => {
+    const errorOf = (parse) => {
+      try {
+        parse(text);
+      } catch (error) {
+        return String(error);
+      }
+    };
+    expect(errorOf(parseUserJson)).toMatch(/^SyntaxError/);
+    expect(errorOf(parseUserJson)).toBe(errorOf(JSON.parse));
+  },
+);
+
+test('deep nesting and long texts do not overflow the stack', () => {
+  const deep = `${'{"\\n":['.repeat(100_000)}7${']}'.repeat(100_000)}`;
+  let value = parseJson(deep);
+  while (typeof value === 'object') value = value['\n'][0];
+  expect(value).toBe(7);
+  expect(repeatedName(deep)).toBeUndefined();
+  expect(() => parseUserJson(deep)).toThrow(RefusedJson);
+  expect(() => parseJson(deep, (each) => each)).toThrow(RefusedJson);
+  expect(parseUserJson(`"${'\\n'.repeat(5_000_000)}"`)).toHaveLength(5_000_000);
+});
+
+test('a model file that repeats a name is refused', async () => {
+  const file = join(temporaryDirectory(), 'loan.json');
+  writeFileSync(file, '{"kind":"loan","input":["amount"],"weights":[1],"bias":5,"bias":-5}');
+  await expect(openModel(file)).rejects.toMatchObject({
+    code: 'MODEL_CARD',
+    message: expect.stringContaining('"bias" is there twice'),
+  });
 });

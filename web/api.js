@@ -1,5 +1,6 @@
 // @ts-check
 // Calls the API of the node that served the page.
+import { parseJson } from './json.js';
 
 /**
  * `Proposal` of the API's schema as JSON, which leaves out empty fields.
@@ -52,13 +53,18 @@ export class NodeError extends Error {
   }
 }
 
+/** The parsed body. `Response.json` can mistake a name that has an escape. @param {Response} response @returns {Promise<any>} */
+export async function jsonOf(response) {
+  return parseJson(await response.text());
+}
+
 /** Fetches a path of the node. Throws a {@link NodeError}. @param {string} url @param {RequestInit} [init] */
 export async function fromNode(url, init) {
   const response = await fetch(url, init).catch(() => {
     throw new NodeError('The node does not answer.', null);
   });
   if (response.ok) return response;
-  const { message = `The node answered ${response.status}.` } = await response.json().catch(() => ({}));
+  const { message = `The node answered ${response.status}.` } = await jsonOf(response).catch(() => ({}));
   throw new NodeError(message.replace(/^[A-Z_]+: /, ''), response.headers.get('pq-code'));
 }
 
@@ -68,10 +74,10 @@ export async function fromNode(url, init) {
  */
 export async function ask(method, message, signal = null) {
   const query = new URLSearchParams({ connect: 'v1', encoding: 'json', message: JSON.stringify(message) });
-  return (await fromNode(`pq.v1.Decisions/${method}?${query}`, { signal })).json();
+  return jsonOf(await fromNode(`pq.v1.Decisions/${method}?${query}`, { signal }));
 }
 
 /** The kinds that the node's models judge, with their fields. `*` stands for every kind. @returns {Promise<Kind[]>} */
 export async function kindsOfNode() {
-  return (await fromNode('v1/kinds')).json();
+  return jsonOf(await fromNode('v1/kinds'));
 }

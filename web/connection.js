@@ -1,4 +1,6 @@
 // Receives the messages of the node. After a lost connection, the browser connects again by itself. All other errors are handled here.
+import { parseJson } from './json.js';
+
 const RETRY_MS = 1000;
 
 export class Connection {
@@ -11,8 +13,8 @@ export class Connection {
   open() {
     const { onHello, onMessage } = this.handlers;
     const source = new EventSource('v1/view');
-    source.addEventListener('hello', ({ data }) => onHello(JSON.parse(data)));
-    source.addEventListener('message', ({ data }) => onMessage(JSON.parse(data)));
+    source.addEventListener('hello', ({ data }) => onHello(parseJson(data)));
+    source.addEventListener('message', ({ data }) => onMessage(parseJson(data)));
     source.addEventListener('error', () => {
       if (source.readyState === EventSource.CLOSED) this.#askWhy();
     });

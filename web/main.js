@@ -1,4 +1,5 @@
 // The page of a node: messages come in, and every panel draws what has changed.
+import { jsonOf } from './api.js';
 import { Connection } from './connection.js';
 import { Minute } from './drawn/minute.js';
 import { Network } from './known/network.js';
@@ -67,7 +68,7 @@ function begin(hello) {
   // Learning is slow, so the messages of the last minute do not contain its history.
   const asked = network;
   fetch('v1/learned').then(
-    async (response) => response.ok && asked.learn(await response.json()),
+    async (response) => response.ok && asked.learn(await jsonOf(response)),
     () => {},
   );
 }

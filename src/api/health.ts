@@ -2,15 +2,22 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { connectNodeAdapter } from '@connectrpc/connect-node';
+import { parseUserJson } from '../json.ts';
 import { Health, HealthCheckResponse_ServingStatus as Status } from './gen/grpc/health/v1/health_pb.ts';
 import { Decisions } from './gen/pq/v1/pq_pb.ts';
 import type { Handler } from './listener.ts';
+import { jsonText } from './request-json.ts';
 
 export const HEALTH_PATHS: readonly string[] = Health.methods.map(({ name }) => `/${Health.typeName}/${name}`);
 
 const MAX_MESSAGE_BYTES = 1024;
 const MAX_WATCHERS = 1024;
 const LOOK_MS = 500;
+/** Connect gets the name `service` without escapes. */
+const JSON_OPTIONS = {
+  ignoreUnknownFields: true,
+  textDecoder: { decode: (bytes: Uint8Array): string => JSON.stringify(parseUserJson(jsonText(bytes))) },
+};
 
 /** `stopping` ends the streams. */
 export function healthHandler(isReady: () => boolean, stopping: AbortSignal): Handler {
@@ -21,6 +28,7 @@ export function healthHandler(isReady: () => boolean, stopping: AbortSignal): Ha
   };
   return connectNodeAdapter({
     readMaxBytes: MAX_MESSAGE_BYTES,
+    jsonOptions: JSON_OPTIONS,
     routes: (router) =>
       router.service(Health, {
         check({ service }) {

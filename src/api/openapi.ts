@@ -1,6 +1,7 @@
 /** Describes the JSON calls of the schema as an OpenAPI document. Streams are left out, because they are not plain JSON. */
 import { readFileSync } from 'node:fs';
 import { type DescField, type DescMessage, type DescMethod, ScalarType } from '@bufbuild/protobuf';
+import { parseJson } from '../json.ts';
 import { RULES } from './access/rules.ts';
 import { Decisions } from './gen/pq/v1/pq_pb.ts';
 
@@ -55,7 +56,11 @@ function describe(): Schema {
   ];
   return {
     openapi: '3.0.3',
-    info: { title: 'photon-quasar', version: JSON.parse(read('package.json')).version, description: SCOPES_TEXT },
+    info: {
+      title: 'photon-quasar',
+      version: (parseJson(read('package.json')) as { readonly version: string }).version,
+      description: SCOPES_TEXT,
+    },
     paths: Object.fromEntries(methods.map(pathOf)),
     components: { schemas, securitySchemes: { token: { type: 'http', scheme: 'bearer' } } },
     security: [{ token: [] }, {}],

@@ -9,24 +9,20 @@ import {
   type DescMessage,
   type DescMethod,
   fromBinary,
-  fromJson,
-  fromJsonString,
-  type JsonValue,
   type Message,
   type MessageInitShape,
   toBinary,
   toJson,
 } from '@bufbuild/protobuf';
-import { type Empty, EmptySchema } from '@bufbuild/protobuf/wkt';
+import { type Empty, EmptySchema, type StringValue, StringValueSchema } from '@bufbuild/protobuf/wkt';
 import { type ConnectError, createContextKey, createContextValues, type HandlerContext } from '@connectrpc/connect';
 import { connectNodeAdapter } from '@connectrpc/connect-node';
 import type { Expiry } from '../crypto/tls-files.ts';
 import { PqError } from '../errors.ts';
-import { hasEscapedName, parseJson } from '../json.ts';
 import type { Log } from '../node/log.ts';
 import type { NodeService } from '../node/service/service.ts';
 import { Access, type Caller } from './access/access.ts';
-import { batchText, readBatch } from './batch-json.ts';
+import { batchText } from './batch-json.ts';
 import { type CallContext, DecisionsService } from './decisions.ts';
 import { Door, type DoorOptions } from './door.ts';
 import { Decisions } from './gen/pq/v1/pq_pb.ts';
@@ -39,6 +35,7 @@ import { viewOf } from './page/view.ts';
 import { PAGES, probe } from './pages.ts';
 import { refuse, toConnectError } from './problems.ts';
 import { ReceivedBytes } from './received-bytes.ts';
+import { jsonText, readJson, requireUtf8Query } from './request-json.ts';
 import { Tls, type TlsFiles } from './tls.ts';
 
 export interface ApiOptions extends Partial<Omit<DoorOptions, 'scheme'>> {
@@ -71,7 +68,6 @@ const METHODS = new Map(Decisions.methods.map((method) => [`/${Decisions.typeNam
 const CALLER = createContextKey<Caller | undefined>(undefined);
 /** The caller of each request that the door has admitted. */
 const callers = new WeakMap<object, Caller>();
-const UTF8 = new TextDecoder('utf-8', { fatal: true });
 const HOST = '127.0.0.1';
 const BINARY_TYPE = /^application\/(?:grpc|grpc-web|(?:[a-z-]+\+)?proto)$/i;
 const ENCODING_HEADERS = ['content-encoding', 'connect-content-encoding', 'grpc-encoding'];
@@ -225,10 +221,9 @@ async function serveJson(
   // Refused while it was received.
   if (response.headersSent) return;
   const call = callOf<Promise<Answer>>(decisions, localName);
-  const [text, isBatch] = [jsonText(body), localName === 'proposeMany'];
-  const message = (isBatch ? readBatch(body, text) : undefined) ?? readJson(input, text);
+  const message = readJson(input, jsonText(body));
   const result = await call(message, { signal: gone.signal, caller });
-  const written = isBatch ? batchText(result as Parameters<typeof batchText>[0]) : undefined;
+  const written = localName === 'proposeMany' ? batchText(result as Parameters<typeof batchText>[0]) : undefined;
   const answer = `${written ?? JSON.stringify(toJson(output, create(output, result)))}\n`;
   response.writeHead(200, { 'content-type': 'application/json', 'content-length': Buffer.byteLength(answer) });
   response.end(answer);
@@ -245,44 +240,15 @@ function bodyOf(request: IncomingMessage, response: ServerResponse): Promise<Buf
   return promise;
 }
 
-/** Throws `API_JSON` for other bytes than UTF-8. With replaced characters, two different keys could become one. */
-function jsonText(bytes: Uint8Array): string {
-  try {
-    return UTF8.decode(bytes);
-  } catch (cause) {
-    throw new PqError('API_JSON', 'The message is not UTF-8 text: encode it as UTF-8.', {}, cause);
-  }
-}
-
-/** The JSON form of these types is not obvious, and the library's messages do not say it. */
-const JSON_FORMS = {
-  'pq.v1.ProposeRequest': 'the whole is like {"record": {"kind": "loan", "data": {"amount": 5000}}, "wait": "10s"}',
-  'pq.v1.Proposal.Decision': 'a decision is one of "APPROVED", "REJECTED", "CONFLICT" and "EXPIRED"',
-  'google.protobuf.Duration': 'a time such as "wait" is a text with the unit s, such as "10s"',
-  'google.protobuf.Struct': '"data" is a JSON object, such as {"amount": 5000}',
-  'google.protobuf.Timestamp': 'a moment such as "expireTime" is a text such as "2026-01-31T12:00:00Z"',
-} as const;
-
-function readJson(input: DescMessage, text: string): Message {
-  try {
-    // The library finds the errors, among them a name that is there twice.
-    const message = fromJsonString(input, text);
-    return hasEscapedName(text) ? fromJson(input, parseJson(text) as JsonValue) : message;
-  } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    const form = Object.entries(JSON_FORMS).find(([type]) => message.includes(type))?.[1];
-    throw new PqError('API_JSON', form === undefined ? message : `${message}: ${form}`);
-  }
-}
-
 /** gRPC, gRPC-Web, and the Connect calls that {@link serveJson} does not serve. */
 function connectHandler(decisions: DecisionsService, log: Log, count: Count): Handler {
   const failed = (error: unknown): never => {
     throw toConnectError(error, log);
   };
+  // Connect would parse the message with `JSON.parse`. In quotes, it reaches our code unread, as a `StringValue`.
   const decode = (bytes: Uint8Array): string => {
     try {
-      return jsonText(bytes);
+      return JSON.stringify(jsonText(bytes));
     } catch (error) {
       return failed(error);
     }
@@ -293,7 +259,9 @@ function connectHandler(decisions: DecisionsService, log: Log, count: Count): Ha
       routes: (router) => {
         for (const method of Decisions.methods) {
           const call = async <Result>(message: Message, { signal, values }: HandlerContext): Promise<Result> => {
-            const request = isBinary ? readBinary(method.input, message as Empty) : message;
+            const request = isBinary
+              ? readBinary(method.input, message as Empty)
+              : readJson(method.input, (message as StringValue).value);
             return callOf<Result>(decisions, method.localName)(request, { signal, caller: values.get(CALLER)! });
           };
           const unary = async (message: Message, context: HandlerContext) => {
@@ -319,7 +287,10 @@ function connectHandler(decisions: DecisionsService, log: Log, count: Count): Ha
             }
           };
           // Connect calls a binary message that it cannot read an internal error. As `Empty`, a message reaches our code with its fields unread.
-          const served = { ...method, ...(isBinary && { input: EmptySchema }) } as typeof Decisions.method.get;
+          const served = {
+            ...method,
+            input: isBinary ? EmptySchema : StringValueSchema,
+          } as DescMethod as typeof Decisions.method.get;
           router.rpc(served, (method.methodKind === 'unary' ? unary : stream) as never);
         }
       },
@@ -327,10 +298,17 @@ function connectHandler(decisions: DecisionsService, log: Log, count: Count): Ha
       readMaxBytes: MAX_REQUEST_BYTES,
       jsonOptions,
     });
-  const [typed, binary] = [handlerOf(false), handlerOf(true)];
+  const [json, binary] = [handlerOf(false), handlerOf(true)];
   return (request, response) => {
-    (BINARY_TYPE.test(request.headers['content-type'] ?? '') ? binary : typed)(request, response);
+    if (hasBinaryMessage(request)) return binary(request, response);
+    if (request.method === 'GET') requireUtf8Query(request.url ?? '');
+    json(request, response);
   };
+}
+
+function hasBinaryMessage({ method, headers, url = '' }: IncomingMessage): boolean {
+  if (method !== 'GET') return BINARY_TYPE.test(headers['content-type'] ?? '');
+  return new URL(url, 'http://localhost').searchParams.get('encoding') === 'proto';
 }
 
 function readBinary(input: DescMessage, unread: Empty): Message {

@@ -1,5 +1,6 @@
 /** Converts the values of windows for `ShowWindows` and `Explain`. */
 import type { JsonObject, MessageInitShape } from '@bufbuild/protobuf';
+import { parseJson } from '../json.ts';
 import type { SeenWindows } from '../node/windows/windows.ts';
 import type { WindowSchema } from './gen/pq/v1/pq_pb.ts';
 
@@ -12,5 +13,5 @@ export function windowMessagesOf({ set, values }: SeenWindows): MessageInitShape
 }
 
 export function setMessagesOf(sets: readonly SeenWindows['set'][]): JsonObject[] {
-  return JSON.parse(JSON.stringify(sets)) as JsonObject[];
+  return parseJson(JSON.stringify(sets)) as JsonObject[];
 }

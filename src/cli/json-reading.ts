@@ -1,5 +1,6 @@
 /** Refuses the text of an answer in which another parser, or a person, would read other values than `JSON.parse` does. */
 import { PqError } from '../errors.ts';
+import { parseJson } from '../json.ts';
 import { checkedName } from '../library/answer-fields.ts';
 
 /** A text, with a colon if it is a name; a number; a brace. */
@@ -20,7 +21,7 @@ export function requireOneReading(json: string): void {
       throw new PqError('PROOF_MISMATCH', message, { field });
     }
     if (colon === undefined) continue;
-    const [names, name] = [open.at(-1)!, JSON.parse(text!) as string];
+    const [names, name] = [open.at(-1)!, parseJson(text!) as string];
     if (names.has(name)) {
       const message = `The JSON has the field ${text!.slice(0, MAX_QUOTED)} twice: do not use this file.`;
       throw new PqError('CERTIFICATE_FILE', message);

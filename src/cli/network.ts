@@ -1,4 +1,6 @@
 /** The network that a command works with: a development network, or that of a genesis document. */
+
+import { parseUserJson, RefusedJson } from '../json.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis } from '../node/devnet.ts';
 import { type Committee, committeeOf } from '../protocol/committee/committee.ts';
@@ -57,8 +59,9 @@ export async function readCheckpoint(path: string, chainId?: string): Promise<Tr
 
 function parseJson(text: string, path: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseUserJson(text);
   } catch (cause) {
-    throw new UsageError('FILE_JSON', `${path} is not JSON.`, { path }, cause);
+    const reason = cause instanceof RefusedJson ? cause.message : 'it is not JSON';
+    throw new UsageError('FILE_JSON', `Cannot use ${path}: ${reason}.`, { path }, cause);
   }
 }

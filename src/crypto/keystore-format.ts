@@ -1,5 +1,6 @@
 /** The JSON of a keystore file and its checks. Values outside the stated ranges are refused before any work is done. */
 import { PqError } from '../errors.ts';
+import { parseJson } from '../json.ts';
 import { ML_DSA_PUBLIC_KEY_BYTES } from './mldsa.ts';
 
 export interface Keystore {
@@ -82,7 +83,7 @@ export function parseKeystore(text: string, path: string): Keystore {
   const shape = new Shape(path);
   let json: unknown;
   try {
-    json = JSON.parse(text);
+    json = parseJson(text);
   } catch (cause) {
     throw new PqError('KEYSTORE_FORMAT', `${path} is not JSON`, { path }, cause);
   }

@@ -11,6 +11,7 @@ import { toHex } from '../bytes.ts';
 import type { StoredKeys } from '../crypto/identity.ts';
 import { watchExpiry } from '../crypto/tls-files.ts';
 import { PqError } from '../errors.ts';
+import { parseUserJson } from '../json.ts';
 import { closeInOrder } from '../node/close-in-order.ts';
 import { isDevnetSeed } from '../node/devnet.ts';
 import { enterNetwork, homePaths, initHome } from '../node/home.ts';
@@ -140,7 +141,7 @@ function readEpochs(path: string): Uint8Array {
 function readCheckpoint(path: string): unknown {
   const file = statSync(path, { throwIfNoEntry: false });
   try {
-    if (file?.isFile() && file.size <= MAX_CHECKPOINT_BYTES) return JSON.parse(decodeText(readFileSync(path), path));
+    if (file?.isFile() && file.size <= MAX_CHECKPOINT_BYTES) return parseUserJson(decodeText(readFileSync(path), path));
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
   }

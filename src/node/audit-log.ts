@@ -8,6 +8,7 @@ import { existsSync } from 'node:fs';
 import { chown, type FileHandle, mkdir, open, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
+import { parseJson } from '../json.ts';
 import { syncDirectory } from '../store/durable-file.ts';
 import { homePaths } from './home.ts';
 import type { Log } from './log.ts';
@@ -165,7 +166,9 @@ async function* entriesOn(
 function entryIn(line: string): AuditEntry | undefined {
   try {
     // Another process may have cut its line just before this one was appended. Texts cannot have this mark, because their quotes are escaped.
-    const { format, ...entry } = JSON.parse(line.slice(Math.max(0, line.lastIndexOf('{"format":'))));
+    const { format, ...entry } = parseJson(line.slice(Math.max(0, line.lastIndexOf('{"format":')))) as AuditEntry & {
+      readonly format: unknown;
+    };
     const hasTexts = [entry.time, entry.subject, entry.action, entry.via, entry.by].every(
       (each) => typeof each === 'string',
     );

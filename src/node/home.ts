@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { toHex } from '../bytes.ts';
 import { identityFromSeed, type StoredKeys } from '../crypto/identity.ts';
 import { PqError } from '../errors.ts';
+import { parseJson } from '../json.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { chainIdOf, type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import { PROTOCOL_VERSION } from '../protocol/version.ts';
@@ -161,7 +162,7 @@ export async function readGenesis(home: string): Promise<Genesis> {
       cause,
     );
   });
-  return parseGenesis(parseJson(bytes, path));
+  return parseGenesis(genesisJson(bytes, path));
 }
 
 /** The keys in the keystore of a home. Throws the codes of the keystore. */
@@ -169,12 +170,12 @@ export function readHomeKeys(home: string, password: string): Promise<StoredKeys
   return readKeys(homePaths(home).keystore, password);
 }
 
-function parseJson(bytes: Uint8Array, path: string): unknown {
+function genesisJson(bytes: Uint8Array, path: string): unknown {
   if (bytes.length > MAX_GENESIS_BYTES) {
     throw new PqError('GENESIS_JSON', `${path} is larger than ${MAX_GENESIS_BYTES} bytes.`, { path });
   }
   try {
-    return JSON.parse(decodeText(bytes, path));
+    return parseJson(decodeText(bytes, path));
   } catch (cause) {
     throw new PqError('GENESIS_JSON', `${path} is not JSON: copy the genesis document again.`, { path }, cause);
   }

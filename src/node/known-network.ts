@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseJson } from '../json.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { MAX_CHAIN_BYTES } from '../protocol/proofs/epoch-chain.ts';
 import { parseEndpoint } from '../qzmq/endpoint.ts';
@@ -91,7 +92,7 @@ function sizeOf(file: string, maxBytes: number): number {
 
 function jsonIn(file: string): unknown {
   try {
-    return sizeOf(file, MAX_JSON_BYTES) === 0 ? undefined : JSON.parse(readFileSync(file, 'utf8'));
+    return sizeOf(file, MAX_JSON_BYTES) === 0 ? undefined : parseJson(readFileSync(file, 'utf8'));
   } catch (error) {
     if (error instanceof SyntaxError) return undefined;
     throw error;

@@ -5,6 +5,7 @@ import { copyFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import { clientsFile } from '../api/access/clients-file.ts';
 import { PqError } from '../errors.ts';
+import { parseJson } from '../json.ts';
 import { openStoreToRead } from '../store/read-only.ts';
 import { isRevoked } from '../store/signed-record.ts';
 import { decodeText } from '../text.ts';
@@ -36,7 +37,7 @@ export async function notePreviousHome(home: string, previous: string, key: stri
 
 /** Throws unless the file is one of {@link notePreviousHome}. */
 async function readPointer(file: string): Promise<Pointer> {
-  const pointer = JSON.parse(decodeText(await readFile(file), file)) as Partial<Pointer> | null;
+  const pointer = parseJson(decodeText(await readFile(file), file)) as Partial<Pointer> | null;
   if (pointer?.format === FORMAT && typeof pointer.home === 'string' && typeof pointer.key === 'string')
     return pointer as Pointer;
   throw new PqError('FINDINGS_NOT_MOVED', 'The file is not as pq keys rotate has written it.');

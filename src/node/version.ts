@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs';
+import { parseJson } from '../json.ts';
 
 let version: string | undefined;
 
 /** The version in package.json, which is two folders up from both src/node/version.ts and build/node/version.js. */
 export function packageVersion(): string {
-  version ??= (JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as { version: string })
+  version ??= (parseJson(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as { version: string })
     .version;
   return version;
 }

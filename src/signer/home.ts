@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { toHex } from '../bytes.ts';
 import { identityFromSeed, MASTER_SEED_BYTES, type Signer } from '../crypto/identity.ts';
 import { PqError } from '../errors.ts';
+import { parseJson } from '../json.ts';
 import { DirectoryLock } from '../store/directory-lock.ts';
 import { syncDirectory } from '../store/durable-file.ts';
 import { writeKeystore } from '../store/keystore.ts';
@@ -166,7 +167,7 @@ async function openToken(
 async function publicKeyOf(home: string): Promise<unknown> {
   const path = signerPaths(home).description;
   const { version, publicKey } = await readFile(path, 'utf8')
-    .then((text) => ({ ...JSON.parse(text) }) as Record<string, unknown>)
+    .then((text) => ({ ...(parseJson(text) as object) }) as Record<string, unknown>)
     .catch((cause: unknown) => {
       throw new PqError('HOME_MISSING', `Cannot read ${path}: name a home that pq signer init made.`, { path }, cause);
     });

@@ -11,6 +11,7 @@ import {
 } from '../crypto/mldsa.ts';
 import type { Expiry } from '../crypto/tls-files.ts';
 import { PqError } from '../errors.ts';
+import { parseJson } from '../json.ts';
 import { SEAL_CONTEXT } from '../protocol/proofs/seal.ts';
 import { parseAddress, type SignerAddress } from './address.ts';
 import { bodyOf, busy, type CallName, EXPIRY_HEADER, KEY_HEADER, keyId, SEAL_HEADER, WAITING_MAX } from './calls.ts';
@@ -174,7 +175,7 @@ function reasonOf({ code = '', message }: NodeJS.ErrnoException): string {
 
 function failureIn(answer: Buffer): { readonly code?: string; readonly message?: string } {
   try {
-    const { code, message } = JSON.parse(answer.toString());
+    const { code, message } = parseJson(answer.toString()) as { readonly code: string; readonly message: string };
     return typeof code === 'string' && typeof message === 'string' ? { code, message } : {};
   } catch {
     return {};

@@ -2,6 +2,7 @@ import * as fs from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { PqError } from '../errors.ts';
+import { parseJson } from '../json.ts';
 
 /** The file that the kernel locks. It is never deleted: otherwise two processes could lock two files of this name. */
 const KERNEL_LOCK_FILE = 'kernel-lock';
@@ -144,7 +145,7 @@ function claim(from: string, to: string): boolean {
 
 function read(path: string): Holder | undefined {
   try {
-    const value: unknown = JSON.parse(fs.readFileSync(path, 'utf8'));
+    const value: unknown = parseJson(fs.readFileSync(path, 'utf8'));
     const { pid, started, hasKernelLock } = value as Partial<Holder>;
     // A file that names nobody (cut off by a power loss) is held by nobody: pid 0 is never alive.
     return {

@@ -4,9 +4,17 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { batchText, readBatch } from '../../src/api/batch-json.ts';
 import { ProposeManyRequestSchema, ProposeManyResponseSchema } from '../../src/api/gen/pq/v1/pq_pb.ts';
+import { readJson } from '../../src/api/request-json.ts';
 
 const RUNS = { seed: 32, numRuns: 1500 };
-const read = (text) => readBatch(Buffer.from(text), text);
+
+function orRefused(read) {
+  try {
+    return read();
+  } catch {
+    return 'refused';
+  }
+}
 
 const ODD = [
   '1e999',
@@ -46,10 +54,9 @@ test('a batch that is read directly is the message that the library reads', () =
   let direct = 0;
   fc.assert(
     fc.property(request, (text) => {
-      const message = read(text);
-      if (message === undefined) return;
-      direct += 1;
-      expect(message).toEqual(fromJsonString(ProposeManyRequestSchema, text));
+      const message = orRefused(() => readJson(ProposeManyRequestSchema, text));
+      expect(message).toEqual(orRefused(() => fromJsonString(ProposeManyRequestSchema, text)));
+      if (message !== 'refused' && readBatch(JSON.parse(text)) !== undefined) direct += 1;
     }),
     RUNS,
   );
@@ -61,8 +68,8 @@ test.each([
   ['data that is nested too deeply', `{"records":[{"kind":"a","data":{"a":${'['.repeat(1e5)}${']'.repeat(1e5)}}}]}`],
   ['a text that does not end', '{"records":[{"kind":"a\\'],
   ['no object', 'null'],
-])('a batch with %s is left to the library', (_, text) => {
-  expect(read(text)).toBeUndefined();
+])('a batch with %s is refused', (_, text) => {
+  expect(() => readJson(ProposeManyRequestSchema, text)).toThrow(expect.objectContaining({ code: 'API_JSON' }));
 });
 
 test('the results of a batch are written as the library writes them', () => {

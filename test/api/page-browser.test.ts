@@ -61,6 +61,17 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     expect(problems).toEqual([]);
   });
 
+  it('reads the true name of a field after it has read a similar one', async () => {
+    const { id } = await network.propose({ kind: 'loan', data: { '\t': 1, '\n': 2, verdict: 'approve' } });
+    const page = await open();
+    const names = await page.evaluate(String.raw`(async () => {
+      window.earlier = JSON.parse('{"\\t":1,"\\\\":2,"verdict":""}');
+      const { ask } = await import('./page/api.js');
+      return Object.keys((await ask('Get', { id: '${id}', votes: true })).record.data);
+    })()`);
+    expect(names).toEqual(['\t', '\n', 'verdict']);
+  });
+
   it('refuses a record that its node has changed, and does not show it', async () => {
     const page = await open();
     await page.route('**/pq.v1.Decisions/Get?*', async (route) => {

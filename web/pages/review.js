@@ -1,6 +1,6 @@
 // @ts-check
 // The sections of a decision's page for reviews: the ruling for everybody, and the finding for reviewers.
-import { ask, fromNode, NodeError } from '../api.js';
+import { ask, fromNode, jsonOf, NodeError } from '../api.js';
 import { html, put } from '../markup.js';
 import { filledIn, linkTo, one, rulingOf, timeText, visible } from './parts.js';
 
@@ -145,7 +145,7 @@ async function give(form, id, answer) {
     field.hidden = true;
     /** @type {HTMLInputElement} */ (one(form, '[name="note"]')).value = '';
     put(alert, html``);
-    return await response.json();
+    return await jsonOf(response);
   } catch (error) {
     const { refusal, message } = /** @type {NodeError} */ (error);
     const needsToken = refusal === 'API_TOKEN' || refusal === 'CLIENT_DENIED';

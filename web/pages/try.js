@@ -1,6 +1,7 @@
 // @ts-check
 // A form that proposes one record to a development network. It is filled with the fields that the node's model reads.
-import { fromNode, kindsOfNode } from '../api.js';
+import { fromNode, jsonOf, kindsOfNode } from '../api.js';
+import { parseJson } from '../json.js';
 import { html, put } from '../markup.js';
 import { filledIn, one } from './parts.js';
 
@@ -40,11 +41,11 @@ export async function drawTry({ root, signal, isDevelopment }) {
     const { kind, key = '', data = '' } = filledIn(form);
     button.disabled = true;
     try {
-      JSON.parse(data);
+      parseJson(data);
       // The text is sent as it is, so that the node refuses a field that is there twice.
       const body = `{"record":{"kind":${JSON.stringify(kind)},"key":${JSON.stringify(key)},"data":${data}}}`;
       const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body, signal };
-      const { id } = await (await fromNode('pq.v1.Decisions/Propose', init)).json();
+      const { id } = await jsonOf(await fromNode('pq.v1.Decisions/Propose', init));
       location.hash = `#/decisions/${id}`;
     } catch (error) {
       const { message } = /** @type {Error} */ (error);

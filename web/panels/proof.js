@@ -1,5 +1,5 @@
 // Checks the proofs of decisions in the browser, with the verifier of the package. So nobody needs to trust the node.
-import { ask, fromNode } from '../api.js';
+import { ask, fromNode, jsonOf } from '../api.js';
 import { byId, html, put } from '../markup.js';
 import { DECISION_NAMES, DECISIONS, duration } from '../words.js';
 
@@ -14,7 +14,7 @@ async function epochsFrom(epoch) {
 async function openVerifier() {
   const [module, genesis, chain] = await Promise.all([
     import(new URL('verifier/verify.js', document.baseURI).href),
-    fromNode('v1/genesis').then((response) => response.json()),
+    fromNode('v1/genesis').then(jsonOf),
     epochsFrom(0),
   ]);
   const verifier = await module.openVerifier(genesis);

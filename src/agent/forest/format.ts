@@ -3,6 +3,7 @@
  * trainer, and the panel that judges records with the forests of all members. Only a validator with the setting `forests` loads it.
  */
 import { PqError } from '../../errors.ts';
+import { parseUserJson, RefusedJson } from '../../json.ts';
 import { WHOLE_RECORD } from '../features/fields.ts';
 import { isTransformation } from '../features/transformations.ts';
 import { KIND_NAME } from '../proposals.ts';
@@ -82,9 +83,9 @@ export function readForest(text: string): { readonly forest: Forest; readonly tr
 function headOf(text: string): Forest {
   let value: unknown;
   try {
-    value = JSON.parse(text);
-  } catch {
-    throw invalid('it is not JSON');
+    value = parseUserJson(text);
+  } catch (error) {
+    throw invalid(error instanceof RefusedJson ? error.message : 'it is not JSON');
   }
   const { type, version = VERSION, kind, input, trees, covers } = (value ?? {}) as Readonly<Record<string, unknown>>;
   if (type !== 'forest' || version !== VERSION)

@@ -1,6 +1,7 @@
 /** One call to an OpenAI-compatible `/chat/completions`: the request, and which of its failures are worth a retry. */
 import { unescape as percentDecoded } from 'node:querystring';
 import { PqError } from '../../errors.ts';
+import { parseUserJson } from '../../json.ts';
 import { errorText } from '../budget.ts';
 import { Retry } from '../call-queue.ts';
 import { type Choice, probabilityOfYes, writtenYes } from './answer.ts';
@@ -118,7 +119,7 @@ function read(endpoint: Endpoint, text: string): number {
 
 function choiceOf(text: string): Choice | null {
   try {
-    const choice = (JSON.parse(text) as { readonly choices?: readonly unknown[] }).choices?.[0];
+    const choice = (parseUserJson(text) as { readonly choices?: readonly unknown[] }).choices?.[0];
     return typeof choice === 'object' ? choice : null;
   } catch {
     return null;

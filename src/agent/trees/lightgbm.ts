@@ -1,4 +1,6 @@
 /** Reads the text that LightGBM's `save_model` writes. */
+
+import { parseUserJson } from '../../json.ts';
 import { MAX_TREE_COLUMNS, MAX_TREE_NODES } from '../limits.ts';
 import { damaged, EnsembleBuilder, READING, requireAtMost, type TreeNode, unsupported } from './ensemble.ts';
 import { type Category, categoriesIn, type TrainedColumn, type TrainedTrees } from './trained.ts';
@@ -132,7 +134,7 @@ function pandasLists(tail: string): Category[][] | undefined {
   const at = tail.lastIndexOf(PANDAS);
   if (at < 0) return undefined;
   try {
-    const lists = ((JSON.parse(tail.slice(at + PANDAS.length)) ?? []) as unknown[]).map(categoriesIn);
+    const lists = ((parseUserJson(tail.slice(at + PANDAS.length)) ?? []) as unknown[]).map(categoriesIn);
     if (lists.length <= MAX_TREE_COLUMNS && lists.every((list) => list !== undefined)) return lists;
   } catch (error) {
     if (!(error instanceof SyntaxError || error instanceof TypeError)) throw error;

@@ -1,4 +1,6 @@
 /** Reads the JSON or UBJSON that XGBoost's `save_model` writes. */
+
+import { parseUserJson, RefusedJson } from '../../json.ts';
 import { decodeText } from '../../text.ts';
 import { MAX_CATEGORIES, MAX_TREE_COLUMNS, MAX_TREES } from '../limits.ts';
 import { isRecord } from '../onnx/card.ts';
@@ -57,9 +59,9 @@ function parseJson(text: string): unknown {
   const isPlain = !text.includes('NaN') && !text.includes('Infinity');
   const numbers: Readonly<Record<string, string>> = { NaN: 'null', Infinity: '1e999' };
   try {
-    return JSON.parse(isPlain ? text : text.replace(NOT_FINITE, (token) => numbers[token] ?? token));
-  } catch {
-    throw damaged('it is not whole JSON');
+    return parseUserJson(isPlain ? text : text.replace(NOT_FINITE, (token) => numbers[token] ?? token));
+  } catch (error) {
+    throw damaged(error instanceof RefusedJson ? error.message : 'it is not whole JSON');
   }
 }
 

@@ -22,6 +22,7 @@ import { toHex } from '../../bytes.ts';
 import { identityOfToken } from '../../client/token.ts';
 import { sha3_256, utf8 } from '../../crypto/bytes.ts';
 import { PqError } from '../../errors.ts';
+import { parseUserJson } from '../../json.ts';
 import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
 import { decodeText } from '../../text.ts';
 import { ROLES, type Role } from './rules.ts';
@@ -97,7 +98,9 @@ export function fingerprintsOf(token: string): Fingerprints {
 export function readClients(home: string): NamedClient[] {
   const path = clientsFile(home);
   try {
-    const { version, clients } = JSON.parse(decodeText(readFileSync(path), path));
+    const { version, clients } = parseUserJson(decodeText(readFileSync(path), path)) as Readonly<
+      Record<string, unknown>
+    >;
     if (version !== 1 && version !== 2) throw new Error('its version is neither 1 nor 2');
     const read = version === 1 && Array.isArray(clients) ? clients.map(fromVersion1) : clients;
     if (!Array.isArray(read) || !read.every(isClient)) throw new Error('a client is not complete');

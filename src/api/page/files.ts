@@ -74,9 +74,10 @@ function acceptsGzip(header: string): boolean {
   return header.split(',').some((part) => /^\s*gzip\s*(?:;\s*q=(?:1|0\.0*[1-9])[\d.]*\s*)?$/i.test(part));
 }
 
-/** The page itself, its parts in `web/`, and of `build/` only the verifier. */
+/** The page itself, its parts in `web/`, and of `build/` only the JSON parser and the verifier. */
 function fileAt(path: string): string | undefined {
   if (path === '/') return 'web/index.html';
+  if (path === '/page/json.js') return 'build/json.js';
   const [, part] = /^\/page\/((?:[a-z]+\/)?[a-z-]+\.(?:css|js))$/.exec(path) ?? [];
   if (part !== undefined) return `web/${part}`;
   const verifier =

@@ -1,4 +1,5 @@
 import { toHex, utf8 } from '../../bytes.ts';
+import { parseJson } from '../../json.ts';
 import type { Kernels, TreeKernel } from '../../kernels/kernels.ts';
 import type { DecidedPayment } from '../application.ts';
 import { PAYMENT_DATA } from '../payments-format.ts';
@@ -146,7 +147,7 @@ function nonceKey(account: string, nonce: number): string {
 /** Null for bytes that are no entry. */
 function decode(bytes: Uint8Array): Entry | null {
   try {
-    const { id, sources, paid } = JSON.parse(new TextDecoder().decode(bytes)) as Partial<Entry>;
+    const { id, sources, paid } = parseJson(new TextDecoder().decode(bytes)) as Partial<Entry>;
     const isEntry = typeof id === 'string' && Array.isArray(sources) && (paid === null || Array.isArray(paid));
     return isEntry ? { id, sources, paid } : null;
   } catch {

@@ -1,6 +1,7 @@
 /** Reads a change of the committee from the command line and from files with keys. */
 import type { Command } from 'commander';
 import { fromHex } from '../../bytes.ts';
+import { parseUserJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { approvalLine } from '../../library/approvals.ts';
 import { checkUpgrade, describeUpgrade } from '../../node/drive/upgrades.ts';
@@ -165,7 +166,7 @@ export async function rotationOf(committee: Committee, { name, file }: Renewal):
 /** New keys from a file that `pq committee consent` wrote. Throws `FILE_KEYS`, and the errors of reading the file. */
 async function joinOf(path: string): Promise<Join> {
   try {
-    const json: unknown = JSON.parse(await readText(path, MAX_KEYS_FILE_BYTES));
+    const json: unknown = parseUserJson(await readText(path, MAX_KEYS_FILE_BYTES));
     const { name = '', stake = 1, ...hex } = json as Readonly<Record<string, unknown>>;
     const bytes = (field: string) => fromHex(String(hex[field]));
     return {

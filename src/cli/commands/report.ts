@@ -2,7 +2,7 @@
 
 import { Argument, type Command, Option } from 'commander';
 import { toHex } from '../../bytes.ts';
-import { parseJson } from '../../json.ts';
+import { parseUserJson } from '../../json.ts';
 import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
 import { integer } from '../options.ts';
@@ -71,7 +71,7 @@ async function proposedIn(file: string | undefined): Promise<object> {
   if (file === undefined) return {};
   const text = await readText(file, MAX_RECORD_FILE_BYTES);
   try {
-    const { record, salt, expireTime } = parseJson(text) as Readonly<Record<string, unknown>>;
+    const { record, salt, expireTime } = parseUserJson(text) as Readonly<Record<string, unknown>>;
     if (record && salt && expireTime) return { record, salt, expireTime };
   } catch {
     // The message below fits this case too.

@@ -12,6 +12,7 @@ import { HttpNode } from '../../client/http-node.ts';
 import type { NodeStatus } from '../../client/messages.ts';
 import { linkTo } from '../../client/qzmq-link.ts';
 import { isPqError, PqError } from '../../errors.ts';
+import { parseJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { untilReviewing } from '../../library/review-models.ts';
 import { namedRules } from '../../library/rule-settings.ts';
@@ -563,7 +564,7 @@ function readLayout(): Layout {
   if (!existsSync(layoutFile()))
     throw new UsageError('TESTNET_MISSING', `There is no network under ${FOLDER} here: run pq testnet start.`);
   try {
-    const layout = JSON.parse(readFileSync(layoutFile(), 'utf8')) as Layout;
+    const layout = parseJson(readFileSync(layoutFile(), 'utf8')) as Layout;
     if (layout.ports.length > 0 && layout.ports.every((port) => Number.isInteger(port))) return layout;
   } catch {
     // Not JSON, or without ports.

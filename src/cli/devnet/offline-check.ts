@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { parseJson } from '../../json.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import type { RefusedReport, VerifiedReport } from '../commands/verify.ts';
 import { shellWord } from '../ui/format.ts';
@@ -50,5 +51,5 @@ async function runVerifier(words: readonly string[]): Promise<OfflineCheck['repo
     '--json',
   ]).catch((error: unknown) => error as Output);
   if (stdout === '') return { verified: false, code: 'INTERNAL', reason: `The verifier failed: ${stderr.trim()}` };
-  return JSON.parse(stdout) as OfflineCheck['report'];
+  return parseJson(stdout) as OfflineCheck['report'];
 }

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isPqError } from '../../errors.ts';
+import { parseUserJson } from '../../json.ts';
 import { createGenesis } from '../../node/new-genesis.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { UsageError } from '../exit.ts';
@@ -15,7 +16,7 @@ type Entry = Genesis['validators'][number];
 export async function readEntry(file: string): Promise<Entry & { readonly endpoint: string }> {
   const text = await readText(file, MAX_ENTRY_BYTES);
   try {
-    const entry = JSON.parse(text) as Entry;
+    const entry = parseUserJson(text) as Entry;
     // Creating a document with this validator alone checks the entry.
     createGenesis({ chainName: 'check', validators: [entry] });
     if (entry.endpoint !== undefined) return { ...entry, endpoint: entry.endpoint };

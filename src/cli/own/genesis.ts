@@ -4,6 +4,7 @@ import { parseSpecs } from '../../app/learning/model-spec.ts';
 import { KEEP_BODIES_MS } from '../../app/records.ts';
 import { toHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
+import { parseUserJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { duration, orAll } from '../../library/setting-values.ts';
 import { longestTimeoutPhase } from '../../node/drive/time-limit.ts';
@@ -111,7 +112,7 @@ async function create(files: readonly string[], options: CreateOptions): Promise
 async function readSharedModel(file: string): Promise<ReturnType<typeof parseModelFile>> {
   const text = await readText(file, MAX_MODEL_BYTES);
   try {
-    return parseModelFile(JSON.parse(text));
+    return parseModelFile(parseUserJson(text));
   } catch (error) {
     if (!isPqError(error) && !(error instanceof SyntaxError)) throw error;
     const message = `${file} is not a model that members can train together: pq learn --out writes such a file.`;

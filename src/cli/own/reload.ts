@@ -17,6 +17,7 @@ import { requireWindows } from '../../agent/windows/trial.ts';
 import { readWindowSets, type WindowSet } from '../../agent/windows/window-set.ts';
 import { withAnyWindows } from '../../agent/windows/window-values.ts';
 import { isPqError, PqError } from '../../errors.ts';
+import { parseJson } from '../../json.ts';
 import { checkForests } from '../../library/forest-settings.ts';
 import { openRules, rulesText, ruleWarnings } from '../../library/rules.ts';
 import type { Settings } from '../../library/settings.ts';
@@ -186,7 +187,7 @@ export async function askToReload(home: string, isForced = false): Promise<void>
   writeWhole(requestFile(home), request);
   try {
     for (let limitMs = NOTICE_MS; performance.now() - startedMs < limitMs; await delay(POLL_MS)) {
-      const answer = JSON.parse(readIfThere(answerFile(home)) ?? '{}') as Partial<Answer>;
+      const answer = parseJson(readIfThere(answerFile(home)) ?? '{}') as Partial<Answer>;
       if (answer.request !== request) continue;
       limitMs = RELOAD_MS;
       if (answer.result?.code === 'MODEL_KEPT') throw new PqError('MODEL_KEPT', answer.result.message);

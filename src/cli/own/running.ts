@@ -2,6 +2,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { homeTokenFile } from '../../api/access/access.ts';
+import { parseJson } from '../../json.ts';
 import type { Settings } from '../../library/settings.ts';
 import { homePaths } from '../../node/home.ts';
 import type { Node } from '../../node/node.ts';
@@ -31,7 +32,7 @@ export function runsAt(home: string, endpoint: string | undefined): boolean {
 /** The settings of the API that the validator runs with, also those from flags. Undefined if it does not run, or is of an older version. */
 export function runningSettings(home: string): ApiSettings | undefined {
   const file = apiFile(home);
-  return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as ApiSettings) : undefined;
+  return existsSync(file) ? (parseJson(readFileSync(file, 'utf8')) as ApiSettings) : undefined;
 }
 
 /** File with the token of a home. Undefined before its first start. */

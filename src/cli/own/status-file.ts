@@ -5,6 +5,7 @@
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeStatus } from '../../client/messages.ts';
+import { parseJson } from '../../json.ts';
 import { homePaths } from '../../node/home.ts';
 import type { Log } from '../../node/log.ts';
 import type { Node } from '../../node/node.ts';
@@ -47,7 +48,7 @@ export function statusInFile(home: string): NodeStatus | undefined {
   const file = statusFile(home);
   try {
     if (Math.abs(Date.now() - statSync(file).mtimeMs) > FRESH_MS) return undefined;
-    return JSON.parse(readFileSync(file, 'utf8')) as NodeStatus;
+    return parseJson(readFileSync(file, 'utf8')) as NodeStatus;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;

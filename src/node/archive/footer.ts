@@ -6,6 +6,7 @@
  *   footer   JSON, see `Footer` ‖ its length u32 ‖ its crc32 u32
  */
 import { crc32 } from 'node:zlib';
+import { parseJson } from '../../json.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 
 const TAIL_BYTES = 8;
@@ -46,7 +47,7 @@ export function readFooter(disk: ArchiveDisk, file: string, end = disk.size(file
   if (length === 0 || length > Math.min(SEARCHED_BYTES, end - TAIL_BYTES)) return undefined;
   const text = Buffer.alloc(length);
   disk.read(file, end - TAIL_BYTES - length, text);
-  return crc32(text) === tail.readUInt32LE(4) ? (JSON.parse(text.toString()) as Footer) : undefined;
+  return crc32(text) === tail.readUInt32LE(4) ? (parseJson(text.toString()) as Footer) : undefined;
 }
 
 /** Any whole footer of a file whose last one is damaged. */

@@ -4,6 +4,7 @@
  */
 import { crc32 } from 'node:zlib';
 import { PqError } from '../../errors.ts';
+import { parseJson } from '../../json.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import type { Footer } from './footer.ts';
 import type { IndexRuns } from './indexes.ts';
@@ -58,7 +59,7 @@ export function readStateFile(disk: ArchiveDisk, file: string): ArchiveState | u
   const bytes = Buffer.alloc(disk.size(file));
   if (bytes.length <= 4 || !disk.read(file, 0, bytes)) return undefined;
   if (bytes.readUInt32LE(0) !== crc32(bytes.subarray(4))) return undefined;
-  const state = JSON.parse(bytes.toString('utf8', 4)) as ArchiveState;
+  const state = parseJson(bytes.toString('utf8', 4)) as ArchiveState;
   if (state.format === SEGMENT_FORMAT) return state;
   const message = `The decision archive has format ${state.format}, this version reads ${SEGMENT_FORMAT}: use the version that wrote it`;
   throw new PqError('STORE_FORMAT', message, { found: state.format, expected: SEGMENT_FORMAT });

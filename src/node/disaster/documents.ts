@@ -1,6 +1,7 @@
 /** Reports and plans as the JSON files that operators send each other. */
 import { fromHex, toHex } from '../../bytes.ts';
 import { isPqError, PqError } from '../../errors.ts';
+import { parseUserJson } from '../../json.ts';
 import { decodeCommit, encodeCommit } from '../../protocol/blocks/commit.ts';
 import { decodeCommittee, encodeCommittee } from '../../protocol/committee/members.ts';
 import { MAX_VALIDATORS } from '../../protocol/constants.ts';
@@ -56,7 +57,7 @@ export function parsePlan(text: string, file: string): RecoveryPlan {
 
 function parsed<Document>(text: string, file: string, format: string, read: (fields: Fields) => Document): Document {
   try {
-    const fields = JSON.parse(text) as Fields;
+    const fields = parseUserJson(text) as Fields;
     if (fields.format === format) return read(fields);
   } catch (error) {
     if (!(error instanceof SyntaxError || error instanceof TypeError || isPqError(error))) throw error;

@@ -4,6 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import { utf8 } from '../../bytes.ts';
+import { parseJson } from '../../json.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';
 import type { PeerChannel } from '../peer-channel.ts';
@@ -122,7 +123,7 @@ export class Exchange {
 function requestOf(body: Uint8Array): Request | undefined {
   if (body.length > MAX_REQUEST_BYTES) return undefined;
   try {
-    const { kind, has, own } = JSON.parse(new TextDecoder().decode(body)) as Readonly<Record<string, unknown>>;
+    const { kind, has, own } = parseJson(new TextDecoder().decode(body)) as Readonly<Record<string, unknown>>;
     const isWhole = typeof kind === 'string' && typeof own === 'string' && (has === null || typeof has === 'string');
     return isWhole ? { kind, has, own } : undefined;
   } catch {

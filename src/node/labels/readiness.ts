@@ -2,6 +2,7 @@
 import { utf8 } from '../../bytes.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import { PqError } from '../../errors.ts';
+import { parseJson } from '../../json.ts';
 import type { PeerNumber } from '../../protocol/types.ts';
 import type { Store } from '../../store/store.ts';
 import type { PeerChannel } from '../peer-channel.ts';
@@ -37,7 +38,7 @@ export class Readiness {
   #missing(announced?: PeerNumber): string[] {
     const { store, channel, consensus } = this.#parts;
     const stored = new TextDecoder().decode(store.getMeta(KNOWING)) || '[]';
-    const known = new Set<string>(JSON.parse(stored));
+    const known = new Set<string>(parseJson(stored) as string[]);
     const having = new Set(consensus.authorsOf(channel.peersWith(LABELS_FEATURE)));
     const [asked] = consensus.authorsOf(announced === undefined ? [] : [announced]);
     const others = consensus.committee.validators.filter(({ index }) => index !== consensus.self);

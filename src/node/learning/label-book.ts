@@ -5,6 +5,7 @@
 import { hash } from 'node:crypto';
 import { fromHex, toHex, utf8 } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
+import { parseJson } from '../../json.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import type { Store } from '../../store/store.ts';
 import type { ValidatorVote } from '../archive/votes.ts';
@@ -100,7 +101,7 @@ export class LabelBook {
   async open(): Promise<void> {
     const { store, labelDisk, log } = this.#parts;
     const stored = store.getMeta(HEAD);
-    const head = stored && (JSON.parse(Buffer.from(stored).toString()) as Head);
+    const head = stored && (parseJson(Buffer.from(stored).toString()) as Head);
     const hasFile = head !== undefined && head.tail === this.#tailAt(head.bytes);
     if (hasFile && head.version === INDEX_VERSION) {
       [this.#generation, this.#bytes, this.#tally] = [head.generation, head.bytes, new MemberTally(head.tally)];
@@ -224,7 +225,7 @@ export class LabelBook {
 function parsed(line: Buffer): Label | undefined {
   let read: (Label & { readonly format: unknown }) | null;
   try {
-    read = JSON.parse(line.toString());
+    read = parseJson(line.toString()) as typeof read;
   } catch {
     return undefined;
   }

@@ -1,5 +1,6 @@
 import { utf8 } from '../../bytes.ts';
 import { laneOf } from '../../consensus/photon/lanes.ts';
+import { parseJson } from '../../json.ts';
 import { digestKey } from '../../protocol/blocks/block.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { AcceptedBlock, Vote } from '../../protocol/types.ts';
@@ -36,7 +37,7 @@ export class PassedRecords {
   constructor(store: Pick<Store, 'getMeta' | 'setMeta'>) {
     this.#store = store;
     const stored = store.getMeta(NAME);
-    this.#counts = new Map(stored && JSON.parse(new TextDecoder().decode(stored)));
+    this.#counts = new Map(stored && (parseJson(new TextDecoder().decode(stored)) as [string, number][]));
   }
 
   of(member: string, kind = ''): number {

@@ -1,6 +1,7 @@
 import type { NamedState, SharedModel } from '../../app/learning/shared-model.ts';
 import { toHex, utf8 } from '../../bytes.ts';
 import type { LearnedState } from '../../client/learning.ts';
+import { parseJson } from '../../json.ts';
 import type { ModelState } from '../../protocol/proofs/model-state.ts';
 import type { Store } from '../../store/store.ts';
 
@@ -71,7 +72,7 @@ export class RoundRecord {
       rounds = new Map();
       for (let place = 0; place < MAX_ROUNDS; place++) {
         const bytes = this.#parts.store.getMeta(keyOf(name, place));
-        if (bytes !== undefined) rounds.set(place, JSON.parse(new TextDecoder().decode(bytes)) as Round);
+        if (bytes !== undefined) rounds.set(place, parseJson(new TextDecoder().decode(bytes)) as Round);
       }
       this.#rounds.set(name, rounds);
     }

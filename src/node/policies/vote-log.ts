@@ -9,6 +9,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
 import type { Verdict } from '../../agent/opinion.ts';
 import type { Details } from '../../agent/reasons/grounds.ts';
+import { parseJson } from '../../json.ts';
 import type { ArchiveDisk } from '../../store/archive-disk.ts';
 import type { KeyProblem } from '../archive/approved-keys.ts';
 
@@ -164,7 +165,7 @@ function* votesIn(file: Buffer, id: Uint8Array): Generator<FoundVote> {
       policy: body.toString('hex', 0, POLICY_BYTES),
       verdict: rows[count * ID_BYTES + place] as Verdict,
       p: rows.readDoubleLE(count * (ID_BYTES + 1) + 8 * place),
-      details: (JSON.parse(rows.toString('utf8', count * ROW_BYTES) || '{}') as LoggedVote['details'][])[place],
+      details: (parseJson(rows.toString('utf8', count * ROW_BYTES) || '{}') as LoggedVote['details'][])[place],
     };
   }
 }

@@ -1,5 +1,6 @@
 /** The named values in which reviews are stored. Each is JSON. */
 import { utf8 } from '../../bytes.ts';
+import { parseJson } from '../../json.ts';
 import type { Store } from '../../store/store.ts';
 
 export type StoredValues = Pick<Store, 'getMeta' | 'setMeta'>;
@@ -10,7 +11,7 @@ const DECODER = new TextDecoder();
 
 export function readValue<Value>(store: Pick<Store, 'getMeta'>, name: string): Value | undefined {
   const bytes = store.getMeta(`review/${name}`);
-  return bytes && bytes.length > NONE.length ? (JSON.parse(DECODER.decode(bytes)) as Value) : undefined;
+  return bytes && bytes.length > NONE.length ? (parseJson(DECODER.decode(bytes)) as Value) : undefined;
 }
 
 export function writeValue(store: StoredValues, name: string, value: object | undefined): void {

@@ -7,6 +7,7 @@ import { reachMsOf, type Series, seriesFor } from '../../agent/windows/series.ts
 import type { WindowSet } from '../../agent/windows/window-set.ts';
 import { toHex, utf8 } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
+import { parseJson } from '../../json.ts';
 import type { Database } from '../../store/database.ts';
 import type { Cursor } from '../archive/segment.ts';
 import type { ImportedPeriods } from './imported-periods.ts';
@@ -54,7 +55,7 @@ export class WindowBook {
     this.#database = database;
     this.pages = new PageCache(database);
     this.head = stored
-      ? (JSON.parse(Buffer.from(stored).toString()) as Head)
+      ? (parseJson(Buffer.from(stored).toString()) as Head)
       : { format: FORMAT, secret: toHex(randomBytes()), nextId: 1, imports: [], progress: [] };
     if (this.head.format !== FORMAT)
       throw new PqError('WINDOWS_FORMAT', 'A later release has written data/windows: start that release.');

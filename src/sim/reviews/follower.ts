@@ -4,6 +4,7 @@ import { GetRequestSchema, ListRequestSchema, ListResponseSchema, ProposalSchema
 import { proposalOf, queryOf } from '../../api/messages.ts';
 import type { FinalOutcome, Outcome } from '../../api/outcome.ts';
 import { isPqError, PqError } from '../../errors.ts';
+import { parseJson } from '../../json.ts';
 import { AnswerVerifier } from '../../library/answer-verifier.ts';
 import { followNodes } from '../../library/decision-stream.ts';
 import { HttpSource, type SourceNode } from '../../library/http-source.ts';
@@ -173,5 +174,5 @@ function streamOf({ finder }: NodeService): FinalOutcome[] {
 }
 
 function parsed<Schema extends DescMessage>(schema: Schema, request: object): MessageShape<Schema> {
-  return fromJson(schema, JSON.parse(JSON.stringify(request)) as JsonValue);
+  return fromJson(schema, parseJson(JSON.stringify(request)) as JsonValue);
 }

@@ -12,6 +12,7 @@
  */
 import { hash } from 'node:crypto';
 import { utf8 } from '../../../bytes.ts';
+import { parseJson } from '../../../json.ts';
 import type { Store } from '../../../store/store.ts';
 import { PRIVATE_ROUNDS } from './accountant.ts';
 
@@ -117,7 +118,7 @@ export class Accounts {
 
   #read<Value>(name: string): Value | undefined {
     const bytes = this.#store.getMeta(this.#prefix + name);
-    return bytes && (JSON.parse(new TextDecoder().decode(bytes)) as Value);
+    return bytes && (parseJson(new TextDecoder().decode(bytes)) as Value);
   }
 
   #write(name: string, value: unknown): void {

@@ -16,6 +16,7 @@ import {
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { isPqError, PqError } from '../../../errors.ts';
+import { parseJson } from '../../../json.ts';
 import { metaKey } from '../../../store/keys.ts';
 import { openStoreToRead } from '../../../store/read-only.ts';
 import type { Store } from '../../../store/store.ts';
@@ -114,7 +115,7 @@ async function* entriesInStore(home: string): AsyncGenerator<Entry> {
       const { bytes, close } = await openStoreToRead(homePaths(home).data, { isShared: true });
       try {
         for (const [key, value] of bytes.range(from, to))
-          yield [key.toString('utf8', from.length), JSON.parse(Buffer.from(value).toString())];
+          yield [key.toString('utf8', from.length), parseJson(Buffer.from(value).toString())];
         return;
       } finally {
         await close();
@@ -141,5 +142,5 @@ async function* entriesInFile(home: string): AsyncGenerator<Entry> {
     const message = `${path} is damaged, or a later release wrote it: copy it from a backup again. Without it, the records that have spent their privacy budget would be revealed further.`;
     throw new PqError('PRIVACY_FILE', message, { path });
   }
-  for await (const line of lines()) if (line.startsWith('[')) yield JSON.parse(line) as Entry;
+  for await (const line of lines()) if (line.startsWith('[')) yield parseJson(line) as Entry;
 }

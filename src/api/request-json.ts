@@ -1,0 +1,45 @@
+/** Reads the JSON message of a call. Every route uses it, so a text has one meaning whichever way it comes. */
+import { type DescMessage, fromJson, type JsonValue, type Message } from '@bufbuild/protobuf';
+import { PqError } from '../errors.ts';
+import { parseUserJson, RefusedJson } from '../json.ts';
+import { readBatch } from './batch-json.ts';
+import { ProposeManyRequestSchema } from './gen/pq/v1/pq_pb.ts';
+
+const UTF8 = new TextDecoder('utf-8', { fatal: true });
+
+/** The JSON form of these types is not obvious, and the library's messages do not say it. */
+const JSON_FORMS = {
+  'pq.v1.ProposeRequest': 'the whole is like {"record": {"kind": "loan", "data": {"amount": 5000}}, "wait": "10s"}',
+  'pq.v1.Proposal.Decision': 'a decision is one of "APPROVED", "REJECTED", "CONFLICT" and "EXPIRED"',
+  'google.protobuf.Duration': 'a time such as "wait" is a text with the unit s, such as "10s"',
+  'google.protobuf.Struct': '"data" is a JSON object, such as {"amount": 5000}',
+  'google.protobuf.Timestamp': 'a moment such as "expireTime" is a text such as "2026-01-31T12:00:00Z"',
+} as const;
+
+/** Throws `API_JSON` for other bytes than UTF-8. With replaced characters, two different keys could become one. */
+export function jsonText(bytes: Uint8Array): string {
+  try {
+    return UTF8.decode(bytes);
+  } catch (cause) {
+    throw new PqError('API_JSON', 'The message is not UTF-8 text: encode it as UTF-8.', {}, cause);
+  }
+}
+
+/** As {@link jsonText}, for a message in a URL. `URLSearchParams` would replace the wrong bytes. */
+export function requireUtf8Query(url: string): void {
+  for (const [run] of url.matchAll(/(?:%[0-9a-f]{2})+/gi)) jsonText(Buffer.from(run.replaceAll('%', ''), 'hex'));
+}
+
+/** Throws `API_JSON`. */
+export function readJson(input: DescMessage, text: string): Message {
+  try {
+    const json = parseUserJson(text) as JsonValue;
+    return (input === ProposeManyRequestSchema ? readBatch(json) : undefined) ?? fromJson(input, json);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    const message =
+      error instanceof SyntaxError ? `cannot decode message ${input.typeName} from JSON: ${reason}` : reason;
+    const form = Object.entries(JSON_FORMS).find(([type]) => message.includes(type))?.[1];
+    throw new PqError('API_JSON', form === undefined || error instanceof RefusedJson ? message : `${message}: ${form}`);
+  }
+}
