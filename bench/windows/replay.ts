@@ -60,7 +60,11 @@ export async function replay(cards: Cards): Promise<Replayed> {
     for (let offset = 0; offset < DAYS; offset++) {
       const known = cards.write('labels.csv', (day, line) => day === dayAt(offset - DELAY_DAYS) && line.endsWith(',1'));
       if (offset < DELAY_DAYS) await importAll(known, labelled);
-      else await cards.run(['report', known, '--key', 'ref', ...labelled, '--publish', ...apiOf(offset)], 'out');
+      else
+        await cards.run(
+          ['report', known, '--key', 'ref', ...labelled, '--publish', ...apiOf(offset - DELAY_DAYS)],
+          'out',
+        );
       const payments = cards.write('day.csv', (day) => day === dayAt(offset));
       await cards.run(['propose', payments, '--key', 'ref', ...labelled, ...apiOf(offset)], 'decided.csv');
       for (const [key, , , decision] of rowsOf('decided.csv')) decided.set(key!, decision!);

@@ -192,16 +192,17 @@ export class DecisionsService {
   }
 
   async reportMany(
-    { labels, publish, sample }: ReportManyRequest,
+    { labels, publish, sample, anyMember }: ReportManyRequest,
     { caller }: CallContext,
   ): Promise<MessageInitShape<typeof ReportManyResponseSchema>> {
     const service = this.#service();
     const results = await service.labels.reportMany(
       labels.map(namedLabelOf),
-      { by: caller.client ?? '', publish, visibility: this.#visibilityOf(caller) },
+      { by: caller.client ?? '', publish, anyMember, visibility: this.#visibilityOf(caller) },
       sample,
     );
-    return { results: results.map(labelResultOf), kinds: service.namedKinds().filter((kind) => hasKind(caller, kind)) };
+    const kinds = service.namedKinds().filter((kind) => hasKind(caller, kind));
+    return { results: results.map(labelResultOf), kinds, ownKeys: true };
   }
 
   async explain(

@@ -62,8 +62,12 @@ export class HttpNode {
     return this.#read(response, undefined);
   }
 
-  /** The events of `/events` as text: each chunk is what has arrived. Throws as {@link call}, also when the node falls silent. */
-  async *events(query: Readonly<Record<string, string>>, signal?: AbortSignal): AsyncGenerator<string, void> {
+  /** The events at `path` as text: each chunk is what has arrived. Throws as {@link call}, also when the node falls silent. */
+  async *events(
+    query: Readonly<Record<string, string>>,
+    signal?: AbortSignal,
+    path = '/events',
+  ): AsyncGenerator<string, void> {
     const ended = new AbortController();
     // Only the time that is spent waiting for the node counts, because the caller may be slow.
     const heard = <Result>(waiting: Promise<Result>): Promise<Result> => {
@@ -73,7 +77,7 @@ export class HttpNode {
     const gone = (cause: unknown): never => this.#gone(cause, signal);
     const init = { headers: this.#headers, signal: AbortSignal.any([ended.signal, ...(signal ? [signal] : [])]) };
     try {
-      const response = await heard(this.#fetch(`${this.url}/events?${new URLSearchParams(query)}`, init)).catch(gone);
+      const response = await heard(this.#fetch(`${this.url}${path}?${new URLSearchParams(query)}`, init)).catch(gone);
       if (!response.ok || response.body === null) await heard(this.#read(response, signal));
       const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
       for (;;) {

@@ -46,6 +46,7 @@ export function addReportCommand(program: Command): void {
     );
   addTargetOptions(addLabelOptions(command), 'report')
     .option('--sample', "the rows are a fair sample in the order of time: they set the models' weights, and show drift")
+    .option('--any-member', "if your member has no record under a key, label another member's record")
     .option('--sheet <name>', 'sheet to read, if a workbook has several tables')
     .option('--wait <s>', 'stop when the node has not answered for so many seconds', integer('wait', 1, 86_400), 60)
     .option('--publish', 'also sign the label for all members; a later published label replaces it')

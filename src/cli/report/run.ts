@@ -23,6 +23,7 @@ export interface FileOptions extends RowOptions, TargetOptions {
   readonly kind?: string;
   readonly publish?: boolean;
   readonly sample?: boolean;
+  readonly anyMember?: boolean;
   readonly json?: boolean;
   /** Seconds. */
   readonly wait: number;
@@ -40,6 +41,8 @@ class Tally {
   published = 0;
   publishedWrong = 0;
   unpublished = 0;
+  /** The key has led to another member's record, whether or not the label was kept. */
+  otherMember = 0;
 
   get kept(): number {
     return this.new + this.same + this.corrected;
@@ -49,10 +52,11 @@ class Tally {
     return this.kept + this.notFound + this.notTaken;
   }
 
-  add({ change, code, models, published, publishedWrong }: JsonResult): void {
+  add({ change, code, models, published, publishedWrong, otherMember }: JsonResult): void {
     if (change === undefined) this[code === 'PROPOSAL_UNKNOWN' ? 'notFound' : 'notTaken']++;
     else this[change === 'NEW' ? 'new' : change === 'SAME' ? 'same' : 'corrected']++;
     if (change !== undefined && code !== undefined) this.unpublished++;
+    if (otherMember || code === 'REPORT_OTHER_MEMBER') this.otherMember++;
     if (models?.length) this.learned++;
     if (published?.length) this.published++;
     if (publishedWrong) this.publishedWrong++;
@@ -64,7 +68,9 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
   const { terminal, print, signal } = around;
   const { publish = false, sample = false, json = false } = options;
   const say = (text: string): void => terminal.line(harmless(text));
-  const [node] = (await findTarget(options)).nodes;
+  const { nodes } = await findTarget(options);
+  // Only a test network gives several nodes. All of them are the user's own, and pq propose may have used any of them.
+  const anyMember = options.anyMember === true || options.id !== undefined || nodes.length > 1;
   const rows = await LabelRows.open(file, options, say);
   const { kindless, ...counts } = await rows.check(say);
   if (sample && Math.min(counts.reject, counts.approve) === 0)
@@ -77,8 +83,15 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
     if (!told.has(code)) say(`${code}: ${message} Trying again for up to ${options.wait} s.`);
     told.add(code);
   };
-  const sender = new LabelSender(node!, { publish, sample, signal, onWait, patienceMs: 1000 * options.wait });
-  const kinds = await sender.kinds();
+  const sender = new LabelSender(nodes[0]!, {
+    publish,
+    sample,
+    anyMember,
+    signal,
+    onWait,
+    patienceMs: 1000 * options.wait,
+  });
+  const kinds = await sender.begin();
   const kind = kindless === 0 ? undefined : (options.kind ?? onlyKindOf(kinds));
   const total = counts.reject + counts.approve;
   say(`The file says reject in ${plural(counts.reject, 'row')}, and approve in ${counts.approve}.`);
@@ -122,7 +135,7 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
   }
   terminal.clearStatus();
   list.end({ ...(kind && { kind }), ...counts, ...tally, unanswered: total - tally.answered });
-  for (const line of [...problems.lines(), ...summaryOf(tally, kind, publish)]) say(line);
+  for (const line of [...problems.lines(), ...summaryOf(tally, kind, publish, anyMember)]) say(line);
   if (stopped === undefined) return tally.kept === total && tally.unpublished === 0 ? EXIT.OK : EXIT.NEGATIVE;
   if (!isPqError(stopped.reason, 'INTERRUPTED')) say(errorLine(stopped.reason));
   say(`${total - tally.answered} labels have no answer. ${RUN_AGAIN}`);
@@ -135,7 +148,7 @@ function onlyKindOf(kinds: readonly string[]): string {
   throw new UsageError('USAGE_KIND', `A key belongs to a kind: give --kind. This node judges ${kinds.join(', ')}.`);
 }
 
-function summaryOf(tally: Tally, kind: string | undefined, publish: boolean): string[] {
+function summaryOf(tally: Tally, kind: string | undefined, publish: boolean, anyMember: boolean): string[] {
   const { kept, same, corrected, notFound, notTaken, learned, published, publishedWrong, unpublished } = tally;
   return [
     `Your node has ${kept} of the labels: ${tally.new} new, ${corrected} corrected, ${same} as before.`,
@@ -144,6 +157,10 @@ function summaryOf(tally: Tally, kind: string | undefined, publish: boolean): st
       kind !== undefined &&
       'Check --kind, and the spelling of the keys: a spreadsheet may have removed leading zeros. Imported history gets its labels from pq windows import.',
     notTaken > 0 && `Not taken for other reasons: ${notTaken}.`,
+    tally.otherMember > 0 &&
+      (anyMember
+        ? `Labels that went to a record which another member has proposed: ${tally.otherMember}.`
+        : `Keys under which only another member has a record: ${tally.otherMember}. Members may use one key for different records. Give --any-member only if you mean theirs.`),
     learned > 0 &&
       !publish &&
       `Shared models learn from ${learned}. They are not published, but your node's gradients can reveal them.`,

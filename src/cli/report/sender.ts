@@ -1,7 +1,9 @@
 /** Sends labels to a node, and repeats them while the node cannot answer. A repeated label changes nothing, so that is safe. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HttpNode } from '../../client/http-node.ts';
 import { isPqError, PqError } from '../../errors.ts';
+import { memberNameOf, ownIdOf } from './own-ids.ts';
 
 /** Milliseconds that a call may take, and between two tries. */
 const CALL_MS = 60_000;
@@ -16,11 +18,20 @@ export interface JsonResult {
   readonly models?: readonly string[];
   readonly published?: readonly string[];
   readonly publishedWrong?: boolean;
+  readonly otherMember?: boolean;
   readonly code?: string;
   readonly message?: string;
 }
 
+interface JsonLabel {
+  readonly id?: string;
+  readonly kind: string | undefined;
+  readonly key?: string;
+  readonly label: string;
+}
+
 interface JsonAnswer {
+  readonly ownKeys?: boolean;
   readonly results?: readonly JsonResult[];
   readonly kinds?: readonly string[];
 }
@@ -28,6 +39,8 @@ interface JsonAnswer {
 export interface SenderOptions {
   readonly publish: boolean;
   readonly sample: boolean;
+  /** False if a key must lead to a record of the node's own member. */
+  readonly anyMember: boolean;
   /** How long to repeat labels while none of them gets an answer. */
   readonly patienceMs: number;
   readonly signal: AbortSignal;
@@ -40,16 +53,22 @@ export class LabelSender {
   readonly #options: SenderOptions;
   /** False once the patience has run out for single labels. The run then goes on without waiting for others. */
   #waitsForLabels = true;
+  #knowsOwnKeys = false;
+  /** The name of the node's member, if the command has to find its records. */
+  #member: string | undefined;
 
   constructor(node: HttpNode, options: SenderOptions) {
     this.#node = node;
     this.#options = options;
   }
 
-  /** The kinds that the node's models are made for. Throws `REPORT_OLD_NODE`, and the node's errors. */
-  async kinds(): Promise<readonly string[]> {
+  /** Call it first. Returns the kinds that the node's models are made for. Throws `REPORT_OLD_NODE`, and the node's errors. */
+  async begin(): Promise<readonly string[]> {
     try {
-      return (await this.#node.call<JsonAnswer>('ReportMany', {}, 0)).kinds ?? [];
+      const { kinds = [], ownKeys = false } = await this.#node.call<JsonAnswer>('ReportMany', {}, 0);
+      this.#knowsOwnKeys = ownKeys;
+      if (!ownKeys && !this.#options.anyMember) this.#member = await memberNameOf(this.#node, this.#options.signal);
+      return kinds;
     } catch (error) {
       if (!isPqError(error, 'API_PATH')) throw error;
       const message = `${this.#node.url} takes no files of labels, and nothing was sent: check the URL, or upgrade this node. Until then, pq report ID LABEL works.`;
@@ -58,26 +77,23 @@ export class LabelSender {
   }
 
   /** One result for each label. Throws the node's errors, and the reason of the signal. */
-  async send(labels: readonly object[]): Promise<JsonResult[]> {
-    const { publish, sample, patienceMs, signal, onWait } = this.#options;
+  async send(labels: readonly JsonLabel[]): Promise<JsonResult[]> {
+    const { patienceMs, signal, onWait } = this.#options;
     const results: JsonResult[] = [];
     let open = [...labels.keys()];
     for (let endMs = performance.now() + patienceMs; ; await sleep(PAUSE_MS)) {
       signal.throwIfAborted();
-      const request = { labels: open.map((place) => labels[place]), publish, sample };
-      let answer: JsonAnswer;
+      let answers: readonly JsonResult[];
       try {
-        answer = await this.#node.call<JsonAnswer>('ReportMany', request, CALL_MS, signal);
+        answers = await this.#sendOwn(open.map((place) => labels[place]!));
       } catch (error) {
         if (!isPqError(error) || !PASSING.test(error.code) || performance.now() > endMs) throw error;
         onWait(error.code, error.message);
         continue;
       }
-      if (answer.results?.length !== open.length)
-        throw new PqError('API_ANSWER', `${this.#node.url} has not answered each label: check the address.`);
       for (const [i, place] of open.entries()) {
-        const change = results[place]?.change ?? answer.results[i]!.change;
-        results[place] = { ...answer.results[i], ...(change && { change }) };
+        const change = results[place]?.change ?? answers[i]!.change;
+        results[place] = { ...answers[i], ...(change && { change }) };
       }
       const left = open.filter((place) => PASSING.test(results[place]!.code ?? ''));
       if (left.length < open.length) endMs = performance.now() + patienceMs;
@@ -86,5 +102,23 @@ export class LabelSender {
       open = left;
       onWait(results[left[0]!]!.code!, results[left[0]!]!.message ?? '');
     }
+  }
+
+  async #sendOwn(labels: readonly JsonLabel[]): Promise<readonly JsonResult[]> {
+    if (this.#member === undefined) return this.#call(labels);
+    const ids: (string | PqError)[] = [];
+    for (const { kind, key = '' } of labels)
+      ids.push(await ownIdOf(this.#node, this.#member, { kind, key }, this.#options.signal));
+    const own = ids.flatMap((id, i) => (typeof id === 'string' ? { id, kind: '', label: labels[i]!.label } : []));
+    const results = (await this.#call(own)).values();
+    return ids.map((id) => (typeof id === 'string' ? results.next().value! : { code: id.code, message: id.message }));
+  }
+
+  async #call(labels: readonly JsonLabel[]): Promise<readonly JsonResult[]> {
+    const { publish, sample, anyMember, signal } = this.#options;
+    const request = { labels, publish, sample, ...(this.#knowsOwnKeys && { anyMember }) };
+    const { results = [] } = await this.#node.call<JsonAnswer>('ReportMany', request, CALL_MS, signal);
+    if (results.length === labels.length) return results;
+    throw new PqError('API_ANSWER', `${this.#node.url} has not answered each label: check the address.`);
   }
 }

@@ -11,15 +11,14 @@ import type { DecisionRules, IdentifiedProposal } from '../../protocol/types.ts'
 import type { Store } from '../../store/store.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type ArchivedProposals, CLIENTS } from '../archive/proposals.ts';
-import type { ArchiveReader } from '../archive/reader.ts';
 import type { Clock } from '../clock.ts';
 import type { GivenLabel, Labelled, Labeller, Labelling } from '../learning/labeller.ts';
 import type { Reported } from '../learning/private-labels.ts';
 import { type Visibility, visibleById } from '../owners/visibility.ts';
-import type { Standings } from '../review/standing.ts';
 import type { Freshness } from './freshness.ts';
 import { labelledOf, type ReportedRecord } from './labelled.ts';
 import { type Lookup, parseId, unknownProposal } from './lookup.ts';
+import { firstProposalOf, type OwnRecordParts, ownUnderKey } from './own-records.ts';
 import type { RecordService } from './records.ts';
 import type { WaitingCalls } from './waiting-calls.ts';
 
@@ -32,22 +31,20 @@ const MAX_WAITING_WRITES = 12_000;
 const MAX_PAUSE_MS = 2000;
 const LOOK_MS = 10;
 
-export interface LabelServiceParts {
+export interface LabelServiceParts extends OwnRecordParts {
   readonly kernels: Kernels;
   readonly clock: Clock;
   readonly store: Pick<Store, 'stats'>;
   readonly rules: DecisionRules;
-  readonly archive: ArchiveReader;
   readonly archivedProposals: ArchivedProposals;
   readonly records: Pick<RecordService, 'get'>;
   readonly lookup: Pick<Lookup, 'byId'>;
   readonly freshness: Freshness;
-  readonly standings: Pick<Standings, 'of'>;
   readonly labeller: Labeller;
   readonly waiting: Pick<WaitingCalls, 'wait'>;
 }
 
-/** `which` is an id, or a kind with a key. That names the same proposal as in `Get`. */
+/** `which` is an id, or the kind and key of one of this member's records. */
 export interface NamedLabel {
   readonly which: string | RecordName;
   readonly reject: boolean;
@@ -57,11 +54,18 @@ export interface ReportOptions {
   /** The name of the client. */
   readonly by: string;
   readonly publish: boolean;
+  /** If this member has no record under a key, the label goes to that of another member. */
+  readonly anyMember?: boolean;
   readonly visibility?: Visibility | undefined;
 }
 
+interface Origin {
+  /** True if a key has led to a record that is not known to be this member's. */
+  readonly isOfOtherMember?: boolean | undefined;
+}
+
 /** A label that is kept, or the reason why it is not. */
-export type LabelResult = (Labelled & { readonly id: string }) | PqError;
+export type LabelResult = (Labelled & Origin & { readonly id: string }) | PqError;
 
 export class LabelService {
   readonly #parts: LabelServiceParts;
@@ -104,15 +108,18 @@ export class LabelService {
     if (labels.length > 0 && !freshness.isCurrent) await freshness.catchUp();
     const results: LabelResult[] = [];
     for (let from = 0; from < labels.length; from += LABELS_PER_TURN) {
-      const found: (GivenLabel | PqError)[] = [];
+      const found: ((GivenLabel & Origin) | PqError)[] = [];
       for (const label of labels.slice(from, from + LABELS_PER_TURN)) {
         if (!freshness.isCurrent) freshness.require('no decision has this id');
         found.push(await this.#find(label, options).catch(problemOf));
       }
       const given = found.filter((each): each is GivenLabel => !isPqError(each));
       const kept = (await labeller.add(given, { ...this.#labelling(options), isSelected: !isSample })).values();
-      for (const each of found)
-        results.push(each instanceof PqError ? each : { ...kept.next().value!, id: toHex(each.proposal.id) });
+      for (const each of found) {
+        if (each instanceof PqError) results.push(each);
+        else
+          results.push({ ...kept.next().value!, id: toHex(each.proposal.id), isOfOtherMember: each.isOfOtherMember });
+      }
       await this.#pause();
     }
     return this.#confirmed(results);
@@ -141,17 +148,24 @@ export class LabelService {
     if (proposal !== undefined) await labeller.add([this.#given(decision!, proposal, reject)], { by, isFinding: true });
   }
 
-  /** Throws `REPORT_EARLY`, `REPORT_DELETED`, and the codes of `Get`. */
-  async #find({ which, reject }: NamedLabel, { visibility }: ReportOptions): Promise<GivenLabel> {
+  /** Throws `REPORT_EARLY`, `REPORT_DELETED`, `REPORT_OTHER_MEMBER`, and the codes of `Get`. */
+  async #find({ which, reject }: NamedLabel, { visibility, anyMember }: ReportOptions): Promise<GivenLabel & Origin> {
     const { records, archive } = this.#parts;
     const { id, state } = await records.get(which, { visibility }).catch((error: unknown) => {
       throw isPqError(error, 'KEY_TAKEN') ? this.#notKept() : error;
     });
     if (state === 'PENDING')
       throw new PqError('REPORT_EARLY', 'This record is not decided yet: report it again in a minute.');
-    const decision = archive.byId(fromHex(id));
-    if (decision === undefined) throw this.#notKept();
-    return this.#given(decision, this.#held(decision), reject, visibility);
+    const found = archive.byId(fromHex(id));
+    if (found === undefined) throw this.#notKept();
+    const meant = typeof which === 'string' ? found : ownUnderKey(this.#parts, found, visibility);
+    if (meant === undefined && !anyMember) {
+      const proposer = firstProposalOf(this.#parts, found).proposer || 'a member that this node cannot name';
+      const message = `The record under this key was proposed by ${proposer}, and may not be the one that you mean. To label it on purpose, report its id.`;
+      throw new PqError('REPORT_OTHER_MEMBER', message);
+    }
+    const decision = meant ?? found;
+    return { ...this.#given(decision, this.#held(decision), reject, visibility), isOfOtherMember: meant === undefined };
   }
 
   /** Gives the node a turn, and the database time to catch up. It holds all waiting writes in memory. */
@@ -180,14 +194,14 @@ export class LabelService {
     reject: boolean,
     visibility?: Visibility,
   ): GivenLabel {
-    const { archive, standings } = this.#parts;
+    const { archive } = this.#parts;
     if (decision.kind === LABELS_KIND)
       throw new PqError('REPORT_UNUSED', 'This id is that of a record of labels: give the id of a judged record.');
     // The models have judged the first proposal of a reviewed record, and not the one that claimed its key.
-    const { isClaim, first } = standings.of(decision);
+    const { votes } = firstProposalOf(this.#parts, decision);
     const { keyHash, proposalKind } = decision.entry;
     return {
-      ...{ proposal, reject, votes: (isClaim ? first! : decision).votes },
+      ...{ proposal, reject, votes },
       kind: decision.kind || undefined,
       keyHash: keyHash && isRecordKind(proposalKind) ? toHex(keyHash) : undefined,
       hasRecordOf: (id) => {

@@ -160,19 +160,20 @@ export class NodeService {
       queue: new SubmitQueue((proposals, caller) => this.proposals.submit(proposals, caller)),
       stands: (earlier, visibility) => standings.stands(earlier, visibility),
     });
+    const name = (): string | undefined => {
+      const { members, validator } = status();
+      return members[validator ?? -1]?.name;
+    };
     this.labels = new LabelService({
       ...{ ...parts, archive, lookup, freshness, standings },
       ...{ rules: this.rules, records: this.records, labeller: parts.learning.labeller, waiting },
+      name,
     });
     this.finder = new DecisionFinder({
       ...{ kernels, archive, standings },
       requireCheckpoint: () => freshness.require('this decision was made'),
       outcomeOf: (decision, details) => outcomes.of(lookup.of(decision), details) as FinalOutcome,
     });
-    const name = (): string | undefined => {
-      const { members, validator } = status();
-      return members[validator ?? -1]?.name;
-    };
     this.reasons = new ReasonFinder({
       policies: parts.policies,
       asJudged: parts.asJudged,
