@@ -25,6 +25,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
   },
   'Judge records:': {
     model: async () => (await import('./commands/model.ts')).addModelCommand,
+    schema: async () => (await import('./commands/schema.ts')).addSchemaCommand,
     rehearse: async () => (await import('./commands/rehearse.ts')).addRehearseCommand,
     propose: async () => (await import('./commands/propose.ts')).addProposeCommand,
     decision: async () => (await import('./commands/decision.ts')).addDecisionCommand,

@@ -15,16 +15,18 @@ export interface TableFlags {
 
 export const TABLE_HELP = 'CSV, JSON, xlsx or Parquet (docs/files.md); - for standard input';
 
-/** `--schema`, `--zone`, and the options of {@link addTypeOptions}. */
+/** `--schema`, and the options of {@link addTypeOptions}. */
 export function addTableOptions(command: Command): Command {
-  return addTypeOptions(command)
-    .option('--schema <file>', "JSON Schema that gives the columns' types, and that each row must fit")
-    .option('--zone <zone>', 'zone of times that state none, such as Europe/Berlin, UTC or +01:00');
+  return addTypeOptions(command).option(
+    '--schema <file>',
+    "JSON Schema that gives the columns' types, and that each row must fit",
+  );
 }
 
-/** `--text`, `--number`, and the options of {@link addFormatOptions}. */
+/** `--text`, `--number`, `--zone`, and the options of {@link addFormatOptions}. */
 export function addTypeOptions(command: Command): Command {
   return addFormatOptions(command)
+    .option('--zone <zone>', 'zone of times that state none, such as Europe/Berlin, UTC or +01:00')
     .option('--text <column>', 'read this column as text; may be given several times', collect(String), [])
     .option('--number <column>', 'read this column as numbers; may be given several times', collect(String), []);
 }

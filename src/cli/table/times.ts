@@ -101,6 +101,12 @@ export class DayOrder {
     return Object.keys(this.#first).length > 0;
   }
 
+  /** False if the cells contradict each other, or leave the order open. */
+  get isClear(): boolean {
+    const { day, month, both } = this.#first;
+    return day === undefined ? month !== undefined || both === undefined : month === undefined;
+  }
+
   add([dayFirst, monthFirst]: Readings, cell: string, line: number): void {
     if (dayFirst?.clockMs === monthFirst?.clockMs) return;
     const order = monthFirst === undefined ? 'day' : dayFirst === undefined ? 'month' : 'both';
@@ -110,11 +116,11 @@ export class DayOrder {
   /** The place of the right reading; undefined if no cell depends on it. Throws `RECORD_TIME` unless the column shows the order. */
   choice(): 0 | 1 | undefined {
     const { day, month, both } = this.#first;
-    const isMixed = day !== undefined && month !== undefined;
-    if (isMixed || (both !== undefined && (day ?? month) === undefined)) {
-      const cause = isMixed
-        ? `${day} begins with the day, and ${month} with the month`
-        : `${both} may begin with the day or the month`;
+    if (!this.isClear) {
+      const cause =
+        day !== undefined
+          ? `${day} begins with the day, and ${month} with the month`
+          : `${both} may begin with the day or the month`;
       throw new UsageError('RECORD_TIME', `In the column ${this.#name}, ${cause}: write dates as 2024-03-31.`);
     }
     if (month !== undefined) return 1;

@@ -1,0 +1,121 @@
+/** Finds the JSON Schema that a table's records suggest. This folder has the parts of `pq schema`. */
+import type { Field } from '../../agent/features/fields.ts';
+import { type Json, type JsonObject, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
+import { isObject } from '../table/row.ts';
+import { DayOrder, readingsOf } from '../table/times.ts';
+import { isNoTime } from '../table/zoned-rows.ts';
+
+/** Whole numbers under such a name are ids, also where no window says so. */
+const ID_NAME =
+  /(?:^|[ _.-])id$|(?:^|\.)(?:ref|key|card|account|customer|terminal|merchant|payee|device|phone)(?:[ _-]?(?:id|no|number))?$/i;
+const DIGITS = /^\d+$/;
+
+/** The values that one field has had. The empty path stands for the record. Each recursion ends at the depth that a record may have. */
+export class FieldShape {
+  /** How a window reads the field. */
+  source: Pick<Field, 'wants' | 'use'> | undefined;
+  readonly #path: string;
+  readonly #depth: number;
+  readonly #inner = new Map<string, FieldShape>();
+  readonly #types = new Set<string>();
+  readonly #order: DayOrder;
+  readonly #counts = { filled: 0, objects: 0, noTimes: 0 };
+  readonly #has = { fraction: false, digits: false, clock: false, noZone: false, otherText: false, emptyText: false };
+
+  constructor(path = '', depth = 0) {
+    this.#path = path;
+    this.#depth = depth;
+    this.#order = new DayOrder(path);
+  }
+
+  /** The shape of a field inside of this one. It is added if no record had it. */
+  at(path: string): FieldShape {
+    const dot = this.#inner.has(path) || this.#depth + 1 >= MAX_RECORD_DEPTH ? -1 : path.indexOf('.');
+    const outer = dot < 0 ? undefined : this.#child(path.slice(0, dot));
+    if (outer === undefined || (outer.#counts.filled > 0 && outer.#counts.objects === 0)) return this.#child(path);
+    outer.#types.add('object');
+    return outer.at(path.slice(dot + 1));
+  }
+
+  add(value: Json): void {
+    if (value === null) return;
+    this.#types.add(Array.isArray(value) ? 'array' : typeof value);
+    if (value === '') this.#has.emptyText = true;
+    else this.#counts.filled++;
+    if (typeof value === 'number') this.#has.fraction ||= !Number.isInteger(value);
+    else if (typeof value === 'string' && value !== '') this.#addText(value);
+    else if (isObject(value) && this.#depth < MAX_RECORD_DEPTH) {
+      this.#counts.objects++;
+      for (const [name, inner] of Object.entries(value)) this.#child(name).add(inner);
+    }
+  }
+
+  /** It has no ranges and no lists of values, because later records may have others. `zoneless` gets the times that need `--zone`. */
+  schema(zoneless: string[], isRequired = true): JsonObject {
+    const own = this.#jsonTypes();
+    if (own.length === 0) return {};
+    const types = isRequired ? own : [...own, 'null'];
+    const schema = { type: types.length === 1 ? types[0]! : types };
+    if (this.#isTime) {
+      if (this.#has.noZone) zoneless.push(this.#path);
+      return { ...schema, format: 'date-time' };
+    }
+    const text = isRequired && own.includes('string') && { minLength: 1 };
+    return { ...schema, ...text, ...(own.includes('object') && this.#objectSchema(zoneless)) };
+  }
+
+  #objectSchema(zoneless: string[]): JsonObject {
+    const { objects } = this.#counts;
+    const isRequired = (shape: FieldShape): boolean =>
+      objects > 0 && shape.#counts.filled - (shape.#isTime ? shape.#counts.noTimes : 0) === objects;
+    const inner = [...this.#inner];
+    return {
+      properties: Object.fromEntries(inner.map(([name, shape]) => [name, shape.schema(zoneless, isRequired(shape))])),
+      required: inner.flatMap(([name, shape]) => (isRequired(shape) ? name : [])),
+      additionalProperties: false,
+    };
+  }
+
+  #jsonTypes(): string[] {
+    const types = new Set(this.#types);
+    const { wants, use } = this.source ?? {};
+    if (wants === 'number' || use === 'time')
+      return types.size > 0 ? [...types] : [use === 'time' ? 'string' : 'number'];
+    const { digits, fraction } = this.#has;
+    const isId = use === 'id' || (!fraction && (ID_NAME.test(this.#path) || /[a-z]I[dD]$/.test(this.#path)));
+    if (digits || (isId && types.has('number')) || (use === 'id' && types.size === 0)) {
+      types.add('string');
+      if (!fraction && (isId || !types.has('number'))) types.add('integer').delete('number');
+    }
+    return [...types];
+  }
+
+  get #isTime(): boolean {
+    const { clock, otherText, emptyText } = this.#has;
+    if (otherText || emptyText || !this.#order.isClear || this.#types.values().some((type) => type !== 'string'))
+      return false;
+    return this.source === undefined ? clock : this.source.use === 'time';
+  }
+
+  #addText(text: string): void {
+    const has = this.#has;
+    has.digits ||= DIGITS.test(text);
+    if (has.otherText) return;
+    if (isNoTime(text)) {
+      this.#counts.noTimes++;
+      return;
+    }
+    const readings = readingsOf(text);
+    const time = readings[0] ?? readings[1];
+    this.#order.add(readings, text, 0);
+    has.otherText = time?.isWhole !== true;
+    has.clock ||= text.includes(':');
+    has.noZone ||= time?.offsetMs === undefined;
+  }
+
+  #child(name: string): FieldShape {
+    if (!this.#inner.has(name))
+      this.#inner.set(name, new FieldShape(this.#depth === 0 ? name : `${this.#path}.${name}`, this.#depth + 1));
+    return this.#inner.get(name)!;
+  }
+}
