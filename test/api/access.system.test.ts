@@ -31,7 +31,7 @@ const ALLOWED = {
     ...['subscribe', 'queryHallucinations', 'queryCertificate', 'queryEvidence', 'queryVotes'],
     ...['/v1/session', '/v1/view', '/v1/genesis', '/v1/epochs', '/v1/kinds', '/v1/learned', '/v1/proof', '/v1/record'],
   ],
-  report: ['Report', 'ReportMany', 'ImportWindows'],
+  report: ['Report', 'ReportMany', 'ImportWindows', '/v1/kinds'],
   review: ['ListReviews', 'GetReview', 'AnswerReview', 'Explain', 'ShowWindows'],
   metrics: ['/metrics', 'queryStats'],
 };

@@ -305,3 +305,44 @@ it('the joined fields of an earlier release are checked too, and a node that tel
   expect((await run({ api: [await proxy(pass, [{ kind: 'loan', fields }])] })).code).toBe('RECORD_FIELD');
   expect((await run({ api: [await proxy(pass)] })).said).toContain('the columns are not checked');
 });
+
+/** A node whose loans have windows over the field `time`, as release 0.2.0 lists them. `sent` gets the proposed records. */
+function timedNode(sent, terms = {}, onSent = () => {}) {
+  const fields = [
+    { path: 'time', wants: 'text', isOptional: true },
+    { path: 'card', wants: 'value', isOptional: true },
+  ];
+  const handle = (method, request, pass) => {
+    if (method === 'ProposeMany' && sent.push(...request.records) > 20) onSent();
+    return pass();
+  };
+  return proxy(handle, [{ kind: 'loan', fields, models: [fields], windows: ['spent'], ...terms }]);
+}
+
+it('sends the oldest row first, writes the order of the file, and continues after an interruption', async () => {
+  const times = Array.from({ length: 130 }, (_, i) => new Date(1e12 - 1000 * i).toISOString());
+  const { run } = tableOf(`time,card\n${times.map((time) => `${time},+1555\n`).join('')}`);
+  const [sent, abort] = [[], new AbortController()];
+  const api = [await timedNode(sent, {}, () => abort.abort(new PqError('INTERRUPTED', 'Stopped.')))];
+  const first = await run({ api }, abort.signal);
+  expect([first.rows[0].decision, first.rows.at(-1).decision]).toEqual(['NOT_SENT', 'APPROVED']);
+  const late = await run({ api: [await timedNode(sent, { lateMs: 60_000 })] });
+  expect([late.rows[0].reason, late.rows.at(-1).id]).toEqual(['RECORD_LATE', first.rows.at(-1).id]);
+  const { code, rows } = await run({ api });
+  expect([code, sent[0].data.card, rows.at(-1).id]).toEqual([0, '+1555', first.rows.at(-1).id]);
+  expect([...new Set(sent.map(({ data }) => data.time))]).toEqual(times.toReversed());
+  expect(rows.map(({ key, line }) => `${key.split('-')[1]} ${line}`)).toEqual(times.map((_, i) => `${i + 1} ${i + 2}`));
+  expect(await run({ api: [await timedNode([], { lateMs: 60_000 })], out: undefined })).toMatchObject({ code: 0 });
+});
+
+it.each([
+  ['', 'is missing'],
+  ['yesterday', 'no time'],
+  ['2999-01-01T00:00Z', 'future'],
+  ['2001-01-01T00:00Z', '"late": "any"'],
+])('sends nothing if a row has the time %j', async (time, words) => {
+  const sent = [];
+  const { run } = tableOf(`time,card\n${new Date().toISOString()},A\n${time},A\n`);
+  const { code, said } = await run({ api: [await timedNode(sent, { lateMs: 600_000 })] });
+  expect([code, said, sent]).toEqual(['RECORD_ROWS', expect.stringContaining(words), []]);
+});

@@ -49,8 +49,8 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ['/v1/view', READ],
   ['/v1/genesis', READ],
   ['/v1/epochs', READ],
-  // A client that proposes a table checks its columns against the models' fields.
-  ['/v1/kinds', ['propose', 'read']],
+  // A client that proposes or imports a table checks its columns against the schema and the models' fields.
+  ['/v1/kinds', ['propose', 'read', 'report']],
   ['/v1/learned', READ],
   ['/v1/proof', READ],
   ['/v1/record', READ],

@@ -1,4 +1,5 @@
 /** `pq propose`: a table goes in, and a certified decision on each row comes out. */
+
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
@@ -11,15 +12,24 @@ import { allowMissingOption, fieldsWithoutColumn, requireColumns } from '../mode
 import { DEFAULT_KIND, DEFAULT_LABEL, readingFor } from '../model/records.ts';
 import { integer } from '../options.ts';
 import { COLUMNS_WITH_REASONS, OutputFile, printedOutput } from '../propose/output.ts';
-import { askForReadings, type Reading, readingOf, readingsOf, willNotTell } from '../propose/readings.ts';
+import {
+  askForReadings,
+  type KindTerms,
+  type Reading,
+  readingOf,
+  readingsOf,
+  willNotTell,
+} from '../propose/readings.ts';
 import { RowReasons } from '../propose/reasons.ts';
 import { MAX_ROWS, TableRecords } from '../propose/records.ts';
 import { proposeAll, type RunReport } from '../propose/run.ts';
 import { addTargetOptions, findTarget, type Network, reachTarget, type TargetOptions } from '../propose/target.ts';
+import { unsentUntimely } from '../propose/untimely.ts';
 import { type Surroundings, withSurroundings } from '../surroundings.ts';
 import { labelColumnOf } from '../table/labels.ts';
 import { STREAMED } from '../table/limits.ts';
 import { addTableOptions, TABLE_HELP, type TableFlags } from '../table/options.ts';
+import type { TableOptions } from '../table/row.ts';
 import { openTable } from '../table/table.ts';
 import { harmless } from '../ui/terminal.ts';
 
@@ -75,14 +85,19 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
   const models = options.model === undefined ? await readingsOf(target.models, say) : [await readingOf(options.model)];
   const told = await askForReadings(target.nodes);
   if (isPqError(told.error, 'API_TOKEN')) throw told.error;
-  const records = await readRecords(file, options, { models, nodes: told.nodes }, say);
+  const records = await readRecords(file, options, { models, nodes: told.nodes, terms: told.terms }, say);
   await out?.recover();
   await out?.requireOf(records);
   const network = await reachTarget(target);
-  if (told.error !== undefined && models.length === 0) {
+  if (told.error !== undefined) {
     if (!willNotTell(told.error)) throw told.error;
-    say('The node does not tell this client what its models read, so the columns are not checked: give --model FILE.');
+    if (models.length === 0)
+      say(
+        'The node does not tell this client what its models read, so the columns are not checked: give --model FILE.',
+      );
+    say('The windows of the node are unknown, so the rows go in the order of the file. It must be the order of time.');
   }
+  const refused = await unsentUntimely(records, network.nodes, out?.earlier(), say);
   if (network.verifier === null)
     say('No proof is checked, so the decisions are the word of the node: give --genesis FILE.');
   if (options.proofs !== undefined) {
@@ -97,6 +112,7 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
   const output = out?.open(columns) ?? printedOutput(print, columns);
   const run = {
     reasons,
+    refused,
     terminal,
     signal,
     output,
@@ -125,13 +141,14 @@ interface Known {
   /** The user's own model files. Only they choose the kind: a node also has models that the table is not meant for. */
   readonly models: readonly Reading[];
   readonly nodes: readonly (readonly Reading[])[];
+  readonly terms: ReadonlyMap<string, KindTerms>;
 }
 
 /** Throws `USAGE_KIND`, `RECORD_FIELD`, and the errors of the table and its rows. */
 async function readRecords(
   file: string,
   options: ProposeOptions,
-  { models, nodes }: Known,
+  { models, nodes, terms }: Known,
   say: (text: string) => void,
 ): Promise<TableRecords> {
   const { key, sheet, label = DEFAULT_LABEL } = options;
@@ -161,13 +178,19 @@ async function readRecords(
   const expects = (name: string) => ownTypes!(name) ?? toldTypes!(name);
   // A key keeps its spelling, such as 1.10, unless a model computes with it.
   const text = [...(options.text ?? []), ...(key === undefined || expects(key) === 'number' ? [] : [key])];
-  const table = await openTable(file, { ...options, text, expects, limits: { ...STREAMED, rows: MAX_ROWS } });
+  const table = await openTable(file, {
+    ...options,
+    ...readingByTerms(terms, kind ?? DEFAULT_KIND, expects),
+    label,
+    text,
+    limits: { ...STREAMED, rows: MAX_ROWS },
+  });
   for (const note of table.notes) say(note);
   for (const name of [key, options.label]) if (name) table.require(name);
   const unsent = label === false ? undefined : label;
   const likelyLabel =
     options.label === undefined && !table.has(DEFAULT_LABEL) ? labelColumnOf(table, undefined) : undefined;
-  if (likelyLabel !== undefined)
+  if (likelyLabel !== undefined && !table.asideNames.includes(likelyLabel))
     say(
       `The column ${likelyLabel} is sent to all members. If it holds known answers, --label ${likelyLabel} leaves it out.`,
     );
@@ -196,10 +219,28 @@ async function readRecords(
     key,
     sheet,
     label: unsent,
+    terms,
+    allowMissing: options.allowMissing,
   });
   for (const note of await records.check(say)) say(note);
   if (hasKinds) await checkColumns([...records.kinds]);
   return records;
+}
+
+/** How the nodes' schemas, windows and rules read a table. `kind` is for rows that state none. The types of `expects` come first. */
+function readingByTerms(
+  terms: Known['terms'],
+  kind: string,
+  expects: NonNullable<TableOptions['expects']>,
+): TableOptions {
+  const common = terms.get(ANY_KIND)?.fields ?? [];
+  const readings = new Map(Array.from(terms, ([name, { fields }]) => [name, readingFor([...common, ...fields])]));
+  const readingOfKind = (name: string) => readings.get(name) ?? readings.get(ANY_KIND);
+  return {
+    expects: (name) => expects(name) ?? readingOfKind(kind)?.expects(name),
+    uses: (name, stated = kind) => readingOfKind(stated)?.uses(name),
+    schemaFor: terms.values().some(({ schema }) => schema) ? (stated = kind) => terms.get(stated)?.schema : undefined,
+  };
 }
 
 function printReport(

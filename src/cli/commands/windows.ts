@@ -1,6 +1,8 @@
 /** `pq windows`: gives a node's windows the history from before the network, and shows their values. */
+
 import type { Command } from 'commander';
 import { recordTimeOf } from '../../agent/records/time.ts';
+import { converted, Unusable } from '../../agent/records/values.ts';
 import { UsageError } from '../exit.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../propose/target.ts';
 import { withSurroundings } from '../surroundings.ts';
@@ -51,6 +53,8 @@ async function show(pairs: readonly string[], options: ShowOptions): Promise<voi
   const data = Object.fromEntries(
     pairs.map((pair) => {
       const [, name = '', value] = /^([^=]+)=(.+)$/s.exec(pair) ?? [];
+      const id = converted(value ?? '', 'id');
+      if (id instanceof Unusable) throw new UsageError('USAGE_WINDOWS', `${harmless(name)} ${id.problem}.`);
       if (known.has(name)) return [name, value];
       const message = `${harmless(pair)} is no FIELD=VALUE of a window of ${set.kind}. The fields are: ${[...known].join(', ')}.`;
       throw new UsageError('USAGE_WINDOWS', message);

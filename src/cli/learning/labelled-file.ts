@@ -51,7 +51,11 @@ export interface FileTask {
 
 /** Reads labelled records and divides them among members. Throws `RECORD_…`, with the line if a single line is wrong. */
 export async function readTask(path: string, options: FileOptions): Promise<FileTask> {
-  const table = await openWindowed(path, { ...options, limits: KEPT });
+  const table = await openWindowed(path, {
+    ...options,
+    limits: KEPT,
+    keep: options.by === undefined ? [] : [options.by],
+  });
   const tableNotes = [...table.notes];
   const label = requireLabelColumn(table, options.label, tableNotes);
   const unused = [...options.without, ...(options.by === undefined ? [] : [options.by])];

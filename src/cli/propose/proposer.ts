@@ -62,6 +62,7 @@ export class Proposer {
   readonly #running = new Set<AbortController>();
   /** Resolves when the last call of {@link decide} has handed over its rows. */
   #taken = Promise.resolve();
+  #calls = 0;
   #current = 0;
   #lifetimeMs = DEFAULT_EXPIRY_MS;
   #progressMs = performance.now();
@@ -104,10 +105,11 @@ export class Proposer {
   }
 
   async #decide(rows: readonly Row[], onSent: () => void): Promise<void> {
+    const order = this.#calls++;
     // A slow reader of the output is no fault of the network.
     if (this.#running.size === 0) this.#progressMs = performance.now();
     for (let open = rows; open.length > 0 && !this.#stopped; open = open.filter(({ step }) => step !== 'ended')) {
-      const places = await this.#window.take(open.length, rows[0]!.line);
+      const places = await this.#window.take(open.length, order);
       const taken = open.slice(0, places.count);
       const isOverloaded = !this.#stopped && (await this.#attempt(taken, onSent));
       places.release(taken.filter(({ step }) => step === 'ended').length, isOverloaded);

@@ -1,5 +1,7 @@
 /** Finds out which fields the models of a network read: from their files, and from the nodes. */
+
 import type { Field } from '../../agent/features/fields.ts';
+import { type RecordSchema, schemaOf } from '../../agent/records/schema.ts';
 import type { HttpNode } from '../../client/http-node.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { errorLine } from '../exit.ts';
@@ -31,19 +33,41 @@ export async function readingsOf(files: readonly string[], say: (text: string) =
   return readings;
 }
 
+/** The things that a node says about a kind, apart from its models. */
+export interface KindTerms {
+  readonly schema?: RecordSchema | undefined;
+  /** The field with a record's time, and how far that may lie behind the clock. */
+  readonly time?: string | undefined;
+  readonly lateMs?: number | undefined;
+  /** The fields that windows and rules read. */
+  readonly fields: readonly Field[];
+}
+
 export interface Told {
+  /** By kind. Where the nodes differ, the first one counts, because it gets the rows. */
+  readonly terms: ReadonlyMap<string, KindTerms>;
   /** The models of each node that has answered. */
   readonly nodes: readonly (readonly Reading[])[];
   /** Why no node has answered. Undefined if one has. */
   readonly error: unknown;
 }
 
-/** Asks all nodes. Never rejects. */
+/** Asks all nodes. Throws only `SCHEMA_INVALID`. */
 export async function askForReadings(nodes: readonly HttpNode[]): Promise<Told> {
-  const asked = await Promise.allSettled(nodes.map(async (node) => readingsIn(await node.get('/v1/kinds'), node.url)));
+  const asked = await Promise.allSettled(
+    nodes.map(async (node) => {
+      const answer = await node.get('/v1/kinds');
+      return { readings: readingsIn(answer, node.url), entries: answer as JsonKind[] };
+    }),
+  );
   const answers = asked.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
   const errors: unknown[] = asked.flatMap((each) => (each.status === 'rejected' ? [each.reason] : []));
-  return { nodes: answers, error: answers.length > 0 ? undefined : (errors.find(willNotTell) ?? errors[0]) };
+  const terms = await termsIn(answers.flatMap(({ entries }) => entries));
+  return {
+    terms,
+    nodes: answers.map(({ readings }) => readings),
+    error: answers.length > 0 ? undefined : (errors.find(willNotTell) ?? errors[0]),
+  };
 }
 
 /** True if asking again is of no use: an earlier release tells only clients with the role `read`, and a proxy may pass on only the methods. */
@@ -58,6 +82,38 @@ const isFields = (fields: unknown): fields is Field[] =>
   fields.every(
     (field) => typeof field?.path === 'string' && (field.categories === undefined || Array.isArray(field.categories)),
   );
+
+/** An entry of `/v1/kinds` that {@link readingsIn} has checked. */
+interface JsonKind extends Partial<Record<'windows' | 'rules' | 'schema' | 'time' | 'lateMs', unknown>> {
+  readonly kind: string;
+  readonly models?: readonly (readonly Field[])[];
+}
+
+async function termsIn(entries: readonly JsonKind[]): Promise<Map<string, KindTerms>> {
+  const terms = new Map<string, KindTerms>();
+  for (const [kind, own] of Map.groupBy(entries, (entry) => entry.kind)) {
+    const fields = own.flatMap((entry) => [...sourcesIn(entry), ...(isFields(entry.rules) ? entry.rules : [])]);
+    const timeIn = (entry: JsonKind): string | undefined =>
+      typeof entry.time === 'string' ? entry.time : sourcesIn(entry).find(({ use }) => use === 'time')?.path;
+    const timed = own.find(timeIn);
+    const document = own.find(({ schema }) => schema)?.schema;
+    terms.set(kind, {
+      fields,
+      time: timed && timeIn(timed),
+      lateMs: typeof timed?.lateMs === 'number' ? timed.lateMs : undefined,
+      schema: document === undefined ? undefined : await schemaOf(document),
+    });
+  }
+  return terms;
+}
+
+/** The last of `models` has the fields that windows read. Release 0.2.0 states no `use`, but their types show it. */
+function sourcesIn({ windows, models }: JsonKind): Field[] {
+  const sources = Array.isArray(windows) ? (models?.at(-1) ?? []) : [];
+  return sources.map((field) =>
+    field.wants === 'number' ? field : { use: field.wants === 'text' ? 'time' : 'id', ...field },
+  );
+}
 
 /** Throws `API_ANSWER`. */
 function readingsIn(answer: unknown, url: string): Reading[] {

@@ -1,11 +1,14 @@
 /** Makes a record with a key of each row of a table. This folder has the parts of `pq propose`. */
+
 import { createHash } from 'node:crypto';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
 import { isPqError } from '../../errors.ts';
 import { UsageError } from '../exit.ts';
-import { ProblemSummary, quoted } from '../table/problem.ts';
-import { type TableRow, valueIn, without } from '../table/row.ts';
+import { ProblemSummary, quoted, type RowProblem } from '../table/problem.ts';
+import { keyOf, type TableRow, valueIn, without } from '../table/row.ts';
 import type { Table } from '../table/table.ts';
+import type { KindTerms } from './readings.ts';
+import { type Refusal, Timeline } from './timeline.ts';
 
 /** A network remembers 2^20 keys. With more rows, a second run could approve the first rows again. */
 export const MAX_ROWS = 1_000_000;
@@ -21,6 +24,8 @@ export interface RecordOptions {
   /** The column that is left out. */
   readonly label: string | undefined;
   readonly sheet: string | undefined;
+  readonly terms?: ReadonlyMap<string, KindTerms>;
+  readonly allowMissing?: readonly string[] | undefined;
 }
 
 export interface KeyedRecord extends JsonRecord {
@@ -33,10 +38,14 @@ export class TableRecords {
   readonly #table: Table;
   readonly #options: RecordOptions;
   readonly #keyPrefix: string;
+  readonly #timeline: Timeline;
+  #order: Uint32Array | undefined;
+  #largestBytes = 1;
 
   constructor(table: Table, options: RecordOptions) {
     this.#table = table;
     this.#options = options;
+    this.#timeline = new Timeline(table.count, options.terms ?? new Map(), options.allowMissing);
     this.#keyPrefix = hashOf(`${table.hash}${options.sheet ?? ''}`, 'hex').slice(0, FILE_HASH_DIGITS);
   }
 
@@ -44,7 +53,17 @@ export class TableRecords {
     return this.#table.count;
   }
 
-  /** Checks every row, and returns notes for the user. Throws `RECORD_ROWS` after it has told `report` about the bad ones. */
+  /** As {@link Timeline.untimely}, after {@link check}. */
+  get untimely(): ReadonlyMap<number, Refusal> {
+    return this.#timeline.untimely;
+  }
+
+  /** The place in the table of the row that is sent in this turn, after {@link check}. Both count from 0. */
+  placeOf(turn: number): number {
+    return this.#order?.[turn] ?? turn;
+  }
+
+  /** Checks every row, and returns notes for the user. Throws `RECORD_ORDER`, and `RECORD_ROWS` after it has told `report` about the bad ones. */
   async check(report: (problem: string) => void): Promise<string[]> {
     const problems = new ProblemSummary();
     /** The first line of each key, or of each record that has no key of its own. */
@@ -63,18 +82,16 @@ export class TableRecords {
       if (isKeyless && first !== undefined) counts.repeated += 1;
       if (label !== undefined && valueIn(row, label) !== undefined) counts.labelled += 1;
       const own = row.problems.filter(({ field }) => field !== label);
-      const problem = own.length > 0 ? null : problemOf(record, isKeyless ? undefined : first);
-      if (problem)
-        own.push({ code: problem.code, message: `Line ${line}: ${problem.message}`, line, column: 0, field: null });
+      const problem = own.length > 0 ? null : this.#problemOf(record, counts.rows - 1, isKeyless ? undefined : first);
+      if (problem) own.push(lineProblem(problem, line));
       for (const each of own) problems.add(each);
       if (own.length > 0) counts.bad += 1;
     }
-    if (counts.bad > 0) {
-      for (const problem of problems.lines()) report(problem);
-      const message = `${counts.bad} of ${counts.rows} rows cannot be sent, so none was sent: correct them, and run this again.`;
-      throw new UsageError('RECORD_ROWS', message, { rows: counts.bad });
-    }
+    if (counts.bad > 0) refuseRows(problems, counts.bad, counts.rows, report);
+    this.#order = this.#timeline.order(this.#largestBytes);
     return [
+      this.#order !== undefined &&
+        'The rows are sent in the order of their times. The decisions keep the order of the file.',
       counts.labelled > 0 &&
         `The column ${label} is not sent, and has no effect on the decisions. Add --no-label to send it as data.`,
       counts.keyless > 0 &&
@@ -94,26 +111,50 @@ export class TableRecords {
     const key = column === undefined ? (row.envelope?.key ?? `${this.#keyPrefix}-${number}`) : valueIn(row, column);
     return {
       kind: (row.envelope?.kind ?? kind) as string,
-      key: typeof key === 'string' || typeof key === 'number' ? String(key) : '',
+      key: keyOf(key),
       data: label === undefined ? row.data : without(row.data, label),
     };
   }
+
+  /** Why a record cannot be sent; null if it can. `sameKeyLine`: an earlier line with its key. */
+  #problemOf(record: KeyedRecord, place: number, sameKeyLine: number | undefined): Refusal | null {
+    if (record.key === '') return { code: 'RECORD_KEY', message: 'The row has no key.' };
+    if (sameKeyLine !== undefined) {
+      const message = `The key ${quoted(record.key)} is in line ${sameKeyLine} too, and only one record can be approved under a key.`;
+      return { code: 'RECORD_KEY_TWICE', message };
+    }
+    try {
+      this.#largestBytes = Math.max(this.#largestBytes, Buffer.byteLength(recordText(record)));
+      return this.#timeline.add(record, place);
+    } catch (error) {
+      if (!isPqError(error)) throw error;
+      return error;
+    }
+  }
 }
 
-/** Why a record cannot be sent; null if it can. `sameKeyLine`: an earlier line with its key. */
-function problemOf(record: KeyedRecord, sameKeyLine: number | undefined): { code: string; message: string } | null {
-  if (record.key === '') return { code: 'RECORD_KEY', message: 'The row has no key.' };
-  if (sameKeyLine !== undefined) {
-    const message = `The key ${quoted(record.key)} is in line ${sameKeyLine} too, and only one record can be approved under a key.`;
-    return { code: 'RECORD_KEY_TWICE', message };
-  }
-  try {
-    recordText(record);
-    return null;
-  } catch (error) {
-    if (!isPqError(error)) throw error;
-    return error;
-  }
+export function lineProblem({ code, message }: Refusal, line: number): RowProblem {
+  const isByPolicy = /^(?:RECORD_(?:SCHEMA|VETOED|TIME|LATE)|VETO_UNKNOWN)$/.test(code);
+  return {
+    code,
+    message: `Line ${line}: ${message}`,
+    line,
+    column: 0,
+    field: null,
+    ...(isByPolicy && { cause: message }),
+  };
+}
+
+/** Tells `report` about the bad rows, and throws `RECORD_ROWS`. */
+export function refuseRows(
+  problems: ProblemSummary,
+  bad: number,
+  all: number,
+  report: (problem: string) => void,
+): never {
+  for (const problem of problems.lines()) report(problem);
+  const message = `${bad} of ${all} rows cannot be sent, so none was sent: correct them, and run this again.`;
+  throw new UsageError('RECORD_ROWS', message, { rows: bad });
 }
 
 function hashOf(text: string, encoding: 'hex' | 'binary'): string {

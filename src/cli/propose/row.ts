@@ -137,7 +137,7 @@ export class Row {
       decision: 'REFUSED',
       reason: code,
       winner,
-      ...(isTaken && winner !== '' && { act: 'NO', unchecked: 'all' }),
+      ...(((isTaken && winner !== '') || code === 'RECORD_VETOED') && { act: 'NO', unchecked: 'all' }),
     };
     this.problem = { code, message };
   }

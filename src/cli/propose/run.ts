@@ -1,4 +1,5 @@
-/** One run of `pq propose`: reads the records a little ahead, and writes their rows in the order of the file. */
+/** One run of `pq propose`: reads the records a little ahead, sends them in the order of time, and writes their rows in the order of the file. */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type JsonProposal, toBase64 } from '../../library/json-outcome.ts';
@@ -9,15 +10,20 @@ import { harmless, type Terminal } from '../ui/terminal.ts';
 import type { Cells, Output } from './output.ts';
 import { Proposer } from './proposer.ts';
 import type { RowReasons } from './reasons.ts';
-import type { TableRecords } from './records.ts';
+import { lineProblem, type TableRecords } from './records.ts';
 import { Row } from './row.ts';
 import { Tally } from './tally.ts';
 import type { Network } from './target.ts';
+import type { Refusal } from './timeline.ts';
 import { BATCH_RECORDS } from './window.ts';
 
 /** Batches in memory. One that needs repetitions holds back the output of the later ones. */
 const MAX_BATCHES = 16;
 const STATUS_MS = 250;
+
+/** By their places in the table, from 0. */
+type PlacedRows = ReadonlyMap<number, Row>;
+type RowResult = Pick<Row, 'cells' | 'earlier' | 'problem' | 'line'>;
 
 export interface RunOptions {
   readonly terminal: Terminal;
@@ -26,6 +32,8 @@ export interface RunOptions {
   readonly earlier: AsyncIterator<Cells> | undefined;
   /** The folder for the proofs, which exists. */
   readonly proofs: string | undefined;
+  /** The rows that are not sent, by their places in the table. */
+  readonly refused?: ReadonlyMap<number, Refusal>;
   readonly patienceMs: number;
   readonly reasons?: RowReasons | undefined;
   /** Stops the run. The output still gets a row for each record. */
@@ -56,22 +64,38 @@ export async function proposeAll(records: TableRecords, network: Network, option
   });
   const tally = new Tally();
   const problems = new ProblemSummary();
-  const batches: { readonly rows: readonly Row[]; readonly ended: Promise<void> }[] = [];
+  const batches: { readonly rows: PlacedRows; readonly ended: Promise<void> }[] = [];
+  /** The rows that wait for their turn, and the results that wait for earlier rows of the file. */
+  const [unsent, results] = [new Map<number, Row>(), new Map<number, RowResult>()];
+  let written = 0;
+  const write = async (ended: PlacedRows): Promise<void> => {
+    for (const [place, { cells, earlier, problem, line }] of ended)
+      results.set(place, { cells, earlier, problem, line });
+    while (results.has(written)) {
+      const rows: RowResult[] = [];
+      for (; results.has(written) && rows.length < BATCH_RECORDS; results.delete(written++))
+        rows.push(results.get(written)!);
+      const [cells, before] = [rows.map((row) => row.cells), rows.map((row) => row.earlier)];
+      output.write((await reasons?.add(cells, before)) ?? cells);
+      for (const row of cells) tally.add(row);
+      for (const { problem, line } of rows) if (problem) problems.add(lineProblem(problem, line));
+    }
+  };
   const writeFirst = async (): Promise<void> => {
     const { rows, ended } = batches.shift()!;
     await ended;
-    const cells = rows.map((row) => row.cells);
-    output.write(
-      (await reasons?.add(
-        cells,
-        rows.map((row) => row.earlier),
-      )) ?? cells,
-    );
-    for (const row of cells) tally.add(row);
-    for (const { problem, line } of rows) {
-      if (problem)
-        problems.add({ code: problem.code, message: `Line ${line}: ${problem.message}`, line, column: 0, field: null });
+    await write(rows);
+  };
+  const send = (places: readonly number[]): void => {
+    const rows = new Map(places.map((place) => [place, unsent.get(place)!]));
+    for (const [place, row] of rows) {
+      unsent.delete(place);
+      const refusal = options.refused?.get(place);
+      if (refusal === undefined) continue;
+      row.refuse(refusal.code, refusal.message);
+      progress.add({ certified: false });
     }
+    batches.push({ rows, ended: proposer.decide([...rows.values()].filter(({ step }) => step !== 'ended')) });
   };
 
   const stop = (): void => {
@@ -81,19 +105,21 @@ export async function proposeAll(records: TableRecords, network: Network, option
   signal.addEventListener('abort', stop);
   const timer = setInterval(() => progress.show(), STATUS_MS);
   try {
-    let rows: Row[] = [];
-    let count = 0;
+    const due: number[] = [];
+    let [read, turn] = [0, 0];
     for await (const { line, record } of records.all()) {
-      rows.push(new Row(line, record, network.idOf, (await earlier?.next())?.value));
-      if (++count < records.count && rows.length < BATCH_RECORDS) continue;
-      batches.push({ rows, ended: proposer.decide(rows) });
-      rows = [];
-      if (batches.length === MAX_BATCHES) await writeFirst();
+      unsent.set(read++, new Row(line, record, network.idOf, (await earlier?.next())?.value));
+      while (records.placeOf(turn) < read) {
+        if (due.push(records.placeOf(turn++)) < BATCH_RECORDS && turn < records.count) continue;
+        send(due.splice(0));
+        if (batches.length === MAX_BATCHES) await writeFirst();
+      }
     }
     while (batches.length > 0) await writeFirst();
   } catch (error) {
     proposer.stop(error);
     while (batches.length > 0) await writeFirst();
+    if (results.size > 0) await write(unsent);
     throw error;
   } finally {
     clearInterval(timer);

@@ -3,7 +3,7 @@ import { rejects } from '../../agent/onnx/labels.ts';
 import { UsageError } from '../exit.ts';
 import { type LabelFlags, type LabelReader, labelColumnOf, labelReader, requireLabelColumn } from '../table/labels.ts';
 import { listed, ProblemSummary, problemAt, quoted, type RowProblem } from '../table/problem.ts';
-import { type TableRow, valueIn } from '../table/row.ts';
+import { keyOf, type TableRow, valueIn } from '../table/row.ts';
 import { openTable, type Table } from '../table/table.ts';
 import { contradictionsIn } from './contradictions.ts';
 
@@ -137,7 +137,7 @@ export class LabelRows {
       );
     const isStated = this.#options.key === undefined && this.#options.id === undefined && envelope?.key != null;
     const value = isStated ? envelope.key : valueIn(row, nameColumn);
-    const name = typeof value === 'string' || typeof value === 'number' ? String(value) : '';
+    const name = keyOf(value);
     if (this.#options.id !== undefined) {
       if (ID.test(name)) return { line, name: name.toLowerCase(), kind: '', reject };
       return problemAt('RECORD_ID', `${quoted(name)} is no id: an id has 64 hex digits`, placeOf(nameColumn));

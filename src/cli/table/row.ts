@@ -1,5 +1,7 @@
 /** The rows that the readers of all table formats produce. */
+
 import type { RecordSchema } from '../../agent/records/schema.ts';
+import { converted } from '../../agent/records/values.ts';
 import { type Json, type JsonObject, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
 import { namedValue } from '../../protocol/named-value.ts';
 import type { ColumnProfile, ColumnType } from './column-type.ts';
@@ -96,6 +98,12 @@ export function valueIn({ data, envelope, aside }: TableRow, name: string): Json
   if (aside?.has(name)) return aside.get(name) ?? undefined;
   const value = Object.hasOwn(data, name) ? data[name] : (namedValue(data, name.split('.')) as Json | undefined);
   return value ?? (envelope !== undefined && Object.hasOwn(envelope, name) ? envelope[name] : undefined) ?? undefined;
+}
+
+/** A value as a record's key; empty if it cannot be one. Keys are agreed, so a text stays exactly as it is. */
+export function keyOf(value: Json | undefined): string {
+  const key = typeof value === 'number' ? converted(value, 'id') : value;
+  return typeof key === 'string' ? key : '';
 }
 
 /** The kind that a row of JSON states beside its data. */

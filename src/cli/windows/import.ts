@@ -1,7 +1,10 @@
 /** `pq windows import`: sends the rows of a table to one node, a batch at a time. They are not proposed, and no other member sees them. */
 
 import { randomInt } from 'node:crypto';
-import { MAX_AHEAD_MS, recordTimeOf } from '../../agent/records/time.ts';
+import { Column } from '../../agent/records/column.ts';
+import { RecordReader } from '../../agent/records/reader.ts';
+import { MAX_AHEAD_MS } from '../../agent/records/time.ts';
+import { converted, Unusable } from '../../agent/records/values.ts';
 import { countsLabels, sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
 import { MAX_BATCH, MAX_REQUEST_BYTES } from '../../api/limits.ts';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
@@ -12,11 +15,12 @@ import type { Surroundings } from '../surroundings.ts';
 import { type LabelFlags, labelReader } from '../table/labels.ts';
 import type { TableFlags } from '../table/options.ts';
 import { ProblemSummary, problemAt, quoted, type RowProblem } from '../table/problem.ts';
-import { valueIn, without } from '../table/row.ts';
+import { keyOf, valueIn, without } from '../table/row.ts';
 import type { Table } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
 import { progressBar } from '../ui/progress.ts';
 import { harmless } from '../ui/terminal.ts';
+import { importReadingOf } from './import-reading.ts';
 import { setOfNode } from './node-windows.ts';
 import { openSources } from './sources.ts';
 
@@ -48,7 +52,8 @@ export async function importTable(file: string, options: ImportOptions, around: 
   const set = { ...own, time };
   const isRead = sourcesOf(set).some(({ path, wants }) => path === options.key && wants === 'number');
   const text = [...(options.text ?? []), ...(options.key === undefined || isRead ? [] : [options.key])];
-  const table = await openSources(file, set, { ...options, text });
+  const reading = await importReadingOf(node!, own, options.schema);
+  const table = await openSources(file, set, { ...options, ...reading, text });
   for (const name of [options.key, options.label]) if (name !== undefined) table.require(name);
   for (const note of table.notes) say(note);
   await requireRows(table, set, options, say);
@@ -121,23 +126,42 @@ async function* rowsOf(
     line,
     column: table.columns.find((each) => each.name === name)?.column ?? 0,
   });
+  const reader = new RecordReader(sourcesOf(set));
+  const time = new Column(set.time, 'time');
+  const columns = sourcesOf(set).flatMap(({ path, wants, use }) =>
+    use === 'time' ? [] : new Column(path, wants === 'number' ? wants : 'id'),
+  );
   const latestMs = Date.now() + MAX_AHEAD_MS;
   for await (const row of table.rows()) {
     const { line, envelope } = row;
     if ((envelope?.kind ?? set.kind) !== set.kind) continue;
     const problem = row.problems.find(({ field }) => field === null || sources.includes(field));
-    const timeMs = recordTimeOf(valueIn(row, set.time));
+    const read = reader.of(row);
+    const unusable = columns.find((column) => read.value(column) instanceof Unusable);
+    // The column of --time may stand beside the data.
+    const timeMs = read.value(time) ?? (set.time === options.time ? time.cellOf(valueIn(row, set.time)) : undefined);
     const label =
       options.label === undefined ? null : labelOf(valueIn(row, options.label), placeOf(options.label, line));
     const key = options.key === undefined ? envelope?.key : (valueIn(row, options.key) ?? '');
     if (problem !== undefined) yield problem;
     else if (typeof label === 'object' && label !== null) yield label;
-    else if (!(timeMs <= latestMs)) {
-      const what = `${quoted(String(valueIn(row, set.time) ?? ''))} is no past time in ISO 8601, such as 2024-03-31T08:20:00Z`;
+    else if (unusable !== undefined) {
+      const { path } = unusable;
+      yield problemAt(
+        'RECORD_VALUE',
+        `${path} ${(read.value(unusable) as Unusable).problem}`,
+        placeOf(path, line),
+        path,
+      );
+    } else if (typeof key === 'string' && converted(key, 'id') instanceof Unusable) {
+      const what = `The key ${quoted(key)} was rounded as a number: export the column as text`;
+      yield problemAt('RECORD_KEY', what, placeOf(options.key ?? '', line));
+    } else if (typeof timeMs !== 'number' || timeMs < 0 || timeMs > latestMs) {
+      const what = `${quoted(String(valueIn(row, set.time) ?? ''))} is no past time in ISO 8601, such as 2024-03-31T08:20:00Z. With --zone, other notations are read too`;
       yield problemAt('RECORD_TIME', what, placeOf(set.time, line));
     } else {
       const data = without(row.data, options.label ?? 'label');
-      const record = { kind: set.kind, data, ...(key != null && { key: String(key) }) };
+      const record = { kind: set.kind, data, ...(key != null && { key: keyOf(key) }) };
       try {
         const text = recordText(record);
         const json = { record, time: new Date(timeMs).toISOString() };

@@ -16,7 +16,7 @@ export async function openSources(path: string, set: WindowSet, options: TableOp
     sources.find(({ path }) => path === name && kind === set.kind)?.use ?? options.uses?.(name, kind);
   // The column of --time need not be a field of the records.
   const keep = set.time !== undefined && set.time === options.time ? [set.time] : [];
-  const table = await openTable(path, { ...options, expects, uses, keep });
+  const table = await openTable(path, { ...options, expects, uses, keep: [...keep, ...(options.keep ?? [])] });
   for (const { path: name } of sources) {
     table.require(name);
     if (table.asideNames.includes(name))
