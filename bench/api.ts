@@ -13,6 +13,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { Agent } from '../src/agent/agent.ts';
 import { openApi } from '../src/api/server.ts';
 import { headline, report } from '../src/bench/report.ts';
 import { ChildProcesses } from '../src/cli/devnet/child-processes.ts';
@@ -123,7 +124,7 @@ function stubService(): NodeService {
     kernels,
     genesis: devnetGenesis(1),
     identity: { saltKey: new Uint8Array(32) },
-    agent: { unjudged: () => null },
+    agent: { readers: new Agent().readers, unjudged: () => null },
     application: {},
     learning: {},
     clock: wallClock(),

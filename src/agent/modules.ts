@@ -6,6 +6,7 @@ import { type Budget, failureText } from './budget.ts';
 import { CallQueue } from './call-queue.ts';
 import { MAX_MODULE_WEIGHT, MAX_MODULES } from './limits.ts';
 import { PROTOCOL_DATA, type ProposalData } from './proposals.ts';
+import { ReadRecord } from './records/reader.ts';
 import { Rulebook, type RuleOutcome } from './rules/rulebook.ts';
 
 /** The time that a {@link Module} has. */
@@ -160,11 +161,14 @@ export class ModuleSet {
   /** Asks every module and rule about every item of its kinds. Null if load kept one from answering in time. Never rejects. */
   async ask(items: readonly ProposalData[], budget: Budget): Promise<ModuleSum[] | null> {
     const { rulebook } = this;
-    if (rulebook.rules.length === 0) return this.#askModules(items, budget);
+    const breaches = items.map((item) => (item instanceof ReadRecord ? item.breach : undefined));
+    if (rulebook.rules.length === 0 && !breaches.some(Boolean)) return this.#askModules(items, budget);
     const [sums, outcomes] = await Promise.all([this.#askModules(items, budget), rulebook.ask(items, budget)]);
     if (sums === null || outcomes === null) return null;
     return sums.map((sum, i) => {
-      const rules = outcomes[i];
+      const breach = breaches[i];
+      const rules: RuleOutcome | undefined =
+        breach === undefined ? outcomes[i] : { verdict: 'reject', fired: [], breach };
       return rules === undefined ? sum : { ...sum, hasFailed: sum.hasFailed || rules.failed !== undefined, rules };
     });
   }

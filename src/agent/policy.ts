@@ -1,4 +1,4 @@
-/** A policy is all that an operator has chosen to judge by: models with their cards, thresholds, modules, rules, lists, windows and forests. Votes carry its id. */
+/** A policy is all that an operator has chosen to judge by: models with their cards, thresholds, modules, rules, lists, windows, schemas and forests. Votes carry its id. */
 import { createHash } from 'node:crypto';
 import type { AgentConfig } from './config.ts';
 import type { PolicyForests } from './forest-panel.ts';
@@ -7,6 +7,7 @@ import { hashOfJson, modelKeyOf } from './model-source.ts';
 import type { PolicyModule } from './modules.ts';
 import { EnsembleModel } from './pooling/ensemble-model.ts';
 import { ANY_KIND, KIND_NAME } from './proposals.ts';
+import type { Schemas } from './records/schema.ts';
 import type { PolicyList, PolicyRule, Rulebook } from './rules/rulebook.ts';
 import type { Thresholds, ThresholdsByKind } from './thresholds.ts';
 import type { WindowSet } from './windows/window-set.ts';
@@ -40,6 +41,8 @@ export interface Policy {
   readonly windows?: readonly WindowSet[];
   /** Absent if there are none. */
   readonly forests?: readonly PolicyForests[];
+  /** The SHA-256 of each kind's schema. Absent if there are none. */
+  readonly schemas?: Readonly<Record<string, string>>;
 }
 
 export function policyOf(
@@ -49,7 +52,9 @@ export function policyOf(
   windows: readonly WindowSet[],
   { rules, lists }: Rulebook,
   forests: readonly PolicyForests[] = [],
+  declared: Schemas = new Map(),
 ): Policy {
+  const schemas = Object.fromEntries(Array.from(declared, ([kind, { sha256 }]) => [kind, sha256]));
   const modules = added.filter(({ kinds }) => kinds?.length !== 0);
   const { thresholds = {}, confidenceThreshold } = config;
   const models = own.flatMap((outer) =>
@@ -70,9 +75,10 @@ export function policyOf(
     ...windows.toSorted((a, b) => (a.kind < b.kind ? -1 : 1)),
     ...(rules.length === 0 ? [] : [rules.toSorted(byName), lists.toSorted(byName)]),
     ...forests.toSorted((a, b) => (a.kind < b.kind ? -1 : 1)),
+    ...(declared.size === 0 ? [] : [{ schemas }]),
   ];
   const id =
-    models.length + modules.length + rules.length + windows.length + forests.length === 0
+    models.length + modules.length + rules.length + windows.length + forests.length + declared.size === 0
       ? NO_ID
       : hashOfJson('sha3-256', covered);
   return {
@@ -85,6 +91,7 @@ export function policyOf(
     ...(windows.length > 0 && { windows }),
     ...(rules.length > 0 && { rules, lists }),
     ...(forests.length > 0 && { forests }),
+    ...(declared.size > 0 && { schemas }),
   };
 }
 

@@ -29,7 +29,7 @@ export function voteOn(
     const [score, sum, forest] = [scores[i]!, sums[i]!, forests?.[i]];
     const ruled = sum.rules?.verdict;
     // No missing opinion could change this vote, so it also counts for a pooled score.
-    if (ruled === 'reject') {
+    if (ruled === 'reject' || ruled === 'veto') {
       [verdicts[i], p[i], scaled[i]] = [VERDICT.REJECT, 1, 1];
       continue;
     }

@@ -16,6 +16,8 @@ const CODES: Readonly<Record<string, Code>> = {
   PROPOSAL_UNKNOWN: Code.NotFound,
   MODEL_UNKNOWN: Code.NotFound,
   REVIEW_UNKNOWN: Code.NotFound,
+  RECORD_VETOED: Code.FailedPrecondition,
+  VETO_UNKNOWN: Code.FailedPrecondition,
   REVIEW_ENDED: Code.FailedPrecondition,
   REPORT_MEMBERS_MISSING: Code.FailedPrecondition,
   REPORT_PENDING: Code.Unavailable,

@@ -4,11 +4,13 @@ import { parseJson } from '../json.ts';
 import type { SeenWindows } from '../node/windows/windows.ts';
 import type { WindowSchema } from './gen/pq/v1/pq_pb.ts';
 
+const CAUSES: Readonly<Record<string, string>> = { unknown: 'NOT_FILLED', 'no time': 'NO_TIME', late: 'LATE' };
+
 export function windowMessagesOf({ set, values }: SeenWindows): MessageInitShape<typeof WindowSchema>[] {
   return set.windows.map(({ name }, i) => {
     const value = values[i];
     if (typeof value === 'number') return { name, value };
-    return value === null ? { name } : { name, unknown: value === 'no time' ? 'NO_TIME' : 'NOT_FILLED' };
+    return value === null ? { name } : { name, unknown: CAUSES[value ?? 'unknown'] ?? 'UNUSABLE' };
   });
 }
 

@@ -217,6 +217,11 @@ export function isRulingKey(kind: string, key: string | undefined): boolean {
 export function readRecord(kernels: Kernels, proposal: Proposal): JsonRecord | null {
   if (!hasRecordHead(proposal)) return null;
   if (quickKindOf(kernels, proposal) === undefined) return parsedAndCompared(kernels, proposal);
+  return recordIn(proposal);
+}
+
+/** The record of a proposal that has passed its check. */
+export function recordIn(proposal: Proposal): JsonRecord {
   return parseJson(DECODER.decode(bytesIn(proposal.body, SALT_BYTES, proposal.body.length))) as JsonRecord;
 }
 

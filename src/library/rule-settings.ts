@@ -54,11 +54,13 @@ function readRulesOfKind(value: unknown, name: string): readonly RuleSetting[] {
   return rules;
 }
 
+export const readKind: read.Reader<string> = read.scalar('a kind of records, such as card', (kind) =>
+  RECORD_KIND_NAME.test(kind) && kind !== RULING_KIND ? kind : undefined,
+);
+
 export const readRules: read.Reader<Readonly<Record<string, readonly RuleSetting[]>>> = read.mapOf(
   readRulesOfKind,
-  read.scalar('a kind of records, such as card', (kind) =>
-    RECORD_KIND_NAME.test(kind) && kind !== RULING_KIND ? kind : undefined,
-  ),
+  readKind,
 );
 
 const fileFields = read.fieldsOf({ file: read.text, column: read.text, sheet: read.text }, ['file']);

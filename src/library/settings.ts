@@ -16,7 +16,7 @@ import { DEFAULT_CASES, MAX_CASES, MAX_WITHIN_MS } from '../node/review/limits.t
 import { signerSetting } from '../node/signer.ts';
 import { RECORD_KIND_NAME } from '../protocol/constants.ts';
 import { requireEndpoint } from '../qzmq/endpoint.ts';
-import { readLists, readRules } from './rule-settings.ts';
+import { readKind, readLists, readRules } from './rule-settings.ts';
 import * as read from './setting-values.ts';
 
 export interface Setting {
@@ -137,6 +137,11 @@ export const SETTINGS = {
     what: 'model files that score records after the vote, and never vote (docs/voting.md)',
     example: '[next.onnx]',
     read: read.listOf(read.text),
+  },
+  schemas: {
+    what: 'the JSON Schema of each kind; records that do not fit it are refused (docs/records.md)',
+    example: '{card: card.schema.json}',
+    read: read.mapOf(read.text, readKind),
   },
   windows: {
     what: 'files of windows, one for each kind: figures over earlier records, which models and rules can read (docs/windows.md)',

@@ -57,6 +57,8 @@ export interface TestNetworkOptions {
   readonly lists?: SettingOptions['lists'];
   /** The setting `windows` of every validator: a file for each kind. */
   readonly windows?: SettingOptions['windows'];
+  /** The setting `schemas` of every validator: a file for each kind. */
+  readonly schemas?: SettingOptions['schemas'];
   /** The setting `forests` of every validator. Give each its records with `node(index).addTrainingData`. */
   readonly forests?: SettingOptions['forests'];
   /** Gives each validator an API, for tests of programs that use `connect` or HTTP: see `urls`. Default: false. */
@@ -210,6 +212,7 @@ export class TestNetwork implements Decisions {
       ...(this.#options.rules && { rules: this.#options.rules }),
       ...(this.#options.lists && { lists: this.#options.lists }),
       ...(this.#options.windows && { windows: this.#options.windows }),
+      ...(this.#options.schemas && { schemas: this.#options.schemas }),
       ...(this.#options.forests && { forests: this.#options.forests }),
       peers: this.#nodes.flatMap((other) => (other === null ? [] : [other.address])),
       ...(this.#options.api === true && { api: this.#ports[index] ?? 0 }),

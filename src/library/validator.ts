@@ -1,12 +1,16 @@
 /** The one way to start a validator. `pq start`, `pq node` and `startNode` only gather its configuration. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
+import { isAsked } from '../agent/modules.ts';
+import { checkPolicy } from '../agent/records/policy-check.ts';
+import { readSchemas } from '../agent/records/schema.ts';
 import { misspeltThresholds } from '../agent/thresholds.ts';
 import { readWindowSets } from '../agent/windows/window-set.ts';
 import { Access, type AccessOptions, openPortWarning } from '../api/access/access.ts';
 import { type MetricsPort, openMetrics } from '../api/metrics.ts';
 import { type Api, openApi } from '../api/server.ts';
 import type { TlsFiles } from '../api/tls.ts';
+import { parseSpecs } from '../app/learning/model-spec.ts';
 import { toHex } from '../bytes.ts';
 import type { StoredKeys } from '../crypto/identity.ts';
 import { watchExpiry } from '../crypto/tls-files.ts';
@@ -197,8 +201,21 @@ async function prepareAgent(config: ValidatorConfig): Promise<void> {
   const message = misspeltThresholds(settings.thresholds ?? {}, agent.models());
   if (message !== null) log({ level: 'warn', code: 'THRESHOLDS_UNUSED', message });
   await prepareRules(config);
+  agent.useSchemas(await readSchemas(settings.schemas));
+  for (const warning of checkPolicy(agent.readers.policy, otherKindsOf(settings, config.genesis, agent)))
+    log({ level: 'warn', code: 'KIND_UNUSED', message: warning });
   for (const path of settings.shadowModels ?? [])
     await agent.addShadowModel(path, { allowOperators: settings.allowOperator ?? [] });
+}
+
+/** Tells the kinds that forests, shared models or modules judge. */
+export function otherKindsOf({ forests = {} }: Settings, genesis?: Genesis, agent?: Agent): (kind: string) => boolean {
+  const { learning } = (genesis?.application.state ?? {}) as { readonly learning?: unknown };
+  const shared = learning === undefined ? [] : parseSpecs(learning);
+  return (kind) =>
+    Object.hasOwn(forests, kind) ||
+    shared.some((model) => model.kind === kind) ||
+    (agent?.policy.modules ?? []).some((module) => isAsked(module, kind));
 }
 
 async function prepareRules({ genesis, settings, agent, log }: ValidatorConfig): Promise<void> {

@@ -44,7 +44,7 @@ export interface NodeParts {
   readonly agent: Pick<
     Agent,
     | ('opine' | 'ruleFor' | 'unjudged' | 'modelId' | 'config' | 'stats' | 'onProblem' | 'close')
-    | ('isIdle' | 'shareModel' | 'noteLabel')
+    | ('isIdle' | 'shareModel' | 'noteLabel' | 'readers')
   > &
     Partial<Pick<Agent, 'onPolicy' | 'models' | 'canScore' | 'forestReaders'>>;
   readonly application: NodeApplication;

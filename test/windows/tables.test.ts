@@ -21,16 +21,32 @@ function fileWith(name, content) {
   return file;
 }
 
+/** A row that comes after later ones gets the most extreme of the windows that have it. */
+function naive(rows, at, window, delayMs) {
+  const fields = [window.by].flat();
+  if (fields.some((field) => rows[at][field] === undefined)) return undefined;
+  const bucketOf = ({ ms }) => Math.floor(ms / Math.floor((1000 * Number.parseInt(window.over, 10)) / 32));
+  const isAlike = (other) => fields.every((field) => other[field] === rows[at][field]);
+  const isBetween = (other, first) => isAlike(other) && bucketOf(other) >= first && bucketOf(other) <= first + 32;
+  const ends = new Set(
+    rows
+      .slice(0, at + 1)
+      .filter((other) => isBetween(other, bucketOf(rows[at])))
+      .map(bucketOf),
+  );
+  const valuesOf = (value) =>
+    [...ends]
+      .sort((a, b) => a - b)
+      .map((end) => naiveOver(rows, at, (other) => isBetween(other, end - 32), value, delayMs));
+  const ranks = valuesOf(window.value.replace(/^mean.*/, 'count')).map((value) =>
+    value === undefined ? -Infinity : /^(min|since)/.test(window.value) ? -value : Math.abs(value),
+  );
+  return valuesOf(window.value)[ranks.indexOf(Math.max(...ranks))];
+}
+
 /** Looks at every earlier row. */
-function naive(rows, at, { by, over, value }, delayMs) {
+function naiveOver(rows, at, isIn, value, delayMs) {
   const row = rows[at];
-  const fields = [by].flat();
-  if (fields.some((field) => row[field] === undefined)) return undefined;
-  const bucketOf = ({ ms }) => Math.floor(ms / Math.floor((1000 * Number.parseInt(over, 10)) / 32));
-  const isIn = (other) =>
-    fields.every((field) => other[field] === row[field]) &&
-    bucketOf(other) <= bucketOf(row) &&
-    bucketOf(other) >= bucketOf(row) - 32;
   const [all, earlier] = [rows.slice(0, at + 1).filter(isIn), rows.slice(0, at).filter(isIn)];
   const [, measure, field] = /^(\w+)(?:\((\w)\))?$/.exec(value);
   const numbers = all.flatMap((other) => other[field] ?? []);

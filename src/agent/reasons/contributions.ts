@@ -4,6 +4,7 @@ import type { Budget } from '../budget.ts';
 import { logit } from '../calibration.ts';
 import type { Model } from '../model.ts';
 import type { ProposalData } from '../proposals.ts';
+import { ReadRecord } from '../records/reader.ts';
 import { isAbsent } from '../records/values.ts';
 import { type Data, leafAt, leavesOf, plainName, type Steps, withLeaf } from './leaves.ts';
 
@@ -68,7 +69,7 @@ export async function replacedContributions(
   for (let from = 0; from < variants.length; from += VARIANTS_PER_CALL) {
     const some = variants.slice(from, from + VARIANTS_PER_CALL);
     const items = some.map(({ steps, value }) => withData(withLeaf(item.data, steps, value)));
-    const scores = (await assess(model, items, budget))?.p;
+    const scores = (await assess(model, item instanceof ReadRecord ? item.reader.read(items) : items, budget))?.p;
     if (scores === undefined) return null;
     for (const [i, { place }] of some.entries())
       if (!Number.isNaN(scores[i])) sums[place]! += logit(p) - logit(scores[i]!);

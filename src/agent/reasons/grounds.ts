@@ -149,11 +149,19 @@ export function groundsOf(
     .map(({ name, when, verdict, reason }): NamedVerdict => {
       return {
         name,
-        verdict: verdict === 'review' ? 'abstain' : verdict,
+        verdict: verdict === 'review' ? 'abstain' : verdict === 'veto' ? 'reject' : verdict,
         weight: 0,
         rule: when,
         ...(reason && { reason }),
       };
+    });
+  if (rules?.breach !== undefined)
+    fired.push({
+      name: 'schema',
+      verdict: 'reject',
+      weight: 0,
+      rule: 'the record does not fit',
+      reason: `${rules.breach}.`,
     });
   const panel = policy.forests?.find((each) => each.kind === kind);
   const modules = [...fired, ...fixed, ...(details.modules ?? [])];

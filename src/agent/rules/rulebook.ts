@@ -12,7 +12,7 @@ import type { EntryList } from './entry-list.ts';
 import { MAX_RECORD_STEPS, MAX_RULE_STEPS } from './limits.ts';
 
 /** The strictest first. Of several rules that fire, the strictest counts. */
-export const RULE_VERDICTS = ['reject', 'review', 'approve'] as const;
+export const RULE_VERDICTS = ['veto', 'reject', 'review', 'approve'] as const;
 export type RuleVerdict = (typeof RULE_VERDICTS)[number];
 /** The condition of the rule that fires if no other does. */
 export const OTHERWISE = 'otherwise';
@@ -41,6 +41,8 @@ export interface RuleOutcome {
   readonly verdict?: RuleVerdict;
   /** Names of the rules that have fired. */
   readonly fired: readonly string[];
+  /** Says how the record breaks its schema. That rejects it, and no rule counts. */
+  readonly breach?: string;
   /** The rules that could not be computed. */
   readonly failed?: readonly { readonly name: string; readonly problem: string }[];
 }
@@ -55,10 +57,18 @@ interface CompiledRule extends PolicyRule {
   readonly condition: Condition | undefined;
 }
 
+/** The rules of a kind that decide on its veto. `otherwise` depends on all others. */
+function decidingVeto(rules: readonly CompiledRule[]): readonly CompiledRule[] {
+  const vetoes = rules.filter(({ verdict }) => verdict === 'veto');
+  return vetoes.some(({ when }) => when === OTHERWISE) ? rules : vetoes;
+}
+
 export class Rulebook {
   static readonly EMPTY = new Rulebook([], new Map(), new Map());
   readonly rules: readonly PolicyRule[];
   readonly lists: readonly PolicyList[];
+  /** For each kind that has a veto, the fields on which its vetoes depend. */
+  readonly vetoes: ReadonlyMap<string, ReadonlySet<string>>;
   /** Warnings about limits that their windows cannot reach. */
   readonly warnings: readonly string[];
   readonly #compilers: ReadonlyMap<string, Compiler>;
@@ -80,6 +90,15 @@ export class Rulebook {
     this.rules = rules.map(({ condition, ...rule }) => rule);
     this.lists = Array.from(lists, ([name, { size, sha256 }]) => ({ name, entries: size, sha256 }));
     this.#byKind = Map.groupBy(rules, ({ kind }) => kind);
+    this.vetoes = new Map(
+      [...this.#byKind].flatMap(([kind, own]) => {
+        const deciding = decidingVeto(own);
+        const names = deciding.flatMap(
+          ({ condition }) => condition?.fields.map(({ path }) => path.split('.')[0]!) ?? [],
+        );
+        return deciding.length === 0 ? [] : [[kind, new Set(names)] as const];
+      }),
+    );
   }
 
   /** Throws `CONFIG_RULE`. */
@@ -120,14 +139,14 @@ export class Rulebook {
   }
 
   /** Undefined if there is no rule for the record's kind, or if all were computed and none has fired. */
-  judge(item: Pick<ProposalData, 'kind' | 'data'>): RuleOutcome | undefined {
+  judge(item: Pick<ProposalData, 'kind' | 'data'>, only?: readonly CompiledRule[]): RuleOutcome | undefined {
     const rules = this.#byKind.get(item.kind);
     if (rules === undefined) return undefined;
     const inputs = this.#compilers.get(item.kind)!.inputsOf(item);
     const steps = Math.min(MAX_RULE_STEPS, MAX_RECORD_STEPS / rules.length);
     const fired: CompiledRule[] = [];
     const failed: { name: string; problem: string }[] = [];
-    for (const rule of rules) {
+    for (const rule of only ?? rules) {
       const result = rule.condition?.program.test(inputs, steps, rule.verdict !== 'approve');
       if (result === true) fired.push(rule);
       else if (typeof result === 'string') failed.push({ name: rule.name, problem: result });
@@ -136,6 +155,21 @@ export class Rulebook {
     if (fired.length + failed.length === 0) return undefined;
     const verdict = RULE_VERDICTS.find((each) => fired.some((rule) => rule.verdict === each));
     return { ...(verdict && { verdict }), fired: fired.map(({ name }) => name), ...(failed.length > 0 && { failed }) };
+  }
+
+  /** A veto that fires on a record. If none does, a veto that cannot be computed, with its `problem`. */
+  vetoOn(item: ProposalData): { readonly rule: PolicyRule; readonly problem?: string } | undefined {
+    if (!this.vetoes.has(item.kind)) return undefined;
+    const deciding = decidingVeto(this.#byKind.get(item.kind)!);
+    const { fired = [], failed = [] } = this.judge(item, deciding) ?? {};
+    const vetoes = deciding.filter(({ verdict }) => verdict === 'veto');
+    const firing = vetoes.find(({ name }) => fired.includes(name));
+    if (firing !== undefined) return { rule: firing };
+    for (const { name, problem } of failed) {
+      const rule = vetoes.find((each) => each.name === name || (each.when === OTHERWISE && fired.length === 0));
+      if (rule !== undefined) return { rule, problem };
+    }
+    return undefined;
   }
 
   /** Judges all items, and reports the rules that fail. Null if the time is up. */

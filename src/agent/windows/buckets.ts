@@ -5,6 +5,8 @@
  * - `distinct`: the hash of a value.
  * - `labels`: the hash of a member and the number of its reports. The member 0 stands for records that anybody has reported.
  */
+
+import type { Series } from './series.ts';
 import type { Measure } from './window-set.ts';
 
 export const MAX_DISTINCT = 64;
@@ -29,7 +31,7 @@ export interface Span {
   readonly place: number;
 }
 
-function rowOf(page: Page, width: number, bucket: number, second?: number): number {
+function rowOf(page: ArrayLike<number>, width: number, bucket: number, second?: number): number {
   for (let at = page.length - width; at >= 0; at -= width)
     if (page[at] === bucket && (second === undefined || page[at + 1] === second)) return at;
   return -1;
@@ -72,8 +74,48 @@ export function addReport(page: Page, bucket: number, member: number, change: nu
   if (page[at + 2]! <= 0) page.splice(at, 3);
 }
 
+export function hasReport(page: ArrayLike<number>, bucket: number, member: number): boolean {
+  return rowOf(page, 3, bucket, member) >= 0;
+}
+
+/** The buckets after `last` and up to `furthest` that have a row; undefined if there is none. */
+export function bucketsAfter(
+  pages: Span['pages'],
+  { type, fields }: Series,
+  last: number,
+  furthest: number,
+): Set<number> | undefined {
+  const width = type === 'sums' ? SUMS_HEAD + PER_FIELD * fields.length : type === 'distinct' ? 2 : 3;
+  let buckets: Set<number> | undefined;
+  for (const page of pages) {
+    for (let at = 0; at < page.length; at += width)
+      if (page[at]! > last && page[at]! <= furthest) buckets = (buckets ?? new Set<number>()).add(page[at]!);
+  }
+  return buckets;
+}
+
+/** The value of any measure but `since`. `column`: see {@link sumOver}. */
+export function valueOver(span: Span, { type, fields }: Series, measure: Measure, column: number): number | null {
+  if (type === 'sums') return sumOver(span, fields.length, measure, column);
+  return type === 'distinct' ? distinctOver(span) : reportsOver(span, measure);
+}
+
+/**
+ * A record that comes after later ones lies in several windows, and a limit must hold in each. Returns the one with the most extreme value, or
+ * for a mean the one with the most records. Statements write debits as negative numbers, so a sum counts without its sign.
+ */
+export function fullestOf(spans: readonly Span[], series: Series, measure: Measure, column: number): Span {
+  const ranks = spans.map((span) => {
+    const value = valueOver(span, series, measure === 'mean' ? 'count' : measure, column);
+    if (value === null) return Number.NEGATIVE_INFINITY;
+    if (Number.isNaN(value)) return Number.POSITIVE_INFINITY;
+    return measure === 'min' ? -value : measure === 'sum' ? Math.abs(value) : value;
+  });
+  return spans[ranks.indexOf(Math.max(...ranks))]!;
+}
+
 /** `column`: the field's place among the `fields` of the rows. Null if no record has a number. */
-export function sumOver(span: Span, fields: number, measure: Measure, column: number): number | null {
+function sumOver(span: Span, fields: number, measure: Measure, column: number): number | null {
   const { first, last, pages, singles, place } = span;
   const width = SUMS_HEAD + PER_FIELD * fields;
   const offset = SUMS_HEAD + PER_FIELD * column;
@@ -116,7 +158,7 @@ export function newestOver({ first, last, pages, singles }: Span, fields: number
   return times.reduce((newest, time, i) => (i === own ? newest : Math.max(newest, time)), -1);
 }
 
-export function distinctOver({ first, last, pages, singles, place }: Span): number {
+function distinctOver({ first, last, pages, singles, place }: Span): number {
   const hashes = new Set<number>();
   for (const page of pages) {
     for (let at = 0; at < page.length && hashes.size < MAX_DISTINCT; at += 2)
@@ -126,7 +168,7 @@ export function distinctOver({ first, last, pages, singles, place }: Span): numb
   return Math.min(MAX_DISTINCT, hashes.size);
 }
 
-export function reportsOver({ first, last, pages }: Span, measure: Measure): number {
+function reportsOver({ first, last, pages }: Span, measure: Measure): number {
   let records = 0;
   let members: Set<number> | undefined;
   for (const page of pages) {

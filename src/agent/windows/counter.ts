@@ -1,22 +1,23 @@
 /** Counts the records of one kind, and gives the values of their windows. */
 import { hash } from 'node:crypto';
-import { isDeepStrictEqual } from 'node:util';
-import type { ProposalData } from '../proposals.ts';
-import { MAX_AHEAD_MS, recordTimeOf } from '../records/time.ts';
-import { valueAt } from '../records/values.ts';
+import { ReadRecord, RecordReader } from '../records/reader.ts';
+import { MAX_AHEAD_MS } from '../records/time.ts';
+import type { Data } from '../records/values.ts';
 import {
   addDistinct,
   addReport,
   addSums,
-  distinctOver,
+  bucketsAfter,
+  fullestOf,
+  hasReport,
   newestOver,
   type Page,
-  reportsOver,
   type Span,
-  sumOver,
+  valueOver,
 } from './buckets.ts';
 import { bucketMsOf, reachMsOf, type Series } from './series.ts';
-import { BUCKETS, type WindowSet } from './window-set.ts';
+import { type Counted, numberOfHash, WindowSources } from './sources.ts';
+import { BUCKETS, lateMsOf, sourcesOf, type WindowSet } from './window-set.ts';
 import type { WindowValue } from './window-values.ts';
 
 /** The length of a group's name, which begins the keys of its pages. */
@@ -44,16 +45,6 @@ export interface FurtherGroup {
   readonly pagesOf?: (place: number) => ReadonlyMap<number, Page>;
 }
 
-/** The parts of a record that its windows count. Both lists have one entry for each of {@link Counter.series}. */
-export interface Counted {
-  /** The time that the record states: NaN if it cannot be read, and undefined if its kind has no such field. */
-  readonly statedMs: number | undefined;
-  /** The keyed hash of `by`; undefined if the record lacks one of its fields. */
-  readonly groups: readonly (string | undefined)[];
-  /** The number in each field, or the hash of its value; NaN where there is none. */
-  readonly numbers: readonly (readonly number[])[];
-}
-
 /** A record at its time. */
 export interface Placed extends Counted {
   /** NaN if the record has no usable time. It is not counted then. */
@@ -65,7 +56,9 @@ export interface Placed extends Counted {
 export interface Viewpoint {
   /** The time at which the record is counted already. Default: it is not. */
   readonly countedMs?: number | undefined;
-  /** True to leave the record itself out. */
+  /** The node's time. Without it, no record is too late. */
+  readonly nowMs?: number;
+  /** True to leave out the record itself, and the buckets after it. */
   readonly isQuery?: boolean;
   readonly more?: FurtherRecords;
 }
@@ -73,30 +66,20 @@ export interface Viewpoint {
 /** `own`: the judged record was added to the span, or is counted in its pages already. Undefined if the span does not have it. */
 interface SeenSpan extends Span {
   readonly own: 'added' | 'counted' | undefined;
-}
-
-/** How the values of one series are read from a record. */
-interface Reading {
-  /** The places of the first series with the same group, and with the same numbers. */
-  readonly groupAs: number;
-  readonly numbersAs: number;
-  /** Paths, split at their dots. */
-  readonly by: string[][];
-  readonly fields: string[][];
-  /** The start of the text whose hash is the group. */
-  readonly head: string;
+  /** For each later bucket that has records of the group: the window that ends there, if it has the judged record too. */
+  readonly later: readonly Span[];
 }
 
 export class Counter {
   readonly set: WindowSet;
   /** Each one once. */
   readonly series: readonly Series[];
+  readonly sources: WindowSources;
+  readonly #reader: RecordReader;
   readonly #pages: Pages;
   readonly #secret: string;
   /** For each window, the place of its series and that of its field. */
   readonly #places: readonly { readonly series: number; readonly column: number }[];
-  /** One for each series. */
-  readonly #reading: readonly Reading[];
 
   /** `ofWindows`: the series of each window. `secret` keys the hashes. */
   constructor(set: WindowSet, ofWindows: readonly Series[], pages: Pages, secret: string) {
@@ -108,14 +91,8 @@ export class Counter {
       series: this.series.indexOf(series),
       column: series.fields.indexOf(set.windows[i]!.field ?? ''),
     }));
-    const stepsOf = (path: string): string[] => path.split('.');
-    this.#reading = this.series.map(({ by, type, fields }) => ({
-      groupAs: this.series.findIndex((other) => isDeepStrictEqual(other.by, by)),
-      numbersAs: this.series.findIndex((other) => other.type === type && isDeepStrictEqual(other.fields, fields)),
-      head: `[${JSON.stringify(by.map(stepsOf))},[`,
-      by: by.map(stepsOf),
-      fields: fields.map(stepsOf),
-    }));
+    this.sources = new WindowSources(set.time, this.series, (text) => this.hashOf(text));
+    this.#reader = new RecordReader(sourcesOf(set));
   }
 
   /** A short keyed hash, as a text of one byte for each character. */
@@ -123,22 +100,19 @@ export class Counter {
     return hash('sha256', this.#secret + text, 'binary').slice(0, HASH_BYTES);
   }
 
-  read(data: ProposalData['data']): Counted {
-    const groups = new Array<string | undefined>(this.series.length);
-    const numbers = new Array<readonly number[]>(this.series.length);
-    for (let place = 0; place < groups.length; place++) {
-      const reading = this.#reading[place]!;
-      groups[place] = reading.groupAs < place ? groups[reading.groupAs] : this.#groupOf(data, reading);
-      numbers[place] = reading.numbersAs < place ? numbers[reading.numbersAs]! : this.#numbersOf(data, place);
-    }
-    const { time } = this.set;
-    return { statedMs: time === undefined ? undefined : recordTimeOf(valueAt(data, time.split('.'))), groups, numbers };
+  read(record: ReadRecord | Data): Counted {
+    return this.sources.of(this.#reader.of(record instanceof ReadRecord ? record : { data: record }));
   }
 
   /** `nowMs`: the time of a record that states none, and the limit of a stated one. */
-  place({ statedMs, groups, numbers }: Counted, nowMs: number, isOwn: boolean): Placed {
-    const timeMs = statedMs ?? nowMs;
-    return { statedMs, groups, numbers, isOwn, timeMs: timeMs <= nowMs + MAX_AHEAD_MS ? timeMs : Number.NaN };
+  place({ statedMs, groups, numbers, unusable, former }: Counted, nowMs: number, isOwn: boolean): Placed {
+    const timeMs = (statedMs ?? nowMs) <= nowMs + MAX_AHEAD_MS ? (statedMs ?? nowMs) : Number.NaN;
+    return { statedMs, groups, numbers, unusable, former, isOwn, timeMs };
+  }
+
+  /** How long the pages of a series are needed after their last change, milliseconds. */
+  keepMsOf(series: Series): number {
+    return reachMsOf(series) + MAX_AHEAD_MS + (lateMsOf(this.set) ?? 0);
   }
 
   /** True if the series at `place` counts a record. */
@@ -176,20 +150,26 @@ export class Counter {
     nowMs: number,
   ): void {
     if (!hasPage(record, place)) return;
-    const page = this.#change(record, place, nowMs);
-    const bucket = Math.floor(record.timeMs / bucketMsOf(this.series[place]!));
-    addReport(page, bucket, this.memberOf(report.member), report.change);
+    const series = this.series[place]!;
+    const [bucket, member] = [Math.floor(record.timeMs / bucketMsOf(series)), this.memberOf(report.member)];
+    const former = report.change < 0 ? record.former?.groups[place] : undefined;
+    const isFormer =
+      former && hasReport(this.#pages.read(former, series.id, this.spanOf(record, place)), bucket, member);
+    const page = this.#change(isFormer ? { ...record, ...record.former } : record, place, nowMs);
+    addReport(page, bucket, member, report.change);
     if (report.isOnly) addReport(page, bucket, 0, report.change);
   }
 
   /** A number above 0 that stands for a member. */
   memberOf(name: string): number {
-    return 1 + this.#numberOf(name);
+    return 1 + numberOfHash(this.hashOf(name));
   }
 
   /** One value for each window. Each has the record itself, once. */
   valuesOf(record: Placed, viewpoint: Viewpoint = {}): WindowValue[] {
     if (Number.isNaN(record.timeMs)) return this.#places.map(() => 'no time');
+    const ageMs = (viewpoint.nowMs ?? record.timeMs) - record.timeMs;
+    if (ageMs > (lateMsOf(this.set) ?? ageMs)) return this.#places.map(() => 'late');
     const spans = new Array<SeenSpan | undefined>(this.series.length);
     let further: FurtherGroup | undefined;
     for (let place = 0; place < spans.length; place++) {
@@ -199,70 +179,72 @@ export class Counter {
       spans[place] = this.#spanAround(record, place, viewpoint, further);
     }
     return this.#places.map(({ series: place, column }, i): WindowValue => {
+      const { measure, by, field } = this.set.windows[i]!;
+      const unusable = record.unusable && [...record.unusable].find(([path]) => path === field || by.includes(path));
+      if (unusable) return `unusable: ${unusable.join(' ')}`;
       const span = spans[place];
       if (span === undefined) return null;
-      const { type, fields } = this.series[place]!;
-      const { measure } = this.set.windows[i]!;
-      if (type !== 'sums') return type === 'distinct' ? distinctOver(span) : reportsOver(span, measure);
+      const series = this.series[place]!;
       if (measure === 'since') {
+        if (span.later.length > 0) return 0;
         const ownMs = span.own && (span.own === 'added' ? record.timeMs : viewpoint.countedMs);
-        const newestMs = newestOver(span, fields.length, ownMs);
+        const newestMs = newestOver(span, series.fields.length, ownMs);
         return newestMs < 0 ? null : Math.max(0, record.timeMs - newestMs) / 1000;
       }
-      const value = sumOver(span, fields.length, measure, column);
+      const value = valueOver(
+        span.later.length === 0 ? span : fullestOf([span, ...span.later], series, measure, column),
+        series,
+        measure,
+        column,
+      );
       return value === null || Number.isFinite(value) ? value : 'unknown';
     });
   }
 
   /** The window of a record in the series at `place`. Most windows are empty, so lists are made only when they get an entry. */
-  #spanAround(record: Placed, place: number, { countedMs, isQuery }: Viewpoint, further?: FurtherGroup): SeenSpan {
+  #spanAround(record: Placed, place: number, viewpoint: Viewpoint, further?: FurtherGroup): SeenSpan {
+    const { countedMs, isQuery, nowMs = Number.POSITIVE_INFINITY } = viewpoint;
     const series = this.series[place]!;
     const bucketMs = bucketMsOf(series);
     const last = Math.floor(record.timeMs / bucketMs);
     const first = last - BUCKETS;
-    const newest = Math.floor(last / BUCKETS);
+    const furthest = isQuery ? last : Math.min(last + BUCKETS, Math.floor((nowMs + MAX_AHEAD_MS) / bucketMs));
+    const [group, former = group] = [record.groups[place]!, record.former?.groups[place]];
     let pages: Span['pages'] = NONE;
-    for (let at = newest - 1; at <= newest; at++) {
-      const stored = this.#pages.read(record.groups[place]!, series.id, at);
+    for (let at = Math.floor(first / BUCKETS); at * BUCKETS <= furthest; at++) {
+      const stored = this.#pages.read(group, series.id, at);
       if (stored.length > 0) pages = [...pages, stored];
+      if (former !== group) pages = [...pages, this.#pages.read(former, series.id, at)];
       const unstored = further?.pagesOf?.(place).get(at);
       if (unstored !== undefined) pages = [...pages, unstored];
     }
     const isCounted = countedMs !== undefined && isBetween(countedMs / bucketMs, first, last);
     const isAdded = !isCounted && isQuery !== true && this.counts(record, place);
+    const own = isAdded ? 'added' : isCounted ? 'counted' : undefined;
     const singles = isAdded ? [record] : [];
-    for (const other of further?.records ?? NONE)
-      if (this.counts(other, place) && isBetween(other.timeMs / bucketMs, first, last)) singles.push(other);
-    return { first, last, pages, singles, place, own: isAdded ? 'added' : isCounted ? 'counted' : undefined };
+    let ends = bucketsAfter(pages, series, last, furthest);
+    for (const other of further?.records ?? NONE) {
+      const bucket = Math.floor(other.timeMs / bucketMs);
+      if (!this.counts(other, place) || !isBetween(bucket, first, furthest)) continue;
+      singles.push(other);
+      if (bucket > last) ends = (ends ?? new Set<number>()).add(bucket);
+    }
+    if (ends === undefined) return { first, last, pages, singles, place, own, later: NONE };
+    const endingAt = (end: number): Span => {
+      const within = singles.filter(({ timeMs }) => isBetween(timeMs / bucketMs, end - BUCKETS, end));
+      return { first: end - BUCKETS, last: end, pages, singles: within, place };
+    };
+    return { ...endingAt(last), own, later: [...ends].sort((a, b) => a - b).map(endingAt) };
   }
 
   #change(record: Placed, place: number, nowMs: number): Page {
     const series = this.series[place]!;
-    const untilMs = nowMs + reachMsOf(series) + MAX_AHEAD_MS;
-    return this.#pages.change(record.groups[place]!, series.id, this.spanOf(record, place), untilMs);
-  }
-
-  /** The hash is that of `[by, texts]` as JSON. */
-  #groupOf(data: ProposalData['data'], { by, head }: Reading): string | undefined {
-    let texts = '';
-    for (const steps of by) {
-      const text = textIn(valueAt(data, steps));
-      if (text === undefined) return undefined;
-      texts += texts === '' ? JSON.stringify(text) : `,${JSON.stringify(text)}`;
-    }
-    return this.hashOf(`${head}${texts}]]`);
-  }
-
-  #numbersOf(data: ProposalData['data'], place: number): readonly number[] {
-    const { fields } = this.#reading[place]!;
-    if (fields.length === 0) return NONE;
-    if (this.series[place]!.type === 'sums') return fields.map((steps) => numberIn(valueAt(data, steps)));
-    const text = textIn(valueAt(data, fields[0]!));
-    return [text === undefined ? Number.NaN : this.#numberOf(text)];
-  }
-
-  #numberOf(text: string): number {
-    return Buffer.from(this.hashOf(text), 'latin1').readUIntLE(0, 6);
+    return this.#pages.change(
+      record.groups[place]!,
+      series.id,
+      this.spanOf(record, place),
+      nowMs + this.keepMsOf(series),
+    );
   }
 }
 
@@ -273,13 +255,4 @@ function isBetween(buckets: number, first: number, last: number): boolean {
 
 function hasPage({ groups, timeMs }: Placed, place: number): boolean {
   return groups[place] !== undefined && !Number.isNaN(timeMs);
-}
-
-/** A table does not say whether 4711 is a number or a text, so both are the same. A list or an object is no value. */
-function textIn(value: unknown): string | undefined {
-  return value === undefined || typeof value === 'object' ? undefined : String(value);
-}
-
-function numberIn(value: unknown): number {
-  return typeof value === 'number' || typeof value === 'boolean' ? Number(value) : Number.NaN;
 }

@@ -39,7 +39,17 @@ export interface WindowSet {
   readonly kind: string;
   /** The field with the record's time. Without it, a node takes the time of the decision. */
   readonly time?: string;
+  /** How far a record's time may lie behind the node's, in milliseconds. `any` is the operator's choice to have no limit. */
+  readonly late?: number | 'any';
   readonly windows: readonly Window[];
+}
+
+/** Windows whose records state their time. */
+export type TimedSet = WindowSet & { readonly time: string };
+
+/** Undefined if records of any age are judged. */
+export function lateMsOf({ late }: WindowSet): number | undefined {
+  return late === 'any' ? undefined : late;
 }
 
 /** Reads one file for each kind. Throws `WINDOWS_INVALID`, `MODEL_FILE_MISSING`. */
@@ -70,13 +80,14 @@ function refuse(message: string): never {
 }
 
 const isField = (value: unknown): value is string =>
-  typeof value === 'string' && value !== '' && value.length <= MAX_FIELD_LENGTH;
+  typeof value === 'string' && value.trim() !== '' && value.length <= MAX_FIELD_LENGTH;
 
 /** Checks the content of a file. Throws `WINDOWS_INVALID`. */
 export function parseWindowSet(content: unknown): WindowSet {
-  const { kind, time, windows, ...others } = isRecord(content) ? content : {};
+  const { kind, time, late, windows, ...others } = isRecord(content) ? content : {};
   const [other] = Object.keys(others);
-  if (other !== undefined) refuse(`There is no field ${JSON.stringify(other)}: the file has kind, time and windows.`);
+  if (other !== undefined)
+    refuse(`There is no field ${JSON.stringify(other)}: the file has kind, time, late and windows.`);
   if (typeof kind !== 'string' || !KIND_NAME.test(kind) || kind.startsWith('pq.'))
     refuse('"kind" must be the kind of the records, such as "card".');
   if (time !== undefined && !isField(time)) refuse('"time" must be the name of a field, or be left out.');
@@ -85,11 +96,25 @@ export function parseWindowSet(content: unknown): WindowSet {
     refuse(
       `"windows" must name 1 to ${MAX_WINDOWS} windows, such as {"count_1h": {"by": "card", "over": "1h", "value": "count"}}.`,
     );
-  const set = { kind, ...(time !== undefined && { time }), windows: entries.map((entry) => parseWindow(...entry)) };
+  const set = {
+    kind,
+    ...(time !== undefined && { time }),
+    ...(late !== undefined && { late: parseLate(late, time) }),
+    windows: entries.map((entry) => parseWindow(...entry)),
+  };
   const read = sourcesOf(set).find(({ path }) => Object.hasOwn(windows as object, path.split('.')[0]!));
   if (read !== undefined)
     refuse(`A window would replace the field ${read.path}, which windows read: rename the window.`);
   return set;
+}
+
+function parseLate(late: unknown, time: string | undefined): number | 'any' {
+  if (time === undefined) refuse('"late" needs "time": name the field with the time of a record, or leave both out.');
+  if (late === 'any') return late;
+  const ms = durationOf(late);
+  return ms >= MIN_OVER_MS && ms <= MAX_OVER_MS
+    ? ms
+    : refuse('"late" must be a time from 1s to 3660d, such as "10min", or "any".');
 }
 
 function parseWindow(name: string, content: unknown): Window {

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { ANY_KIND } from '../../agent/proposals.ts';
+import { readSchemas } from '../../agent/records/schema.ts';
 import { readWindowSets } from '../../agent/windows/window-set.ts';
 import { Client } from '../../client/client.ts';
 import { HttpNode } from '../../client/http-node.ts';
@@ -27,6 +28,7 @@ import { DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genes
 import { isSameEndpoint } from '../../qzmq/endpoint.ts';
 import { firstPortOption, portsFrom, requireFree } from '../devnet/first-port.ts';
 import { freePorts, isFree, launchNode, NO_MODEL, type NodeLaunch, shippedModel } from '../devnet/launch.ts';
+import { SCHEMA_OPTION, schemaFilesOf } from '../devnet/schema-option.ts';
 import { lastWordOf } from '../devnet/testbed.ts';
 import { NodeProcess } from '../devnet/testnet-processes.ts';
 import { EXIT, UsageError } from '../exit.ts';
@@ -61,6 +63,8 @@ interface Layout {
   readonly signer?: SignerName;
   /** Model files of every node, in addition to its shipped model. */
   readonly models?: readonly string[];
+  /** Files of schemas, by kind. */
+  readonly schemas?: Readonly<Record<string, string>>;
   /** Files of windows. */
   readonly windows?: readonly string[];
   /** Time for a model to judge a record, milliseconds. */
@@ -88,6 +92,7 @@ interface InitOptions extends RetentionSettings {
 interface StartOptions extends InitOptions {
   readonly model: readonly string[];
   readonly windows: readonly string[];
+  readonly schema: readonly string[];
   readonly review?: string | true;
   readonly rules?: string;
 }
@@ -129,6 +134,7 @@ export function addTestnetCommand(program: Command): void {
     .option('--windows <file>', 'windows for every node (docs/windows.md); may be repeated', collect(String), [])
     .option('--model <file>', 'a model of your own, for every node; may be repeated', collect(String), [])
     .option(...RULES_OPTION)
+    .option(...SCHEMA_OPTION)
     .option('--review [kind]', `review undecided records of this kind (docs/reviews.md); default: ${SAMPLE_KIND}`)
     .option(...OPEN_MS_OPTION)
     .option(...POOLED_OPTION)
@@ -219,8 +225,12 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   if (!existsSync(layoutFile())) await init(terminal, options);
   requireSame(options);
   if (options.timeoutPhase !== undefined) chooseTimeoutPhase(options.timeoutPhase);
-  await chooseFiles('models', options.model, (files) => Promise.all(files.map((file) => openModelFile(file, {}))));
-  await chooseFiles('windows', options.windows, readWindowSets);
+  const absolute = (files: readonly string[]): string[] => files.map((file) => resolve(file));
+  await chooseFiles('models', absolute(options.model), (files) =>
+    Promise.all(files.map((file) => openModelFile(file, {}))),
+  );
+  await chooseFiles('windows', absolute(options.windows), readWindowSets);
+  await chooseFiles('schemas', schemaFilesOf(options.schema), readSchemas);
   if (options.review !== undefined) chooseReview(options.review === true ? SAMPLE_KIND : options.review);
   if (options.rules !== undefined) await chooseRules(terminal, options.rules);
   await chooseApiPorts();
@@ -351,14 +361,13 @@ function chooseTimeoutPhase(timeoutPhase: number): void {
 }
 
 /** Gives all nodes these files from the next start on, unless there are none. Throws `TESTNET_RUNNING`, and the errors of `check`. */
-async function chooseFiles(
-  setting: 'models' | 'windows',
-  given: readonly string[],
-  check: (files: readonly string[]) => Promise<unknown>,
+async function chooseFiles<Files extends object>(
+  setting: 'models' | 'windows' | 'schemas',
+  files: Files,
+  check: (files: Files) => Promise<unknown>,
 ): Promise<void> {
-  const files = given.map((file) => resolve(file));
   // The same command again starts the nodes that have ended.
-  if (files.length === 0 || isDeepStrictEqual(files, readLayout()[setting])) return;
+  if (Object.keys(files).length === 0 || isDeepStrictEqual(files, readLayout()[setting])) return;
   if (members().some(({ process: running }) => running.state !== 'stopped')) {
     const message = `The nodes run with other ${setting}: stop them first (pq testnet stop), then run this command again.`;
     throw new UsageError('TESTNET_RUNNING', message);
@@ -554,6 +563,7 @@ function members(): Member[] {
       ...times,
       ...(windows && { windows }),
       ...ruled,
+      ...(layout.schemas && { schemas: layout.schemas }),
       ...(review && { review: { [review]: {} } }),
     };
     return { launch, process: new NodeProcess(join(FOLDER, `node-${node}.pid`), home), endpoint: endpoints[i]! };

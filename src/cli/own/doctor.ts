@@ -4,6 +4,10 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { createServer, type ListenOptions } from 'node:net';
 import type { Command } from 'commander';
+import type { PolicyReaders, ReadingModel } from '../../agent/records/kind-readers.ts';
+import { checkPolicy, policyAdvice } from '../../agent/records/policy-check.ts';
+import { readSchemas } from '../../agent/records/schema.ts';
+import { Rulebook } from '../../agent/rules/rulebook.ts';
 import { readWindowSets, requireKeptFor } from '../../agent/windows/window-set.ts';
 import { closesQzmq, openPortWarning } from '../../api/access/access.ts';
 import { readClients } from '../../api/access/clients-file.ts';
@@ -17,7 +21,7 @@ import { loadKernels } from '../../kernels/load.ts';
 import { checkForests } from '../../library/forest-settings.ts';
 import { openRules, ruleWarnings } from '../../library/rules.ts';
 import { parseSettings, type Settings } from '../../library/settings.ts';
-import { accessOptionsOf, apiTlsOf } from '../../library/validator.ts';
+import { accessOptionsOf, apiTlsOf, otherKindsOf } from '../../library/validator.ts';
 import { StoredArchive } from '../../node/archive/stored-archive.ts';
 import { refusalText, wantedText } from '../../node/archive/wanted.ts';
 import { requireNoHold } from '../../node/disaster/hold.ts';
@@ -134,7 +138,9 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     genesis = await readGenesis(home);
     return null;
   });
-  const opened: { readonly kind: string }[] = [];
+  const opened: ReadingModel[] = [];
+  let policy: PolicyReaders = { models: opened, rulebook: Rulebook.EMPTY, windows: [], schemas: new Map() };
+  const beforePolicy = findings.length;
   for (const file of models) {
     await add(`model ${file}`, async () => {
       opened.push(await openModelFile(file, { allowOperators: settings.allowOperator ?? [] }));
@@ -146,7 +152,8 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     const limits = [genesis && keepBodiesMsIn(genesis), settings.keepDecisions];
     const keepMs = Math.min(...limits.filter((limit) => typeof limit === 'number'));
     await add('windows', async () => {
-      requireKeptFor(await readWindowSets(windows), keepMs);
+      policy = { ...policy, windows: await readWindowSets(windows) };
+      requireKeptFor(policy.windows, keepMs);
       return null;
     });
   }
@@ -154,6 +161,7 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     const warnings: string[] = [];
     await add('rules and lists', async () => {
       const { rulebook, notes } = await openRules(settings, genesis?.application.decide);
+      policy = { ...policy, rulebook };
       warnings.push(
         ...notes,
         ...ruleWarnings({ rules: rulebook.rules, models: opened, modules: [] }, settings.review, settings.forests),
@@ -161,6 +169,17 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
       return null;
     });
     findings.push(...warnings.map((mend): Finding => ({ about: 'rules', mend, isWarning: true })));
+  }
+  const isLoaded = findings.slice(beforePolicy).every(({ mend, isWarning }) => mend === null || isWarning);
+  if ((settings.schemas ?? settings.windows ?? settings.rules) !== undefined) {
+    const warnings: string[] = [];
+    await add('fields of records', async () => {
+      policy = { ...policy, schemas: await readSchemas(settings.schemas) };
+      // A part that could not be loaded would look like a misfit.
+      if (isLoaded) warnings.push(...checkPolicy(policy, otherKindsOf(settings, genesis)), ...policyAdvice(policy));
+      return null;
+    });
+    findings.push(...warnings.map((mend): Finding => ({ about: 'records', mend, isWarning: true })));
   }
   if (settings.forests !== undefined) {
     const warnings: string[] = [];

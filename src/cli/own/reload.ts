@@ -10,6 +10,8 @@ import type { Agent } from '../../agent/agent.ts';
 import { errorText } from '../../agent/budget.ts';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
+import { checkPolicy, trySchemas } from '../../agent/records/policy-check.ts';
+import { readSchemas } from '../../agent/records/schema.ts';
 import { tryRules } from '../../agent/rules/trial.ts';
 import { misspeltThresholds } from '../../agent/thresholds.ts';
 import { TRIAL_RECORDS, tryModels } from '../../agent/trial.ts';
@@ -21,7 +23,7 @@ import { parseJson } from '../../json.ts';
 import { checkForests } from '../../library/forest-settings.ts';
 import { openRules, rulesText, ruleWarnings } from '../../library/rules.ts';
 import type { Settings } from '../../library/settings.ts';
-import { startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
+import { otherKindsOf, startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
 import { type Actor, auditOf, processUser } from '../../node/audit-log.ts';
 import { recordData } from '../../node/drive/described.ts';
 import { homePaths } from '../../node/home.ts';
@@ -103,7 +105,7 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
   return started;
 }
 
-/** Models, shadow models, thresholds, rules, lists and the settings of forests change together, or not at all. */
+/** Models, shadow models, thresholds, rules, lists, windows, schemas and the settings of forests change together, or not at all. */
 async function reload(
   { agent, genesis, settings: { review, privacy } }: ValidatorConfig,
   readSettings: () => Settings,
@@ -117,17 +119,19 @@ async function reload(
     const recent = (sets: readonly WindowSet[]): ProposalData[] =>
       service.reasons.recentRecords(TRIAL_RECORDS).map((record) =>
         withAnyWindows(
-          recordData(record),
+          agent.readers.one(recordData(record)),
           sets.find(({ kind }) => kind === record.kind),
         ),
       );
     const windows = await readWindowSets(more.windows ?? []);
     service.windows.check(windows);
+    const schemas = await readSchemas(more.schemas);
     const { rulebook, notes } = await openRules(more, genesis.application.decide, windows);
     const { forests = {} } = more;
     const hadRules = agent.policy.rules !== undefined;
     const warnings = [
       ...notes,
+      ...trySchemas(schemas, agent.policy.schemas ?? {}, recent([])),
       ...checkForests({ forests, review, privacy: privacy ?? more.privacy }, genesis.application.decide),
       ...tryRules(rulebook, isForced ? rulebook.rules : (agent.policy.rules ?? []), recent(windows)),
     ];
@@ -138,7 +142,11 @@ async function reload(
       config: { thresholds, confidenceThreshold },
       rulebook,
       windows,
+      schemas,
       check: (added) => {
+        warnings.push(
+          ...checkPolicy({ models: added, rulebook, windows, schemas }, otherKindsOf(more, genesis, agent)),
+        );
         if (!isForced) requireWindows(service.windows.sets, windows, [...added, ...agent.forestReaders()], rulebook);
         warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent(windows)));
       },

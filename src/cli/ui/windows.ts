@@ -8,9 +8,15 @@ export interface JsonWindow {
   readonly unknown?: string;
 }
 
+const CAUSES = new Map([
+  ['NO_TIME', 'unknown: the record has no usable time'],
+  ['LATE', 'unknown: the record came too late'],
+  ['UNUSABLE', 'unknown: one of its fields cannot be used'],
+]);
+
 export function windowLines(windows: readonly JsonWindow[]): string[] {
   const textOf = ({ value, unknown }: JsonWindow): string => {
-    if (unknown !== undefined) return unknown === 'NO_TIME' ? 'unknown: the record has no usable time' : 'unknown';
+    if (unknown !== undefined) return CAUSES.get(unknown) ?? 'unknown';
     return value === undefined ? 'missing' : String(Number(value.toPrecision(10)));
   };
   const rows = windows.map((window) => [window.name, textOf(window)]);

@@ -5,7 +5,7 @@ import { Column } from '../../agent/records/column.ts';
 import { RecordReader } from '../../agent/records/reader.ts';
 import { MAX_AHEAD_MS } from '../../agent/records/time.ts';
 import { converted, Unusable } from '../../agent/records/values.ts';
-import { countsLabels, sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
+import { countsLabels, sourcesOf, type TimedSet } from '../../agent/windows/window-set.ts';
 import { MAX_BATCH, MAX_REQUEST_BYTES } from '../../api/limits.ts';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
 import { isPqError } from '../../errors.ts';
@@ -97,7 +97,7 @@ export async function importTable(file: string, options: ImportOptions, around: 
 /** An import cannot be taken back, so every row is checked first. Throws `RECORD_ROWS`. */
 async function requireRows(
   table: Table,
-  set: Required<WindowSet>,
+  set: TimedSet,
   options: ImportOptions,
   say: (text: string) => void,
 ): Promise<void> {
@@ -115,11 +115,7 @@ async function requireRows(
 }
 
 /** The records are made as `pq propose` makes them. Rows of other kinds are left out. */
-async function* rowsOf(
-  table: Table,
-  set: Required<WindowSet>,
-  options: ImportOptions,
-): AsyncGenerator<Row | RowProblem> {
+async function* rowsOf(table: Table, set: TimedSet, options: ImportOptions): AsyncGenerator<Row | RowProblem> {
   const labelOf = labelReader(options);
   const sources = [...sourcesOf(set).map(({ path }) => path), options.key, options.label];
   const placeOf = (name: string, line: number) => ({

@@ -3,7 +3,13 @@ import { randomBytes } from 'node:crypto';
 import { MAX_AHEAD_MS } from '../../agent/records/time.ts';
 import { Counter, type Placed } from '../../agent/windows/counter.ts';
 import { seriesFor } from '../../agent/windows/series.ts';
-import { countsLabels, readWindowSets, sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
+import {
+  countsLabels,
+  readWindowSets,
+  sourcesOf,
+  type TimedSet,
+  type WindowSet,
+} from '../../agent/windows/window-set.ts';
 import { dataWithWindows } from '../../agent/windows/window-values.ts';
 import { UsageError } from '../exit.ts';
 import { labelReader, requireLabelColumn } from '../table/labels.ts';
@@ -64,7 +70,7 @@ function labelColumnFor(table: Table, set: WindowSet, options: WindowFlags, note
 
 async function* windowedRows(
   table: Table,
-  set: Required<WindowSet>,
+  set: TimedSet,
   label: string | undefined,
   options: WindowFlags,
   order: TimeOrder,

@@ -3,7 +3,7 @@ import type { Refusal, Submitted } from '../../client/messages.ts';
 import type { Input, Submission } from '../../consensus/io.ts';
 import { MAX_LANES, MAX_MEMPOOL_BYTES, MAX_MEMPOOL_PROPOSALS } from '../../consensus/limits.ts';
 import { isRecordLane, LANE, laneOf } from '../../consensus/photon/lanes.ts';
-import { isPqError, type PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import { encodePayload, Payload, splitPayload } from '../../protocol/blocks/payload.ts';
@@ -20,6 +20,7 @@ import { settled } from '../settled.ts';
 import { Backlog, type LaneState } from './backlog.ts';
 import { Pace } from './pace.ts';
 import { PendingProposals, type Submit } from './pending-proposals.ts';
+import type { Screening } from './screening.ts';
 
 export interface AdmissionParts {
   readonly kernels: Kernels;
@@ -28,6 +29,7 @@ export interface AdmissionParts {
   readonly judge: Pick<Judge, 'judge'>;
   /** Checks a proposal without looking at the state. Returns the problem, or null if there is none. */
   readonly check: (proposal: IdentifiedProposal) => PqError | null | Promise<PqError | null>;
+  readonly screening?: Pick<Screening, 'screen' | 'release'>;
   /** True if `check` finds no problem in this payload. Then it is not called for each proposal. */
   readonly areOpaque: (payload: Payload) => boolean;
   /** True while the consensus remembers a decision on this id, which is until the proposal's expiry. */
@@ -195,7 +197,7 @@ export class Admission {
   /**
    * Takes the proposals of a client, encoded as the payload of a block. Rejects if the list itself cannot be read (`SSZ_…`), and when the log
    * fails. Codes of refusals: `PROPOSAL_BIG`, `PROPOSAL_EXPIRED`, `PROPOSAL_EXPIRY_FAR`, `MEMPOOL_FULL`, `NODE_BUSY`, `RATE_LIMITED`,
-   * `CLIENT_DENIED`, those of the decoder (`SSZ_…`) and those of the application.
+   * `CLIENT_DENIED`, those of the decoder (`SSZ_…`), of the application and of {@link Screening}.
    */
   async submit(bytes: Uint8Array, client: Submitter = LOCAL_CLIENT): Promise<Submitted> {
     const payload = Payload.readWhole(this.#parts.kernels, bytes);
@@ -224,10 +226,16 @@ export class Admission {
     const all = withinKinds(payload, client, refusals);
     // The rate comes before the checks: signatures that do not verify cost as much as those that do.
     const affordable = this.#withinRate(this.#unknown(payload, all, client, refusals), client, refusals);
-    const { areOpaque, check } = this.#parts;
+    const { areOpaque, check, screening } = this.#parts;
     const checks = areOpaque(payload) ? [] : settled(affordable.map((i) => check(payload.at(i))));
-    const isLate = checks instanceof Promise;
-    const passed = withoutProblem(affordable, isLate ? await checks : checks, refusals);
+    const valid = withoutProblem(affordable, checks instanceof Promise ? await checks : checks, refusals);
+    const screened = screening?.screen(payload, valid, client, refusals);
+    if (screened !== undefined) {
+      await screened;
+      if (!this.#parts.isServing()) throw new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
+    }
+    const passed = screened === undefined ? valid : valid.filter((i) => !refusals.has(i));
+    const isLate = checks instanceof Promise || screened !== undefined;
     // While the checks took their time, a proposal may have expired, or another submit may have brought it.
     const left = this.#enter(
       payload,
@@ -240,6 +248,11 @@ export class Admission {
         Array.from(left, ([backlog, places]) => this.#enterBurst(payload, places, backlog, client, refusals)),
       );
     }
+    if (screened !== undefined)
+      screening!.release(
+        payload,
+        passed.filter((i) => refusals.has(i)),
+      );
     // Known proposals need the sync too: an earlier submit of them may still be on its way to the disk.
     if (refusals.size < payload.count) await this.#sync();
     return { ids: payload.ids, refusals };

@@ -75,7 +75,8 @@ export interface JudgeParts {
       totalMs: number,
       isWanted: () => boolean,
     ): Promise<Said | null>;
-  } & Pick<Agent, 'ruleFor' | 'isIdle'>;
+  } & Pick<Agent, 'ruleFor' | 'isIdle'> &
+    Partial<Pick<Agent, 'readers'>>;
   readonly application: Pick<NodeApplication, 'areOpaque' | 'describe'>;
   /** Checks a proposal without looking at the state: format and signature. Returns the problem, or null if there is none. */
   readonly problemOf: (proposal: IdentifiedProposal, author: number) => PqError | null | Promise<PqError | null>;
@@ -258,10 +259,13 @@ export class Judge {
     );
     const catchingUp = this.#parts.windows?.untilKnown(items, windowMs());
     if (catchingUp !== undefined) await catchingUp;
+    const read = agent.readers?.read<null>(items) ?? items;
     const seen = items.map((item, place) =>
-      item instanceof CheckedRecord ? this.#parts.windows?.see(proposals[place]!, item, author === OWN) : undefined,
+      item instanceof CheckedRecord
+        ? this.#parts.windows?.see(proposals[place]!, read[place]!, author === OWN)
+        : undefined,
     );
-    const judged = items
+    const judged = read
       .map((item, place) => item && (seen[place] ? withWindows(item, seen[place].set, seen[place].values) : item))
       .filter((item) => item !== null);
     const endTimer = judged.length === 0 ? undefined : this.#parts.metrics?.startTimer('model_seconds');

@@ -12,6 +12,7 @@ import type { Expiry } from '../../crypto/tls-files.ts';
 import { countOf } from '../archive/ranges.ts';
 import { WANTS } from '../archive/wanted.ts';
 import type { ReviewFigures } from '../review/reviews.ts';
+import type { GapCount } from '../windows/record-gaps.ts';
 import type { DiskUse } from './disk-use.ts';
 
 /** The state of a node at a scrape. */
@@ -19,6 +20,7 @@ export interface Figures {
   readonly stats: NodeStats;
   readonly status: NodeStatus;
   readonly models: AgentStats['models'];
+  readonly windowGaps?: readonly GapCount[];
   readonly waitingCalls: number;
   readonly oldestUndecidedMs: number;
   readonly reviews: ReviewFigures;
@@ -172,6 +174,11 @@ export const METRICS = {
   model_problems: gauge(
     'Models that cannot judge well now; pq status names them.',
     ({ status }) => status.modelProblems.length,
+  ),
+  window_gaps_total: counter(
+    'Judged records that windows could not use in full. The causes are no_by, unusable, no_time and late.',
+    ({ windowGaps = [] }) => windowGaps.map(({ kind, cause, count }) => [kind, cause, count]),
+    ['kind', 'cause'],
   ),
   model_restarts_total: counter(
     'Model processes started in place of one that died.',

@@ -42,7 +42,10 @@ export function policyFilesIn(folder: string): PolicyFiles {
 }
 
 export interface PolicyParts extends PolicyFiles {
-  readonly agent: Pick<Agent, 'policy' | 'models' | 'forestModels' | 'explaining' | 'explainItem' | 'requireWindows'>;
+  readonly agent: Pick<
+    Agent,
+    'policy' | 'readers' | 'models' | 'forestModels' | 'explaining' | 'explainItem' | 'requireWindows'
+  >;
   readonly clock: Clock;
   readonly log: Log;
   /** The newest commit of the node. */

@@ -48,7 +48,8 @@ export interface VoteReasons extends Explanation {
 }
 
 /** Throws `MODEL_LATE`. */
-export function reasonsOfVote(policies: Policies, vote: PastVote, explained: Explained): Promise<VoteReasons> {
+export function reasonsOfVote(policies: Policies, vote: PastVote, given: Explained): Promise<VoteReasons> {
+  const explained = { ...given, item: policies.agent.readers.one(given.item) };
   return policies.reading(async () => {
     const logged = await loggedVote(policies, vote);
     const period = logged && policies.periods.find(logged.policy, vote.timeMs);
@@ -160,9 +161,11 @@ export async function isKeptForPerson(
   );
 }
 
-/** Undefined unless all of the policy's models for the record are kept, and it has no rules or forests for it. Modules that are functions are left out. */
+/** Undefined unless all of the policy's models for the record are kept, and it has no rules or forests for it and the kind has no schema. Modules that are functions are left out. */
 async function explainBy(policies: Policies, policy: Policy, explained: Explained): Promise<Explanation | undefined> {
   if (hasRules(policy, explained.item.kind) || hasForests(policy, explained.item.kind)) return undefined;
+  if ([policy, policies.agent.policy].some(({ schemas = {} }) => Object.hasOwn(schemas, explained.item.kind)))
+    return undefined;
   const models = await Promise.all(
     modelsFor(policy, explained.item.kind).map(({ key, name }) => policies.model(key, name)),
   );

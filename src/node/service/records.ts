@@ -15,6 +15,7 @@ import { spansOf } from '../../protocol/proofs/checkpoint.ts';
 import type { DecisionRules, Proposal, ProposalId } from '../../protocol/types.ts';
 import { LOCAL_CLIENT } from '../../qzmq/shares.ts';
 import type { Admission } from '../admission/admission.ts';
+import { type Screening, schemaRefusal } from '../admission/screening.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Archivist } from '../archive/archivist.ts';
 import { recordData } from '../drive/described.ts';
@@ -38,6 +39,7 @@ export interface RecordServiceParts extends Salting, Pick<NodeParts, 'clock' | '
   readonly windows: Pick<Windows, 'setOf'>;
   readonly archivist: Pick<Archivist, 'reader' | 'keys' | 'checkpoints'>;
   readonly admission: Pick<Admission, 'overloadCheck' | 'isPending'>;
+  readonly screening: Pick<Screening, 'refusalOf'>;
   readonly metrics: Pick<NodeMetrics, 'submitted'>;
   readonly queue: SubmitQueue;
   readonly pending: PendingRecords;
@@ -290,7 +292,10 @@ export class RecordService {
       key === undefined ? { becomes: 'new', proposal } : this.#repeatOf(proposal, key, options, sender);
     if (repeat.becomes === 'refused') {
       // Otherwise a record that no node takes would tell taken keys from free ones.
-      if (repeat.error.data.winner === undefined) this.#requireJudged(record);
+      if (repeat.error.data.winner === undefined) {
+        this.#requireJudged(record);
+        requireNo(this.#parts.screening.refusalOf(identifyProposal(kernels, encodeProposal(proposal))));
+      }
       throw repeat.error;
     }
     if (repeat.becomes === 'decided') freshness.require('this is the newest decision under its key');
@@ -304,7 +309,9 @@ export class RecordService {
 
   #requireJudged(record: JsonRecord): void {
     const { agent, windows } = this.#parts;
-    const unjudged = agent.unjudged(withAnyWindows(recordData(record), windows.setOf(record.kind)));
+    const item = agent.readers.one(recordData(record));
+    requireNo(schemaRefusal(item));
+    const unjudged = agent.unjudged(withAnyWindows(item, windows.setOf(record.kind)));
     if (unjudged !== null) throw new PqError('KIND_UNJUDGED', unjudged, { kind: record.kind });
   }
 
@@ -377,6 +384,10 @@ export class RecordService {
     const endMs = clock.now() + Math.min(timeoutMs, MAX_WAIT_MS);
     return () => endMs - clock.now();
   }
+}
+
+function requireNo(refusal: Refusal | undefined): void {
+  if (refusal !== undefined) throw new PqError(refusal.code, refusal.message);
 }
 
 function isOver(found: Found): boolean {

@@ -6,7 +6,8 @@
 
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import { judgesOf, KIND_NAME } from '../../agent/proposals.ts';
-import { sourcesOf, withSources } from '../../agent/windows/window-set.ts';
+import type { RecordSchema } from '../../agent/records/schema.ts';
+import { lateMsOf, sourcesOf, withSources } from '../../agent/windows/window-set.ts';
 import { isLimited, type Submitter } from '../../api/access/scope.ts';
 import type { DecisionQuery, FinalOutcome, NetworkStatus } from '../../api/outcome.ts';
 import { recordText } from '../../app/record-format.ts';
@@ -16,6 +17,7 @@ import type { NodeStatus, Topic } from '../../client/messages.ts';
 import { PqError } from '../../errors.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
+import type { Screening } from '../admission/screening.ts';
 import type { Checkpoints } from '../archive/checkpoints.ts';
 import type { ArchivedProposals } from '../archive/proposals.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
@@ -66,6 +68,7 @@ export interface ServiceParts
   readonly owners: Owners;
   readonly reviews: Reviews;
   readonly policies: Policies | undefined;
+  readonly screening: Screening;
   readonly windows: Windows;
   readonly asJudged: AsJudged;
   readonly archivedProposals: ArchivedProposals;
@@ -226,7 +229,14 @@ export class NodeService {
     readonly fields: readonly Field[];
     readonly models: readonly Field[][];
     readonly windows?: readonly string[];
+    /** The field with a record's time, and how far that may lie behind. */
+    readonly time?: string | undefined;
+    readonly lateMs?: number | undefined;
+    /** The fields that rules read, without windows. */
+    readonly rules?: readonly Field[];
+    readonly schema?: RecordSchema['document'];
   }[] {
+    const { rulebook, schemas } = this.#parts.agent.readers.policy;
     const own = (this.#parts.agent.models?.() ?? []).map(({ kind, reader }) => ({
       kind,
       fields: reader?.fields ?? [],
@@ -238,14 +248,28 @@ export class NodeService {
         fields: reader?.fields ?? [],
       })),
     ];
-    return Array.from(new Set([...own, ...shared, ...this.windows.sets].map(({ kind }) => kind)), (kind) => {
+    const kinds = [...own, ...shared, ...this.windows.sets, ...rulebook.rules].map(({ kind }) => kind);
+    return Array.from(new Set([...kinds, ...schemas.keys()]), (kind) => {
       const judges = [...judgesOf(own, kind), ...shared.filter((model) => model.kind === kind)];
       const set = this.windows.setOf(kind);
       const models = judges.map(({ fields }) => withSources(fields, set).filter(({ path }) => path !== WHOLE_RECORD));
-      if (set === undefined) return { kind, fields: models.flat(), models };
+      const ruled = rulebook.rules.flatMap((rule) => (rule.kind === kind ? rulebook.fieldsOf(rule) : []));
+      const declared = {
+        ...(rulebook.judges(kind) && { rules: withSources(ruled, set) }),
+        ...(schemas.has(kind) && { schema: schemas.get(kind)!.document }),
+      };
+      if (set === undefined) return { kind, fields: models.flat(), models, ...declared };
       // Rules and other members' records need these fields too.
       models.push(sourcesOf(set));
-      return { kind, fields: models.flat(), models, windows: set.windows.map(({ name }) => name) };
+      return {
+        kind,
+        fields: models.flat(),
+        models,
+        windows: set.windows.map(({ name }) => name),
+        time: set.time,
+        lateMs: lateMsOf(set),
+        ...declared,
+      };
     });
   }
 

@@ -1,8 +1,9 @@
 /** Tells which records of a kind are the same, and which of them its series have counted. */
 
-import { MAX_AHEAD_MS } from '../../agent/records/time.ts';
-import type { Counted, Counter, Placed } from '../../agent/windows/counter.ts';
-import { reachMsOf } from '../../agent/windows/series.ts';
+import type { ReadRecord } from '../../agent/records/reader.ts';
+import type { Data } from '../../agent/records/values.ts';
+import type { Counter, Placed } from '../../agent/windows/counter.ts';
+import { type Counted, numberOfHash } from '../../agent/windows/sources.ts';
 import { textIn } from '../../app/record-format.ts';
 import { equalBytes } from '../../bytes.ts';
 import type { Proposal } from '../../protocol/types.ts';
@@ -14,6 +15,8 @@ import type { KindParts } from './kind-parts.ts';
 const MAX_ATTEMPTS = 64;
 /** A table may write the time of a record less exactly, or in another zone. Milliseconds. */
 const SAME_TIME_MS = 86_400_000;
+/** A table may leave out the fraction of a second. Milliseconds. */
+const SAME_MOMENT_MS = 1000;
 
 export const textOf = (bytes: Uint8Array): string =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
@@ -27,22 +30,56 @@ export class CountedRecords {
   constructor(parts: KindParts, counter: Counter) {
     this.#parts = parts;
     this.#counter = counter;
-    this.keepMs = Math.max(...counter.series.map(reachMsOf)) + MAX_AHEAD_MS;
+    this.keepMs = Math.max(...counter.series.map((series) => counter.keepMsOf(series)));
+  }
+
+  /** Reads the data of a record as the policy does. */
+  read(data: Data): ReadRecord {
+    return this.#parts.readers().of(this.#counter.set.kind).of({ data });
+  }
+
+  isOwn({ proposer }: ArchivedDecision): boolean {
+    return proposer !== '' && proposer === this.#parts.name();
   }
 
   /**
    * The identity of the row that was imported under a key before its first decision, if that row is this record. `attempt`: the record's
    * first decision. Further records under the key count, and so does one that states another time.
    */
-  importOf(keyHash: Uint8Array | undefined, { statedMs }: Counted, attempt?: ArchivedDecision): string | undefined {
+  importOf(
+    keyHash: Uint8Array | undefined,
+    record: Counted & { readonly isOwn?: boolean },
+    attempt?: ArchivedDecision,
+  ): string | undefined {
     if (keyHash === undefined || !this.hasKeyedImports) return undefined;
+    const { pages } = this.#parts.book;
     const identity = this.#counter.hashOf(textOf(keyHash));
-    const [timeMs] = this.#parts.book.pages.readMark(`${identity}m`);
-    if (timeMs === undefined || Math.abs(timeMs - (statedMs ?? timeMs)) > SAME_TIME_MS) return undefined;
-    const first = this.attemptsUnder(keyHash).at(-1);
-    return first === undefined || (attempt && compareCursors(first.cursor, attempt.cursor) === 0)
-      ? identity
-      : undefined;
+    const [timeMs] = pages.readMark(`${identity}m`);
+    if (timeMs === undefined || Math.abs(timeMs - (record.statedMs ?? timeMs)) > SAME_TIME_MS) return undefined;
+    const row = { timeMs, groups: pages.readMark(`${identity}g`) };
+    const first = this.decisionOfRow(keyHash, row);
+    if (first !== undefined)
+      return attempt && compareCursors(first.cursor, attempt.cursor) === 0 ? identity : undefined;
+    return attempt === undefined && (record.isOwn || isSameEvent(row, record)) ? identity : undefined;
+  }
+
+  /**
+   * The first decision under a key that is about an imported row. Members share the keys, so another member's record must also have the row's
+   * time and ids.
+   */
+  decisionOfRow(keyHash: Uint8Array, row: RowFacts): ArchivedDecision | undefined {
+    return this.attemptsUnder(keyHash).findLast((decision) => {
+      if (this.isOwn(decision)) return true;
+      const data = decision.record()?.data;
+      const record = data && this.read(data);
+      return record !== undefined && record.breach === undefined && isSameEvent(row, this.#counter.read(record));
+    });
+  }
+
+  /** Keeps the ids of an imported row, for {@link importOf}. */
+  keepFacts(identity: string, { groups }: RowFacts): void {
+    const { book, clock } = this.#parts;
+    book.pages.writeMark(`${identity}g`, [...groups], clock.systemMs() + this.keepMs);
   }
 
   get hasKeyedImports(): boolean {
@@ -89,6 +126,24 @@ export class CountedRecords {
   attemptsUnder(keyHash: Uint8Array | undefined): ArchivedDecision[] {
     return keyHash === undefined ? [] : this.#parts.archive.byKey(keyHash).take(MAX_ATTEMPTS).toArray();
   }
+}
+
+/** The time of an imported row, and a number for each of its groups. Rows that release 0.2.0 imported have no groups. */
+interface RowFacts {
+  readonly timeMs: number;
+  readonly groups: readonly number[];
+}
+
+export function groupNumbersOf({ groups }: Counted): number[] {
+  return [...new Set(groups)].flatMap((group) => (group === undefined ? [] : numberOfHash(group)));
+}
+
+/** The operator may have added or removed windows since the import, so one side may have more groups. */
+function isSameEvent({ timeMs, groups }: RowFacts, record: Counted): boolean {
+  const own = groupNumbersOf(record);
+  const shared = own.filter((group) => groups.includes(group)).length;
+  const isSameTime = Math.abs(timeMs - (record.statedMs ?? timeMs)) < SAME_MOMENT_MS;
+  return isSameTime && shared > 0 && shared === Math.min(own.length, groups.length);
 }
 
 export function keyHashOf({ sender }: Proposal): Uint8Array | undefined {

@@ -25,9 +25,12 @@ export interface Pass {
 
 /** A mark is a page: the last run, the equal rows that it has brought, and for each series its id and the equal rows that it has counted. */
 export function importKeyless(counter: Counter, pages: PageCache, record: Placed, pass: Pass): Copy[] {
+  const keyOf = ({ groups, numbers }: Pick<Placed, 'groups' | 'numbers'>, place: number): string =>
+    `${groups[place]}@${counter.hashOf(`${record.timeMs} ${numbers[place]!.join()}`)}`;
+  const { former } = record;
   const readings = Map.groupBy(
     counter.series.keys().filter((place) => record.groups[place] !== undefined),
-    (place) => `${record.groups[place]}@${counter.hashOf(`${record.timeMs} ${record.numbers[place]!.join()}`)}`,
+    (place) => keyOf(former && pages.readMark(keyOf(former, place)).length > 0 ? former : record, place),
   );
   return Array.from(readings, ([key, places]) => {
     const [run, before = 0, ...counts] = pages.readMark(key);

@@ -2,7 +2,8 @@
 import type { Counter, Placed } from '../../agent/windows/counter.ts';
 import { bucketMsOf, reachMsOf } from '../../agent/windows/series.ts';
 import { type JsonRecord, recordKey } from '../../app/record-format.ts';
-import { type CountedRecords, textOf } from './counted-records.ts';
+import { PqError } from '../../errors.ts';
+import { type CountedRecords, groupNumbersOf, textOf } from './counted-records.ts';
 import { addToPeriods } from './imported-periods.ts';
 import { type Copy, importKeyless } from './keyless-imports.ts';
 import { IMPORTED, type KindLabels } from './kind-labels.ts';
@@ -34,12 +35,17 @@ export class KindImports {
     this.#kind = kind;
   }
 
-  /** Checks rows before {@link add} gets them. Throws `WINDOWS_IMPORTED`. */
+  /** Checks rows before {@link add} gets them. Throws `WINDOWS_IMPORTED`, `RECORD_VALUE`. */
   admit(rows: readonly ImportedRecord[], run: number): void {
     const { imports, nextId: nextSeries } = this.#parts.book.head;
     const { kind } = this.#kind.counter.set;
+    const timed = rows.map((row, i) => {
+      const { timeMs, unusable: [problem] = [] } = this.#placed(row);
+      if (problem === undefined) return { hasKey: row.record.key !== undefined, timeMs };
+      const message = `In row ${i + 1} of this call, ${problem.join(' ')}. No row of the call was imported: correct it, and send them again.`;
+      throw new PqError('RECORD_VALUE', message, { row: i + 1 });
+    });
     const periods = imports.find((each) => each.kind === kind) ?? imports[imports.push({ kind, nextSeries }) - 1]!;
-    const timed = rows.map((row) => ({ hasKey: row.record.key !== undefined, timeMs: this.#placed(row).timeMs }));
     addToPeriods(periods, timed, run);
     const times = timed.map(({ timeMs }) => timeMs).filter((timeMs) => !Number.isNaN(timeMs));
     for (const progress of times.length === 0 ? [] : this.#kind.progress) {
@@ -87,7 +93,7 @@ export class KindImports {
   }
 
   #placed({ record, timeMs }: ImportedRecord): Placed {
-    const counted = this.#kind.counter.read(record.data);
+    const counted = this.#kind.counter.read(this.#kind.counted.read(record.data));
     return this.#kind.counter.place(
       { ...counted, statedMs: counted.statedMs ?? timeMs },
       this.#parts.clock.systemMs(),
@@ -95,14 +101,16 @@ export class KindImports {
     );
   }
 
-  /** A table seldom has exactly the fields of a record. So a row is the first record that the network has decided under its key. */
+  /** A table seldom has exactly the fields of a record. So a row is this member's first record under its key: see `decisionOfRow`. */
   #importKeyed(kind: string, key: string, placed: Placed): Copy {
     const keyHash = recordKey(this.#parts.kernels, kind, key);
     const ofKey = this.#kind.counter.hashOf(textOf(keyHash));
-    const first = this.#kind.counted.attemptsUnder(keyHash).at(-1);
+    const facts = { timeMs: placed.timeMs, groups: groupNumbersOf(placed) };
+    const first = this.#kind.counted.decisionOfRow(keyHash, facts);
     const isImported = this.#parts.book.pages.readMark(`${ofKey}m`).length > 0;
     const decided = isImported ? undefined : first?.proposal()?.proposal;
     const identity = decided === undefined ? ofKey : this.#kind.counted.identityOf(decided);
+    if (decided === undefined) this.#kind.counted.keepFacts(ofKey, facts);
     const places = [...this.#kind.progress.keys()];
     // The series that began before its decision get the record from the archive.
     const lacking = places.filter((place) => !(first && first.entry.timeMs >= this.#kind.progress[place]!.fromMs));

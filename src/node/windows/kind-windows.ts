@@ -1,6 +1,6 @@
-/** The windows of one kind at a node. Each record counts once, however often it is proposed or imported. */
-import type { ProposalData } from '../../agent/proposals.ts';
+import type { ReadRecord } from '../../agent/records/reader.ts';
 import { Counter } from '../../agent/windows/counter.ts';
+import { reachMsOf } from '../../agent/windows/series.ts';
 import type { WindowSet } from '../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../agent/windows/window-values.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
@@ -40,8 +40,15 @@ export class KindWindows {
     this.labels = new KindLabels(parts, counter, counted);
     this.imports = new KindImports(parts, { counter, counted, labels: this.labels, progress });
     for (const seen of former?.inFlight.all() ?? []) {
-      const record = this.counter.place(this.counter.read(seen.data), seen.record.timeMs, seen.record.isOwn);
-      const values = this.counter.valuesOf(record, { more: this.inFlight });
+      const record = this.counter.place(
+        this.counter.read(counted.read(seen.data)),
+        seen.record.timeMs,
+        seen.record.isOwn,
+      );
+      const values = this.counter.valuesOf(record, {
+        more: this.inFlight,
+        nowMs: Math.max(record.timeMs, clock.systemMs()),
+      });
       this.inFlight.add({ ...seen, record, values });
     }
   }
@@ -51,18 +58,19 @@ export class KindWindows {
     return this.#ofWindows[window]!;
   }
 
-  /** The values for a vote. From now on the record counts for those that are seen later. Throws the codes of the archive. */
+  /** The values for a vote. With `isKept`, the record counts from now on for those that are seen later. Throws the codes of the archive. */
   see(
     { id, proposal }: IdentifiedProposal,
-    data: ProposalData['data'],
+    item: ReadRecord,
     nowMs: number,
     isOwn: boolean,
+    isKept: boolean,
   ): readonly WindowValue[] {
     const { counter, inFlight } = this;
     const identity = this.#counted.identityOf(proposal);
     const earlier = inFlight.withIdentity(identity);
     if (earlier !== undefined) return earlier.values;
-    const record = counter.place(counter.read(data), nowMs, isOwn);
+    const record = counter.place(counter.read(item), nowMs, isOwn);
     const readUpTo = this.progress.reduce<Cursor>(
       (last, { cursor = last }) => (compareCursors(cursor, last) > 0 ? cursor : last),
       { commit: 0, position: 0 },
@@ -72,12 +80,12 @@ export class KindWindows {
     const countedMs = isRead
       ? (record.statedMs ?? first.entry.timeMs)
       : this.#counted.markOf(this.#counted.importOf(keyHashOf(proposal), record, first) ?? identity, proposal)?.[0];
-    const values = counter.valuesOf(record, { countedMs, more: inFlight });
-    if (countedMs === undefined)
+    const values = counter.valuesOf(record, { countedMs, nowMs, more: inFlight });
+    if (countedMs === undefined && isKept)
       inFlight.add({
         identity,
         id: textOf(id),
-        data,
+        data: item.data,
         record,
         values,
         seenMs: this.#parts.clock.now(),
@@ -104,16 +112,20 @@ export class KindWindows {
         .some((other) => compareCursors(other.cursor, decision.cursor) < 0 && other.hasRecordOf(decision) === true);
     inFlight.delete(identity);
     if (isRepeat) return true;
-    const record = counter.place(seen?.record ?? counter.read(data!), entry.timeMs, this.#isOwn(decision));
+    const item = data && this.#counted.read(data);
+    const record = counter.place(seen?.record ?? counter.read(item!), entry.timeMs, this.#counted.isOwn(decision));
+    const counting = item?.breach === undefined ? places : places.filter((place) => this.#isHistory(decision, place));
     const hasKey = entry.keyHash !== undefined;
-    this.#counted.countOnce(this.#counted.importOf(entry.keyHash, record, decision) ?? identity, record, places, {
+    this.#counted.countOnce(this.#counted.importOf(entry.keyHash, record, decision) ?? identity, record, counting, {
       isMarked: !hasKey,
       mayHaveMark: !hasKey || this.#counted.hasKeyedImports,
     });
     return true;
   }
 
-  #isOwn({ proposer }: ArchivedDecision): boolean {
-    return proposer !== '' && proposer === this.#parts.name();
+  /** True for a record that was approved before a series began. The schema may be newer than such a record, so it counts even if it does not fit. */
+  #isHistory({ entry }: ArchivedDecision, place: number): boolean {
+    const { fromMs, series } = this.progress[place]!;
+    return entry.decided.decision === 'APPROVED' && entry.timeMs < fromMs + reachMsOf(series);
   }
 }

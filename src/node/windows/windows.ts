@@ -4,18 +4,22 @@
  */
 import { errorText } from '../../agent/budget.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
+import type { ReadRecord } from '../../agent/records/reader.ts';
 import { reachMsOf } from '../../agent/windows/series.ts';
 import { requireKeptFor, type WindowSet } from '../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../agent/windows/window-values.ts';
+import { unusableIn } from '../../agent/windows/window-values.ts';
 import type { JsonRecord } from '../../app/record-format.ts';
 import { PqError } from '../../errors.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Log } from '../log.ts';
 import { ArchiveFollower } from './archive-follower.ts';
+import { textOf } from './counted-records.ts';
 import type { ImportedRecord } from './kind-imports.ts';
 import type { KindParts } from './kind-parts.ts';
 import { KindWindows } from './kind-windows.ts';
+import { type Gap, RecordGaps } from './record-gaps.ts';
 import { type Progress, WindowBook, type WindowDatabase } from './window-book.ts';
 
 const TICK_MS = 1000;
@@ -25,8 +29,6 @@ const FLUSH_MS = 5000;
 const [SWEEP_PAGES, SWEEP_PAUSE_MS] = [1024, 50];
 /** The time between two passes is half the shortest window, or ten times that of a pass, within these bounds. Milliseconds. */
 const [MIN_SWEEP_MS, MAX_SWEEP_MS] = [60_000, 3_600_000];
-/** The operator is told when so many records in a row have no usable time. */
-const UNTIMED_RECORDS = 20;
 /** After a restart, votes wait for at most this many voting windows. Clients repeat a record that times out, but not one that ends as SPLIT. */
 const RESUME_WINDOWS = 15;
 
@@ -55,6 +57,7 @@ export interface Imported {
 }
 
 export class Windows {
+  readonly gaps: RecordGaps;
   readonly #parts: WindowParts;
   #sets = new Map<string, WindowSet>();
   #kinds = new Map<string, KindWindows>();
@@ -66,8 +69,6 @@ export class Windows {
   /** The last failure that was logged. */
   #logged: string | undefined;
   readonly #cancel: Partial<Record<'read' | 'sweep' | 'listen', () => void>> = {};
-  /** For the windows of each kind, the newest records in a row without a usable time. */
-  readonly #untimed = new WeakMap<WindowSet, number>();
   /** Undefined once the windows have caught up after the start, or nobody waits for that any longer. */
   #firstRead: (PromiseWithResolvers<void> & { cancel?: () => void }) | undefined = Promise.withResolvers();
   /** True if all windows were filled before this start. */
@@ -77,6 +78,7 @@ export class Windows {
 
   constructor(parts: WindowParts) {
     this.#parts = parts;
+    this.gaps = new RecordGaps(parts.log);
   }
 
   get sets(): WindowSet[] {
@@ -141,7 +143,7 @@ export class Windows {
    * undecided. Returns a promise if one of these records should wait. The wait happens once after each start. It lasts at most
    * {@link RESUME_WINDOWS} times `windowMs`, or `windowMs` if a window is new.
    */
-  untilKnown(items: readonly (ProposalData | null)[], windowMs: number): Promise<void> | undefined {
+  untilKnown(items: readonly (Pick<ProposalData, 'kind'> | null)[], windowMs: number): Promise<void> | undefined {
     const first = this.#firstRead;
     if (first === undefined || !items.some((item) => item !== null && this.#sets.has(item.kind))) return undefined;
     first.cancel ??= this.#parts.clock.after((this.#isResumed ? RESUME_WINDOWS : 1) * windowMs, () =>
@@ -157,13 +159,53 @@ export class Windows {
   }
 
   /** The values of a record that is to be judged; undefined if its kind has no windows. Never throws. */
-  see(proposal: IdentifiedProposal, { kind, data }: ProposalData, isOwn: boolean): SeenWindows | undefined {
-    const set = this.#sets.get(kind);
+  see(proposal: IdentifiedProposal, item: ProposalData, isOwn: boolean): SeenWindows | undefined {
+    if (!this.#sets.has(item.kind)) return undefined;
+    const record = this.#parts.readers().one(item);
+    const seen = this.#valuesOf(proposal, record, isOwn, record.breach === undefined)!;
+    if (record.breach === undefined) this.gaps.note(seen.set, this.#gapOf(record, seen.values));
+    return seen;
+  }
+
+  /** The values that a client's record would get. It counts for no other record. Never throws. */
+  peek(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined {
+    return this.#valuesOf(proposal, record, true, false);
+  }
+
+  /** Lets a client's record count before it is in a block. Never throws. */
+  hold(proposal: IdentifiedProposal, record: ReadRecord): void {
+    this.#valuesOf(proposal, record, true, true);
+  }
+
+  /** Undoes {@link hold} for a record that the node has not taken. */
+  release(kind: string, id: Uint8Array): void {
+    const inFlight = this.#kinds.get(kind)?.inFlight;
+    const held = inFlight?.withId(textOf(id));
+    if (held !== undefined) inFlight!.delete(held.identity);
+  }
+
+  #gapOf(record: ReadRecord, values: readonly WindowValue[]): Gap | undefined {
+    if (values.includes('no time')) return { cause: 'no_time' };
+    if (values.includes('late')) return { cause: 'late' };
+    const detail = unusableIn(values.find(unusableIn));
+    if (detail !== undefined) return { cause: 'unusable', detail };
+    // A schema says whether a field may be absent.
+    if (!values.includes(null) || this.#parts.readers().policy.schemas.has(record.kind)) return undefined;
+    const absent = this.#kinds.get(record.kind)!.counter.sources.absentIn(record);
+    return absent.length === 0 ? undefined : { cause: 'no_by', detail: absent.join(', ') };
+  }
+
+  #valuesOf(
+    proposal: IdentifiedProposal,
+    record: ReadRecord,
+    isOwn: boolean,
+    isKept: boolean,
+  ): SeenWindows | undefined {
+    const set = this.#sets.get(record.kind);
     if (set === undefined) return undefined;
-    const windows = this.#kinds.get(kind);
+    const windows = this.#kinds.get(record.kind);
     try {
-      const values = windows?.see(proposal, data, this.#nowMs, isOwn);
-      this.#untimed.set(set, values?.[0] === 'no time' ? (this.#untimed.get(set) ?? 0) + 1 : 0);
+      const values = windows?.see(proposal, record, this.#nowMs, isOwn, isKept);
       if (values !== undefined) return { set, values: this.#known(windows!, values) };
     } catch (error) {
       this.#fail(error);
@@ -207,13 +249,7 @@ export class Windows {
         return `These windows of ${kind} are unknown ${until}: ${names}. Models and rules that read them cannot approve.`;
       });
     });
-    const untimed = this.sets
-      .filter((set) => (this.#untimed.get(set) ?? 0) >= UNTIMED_RECORDS)
-      .map(
-        ({ kind, time }) =>
-          `The newest records of ${kind} have no past time in ISO 8601 in their field ${time}, so all their windows are unknown. Correct the records, or "time" in the file of windows.`,
-      );
-    return [...unfilled, ...untimed, ...this.lackedImports()];
+    return [...unfilled, ...this.sets.flatMap((set) => this.gaps.problemsOf(set)), ...this.lackedImports()];
   }
 
   /** Says which windows are unknown because they are newer than the imported history. */

@@ -2,6 +2,8 @@ import type { Agent } from '../../agent/agent.ts';
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { opinionOf } from '../../agent/opinion.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
+import { KindReaders } from '../../agent/records/kind-readers.ts';
+import { Rulebook } from '../../agent/rules/rulebook.ts';
 import { PqError } from '../../errors.ts';
 import type { NodeParts } from '../../node/node-parts.ts';
 import type { Life } from '../life.ts';
@@ -78,6 +80,7 @@ export function simulatedAgent(world: SimWorld, life: Life, validator: number): 
       models: [],
       disagreement: {},
     }),
+    readers: new KindReaders({ models: [], rulebook: Rulebook.EMPTY, windows: [], schemas: new Map() }),
     unjudged: () => null,
     onProblem: () => undefined,
     isIdle: false,

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { Agent } from '../../../src/agent/agent.ts';
 import { recordKey } from '../../../src/app/record-format.ts';
 import { fromHex, toHex } from '../../../src/bytes.ts';
 import { PqError } from '../../../src/errors.ts';
@@ -25,7 +26,7 @@ function nodeOf(secret = 1) {
   const records = new RecordService({
     ...{ kernels, archivist, pending, rules: {}, clock: wallClock(), saltKey: new Uint8Array(32).fill(secret) },
     randomSalt: () => new Uint8Array(16).fill(++salts),
-    agent: { unjudged: ({ kind }) => (kind === 'loan' ? null : 'Nobody judges this.') },
+    agent: { readers: new Agent().readers, unjudged: ({ kind }) => (kind === 'loan' ? null : 'Nobody judges this.') },
     own: async () => undefined,
     windows: { setOf: () => undefined },
     visibilityOf: () => undefined,

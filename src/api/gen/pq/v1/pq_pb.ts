@@ -2434,7 +2434,7 @@ export type Window = Message<"pq.v1.Window"> & {
   value?: number | undefined;
 
   /**
-   * `NOT_FILLED` if the node lacks records of the window, `NO_TIME` if the record has no usable time. Otherwise empty.
+   * `NOT_FILLED` if the node lacks records of the window, `NO_TIME` if the record has no usable time, `LATE` if that is too old, `UNUSABLE` for a bad field. Otherwise empty.
    *
    * @generated from field: string unknown = 3;
    */

@@ -1,0 +1,102 @@
+/** The reader of each kind under one policy. It knows every field that the policy wants, and the kind's schema. */
+import { BoundedMap } from '../../bounded-map.ts';
+import { type Field, WHOLE_RECORD } from '../features/fields.ts';
+import type { Model } from '../model.ts';
+import { judgesOf, KIND_NAME, type ProposalData } from '../proposals.ts';
+import type { Rulebook } from '../rules/rulebook.ts';
+import { sourcesOf, type WindowSet } from '../windows/window-set.ts';
+import { Column } from './column.ts';
+import { ReadRecord, RecordReader, type SchemaCheck } from './reader.ts';
+import type { RecordSchema, Schemas } from './schema.ts';
+
+/** The readers of so many kinds are kept. Clients choose the kinds. */
+const MAX_KINDS = 256;
+
+export type ReadingModel = Pick<Model, 'name' | 'kind' | 'reader'>;
+
+/** The parts of a policy that read records. */
+export interface PolicyReaders {
+  readonly models: readonly ReadingModel[];
+  readonly forests?: readonly ReadingModel[];
+  readonly rulebook: Rulebook;
+  readonly windows: readonly WindowSet[];
+  readonly schemas: Schemas;
+}
+
+/** A model, a rule or a window with the fields that it reads. */
+export interface FieldUser {
+  /** Such as `The rule card.2`. */
+  readonly name: string;
+  readonly fields: readonly Field[];
+  /** True for a model for every kind, which judges only the records that have its fields. */
+  readonly isGeneral?: boolean;
+}
+
+export function fieldUsersOf({ models, forests = [], rulebook, windows }: PolicyReaders, kind: string): FieldUser[] {
+  const set = windows.find((each) => each.kind === kind);
+  return [
+    ...[...judgesOf(models, kind), ...judgesOf(forests, kind)].map((model) => ({
+      name: `The model ${model.name}`,
+      fields: model.reader?.fields.filter(({ path }) => path !== WHOLE_RECORD) ?? [],
+      isGeneral: model.kind !== kind,
+    })),
+    ...rulebook.rules
+      .filter((rule) => rule.kind === kind)
+      .map((rule) => ({ name: `The rule ${rule.name}`, fields: rulebook.fieldsOf(rule) })),
+    ...(set?.windows.map((window) => ({ name: `The window ${window.name}`, fields: sourcesOf(set, [window]) })) ?? []),
+  ];
+}
+
+export class KindReaders {
+  readonly policy: PolicyReaders;
+  readonly #readers = new BoundedMap<string, RecordReader>(MAX_KINDS);
+
+  constructor(policy: PolicyReaders) {
+    this.policy = policy;
+  }
+
+  /** Reads the records of each kind together. Records that are read already, and other proposals, stay as they are. */
+  read<Other extends null = never>(items: readonly (ProposalData | Other)[]): (ProposalData | Other)[] {
+    const all = [...items];
+    const unread = Map.groupBy(items.keys(), (i) => (items[i] instanceof ReadRecord ? '' : (items[i]?.kind ?? '')));
+    for (const [kind, places] of unread) {
+      if (!KIND_NAME.test(kind)) continue;
+      const records = this.of(kind).read(places.map((i) => items[i]!));
+      for (let row = 0; row < places.length; row++) all[places[row]!] = records[row]!;
+    }
+    return all;
+  }
+
+  one(item: ProposalData): ReadRecord {
+    return item instanceof ReadRecord ? item : this.of(item.kind).of(item);
+  }
+
+  of(kind: string): RecordReader {
+    let reader = this.#readers.get(kind);
+    if (reader === undefined) {
+      const schema = this.policy.schemas.get(kind);
+      const wanted = fieldUsersOf(this.policy, kind).flatMap(({ fields }) => fields);
+      const declared = [...(schema?.fields ?? [])].flatMap(([path, { types }]) =>
+        path === '' ? [] : ({ path, wants: types.includes('object') ? 'value' : 'text' } as const),
+      );
+      reader = new RecordReader([...wanted, ...declared], schema && checkOf(schema, wanted));
+      this.#readers.set(kind, reader);
+    }
+    return reader;
+  }
+}
+
+/** JSON Schema takes an empty text for a value, and the reader does not. So a required id must not be empty, or it could be left out after all. */
+function checkOf({ breachOf, fields }: RecordSchema, wanted: readonly Field[]): SchemaCheck {
+  const ids = new Set(wanted.flatMap(({ path, use }) => (use === 'id' ? path : [])));
+  const required = [...ids]
+    .filter((path) => fields.get(path)?.isRequired && !fields.get(path)!.types.includes('null'))
+    .map((path) => new Column(path, 'id', { categories: [''] }));
+  return (data) => {
+    const empty = required.find((column) => {
+      const value = column.find(data);
+      return value !== undefined && column.cellOf(value) === undefined;
+    });
+    return breachOf(data) ?? (empty && `${empty.path} must not be empty`);
+  };
+}

@@ -1,0 +1,119 @@
+/** Checks that the models, rules, windows and schemas of a policy fit each other. A start, a reload, the doctor and a rehearsal all use it. */
+import { PqError } from '../../errors.ts';
+import type { Field } from '../features/fields.ts';
+import { ANY_KIND, type ProposalData } from '../proposals.ts';
+import { type DeclaredField, type JsonType, typesText } from './declared-fields.ts';
+import { fieldUsersOf, type PolicyReaders } from './kind-readers.ts';
+import type { RecordSchema, Schemas } from './schema.ts';
+import { spelt } from './spellings.ts';
+import type { ValueType } from './values.ts';
+
+/** For each way to read a field: its name, and the declared types of which the field needs one. */
+const READS: Readonly<Record<ValueType, readonly [string, readonly JsonType[]]>> = {
+  number: ['a number', ['integer', 'boolean']],
+  text: ['text', ['string', 'integer', 'boolean']],
+  id: ['an id', ['string', 'integer', 'boolean']],
+  time: ['a time', ['string', 'integer']],
+  value: ['a value', ['string', 'integer', 'boolean', 'object', 'array']],
+};
+
+/**
+ * Returns warnings. `isJudged`: true for a kind that a module or a forest judges. Throws `SCHEMA_MISMATCH`, and `WINDOWS_KIND` for windows
+ * that were plainly meant for another kind.
+ */
+export function checkPolicy(policy: PolicyReaders, isJudged: (kind: string) => boolean = () => false): string[] {
+  const { models, rulebook, windows, schemas } = policy;
+  const judged = [...new Set([...models.map(({ kind }) => kind), ...rulebook.kinds])];
+  const isOrphan = (kind: string): boolean => !judged.includes(kind) && !isJudged(kind);
+  for (const set of windows.filter(({ kind }) => isOrphan(kind))) {
+    for (const kind of judged.filter((each) => each !== ANY_KIND && !windows.some((other) => other.kind === each))) {
+      for (const { name, fields } of fieldUsersOf(policy, kind)) {
+        const read = fields.find(({ path }) => set.windows.some((window) => window.name === path));
+        if (read === undefined || schemas.get(kind)?.fields.has(read.path)) continue;
+        const message = `${name} reads ${read.path} of the kind ${kind}, but that window is for the kind ${set.kind}, which no model or rule is made for. Correct "kind" in the file of windows.`;
+        throw new PqError('WINDOWS_KIND', message, { kind: set.kind });
+      }
+    }
+  }
+  for (const [kind, schema] of schemas) requireFit(policy, kind, schema);
+  // A validator whose only models are for every kind cannot tell which kinds exist.
+  const named = judged.filter((kind) => kind !== ANY_KIND);
+  if (named.length === 0) return [];
+  return [...new Set([...windows.map(({ kind }) => kind), ...schemas.keys()])]
+    .filter(isOrphan)
+    .map(
+      (kind) =>
+        `There are windows or a schema for the kind ${kind}, but models and rules only for ${named.join(', ')}: check the spelling.`,
+    );
+}
+
+function requireFit(policy: PolicyReaders, kind: string, schema: RecordSchema): void {
+  const windows = policy.windows.find((set) => set.kind === kind)?.windows.map(({ name }) => name) ?? [];
+  // Forests take their fields from the records, and change while the validator runs.
+  for (const { name, fields, isGeneral } of fieldUsersOf({ ...policy, forests: [] }, kind)) {
+    const own = fields.filter(({ path }) => !windows.includes(path));
+    if (isGeneral && own.some((field) => !field.isOptional && declarationOf(schema, field) === undefined)) continue;
+    for (const field of own) {
+      const problem = mismatchOf(field, declarationOf(schema, field), kind);
+      if (problem === undefined) continue;
+      const message = `${name} reads ${field.path}${problem}. Correct one of the two.`;
+      throw new PqError('SCHEMA_MISMATCH', message, { kind, field: field.path });
+    }
+  }
+}
+
+/** Null for an element of a declared list, whose type is not looked at. */
+function declarationOf({ fields }: RecordSchema, { path, spelling }: Field): DeclaredField | null | undefined {
+  const declared = fields.get(path) ?? fields.entries().find(([name]) => spelt(name, spelling) === path)?.[1];
+  const list = /^(.+?)\.(?:\d+|length)(?:\.|$)/.exec(path)?.[1];
+  return declared ?? (list !== undefined && fields.get(list)?.types.includes('array') ? null : undefined);
+}
+
+function mismatchOf(field: Field, declared: DeclaredField | null | undefined, kind: string): string | undefined {
+  if (declared === undefined) return `, which is no window, and which the schema of ${kind} does not declare`;
+  if (declared === null) return undefined;
+  const { types } = declared;
+  const { use, wants, categories } = field;
+  // A whole number can stand for a text. A fraction or a boolean can only name a known category, and no number is a window's time.
+  const isWhole = types.includes('integer') && !types.includes('number');
+  const isText = types.includes('string') || (use !== 'time' && (isWhole || categories !== undefined));
+  const unfit = [use ?? wants, wants].find(
+    (type) => !READS[type][1].some((each) => types.includes(each)) || (type === 'text' && !isText),
+  );
+  return unfit && ` as ${READS[unfit][0]}, but the schema of ${kind} declares it as ${typesText(types)}`;
+}
+
+/** Warnings for a reload: about recent records that a new schema refuses, and about a schema that is gone. `before`: the hashes by kind. */
+export function trySchemas(
+  schemas: Schemas,
+  before: Readonly<Record<string, string>>,
+  recent: readonly ProposalData[],
+): string[] {
+  const gone = Object.keys(before).filter((kind) => !schemas.has(kind));
+  const refusing = [...schemas].flatMap(([kind, { sha256, breachOf }]) => {
+    const records = recent.filter((item) => item.kind === kind && before[kind] !== sha256);
+    const breaches = records.flatMap(({ data }) => breachOf(data) ?? []);
+    if (breaches.length === 0) return [];
+    return `The new schema of ${kind} would refuse ${breaches.length} of ${records.length} recent records: ${breaches[0]}.`;
+  });
+  return [...refusing, ...gone.map((kind) => `The kind ${kind} has no schema any more.`)];
+}
+
+/** The protections that a policy could have, and lacks. For `pq doctor`. */
+export function policyAdvice({ rulebook, windows, schemas }: PolicyReaders): string[] {
+  const kinds = new Set([...windows.map(({ kind }) => kind), ...rulebook.kinds]);
+  return [
+    ...[...kinds]
+      .filter((kind) => !schemas.has(kind))
+      .map(
+        (kind) =>
+          `The kind ${kind} has no schema, so a client can pass a limit by leaving a field out. Write one with pq schema, and name it in the setting schemas.`,
+      ),
+    ...windows
+      .filter(({ time, late }) => time !== undefined && late === undefined)
+      .map(
+        ({ kind }) =>
+          `The windows of ${kind} take a record of any age, so an old time passes every limit. Add "late": "10min" to their file, or "late": "any" while you replay old tables.`,
+      ),
+  ];
+}

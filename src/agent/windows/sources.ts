@@ -1,0 +1,119 @@
+/** Takes from a record what its windows count: its time, its groups and its numbers. */
+import { isDeepStrictEqual } from 'node:util';
+import { type Cell, Column } from '../records/column.ts';
+import type { ReadRecord } from '../records/reader.ts';
+import { Unusable } from '../records/values.ts';
+import type { Series } from './series.ts';
+
+/** Both lists have one entry for each series. */
+interface Entries {
+  /** The keyed hash of `by`; undefined if one of its fields is absent or unusable. */
+  readonly groups: readonly (string | undefined)[];
+  /** The number in each field, or the hash of its value; NaN where there is none. */
+  readonly numbers: readonly (readonly number[])[];
+}
+
+/** The parts of a record that its windows count. */
+export interface Counted extends Entries {
+  /** The time that the record states: NaN if it cannot be read, and undefined if its kind has no such field. */
+  readonly statedMs: number | undefined;
+  /** The problem of each unusable field, by its path. */
+  readonly unusable?: ReadonlyMap<string, string> | undefined;
+  /** Release 0.2.0 hashed an id as it was written. Present if that differs from its plain form, so that the stored history is still found. */
+  readonly former?: Entries | undefined;
+}
+
+/** How the values of one series are read from a record. */
+interface Reading {
+  /** The places of the first series with the same group, and with the same numbers. */
+  readonly groupAs: number;
+  readonly numbersAs: number;
+  /** Places in the list of columns. */
+  readonly by: readonly number[];
+  readonly fields: readonly number[];
+  /** The start of the text whose hash is the group. */
+  readonly head: string;
+}
+
+type Cells = readonly Cell<'id' | 'number'>[];
+
+/** A number that stands for a hash. */
+export function numberOfHash(hash: string): number {
+  return Buffer.from(hash, 'latin1').readUIntLE(0, 6);
+}
+
+export class WindowSources {
+  readonly #time: Column<'time'> | undefined;
+  readonly #columns: Column<'id' | 'number'>[] = [];
+  /** The same fields as they are written. */
+  readonly #written: readonly Column<'value'>[];
+  readonly #readings: readonly Reading[];
+  readonly #hashOf: (text: string) => string;
+
+  constructor(time: string | undefined, series: readonly Series[], hashOf: (text: string) => string) {
+    const placeOf = (column: Column<'id' | 'number'>): number => {
+      const known = this.#columns.findIndex(({ key }) => key === column.key);
+      return known < 0 ? this.#columns.push(column) - 1 : known;
+    };
+    this.#time = time === undefined ? undefined : new Column(time, 'time');
+    this.#hashOf = hashOf;
+    this.#readings = series.map(({ by, type, fields }) => ({
+      groupAs: series.findIndex((other) => isDeepStrictEqual(other.by, by)),
+      numbersAs: series.findIndex((other) => other.type === type && isDeepStrictEqual(other.fields, fields)),
+      head: `[${JSON.stringify(by.map((path) => path.split('.')))},[`,
+      by: by.map((path) => placeOf(new Column(path, 'id'))),
+      fields: fields.map((path) => placeOf(new Column(path, type === 'sums' ? 'number' : 'id'))),
+    }));
+    this.#written = this.#columns.map(({ path }) => new Column(path, 'value'));
+  }
+
+  of(record: ReadRecord): Counted {
+    const cells = this.#columns.map((column) => record.value(column));
+    let unusable: Map<string, string> | undefined;
+    let asWritten: Cells | undefined;
+    for (let i = 0; i < cells.length; i++) {
+      const cell = cells[i];
+      if (cell instanceof Unusable)
+        unusable = (unusable ?? new Map<string, string>()).set(this.#columns[i]!.path, cell.problem);
+      const written = typeof cell === 'string' && record.value(this.#written[i]!);
+      if (typeof written === 'string' && written !== cell) asWritten = (asWritten ?? cells).with(i, written);
+    }
+    const time = this.#time && record.value(this.#time);
+    const statedMs = this.#time && (typeof time === 'number' && time >= 0 ? time : Number.NaN);
+    const { groups, numbers } = this.#entriesOf(cells);
+    return { statedMs, groups, numbers, unusable, former: asWritten && this.#entriesOf(asWritten) };
+  }
+
+  /** The fields of `by` that a record does not have. */
+  absentIn(record: ReadRecord): string[] {
+    const by = this.#columns.filter((_, i) => this.#readings.some((reading) => reading.by.includes(i)));
+    return by.flatMap((column) => (record.value(column) === undefined ? column.path : []));
+  }
+
+  #entriesOf(cells: Cells): Entries {
+    const groups = new Array<string | undefined>(this.#readings.length);
+    const numbers = new Array<readonly number[]>(this.#readings.length);
+    for (let place = 0; place < groups.length; place++) {
+      const reading = this.#readings[place]!;
+      const { groupAs, numbersAs, fields } = reading;
+      groups[place] = groupAs < place ? groups[groupAs] : this.#groupOf(cells, reading);
+      numbers[place] = numbersAs < place ? numbers[numbersAs]! : fields.map((i) => this.#numberOf(cells[i]));
+    }
+    return { groups, numbers };
+  }
+
+  /** The hash is that of `[by, ids]` as JSON. */
+  #groupOf(cells: Cells, { by, head }: Reading): string | undefined {
+    let ids = '';
+    for (const i of by) {
+      if (typeof cells[i] !== 'string') return undefined;
+      ids += ids === '' ? JSON.stringify(cells[i]) : `,${JSON.stringify(cells[i])}`;
+    }
+    return this.#hashOf(`${head}${ids}]]`);
+  }
+
+  #numberOf(cell: Cells[number]): number {
+    if (typeof cell === 'string') return numberOfHash(this.#hashOf(cell));
+    return typeof cell === 'number' ? cell : Number.NaN;
+  }
+}

@@ -1,0 +1,124 @@
+/** Refuses the records of this member's clients that break its schema or meet its veto. Such a record reaches neither the log nor a peer. */
+import type { KindReaders } from '../../agent/records/kind-readers.ts';
+import type { ReadRecord } from '../../agent/records/reader.ts';
+import { withWindows } from '../../agent/windows/window-values.ts';
+import { recordIn } from '../../app/record-format.ts';
+import type { Refusal } from '../../client/messages.ts';
+import type { Payload } from '../../protocol/blocks/payload.ts';
+import { statedKind } from '../../protocol/blocks/stated-kind.ts';
+import { isRecordKind } from '../../protocol/constants.ts';
+import type { IdentifiedProposal } from '../../protocol/types.ts';
+import { type ClientName, REVIEW_CLIENT } from '../../qzmq/shares.ts';
+import type { Clock } from '../clock.ts';
+import { recordData } from '../drive/described.ts';
+import type { SeenWindows, Windows } from '../windows/windows.ts';
+
+/** Time after which the screening lets other work of the process run, milliseconds. */
+const TURN_MS = 5;
+
+export interface ScreeningParts {
+  readonly readers: () => KindReaders;
+  readonly windows: Pick<Windows, 'setOf' | 'untilKnown' | 'peek' | 'hold' | 'release'>;
+  /** The voting window, milliseconds. */
+  readonly windowMs: () => number;
+  readonly clock: Clock;
+}
+
+/** The refusal of a record that breaks its schema. */
+export function schemaRefusal({ kind, breach }: ReadRecord): Refusal | undefined {
+  if (breach === undefined) return undefined;
+  return { code: 'RECORD_SCHEMA', message: `The record does not fit the schema of ${kind}: ${breach}.` };
+}
+
+export class Screening {
+  readonly #parts: ScreeningParts;
+  /** The newest work of each client's session. A client's records are screened in the order in which they came. */
+  readonly #turns = new Map<number, Promise<void>>();
+
+  constructor(parts: ScreeningParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Screens the valid proposals at `places`, and adds to `refusals`. Returns undefined if none of them needs it. A record that passes may count
+   * in the windows from now on, so call {@link release} if it is not taken.
+   */
+  screen(
+    payload: Payload,
+    places: readonly number[],
+    client: ClientName,
+    refusals: Map<number, Refusal>,
+  ): Promise<void> | undefined {
+    const { schemas, rulebook } = this.#parts.readers().policy;
+    // A review proposes only records that the members have decided on already.
+    if (schemas.size + rulebook.vetoes.size === 0 || client === REVIEW_CLIENT) return undefined;
+    const guarded = places.filter((i) => {
+      const kind = kindAt(payload, i);
+      return schemas.has(kind) || rulebook.vetoes.has(kind);
+    });
+    if (guarded.length === 0) return undefined;
+    const work = (): Promise<void> => this.#screenEach(payload, guarded, refusals);
+    const turn = (this.#turns.get(client.session)?.then(work, work) ?? work()).finally(() => {
+      if (this.#turns.get(client.session) === turn) this.#turns.delete(client.session);
+    });
+    this.#turns.set(client.session, turn);
+    return turn;
+  }
+
+  /** Takes refused records out of the windows again. */
+  release(payload: Payload, places: readonly number[]): void {
+    for (const i of places) this.#parts.windows.release(kindAt(payload, i), payload.idOf(i));
+  }
+
+  /** The refusal that a valid record would get now. It changes nothing. */
+  refusalOf(proposal: IdentifiedProposal, record = this.#read(proposal)): Refusal | undefined {
+    const { readers, windows } = this.#parts;
+    if (record.breach !== undefined) return schemaRefusal(record);
+    const seen: SeenWindows | undefined = this.#needsWindows(record.kind) ? windows.peek(proposal, record) : undefined;
+    const veto = readers().policy.rulebook.vetoOn(withWindows(record, seen?.set, seen?.values ?? []));
+    if (veto === undefined) return undefined;
+    const { name, reason = '' } = veto.rule;
+    if (veto.problem === undefined)
+      return { code: 'RECORD_VETOED', message: `This member's rule ${name} forbids the record. ${reason}`.trimEnd() };
+    return {
+      code: 'VETO_UNKNOWN',
+      message: `This member's rule ${name} may forbid the record, and cannot be computed: ${veto.problem}.`,
+    };
+  }
+
+  async #screenEach(payload: Payload, places: readonly number[], refusals: Map<number, Refusal>): Promise<void> {
+    const { windows, windowMs, clock } = this.#parts;
+    const kinds = [...new Set(places.map((i) => kindAt(payload, i)))];
+    await windows.untilKnown(
+      kinds.flatMap((kind) => (this.#needsWindows(kind) ? { kind } : [])),
+      windowMs(),
+    );
+    let turnMs = clock.now();
+    for (const i of places) {
+      if (clock.now() > turnMs + TURN_MS) {
+        await new Promise<void>((resolve) => clock.after(0, resolve));
+        turnMs = clock.now();
+      }
+      const proposal = payload.at(i);
+      const record = this.#read(proposal);
+      const refusal = this.refusalOf(proposal, record);
+      if (refusal !== undefined) refusals.set(i, refusal);
+      // Otherwise each record of one call would find the whole limit unused.
+      else if (this.#needsWindows(record.kind)) windows.hold(proposal, record);
+    }
+  }
+
+  #read({ proposal }: IdentifiedProposal): ReadRecord {
+    return this.#parts.readers().one(recordData(recordIn(proposal)));
+  }
+
+  #needsWindows(kind: string): boolean {
+    const read = this.#parts.readers().policy.rulebook.vetoes.get(kind);
+    return read !== undefined && this.#parts.windows.setOf(kind)?.windows.some(({ name }) => read.has(name)) === true;
+  }
+}
+
+/** Empty for a proposal that is no record. */
+function kindAt(payload: Payload, i: number): string {
+  return (isRecordKind(payload.kinds[i]!) && statedKind(payload.at(i).proposal.body)) || '';
+}
