@@ -47,7 +47,9 @@ export function readingFor(
   fields: readonly Field[],
 ): Required<Pick<TableOptions, 'expects' | 'uses'> & Pick<RecordOptions, 'needs'>> {
   const types = new Map<string, 'number' | 'text'>();
-  for (const { path, wants, categories = [] } of fields) {
+  for (const { path, wants, use, categories = [] } of fields) {
+    // A rule also takes seconds since 1970 as a time, so the cells decide.
+    if (use === 'time') continue;
     // `equal(children, 'none')` looks for a word, which a column of numbers would lose.
     const type = wants === 'value' && categories.some((text) => scalarOf(text) === undefined) ? 'text' : wants;
     if (type !== 'value' && types.get(path) !== 'number') types.set(path, type);

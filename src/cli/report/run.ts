@@ -95,6 +95,8 @@ export async function reportFile(file: string, options: FileOptions, around: Sur
   const kind = kindless === 0 ? undefined : (options.kind ?? onlyKindOf(kinds));
   const total = counts.reject + counts.approve;
   say(`The file says reject in ${plural(counts.reject, 'row')}, and approve in ${counts.approve}.`);
+  if (nodes.length > 1 && options.id === undefined)
+    say('In this test network, a key may name the record of any member. With --api, you report as one member.');
   if (counts.unlabelled > 0) say(`Rows without a label are left out: ${counts.unlabelled}.`);
 
   const nameColumn = options.id === undefined ? 'key' : 'id';
@@ -155,7 +157,7 @@ function summaryOf(tally: Tally, kind: string | undefined, publish: boolean, any
     notFound > 0 && `Not found${kind === undefined ? '' : ` among the records of kind ${kind}`}: ${notFound}.`,
     notFound > 0 &&
       kind !== undefined &&
-      'Check --kind, and the spelling of the keys: a spreadsheet may have removed leading zeros. Imported history gets its labels from pq windows import.',
+      'Check --kind, and the spelling of the keys: a spreadsheet may have removed leading zeros, or added .0 or commas. Imported history gets its labels from pq windows import.',
     notTaken > 0 && `Not taken for other reasons: ${notTaken}.`,
     tally.otherMember > 0 &&
       (anyMember

@@ -9,6 +9,8 @@ type Scalar = string | number | boolean;
 /** pandas writes a column of whole numbers like this, if it has an empty cell. */
 const WITH_ZERO_FRACTION = /^(0|-?[1-9]\d*)[.,]00?$/;
 const FRACTION = /^-?\d+[.,]\d+$/;
+/** A spreadsheet shows a whole number like this. A point or a plain space may be part of an id. */
+const GROUPED = /^[1-9]\d{0,2}(?:[,'’\u00a0\u202f]\d{3})+$/;
 /** A spreadsheet keeps 15 digits of a number, and stores zeros for the others. */
 const FIRST_ROUNDED = 1e15;
 
@@ -17,6 +19,11 @@ export interface IdReading {
   readonly isNumeric: boolean;
   /** True if the user or the file says that the texts are meant as they are. */
   readonly isLiteral: boolean;
+}
+
+/** True for a whole number that a program has formatted, such as `1001.0` or `1,001`. */
+export function isFormattedNumber(text: string): boolean {
+  return WITH_ZERO_FRACTION.test(text) || GROUPED.test(text.replace(/[. ]/g, ','));
 }
 
 /** The number or truth value that is the same id as a text; undefined if there is none. */
@@ -42,7 +49,7 @@ export class IdColumn {
     if (typeof cell !== 'string' || cell === '') return;
     const sort = WITH_ZERO_FRACTION.test(cell) ? 'zeroFraction' : isMissing(cell) ? 'missing' : 'spelt';
     this.#hasFraction ||= sort === 'spelt' && FRACTION.test(cell);
-    if (this.#first[sort] === undefined && plainValueOf(cell.trim()) === undefined)
+    if (this.#first[sort] === undefined && plainValueOf(cell.trim()) === undefined && !this.refusalOf(cell))
       this.#first[sort] = `${quoted(cell)} (line ${line})`;
   }
 
@@ -56,11 +63,13 @@ export class IdColumn {
   }
 
   /** Undefined for a word such as `NULL` among plain numbers. */
-  read(cell: Scalar, { isNumeric, isLiteral }: IdReading): Scalar | undefined {
+  read(cell: Scalar, { isNumeric, isLiteral }: IdReading): Scalar | Unreadable | undefined {
     if (typeof cell !== 'string') return isNumeric ? cell : String(cell);
     const text = isLiteral || this.#hasFraction ? cell : cell.replace(WITH_ZERO_FRACTION, '$1');
     if (!isNumeric) return text;
     if (this.#first.spelt === undefined && isMissing(text)) return undefined;
+    if (!isLiteral && GROUPED.test(text))
+      return new Unreadable(`${quoted(text)}, an id that is formatted as a number: choose with --number or --text`);
     return isLiteral ? text : (plainValueOf(text.trim()) ?? text);
   }
 
@@ -74,7 +83,7 @@ export class IdColumn {
         : `is read as a whole number. ${asText}`;
     return [
       zeroFraction && `${zeroFraction} ${zero}`,
-      isNumeric && !isLiteral && spelt && `${spelt} keeps its spelling.`,
+      isNumeric && !isLiteral && spelt && `${spelt} is not read as a number.`,
       isNumeric && !spelt && missing && `${missing} is read as absent. ${asText}`,
     ].flatMap((note) => (note ? `The column ${name} holds ids, and ${note}` : []));
   }

@@ -10,8 +10,10 @@ import { MAX_BATCH, MAX_REQUEST_BYTES } from '../../api/limits.ts';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
 import { isPqError } from '../../errors.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
+import { Occurrences } from '../model/expected.ts';
 import { findTarget, type TargetOptions } from '../propose/target.ts';
 import type { Surroundings } from '../surroundings.ts';
+import { isFormattedNumber } from '../table/ids.ts';
 import { type LabelFlags, labelReader } from '../table/labels.ts';
 import type { TableFlags } from '../table/options.ts';
 import { ProblemSummary, problemAt, quoted, type RowProblem } from '../table/problem.ts';
@@ -38,6 +40,9 @@ export interface ImportOptions extends TargetOptions, TableFlags, LabelFlags {
 interface Row {
   readonly json: { readonly record: JsonRecord; readonly time: string; readonly label?: string };
   readonly bytes: number;
+  readonly line: number;
+  /** The fields that windows read, and that the row lacks. */
+  readonly absent: readonly string[];
 }
 
 /** Throws only while nothing is sent. */
@@ -102,12 +107,23 @@ async function requireRows(
   say: (text: string) => void,
 ): Promise<void> {
   const problems = new ProblemSummary();
+  const doubts = new Map<string, Occurrences>();
+  const doubt = (what: string, line: number): void => {
+    if (!doubts.has(what)) doubts.set(what, new Occurrences());
+    doubts.get(what)!.add(line);
+  };
   let bad = 0;
   for await (const row of rowsOf(table, set, options)) {
-    if (!('code' in row)) continue;
-    problems.add(row);
-    bad++;
+    if ('code' in row) {
+      problems.add(row);
+      bad++;
+      continue;
+    }
+    for (const path of row.absent) doubt(`without ${path}, which a window reads`, row.line);
+    if (isFormattedNumber(row.json.record.key ?? ''))
+      doubt('with a key such as 1001.0 or 1,001, which is another key than 1001', row.line);
   }
+  for (const [what, rows] of doubts) for (const line of rows.lines(what)) say(line);
   if (bad === 0) return;
   for (const line of problems.lines()) say(line);
   const message = `${bad} of ${table.count} rows cannot be imported, so none was: correct them, and run this again.`;
@@ -164,6 +180,8 @@ async function* rowsOf(table: Table, set: TimedSet, options: ImportOptions): Asy
         yield {
           json: label === null ? json : { ...json, label: label ? 'REJECT' : 'APPROVE' },
           bytes: Buffer.byteLength(text),
+          line,
+          absent: columns.flatMap((column) => (read.value(column) === undefined ? column.path : [])),
         };
       } catch (error) {
         if (!isPqError(error)) throw error;

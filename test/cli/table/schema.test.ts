@@ -28,6 +28,10 @@ describe('a column of ids', () => {
     expect((await ids('1.10 007', { expects: () => 'number' })).data).toMatchObject([{ card: 1.1 }, { card: 7 }]);
   });
 
+  test('refuses an id with a separator of thousands', async () => {
+    expect((await ids('"4,711" 12')).problems).toMatchObject([{ code: 'RECORD_NUMBER', line: 2 }]);
+  });
+
   test('gets a note if 4711.0 stays another id than 4711', async () => {
     for (const table of [await ids('4711.0', { text: ['card'] }), await read('{"card":"4711.0"}', { uses })])
       expect(table).toMatchObject({ data: [{ card: '4711.0' }], notes: [expect.stringContaining('another id')] });
