@@ -58,3 +58,9 @@ test('a thread reads a long list, in which every entry is found, and no other', 
   expect(wrong).toEqual([]);
   await expect(loadList('blocked', `${file}.gone`, [], [])).rejects.toMatchObject({ code: 'CONFIG_LIST' });
 });
+
+test('a list names its empty cells and the errors of a spreadsheet', async () => {
+  const file = fileOf('payee,reason\nA,x\n,y\n#REF!,z\n');
+  const { notes } = await readListFile({ file, names: ['payee'] });
+  expect(notes).toContainEqual(expect.stringMatching(/2 of 3 rows.*line 3/));
+});

@@ -22,6 +22,8 @@ import { stepsFor } from './meter.ts';
 
 const { BOOL, DOUBLE, DYN, INT, STRING, UINT } = CelScalar;
 const [LIST, MAP] = [listType(DYN), mapType(DYN, DYN)];
+/** A text that is compared with a number must be parsed. */
+const MIXED_STEPS = 3;
 const STANDARD_EQUALS = celEnv().funcs.find('_==_')!;
 /** The elements of the lists that `filter` and `map` are building. */
 const growing = new WeakMap<CelList, CelValue[]>();
@@ -30,7 +32,10 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
   return [
     celFunc('_==_', [DYN, DYN], BOOL, (left, right) => same(run, left, right)),
     celFunc('_!=_', [DYN, DYN], BOOL, (left, right) => !same(run, left, right)),
-    celFunc('@in', [DYN, LIST], BOOL, (value, list) => Iterator.from(list).some((each) => same(run, value, each))),
+    celFunc('@in', [DYN, LIST], BOOL, (value, list) => {
+      for (let i = 0; i < list.size; i++) if (same(run, value, list.get(i)!)) return true;
+      return false;
+    }),
     ...[STRING, DOUBLE, INT, UINT, BOOL, DYN].map((type) =>
       celFunc('@in', [type, MAP], BOOL, (key, map) => entryOf(run, map, key) !== undefined),
     ),
@@ -57,7 +62,8 @@ function present(value: CelValue | undefined): CelValue {
 }
 
 function same(run: Evaluation, left: CelValue, right: CelValue): boolean {
-  run.meter.spend(1 + Math.max(stepsFor(left), stepsFor(right)));
+  const isMixed = (typeof left === 'string') !== (typeof right === 'string');
+  run.meter.spend((isMixed ? MIXED_STEPS : 1) + Math.max(stepsFor(left), stepsFor(right)));
   if (isInterval(left) || isInterval(right)) return withIntervals('_==_', [left, right]) as boolean;
   if (isCelList(left) && isCelList(right))
     return left.size === right.size && [...left].every((each, i) => same(run, each, right.get(i)!));

@@ -16,6 +16,8 @@ export const ORDERINGS: Readonly<Record<string, (order: number) => boolean>> = {
 const FORMATTED = /^(?:[A-Z]{3} )?[-+−(\p{Sc} .,]*\p{Nd}[\p{Nd} ,.'’_]*[-)%\p{Sc}]?(?: [A-Z]{3})?$/u;
 /** `1.000` is a thousand in many countries. */
 const MAYBE_THOUSANDS = /^[-+]?[1-9]\d{0,2}\.\d{3}$/;
+/** The start of a fraction, of a rounded number or of a time. */
+const RESPELLABLE = /^\d+[-.,eE]/;
 const YEAR_LAST = /^\d\d?[-/.]\d\d?[-/.]\d\d/;
 
 export function numberOr(value: CelValue): unknown {
@@ -67,6 +69,7 @@ function maySpell(text: string, number: number): boolean {
 
 function sameTexts(left: string, right: string): boolean {
   if (left === right) return true;
+  if (!RESPELLABLE.test(left) && !RESPELLABLE.test(right)) return false;
   if (!/^\d/.test(left) || !/^\d/.test(right)) return false;
   if (withoutZeroFraction(idOf(left)) === right || withoutZeroFraction(idOf(right)) === left)
     throw new Error('it compares two spellings of one number');

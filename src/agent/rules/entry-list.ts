@@ -15,7 +15,7 @@ export interface PackedList {
   readonly entries: SortedTexts;
   /** The ids of entries with invisible characters. The entries keep these characters, because their hash is a part of a policy's id. */
   readonly cleaned: SortedTexts;
-  /** The whole numbers that entries spell in an unusual way, such as 4711 for `004711`. */
+  /** The whole numbers that entries spell in an unusual way, such as 4711 for `004711`. One that had separators is there again after {@link GROUPED}. */
   readonly respelt: SortedTexts;
   /** The hash of the entries, in hex. It does not depend on their order, on repeats, or on the format of their file. */
   readonly sha256: string;
@@ -23,6 +23,7 @@ export interface PackedList {
 
 /** Leading zeros or a plus sign, or separators of thousands. */
 const RESPELT = /^(?:[0+]\d{1,30}|[1-9]\d{0,2}(?:[ ,.'’]\d{3})+)$/;
+const GROUPED = ',';
 /** pandas writes a column of whole numbers like this, if it has an empty cell. */
 const WITH_ZERO_FRACTION = /^([1-9]\d*)[.,]00?$/;
 
@@ -56,7 +57,10 @@ export class ListPacker {
     if (id !== entry) this.#cleaned.push(id);
     const whole = withoutZeroFraction(id);
     if (whole !== undefined) (id === entry ? this.#entries : this.#cleaned).push(whole);
-    else if (RESPELT.test(id)) this.#respelt.push(id.replace(/\D/g, '').replace(/^0+(?=\d)/, ''));
+    else if (RESPELT.test(id)) {
+      const digits = id.replace(/\D/g, '').replace(/^0+(?=\d)/, '');
+      this.#respelt.push(digits, ...(/^[0+]/.test(id) ? [] : [GROUPED + digits]));
+    }
   }
 
   pack(): PackedList {
@@ -111,7 +115,9 @@ export class EntryList {
     if (typeof id !== 'string') return id ?? false;
     const whole = withoutZeroFraction(id);
     if (this.#isEntry(id) || (whole !== undefined && this.#isEntry(whole))) return true;
+    if (this.#isRespelt(GROUPED + (whole ?? id)))
+      return new Unusable('is in the list with separators of thousands: export the list without them');
     if ((typeof value === 'string' && whole === undefined) || !this.#isRespelt(whole ?? id)) return false;
-    return new Unusable('is a number, and the list has it with leading zeros or separators: send it as text');
+    return new Unusable('is a number, and the list has it with leading zeros or a plus sign: send it as text');
   }
 }

@@ -18,6 +18,8 @@ interface ListFile {
 
 const USUAL_HEADER =
   /^(?:[a-z]+[ _-]?)?(?:id|name|number|account|iban|card|customer|terminal|merchant|payee|country|code|domain|address|e-?mail|entry|value)s?$/i;
+/** Cells in which an export has lost the entry. */
+const LOST = /^(?:|NaN|#N\/A|#[A-Z/0]+[!?]|#{3,})$/;
 /** The columns of a file without a header. Its rows may end with a delimiter. */
 const [ENTRIES, REST] = ['entries', 'rest'];
 
@@ -58,17 +60,24 @@ export async function readListFile(source: ListFile): Promise<{ packed: PackedLi
     firstEntry = chosen;
     packer.add(chosen, 'The first row');
   }
+  const lost = { count: 0, firstLine: 0 };
   for await (const row of table.rows()) {
     const problem = row.problems.find(({ field }) => field === null || field === chosen);
     if (problem !== undefined) throw errorOf(problem);
     if (isHeadless && REST in row.data)
       throw new UsageError('CONFIG_LIST', `Line ${row.line} has two cells: put its entry in quotes.`);
-    packer.add(valueIn(row, chosen) ?? '', `Line ${row.line}`);
+    const entry = valueIn(row, chosen) ?? '';
+    if (typeof entry === 'string' && LOST.test(entry) && lost.count++ === 0) lost.firstLine = row.line;
+    packer.add(entry, `Line ${row.line}`);
   }
-  if (firstEntry === undefined || /^\S*[\d@.]\S*$/.test(firstEntry))
-    return { packed: packer.pack(), notes: [...table.notes] };
+  const notes = [...table.notes];
+  if (lost.count > 0)
+    notes.push(
+      `In ${lost.count} of ${table.count} rows, the entry is empty or an error, first in line ${lost.firstLine}.`,
+    );
+  if (firstEntry === undefined || /^\S*[\d@.]\S*$/.test(firstEntry)) return { packed: packer.pack(), notes };
   const note = `Its first row, ${quoted(firstEntry)}, counts as an entry. If it is a header, write {file: FILE, column: NAME}.`;
-  return { packed: packer.pack(), notes: [...table.notes, note] };
+  return { packed: packer.pack(), notes: [...notes, note] };
 }
 
 function columnOf(table: Table, named: string | undefined, isKnown: (name: string) => boolean): string {

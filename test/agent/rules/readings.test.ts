@@ -15,7 +15,7 @@ const WINDOWS = parseWindowSet({
   },
 });
 const packer = new ListPacker();
-for (const entry of ['4711', 'A\u200bB']) packer.add(entry, 'An entry');
+for (const entry of ['4711', '5,000', 'A\u200bB']) packer.add(entry, 'An entry');
 const BLOCKED = new EntryList(packer.pack());
 
 function rulebookOf(when: string, verdict: RuleVerdict = 'reject', length = 1): Promise<Rulebook> {
@@ -65,6 +65,7 @@ test.each<[string, Data, boolean | RegExp]>([
   ['a in {"7995": 1}', { a: 5411 }, false],
   ['a in blocked', { a: '4711.0' }, true],
   ['a in blocked', { a: '4.71111E+15' }, /rounded/],
+  ['a in blocked', { a: '5000' }, /separators/],
   ['a in blocked', { a: 1.1 }, /fraction/],
   ['a in ["4711111111111111"]', { a: '4.71111E+15' }, /rounded/],
   ['string(a) in blocked', { a: 2 ** 60 }, /cannot use/],
@@ -179,7 +180,10 @@ test('a field is copied once for all rules', async () => {
 });
 
 test('the hash of a list keeps the invisible characters of its entries, as in 0.2.0', () => {
-  expect([BLOCKED.size, BLOCKED.sha256]).toEqual([2, createHash('sha256').update('4711\nA\u200bB\n').digest('hex')]);
+  expect([BLOCKED.size, BLOCKED.sha256]).toEqual([
+    3,
+    createHash('sha256').update('4711\n5,000\nA\u200bB\n').digest('hex'),
+  ]);
 });
 
 test.each([
