@@ -16,6 +16,7 @@ import { JUDGEMENT_MUTANTS } from './mutants/judgement.ts';
 import { LEARNING_MUTANTS } from './mutants/learning.ts';
 import { PIPELINE_MUTANTS } from './mutants/pipeline.ts';
 import { REVIEW_MUTANTS } from './mutants/reviews.ts';
+import { RULE_MUTANTS } from './mutants/rules.ts';
 import { SERVICE_MUTANTS } from './mutants/service.ts';
 import { STRANGER_MUTANTS } from './mutants/strangers.ts';
 import { type Breakage, ROOT, withBreakage, withCopy } from './mutants/tree.ts';
@@ -31,6 +32,7 @@ const MUTANTS = [
   ...BODY_MUTANTS,
   ...HISTORY_MUTANTS,
   ...JUDGEMENT_MUTANTS,
+  ...RULE_MUTANTS,
   ...LEARNING_MUTANTS,
   ...SERVICE_MUTANTS,
   ...REVIEW_MUTANTS,

@@ -103,6 +103,11 @@ export class RecordReader {
     return reader === item.reader ? item : reader.read([item])[0]!;
   }
 
+  /** A reader of the same fields, for records whose schema was checked before. */
+  withoutSchema(): RecordReader {
+    return new RecordReader(this.#fields);
+  }
+
   #join(other: RecordReader): RecordReader {
     const known = new Set(other.#fields.map(({ path, spelling }) => `${spelling} ${path}`));
     const lacking = this.#fields.filter(({ path, spelling }) => !known.has(`${spelling} ${path}`));

@@ -5,8 +5,10 @@ import { basename } from 'node:path';
 import { type Command, Option } from 'commander';
 import { Agent } from '../../agent/agent.ts';
 import { VERDICT, type Verdict } from '../../agent/opinion.ts';
+import { readSchemas } from '../../agent/records/schema.ts';
 import type { Rulebook } from '../../agent/rules/rulebook.ts';
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
+import { readWindowSets } from '../../agent/windows/window-set.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { openRules, requireNoPooledReview } from '../../library/rules.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
@@ -21,20 +23,20 @@ import { allowMissingOption, type ColumnOptions } from '../model/columns.ts';
 import { printRemarks } from '../model/output.ts';
 import { readGenesis } from '../network.ts';
 import { collect } from '../options.ts';
-import { type Judged, judgeTable } from '../rehearsal/answers.ts';
+import { type Judged, judgeTable, refusalsIn } from '../rehearsal/answers.ts';
 import { doubtsAbout } from '../rehearsal/doubts.ts';
 import type { MeasureOptions } from '../rehearsal/measures.ts';
 import { periodsOf } from '../rehearsal/periods.ts';
+import { rehearsedPolicy } from '../rehearsal/policy.ts';
 import { type Member, rehearse } from '../rehearsal/rehearsal.ts';
 import { rehearsalSvg, showRehearsal } from '../rehearsal/report.ts';
 import { ruleFigures } from '../rehearsal/rules.ts';
 import { RULES_OPTION, readRulesFile } from '../rules-file.ts';
-import type { LabelFlags } from '../table/labels.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP, type TableFlags } from '../table/options.ts';
 import { Terminal } from '../ui/terminal.ts';
-import { addWindowOptions } from '../windows/options.ts';
+import { addWindowOptions, type WindowFlags } from '../windows/options.ts';
 
-interface RehearseOptions extends TableFlags, LabelFlags, AlarmBudget, ColumnOptions, MeasureOptions {
+interface RehearseOptions extends TableFlags, WindowFlags, AlarmBudget, ColumnOptions, MeasureOptions {
   readonly member: readonly string[];
   readonly rules?: string;
   readonly label?: string;
@@ -90,13 +92,24 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
   for (const file of [svg, json, out]) if (file !== undefined) requireFolderOf(file);
   const genesis = await genesisFor(options);
   const settings = options.rules === undefined ? {} : readRulesFile(options.rules);
-  const { rulebook, notes } = await openRules(settings, genesis.application.decide);
+  const windows = await readWindowSets(options.windows === undefined ? [] : [options.windows]);
+  const schemas = await readSchemas(settings.schemas);
+  const { rulebook, notes } = await openRules(settings, genesis.application.decide, windows);
   const hasModels = options.member.length > 0;
   const memberFiles = genesis.validators.map((_, i) => options.member[i] ?? '');
   // Members with the same files share an agent, so that each model judges the table once.
-  const agents = new Map(memberFiles.map((files) => [files, new Agent()]));
+  const shared = new Map<string, Agent>();
+  const hasOwnWindows = windows[0]?.windows.some(({ isOwn }) => isOwn);
+  const memberAgents = memberFiles.map((files, i) => {
+    const agent = shared.get(files) ?? new Agent();
+    // The first member sees other values of such windows than the rest.
+    if (i > 0 || !hasOwnWindows) shared.set(files, agent);
+    return agent;
+  });
+  const agents = [...new Set(memberAgents)];
   try {
-    for (const [files, agent] of agents) {
+    for (const agent of agents) {
+      const files = memberFiles[memberAgents.indexOf(agent)]!;
       agent.useRules(rulebook);
       for (const file of filesIn(files))
         agent.addModel(await openModelFile(file, { allowOperators: options.allowOperator }));
@@ -109,11 +122,13 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
             .map((file) => basename(file))
             .join() || 'rules'
         }`,
-        agent: agents.get(files)!,
+        agent: memberAgents[i]!,
       };
     });
-    const all = await judgeTable(path, [...agents.values()], options, rulebook);
-    printRemarks([...notes, ...all.notes]);
+    const policy = await rehearsedPolicy(agents, { rulebook, windows, schemas }, options);
+    printRemarks([...notes, ...policy.notes]);
+    const all = await judgeTable(path, agents, options, policy);
+    printRemarks(all.notes);
     if (options.rules !== undefined) requireRules(rulebook, all.kind, options.pooled === true);
     const periods = all.times && periodsOf(all, all.times);
     const { earlier = all, later: judged = all } = periods ?? {};
@@ -132,7 +147,7 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
     if (json !== undefined) await writeFile(json, `${JSON.stringify(figures, null, 2)}\n`);
     if (out !== undefined) await writeFile(out, decisionsCsv(judged, decisions));
   } finally {
-    await Promise.all(agents.values().map((agent) => agent.close()));
+    await Promise.all(agents.map((agent) => agent.close()));
   }
 }
 
@@ -169,9 +184,12 @@ function requireScores({ kind, isBad, answers }: Judged, members: readonly Membe
   }
 }
 
-function decisionsCsv({ lines, isBad }: Judged, decisions: Uint8Array): string {
+function decisionsCsv(judged: Judged, decisions: Uint8Array): string {
+  const { lines, isBad } = judged;
+  const refused = refusalsIn(judged);
   const rows = lines.map(
-    (line, i) => `${line},${isBad[i] ? 'reject' : 'approve'},${DECISIONS[decisions[i] as Verdict]}\n`,
+    (line, i) =>
+      `${line},${isBad[i] ? 'reject' : 'approve'},${refused[i] ? 'REFUSED' : DECISIONS[decisions[i] as Verdict]}\n`,
   );
   return `line,label,decision\n${rows.join('')}`;
 }

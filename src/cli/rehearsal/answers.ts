@@ -9,8 +9,7 @@ import { OPERATOR } from '../../agent/budget.ts';
 import { type Field, fieldValue } from '../../agent/features/fields.ts';
 import { MAX_TIMEOUT_PHASE_MS } from '../../agent/limits.ts';
 import type { ModuleSum } from '../../agent/modules.ts';
-import { ANY_KIND, judgesOf } from '../../agent/proposals.ts';
-import type { Rulebook } from '../../agent/rules/rulebook.ts';
+import { judgesOf } from '../../agent/proposals.ts';
 import type { Thresholds } from '../../agent/thresholds.ts';
 import type { Answers } from '../../agent/vote.ts';
 import { PqError } from '../../errors.ts';
@@ -18,13 +17,15 @@ import { UsageError } from '../exit.ts';
 import { checkCells } from '../model/cells.ts';
 import { type ColumnOptions, requireColumns } from '../model/columns.ts';
 import { BATCH_MS, batchesOf } from '../model/file.ts';
-import { type RecordOptions, readingFor, soundRecords } from '../model/records.ts';
+import { DEFAULT_KIND, type RecordOptions, readingFor, soundRecords } from '../model/records.ts';
 import { requireLabelColumn } from '../table/labels.ts';
 import type { TableFlags } from '../table/options.ts';
 import { plural } from '../ui/format.ts';
 import type { WindowFlags } from '../windows/options.ts';
 import { openWindowed } from '../windows/windowed-table.ts';
 import { type MeasureOptions, MeasureReader, type Measures } from './measures.ts';
+import { MembersView } from './members-view.ts';
+import type { RehearsedPolicy } from './policy.ts';
 
 /** The labelled records of one kind, and the answers of each agent on them. */
 export interface Judged extends Measures {
@@ -39,23 +40,31 @@ export interface Judged extends Measures {
   readonly notes: readonly string[];
 }
 
-/** Throws `MODEL_KINDS`, `MODEL_LABELS`, `MODEL_LATE`, and the errors of reading a table. */
+/** The first agent is that of the member to which the rows are sent. Throws `MODEL_LABELS`, `MODEL_LATE`, and the errors of reading a table. */
 export async function judgeTable(
   path: string,
   agents: readonly Agent[],
   options: TableFlags & WindowFlags & Partial<RecordOptions> & ColumnOptions & MeasureOptions,
-  rulebook: Rulebook,
+  policy: RehearsedPolicy,
 ): Promise<Judged> {
   const models = agents.flatMap((agent) => agent.models());
-  const named = options.kind ?? kindOf(models.some(({ kind }) => kind !== ANY_KIND) ? models : rulebook.rules);
+  const { kind: named, isAnyKind, readers } = policy;
+  const { rulebook } = readers.policy;
+  const view = new MembersView(policy);
   const ruleFields = rulebook.rules.flatMap((rule) => (rule.kind === named ? rulebook.fieldsOf(rule) : []));
   const { expects, uses, needs } = readingFor([...models.flatMap(({ reader }) => reader?.fields ?? []), ...ruleFields]);
   const { amount, time } = options;
-  const table = await openWindowed(path, {
-    ...options,
-    uses,
-    expects: (name) => expects(name) ?? (name === amount ? 'number' : undefined),
-  });
+  const table = await openWindowed(
+    path,
+    {
+      ...options,
+      expects: (name) => expects(name) ?? (name === amount ? 'number' : undefined),
+      uses,
+      schema: undefined,
+      schemaFor: (stated) => view.schemaFor(stated),
+    },
+    view,
+  );
   for (const name of [amount, time]) if (name !== undefined) table.require(name);
   const measures = new MeasureReader(options);
   const notes = [...table.notes];
@@ -72,11 +81,13 @@ export async function judgeTable(
       },
     ]),
   );
-  let kind = named === ANY_KIND ? undefined : named;
+  let kind = named;
   let leftOut = 0;
   let unseen = [...new Set(ruleFields.map(({ path }) => path))];
   let lacking: string[] | undefined;
-  for await (const batch of batchesOf(soundRecords(table, { ...options, label, kind: named, needs }, notes))) {
+  for await (const batch of batchesOf(
+    soundRecords(table, { ...options, label, kind: named ?? DEFAULT_KIND, needs }, notes),
+  )) {
     kind ??= batch[0]!.item.kind;
     if (lacking === undefined) {
       const [judges, checked] = [agents.map((agent) => fieldsFor(agent, kind!)), { ...options, label }];
@@ -89,11 +100,13 @@ export async function judgeTable(
     lines.push(...records.map(({ line }) => line));
     isBad.push(...records.map(({ label }) => label === true));
     for (const record of records) measures.add(record);
-    const items = records.map(({ item }) => item);
+    const [own, foreign] = view.itemsOf(records);
+    const refused = own.map((item) => rulebook.vetoOn(item) !== undefined);
     for (const [agent, { p, gaps, thresholds, sums }] of columns) {
+      const items = agent === agents[0] ? own : foreign;
       const answers = await agent.ask(items, MAX_TIMEOUT_PHASE_MS, OPERATOR, BATCH_MS);
       if (answers === null) throw new PqError('MODEL_LATE', 'The models are too slow for this table: use fewer rows.');
-      sums.push(...answers.sums);
+      sums.push(...answers.sums.map((sum, i) => (refused[i] ? vetoed(sum) : sum)));
       p.push(...answers.assessment.p);
       gaps.push(...(answers.assessment.gaps ?? items.map(() => GAP.NONE)));
       thresholds.push(...items.map((_, i) => answers.assessment.thresholds?.[i]));
@@ -109,20 +122,24 @@ export async function judgeTable(
     agent,
     { assessment: { p: Float64Array.from(p), gaps: Uint8Array.from(gaps), thresholds }, sums },
   ]);
-  return { kind: kind!, isAnyKind: named === ANY_KIND, lines, isBad, answers: new Map(answers), notes, ...measured };
+  return { kind: kind!, isAnyKind, lines, isBad, answers: new Map(answers), notes, ...measured };
+}
+
+/** No member votes on a refused record. The figures take it as rejected by all. */
+function vetoed(sum: ModuleSum): ModuleSum {
+  return { ...sum, rules: { fired: [], ...sum.rules, verdict: 'veto' } };
+}
+
+/** For each record, true if the member that gets it refuses it by a veto. */
+export function refusalsIn({ answers }: Judged): boolean[] {
+  return answers
+    .values()
+    .next()
+    .value!.sums.map(({ rules }) => rules?.verdict === 'veto');
 }
 
 function fieldsFor(agent: Agent, kind: string): (readonly Field[])[] {
   return judgesOf(agent.models(), kind).map(({ reader }) => reader?.fields ?? []);
-}
-
-/** The one kind that the models name; `*` if none does. Throws `MODEL_KINDS`. */
-function kindOf(models: readonly { readonly kind: string }[]): string {
-  const kinds = [...new Set(models.map(({ kind }) => kind))].filter((kind) => kind !== ANY_KIND);
-  if (kinds.length <= 1) return kinds[0] ?? ANY_KIND;
-  throw new UsageError('MODEL_KINDS', `The models or rules judge ${kinds.join(' and ')}: choose one with --kind.`, {
-    kinds,
-  });
 }
 
 /** Throws `MODEL_LABELS` unless there are both good and bad records. */

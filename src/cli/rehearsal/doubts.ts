@@ -2,7 +2,7 @@
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
 import { areaUnderCurve } from '../statistics.ts';
 import { percent, plural } from '../ui/format.ts';
-import type { Judged } from './answers.ts';
+import { type Judged, refusalsIn } from './answers.ts';
 import type { Member } from './rehearsal.ts';
 
 /** A model with a lower AUC is so much worse than guessing that something is reversed. */
@@ -13,11 +13,12 @@ const FEW_BAD_RECORDS = 30;
 
 /** `budget`: null if no thresholds are chosen. `earlier`: the records that they are chosen on. */
 export function doubtsAbout(
-  { lines, isBad, answers }: Judged,
+  judged: Judged,
   members: readonly Member[],
   budget: AlarmBudget | null,
   earlier: Judged,
 ): string[] {
+  const { lines, isBad, answers } = judged;
   const doubts = members.flatMap(({ name, agent }) => {
     const { p } = answers.get(agent)!.assessment;
     const scored = isBad.flatMap((positive, i) => (Number.isNaN(p[i]) ? [] : [{ positive, score: p[i]! }]));
@@ -26,6 +27,11 @@ export function doubtsAbout(
     const reversed = `${name} gives good records higher scores than bad ones (AUC ${auc.toFixed(2)}). The labels may be reversed (--reject), or the model's rejectClasses.`;
     return [...(scored.length < lines.length ? [unscored] : []), ...(auc < REVERSED_AUC ? [reversed] : [])];
   });
+  const refused = refusalsIn(judged).filter(Boolean).length;
+  if (refused > 0)
+    doubts.push(
+      `A veto refuses ${plural(refused, 'record')}. The figures take these as rejected, and no window counts them.`,
+    );
   const bad = isBad.filter(Boolean).length;
   if (bad < FEW_BAD_RECORDS) doubts.unshift(`With only ${plural(bad, 'bad record')}, these shares are uncertain.`);
   const good = earlier.isBad.filter((each) => !each).length;

@@ -17,7 +17,7 @@ export interface RuleFigures extends Omit<PolicyRule, 'kind'> {
   readonly firstFailure?: { readonly line: number; readonly problem: string };
 }
 
-/** All members have the same rules. */
+/** All members have the same rules. The figures are those of the first member, which proposes the records. */
 export function ruleFigures({ kind: judgedKind, lines, isBad, answers }: Judged, { rules }: Rulebook): RuleFigures[] {
   const { sums } = answers.values().next().value!;
   return rules.flatMap(({ kind, ...rule }) => {

@@ -6,6 +6,8 @@ import type { LabelFlags } from '../table/labels.ts';
 export interface WindowFlags extends LabelFlags {
   /** The path of the file. */
   readonly windows?: string;
+  /** The path of a table with earlier rows. */
+  readonly history?: string;
   readonly label?: string;
   /** Milliseconds. */
   readonly labelDelay?: number;
@@ -19,8 +21,14 @@ export const TIME_HELP = "column with the rows' times, if the file of windows na
 export function addWindowOptions(command: Command): Command {
   command
     .option('--windows <file>', 'add the windows of this file to each row, from the rows before it (docs/windows.md)')
+    .option('--history <file>', 'table of earlier rows, which only fill the windows', onlyFile)
     .option('--label-delay <time>', 'time after which a label is known to the windows, such as 7d', delayOf);
   return command.options.some(({ long }) => long === '--time') ? command : command.option('--time <column>', TIME_HELP);
+}
+
+function onlyFile(file: string, before: string | undefined): string {
+  if (before !== undefined) throw new InvalidArgumentError('Give it once: join the tables into one file.');
+  return file;
 }
 
 function delayOf(text: string): number {

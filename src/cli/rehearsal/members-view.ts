@@ -1,0 +1,62 @@
+/** The rows of a table as the members see them, if all rows are sent to the first member. */
+import type { ProposalData } from '../../agent/proposals.ts';
+import type { RecordReader } from '../../agent/records/reader.ts';
+import type { RecordSchema } from '../../agent/records/schema.ts';
+import type { Data } from '../../agent/records/values.ts';
+import type { Measure, WindowSet } from '../../agent/windows/window-set.ts';
+import { type WindowValue, withWindows } from '../../agent/windows/window-values.ts';
+import { DEFAULT_KIND, type RowRecord } from '../model/records.ts';
+import type { Receiver, WindowedRow } from '../windows/windowed-table.ts';
+import type { RehearsedPolicy } from './policy.ts';
+
+/** Without records, these are 0. The other measures are missing. */
+const COUNTS: readonly Measure[] = ['count', 'distinct', 'reported', 'reporters'];
+
+export class MembersView implements Receiver {
+  readonly set: WindowSet | undefined;
+  /** The table checks the schema, before windows are added. */
+  readonly reader: RecordReader;
+  readonly #policy: RehearsedPolicy;
+  readonly #schema: RecordSchema | undefined;
+
+  constructor(policy: RehearsedPolicy) {
+    const { kind = DEFAULT_KIND, readers } = policy;
+    const [checking, schema] = [readers.of(kind), readers.policy.schemas.get(kind)];
+    this.set = readers.policy.windows[0];
+    this.reader = checking.withoutSchema();
+    this.#policy = policy;
+    // A validator's check is stricter than the schema alone: it refuses an empty id.
+    this.#schema = schema && { ...schema, breachOf: (data) => checking.of({ data }).breach };
+  }
+
+  /** `stated`: the kind that a row of JSON states. */
+  schemaFor(stated: string | undefined): RecordSchema | undefined {
+    const { kind = stated } = this.#policy;
+    return (stated ?? kind) === kind ? this.#schema : undefined;
+  }
+
+  refuses(data: Data, values: readonly WindowValue[]): boolean {
+    const { kind = DEFAULT_KIND, readers } = this.#policy;
+    const { rulebook } = readers.policy;
+    if (!rulebook.vetoes.has(kind)) return false;
+    return rulebook.vetoOn(withWindows(this.reader.of({ kind, data }), this.set, values)) !== undefined;
+  }
+
+  /** The records for the first member, and for all others. */
+  itemsOf(records: readonly RowRecord[]): [own: ProposalData[], foreign: ProposalData[]] {
+    const read = this.reader.read(records.map(({ item }) => item));
+    const windows = this.set?.windows ?? [];
+    const seenBy = (isProposer: boolean): ProposalData[] =>
+      read.map((item, i) => {
+        const { values }: WindowedRow = records[i]!.row;
+        const seen = values?.map((value, place) => {
+          const { isOwn, measure } = windows[place]!;
+          if (!isProposer && isOwn && typeof value === 'number') return COUNTS.includes(measure) ? 0 : null;
+          return value;
+        });
+        return seen === undefined ? item : withWindows(item, this.set, seen);
+      });
+    const own = seenBy(true);
+    return [own, windows.some(({ isOwn }) => isOwn) ? seenBy(false) : own];
+  }
+}

@@ -1,0 +1,84 @@
+/** Checks the policy of a rehearsal as a validator would, and says what the rehearsal assumes about the network. */
+import type { Agent } from '../../agent/agent.ts';
+import { ANY_KIND } from '../../agent/proposals.ts';
+import { fieldUsersOf, KindReaders, type PolicyReaders } from '../../agent/records/kind-readers.ts';
+import { checkPolicy } from '../../agent/records/policy-check.ts';
+import { readSchema } from '../../agent/records/schema.ts';
+import { lateMsOf, type WindowSet } from '../../agent/windows/window-set.ts';
+import { UsageError } from '../exit.ts';
+import { DEFAULT_KIND } from '../model/records.ts';
+
+export interface RehearsedPolicy {
+  /** Undefined if only the table can name it. */
+  readonly kind: string | undefined;
+  /** True if no model, rule or flag names the kind. */
+  readonly isAnyKind: boolean;
+  /** They know the models of all members. */
+  readonly readers: KindReaders;
+  readonly notes: readonly string[];
+}
+
+interface PolicyFlags {
+  readonly kind?: string;
+  readonly schema?: string;
+  readonly history?: string;
+}
+
+/** Throws `MODEL_KINDS`, `WINDOWS_KIND` and `SCHEMA_…`. */
+export async function rehearsedPolicy(
+  agents: readonly Agent[],
+  shared: Omit<PolicyReaders, 'models'>,
+  flags: PolicyFlags,
+): Promise<RehearsedPolicy> {
+  const byMember = agents.map(({ readers }) => readers.policy.models);
+  const models = byMember.flat();
+  const [set] = shared.windows;
+  const named = flags.kind ?? kindOf(models.some(({ kind }) => kind !== ANY_KIND) ? models : shared.rulebook.rules);
+  const kind = named === ANY_KIND ? set?.kind : named;
+  const rehearsed = kind ?? DEFAULT_KIND;
+  // The schemas of other kinds cannot be checked, because their windows are not given.
+  const schema = flags.schema === undefined ? shared.schemas.get(rehearsed) : await readSchema(flags.schema);
+  const policy = { ...shared, models, schemas: new Map(schema && [[rehearsed, schema]]) };
+  const notes = [...new Set(byMember.flatMap((own) => checkPolicy({ ...policy, models: own })))];
+  if (schema === undefined && shared.schemas.size > 0)
+    notes.push(
+      `No schema is for the kind ${rehearsed}. The schemas are for: ${[...shared.schemas.keys()].join(', ')}.`,
+    );
+  if (set !== undefined) {
+    requireKind(policy, set, rehearsed);
+    notes.push(...assumptionsAbout(set, flags));
+  }
+  return { kind, isAnyKind: named === ANY_KIND, readers: new KindReaders(policy), notes };
+}
+
+/** The one kind that the models name; `*` if none does. Throws `MODEL_KINDS`. */
+function kindOf(models: readonly { readonly kind: string }[]): string {
+  const kinds = [...new Set(models.map(({ kind }) => kind))].filter((kind) => kind !== ANY_KIND);
+  if (kinds.length <= 1) return kinds[0] ?? ANY_KIND;
+  throw new UsageError('MODEL_KINDS', `The models or rules judge ${kinds.join(' and ')}: choose one with --kind.`, {
+    kinds,
+  });
+}
+
+/** A validator adds windows only to records of their own kind. Throws `WINDOWS_KIND`. */
+function requireKind(policy: PolicyReaders, set: WindowSet, kind: string): void {
+  const paths = fieldUsersOf(policy, kind).flatMap(({ fields }) => fields.map(({ path }) => path));
+  const read = set.windows.find(({ name }) => paths.includes(name));
+  if (set.kind === kind || read === undefined) return;
+  const message = `The window ${read.name} is for the kind ${set.kind}, so no validator adds it to records of the kind ${kind}. Correct "kind" in the file of windows, or --kind.`;
+  throw new UsageError('WINDOWS_KIND', message, { kind: set.kind });
+}
+
+function assumptionsAbout(set: WindowSet, { history }: PolicyFlags): string[] {
+  const own = set.windows.flatMap(({ name, isOwn }) => (isOwn ? name : []));
+  return [
+    own.length > 0 &&
+      `Only the member that proposes a record counts it in ${own.join(', ')} ("from": "own"). Here the first member proposes all rows, so the others see none and can outvote it. Their figures and thresholds do not hold for records of their own. A rule with the verdict veto cannot be outvoted.`,
+    lateMsOf(set) !== undefined &&
+      'The rehearsal takes each row as sent at its own time. In a network, the windows of a row that is older than "late" are unknown.',
+    set.time === undefined &&
+      'These windows name no "time". A network counts a row when it is decided, so sending this table at once gives other values.',
+    history !== undefined &&
+      'The rehearsal gives the history to every member, but pq windows import gives it to one. Members without it count less at first, and may approve more.',
+  ].filter((note) => note !== false);
+}

@@ -1,0 +1,67 @@
+/** Finds the rows of a table whose windows differ from those in a running network. */
+import { MAX_AHEAD_MS } from '../../agent/records/time.ts';
+import type { Placed } from '../../agent/windows/counter.ts';
+import type { TimedSet, Window } from '../../agent/windows/window-set.ts';
+import { ProblemSummary } from '../table/problem.ts';
+import { plural } from '../ui/format.ts';
+
+interface Found {
+  count: number;
+  firstLine?: number;
+}
+
+export class CountRemarks {
+  /** The problems of rows that are judged with an unknown window. */
+  readonly unknown = new ProblemSummary();
+  readonly #time: string;
+  readonly #longest: Window;
+  readonly #isRehearsal: boolean;
+  /** These rows see later rows and labels, so a model looks too good. */
+  readonly #backwards: Found = { count: 0 };
+  readonly #ungrouped: Found = { count: 0 };
+  #rows = 0;
+  /** Rows whose longest window begins before the oldest row. */
+  #early = 0;
+  #oldestMs: number;
+  #newestMs = -Infinity;
+
+  /** `historyMs`: the time at which the history begins. */
+  constructor({ time, windows }: TimedSet, isRehearsal: boolean, historyMs = Infinity) {
+    this.#time = time;
+    this.#longest = windows.reduce((longest, each) => (each.overMs > longest.overMs ? each : longest));
+    this.#isRehearsal = isRehearsal;
+    this.#oldestMs = historyMs;
+  }
+
+  add({ timeMs, groups, unusable }: Placed, line: number): void {
+    const note = (found: Found): void => {
+      found.count += 1;
+      found.firstLine ??= line;
+    };
+    // Training may see the small disorder that a node sees too. A rehearsal must name every difference.
+    if (timeMs < this.#newestMs - (this.#isRehearsal ? 0 : MAX_AHEAD_MS)) note(this.#backwards);
+    if (unusable === undefined && groups.includes(undefined)) note(this.#ungrouped);
+    this.#oldestMs = Math.min(this.#oldestMs, timeMs);
+    this.#newestMs = Math.max(this.#newestMs, timeMs);
+    this.#rows += 1;
+    if (timeMs < this.#oldestMs + this.#longest.overMs) this.#early += 1;
+  }
+
+  lines(): string[] {
+    const where = ({ count, firstLine }: Found): string => `${plural(count, 'row')}, first in line ${firstLine}`;
+    const sent = this.#isRehearsal
+      ? ' pq propose would not send them in this order, so a network may decide otherwise.'
+      : '';
+    return [
+      this.#backwards.count > 0 &&
+        `Time runs backwards in ${where(this.#backwards)}.${sent} Their windows hold later records and labels: sort the table by ${this.#time}, and run this again.`,
+      this.#isRehearsal &&
+        this.#ungrouped.count > 0 &&
+        `A field of "by" is missing in ${where(this.#ungrouped)}. Its windows are missing there, and do not count these rows.`,
+      this.#isRehearsal &&
+        this.#early > 0 &&
+        `For ${this.#early} of ${plural(this.#rows, 'row')}, the window ${this.#longest.name} begins before the oldest row. A network with earlier records may decide otherwise: give those with --history FILE.`,
+      ...this.unknown.lines(),
+    ].filter((line) => line !== false);
+  }
+}

@@ -1,0 +1,78 @@
+/** Reads from each row of a table what its windows count. */
+import { randomBytes } from 'node:crypto';
+import type { RecordReader } from '../../agent/records/reader.ts';
+import { Counter, type Placed } from '../../agent/windows/counter.ts';
+import { seriesFor } from '../../agent/windows/series.ts';
+import { sourcesOf, type TimedSet } from '../../agent/windows/window-set.ts';
+import { type LabelFlags, labelReader } from '../table/labels.ts';
+import { errorOf, problemAt, quoted, type RowProblem } from '../table/problem.ts';
+import { kindIn, type TableRow, valueIn } from '../table/row.ts';
+import type { Table } from '../table/table.ts';
+import { TablePages } from './table-pages.ts';
+import type { TemporaryPages } from './temporary-pages.ts';
+
+export interface PlacedRow {
+  readonly row: TableRow;
+  /** Absent for a row of another kind, and for one that cannot be read. */
+  readonly record?: Placed;
+  /** True if its label is "reject". */
+  readonly isReported?: boolean;
+}
+
+/** A counter with empty windows. */
+export function counterOf(set: TimedSet, disk: TemporaryPages): Counter {
+  let id = 0;
+  const series = seriesFor(set, [], () => ++id);
+  return new Counter(set, series, new TablePages(disk), randomBytes(16).toString('hex'));
+}
+
+/** `cause`: such as `amount is text and must be a number`. */
+export function unknownWindow({ line }: TableRow, cause: string): RowProblem {
+  const message = `A window cannot use line ${line}, because ${cause}.`;
+  return { code: 'RECORD_VALUE', message, line, column: 0, field: null, cause };
+}
+
+export class PlacedRows {
+  readonly set: TimedSet;
+  /** The column with the labels, if a window counts them. */
+  readonly label: string | undefined;
+  readonly reader: RecordReader | undefined;
+  readonly #table: Table;
+  readonly #flags: LabelFlags;
+
+  constructor(table: Table, set: TimedSet, label: string | undefined, flags: LabelFlags, reader?: RecordReader) {
+    this.set = set;
+    this.label = label;
+    this.reader = reader;
+    this.#table = table;
+    this.#flags = flags;
+  }
+
+  /** It counts nothing. Throws `RECORD_LABEL`. */
+  async *read(counter: Counter): AsyncGenerator<PlacedRow> {
+    const { set, label } = this;
+    const labelOf = labelReader(this.#flags);
+    const columnOf = (wanted?: string): number => this.#table.columns.find(({ name }) => name === wanted)?.column ?? 0;
+    const [timeColumn, labelColumn] = [columnOf(set.time), columnOf(label)];
+    const sources = new Set(sourcesOf(set).map(({ path }) => path));
+    const nowMs = Date.now();
+    for await (const row of this.#table.rows()) {
+      const { line, data } = row;
+      const problems = row.problems.map((each) => (sources.has(each.field ?? '') ? { ...each, field: null } : each));
+      if (problems.some(({ field }) => field === null) || (kindIn(row) ?? set.kind) !== set.kind) {
+        yield { row: { ...row, problems } };
+        continue;
+      }
+      const record = counter.place(counter.read(this.reader?.of({ data }) ?? data), nowMs, true);
+      const reject = label && labelOf(valueIn(row, label), { line, column: labelColumn });
+      if (typeof reject === 'object' && reject !== null) throw errorOf(reject);
+      if (Number.isNaN(record.timeMs)) {
+        const time = quoted(String(valueIn(row, set.time) ?? ''));
+        const what = `${time} is no time for a window: write a past time as ISO 8601, such as 2024-03-31T08:20:00Z`;
+        yield {
+          row: { ...row, problems: [...problems, problemAt('RECORD_TIME', what, { line, column: timeColumn })] },
+        };
+      } else yield { row, record, isReported: reject === true };
+    }
+  }
+}

@@ -1,0 +1,40 @@
+/** Lets a rehearsal count the rows of a table in the order in which `pq propose` would send them. */
+import type { TimedSet } from '../../agent/windows/window-set.ts';
+import { isPqError } from '../../errors.ts';
+import { Timeline } from '../propose/timeline.ts';
+import { kindIn } from '../table/row.ts';
+import type { Table } from '../table/table.ts';
+
+/** The places of the rows in that order. Undefined if the table has it already, or if `pq propose` would refuse to sort it. */
+export async function sendingOrder(table: Table, { kind, time }: TimedSet): Promise<Uint32Array | undefined> {
+  const timeline = new Timeline(table.count, new Map([[kind, { time, fields: [] }]]));
+  let [place, largestBytes] = [0, 1];
+  for await (const row of table.rows()) {
+    timeline.add({ kind: kindIn(row) ?? kind, data: row.data }, place++);
+    if (row.problems.every(({ field }) => field !== null))
+      largestBytes = Math.max(largestBytes, JSON.stringify(row.data).length);
+  }
+  try {
+    return timeline.order(largestBytes);
+  } catch (error) {
+    if (isPqError(error, 'RECORD_ORDER')) return undefined;
+    throw error;
+  }
+}
+
+/** Gives the items at the places of `order`. Each waits in memory until its turn. */
+export async function* reordered<Item>(items: AsyncIterable<Item>, order: Uint32Array): AsyncGenerator<Item> {
+  const waiting = new Map<number | undefined, Item>();
+  let [place, turn] = [0, 0];
+  for await (const item of items) {
+    waiting.set(place++, item);
+    for (; waiting.has(order[turn]); waiting.delete(order[turn++])) yield waiting.get(order[turn])!;
+  }
+}
+
+/** The order that undoes `order`. */
+export function inverseOf(order: Uint32Array): Uint32Array {
+  const inverse = new Uint32Array(order.length);
+  for (const [turn, place] of order.entries()) inverse[place] = turn;
+  return inverse;
+}

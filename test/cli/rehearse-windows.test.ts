@@ -1,0 +1,174 @@
+import { readFileSync } from 'node:fs';
+import { Command } from 'commander';
+import { afterEach, expect, test, vi } from 'vitest';
+import { addModelCommand } from '../../src/cli/commands/model.ts';
+import { addRehearseCommand } from '../../src/cli/commands/rehearse.ts';
+import { fileOf } from './table/files.ts';
+
+const SPENT = { by: 'card', over: '1d', value: 'sum(amount)' };
+const SCHEMA = {
+  type: 'object',
+  required: ['card'],
+  additionalProperties: false,
+  properties: { time: { type: 'string' }, card: { type: 'string' }, amount: { type: 'number', minimum: 0 } },
+};
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  process.exitCode = undefined;
+});
+
+const json = (content: unknown): string => fileOf(JSON.stringify(content));
+const row = (minute: number, amount: unknown, label = 0, card = 'A') => ({
+  time: new Date(Date.UTC(2026, 2, 2, 9, minute)).toISOString(),
+  card,
+  amount,
+  label,
+});
+const tableOf = (rows: readonly object[]): string => fileOf(rows.map((each) => JSON.stringify(each)).join('\n'));
+const windowsOf = (more: object = {}): string =>
+  json({ kind: 'card', time: 'time', windows: { spent: SPENT }, ...more });
+const ROWS = [row(1, 600), row(2, 600, 1), row(3, 100)];
+
+async function pq(...args: string[]): Promise<string> {
+  let text = '';
+  for (const stream of [process.stdout, process.stderr])
+    vi.spyOn(stream, 'write').mockImplementation((piece) => {
+      text += piece;
+      return true;
+    });
+  const program = new Command();
+  addRehearseCommand(program);
+  addModelCommand(program);
+  await program.parseAsync(args, { from: 'user' });
+  return text;
+}
+
+async function rehearse(
+  { rows = ROWS, when = 'has(spent) && spent > 1000', verdict = 'reject', set = {}, settings = {} },
+  ...args: string[]
+) {
+  const rules = json({ rules: { card: [{ when, verdict }, { otherwise: 'approve' }] }, ...settings });
+  const out = fileOf('');
+  const text = await pq(
+    'rehearse',
+    tableOf(rows),
+    '--rules',
+    rules,
+    '--windows',
+    windowsOf(set),
+    '--out',
+    out,
+    ...args,
+  );
+  return {
+    text,
+    decisions: readFileSync(out, 'utf8')
+      .match(/[A-Z]+/g)!
+      .join(' '),
+  };
+}
+
+test('a rehearsal says that its table is shorter than its windows, until a history covers them', async () => {
+  const short = await rehearse({});
+  expect(short.decisions).toBe('APPROVED REJECTED REJECTED');
+  expect(short.text).toMatch(/For 3 of 3 rows, the window spent .*--history/);
+  const filled = await rehearse({}, '--history', tableOf([row(-2000, 1), row(-60, 500)]));
+  expect(filled.decisions).toBe('REJECTED REJECTED REJECTED');
+  expect(filled.text).not.toContain('--history');
+  expect(filled.text).toContain('pq windows import gives it to one');
+});
+
+test('an unsorted table is counted in the order of time, and its decisions keep the order of the file', async () => {
+  const { text, decisions } = await rehearse({ rows: [ROWS[1]!, ROWS[2]!, ROWS[0]!] });
+  expect(decisions).toBe('REJECTED REJECTED APPROVED');
+  expect(text).toContain('not sorted');
+});
+
+test('only the proposer counts a row in its own windows, so the others outvote it unless it has a veto', async () => {
+  const set = { windows: { spent: { ...SPENT, from: 'own' }, n: { ...SPENT, value: 'count', from: 'own' } } };
+  const { text, decisions } = await rehearse({ set, when: 'n > 1 || has(spent) && spent > 1000' });
+  expect(decisions).toBe('APPROVED APPROVED APPROVED');
+  expect(text).toContain('"from": "own"');
+  expect((await rehearse({ set, verdict: 'veto' })).decisions).toBe('APPROVED REFUSED APPROVED');
+});
+
+test('a veto that fires or cannot be computed refuses its row, and no window counts that row', async () => {
+  const { text, decisions } = await rehearse({ rows: [...ROWS, row(4, '5')], verdict: 'veto' });
+  expect(decisions).toBe('APPROVED REFUSED APPROVED REFUSED');
+  expect(text).toContain('A veto refuses 2 records');
+});
+
+test('an amount that is text is named, and its row is neither approved nor printed', async () => {
+  const rows = [row(1, 10), row(2, '5000.00', 1)];
+  const { text, decisions } = await rehearse({ rows });
+  expect(decisions).toBe('APPROVED EXPIRED');
+  const features = await pq('model', 'features', tableOf(rows), '--windows', windowsOf());
+  for (const each of [text, features]) expect(each).toContain('line 2, because amount is text');
+  expect(features).toContain('1 of 2 left out');
+});
+
+test('windows of another kind are refused, also if rules judge that kind', async () => {
+  const set = { kind: 'cards' };
+  await expect(rehearse({ set })).rejects.toMatchObject({ code: 'WINDOWS_KIND' });
+  const rule = [{ when: 'spent > 1', verdict: 'reject' }];
+  const both = rehearse({ set, settings: { rules: { card: rule, cards: rule } } }, '--kind', 'card');
+  await expect(both).rejects.toMatchObject({ code: 'WINDOWS_KIND' });
+});
+
+test.each([
+  ['a limit on lateness', { set: { late: '10min' } }, 'older than "late"'],
+  ['rows without their id', { rows: [...ROWS, row(4, 1, 0, '')] }, '"by" is missing in 1 row, first in line 4'],
+  ['a limit beyond its window', { set: { windows: { spent: { ...SPENT, value: 'distinct(amount)' } } } }, 'at 64'],
+])('a rehearsal names %s', async (_, given, note) => {
+  expect((await rehearse(given)).text).toContain(note);
+});
+
+test('rows that break the schema are named and not counted', async () => {
+  const others = Array.from({ length: 40 }, () => row(9, 1, 0, 'B'));
+  const rows = [row(0, -5000), row(0, 5000, 1, ' '), ...ROWS, ...others];
+  const { text, decisions } = await rehearse({ rows }, '--schema', json(SCHEMA));
+  expect(decisions).toMatch(/^APPROVED REJECTED REJECTED APPROVED/);
+  expect(text).toMatch(/Line 1 breaks the schema: amount.*Line 2 breaks the schema: card/s);
+});
+
+test.each([
+  [{ when: 'tip > 1' }, 'The rule card.1 reads tip'],
+  [{ when: 'card > 1' }, 'reads card as a number'],
+  [{ set: { windows: { spent: { ...SPENT, by: 'shop' } } } }, 'The window spent reads shop'],
+])('a policy that does not fit the schema in the file of rules is refused by name (case %#)', async (given, name) => {
+  await expect(rehearse({ ...given, settings: { schemas: { card: json(SCHEMA) } } })).rejects.toMatchObject({
+    code: 'SCHEMA_MISMATCH',
+    message: expect.stringContaining(name),
+  });
+});
+
+const LABELLED = { windows: { spent: SPENT, reported: { ...SPENT, value: 'reported' } } };
+const features = (rows: readonly object[], ...args: string[]): Promise<string> =>
+  pq('model', 'features', tableOf(rows), '--windows', windowsOf(LABELLED), '--label-delay', '2min', ...args);
+
+test('a table with its history has the values of the whole table, wherever it is cut and however they overlap', async () => {
+  const all = [row(0, 1, 1), row(1, 2, 1), row(1, 4), row(1, 8), row(2, 16, 1), row(3, 32), row(5, 64)];
+  const linesOf = (text: string): string[] => text.match(/^2026.*/gm)!;
+  const whole = linesOf(await features(all));
+  expect(whole.at(-1)).toMatch(/,127,3,0$/);
+  for (let cut = 1; cut < all.length; cut++) {
+    for (const history of [all.slice(0, cut).reverse(), all]) {
+      const text = await features(all.slice(cut), '--history', tableOf(history));
+      expect(linesOf(text)).toEqual(whole.slice(cut));
+      expect(text.includes('nothing counts twice')).toBe(history === all);
+    }
+  }
+});
+
+test('a history without earlier rows or without labels is refused, and its unusable rows are named', async () => {
+  const withHistory = (rows: readonly object[]) => features(ROWS, '--history', tableOf(rows));
+  await expect(withHistory(ROWS)).rejects.toMatchObject({ code: 'USAGE_WINDOWS' });
+  await expect(withHistory([{ ...row(0, 1), label: undefined }])).rejects.toMatchObject({ code: 'RECORD_LABEL' });
+  expect(await withHistory([row(0, 1), row(0, '9')])).toMatch(/The history .*line 2, because amount is text/);
+});
+
+test('labels that arrive after their window get a warning', async () => {
+  expect(await features(ROWS, '--label-delay', '30d')).toContain('reported will miss the labels');
+  expect(await features(ROWS)).not.toContain('will miss');
+});
