@@ -136,7 +136,7 @@ async function* rowsOf(table: Table, set: TimedSet, options: ImportOptions): Asy
   const sources = [...sourcesOf(set).map(({ path }) => path), options.key, options.label];
   const placeOf = (name: string, line: number) => ({
     line,
-    column: table.columns.find((each) => each.name === name)?.column ?? 0,
+    column: table.columns.find((each) => each.name === name)?.column || 1,
   });
   const reader = new RecordReader(sourcesOf(set));
   const time = new Column(set.time, 'time');
