@@ -165,6 +165,7 @@ test('a history without earlier rows or without labels is refused, and its unusa
   const withHistory = (rows: readonly object[]) => features(ROWS, '--history', tableOf(rows));
   await expect(withHistory(ROWS)).rejects.toMatchObject({ code: 'USAGE_WINDOWS' });
   await expect(withHistory([{ ...row(0, 1), label: undefined }])).rejects.toMatchObject({ code: 'RECORD_LABEL' });
+  expect(await withHistory([row(0, 1), row(0, 1, 0, '')])).toMatch(/The history .*line 2, because a field of "by"/);
   expect(await withHistory([row(0, 1), row(0, '9')])).toMatch(/The history .*line 2, because amount is text/);
 });
 

@@ -93,6 +93,8 @@ async function historyOf(rows: PlacedRows, counter: Counter, start: Start): Prom
       continue;
     }
     for (const cause of record.unusable ?? []) problems.add(unknownWindow(row, cause.join(' ')));
+    if (record.unusable === undefined && record.groups.includes(undefined))
+      problems.add(unknownWindow(row, 'a field of "by" is missing'));
     [counted, firstMs, lastMs] = [counted + 1, Math.min(firstMs, record.timeMs), Math.max(lastMs, record.timeMs)];
   }
   const notes = problems.lines();
