@@ -41,10 +41,22 @@ try {
   const cards = wants('quality', 'network', 'table') ? new Cards(options.data, folder) : undefined;
   if (wants('quality', 'network')) await quality(cards!);
   if (wants('network')) {
-    const { equal, caught, rehearsedCaught } = await replay(cards!);
+    const { equal, caught, rehearsedCaught, undecided } = await replay(cards!);
     show('decisions that equal the rehearsal', percent(equal), { text: 'at least 99.5 %', isMet: equal >= 0.995 });
-    const goal = { text: 'within 3 points', isMet: Math.abs(caught - rehearsedCaught) <= 0.03 };
+    const goal = {
+      text: 'at least 70 %, and within 3 points',
+      isMet: caught >= 0.7 && Math.abs(caught - rehearsedCaught) <= 0.03,
+    };
     show('fraud caught', `${percent(caught)}, against ${percent(rehearsedCaught)} in the rehearsal`, goal);
+    const [sorted = 0, shuffled = 0] = undecided;
+    show(
+      'undecided in a day that is shuffled within ten seconds',
+      `${percent(shuffled)}, against ${percent(sorted)} sorted`,
+      {
+        text: 'at most 1 point more',
+        isMet: shuffled - sorted <= 0.01,
+      },
+    );
   }
   if (wants('table')) {
     const [large, small] = await tableSeconds(cards!, 10);

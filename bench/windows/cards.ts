@@ -44,7 +44,7 @@ export class Cards {
     const over = { customer: ['1d', '7d', '30d'], terminal: ['8d', '14d', '37d'] };
     const windows = twelveWindows({ customer: 'customer', terminal: 'terminal' }, over);
     writeFileSync(join(folder, 'cards.csv'), text);
-    writeFileSync(join(folder, 'windows.json'), JSON.stringify({ kind: 'card', time: 'time', windows }));
+    writeFileSync(join(folder, 'windows.json'), JSON.stringify({ kind: 'card', time: 'time', late: 'any', windows }));
   }
 
   /** Writes the rows whose day, such as 2018-08-01, is wanted. `isEarly`: their labels are empty. Returns the file's name. */

@@ -3,9 +3,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { RecordsNetwork } from '../consensus/records/network.ts';
 import { type Cards, PQ, WINDOW_OPTIONS } from './cards.ts';
+import { undecidedShare } from './disorder.ts';
 
 const [FIRST_DAY, DAYS, DELAY_DAYS] = ['2018-08-01', 14, 7];
 const BANKS = 4;
+const DISORDER_MS = 10_000;
+/** The table's times name no zone. */
+const ZONE = ['--zone', 'UTC'];
 
 const dayAt = (offset: number): string =>
   new Date(Date.parse(FIRST_DAY) + offset * 86_400_000).toISOString().slice(0, 10);
@@ -15,6 +19,8 @@ export interface Replayed {
   readonly equal: number;
   readonly caught: number;
   readonly rehearsedCaught: number;
+  /** Shares of the last day that stay undecided when it is sent again: sorted, and shuffled within ten seconds. */
+  readonly undecided: readonly number[];
 }
 
 export async function replay(cards: Cards): Promise<Replayed> {
@@ -25,16 +31,30 @@ export async function replay(cards: Cards): Promise<Replayed> {
       .split('\n')
       .slice(1)
       .map((line) => line.split(','));
+  const schema = join(folder, 'card.schema.json');
+  await cards.run(['schema', 'cards.csv', '--label', 'fraud', '--windows', 'windows.json', '--out', schema], 'out');
+  const undecided: number[] = [];
   const members = Array.from({ length: BANKS }, () => ['--member', 'model.txt']).flat();
   await cards.run(
-    ['rehearse', 'cards.csv', ...members, ...WINDOW_OPTIONS, '--keep-thresholds', '--out', 'rehearsed.csv'],
+    [
+      'rehearse',
+      'cards.csv',
+      ...members,
+      ...WINDOW_OPTIONS,
+      '--schema',
+      schema,
+      ...ZONE,
+      '--keep-thresholds',
+      '--out',
+      'rehearsed.csv',
+    ],
     'rehearsal.txt',
   );
   const rehearsed = new Map(
     rowsOf('rehearsed.csv').map(([line, ...cells]) => [cards.lines[Number(line) - 2]!.split(',')[0]!, cells]),
   );
   const decided = new Map<string, string>();
-  const settings = ['--windows', join(folder, 'windows.json')];
+  const settings = ['--windows', join(folder, 'windows.json'), '--schemas', JSON.stringify({ card: schema })];
   const options = {
     pq: PQ,
     validators: BANKS,
@@ -46,7 +66,9 @@ export async function replay(cards: Cards): Promise<Replayed> {
     const apiOf = (bank: number): string[] => ['--api', String(ports[bank % BANKS])];
     const importAll = (file: string, more: readonly string[] = []): Promise<unknown> =>
       Promise.all(
-        ports.map((_, bank) => cards.run(['windows', 'import', file, '--key', 'ref', ...more, ...apiOf(bank)], 'out')),
+        ports.map((_, bank) =>
+          cards.run(['windows', 'import', file, '--key', 'ref', ...ZONE, ...more, ...apiOf(bank)], 'out'),
+        ),
       );
     const labelled = ['--label', 'fraud'];
     await importAll(
@@ -66,15 +88,18 @@ export async function replay(cards: Cards): Promise<Replayed> {
           'out',
         );
       const payments = cards.write('day.csv', (day) => day === dayAt(offset));
-      await cards.run(['propose', payments, '--key', 'ref', ...labelled, ...apiOf(offset)], 'decided.csv');
+      await cards.run(['propose', payments, '--key', 'ref', ...ZONE, ...labelled, ...apiOf(offset)], 'decided.csv');
       for (const [key, , , decision] of rowsOf('decided.csv')) decided.set(key!, decision!);
     }
+    for (const [i, disorderMs] of [0, DISORDER_MS].entries())
+      undecided.push(await undecidedShare(ports[0]!, rowsOf('day.csv'), i + 1, disorderMs));
   });
   const test = rowsOf('test.csv') as [ref: string, fraud: string][];
   const frauds = test.filter(([, fraud]) => fraud === '1');
   const share = (rows: typeof test, holds: (ref: string) => boolean): number =>
     rows.filter(([ref]) => holds(ref)).length / rows.length;
   return {
+    undecided,
     equal: share(test, (ref) => rehearsed.get(ref)!.includes(decided.get(ref)!)),
     caught: share(frauds, (ref) => decided.get(ref) !== 'APPROVED'),
     rehearsedCaught: share(frauds, (ref) => !rehearsed.get(ref)!.includes('APPROVED')),
