@@ -74,16 +74,20 @@ export class KindReaders {
   of(kind: string): RecordReader {
     let reader = this.#readers.get(kind);
     if (reader === undefined) {
-      const schema = this.policy.schemas.get(kind);
       const wanted = fieldUsersOf(this.policy, kind).flatMap(({ fields }) => fields);
-      const declared = [...(schema?.fields ?? [])].flatMap(([path, { types }]) =>
-        path === '' ? [] : ({ path, wants: types.includes('object') ? 'value' : 'text' } as const),
-      );
-      reader = new RecordReader([...wanted, ...declared], schema && checkOf(schema, wanted));
+      reader = kindReaderOf(wanted, this.policy.schemas.get(kind));
       this.#readers.set(kind, reader);
     }
     return reader;
   }
+}
+
+/** `wanted`: the fields of all models, rules and windows of a kind. */
+export function kindReaderOf(wanted: readonly Field[], schema: RecordSchema | undefined): RecordReader {
+  const declared = [...(schema?.fields ?? [])].flatMap(([path, { types }]) =>
+    path === '' ? [] : ({ path, wants: types.includes('object') ? 'value' : 'text' } as const),
+  );
+  return new RecordReader([...wanted, ...declared], schema && checkOf(schema, wanted));
 }
 
 /** JSON Schema takes an empty text for a value, and the reader does not. So a required id must not be empty, or it could be left out after all. */

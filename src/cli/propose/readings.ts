@@ -1,10 +1,14 @@
 /** Finds out which fields the models of a network read: from their files, and from the nodes. */
 
 import type { Field } from '../../agent/features/fields.ts';
+import type { Column } from '../../agent/records/column.ts';
+import { kindReaderOf } from '../../agent/records/kind-readers.ts';
+import type { RecordReader } from '../../agent/records/reader.ts';
 import { type RecordSchema, schemaOf } from '../../agent/records/schema.ts';
 import type { HttpNode } from '../../client/http-node.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { errorLine } from '../exit.ts';
+import { countedColumnsOf } from '../windows/sources.ts';
 
 /** The part of a model that says how to read a table. */
 export interface Reading {
@@ -39,6 +43,10 @@ export interface KindTerms {
   /** The field with a record's time, and how far that may lie behind the clock. */
   readonly time?: string | undefined;
   readonly lateMs?: number | undefined;
+  /** It reads records as the node does, but checks no schema. */
+  readonly reader: RecordReader;
+  /** The columns that windows count. */
+  readonly counted: readonly Column[];
   /** The fields that windows and rules read. */
   readonly fields: readonly Field[];
 }
@@ -97,11 +105,15 @@ async function termsIn(entries: readonly JsonKind[]): Promise<Map<string, KindTe
       typeof entry.time === 'string' ? entry.time : sourcesIn(entry).find(({ use }) => use === 'time')?.path;
     const timed = own.find(timeIn);
     const document = own.find(({ schema }) => schema)?.schema;
+    const schema = document === undefined ? undefined : await schemaOf(document);
+    const modelled = own.flatMap(({ models = [] }) => models.flat());
     terms.set(kind, {
+      reader: kindReaderOf([...fields, ...modelled], schema).withoutSchema(),
+      counted: countedColumnsOf(own.flatMap(sourcesIn)),
       fields,
       time: timed && timeIn(timed),
       lateMs: typeof timed?.lateMs === 'number' ? timed.lateMs : undefined,
-      schema: document === undefined ? undefined : await schemaOf(document),
+      schema,
     });
   }
   return terms;

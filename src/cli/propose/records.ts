@@ -7,6 +7,7 @@ import { UsageError } from '../exit.ts';
 import { ProblemSummary, quoted, type RowProblem } from '../table/problem.ts';
 import { keyOf, type TableRow, valueIn, without } from '../table/row.ts';
 import type { Table } from '../table/table.ts';
+import { unusableAmong } from '../windows/sources.ts';
 import type { KindTerms } from './readings.ts';
 import { type Refusal, Timeline } from './timeline.ts';
 
@@ -125,6 +126,9 @@ export class TableRecords {
     }
     try {
       this.#largestBytes = Math.max(this.#largestBytes, Buffer.byteLength(recordText(record)));
+      const terms = this.#options.terms?.get(record.kind);
+      const unusable = terms?.counted.length ? unusableAmong(terms.counted, terms.reader.of(record)) : undefined;
+      if (unusable) return { code: 'RECORD_VALUE', message: `A window cannot use the row, because ${unusable.cause}.` };
       return this.#timeline.add(record, place);
     } catch (error) {
       if (!isPqError(error)) throw error;
@@ -134,7 +138,7 @@ export class TableRecords {
 }
 
 export function lineProblem({ code, message }: Refusal, line: number): RowProblem {
-  const isByPolicy = /^(?:RECORD_(?:SCHEMA|VETOED|TIME|LATE)|VETO_UNKNOWN)$/.test(code);
+  const isByPolicy = /^(?:RECORD_(?:SCHEMA|VETOED|TIME|LATE|VALUE)|VETO_UNKNOWN)$/.test(code);
   return {
     code,
     message: `Line ${line}: ${message}`,

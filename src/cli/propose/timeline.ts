@@ -33,10 +33,10 @@ export class Timeline {
   readonly #allowMissing: readonly string[];
   readonly #nowMs = Date.now();
 
-  constructor(count: number, terms: ReadonlyMap<string, KindTerms>, allowMissing: readonly string[] = []) {
+  constructor(count: number, terms: ReadonlyMap<string, Partial<KindTerms>>, allowMissing: readonly string[] = []) {
     this.#times = new Float64Array(count);
     this.#allowMissing = allowMissing;
-    for (const [kind, { time, lateMs = Infinity }] of terms) {
+    for (const [kind, { time, reader, lateMs = Infinity }] of terms) {
       if (time === undefined) continue;
       const late = {
         code: 'RECORD_LATE',
@@ -45,7 +45,7 @@ export class Timeline {
       const ahead = { code: 'RECORD_TIME', message: `${time} lies in the future: check its zone (--zone).` };
       this.#kinds.set(kind, {
         column: new Column(time, 'time'),
-        reader: new RecordReader([{ path: time, wants: 'text' }]),
+        reader: reader ?? new RecordReader([{ path: time, wants: 'text' }]),
         refusals: { late, ahead },
         oldestMs: this.#nowMs - lateMs,
         places: [],

@@ -2,6 +2,7 @@
 
 import { isRecord } from '../../agent/onnx/card.ts';
 import { judgesOf } from '../../agent/proposals.ts';
+import { RecordReader } from '../../agent/records/reader.ts';
 import { type RecordSchema, readSchema, schemaOf } from '../../agent/records/schema.ts';
 import type { Data } from '../../agent/records/values.ts';
 import { sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
@@ -11,7 +12,11 @@ import { askForReadings, willNotTell } from '../propose/readings.ts';
 import type { TableOptions } from '../table/row.ts';
 
 /** The types with which `pq propose` reads the same table. The schema in `file` replaces the node's. Throws `SCHEMA_INVALID`, and the node's errors. */
-export async function importReadingOf(node: HttpNode, set: WindowSet, file: string | undefined): Promise<TableOptions> {
+export async function importReadingOf(
+  node: HttpNode,
+  set: WindowSet,
+  file: string | undefined,
+): Promise<TableOptions & { readonly reader: RecordReader }> {
   const { nodes, terms, error } = await askForReadings([node]);
   if (error !== undefined && !willNotTell(error)) throw error;
   const own = terms.get(set.kind);
@@ -20,7 +25,11 @@ export async function importReadingOf(node: HttpNode, set: WindowSet, file: stri
     ...judgesOf(nodes.flat(), set.kind).flatMap(({ fields }) => fields),
     ...(own?.fields ?? []),
   ]);
-  return { expects, schema: schema && (await sourceSchemaOf(schema, set)) };
+  return {
+    expects,
+    reader: own?.reader ?? new RecordReader(sourcesOf(set)),
+    schema: schema && (await sourceSchemaOf(schema, set)),
+  };
 }
 
 /** A schema that checks only the fields which windows read. */

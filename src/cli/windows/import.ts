@@ -2,7 +2,7 @@
 
 import { randomInt } from 'node:crypto';
 import { Column } from '../../agent/records/column.ts';
-import { RecordReader } from '../../agent/records/reader.ts';
+import type { RecordReader } from '../../agent/records/reader.ts';
 import { MAX_AHEAD_MS } from '../../agent/records/time.ts';
 import { converted, Unusable } from '../../agent/records/values.ts';
 import { countsLabels, sourcesOf, type TimedSet } from '../../agent/windows/window-set.ts';
@@ -24,7 +24,7 @@ import { progressBar } from '../ui/progress.ts';
 import { harmless } from '../ui/terminal.ts';
 import { importReadingOf } from './import-reading.ts';
 import { setOfNode } from './node-windows.ts';
-import { openSources } from './sources.ts';
+import { countedColumnsOf, openSources, unusableAmong } from './sources.ts';
 
 /** Time for the node to count and store one batch, milliseconds. */
 const CALL_MS = 60_000;
@@ -35,6 +35,8 @@ export interface ImportOptions extends TargetOptions, TableFlags, LabelFlags {
   readonly label?: string;
   readonly time?: string;
 }
+
+type RowOptions = ImportOptions & { readonly reader: RecordReader };
 
 /** `ImportWindowsRequest.Row` of the API's schema as JSON, with the size of its record. */
 interface Row {
@@ -57,11 +59,11 @@ export async function importTable(file: string, options: ImportOptions, around: 
   const set = { ...own, time };
   const isRead = sourcesOf(set).some(({ path, wants }) => path === options.key && wants === 'number');
   const text = [...(options.text ?? []), ...(options.key === undefined || isRead ? [] : [options.key])];
-  const reading = await importReadingOf(node!, own, options.schema);
+  const { reader, ...reading } = await importReadingOf(node!, own, options.schema);
   const table = await openSources(file, set, { ...options, ...reading, text });
   for (const name of [options.key, options.label]) if (name !== undefined) table.require(name);
   for (const note of table.notes) say(note);
-  await requireRows(table, set, options, say);
+  await requireRows(table, set, { ...options, reader }, say);
   if (options.label === undefined && set.windows.some(countsLabels))
     say('No labels are imported. If the table has some, name their column with --label.');
 
@@ -78,7 +80,7 @@ export async function importTable(file: string, options: ImportOptions, around: 
   let [batch, bytes]: [Row[], number] = [[], 0];
   let failure: { readonly error: unknown } | undefined;
   try {
-    for await (const row of rowsOf(table, set, options)) {
+    for await (const row of rowsOf(table, set, { ...options, reader })) {
       if ('code' in row) continue;
       bytes += row.bytes;
       if (batch.push(row) < MAX_BATCH && bytes < MAX_REQUEST_BYTES / 4) continue;
@@ -103,7 +105,7 @@ export async function importTable(file: string, options: ImportOptions, around: 
 async function requireRows(
   table: Table,
   set: TimedSet,
-  options: ImportOptions,
+  options: RowOptions,
   say: (text: string) => void,
 ): Promise<void> {
   const problems = new ProblemSummary();
@@ -131,25 +133,22 @@ async function requireRows(
 }
 
 /** The records are made as `pq propose` makes them. Rows of other kinds are left out. */
-async function* rowsOf(table: Table, set: TimedSet, options: ImportOptions): AsyncGenerator<Row | RowProblem> {
+async function* rowsOf(table: Table, set: TimedSet, options: RowOptions): AsyncGenerator<Row | RowProblem> {
   const labelOf = labelReader(options);
   const sources = [...sourcesOf(set).map(({ path }) => path), options.key, options.label];
   const placeOf = (name: string, line: number) => ({
     line,
     column: table.columns.find((each) => each.name === name)?.column || 1,
   });
-  const reader = new RecordReader(sourcesOf(set));
   const time = new Column(set.time, 'time');
-  const columns = sourcesOf(set).flatMap(({ path, wants, use }) =>
-    use === 'time' ? [] : new Column(path, wants === 'number' ? wants : 'id'),
-  );
+  const columns = countedColumnsOf(sourcesOf(set));
   const latestMs = Date.now() + MAX_AHEAD_MS;
   for await (const row of table.rows()) {
     const { line, envelope } = row;
     if ((envelope?.kind ?? set.kind) !== set.kind) continue;
     const problem = row.problems.find(({ field }) => field === null || sources.includes(field));
-    const read = reader.of(row);
-    const unusable = columns.find((column) => read.value(column) instanceof Unusable);
+    const read = options.reader.of(row);
+    const unusable = unusableAmong(columns, read);
     // The column of --time may stand beside the data.
     const timeMs = read.value(time) ?? (set.time === options.time ? time.cellOf(valueIn(row, set.time)) : undefined);
     const label =
@@ -158,13 +157,7 @@ async function* rowsOf(table: Table, set: TimedSet, options: ImportOptions): Asy
     if (problem !== undefined) yield problem;
     else if (typeof label === 'object' && label !== null) yield label;
     else if (unusable !== undefined) {
-      const { path } = unusable;
-      yield problemAt(
-        'RECORD_VALUE',
-        `${path} ${(read.value(unusable) as Unusable).problem}`,
-        placeOf(path, line),
-        path,
-      );
+      yield problemAt('RECORD_VALUE', unusable.cause, placeOf(unusable.path, line), unusable.path);
     } else if (typeof key === 'string' && converted(key, 'id') instanceof Unusable) {
       const what = `The key ${quoted(key)} was rounded as a number: export the column as text`;
       yield problemAt('RECORD_KEY', what, placeOf(options.key ?? '', line));

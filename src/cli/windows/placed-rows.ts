@@ -1,6 +1,6 @@
 /** Reads from each row of a table what its windows count. */
 import { randomBytes } from 'node:crypto';
-import type { RecordReader } from '../../agent/records/reader.ts';
+import { RecordReader } from '../../agent/records/reader.ts';
 import { Counter, type Placed } from '../../agent/windows/counter.ts';
 import { seriesFor } from '../../agent/windows/series.ts';
 import { sourcesOf, type TimedSet } from '../../agent/windows/window-set.ts';
@@ -36,14 +36,18 @@ export class PlacedRows {
   readonly set: TimedSet;
   /** The column with the labels, if a window counts them. */
   readonly label: string | undefined;
-  readonly reader: RecordReader | undefined;
+  readonly reader: RecordReader;
   readonly #table: Table;
   readonly #flags: LabelFlags;
 
   constructor(table: Table, set: TimedSet, label: string | undefined, flags: LabelFlags, reader?: RecordReader) {
     this.set = set;
     this.label = label;
-    this.reader = reader;
+    // No policy is known before training. The model may read any column of a header, such as Time beside time.
+    const header = table.columns.flatMap(({ name, column }) =>
+      column > 0 ? ({ path: name, wants: 'text' } as const) : [],
+    );
+    this.reader = reader ?? new RecordReader([...sourcesOf(set), ...header]);
     this.#table = table;
     this.#flags = flags;
   }
@@ -63,7 +67,7 @@ export class PlacedRows {
         yield { row: { ...row, problems } };
         continue;
       }
-      const record = counter.place(counter.read(this.reader?.of({ data }) ?? data), nowMs, true);
+      const record = counter.place(counter.read(this.reader.of({ data })), nowMs, true);
       const reject = label && labelOf(valueIn(row, label), { line, column: labelColumn });
       if (typeof reject === 'object' && reject !== null) throw errorOf(reject);
       if (Number.isNaN(record.timeMs)) {

@@ -1,4 +1,6 @@
 /** Lets a rehearsal count the rows of a table in the order in which `pq propose` would send them. */
+
+import type { RecordReader } from '../../agent/records/reader.ts';
 import type { TimedSet } from '../../agent/windows/window-set.ts';
 import { isPqError } from '../../errors.ts';
 import { Timeline } from '../propose/timeline.ts';
@@ -6,8 +8,12 @@ import { kindIn } from '../table/row.ts';
 import type { Table } from '../table/table.ts';
 
 /** The places of the rows in that order. Undefined if the table has it already, or if `pq propose` would refuse to sort it. */
-export async function sendingOrder(table: Table, { kind, time }: TimedSet): Promise<Uint32Array | undefined> {
-  const timeline = new Timeline(table.count, new Map([[kind, { time, fields: [] }]]));
+export async function sendingOrder(
+  table: Table,
+  { kind, time }: TimedSet,
+  reader: RecordReader,
+): Promise<Uint32Array | undefined> {
+  const timeline = new Timeline(table.count, new Map([[kind, { time, reader }]]));
   let [place, largestBytes] = [0, 1];
   for await (const row of table.rows()) {
     timeline.add({ kind: kindIn(row) ?? kind, data: row.data }, place++);

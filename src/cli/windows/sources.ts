@@ -1,5 +1,9 @@
 /** The columns of a table that windows read. */
 
+import type { Field } from '../../agent/features/fields.ts';
+import { Column } from '../../agent/records/column.ts';
+import type { ReadRecord } from '../../agent/records/reader.ts';
+import { Unusable } from '../../agent/records/values.ts';
 import { sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
 import { UsageError } from '../exit.ts';
 import type { TableOptions } from '../table/row.ts';
@@ -23,4 +27,23 @@ export async function openSources(path: string, set: WindowSet, options: TableOp
       throw new UsageError('RECORD_FIELD', `A window reads ${name}, which the schema does not declare: add it there.`);
   }
   return table;
+}
+
+/** The ids and numbers among the fields that windows read. */
+export function countedColumnsOf(sources: readonly Field[]): Column[] {
+  return sources.flatMap(({ path, wants, use }) =>
+    use === 'time' ? [] : new Column(path, wants === 'number' ? wants : 'id'),
+  );
+}
+
+/** The first of these columns that is unusable in a record, with a clause that says why. */
+export function unusableAmong(
+  columns: readonly Column[],
+  record: ReadRecord,
+): { readonly path: string; readonly cause: string } | undefined {
+  for (const column of columns) {
+    const value = record.value(column);
+    if (value instanceof Unusable) return { path: column.path, cause: `${column.path} ${value.problem}` };
+  }
+  return undefined;
 }

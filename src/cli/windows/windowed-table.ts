@@ -63,7 +63,7 @@ export async function openWindowed(
   const isReplaced = (name: string): boolean => names.includes(name.split('.')[0]!);
   for (const { name } of table.columns) if (isReplaced(name)) notes.push(`A window replaces the column ${name}.`);
   const history = options.history === undefined ? undefined : await openHistory(options.history, rows, options);
-  const order = receiver && (await sendingOrder(table, set));
+  const order = receiver && (await sendingOrder(table, set, receiver.reader));
   if (order !== undefined) notes.push(`The table is not sorted. The windows count its rows in the order of ${time}.`);
   const counting = { set, order, rows, history, receiver, delayMs: options.labelDelay ?? 0, hasRemarked: false };
   const added = names.map((name) => ({ name, type: 'number', column: 0 }) as const);
