@@ -15,6 +15,7 @@ import { HISTORY_MUTANTS } from './mutants/history.ts';
 import { JUDGEMENT_MUTANTS } from './mutants/judgement.ts';
 import { LEARNING_MUTANTS } from './mutants/learning.ts';
 import { PIPELINE_MUTANTS } from './mutants/pipeline.ts';
+import { RECORD_MUTANTS } from './mutants/records.ts';
 import { REVIEW_MUTANTS } from './mutants/reviews.ts';
 import { RULE_MUTANTS } from './mutants/rules.ts';
 import { SERVICE_MUTANTS } from './mutants/service.ts';
@@ -35,6 +36,7 @@ const MUTANTS = [
   ...RULE_MUTANTS,
   ...LEARNING_MUTANTS,
   ...SERVICE_MUTANTS,
+  ...RECORD_MUTANTS,
   ...REVIEW_MUTANTS,
 ];
 

@@ -1,0 +1,253 @@
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { checkPolicy, policyAdvice, trySchemas } from '../../src/agent/records/policy-check.ts';
+import { schemaOf } from '../../src/agent/records/schema.ts';
+import { Rulebook } from '../../src/agent/rules/rulebook.ts';
+import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
+import { HttpNode } from '../../src/client/http-node.ts';
+import { Agent, SimpleModel } from '../../src/index.ts';
+import { startTestNetwork } from '../../src/testing.ts';
+import { jsonFile, minutesAgo, policyNode } from './policy-node.ts';
+
+const SOON = { timeout: 30_000 };
+const SPENT = { by: 'card', over: '1d', value: 'sum(amount)' };
+const SET = { kind: 'card', time: 'time', windows: { spent: SPENT } };
+const limit = (verdict) => ({ card: [{ when: 'spent > 1000', verdict }, { otherwise: 'approve' }] });
+const SCHEMA = {
+  type: 'object',
+  required: ['card', 'amount', 'time'],
+  additionalProperties: false,
+  properties: { card: { type: 'string' }, amount: { type: 'number' }, time: { type: 'string', format: 'date-time' } },
+};
+const payment = (more = {}) => ({ card: 'A', amount: 900, time: minutesAgo(0), ...more });
+const schemas = async () => new Map([['card', await schemaOf(SCHEMA)]]);
+const rulebookOf = (when, verdict = 'reject') =>
+  Rulebook.of([{ kind: 'card', name: 'mine', when, verdict }], new Map());
+
+describe('the windows of a node', () => {
+  test('five payments of 900 get one YES under a limit of 1 000, in any order, one by one or in one call', async () => {
+    const { act, call } = await policyNode({ windows: [SET], rules: limit('reject') });
+    for (const hours of [
+      [0, 5, 10, 15, 23],
+      [23, 15, 10, 5, 0],
+      [10, 23, 0, 15, 5],
+    ]) {
+      const all = (card) => hours.map((hour) => payment({ card, time: minutesAgo(60 * hour) }));
+      const acts = [];
+      for (const data of all(`single ${hours}`)) acts.push(await act(data));
+      const records = all(`batch ${hours}`).map((data) => ({ kind: 'card', data }));
+      const { results } = await call('ProposeMany', { records, wait: '30s' });
+      for (const each of [acts, results.map(({ proposal }) => proposal.act)])
+        expect(each).toEqual(['YES', 'NO', 'NO', 'NO', 'NO']);
+    }
+  });
+
+  test('a late record is not charged with two records that share no window', async () => {
+    const { act, seen } = await policyNode({ windows: [SET], rules: limit('reject') });
+    for (const [hours, amount] of [
+      [40, 600],
+      [0, 700],
+      [20, 100],
+    ])
+      await act(payment({ amount, time: minutesAgo(60 * hours) }));
+    expect(seen.map(({ spent }) => spent)).toEqual([600, 700, 800]);
+  });
+
+  test('a record beyond "late" has unknown windows, and still counts for others', async () => {
+    const { node, act, call } = await policyNode({ windows: [{ ...SET, late: '2min' }], rules: limit('reject') });
+    for (const time of [minutesAgo(3), '1970-01-21T19:00:00Z']) {
+      const { id } = await node.propose({ kind: 'card', data: payment({ time }) });
+      expect(await call('Explain', { id })).toMatchObject({ verdict: 'ABSTAIN', windows: [{ unknown: 'LATE' }] });
+    }
+    expect([await act(payment()), await act(payment({ card: 'B', time: minutesAgo(1) }))]).toEqual(['NO', 'YES']);
+  });
+
+  test.each([{ late: 600 }, { late: 'never' }, { late: '1h', time: undefined }])(
+    'a file with %j is refused',
+    (more) => {
+      expect(() => parseWindowSet({ ...SET, ...more })).toThrow(expect.objectContaining({ code: 'WINDOWS_INVALID' }));
+    },
+  );
+
+  test('an unusable value is named in the reasons, and records without "by" are counted and logged', async () => {
+    const { node, act, call, logs } = await policyNode({ windows: [SET], rules: limit('reject') });
+    const { id } = await node.propose({ kind: 'card', data: payment({ amount: '5000.00' }) });
+    const { windows, notes } = await call('Explain', { id });
+    expect([windows[0].unknown, notes[0]]).toEqual(['UNUSABLE', expect.stringContaining('amount is text')]);
+    for (const card of [null, '']) await act(payment({ card }));
+    expect(await (await fetch(`${node.api}/metrics`)).text()).toMatch(/window_gaps_total.*"no_by".* 2$/m);
+    expect(logs.flatMap(({ code, data }) => (code === 'WINDOWS_RECORDS' ? data.cause : []))).toEqual([
+      'unusable',
+      'no_by',
+    ]);
+    const rows = [{ record: { kind: 'card', data: payment({ amount: '1' }) } }];
+    await expect(call('ImportWindows', { kind: 'card', rows })).rejects.toMatchObject({ code: 'RECORD_VALUE' });
+  });
+});
+
+describe('a schema', () => {
+  test("refuses a client's record before it is sent, is served, and is a part of the policy", async () => {
+    const { node, agent, act, seen } = await policyNode({
+      windows: [SET],
+      rules: limit('reject'),
+      schemas: { card: SCHEMA },
+    });
+    for (const more of [{ amount: '5' }, { card: ' ' }, { time: '2026-03-01T03:00' }, { spent: 0 }])
+      expect(await act(payment(more))).toBe('RECORD_SCHEMA');
+    expect([seen.length, await act(payment())]).toEqual([0, 'YES']);
+    expect(await (await fetch(`${node.api}/v1/kinds`)).json()).toContainEqual(
+      expect.objectContaining({ kind: 'card', schema: SCHEMA }),
+    );
+    const { id } = agent.policy;
+    agent.useSchemas(new Map());
+    expect(agent.policy.id).not.toBe(id);
+  });
+
+  test('leaves earlier records their answers, and their place in a new window', async () => {
+    const { agent, act, call } = await policyNode({ rules: { card: [{ otherwise: 'approve' }] } });
+    const old = payment({ memo: 'x' });
+    await act(old, 'old');
+    agent.useSchemas(await schemas());
+    expect([await act(old, 'old'), await act(old, 'new')]).toEqual(['YES', 'RECORD_SCHEMA']);
+    agent.setWindows([parseWindowSet(SET)]);
+    await expect
+      .poll(() => call('ShowWindows', { kind: 'card', data: old }), SOON)
+      .toMatchObject({ windows: [{ value: 900 }] });
+    expect(trySchemas(await schemas(), {}, [{ kind: 'card', data: old }])).toEqual([expect.stringContaining('memo')]);
+  });
+
+  const model = (name, kind = 'card') => SimpleModel.of({ kind, input: [name], weights: [1], bias: 0 });
+  const policy = async (parts) => ({
+    models: [],
+    rulebook: Rulebook.EMPTY,
+    windows: [],
+    schemas: await schemas(),
+    ...parts,
+  });
+
+  test.each([
+    ['model .* reads amuont', () => ({ models: [model('amuont')] })],
+    ['model .* reads card as a number', () => ({ models: [model('card')] })],
+    ['rule mine reads tip', async () => ({ rulebook: await rulebookOf('has(tip)') })],
+    ['rule mine reads card as a number', async () => ({ rulebook: await rulebookOf('card > 5') })],
+    [
+      'window spent reads Card',
+      () => ({ windows: [parseWindowSet({ ...SET, windows: { spent: { ...SPENT, by: 'Card' } } })] }),
+    ],
+    [
+      'window n reads amount as',
+      () => ({ windows: [parseWindowSet({ ...SET, time: 'amount', windows: { n: { ...SPENT, value: 'count' } } })] }),
+    ],
+  ])('refuses a policy in which the %s', async (words, parts) => {
+    const misfit = await policy(await parts());
+    expect(() => checkPolicy(misfit)).toThrow(
+      expect.objectContaining({ code: 'SCHEMA_MISMATCH', message: expect.stringMatching(words) }),
+    );
+  });
+
+  test('does not bind a model for every kind that cannot judge its records', async () => {
+    expect(checkPolicy(await policy({ models: [model('origin', '*')] }))).toEqual([]);
+  });
+
+  test('is advised for a kind with windows, as is "late", and a misspelt kind is named', async () => {
+    const windows = [parseWindowSet(SET)];
+    expect(policyAdvice(await policy({ windows, schemas: new Map() }))).toHaveLength(2);
+    expect(policyAdvice(await policy({ windows: [parseWindowSet({ ...SET, late: 'any' })] }))).toEqual([]);
+    expect(checkPolicy(await policy({ models: [model('amount', 'cards')] }))).toEqual([
+      expect.stringContaining('kind card,'),
+    ]);
+    await expect(policyNode({ windows: [{ ...SET, kind: 'cards' }], rules: limit('reject') })).rejects.toMatchObject({
+      code: 'WINDOWS_KIND',
+    });
+  });
+});
+
+describe('a veto', () => {
+  test('refuses a listed payee with its reason, and a record for which it cannot be computed', async () => {
+    const rules = {
+      card: [{ when: 'payee in blocked', verdict: 'veto', reason: 'Sanctioned.' }, { otherwise: 'approve' }],
+    };
+    const { node, act, seen } = await policyNode({ rules, lists: { blocked: ['X'] } });
+    const refusal = { code: 'RECORD_VETOED', message: expect.stringContaining('Sanctioned.') };
+    await expect(node.propose({ kind: 'card', key: 'k', data: { payee: 'X ' } })).rejects.toMatchObject(refusal);
+    expect([await act({}), await act({ Payee: 'X' }), seen]).toEqual(['VETO_UNKNOWN', 'VETO_UNKNOWN', []]);
+    expect(await act({ payee: 'Y' }, 'k')).toBe('YES');
+  });
+
+  test('on a window counts the earlier records of the same call, and no refused one', async () => {
+    const { call, seen } = await policyNode({ windows: [SET], rules: limit('veto') });
+    const records = [900, 900, 100, 1].map((amount) => ({ kind: 'card', data: payment({ amount }) }));
+    const { results } = await call('ProposeMany', { records, wait: '30s' });
+    expect(results.map((result) => result.proposal?.act ?? result.code)).toEqual([
+      'YES',
+      'RECORD_VETOED',
+      'YES',
+      'RECORD_VETOED',
+    ]);
+    expect(seen.map(({ spent }) => spent)).toEqual([900, 1000]);
+  });
+
+  test('as otherwise refuses what no other rule has claimed', async () => {
+    const { act } = await policyNode({
+      rules: { card: [{ when: 'amount < 5', verdict: 'approve' }, { otherwise: 'veto' }] },
+    });
+    expect([await act({ amount: 1 }), await act({ amount: 9 }), await act({})]).toEqual([
+      'YES',
+      'RECORD_VETOED',
+      'VETO_UNKNOWN',
+    ]);
+  });
+});
+
+test("a member rejects another's record by its schema and its veto, and its imports keep apart from another's keys", async () => {
+  const agents = [new Agent(), new Agent()];
+  for (const agent of agents) agent.addModule('all', { verdict: 'approve', weight: 1 }, ['card']);
+  const windows = [jsonFile({ ...SET, windows: { spent: SPENT, reported: { ...SPENT, value: 'reported' } } })];
+  const network = await startTestNetwork({
+    validators: 2,
+    agent: (i) => agents[i],
+    windows,
+    api: true,
+    decide: { card: 'pooled' },
+    log: () => {},
+  });
+  onTestFinished(() => network.stop());
+  agents[1].useSchemas(await schemas());
+  agents[1].useRules(await rulebookOf('card == "X"', 'veto'));
+  const bob = (method, request) => new HttpNode(network.urls[1]).call(method, request, 30_000);
+  const time = minutesAgo(1);
+  const record = (key, more) => ({ kind: 'card', key, data: payment({ time, ...more }) });
+  const fromAlice = async (...parts) => {
+    const { id } = await network.node(0).propose(record(...parts));
+    return bob('Get', { id, wait: '30s' });
+  };
+  const valuesOf = async (card) =>
+    (await bob('ShowWindows', { kind: 'card', data: { card } })).windows.map(({ value }) => value);
+  for (const [more, module] of [
+    [{ memo: 1 }, { name: 'schema', reason: 'memo is not declared.' }],
+    [{ card: 'X' }, { name: 'mine' }],
+  ]) {
+    const { id, act } = await fromAlice(module.name, more);
+    expect([act, await bob('Explain', { id })]).toMatchObject([
+      'NO',
+      { verdict: 'REJECT', modules: [{ ...module, verdict: 'REJECT' }, {}] },
+    ]);
+  }
+
+  const imported = (...parts) =>
+    bob('ImportWindows', { kind: 'card', rows: [{ record: record(...parts), label: 'REJECT' }] });
+  await fromAlice('1001', { card: 'Alice' });
+  await fromAlice('2001', { card: 'Both' });
+  for (const key of ['1001', '1002']) expect(await imported(key, { card: 'Bob' })).toEqual({ counted: 1 });
+  for (const key of ['2001', '2002']) await imported(key, { card: 'Both' });
+  await fromAlice('1002', { card: 'Alice' });
+  await fromAlice('2002', { card: 'Both' });
+  expect(await imported('1001', { card: 'Bob' })).toEqual({ known: 1 });
+  await expect
+    .poll(() => Promise.all(['A', 'Alice', 'Bob', 'Both'].map(valuesOf)), SOON)
+    .toEqual([
+      [undefined, 0],
+      [1800, 0],
+      [1800, 2],
+      [1800, 2],
+    ]);
+});

@@ -1,0 +1,38 @@
+/** A validator that runs alone, with a policy that a test gives as plain data. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { HttpNode } from '../../src/client/http-node.ts';
+import { Agent, SimpleModel, startNode } from '../../src/index.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+
+export const minutesAgo = (minutes) => new Date(Date.now() - 60_000 * minutes).toISOString();
+
+export function jsonFile(content) {
+  const file = join(temporaryDirectory(), 'file.json');
+  writeFileSync(file, JSON.stringify(content));
+  return file;
+}
+
+/** `seen` gets the data of each judged record, with its windows. */
+export async function policyNode({ models = [], windows = [], schemas, ...settings }) {
+  const [agent, seen, logs] = [new Agent(), [], []];
+  for (const model of models) agent.addModel(SimpleModel.of(model));
+  agent.addModule(
+    'watch',
+    ({ data }) => ({ verdict: 'abstain', weight: 0 * seen.push(data) }),
+    Object.keys(settings.rules ?? {}),
+  );
+  const files = schemas && Object.fromEntries(Object.entries(schemas).map(([kind, each]) => [kind, jsonFile(each)]));
+  const options = { agent, api: 0, windows: windows.map(jsonFile), log: (entry) => logs.push(entry) };
+  const node = await startNode({ ...options, ...settings, ...(files && { schemas: files }) });
+  onTestFinished(() => node.stop());
+  const call = (method, request) => new HttpNode(node.api).call(method, request, 30_000);
+  /** The answer on a record of the kind `card`, or the code of its refusal. */
+  const act = (data, key?) =>
+    node.propose({ kind: 'card', data, ...(key && { key }) }).then(
+      (answer) => answer.act,
+      ({ code }) => code,
+    );
+  return { agent, node, seen, logs, call, act };
+}
