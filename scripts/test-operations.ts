@@ -44,12 +44,12 @@ const scratch = mkdtempSync(join(tmpdir(), 'pq-operations-'));
 process.on('exit', () => rmSync(scratch, { recursive: true, force: true }));
 process.env.PQ_PASSWORD = 'correct horse';
 process.env.NODE_COMPILE_CACHE ??= join(scratch, 'compiled');
+process.env.RELEASES_FOLDER ||= join(scratch, 'releases');
 const programs = new Map<Release, string>([[THIS_RELEASE, mainFile()]]);
 let failed = 0;
 for (const sequence of sequences) {
   const { release, hasLoad, steps } = sequence;
-  if (!programs.has(release))
-    programs.set(release, releasedProgram(release, refuse, mkdtempSync(join(scratch, release))));
+  if (!programs.has(release)) programs.set(release, releasedProgram(release, refuse));
   console.log(`${'seed' in steps ? `seed ${steps.seed}` : 'steps'}, release ${release}, ${hasLoad ? 'load' : 'idle'}`);
   const beginMs = performance.now();
   const report = (text: string): void =>

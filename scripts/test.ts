@@ -31,8 +31,14 @@ async function run(): Promise<number> {
     const vitest = spawn(process.execPath, args, {
       cwd: ROOT,
       stdio: 'inherit',
-      // With a compile cache, each `pq` process that a test starts needs half the CPU time.
-      env: { ...process.env, TMPDIR: folder, NODE_COMPILE_CACHE: join(folder, 'compiled'), PQ_TEST_TOTALS: output },
+      env: {
+        // With a compile cache, each `pq` process that a test starts needs half the CPU time.
+        NODE_COMPILE_CACHE: join(folder, 'compiled'),
+        RELEASES_FOLDER: join(folder, 'releases'),
+        ...process.env,
+        TMPDIR: folder,
+        PQ_TEST_TOTALS: output,
+      },
     });
     // vitest ends its workers itself; this process waits for that and then removes the folder.
     process.on('SIGINT', () => undefined).on('SIGTERM', () => vitest.kill());

@@ -91,11 +91,11 @@ test("after one member's report, all four stop a family that only it has met", P
   await expect.poll(() => hashesAt(apiOf('dave')).catch(() => ({})), SOON).toEqual(await hashesAt(apiOf('carol')));
 });
 
-test(
-  'three validators with forests and one of release 4606d6c0 reject a family that one member knows',
+test.for(['4606d6c0', '6a719d6f'])(
+  'three validators with forests and one of release %s reject a family that one member knows',
   PATIENCE,
-  async ({ skip }) => {
-    const released = releasedProgram('4606d6c0', skip);
+  async (commit, { skip }) => {
+    const released = releasedProgram(commit, skip);
     const members = await startMembers(MODELS, {
       programOf: (name) => (name === 'dave' ? released : mainFile()),
       configOf: (name, folder) =>

@@ -1,25 +1,43 @@
 /** Builds earlier releases from the history, with the packages that are installed now. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, renameSync, symlinkSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const PROGRAM = 'build/cli/pq.js';
 
+const { waitForLockSync } = createRequire(import.meta.url)('fs-native-extensions');
+
 /**
- * The `pq` of the release with this commit. It skips the test if the clone lacks the commit. To save the build, name a folder in
- * RELEASES_FOLDER that has a built checkout under the commit's name. `place`: an empty folder for the build, outside of a test.
+ * The `pq` of the release with this commit. It skips the test if the clone lacks the commit. Each release is built once in RELEASES_FOLDER,
+ * under the commit's name. Without this variable, the build lasts for one test.
  */
-export function releasedProgram(commit: string, skip: (reason: string) => never, place?: string): string {
-  const built = process.env.RELEASES_FOLDER && join(process.env.RELEASES_FOLDER, commit, PROGRAM);
-  if (built && existsSync(built)) return built;
+export function releasedProgram(commit: string, skip: (reason: string) => never): string {
+  const releases = resolve(process.env.RELEASES_FOLDER || temporaryDirectory());
+  const program = join(releases, commit, PROGRAM);
+  if (existsSync(program)) return program;
+  mkdirSync(releases, { recursive: true });
+  const lock = openSync(join(releases, `${commit}.lock`), 'a+');
+  try {
+    waitForLockSync(lock);
+    if (!existsSync(program)) build(commit, join(releases, commit), skip);
+  } finally {
+    closeSync(lock);
+  }
+  return program;
+}
+
+/** The folder appears whole or not at all. */
+function build(commit: string, folder: string, skip: (reason: string) => never): void {
   const archive = spawnSync('git', ['archive', commit], { cwd: ROOT, maxBuffer: 1 << 30 });
   if (archive.status !== 0) skip(`This clone lacks commit ${commit}: run git fetch --unshallow.`);
-  const folder = place ?? temporaryDirectory();
-  execFileSync('tar', ['-x', '-C', folder], { input: archive.stdout });
-  symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
-  execFileSync('npm', ['run', 'build'], { cwd: folder });
-  return join(folder, PROGRAM);
+  const cwd = mkdtempSync(`${folder}-`);
+  execFileSync('tar', ['-x', '-C', cwd], { input: archive.stdout });
+  symlinkSync(join(ROOT, 'node_modules'), join(cwd, 'node_modules'));
+  // The flags reach the build's last step, which is tsc. It writes the same JavaScript in a third of the time.
+  execFileSync('npm', ['run', 'build', '--', '--', '--noCheck', '--declaration', 'false'], { cwd });
+  renameSync(cwd, folder);
 }

@@ -55,7 +55,11 @@ export class WebPage {
   static async serve(others = ''): Promise<WebPage> {
     const folder = mkdtempSync(join(tmpdir(), 'pq-web-'));
     const tsc = join(ROOT, 'node_modules/typescript/bin/tsc');
-    execFileSync(process.execPath, [tsc, '-p', join(ROOT, 'tsconfig.build.json'), '--outDir', folder], { cwd: ROOT });
+    execFileSync(
+      process.execPath,
+      [tsc, '-p', join(ROOT, 'tsconfig.build.json'), '--noCheck', '--declaration', 'false', '--outDir', folder],
+      { cwd: ROOT },
+    );
     for (const name of ['core.wasm', 'core.scalar.wasm']) copyFileSync(join(ROOT, 'build', name), join(folder, name));
     const page = new WebPage(folder, others);
     page.#server.listen(0, '127.0.0.1');
