@@ -19,12 +19,15 @@ const EVERY_TEST = {
   hookTimeout: 60_000,
 };
 
-/** System and deployment files share one queue. */
+/** The longest system files and the deployment files share one queue. */
 const SLOW_QUEUE = {
   // Each file starts several processes, and their validators must vote in time. They also wait a lot, so two files fit on two cores.
   maxWorkers: Math.max(2, Math.floor(availableParallelism() / 2)),
   sequence: { groupOrder: 1 },
 };
+
+/** The other system files follow. Most of them use one core at most and wait for timers, so a further worker fills the gaps. */
+const LIGHT_QUEUE = { maxWorkers: SLOW_QUEUE.maxWorkers + 1, sequence: { groupOrder: 2 } };
 
 /**
  * The two projects of a tier. Node.js loads most files itself, which saves a third of the CPU time: Vite's runner turns each use of an
@@ -60,7 +63,8 @@ export default defineConfig({
       ...tier('quick', ['test/**/*.test.ts'], [...SYSTEM_TESTS, ...DEPLOY_TESTS], {
         maxWorkers: availableParallelism(),
       }),
-      ...tier('system', SYSTEM_TESTS, [], SLOW_QUEUE),
+      ...tier('system-long', LONGEST_FILES, DEPLOY_TESTS, SLOW_QUEUE),
+      ...tier('system', SYSTEM_TESTS, LONGEST_FILES, LIGHT_QUEUE),
       ...tier('deploy', DEPLOY_TESTS, [], SLOW_QUEUE),
     ],
   },

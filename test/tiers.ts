@@ -28,7 +28,7 @@ export const SYSTEM_TESTS = [
 
 /**
  * The longest system and deployment files. They start first and in this order, so that all workers end at about the same time.
- * `.ci/run` prints the slowest files.
+ * Fewer of them run at once than of the others, so list a file here if it needs much CPU time. `.ci/run` prints the slowest files.
  */
 export const LONGEST_FILES = [
   'test/deploy/rolling-upgrade.deploy.test.ts',
@@ -44,6 +44,10 @@ export const LONGEST_FILES = [
   'test/crash/crash.test.ts',
   'test/cli/operators.test.ts',
   'test/cli/epochs.test.ts',
+  'test/forests/network.system.test.ts',
+  'test/compatibility/4606d6c0-homes.system.test.ts',
+  'test/docs/tutorial.system.test.ts',
+  'test/api/page-reviews.system.test.ts',
   'test/sim/snapshots.system.test.ts',
   'test/faults/learning.test.ts',
   'test/library/ways-to-start.system.test.ts',

@@ -8,6 +8,11 @@ jobs:
   ci:
     runs-on: ubuntu-latest
     timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        # The part deploy needs root, Debian 12 and micromamba, which this runner lacks.
+        part: [quick, system]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -16,8 +21,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 22
-      # The deployment checks need root, Debian 12 and micromamba, which this runner lacks.
-      - run: bash .ci/run --no-deploy
+      - run: bash .ci/run ${{ matrix.part }}
   # The commands that a newcomer types. The docs may name macOS as tested only after this job has passed.
   macos:
     runs-on: macos-latest
