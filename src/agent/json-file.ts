@@ -1,6 +1,6 @@
 /** Reads the files of a policy that an operator writes in JSON. */
 import { isPqError, PqError } from '../errors.ts';
-import { parseJson, repeatedName } from '../json.ts';
+import { parseUserJson, RefusedJson } from '../json.ts';
 import { decodeText } from '../text.ts';
 import { readBounded } from './onnx/read-bounded.ts';
 
@@ -21,11 +21,9 @@ export async function readJsonFile<Content>(
   const mistake = (what: string, cause: unknown): PqError =>
     new PqError(code, `Correct ${subject} in ${file}: ${what}`, { file }, cause);
   try {
-    const text = decodeText(await readBounded(file, maxBytes), file);
-    const [content, repeated] = [parseJson(text), repeatedName(text)];
-    if (repeated === undefined) return await check(content);
-    throw new PqError(code, `One object has the name ${JSON.stringify(repeated)} twice: rename or remove one.`);
+    return await check(parseUserJson(decodeText(await readBounded(file, maxBytes), file)));
   } catch (error) {
+    if (error instanceof RefusedJson) throw mistake(`${error.message}.`, error);
     if (error instanceof SyntaxError) throw mistake(`It is not JSON: ${error.message}.`, error);
     if (error instanceof RangeError) throw mistake('It is nested too deeply.', error);
     if (!isPqError(error)) throw error;

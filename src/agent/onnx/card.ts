@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
 import type { ModelProto } from 'onnx-buf';
 import { isPqError, PqError } from '../../errors.ts';
-import { parseUserJson } from '../../json.ts';
+import { parseJson as parseAnyJson } from '../../json.ts';
 import { decodeText } from '../../text.ts';
 import { type Calibration, type OutputScale, parseCalibration } from '../calibration.ts';
 import { MAX_CARD_BYTES } from '../limits.ts';
@@ -114,7 +114,8 @@ export function parseCard(value: unknown): Card {
 /** Parses JSON text of `source`. Throws `MODEL_CARD`. */
 export function parseJson(text: string, source: string): unknown {
   try {
-    return parseUserJson(text);
+    // Released cards may repeat a name, as people do for comments.
+    return parseAnyJson(text);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new PqError('MODEL_CARD', `${source} is not JSON: ${reason}.`, { source }, error);
