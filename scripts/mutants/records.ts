@@ -40,8 +40,8 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
   {
     name: 'reading: an id keeps invisible characters',
     file: 'agent/records/values.ts',
-    from: "Code_Point}/gu, '')",
-    to: "Code_Point}/gu, '$&')",
+    from: "(INVISIBLE, '')",
+    to: "(INVISIBLE, '$&')",
     tests: ['records/reader'],
   },
   {
@@ -49,6 +49,13 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
     file: 'agent/records/values.ts',
     from: 'id || undefined',
     to: 'id',
+    tests: ['records/reader'],
+  },
+  {
+    name: 'reading: 4711.0 is another id than 4711',
+    file: 'agent/records/values.ts',
+    from: 'withoutZeroFraction(id) ??',
+    to: '',
     tests: ['records/reader'],
   },
   {
@@ -103,7 +110,7 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
   {
     name: 'reading: a name with other capitals is another field',
     file: 'agent/records/names.ts',
-    from: '.toLowerCase()',
+    from: '.toUpperCase().toLowerCase()',
     to: '',
     tests: ['records/reader'],
   },

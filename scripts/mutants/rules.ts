@@ -209,11 +209,11 @@ export const RULE_MUTANTS: readonly Mutant[] = [
     tests: RULES,
   },
   {
-    name: 'a zero fraction hides an id',
+    name: 'a plus sign hides an id',
     file: 'agent/rules/entry-list.ts',
-    from: 'this.#isEntry(whole)',
+    from: 'this.#isEntry(id.slice(1))',
     to: 'false',
-    tests: RULES,
+    tests: ['records/node'],
   },
   {
     name: 'every member counts a row as its own',

@@ -102,7 +102,12 @@ function checkKey(key: unknown): void {
 function canonical(value: unknown, steps: (string | number)[]): string {
   const scalar = scalarText(value);
   if (scalar !== undefined) return scalar;
-  if (Number.isFinite(value)) refuseValue('RECORD_VALUE', steps, 'is a whole number beyond 2^53: write it as text.');
+  if (Number.isFinite(value))
+    refuseValue(
+      'RECORD_VALUE',
+      steps,
+      'is a whole number beyond 2^53: write it as text. If models or windows compute with it, use a larger unit.',
+    );
   if (typeof value !== 'object') refuseValue('RECORD_VALUE', steps, 'is not a JSON value.');
   if (steps.length === MAX_RECORD_DEPTH) {
     const problem = `is nested deeper than ${MAX_RECORD_DEPTH} levels: make the record flatter.`;

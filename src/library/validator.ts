@@ -203,7 +203,7 @@ async function prepareAgent(config: ValidatorConfig): Promise<void> {
   await prepareRules(config);
   agent.useSchemas(await readSchemas(settings.schemas));
   for (const warning of checkPolicy(agent.readers.policy, otherKindsOf(settings, config.genesis, agent)))
-    log({ level: 'warn', code: 'KIND_UNUSED', message: warning });
+    log({ level: 'warn', code: 'POLICY_DOUBTFUL', message: warning });
   for (const path of settings.shadowModels ?? [])
     await agent.addShadowModel(path, { allowOperators: settings.allowOperator ?? [] });
 }

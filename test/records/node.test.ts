@@ -4,6 +4,7 @@ import { schemaOf } from '../../src/agent/records/schema.ts';
 import { Rulebook } from '../../src/agent/rules/rulebook.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
+import { connectQzmq, encodeRecord } from '../../src/client.ts';
 import { Agent, SimpleModel } from '../../src/index.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { jsonFile, minutesAgo, policyNode } from './policy-node.ts';
@@ -144,6 +145,12 @@ describe('a schema', () => {
     );
   });
 
+  test('gets a warning if it allows text for a number', async () => {
+    const decimal = await schemaOf({ properties: { amount: { anyOf: [{ type: 'number' }, { type: 'string' }] } } });
+    const warnings = checkPolicy(await policy({ models: [model('amount')], schemas: new Map([['card', decimal]]) }));
+    expect(warnings).toEqual([expect.stringContaining('allows text for amount')]);
+  });
+
   test('does not bind a model for every kind that cannot judge its records', async () => {
     expect(checkPolicy(await policy({ models: [model('origin', '*')] }))).toEqual([]);
   });
@@ -166,11 +173,28 @@ describe('a veto', () => {
     const rules = {
       card: [{ when: 'payee in blocked', verdict: 'veto', reason: 'Sanctioned.' }, { otherwise: 'approve' }],
     };
-    const { node, act, seen } = await policyNode({ rules, lists: { blocked: ['X'] } });
+    const { node, act, seen } = await policyNode({ rules, lists: { blocked: ['X', '4916'] } });
     const refusal = { code: 'RECORD_VETOED', message: expect.stringContaining('Sanctioned.') };
     await expect(node.propose({ kind: 'card', key: 'k', data: { payee: 'X ' } })).rejects.toMatchObject(refusal);
     expect([await act({}), await act({ Payee: 'X' }), seen]).toEqual(['VETO_UNKNOWN', 'VETO_UNKNOWN', []]);
+    expect(await act({ payee: '+4916' })).toBe('VETO_UNKNOWN');
     expect(await act({ payee: 'Y' }, 'k')).toBe('YES');
+  });
+
+  test('and a schema hold for QZMQ clients too', async () => {
+    const { node } = await policyNode({ windows: [SET], rules: limit('veto'), schemas: { card: SCHEMA } });
+    const client = await connectQzmq(node.address, node.genesis);
+    onTestFinished(() => client.close());
+    const sent = client.submit(
+      ['5', 5000, 5].map((amount) => encodeRecord({ kind: 'card', data: payment({ amount }) })),
+    );
+    const ends = sent.map(({ certified }) =>
+      certified.then(
+        ({ decision }) => decision.decision,
+        ({ code }) => code,
+      ),
+    );
+    expect(await Promise.all(ends)).toEqual(['RECORD_SCHEMA', 'RECORD_VETOED', 'APPROVED']);
   });
 
   test('on a window counts the earlier records of the same call, and no refused one', async () => {

@@ -27,6 +27,9 @@ test.each([
   ['text', '', undefined],
   ['id', 4711, '4711'],
   ['id', ' Ｂ\u00a0\u200b1\t', 'B 1'],
+  ['id', '4711.0', '4711'],
+  ['id', '1.10', '1.10'],
+  ['id', 'T\u201111\0', 'T-11'],
   ['id', '+1555', '+1555'],
   ['id', '12E3', '12E3'],
   ['id', ' ', undefined],
@@ -43,6 +46,7 @@ test.each([
 });
 
 test.each([
+  ['größe', { GRÖSSE: 5 }, UNUSABLE],
   ['amount', { Amount: 5 }, UNUSABLE],
   ['amount', { ' amount': 5 }, UNUSABLE],
   ['amount', { amount: 1, AMOUNT: 5 }, UNUSABLE],

@@ -76,7 +76,7 @@ const NAMES = [
 ];
 const WRAPPED = [(value) => [value], (value) => ({ value })];
 const VALUES = {
-  card: [...WRAPPED, ...BLANKS, Number, fullWidth],
+  card: [...WRAPPED, ...BLANKS, Number, fullWidth, (id) => `${id}.0`],
   payee: [...WRAPPED, ...BLANKS, fullWidth, (text) => text.replace(' ', '\u00a0')],
   amount: [...WRAPPED, String, (value) => value.toFixed(2), (value) => ` ${value}`],
   time: [

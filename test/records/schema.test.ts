@@ -49,7 +49,7 @@ test.each([
   [{ type: 'number', maximun: 5 }, 'maximun'],
   [{ type: 'float' }, 'type'],
   [{ type: 'string', format: 'iban' }, 'iban'],
-  [{ type: 'string', format: 'password' }, 'password'],
+  [{ type: 'string', format: 'password' }, '"password" of x'],
   [{ items: { contentMediaType: 'application/json' } }, 'contentMediaType'],
   [{ $ref: 'https://schemas.example/card.json' }, 'not followed'],
   [{ $ref: '#/$defs/gone' }, 'gone'],

@@ -28,9 +28,9 @@ interface Meaning {
   readonly splits: readonly Wanted[];
 }
 
-/** Names that differ only in capitals, outer blanks or their Unicode form have the same folded name. */
+/** Names that differ only in capitals, outer blanks or their Unicode form have the same folded name. The capital of ß is SS. */
 export function foldedName(path: string): string {
-  return path.split('.').map(plainText).join('.').toLowerCase();
+  return path.split('.').map(plainText).join('.').toUpperCase().toLowerCase();
 }
 
 export class FieldNames {

@@ -35,31 +35,41 @@ export function checkPolicy(policy: PolicyReaders, isJudged: (kind: string) => b
       }
     }
   }
-  for (const [kind, schema] of schemas) requireFit(policy, kind, schema);
+  const doubts = [...schemas].flatMap(([kind, schema]) => requireFit(policy, kind, schema));
   // A validator whose only models are for every kind cannot tell which kinds exist.
   const named = judged.filter((kind) => kind !== ANY_KIND);
-  if (named.length === 0) return [];
-  return [...new Set([...windows.map(({ kind }) => kind), ...schemas.keys()])]
+  if (named.length === 0) return doubts;
+  const unused = [...new Set([...windows.map(({ kind }) => kind), ...schemas.keys()])]
     .filter(isOrphan)
     .map(
       (kind) =>
         `There are windows or a schema for the kind ${kind}, but models and rules only for ${named.join(', ')}: check the spelling.`,
     );
+  return [...doubts, ...unused];
 }
 
-function requireFit(policy: PolicyReaders, kind: string, schema: RecordSchema): void {
+/** Returns warnings about numbers that may come as text, as the decimals of Pydantic do. */
+function requireFit(policy: PolicyReaders, kind: string, schema: RecordSchema): string[] {
+  const doubtful = new Set<string>();
   const windows = policy.windows.find((set) => set.kind === kind)?.windows.map(({ name }) => name) ?? [];
   // Forests take their fields from the records, and change while the validator runs.
   for (const { name, fields, isGeneral } of fieldUsersOf({ ...policy, forests: [] }, kind)) {
     const own = fields.filter(({ path }) => !windows.includes(path));
     if (isGeneral && own.some((field) => !field.isOptional && declarationOf(schema, field) === undefined)) continue;
     for (const field of own) {
-      const problem = mismatchOf(field, declarationOf(schema, field), kind);
+      const declared = declarationOf(schema, field);
+      if (field.wants === 'number' && declared?.types.includes('string')) doubtful.add(field.path);
+      const problem = mismatchOf(field, declared, kind);
       if (problem === undefined) continue;
       const message = `${name} reads ${field.path}${problem}. Correct one of the two.`;
       throw new PqError('SCHEMA_MISMATCH', message, { kind, field: field.path });
     }
   }
+  return Array.from(
+    doubtful,
+    (path) =>
+      `The schema of ${kind} allows text for ${path}, which is read as a number, so such records stay undecided. Declare it as a number only.`,
+  );
 }
 
 /** Null for an element of a declared list, whose type is not looked at. */

@@ -83,9 +83,9 @@ export function compileSchema({ $schema = 'draft/2020-12', ...document }: Data):
 /** A copy that has only keywords which Ajv checks, or refuses. Throws `SCHEMA_INVALID`. */
 function withoutNotes(document: Data): Data {
   const copy = structuredClone(document);
-  const open: unknown[] = [copy];
+  const open: [field: string, part: unknown][] = [['the record', copy]];
   // The loop also visits the entries that are added while it runs.
-  for (const each of open) {
+  for (const [field, each] of open) {
     if (!isRecord(each)) continue;
     const part = each as Record<string, unknown>;
     if (part.pattern !== undefined && ZOD_FORMATS.test(String(part.format)))
@@ -94,17 +94,17 @@ function withoutNotes(document: Data): Data {
       // Some versions of Zod write the name of a part as `id`.
       if (NOTES.includes(keyword) || keyword.startsWith('x-') || (keyword === 'id' && typeof value === 'string'))
         delete part[keyword];
-      else if (UNCHECKED.includes(keyword)) refuse(`The keyword ${keyword} is not checked: remove it.`);
+      else if (UNCHECKED.includes(keyword)) refuse(`The keyword ${keyword} of ${field} is not checked: remove it.`);
       else if (keyword === 'format' && !Object.hasOwn(FORMATS, String(value)))
         refuse(
-          `The format ${JSON.stringify(value)} is not checked: write a pattern, or use ${Object.keys(FORMATS).join(', ')}.`,
+          `The format ${JSON.stringify(value)} of ${field} is not checked: write a pattern, or use ${Object.keys(FORMATS).join(', ')}.`,
         );
       else if (keyword === '$ref' && !/^#(?:\/|$)/.test(String(value)))
         refuse(
           `The reference ${JSON.stringify(value)} is not followed: put that part into "$defs", and write "#/$defs/NAME".`,
         );
-      else if (PART_MAPS.includes(keyword) && isRecord(value)) open.push(...Object.values(value));
-      else if (PARTS.test(keyword)) open.push(...[value].flat());
+      else if (PART_MAPS.includes(keyword) && isRecord(value)) open.push(...Object.entries(value));
+      else if (PARTS.test(keyword)) for (const inner of [value].flat()) open.push([field, inner]);
     }
   }
   return copy;

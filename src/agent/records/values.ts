@@ -85,16 +85,17 @@ const NO_TIME = new Unusable('is no time in ISO 8601');
 /** A spreadsheet writes a long number like this, and loses its last digits. */
 const ROUNDED = /^-?\d(?:[.,]\d+)?E\+\d\d$/i;
 const IS_ROUNDED = new Unusable('is a number that a spreadsheet has rounded: export the column as text');
+/** pandas writes a column of whole numbers like this, if it has an empty cell. */
+const WITH_ZERO_FRACTION = /^([1-9]\d*)[.,]00?$/;
+/** Tabs and line breaks are blanks, and stay between other characters. */
+const INVISIBLE = /\p{Default_Ignorable_Code_Point}|(?!\s)\p{Cc}/gu;
 const VISIBLE_ASCII = /^[!-~]*$/;
 
-/** A text in NFKC, without outer blanks and without characters that nobody sees. */
+/** A text in NFKC, without outer blanks and without characters that nobody sees. A typographic hyphen becomes a plain one. */
 export function plainText(text: string): string {
   return VISIBLE_ASCII.test(text)
     ? text
-    : text
-        .replace(/\p{Default_Ignorable_Code_Point}/gu, '')
-        .normalize('NFKC')
-        .trim();
+    : text.replace(INVISIBLE, '').normalize('NFKC').replaceAll('\u2010', '-').trim();
 }
 
 /** A table does not say whether 4711 is a number or a text, so both are the same id. */
@@ -104,7 +105,12 @@ function idOf(value: unknown): string | Unusable | undefined {
       ? String(value)
       : wrongType(value, 'text');
   const id = plainText(value);
-  return ROUNDED.test(id) ? IS_ROUNDED : id || undefined;
+  return ROUNDED.test(id) ? IS_ROUNDED : (withoutZeroFraction(id) ?? (id || undefined));
+}
+
+/** `4711` for `4711.0`; undefined for a text of another form. */
+export function withoutZeroFraction(text: string): string | undefined {
+  return WITH_ZERO_FRACTION.exec(text)?.[1];
 }
 
 export function isScalar(value: unknown): value is number | boolean {

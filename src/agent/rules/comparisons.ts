@@ -2,7 +2,6 @@
 import { type CelValue, isCelList, isCelMap, isCelUint } from '@bufbuild/cel';
 import { timeOf } from '../records/time.ts';
 import { converted, plainText, scalarOf, Unusable } from '../records/values.ts';
-import { withoutZeroFraction } from './entry-list.ts';
 
 /** Each operator gets a number that is negative if its left value is the smaller one, and 0 if both are equal. */
 export const ORDERINGS: Readonly<Record<string, (order: number) => boolean>> = {
@@ -71,7 +70,7 @@ function sameTexts(left: string, right: string): boolean {
   if (left === right) return true;
   if (!RESPELLABLE.test(left) && !RESPELLABLE.test(right)) return false;
   if (!/^\d/.test(left) || !/^\d/.test(right)) return false;
-  if (withoutZeroFraction(idOf(left)) === right || withoutZeroFraction(idOf(right)) === left)
+  if (idOf(left) === idOf(right) && plainText(left) !== plainText(right))
     throw new Error('it compares two spellings of one number');
   return orderOfTimes(left, right) === 0;
 }

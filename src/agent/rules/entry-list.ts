@@ -1,7 +1,7 @@
 /** The entries of a list, sorted in one buffer. The garbage collector has no work with them, and a thread hands them over without a copy. */
 import { createHash } from 'node:crypto';
 import { PqError } from '../../errors.ts';
-import { converted, Unusable } from '../records/values.ts';
+import { converted, plainText, Unusable, withoutZeroFraction } from '../records/values.ts';
 import { MAX_ENTRY_LENGTH, MAX_LIST_ENTRIES } from './limits.ts';
 
 /** Texts in UTF-8, in the order of their UTF-16 code units. */
@@ -24,11 +24,6 @@ export interface PackedList {
 /** Leading zeros or a plus sign, or separators of thousands. */
 const RESPELT = /^(?:[0+]\d{1,30}|[1-9]\d{0,2}(?:[ ,.'’]\d{3})+)$/;
 const GROUPED = ',';
-/** pandas writes a column of whole numbers like this, if it has an empty cell. */
-const WITH_ZERO_FRACTION = /^([1-9]\d*)[.,]00?$/;
-
-/** `4711` for `4711.0`; undefined for a text of another form. */
-export const withoutZeroFraction = (id: string): string | undefined => WITH_ZERO_FRACTION.exec(id)?.[1];
 
 /** A fraction or a boolean has lost its spelling, so a list cannot find it. */
 const idOf = (value: unknown): string | Unusable | undefined =>
@@ -55,8 +50,8 @@ export class ListPacker {
     if (++this.#count > MAX_LIST_ENTRIES) refuse(`is beyond the ${MAX_LIST_ENTRIES} entries of a list: split the list`);
     this.#entries.push(entry);
     if (id !== entry) this.#cleaned.push(id);
-    const whole = withoutZeroFraction(id);
-    if (whole !== undefined) (id === entry ? this.#entries : this.#cleaned).push(whole);
+    // The hash of a list has always covered both spellings.
+    if (withoutZeroFraction(entry) !== undefined) this.#entries.push(id);
     else if (RESPELT.test(id)) {
       const digits = id.replace(/\D/g, '').replace(/^0+(?=\d)/, '');
       this.#respelt.push(digits, ...(/^[0+]/.test(id) ? [] : [GROUPED + digits]));
@@ -113,11 +108,13 @@ export class EntryList {
   has(value: unknown): boolean | Unusable {
     const id = idOf(value);
     if (typeof id !== 'string') return id ?? false;
-    const whole = withoutZeroFraction(id);
-    if (this.#isEntry(id) || (whole !== undefined && this.#isEntry(whole))) return true;
-    if (this.#isRespelt(GROUPED + (whole ?? id)))
+    if (this.#isEntry(id)) return true;
+    if (/^\+\d+$/.test(id) && this.#isEntry(id.slice(1)))
+      return new Unusable('has a plus sign, and the list has it without one: write both in the same way');
+    if (this.#isRespelt(GROUPED + id))
       return new Unusable('is in the list with separators of thousands: export the list without them');
-    if ((typeof value === 'string' && whole === undefined) || !this.#isRespelt(whole ?? id)) return false;
+    const wasNumber = typeof value !== 'string' || withoutZeroFraction(plainText(value)) !== undefined;
+    if (!wasNumber || !this.#isRespelt(id)) return false;
     return new Unusable('is a number, and the list has it with leading zeros or a plus sign: send it as text');
   }
 }

@@ -48,7 +48,7 @@ test.each<[string, Record<string, unknown>, boolean | RegExp]>([
   ['type == "a" && size > 1 && type(size) == double', { type: 'a', size: 2 }, true],
   ['mcc == 7995 && mcc in [1, 7995]', { mcc: '7995' }, true],
   ['mcc == "7995"', { mcc: 7995 }, true],
-  ['mcc == 7995', { mcc: '7995.0' }, /compares text with a number/],
+  ['mcc == 7995', { mcc: '07995' }, /compares text with a number/],
   ['mcc == 7995', { mcc: 'other' }, false],
   ['country == "DE"', { country: ['DE'] }, /compares a list with text/],
   ['isAbroad == true', { isAbroad: 'true' }, /compares text with a boolean/],
