@@ -14,7 +14,7 @@ import {
   mapType,
 } from '@bufbuild/cel';
 import { foldedName } from '../records/names.ts';
-import { plainText, Unusable } from '../records/values.ts';
+import { Unusable } from '../records/values.ts';
 import { numberOr, sameScalars } from './comparisons.ts';
 import type { Evaluation } from './evaluation.ts';
 import { isInterval, withIntervals } from './intervals.ts';
@@ -24,6 +24,9 @@ const { BOOL, DOUBLE, DYN, INT, STRING, UINT } = CelScalar;
 const [LIST, MAP] = [listType(DYN), mapType(DYN, DYN)];
 /** A text that is compared with a number must be parsed. */
 const MIXED_STEPS = 3;
+/** The places of a sparse array, and the names in which serializers wrap a value or a list. */
+const LIST_KEY = /^(?:0|[1-9]\d{0,2}|\$?(?:values?|items?|id))$/i;
+const NO_LIST = 'an object seems to stand for a list: send a list';
 const STANDARD_EQUALS = celEnv().funcs.find('_==_')!;
 /** The elements of the lists that `filter` and `map` are building. */
 const growing = new WeakMap<CelList, CelValue[]>();
@@ -37,7 +40,12 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
       return false;
     }),
     ...[STRING, DOUBLE, INT, UINT, BOOL, DYN].map((type) =>
-      celFunc('@in', [type, MAP], BOOL, (key, map) => entryOf(run, map, key) !== undefined),
+      celFunc('@in', [type, MAP], BOOL, (key, map) => {
+        if (entryOf(run, map, key) !== undefined) return true;
+        if (run.inputs?.objectOf(map) && isLikeList(map) && [...map.values()].some((each) => same(run, key, each)))
+          throw new Error(NO_LIST);
+        return false;
+      }),
     ),
     celFunc('@index', [DYN, DYN], DYN, (holder, key) => {
       if (isCelMap(holder)) return present(entryOf(run, holder, key));
@@ -45,7 +53,23 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
       return present(isCelList(holder) && Number.isInteger(place) ? holder.get(place as number) : undefined);
     }),
     celFunc('@field', [DYN, INT], DYN, (holder, number) => present(fieldOf(run, holder, number))),
-    celFunc('@has', [DYN, INT], BOOL, (holder, number) => fieldOf(run, holder, number) !== undefined),
+    celFunc('@has', [DYN, INT], BOOL, (holder, number) => {
+      const value = fieldOf(run, holder, number);
+      return value !== undefined && !run.isBlank(value);
+    }),
+    celFunc('@range', [DYN, INT], DYN, (range, number) => {
+      if (isInterval(range)) throw new Error(range.problem);
+      const { steps, readsKeys, lists } = run.loops[Number(number)]!;
+      if (isCelList(range) || isCelMap(range)) run.meter.spend(1 + stepsFor(range) + range.size * steps);
+      if (readsKeys || !isCelMap(range) || run.inputs?.objectOf(range) === undefined) return range;
+      const isListed = (value: CelValue): boolean => {
+        run.meter.spend(lists.length * stepsFor(value));
+        return lists.some((list) => list.has(value) === true);
+      };
+      if ((isLikeList(range) || [...range.values()].some(isListed)) && ![...range.keys()].some(isListed))
+        throw new Error(NO_LIST);
+      return range;
+    }),
     celFunc('@append', [LIST, DYN], LIST, (list, element) => {
       const elements = growing.get(list) ?? [];
       if (elements.push(element) > 1) return list;
@@ -54,6 +78,10 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
       return begun;
     }),
   ];
+}
+
+function isLikeList(map: CelMap): boolean {
+  return map.size > 0 && [...map.keys()].every((key) => LIST_KEY.test(key as string));
 }
 
 function present(value: CelValue | undefined): CelValue {
@@ -67,8 +95,7 @@ function same(run: Evaluation, left: CelValue, right: CelValue): boolean {
   if (isInterval(left) || isInterval(right)) return withIntervals('_==_', [left, right]) as boolean;
   if (isCelList(left) && isCelList(right))
     return left.size === right.size && [...left].every((each, i) => same(run, each, right.get(i)!));
-  const scalar = (value: CelValue): unknown =>
-    run.inputs?.isPlain && typeof value === 'string' ? plainText(value) || value : numberOr(value);
+  const scalar = (value: CelValue): unknown => numberOr(run.plain(value));
   return sameScalars(scalar(left), scalar(right)) ?? (STANDARD_EQUALS.call(0, undefined, [left, right]) as boolean);
 }
 
@@ -93,5 +120,5 @@ function fieldOf(run: Evaluation, holder: CelValue, number: bigint): CelValue | 
   if (object === undefined) return entryOf(run, holder, column.path);
   const value = object.value(column);
   if (value instanceof Unusable) throw new Error(`${column.path} ${value.problem}`);
-  return holder.get(column.path) ?? holder.get(plainText(column.path));
+  return holder.get(column.path);
 }

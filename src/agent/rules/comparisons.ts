@@ -17,6 +17,9 @@ const FORMATTED = /^(?:[A-Z]{3} )?[-+−(\p{Sc} .,]*\p{Nd}[\p{Nd} ,.'’_]*[-)%\
 const MAYBE_THOUSANDS = /^[-+]?[1-9]\d{0,2}\.\d{3}$/;
 /** The start of a fraction, of a rounded number or of a time. */
 const RESPELLABLE = /^\d+[-.,eE]/;
+/** A number beside a word or a sign that may be its currency: `USD1000`, `R$ 5` or `900 euros`. */
+const MAYBE_AMOUNT = /^(?:\p{L}{3}|\p{L}{0,2}\p{Sc})?[-+ ]{0,3}\d[\d ,.'’]*(?:\p{L}{3,}|\p{Ll}{1,2}\.?|\p{Sc})?$/u;
+const ZONE = /(?:Z|[-+][\d:]+)$/i;
 const YEAR_LAST = /^\d\d?[-/.]\d\d?[-/.]\d\d/;
 
 export function numberOr(value: CelValue): unknown {
@@ -41,6 +44,7 @@ export function sameScalars(left: unknown, right: unknown): boolean | undefined 
   if (typeof number === 'number' && (typeof text === 'number' || typeof text === 'string') && Number(text) === number)
     requireDigits(number);
   if (one === other && one !== 'an object') return left === right;
+  if (typeof text === 'boolean' && (number === 0 || number === 1)) return Number(text) === number;
   // The number 4711 equals the text "4711", as it does in lists.
   if (typeof number === 'number' && typeof text === 'string') {
     if (converted(number, 'id') === idOf(text)) return true;
@@ -72,36 +76,49 @@ function sameTexts(left: string, right: string): boolean {
   if (!/^\d/.test(left) || !/^\d/.test(right)) return false;
   if (idOf(left) === idOf(right) && plainText(left) !== plainText(right))
     throw new Error('it compares two spellings of one number');
-  return orderOfTimes(left, right) === 0;
+  return agreed(ordersOfTimes(left, right)?.map((order) => order === 0) ?? [false]);
 }
 
-/** Undefined unless both texts are times. */
-function orderOfTimes(left: string, right: string): number | undefined {
+/** The result on which all readings of two times agree. */
+export function agreed(results: readonly boolean[]): boolean {
+  if (results.includes(!results[0]))
+    throw new Error('it compares times, and the result depends on a zone that one lacks');
+  return results[0]!;
+}
+
+/** Undefined unless both texts are times. If only one has a zone, the other may be in UTC or in that zone, which gives two orders. */
+function ordersOfTimes(left: string, right: string): number[] | undefined {
   const one = timeOf(left);
   const other = one && timeOf(right);
-  return one && other && (one.ms - other.ms || one.nanos - other.nanos);
+  if (one === undefined || other === undefined) return undefined;
+  const order = one.ms - other.ms || one.nanos - other.nanos;
+  if (one.hasZone === other.hasZone) return [order];
+  const clockOf = (text: string): string => text.trim().replace(ZONE, '');
+  return [order, ...(one.hasZone ? ordersOfTimes(clockOf(left), right) : ordersOfTimes(left, clockOf(right)))!];
 }
 
-/** See {@link ORDERINGS}. Times are ordered as times, and other texts by their code points. */
-export function orderOfTexts(left: string, right: string): number {
+/** The possible orders: see {@link ORDERINGS}. Times are ordered as times, and other texts by their code points. */
+export function ordersOfTexts(left: string, right: string, hasConstant: boolean): number[] {
   const byLetters = Buffer.compare(Buffer.from(left), Buffer.from(right));
-  if (byLetters === 0) return 0;
+  if (byLetters === 0) return [0];
   if ([left, right].some((text) => timeOf(text) !== undefined || YEAR_LAST.test(text))) {
     // A year or a month stands for its beginning.
     const dayOf = (text: string): string => (/^\d{4}(?:-\d\d)?$/.test(text) ? `${text}-01-01`.slice(0, 10) : text);
-    const order = orderOfTimes(dayOf(left), dayOf(right));
-    if (order === undefined) throw new Error('it orders times, and one is not in ISO 8601');
-    return order;
+    const orders = ordersOfTimes(dayOf(left), dayOf(right));
+    if (orders === undefined) throw new Error('it orders times, and one is not in ISO 8601');
+    return orders;
   }
-  if ((orderOfNumbers(left, right) ?? byLetters) === byLetters) return byLetters;
+  if ((orderOfNumbers(left, right, hasConstant) ?? byLetters) === byLetters) return [byLetters];
   throw new Error('it orders texts that spell numbers: send numbers, or write double(FIELD)');
 }
 
-/** -1, 0 or 1. NaN if only one text is surely a number. Undefined if the letters decide. */
-function orderOfNumbers(left: string, right: string): number | undefined {
+/** -1, 0 or 1. NaN if the letters may mislead. Undefined if the letters decide. */
+function orderOfNumbers(left: string, right: string, hasConstant: boolean): number | undefined {
   if (left.length === right.length && /^\d+$/.test(left + right)) return undefined;
   const [one, other] = [numberSpelt(left), numberSpelt(right)];
-  if (one !== undefined || other !== undefined) return Math.sign(Number(one) - Number(other));
+  if (one !== undefined && other !== undefined) return Math.sign(one - other);
+  if (one !== undefined || other !== undefined)
+    return hasConstant && !MAYBE_AMOUNT.test(one === undefined ? left : right) ? undefined : Number.NaN;
   // Texts such as 9:30 and 10:15, or USD900 and USD1000.
   if (left.replace(/\d[\d,.]*/g, '0') !== right.replace(/\d[\d,.]*/g, '0')) return undefined;
   return left.replace(/\d/g, '0') === right.replace(/\d/g, '0') ? undefined : Number.NaN;

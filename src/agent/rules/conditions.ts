@@ -10,13 +10,14 @@ import { Evaluation } from './evaluation.ts';
 import { environmentOf } from './functions.ts';
 import { Inputs } from './inputs.ts';
 import { MAX_RULE_STEPS } from './limits.ts';
+import { plainReading } from './plain-reading.ts';
 import { Program } from './program.ts';
 import { Mistake, mayBeTruth, Rewriter } from './rewrite.ts';
-import { typeFor } from './roles.ts';
+import { type Comparison, type Role, sharedRoles, typeFor } from './roles.ts';
 import type { Expr } from './syntax.ts';
 
 export interface Condition {
-  /** A field is optional if the condition asks for it with `has`. */
+  /** A field is optional if the condition asks for it with `has`. Read them after the last condition is compiled, which may change their types. */
   readonly fields: readonly Field[];
   /** For each limit that its window cannot reach, the reason. */
   readonly unreachable: readonly string[];
@@ -41,18 +42,22 @@ export class Compiler {
   readonly #lists: ReadonlyMap<string, EntryList>;
   /** It has an entry for every window. */
   readonly #ceilings: ReadonlyMap<string, Ceiling | undefined>;
-  readonly #fields = new Map<string, Field>();
+  readonly #conditions: Condition[] = [];
+  readonly #comparisons: Comparison[] = [];
+  /** The roles of fields in all windows and conditions. */
+  readonly #roles: Map<string, readonly Role[]>;
   #readers: { readonly outer: RecordReader; readonly inner: RecordReader } | undefined;
 
   constructor(lists: ReadonlyMap<string, EntryList>, windows: readonly Window[]) {
     this.#lists = lists;
+    this.#roles = new Map(windows.flatMap(({ by }) => by.map((path) => [path, ['id']] as const)));
     this.#ceilings = new Map(windows.map((window) => [window.name, ceilingOf(window)]));
   }
 
   /** Reads a record once for all conditions. Call it after the last one is compiled. */
   inputsOf(item: RecordData): Inputs {
     this.#readers ??= {
-      outer: new RecordReader([...this.#fields.values()]),
+      outer: new RecordReader(this.#conditions.flatMap(({ fields }) => fields)),
       inner: new RecordReader(
         Array.from(new Set(this.#run.innerColumns.map(({ path }) => path)), (path) => ({ path, wants: 'value' })),
       ),
@@ -63,7 +68,9 @@ export class Compiler {
   /** Throws `CONFIG_RULE`. */
   compile(rule: string, when: string): Condition {
     try {
-      return this.#compile(parsed(when));
+      const condition = this.#compile(parsed(when));
+      this.#conditions.push(condition);
+      return condition;
     } catch (cause) {
       if (!(cause instanceof Mistake)) throw cause;
       throw new PqError('CONFIG_RULE', `The rule ${rule} (${when}) ${cause.message}.`, { rule }, cause);
@@ -80,20 +87,32 @@ export class Compiler {
       const forms = 'Times look like timestamp("2026-01-31T08:00:00Z") and duration("36h")';
       throw new Mistake(`has ${unparse(call)}, which cannot be computed. ${forms}`);
     }
-    const fields = Array.from(
-      Map.groupBy(rewriter.uses, ({ path }) => path),
-      ([path, own]): Field => ({
-        path,
-        ...typeFor(own.flatMap(({ roles }) => [...roles])),
-        isOptional: own.some(({ isTest }) => isTest),
-      }),
-    );
-    for (const field of fields) this.#fields.set(`${field.wants} ${field.path}`, field);
+    this.#comparisons.push(...rewriter.comparisons);
+    const rolesOf = (path: string): readonly Role[] => this.#roles.get(path) ?? [];
+    for (const { path, roles } of rewriter.uses) this.#roles.set(path, [...rolesOf(path), ...roles]);
+    const typed = (): Field[] =>
+      Array.from(
+        Map.groupBy(rewriter.uses, ({ path }) => path),
+        ([path, uses]) => {
+          const own = uses.flatMap(({ roles }) => [...roles]);
+          const type = typeFor(own.length > 0 ? own : sharedRoles(path, this.#comparisons, rolesOf));
+          return { path, ...type, isOptional: uses.some(({ isTest }) => isTest) };
+        },
+      );
     const unreachable = rewriter.limits.flatMap(({ path, operator, number }) => {
       const ceiling = this.#ceilings.get(path);
       return ceiling !== undefined && isBeyond(ceiling, operator, number) ? ceiling.problem : [];
     });
-    return { fields, unreachable, program: new Program(plan(this.#env, expr), rewriter, this.#run, this.#ceilings) };
+    const plans = { written: plan(this.#env, expr), plain: plan(this.#env, plainReading(expr, rewriter.asWritten)) };
+    let fields: Field[] | undefined;
+    return {
+      get fields() {
+        fields ??= typed();
+        return fields;
+      },
+      unreachable,
+      program: new Program(plans, rewriter, this.#run, this.#ceilings),
+    };
   }
 }
 

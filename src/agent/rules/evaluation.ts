@@ -1,18 +1,33 @@
 /** The state that the conditions of one kind share with their functions. One condition runs at a time. */
 import type { RE2JS } from '@bufbuild/re2';
 import type { Column } from '../records/column.ts';
+import { plainText } from '../records/values.ts';
 import type { EntryList } from './entry-list.ts';
 import type { Inputs } from './inputs.ts';
 import { Meter } from './meter.ts';
 
-/** A rewritten condition names its lists, patterns and inner columns by their places here. */
+/** A rewritten condition names its lists, loops, patterns and inner columns by their places here. */
 export class Evaluation {
   readonly meter = new Meter();
   /** `subject` names the value in an error. */
-  readonly lookups: { readonly list: EntryList; readonly subject: string }[] = [];
+  readonly lookups: { readonly list: EntryList; readonly subject: string; readonly isField: boolean }[] = [];
+  /** `steps`: those of one turn. `readsKeys`: the loop uses its variable as a key. `lists`: those that it looks into. */
+  readonly loops: { readonly steps: number; readonly readsKeys: boolean; readonly lists: readonly EntryList[] }[] = [];
   readonly patterns: RE2JS[] = [];
   /** Fields of objects that have no fixed path, such as `price` in `items.exists(x, x.price > 1)`. */
   readonly innerColumns: Column<'value'>[] = [];
   /** The record of the running condition. Undefined while conditions are compiled. */
   inputs: Inputs | undefined;
+  /** True during the second reading of a condition, which is for untidy texts. */
+  isPlain = false;
+
+  /** The plain form of a text during the second reading. A text of blanks stays as it is. */
+  plain<Value>(value: Value): Value | string {
+    return this.isPlain && typeof value === 'string' ? plainText(value) || value : value;
+  }
+
+  /** True for a text of blanks during the second reading. */
+  isBlank(value: unknown): boolean {
+    return this.isPlain && typeof value === 'string' && plainText(value) === '';
+  }
 }

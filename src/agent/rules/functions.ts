@@ -12,12 +12,11 @@ import {
   celMethod,
   isCelError,
   isCelList,
-  isCelMap,
   listType,
 } from '@bufbuild/cel';
 import { plainText, scalarOf, Unusable } from '../records/values.ts';
 import { collectionFunctions } from './collections.ts';
-import { numberOr, numberSpelt, ORDERINGS, orderOfTexts, requireDigits } from './comparisons.ts';
+import { agreed, numberOr, numberSpelt, ORDERINGS, ordersOfTexts, requireDigits } from './comparisons.ts';
 import type { Evaluation } from './evaluation.ts';
 import { ARITHMETIC, INTERVAL_FUNCTIONS, isInterval, withIntervals } from './intervals.ts';
 import { CHARACTERS_PER_STEP } from './limits.ts';
@@ -48,8 +47,13 @@ export function environmentOf(run: Evaluation): CelEnv {
       );
     }),
     celFunc('@join', [STRING, STRING], STRING, (left, right) => left + right),
-    ...Object.entries(ORDERINGS).map(([name, holds]) =>
-      celFunc(name, [STRING, STRING], BOOL, (left, right) => holds(orderOfTexts(left, right))),
+    // An operator that begins with @ has a quoted constant on one side.
+    ...Object.entries(ORDERINGS).flatMap(([operator, holds]) =>
+      [operator, operator.replace('_', '@')].map((name) =>
+        celFunc(name, [STRING, STRING], BOOL, (left, right) =>
+          agreed(ordersOfTexts(run.plain(left), run.plain(right), name !== operator).map(holds)),
+        ),
+      ),
     ),
     ...standard
       .filter(({ id }) => /^u?int\(string\)$/.test(id))
@@ -64,11 +68,12 @@ export function environmentOf(run: Evaluation): CelEnv {
       return String(number);
     }),
     celFunc('double', [STRING], DOUBLE, (text) => {
-      const number = scalarOf(text);
+      const number = scalarOf(run.plain(text));
       return typeof number === 'number' ? number : Number.NaN;
     }),
     celFunc('@listed', [DYN, INT], BOOL, (value, number) => {
-      const { list, subject } = lookups[Number(number)]!;
+      const { list, subject, isField } = lookups[Number(number)]!;
+      if (isField && run.isBlank(value)) throw new Error(`${subject} has only blanks`);
       const found = list.has(isCelList(value) ? [] : numberOr(value));
       if (found instanceof Unusable) throw new Error(`${subject} ${found.problem}`);
       return found;
@@ -76,12 +81,12 @@ export function environmentOf(run: Evaluation): CelEnv {
     celFunc('@matches', [STRING, INT], BOOL, (text, number) => {
       const pattern = patterns[Number(number)]!;
       meter.spend((text.length * pattern.re2().prog.numInst()) / CHARACTERS_PER_STEP);
-      return pattern.test(text);
+      return pattern.test(text) || (run.isPlain && text !== text.trim() && pattern.test(text.trim()));
     }),
-    celFunc('@range', [DYN, INT], DYN, (range, stepsOfBody) => {
-      if (isCelList(range) || isCelMap(range)) meter.spend(range.size * Number(stepsOfBody));
-      return range;
-    }),
+    celFunc('@plain', [DYN], DYN, (value) => run.plain(value)),
+    // The condition's own texts keep their blanks, as in `contains(" bet ")`.
+    celFunc('@normalized', [STRING], STRING, (text) => text.normalize('NFKC')),
+    celFunc('@found', [DYN], BOOL, (value) => value !== -1n),
   ];
   const funcs = [...standard, ...own, ...INTERVAL_FUNCTIONS].map((func) => metered(func, run));
   return celEnv({ funcs: [...funcs, ...collectionFunctions(run)] });
@@ -95,7 +100,7 @@ function metered(func: CelFunc, run: Evaluation): CelFunc {
     meter.spend(args.reduce((sum: number, each) => sum + stepsFor(each), least + stepsFor(this)));
     if (isInterval(this)) throw new Error(this.problem);
     if (args.some(isInterval)) return withIntervals(name, args);
-    const result = resultOf(func, this, run.inputs?.isPlain ? args.map(normalized) : args);
+    const result = resultOf(func, this, args);
     // Every comparison with NaN is false, which would silence a rule.
     if (typeof result === 'number' && !Number.isFinite(result))
       throw new Error(/^_[/%]_$/.test(name) ? 'it divides by zero' : 'a result is no finite number');
@@ -112,9 +117,4 @@ function resultOf(func: CelFunc, target: CelValue | undefined, args: CelValue[])
   if (!isCelError(result)) return result;
   // Errors of conversions quote the value, which must not reach the log.
   throw /^[a-z]\w*$/.test(func.name) ? new Error(`${func.name}() cannot use its value`) : result;
-}
-
-/** The condition's own texts must fit the plain texts of a record. They keep their blanks, as in `split(" ")`. */
-function normalized(value: CelValue): CelValue {
-  return typeof value === 'string' ? value.normalize('NFKC') : value;
 }

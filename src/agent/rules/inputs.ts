@@ -11,26 +11,18 @@ export interface Input {
   readonly isUntidy: boolean;
 }
 
-/** One record, with its texts as they were written or in their plain form. */
+/** One record, with its texts as they were written. */
 export class Inputs {
-  readonly isPlain: boolean;
   readonly #record: ReadRecord;
   readonly #innerReader: RecordReader;
   readonly #fields = new Map<string, Input>();
   /** The objects of the record, by their copies. */
   #objects: Map<CelMap, { readonly data: Data; read?: ReadRecord }> | undefined;
-  #plain: Inputs | undefined;
 
   /** `innerReader` reads objects that have no fixed path, such as those of a loop. */
-  constructor(record: ReadRecord, innerReader: RecordReader, isPlain = false) {
-    this.isPlain = isPlain;
+  constructor(record: ReadRecord, innerReader: RecordReader) {
     this.#record = record;
     this.#innerReader = innerReader;
-  }
-
-  get plain(): Inputs {
-    this.#plain ??= new Inputs(this.#record, this.#innerReader, true);
-    return this.#plain;
   }
 
   field(column: Column<'value'>): Input {
@@ -55,9 +47,8 @@ export class Inputs {
       return { value, isUntidy: false };
     let isUntidy = false;
     const textOf = (text: string): string => {
-      const plain = plainText(text);
-      isUntidy ||= plain !== text;
-      return this.isPlain ? plain : text;
+      isUntidy ||= plainText(text) !== text;
+      return text;
     };
     const open: (readonly [from: object, to: CelInput[] | Map<string, CelInput>])[] = [];
     const begun = (inner: unknown): CelInput => {
@@ -77,7 +68,7 @@ export class Inputs {
       for (const [name, inner] of Object.entries(from)) {
         const copy = begun(inner);
         if (Array.isArray(to)) to.push(copy);
-        else if (!isAbsent(copy)) to.set(Object.hasOwn(from, textOf(name)) ? name : textOf(name), copy);
+        else if (!isAbsent(copy)) to.set(textOf(name), copy);
       }
     }
     return { value: isAbsent(input) ? undefined : input, isUntidy };

@@ -2,13 +2,15 @@
 import { type CelValue, isCelList, isCelMap } from '@bufbuild/cel';
 import { CHARACTERS_PER_STEP } from './limits.ts';
 
+export const TOO_MANY_STEPS = 'the record needs too many steps';
+
 /** The steps that the running condition has left. */
 export class Meter {
   left = 0;
 
   spend(steps: number): void {
     this.left -= steps;
-    if (this.left < 0) throw new Error('the record needs too many steps');
+    if (this.left < 0) throw new Error(TOO_MANY_STEPS);
   }
 }
 

@@ -6,11 +6,13 @@ import type { Ceiling } from './ceilings.ts';
 import type { Evaluation } from './evaluation.ts';
 import type { Input, Inputs } from './inputs.ts';
 import { Interval } from './intervals.ts';
+import { TOO_MANY_STEPS } from './meter.ts';
 import type { FieldUse, Rewriter } from './rewrite.ts';
 
 /** A text says why the condition cannot be computed. It never quotes the record. */
 type Truth = boolean | string;
 type Plan = (values: Record<string, CelInput>) => CelResult;
+type Plans = Readonly<Record<'written' | 'plain', Plan>>;
 
 interface Variable extends FieldUse {
   readonly column: Column<'value'>;
@@ -22,20 +24,22 @@ interface Variable extends FieldUse {
 const TYPE_WORDS: Readonly<Record<string, string>> = { double: 'number', int: 'number', string: 'text', map: 'object' };
 /** The smallest difference between two values of `since`, in seconds. */
 const TICK = 0.001;
+/** The plain reading repeats its tests and converts their texts, so it gets this many times the steps. */
+const PLAIN_COST = 4;
 
 export class Program {
-  readonly #plan: Plan;
+  readonly #plans: Plans;
   readonly #run: Evaluation;
   readonly #isUntidy: boolean;
   readonly #variables: readonly Variable[];
 
   constructor(
-    plan: Plan,
+    plans: Plans,
     { uses, isUntidy }: Rewriter,
     run: Evaluation,
     ceilings: ReadonlyMap<string, Ceiling | undefined>,
   ) {
-    this.#plan = plan;
+    this.#plans = plans;
     this.#run = run;
     this.#isUntidy = isUntidy;
     this.#variables = uses.map((use) => ({
@@ -54,17 +58,20 @@ export class Program {
    */
   test(inputs: Inputs, steps: number, strict: boolean): Truth {
     return withoutStacks(() => {
-      const written = this.#testOn(inputs, steps, strict);
+      const written = this.#testOn(inputs, steps, strict, false);
       if (written === true && strict) return true;
       if (!this.#isUntidy && !this.#variables.some(({ column }) => inputs.field(column).isUntidy)) return written;
-      const plain = this.#testOn(inputs.plain, steps, strict);
+      const plain = this.#testOn(inputs, PLAIN_COST * steps, strict, true);
       if (plain === true && strict) return true;
+      // The plain reading hides the errors of its added tests.
+      if (this.#run.meter.left < 0) return TOO_MANY_STEPS;
       return [written, plain].find((each) => typeof each === 'string') ?? (written && plain);
     });
   }
 
   /** An absent `since` may stand for an older record. The result is unknown if the condition has a limit at the window's end or beyond it. */
-  #testOn(inputs: Inputs, steps: number, strict: boolean): Truth {
+  #testOn(inputs: Inputs, steps: number, strict: boolean, isPlain: boolean): Truth {
+    this.#run.isPlain = isPlain;
     this.#run.inputs = inputs;
     this.#run.meter.left = steps;
     const result = this.#evaluate(inputs);
@@ -86,9 +93,9 @@ export class Program {
     for (const each of this.#variables) {
       const { column, ceiling } = each;
       const value = inputs.field(column).value ?? (ceiling?.isAbsentBeyond ? assumed?.(ceiling) : undefined);
-      values[each.variable] = inputFor(each, value);
+      values[each.variable] = each.isTest && this.#run.isBlank(value) ? false : inputFor(each, value);
     }
-    const result = this.#plan(values);
+    const result = this.#plans[this.#run.isPlain ? 'plain' : 'written'](values);
     if (typeof result === 'boolean') return result;
     return isCelError(result) ? problemText(result.message) : 'its result is neither true nor false';
   }

@@ -8,7 +8,7 @@ import { Column } from '../records/column.ts';
 import { plainText } from '../records/values.ts';
 import type { EntryList } from './entry-list.ts';
 import type { Evaluation } from './evaluation.ts';
-import { constantOf, type Role, Roles } from './roles.ts';
+import { type Comparison, constantOf, keysOf, type Role, Roles } from './roles.ts';
 import { type Call, type Expr, literalOf, nameOf, numberedCall, partsOf, stepOf } from './syntax.ts';
 
 /** The name of the whole record, for fields whose names are no identifiers. */
@@ -43,12 +43,17 @@ export class Rewriter {
   /** Calls without fields. If one fails, it fails on every record. */
   readonly constantCalls: Expr[] = [];
   readonly limits: Limit[] = [];
+  readonly comparisons: Comparison[] = [];
+  /** Patterns such as `[^ｦ-ﾟ]`, which would find the plain form of the very characters that they allow. */
+  readonly asWritten = new Set<Expr>();
   /** True if a text of the condition differs from its plain form. */
   isUntidy = false;
   readonly #env: CelEnv;
   readonly #run: Evaluation;
   readonly #lists: ReadonlyMap<string, EntryList>;
   readonly #roles: Roles;
+  /** Accesses such as `prices[k]`, with the path of the holder and the name of the key. */
+  readonly #keys: (readonly [path: string | undefined, key: string | undefined])[] = [];
   #nodes = 0;
 
   /** `numbers`: the fields that are known to be numbers. */
@@ -78,10 +83,18 @@ export class Rewriter {
         for (const part of [keyKind.value, entry!]) this.rewrite(part, bound);
       }
     } else if (form === 'comprehensionExpr') {
+      const path = this.#pathOf(value.iterRange!, bound);
       this.rewrite(value.iterRange!, bound);
-      const before = this.#nodes;
+      const { loops, lookups } = this.#run;
+      const before = { nodes: this.#nodes, keys: this.#keys.length, lookups: lookups.length };
+
       this.rewrite(value.loopStep!, [...bound, value.iterVar]);
-      value.iterRange = numberedCall(expr, '@range', value.iterRange!, this.#nodes - before);
+      loops.push({
+        steps: this.#nodes - before.nodes,
+        readsKeys: this.#keys.slice(before.keys).some(([holder, key]) => holder === path && key === value.iterVar),
+        lists: lookups.slice(before.lookups).map(({ list }) => list),
+      });
+      value.iterRange = numberedCall(expr, '@range', value.iterRange!, loops.length - 1);
     }
   }
 
@@ -98,6 +111,8 @@ export class Rewriter {
     else if (name === 'matches' && parts.length === 2) {
       this.rewrite(first, bound, 'text');
       const number = this.#run.patterns.push(patternOf(literalOf(second))) - 1;
+      const negated = String(literalOf(second)).match(/\[\^[^\]]*/g);
+      if (negated?.some((each) => each !== each.normalize('NFKC'))) this.asWritten.add(expr);
       expr.exprKind = numberedCall(expr, '@matches', first, number).exprKind;
     } else if (name === '_+_' && nameOf(first) === ACCUMULATOR && second.exprKind.case === 'listExpr') {
       // `filter` and `map` would copy their result for each element.
@@ -118,7 +133,10 @@ export class Rewriter {
       const mirrored = name.includes('<') ? name.replace('<', '>') : name.replace('>', '<');
       this.#noteLimit(parts[0]!, name, parts[1]!, bound);
       this.#noteLimit(parts[1]!, mirrored, parts[0]!, bound);
+      this.#noteComparison(parts, /[<>]/.test(name), bound);
     }
+    if (name === '@in') for (const key of keysOf(parts[1]!)) this.#noteComparison([parts[0]!, key], false, bound);
+    if (name === '_[_]') this.#keys.push([this.#pathOf(parts[0]!, bound), nameOf(parts[1]!)]);
     const roles = this.#roles.ofParts(call, role);
     const comparesType = parts.some(
       ({ exprKind }) => exprKind.case === 'callExpr' && exprKind.value.function === 'type',
@@ -128,6 +146,13 @@ export class Rewriter {
     if (!literals.includes(undefined)) this.constantCalls.push(expr);
     if (name === '_[_]') call.function = '@index';
     if (name === '_+_' && roles[0] === 'text') call.function = '@join';
+    if (/[<>]/.test(name) && literals.some((each) => typeof each === 'string') && literals.includes(undefined))
+      call.function = name.replace('_', '@');
+  }
+
+  #noteComparison(parts: readonly Expr[], isOrder: boolean, bound: readonly string[]): void {
+    const paths = parts.flatMap((part) => this.#pathOf(part, bound) ?? []);
+    if (paths.length === 2) this.comparisons.push({ paths, isOrder });
   }
 
   #noteLimit(field: Expr, operator: string, limit: Expr, bound: readonly string[]): void {
@@ -149,9 +174,10 @@ export class Rewriter {
     const list = this.#lists.get(name);
     const literal = literalOf(value);
     if (list !== undefined) {
-      const subject = this.#pathOf(value, bound) ?? `the value for ${name}`;
+      const path = this.#pathOf(value, bound);
+      const subject = path ?? `the value for ${name}`;
       this.rewrite(value, bound, 'id');
-      const number = this.#run.lookups.push({ list, subject }) - 1;
+      const number = this.#run.lookups.push({ list, subject, isField: path !== undefined }) - 1;
       expr.exprKind = numberedCall(expr, '@listed', value, number).exprKind;
     } else if (name === RECORD && typeof literal === 'string') this.#use(expr, literal, true);
     else if (literal !== undefined) this.#use((expr.exprKind.value as Call).args[1]!, name, false);

@@ -34,6 +34,7 @@ export class Roles {
     if (name === '_[_]')
       return parts[0]!.exprKind.case === 'structExpr' ? [undefined, this.#idAmong(keysOf(parts[0]!))] : [];
     if (name === '_?_:_') return [undefined, role, role];
+    if (name === 'string') return role === 'id' || role === 'text' ? ['id'] : [];
     if (name === 'timestamp') return ['time'];
     if (name === 'type') return ['any'];
     if (TAKES_TWO_TEXTS.test(name)) return ['text', 'text'];
@@ -65,10 +66,37 @@ function isTime(expr: Expr): boolean {
 }
 
 /** The elements of a written list, or the keys of a written map. */
-function keysOf({ exprKind }: Expr): readonly Expr[] {
+export function keysOf({ exprKind }: Expr): readonly Expr[] {
   if (exprKind.case === 'listExpr') return exprKind.value.elements;
   const entries = exprKind.case === 'structExpr' ? exprKind.value.entries : [];
   return entries.flatMap(({ keyKind }) => (keyKind.case === 'mapKey' ? keyKind.value : []));
+}
+
+/** Two fields that a condition compares. */
+export interface Comparison {
+  readonly paths: readonly string[];
+  readonly isOrder: boolean;
+}
+
+/**
+ * The roles of the fields that `path` is compared with, directly or through others. A table must give them all one type. Fields that are ordered
+ * do not become ids, because they may be amounts.
+ */
+export function sharedRoles(
+  path: string,
+  comparisons: readonly Comparison[],
+  rolesOf: (path: string) => readonly Role[],
+): Role[] {
+  const reached = (links: readonly Comparison[]): Role[] => {
+    const group = new Set([path]);
+    // The loop also visits the entries that are added while it runs.
+    for (const each of group)
+      for (const { paths } of links) if (paths.includes(each)) group.add(paths[0]!).add(paths[1]!);
+    return group.size === 1 ? [] : [...group].flatMap(rolesOf);
+  };
+  if (reached(comparisons.filter(({ isOrder }) => !isOrder)).some((role) => role === 'id' || role === 'text'))
+    return ['id'];
+  return reached(comparisons).filter((role) => role === 'number' || role === 'time' || role === 'any');
 }
 
 /** The type of a field that has all these roles. */

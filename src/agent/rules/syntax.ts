@@ -37,7 +37,11 @@ export function partsOf({ target, args }: Call): Expr[] {
 export function numberedCall({ $typeName, id }: Expr, name: string, argument: Expr, number: number): Expr {
   const constantKind = { case: 'int64Value', value: BigInt(number) } as const;
   const constant = { case: 'constExpr', value: { $typeName: 'cel.expr.Constant', constantKind } } as const;
-  const args = [argument, { $typeName, id, exprKind: constant }];
+  return callTo(name, argument, { $typeName, id, exprKind: constant });
+}
+
+export function callTo(name: string, ...args: [Expr, ...Expr[]]): Expr {
+  const [{ $typeName, id }] = args;
   return {
     $typeName,
     id,

@@ -44,7 +44,16 @@ test.each([
   'a.matches("^AB$")',
   'a.lowerAscii() == "ab"',
   'a.substring(0, 1) == "A"',
-  'size(a) == 2',
+  'a.substring(size(a) - 1) == "B"',
+  'a.indexOf("AB") == 0',
+  'a.indexOf("AB") != -1',
+  'a >= "AA" && a <= "AC"',
+  '!(a.lowerAscii() != "ab")',
+  'a.lowerAscii().split(",").exists(x, x == "ab")',
+  '"ab" in tags.map(x, x.lowerAscii())',
+  'tags[0].startsWith("AB")',
+  'size(tags.filter(x, x.startsWith("AB"))) != 0',
+  'names.exists(k, k.matches("^AB$"))',
   'items.exists(x, x.a == "AB")',
 ])('the rule %s fires on every spelling of AB, and not on another text', async (when) => {
   const on = (a: string) => resultOf(when, { a, tags: [a], items: [{ a }], names: { [a]: 1 } });
@@ -58,7 +67,53 @@ test('a rule approves only if it holds for the written and for the plain text', 
   expect(await resultOf('a != "AB"', { a: 'CD ' }, 'approve')).toBe(true);
 });
 
+test.each([
+  ['a.contains("casino")', ' '],
+  ['a == "Y"', ' '],
+  ['size(a) > 5', 'abcd…'],
+  ['size(a.trim()) > 5', 'น้ำดำ'],
+  ['a.split(" ").exists(x, size(x) > 5)', 'น้ำดำ'],
+  ['size(a) != 8', 'AB12    '],
+  ['a.substring(4, 8) == "XXXX"', 'AB12    '],
+  ['a.substring(2, 4) != "AB"', '  AB12'],
+  ['!a.matches("^[ｦ-ﾟ ]+$")', 'ﾔﾏﾀﾞ'],
+  ['a.matches("[^ｦ-ﾟ ]")', 'ﾔﾏﾀﾞ'],
+  ['!a.lowerAscii().matches("^[0-9]+ m²$")', '50 m²'],
+  ['!a.startsWith("RE: ")', 'RE: '],
+  ['a.contains("™")', 'ATM'],
+])('the rule %s reads %j as it is written', async (when, a) => {
+  expect(await resultOf(when, { a })).toBe(false);
+  expect(await resultOf(`!(${when})`, { a }, 'approve')).toBe(true);
+  expect(await resultOf(`b.startsWith("KP") && !(${when})`, { a, b: ' ＫＰ' })).toBe(true);
+});
+
+test('a field is an id if it is compared with the id of a later rule', async () => {
+  const rules = ['a == b', 'b == "x"'].map((when) => ({ kind: 'card', name: when, when, verdict: 'veto' as const }));
+  expect((await Rulebook.of(rules, new Map())).fieldsOf(rules[0]!).map(({ use }) => use)).toEqual(['id', 'id']);
+});
+
 test.each<[string, Data, boolean | RegExp]>([
+  ['a in blocked', { a: ' ' }, /only blanks/],
+  ['has(a) && a in blocked', { a: ' ' }, false],
+  ['items.exists(x, has(x.p))', { items: [{ ｐ: 1 }] }, /other capitals/],
+  ['a < "2026-03-01"', { a: '2026-02-28T23:30:00-05:00' }, /zone/],
+  ['"2026-03-01T00:00" > a', { a: '2026-03-01T00:30:00+01:00' }, /zone/],
+  ['a == "2026-03-01"', { a: '2026-03-01T00:00+01:00' }, /zone/],
+  ['a < "2026-03-01"', { a: '2026-03-01T00:00:00-05:00' }, false],
+  ['a.exists(p, p == "7995")', { a: { 0: '7995' } }, /send a list/],
+  ['a.exists(p, p == "7995")', { a: { value: '7995' } }, /send a list/],
+  ['a.exists(p, p in blocked)', { a: { first: '4711' } }, /send a list/],
+  ['"7995" in a', { a: { 2: '7995' } }, /send a list/],
+  ['a.exists(k, k in blocked)', { a: { 4711: 5 } }, true],
+  ['a.exists(k, k in blocked)', { a: { 4712: 5 } }, false],
+  ['a.exists(k, a[k] in blocked)', { a: { 0: '4711' } }, true],
+  ['a >= "10000" && a <= "19999"', { a: '80331-1234' }, false],
+  ['a >= "10000" && a <= "19999"', { a: 'SW1A 1AA' }, false],
+  ['a > "900"', { a: '1000eur' }, /spell numbers/],
+  ['a > b', { a: '1000', b: 'unknown' }, /spell numbers/],
+  ['a == 1 && 0 != a && b == false && a in [1]', { a: true, b: 0 }, true],
+  ['a == 2', { a: true }, /compares a boolean/],
+  ['a > 0 || a + 1 == 2', { a: true }, /cannot be used/],
   ['a != a.trim()', { a: 'x ' }, true],
   ['!has(a)', { a: ' ' }, true],
   ['a in {"7995": 1} && b in {7995: 1} && {"7995": 1}[a] == {7995: 1}[b]', { a: 7995, b: '7995' }, true],
@@ -189,6 +244,9 @@ test('the hash of a list keeps the invisible characters of its entries, as in 0.
 test.each([
   ['a + b > 1 && c * d < e && count > f && (has(g) ? g : 0) > 1', 'number'],
   ['a in blocked && b == "x" && c in ["x"] && {"x": 1}[d] > 0', 'value id'],
+  ['string(a) in blocked && string(b).startsWith("+49") && string(c) + string(d) == e', 'value id'],
+  ['a in blocked || a == b || c in [b] || d != device', 'value id'],
+  ['a > b && a > 5', 'number'],
   ['timestamp(a) - timestamp(b) > duration("1h") && c > "2026-01-01"', 'text time'],
   ['a.startsWith(b) && c.matches("x") && d.trim() in blocked && e + f in blocked', 'text'],
   ['a > b && c == 1 && double(d) > 1 && size(e) > 1 && type(f) == double && f > 1', 'value'],
