@@ -47,7 +47,7 @@ export function sameScalars(left: unknown, right: unknown): boolean | undefined 
   if (typeof text === 'boolean' && (number === 0 || number === 1)) return Number(text) === number;
   // The number 4711 equals the text "4711", as it does in lists.
   if (typeof number === 'number' && typeof text === 'string') {
-    if (converted(number, 'id') === idOf(text)) return true;
+    if (idOf(text) === text && String(number) === text) return true;
     if (!maySpell(text, number)) return false;
   }
   throw new Error(`it compares ${one} with ${other}`);

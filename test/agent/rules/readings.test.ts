@@ -62,6 +62,12 @@ test.each([
 });
 
 test('a rule approves only if it holds for the written and for the plain text', async () => {
+  for (const when of ['a == 7995', 'a.startsWith("79")', 'a.matches("^7995")', 'a.lowerAscii() in ["7995"]'])
+    for (const a of [' 7995', '７９９５'])
+      expect([await resultOf(when, { a }), (await resultOf(when, { a }, 'approve')) === true], when).toEqual([
+        true,
+        false,
+      ]);
   expect(await resultOf('a != "AB"', { a: 'AB ' }, 'approve')).toBe(false);
   expect(await resultOf('a == "AB"', { a: 'AB ' }, 'approve')).toBe(false);
   expect(await resultOf('a != "AB"', { a: 'CD ' }, 'approve')).toBe(true);
