@@ -169,8 +169,8 @@ export const RULE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a map finds only keys of the same type',
     file: 'agent/rules/collections.ts',
-    from: 'same(run, key, each)',
-    to: 'key === each',
+    from: 'if (same(run, key, each))',
+    to: 'if (key === each)',
     tests: RULES,
   },
   {
