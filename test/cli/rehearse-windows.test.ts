@@ -118,7 +118,7 @@ test('windows of another kind are refused, also if rules judge that kind', async
 
 test.each([
   ['a limit on lateness', { set: { late: '10min' } }, 'older than "late"'],
-  ['rows without their id', { rows: [...ROWS, row(4, 1, 0, '')] }, '"by" is missing in 1 row, first in line 4'],
+  ['rows without their id', { rows: [...ROWS, row(4, 1, 0, '')] }, '1 record without card'],
   ['a limit beyond its window', { set: { windows: { spent: { ...SPENT, value: 'distinct(amount)' } } } }, 'at 64'],
 ])('a rehearsal names %s', async (_, given, note) => {
   expect((await rehearse(given)).text).toContain(note);

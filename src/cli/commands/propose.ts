@@ -10,6 +10,7 @@ import { requireFolderOf } from '../files.ts';
 import { checkCells } from '../model/cells.ts';
 import { allowMissingOption, fieldsWithoutColumn, requireColumns } from '../model/columns.ts';
 import { DEFAULT_KIND, DEFAULT_LABEL, readingFor } from '../model/records.ts';
+import { requireVetoColumns, ruleColumnNotes } from '../model/rule-columns.ts';
 import { integer } from '../options.ts';
 import { COLUMNS_WITH_REASONS, OutputFile, printedOutput } from '../propose/output.ts';
 import {
@@ -203,6 +204,11 @@ async function readRecords(
     const judges = fieldsOf(all.some(fits) ? all.filter((model) => model.kind !== ANY_KIND || fits(model)) : all);
     const checked = { ...options, label: unsent };
     for (const note of requireColumns(table, judges, checked)) say(note);
+    const ruled = judged.flatMap((each) => terms.get(each ?? DEFAULT_KIND) ?? []);
+    for (const { vetoed, fields } of ruled) {
+      requireVetoColumns(table, vetoed, checked);
+      for (const note of ruleColumnNotes(table, fields, checked)) say(note);
+    }
     for (const note of await checkCells(table, judges, checked, judged.length === 1)) say(note);
   };
   if (!hasKinds) await checkColumns([kind]);
@@ -239,6 +245,7 @@ function readingByTerms(
   return {
     expects: (name) => expects(name) ?? readingOfKind(kind)?.expects(name),
     uses: (name, stated = kind) => readingOfKind(stated)?.uses(name),
+    reads: readingOfKind(kind)?.needs,
     schemaFor: terms.values().some(({ schema }) => schema) ? (stated = kind) => terms.get(stated)?.schema : undefined,
   };
 }

@@ -18,7 +18,7 @@ export interface ColumnOptions {
 type Models = readonly (readonly Field[])[];
 
 export function allowMissingOption(): Option {
-  return new Option('--allow-missing <field>', 'go on although a model reads this field and no column has it')
+  return new Option('--allow-missing <field>', 'go on although a model or veto reads this field and no column has it')
     .argParser(collect(String))
     .default([]);
 }
@@ -49,7 +49,10 @@ function lacksOf(table: Table, models: Models, options: ColumnOptions): Record<'
   return { unnoticed: pathsOf(judging.flat()), needed: pathsOf(lacks.flat().filter(({ isOptional }) => !isOptional)) };
 }
 
-const columnsText = ({ name, columns }: Table): string =>
+export const MISSING_ADVICE =
+  'Rename the column, or give --allow-missing FIELD for each field that these records do not have.';
+
+export const columnsText = ({ name, columns }: Table): string =>
   `The columns of ${name} are: ${listed(columns.map((column) => column.name))}`;
 
 function unnoticedText(paths: readonly string[], { label = '' }: ColumnOptions): string {
@@ -73,7 +76,6 @@ export function columnNotes(table: Table, models: Models, options: ColumnOptions
 export function requireColumns(table: Table, models: Models, options: ColumnOptions): string[] {
   const { unnoticed } = lacksOf(table, models, options);
   if (unnoticed.length === 0) return columnNotes(table, models, options);
-  const advice = 'Rename the column, or give --allow-missing FIELD for each field that these records do not have.';
-  const message = `${unnoticedText(unnoticed, options)} ${advice} ${columnsText(table)}`;
+  const message = `${unnoticedText(unnoticed, options)} ${MISSING_ADVICE} ${columnsText(table)}`;
   throw new UsageError('RECORD_FIELD', message, { fields: unnoticed });
 }

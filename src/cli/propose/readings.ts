@@ -8,6 +8,7 @@ import { type RecordSchema, schemaOf } from '../../agent/records/schema.ts';
 import type { HttpNode } from '../../client/http-node.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { errorLine } from '../exit.ts';
+import { vetoFields } from '../model/rule-columns.ts';
 import { countedColumnsOf } from '../windows/sources.ts';
 
 /** The part of a model that says how to read a table. */
@@ -49,6 +50,8 @@ export interface KindTerms {
   readonly counted: readonly Column[];
   /** The fields that windows and rules read. */
   readonly fields: readonly Field[];
+  /** The fields that a veto of any node reads. */
+  readonly vetoed: readonly Field[];
 }
 
 export interface Told {
@@ -92,7 +95,7 @@ const isFields = (fields: unknown): fields is Field[] =>
   );
 
 /** An entry of `/v1/kinds` that {@link readingsIn} has checked. */
-interface JsonKind extends Partial<Record<'windows' | 'rules' | 'schema' | 'time' | 'lateMs', unknown>> {
+interface JsonKind extends Partial<Record<'windows' | 'rules' | 'vetoes' | 'schema' | 'time' | 'lateMs', unknown>> {
   readonly kind: string;
   readonly models?: readonly (readonly Field[])[];
 }
@@ -110,6 +113,7 @@ async function termsIn(entries: readonly JsonKind[]): Promise<Map<string, KindTe
     terms.set(kind, {
       reader: kindReaderOf([...fields, ...modelled], schema).withoutSchema(),
       counted: countedColumnsOf(own.flatMap(sourcesIn)),
+      vetoed: vetoFields(fields, new Set(own.flatMap(({ vetoes }) => vetoes))),
       fields,
       time: timed && timeIn(timed),
       lateMs: typeof timed?.lateMs === 'number' ? timed.lateMs : undefined,

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
 import { isPqError } from '../../errors.ts';
 import { UsageError } from '../exit.ts';
+import { Absences } from '../model/rule-columns.ts';
 import { ProblemSummary, quoted, type RowProblem } from '../table/problem.ts';
 import { keyOf, type TableRow, valueIn, without } from '../table/row.ts';
 import type { Table } from '../table/table.ts';
@@ -70,11 +71,15 @@ export class TableRecords {
     /** The first line of each key, or of each record that has no key of its own. */
     const lines = new Map<string, number>();
     const counts = { rows: 0, bad: 0, keyless: 0, repeated: 0, labelled: 0 };
-    const { label } = this.#options;
+    const absences = new Absences();
+    const { label, terms } = this.#options;
     for await (const row of this.#table.rows()) {
       const { line } = row;
       const record = this.#recordOf(row, ++counts.rows);
       if (this.kinds.size < MAX_KINDS) this.kinds.add(record.kind);
+      const { counted = [], vetoed = [] } = terms?.get(record.kind) ?? {};
+      absences.add(row, counted, 'window');
+      absences.add(row, vetoed, 'veto');
       const isKeyless = this.#options.key === undefined && row.envelope?.key == null;
       const name = hashOf(JSON.stringify([record.kind, isKeyless ? record.data : record.key]), 'binary');
       const first = lines.get(name);
@@ -91,6 +96,7 @@ export class TableRecords {
     if (counts.bad > 0) refuseRows(problems, counts.bad, counts.rows, report);
     this.#order = this.#timeline.order(this.#largestBytes);
     return [
+      ...absences.lines(),
       this.#order !== undefined &&
         'The rows are sent in the order of their times. The decisions keep the order of the file.',
       counts.labelled > 0 &&

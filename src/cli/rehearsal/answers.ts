@@ -18,6 +18,7 @@ import { checkCells } from '../model/cells.ts';
 import { type ColumnOptions, requireColumns } from '../model/columns.ts';
 import { BATCH_MS, batchesOf } from '../model/file.ts';
 import { DEFAULT_KIND, type RecordOptions, readingFor, soundRecords } from '../model/records.ts';
+import { Absences, requireVetoColumns, vetoFields } from '../model/rule-columns.ts';
 import { requireLabelColumn } from '../table/labels.ts';
 import type { TableFlags } from '../table/options.ts';
 import { plural } from '../ui/format.ts';
@@ -60,6 +61,7 @@ export async function judgeTable(
       ...options,
       expects: (name) => expects(name) ?? (name === amount ? 'number' : undefined),
       uses,
+      reads: readingFor(ruleFields).needs,
       schema: undefined,
       schemaFor: (stated) => view.schemaFor(stated),
     },
@@ -69,6 +71,11 @@ export async function judgeTable(
   const measures = new MeasureReader(options);
   const notes = [...table.notes];
   const label = requireLabelColumn(table, options.label, notes);
+  const ofVetoes = vetoFields(ruleFields, rulebook.vetoes.get(named ?? DEFAULT_KIND)).filter(
+    ({ path }) => !view.set?.windows.some(({ name }) => name === path),
+  );
+  requireVetoColumns(table, ofVetoes, { ...options, label });
+  const absences = new Absences();
   const [lines, isBad]: [number[], boolean[]] = [[], []];
   const columns = new Map(
     agents.map((agent) => [
@@ -99,7 +106,10 @@ export async function judgeTable(
     leftOut += batch.length - records.length;
     lines.push(...records.map(({ line }) => line));
     isBad.push(...records.map(({ label }) => label === true));
-    for (const record of records) measures.add(record);
+    for (const record of records) {
+      measures.add(record);
+      absences.add(record.row, ofVetoes, 'veto');
+    }
     const [own, foreign] = view.itemsOf(records);
     const refused = own.map((item) => rulebook.vetoOn(item) !== undefined);
     for (const [agent, { p, gaps, thresholds, sums }] of columns) {
@@ -115,7 +125,7 @@ export async function judgeTable(
   if (leftOut > 0) notes.push(`Left out: ${plural(leftOut, 'row')} without a label, or of another kind than ${kind}.`);
   const problems = agents.flatMap((agent) => agent.stats().problems);
   requireBothLabels(isBad, label);
-  notes.push(...new Set([...(lacking ?? []), ...problems]));
+  notes.push(...new Set([...(lacking ?? []), ...problems]), ...absences.lines());
   if (unseen.length > 0) notes.push(`Rules read ${unseen.join(', ')}, which no record has: check the spelling.`);
   const measured = measures.finish(lines, notes);
   const answers = Array.from(columns, ([agent, { p, gaps, thresholds, sums }]): [Agent, Answers] => [

@@ -1,13 +1,12 @@
 /** Finds the JSON Schema that a table's records suggest. This folder has the parts of `pq schema`. */
+
 import type { Field } from '../../agent/features/fields.ts';
 import { type Json, type JsonObject, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
+import { isIdName } from '../table/ids.ts';
 import { isObject } from '../table/row.ts';
 import { DayOrder, readingsOf } from '../table/times.ts';
 import { isNoTime } from '../table/zoned-rows.ts';
 
-/** Whole numbers under such a name are ids, also where no window says so. */
-const ID_NAME =
-  /(?:^|[ _.-])id$|(?:^|\.)(?:ref|key|card|account|customer|terminal|merchant|payee|device|phone)(?:[ _-]?(?:id|no|number))?$/i;
 const DIGITS = /^\d+$/;
 
 /** The values that one field has had. The empty path stands for the record. Each recursion ends at the depth that a record may have. */
@@ -82,7 +81,7 @@ export class FieldShape {
     if (wants === 'number' || use === 'time')
       return types.size > 0 ? [...types] : [use === 'time' ? 'string' : 'number'];
     const { digits, fraction } = this.#has;
-    const isId = use === 'id' || (!fraction && (ID_NAME.test(this.#path) || /[a-z]I[dD]$/.test(this.#path)));
+    const isId = use === 'id' || (!fraction && isIdName(this.#path));
     if (digits || (isId && types.has('number')) || (use === 'id' && types.size === 0)) {
       types.add('string');
       if (!fraction && (isId || !types.has('number'))) types.add('integer').delete('number');

@@ -1,9 +1,11 @@
 /** Chooses the columns and rows of a table from which a first schema is made. */
+
 import { schemaOf } from '../../agent/records/schema.ts';
 import { readWindowSets, sourcesOf } from '../../agent/windows/window-set.ts';
 import type { JsonObject } from '../../app/record-format.ts';
 import { UsageError } from '../exit.ts';
 import { readingFor } from '../model/records.ts';
+import { holdsAmounts } from '../table/ids.ts';
 import { labelColumnOf } from '../table/labels.ts';
 import type { TableFlags } from '../table/options.ts';
 import { listed, ProblemSummary, quoted } from '../table/problem.ts';
@@ -68,6 +70,9 @@ export async function firstSchema(
   // A column that is empty in every row is in no record.
   for (const { name, column } of table.columns) if (column > 0 && !leftOut.includes(name)) record.at(name);
   for (const source of sources) record.at(source.path).source = source;
+  for (const { name, type } of table.columns)
+    if (uses(name) === 'id' && (holdsAmounts(name, type) || options.number?.includes(name)))
+      record.at(name).source = { wants: 'number' };
   const lacking = sources.flatMap(({ path }) => (table.has(path) ? [] : path));
   if (lacking.length > 0)
     say(`Windows read ${listed(lacking)}, which the table lacks. Make such a field required if every record has it.`);
@@ -77,6 +82,13 @@ export async function firstSchema(
   if (zoneless.length > 0)
     say(`The times in ${listed(zoneless)} state no zone. With this schema, such a table needs --zone.`);
   // No schema is written that a node would refuse.
-  await schemaOf(document);
+  const { fields } = await schemaOf(document);
+  const isOptional = (path: string): boolean =>
+    [...fields].some(([name, { isRequired }]) => !isRequired && `${path}.`.startsWith(`${name}.`));
+  const optional = sources.flatMap(({ path }) => (table.has(path) && isOptional(path) ? path : []));
+  if (optional.length > 0)
+    say(
+      `Windows read ${listed(optional)}, which some rows lack, so the schema does not require it. A record without such a field can pass a limit on its window: add the field to "required", and remove its type "null".`,
+    );
   return document;
 }

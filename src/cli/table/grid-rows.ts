@@ -1,9 +1,10 @@
 /** Turns the cells of a grid into typed rows. */
 
 import type { Json } from '../../app/record-format.ts';
+import { UsageError } from '../exit.ts';
 import { ColumnProfile, markNotes, type Notation, notationOf, numberIn, Unreadable } from './column-type.ts';
 import { type Grid, type GridRow, isEmpty, NOT_CALCULATED, namesOf } from './grid.ts';
-import { IdColumn, type IdReading } from './ids.ts';
+import { holdsAmounts, IdColumn, type IdReading } from './ids.ts';
 import { refuseRows, STREAMED } from './limits.ts';
 import { errorOf, problemAt, type RowProblem } from './problem.ts';
 import {
@@ -42,8 +43,11 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
   };
   const profiles = names.map(() => new ColumnProfile());
   const isTyped = grid.isTyped === true;
-  const ids = names.map((name) => (name !== null && options.uses?.(name) === 'id' ? new IdColumn(isTyped) : undefined));
+  const ids = names.map((name) =>
+    name !== null && options.uses?.(name) === 'id' ? new IdColumn(name, isTyped) : undefined,
+  );
   const { rows: maxRows } = options.limits ?? STREAMED;
+  const requireAgreement = repeatCheck(header, names, options);
   let count = 0;
   let misfits = 0;
   let last: GridRow | undefined;
@@ -53,8 +57,10 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
       if (isHeaderAgain(row)) continue;
       if (++count > maxRows) refuseRows(maxRows);
       const misfit = misfitOf(row);
-      if (misfit === null) profileRow(profiles, ids, row, isTyped);
-      else misfits += 1;
+      if (misfit === null) {
+        requireAgreement(row);
+        profileRow(profiles, ids, row, isTyped);
+      } else misfits += 1;
       firstMisfit ??= misfit;
       last = row;
     }
@@ -75,6 +81,27 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
           });
       }
     },
+  };
+}
+
+/** Rules and windows see only the first column of a name. The check throws `RECORD_HEADER` if a later one has another value. */
+function repeatCheck(
+  header: GridRow | null,
+  names: readonly (string | null)[],
+  { reads }: TableOptions,
+): (row: GridRow) => void {
+  const hidden = names.flatMap((name, i) => {
+    const written = String(header?.cells[i] ?? name);
+    return name !== null && name !== written && reads?.(written) && !reads(name)
+      ? [[names.indexOf(written), i] as const]
+      : [];
+  });
+  return ({ line, cells }) => {
+    for (const [first, later] of hidden) {
+      if (isEmpty(cells[later]) || cells[later] === cells[first]) continue;
+      const message = `A rule or window reads ${names[first]}. Columns ${first + 1} and ${later + 1} both have this name, and differ in line ${line}: rename the one that is not meant.`;
+      throw new UsageError('RECORD_HEADER', message, { name: names[first] });
+    }
   };
 }
 
@@ -109,8 +136,11 @@ function typedColumns(
     const given = namedType(name, options) ?? options.expects?.(name);
     const type = given ?? profile.type;
     const isLiteral = isTyped || namedType(name, options) === 'text';
-    const idReading = ids[i] && given !== 'number' ? { isNumeric: type === 'number', isLiteral } : undefined;
-    if (idReading !== undefined) notes.push(...ids[i]!.notes(name, idReading));
+    const idReading =
+      ids[i] && given !== 'number' && !holdsAmounts(name, type)
+        ? { isNumeric: type === 'number', isLiteral }
+        : undefined;
+    if (idReading !== undefined) notes.push(...ids[i]!.notes(idReading));
     else if (given === undefined) notes.push(...typeNotes(name, profile));
     return [{ name, column: i + 1, type, profile, ids: ids[i], idReading }];
   });
@@ -158,7 +188,7 @@ function typedValue(cell: Json, { type, notation, ids, idReading }: TypedColumn)
   if (cell === NOT_CALCULATED) return new Unreadable('a formula without a result: open and save the workbook');
   const refusal = ids?.refusalOf(cell);
   if (refusal !== undefined) return refusal;
-  if (idReading !== undefined) return ids!.read(cell, idReading);
+  if (idReading !== undefined) return ids!.read(cell, idReading, notation.mark);
   if (type === 'text') return String(cell);
   return typeof cell === 'boolean' ? cell : numberIn(cell, notation);
 }

@@ -1,7 +1,7 @@
 /** Reads a column of ids. An id keeps its spelling, and is a number only if that number is spelt in the same way. */
 import { converted, Unusable } from '../../agent/records/values.ts';
-import { FAILED, Unreadable } from './column-type.ts';
-import { fitsRecord, isMissing, truthOf } from './numbers.ts';
+import { type ColumnType, FAILED, Unreadable } from './column-type.ts';
+import { type DecimalMark, fitsRecord, isMissing, rareReadingsOf, readingsOf, truthOf } from './numbers.ts';
 import { quoted } from './problem.ts';
 
 type Scalar = string | number | boolean;
@@ -9,8 +9,18 @@ type Scalar = string | number | boolean;
 /** pandas writes a column of whole numbers like this, if it has an empty cell. */
 const WITH_ZERO_FRACTION = /^(0|-?[1-9]\d*)[.,]00?$/;
 const FRACTION = /^-?\d+[.,]\d+$/;
-/** A spreadsheet shows a whole number like this. A point or a plain space may be part of an id. */
-const GROUPED = /^[1-9]\d{0,2}(?:[,'’\u00a0\u202f]\d{3})+$/;
+/** A spreadsheet shows a whole number like this. Four groups with points may be an IP address. */
+const GROUPED = /^[1-9]\d{0,2}(?:(?:,\d\d)*(?:[,'’\s]\d{3})+(?:[.,]0+)?|(?:\.\d{3})+,0+|(?:\.\d{3}){2})$/;
+/** A whole number, unless the table has decimal points. */
+const GROUPED_BY_POINT = /^[1-9]\d{0,2}\.\d{3}$/;
+/** These marks make a spreadsheet take a number as text. */
+const GUARDED = /^(?:=".*"|'[-+]?\d[\d .,]*)$/;
+const NOT_FOUND = /^#(?:N\/A|NV)$/i;
+/** A phone number, or a code such as `12E3`. */
+const NO_AMOUNT = /^(?:\+\d{7,}|\d+E\d+)$/i;
+const ID_NAME =
+  /(?:^|[ _.-])id$|(?:^|\.)(?:ref|key|card|account|customer|terminal|merchant|payee|device|phone|version)(?:[ _-]?(?:id|no|number))?$/i;
+const AMOUNT_NAME = /(?:amount|amt|price|total|balance)$/i;
 /** A spreadsheet keeps 15 digits of a number, and stores zeros for the others. */
 const FIRST_ROUNDED = 1e15;
 
@@ -19,6 +29,16 @@ export interface IdReading {
   readonly isNumeric: boolean;
   /** True if the user or the file says that the texts are meant as they are. */
   readonly isLiteral: boolean;
+}
+
+/** True for names such as `card` and `shopId`. */
+export function isIdName(name: string): boolean {
+  return ID_NAME.test(name) || /[a-z]I[dD]$/.test(name);
+}
+
+/** True for a column that stays one of numbers, although a window groups by it or a rule looks it up. */
+export function holdsAmounts(name: string, type: ColumnType): boolean {
+  return type === 'number' && AMOUNT_NAME.test(name);
 }
 
 /** True for a whole number that a program has formatted, such as `1001.0` or `1,001`. */
@@ -35,56 +55,68 @@ function plainValueOf(text: string): number | boolean | undefined {
 /** Give it all cells of the column before you ask for a value. */
 export class IdColumn {
   /** The first cell of each sort, with its line. */
-  readonly #first: Partial<Record<'zeroFraction' | 'missing' | 'spelt', string>> = {};
+  readonly #first: Partial<Record<'missing' | 'spelt', string>> = {};
   #hasFraction = false;
   #mayBeRounded: boolean;
+  #mayBeAmounts: boolean;
+  readonly #name: string;
 
   /** `isExact`: the format keeps all digits of a number. */
-  constructor(isExact: boolean) {
+  constructor(name: string, isExact: boolean) {
+    this.#name = name;
+    this.#mayBeAmounts = !isIdName(name);
     this.#mayBeRounded = !isExact;
   }
 
   add(cell: unknown, line: number): void {
     if (typeof cell === 'number' && cell >= FIRST_ROUNDED && cell % 10 !== 0) this.#mayBeRounded = false;
-    if (typeof cell !== 'string' || cell === '') return;
-    const sort = WITH_ZERO_FRACTION.test(cell) ? 'zeroFraction' : isMissing(cell) ? 'missing' : 'spelt';
-    this.#hasFraction ||= sort === 'spelt' && FRACTION.test(cell);
+    if (typeof cell !== 'string' || cell === '' || WITH_ZERO_FRACTION.test(cell) || GROUPED.test(cell)) return;
+    const sort = isMissing(cell) ? 'missing' : 'spelt';
+    this.#hasFraction ||= FRACTION.test(cell);
+    this.#mayBeAmounts &&= !NO_AMOUNT.test(cell);
     if (this.#first[sort] === undefined && plainValueOf(cell.trim()) === undefined && !this.refusalOf(cell))
       this.#first[sort] = `${quoted(cell)} (line ${line})`;
   }
 
-  /** Undefined unless the cell has lost digits, or is an error of a spreadsheet. */
+  /** Undefined unless the cell has lost digits, or has an error or a mark of a spreadsheet. */
   refusalOf(cell: Scalar): Unreadable | undefined {
-    if (typeof cell === 'string' && cell.startsWith('#') && FAILED.test(cell))
+    if (typeof cell === 'string' && cell.startsWith('#') && (FAILED.test(cell) || NOT_FOUND.test(cell)))
       return new Unreadable(`${quoted(cell)}, which is the error of a formula and no id`);
+    if (typeof cell === 'string' && GUARDED.test(cell))
+      return new Unreadable(`${quoted(cell)}, an id with a spreadsheet's mark for text: remove the mark`);
     const isCut = this.#mayBeRounded && typeof cell === 'number' && cell >= FIRST_ROUNDED;
     if (!isCut && !(converted(cell, 'id') instanceof Unusable)) return undefined;
     return new Unreadable(`${quoted(String(cell))}, an id that was rounded as a number: export the column as text`);
   }
 
-  /** Undefined for a word such as `NULL` among plain numbers. */
-  read(cell: Scalar, { isNumeric, isLiteral }: IdReading): Scalar | Unreadable | undefined {
+  /** Undefined for a word such as `NULL` among plain numbers. `mark`: the decimal mark of the column, if it is known. */
+  read(cell: Scalar, { isNumeric, isLiteral }: IdReading, mark?: DecimalMark | null): Scalar | Unreadable | undefined {
     if (typeof cell !== 'string') return isNumeric ? cell : String(cell);
-    const text = isLiteral || this.#hasFraction ? cell : cell.replace(WITH_ZERO_FRACTION, '$1');
-    if (!isNumeric) return text;
-    if (this.#first.spelt === undefined && isMissing(text)) return undefined;
-    if (!isLiteral && GROUPED.test(text))
-      return new Unreadable(`${quoted(text)}, an id that is formatted as a number: choose with --number or --text`);
-    return isLiteral ? text : (plainValueOf(text.trim()) ?? text);
+    if (isNumeric && this.#first.spelt === undefined && isMissing(cell)) return undefined;
+    if (isLiteral) return cell;
+    const [name, bare] = [this.#name, cell.trim()];
+    if (GROUPED.test(bare) || (mark !== 'point' && GROUPED_BY_POINT.test(bare))) {
+      const advice = isNumeric ? `give --number ${name}` : 'remove the separators';
+      return new Unreadable(
+        `${quoted(cell)}, an id that is formatted as a number: ${advice}. If the separators belong to the id, give --text ${name}`,
+      );
+    }
+    if (!isNumeric) return this.#hasFraction ? cell : cell.replace(WITH_ZERO_FRACTION, '$1');
+    const value = plainValueOf(bare.replace(WITH_ZERO_FRACTION, '$1'));
+    if (value === undefined && this.#mayBeAmounts && (rareReadingsOf(bare) || (/[.,]/.test(bare) && readingsOf(bare))))
+      return new Unreadable(
+        `${quoted(cell)}, which can be an amount or an id: give --number ${name} for amounts, or --text ${name} for ids`,
+      );
+    return value ?? cell.replace(WITH_ZERO_FRACTION, '$1');
   }
 
   /** Tells the user about each cell that could be read in two ways. */
-  notes(name: string, { isNumeric, isLiteral }: IdReading): string[] {
-    const { zeroFraction, missing, spelt } = this.#first;
-    const [asText, asNumber] = [`--text ${name} keeps it.`, `--number ${name} reads it as a number.`];
-    const zero =
-      isLiteral || this.#hasFraction
-        ? `is another id than the whole number. ${asNumber}`
-        : `is read as a whole number. ${asText}`;
+  notes({ isNumeric, isLiteral }: IdReading): string[] {
+    const { missing, spelt } = this.#first;
+    const name = this.#name;
     return [
-      zeroFraction && `${zeroFraction} ${zero}`,
       isNumeric && !isLiteral && spelt && `${spelt} is not read as a number.`,
-      isNumeric && !spelt && missing && `${missing} is read as absent. ${asText}`,
+      isNumeric && !spelt && missing && `${missing} is read as absent. --text ${name} keeps it.`,
     ].flatMap((note) => (note ? `The column ${name} holds ids, and ${note}` : []));
   }
 }

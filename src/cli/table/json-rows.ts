@@ -40,7 +40,7 @@ export async function jsonRows(items: JsonItems, options: TableOptions, notes: s
         if (!profiles.has(name) && profiles.set(name, new ColumnProfile()).size > MAX_COLUMNS) refuseColumns();
         profiles.get(name)!.addValue(value, row.line);
         if (options.uses?.(name, kindIn(row)) !== 'id') return;
-        if (!ids.has(name)) ids.set(name, new IdColumn(true));
+        if (!ids.has(name)) ids.set(name, new IdColumn(name, true));
         ids.get(name)!.add(value, row.line);
       });
     }
@@ -51,8 +51,7 @@ export async function jsonRows(items: JsonItems, options: TableOptions, notes: s
     const named = namedType(name, options);
     const expected = named ?? options.expects?.(name);
     const isNumeric = (expected ?? profile.type) === 'number';
-    if (ids.has(name) && expected !== 'number')
-      notes.push(...ids.get(name)!.notes(name, { isNumeric, isLiteral: true }));
+    if (ids.has(name) && expected !== 'number') notes.push(...ids.get(name)!.notes({ isNumeric, isLiteral: true }));
     else if (expected === undefined) notes.push(...typeNotes(name, profile));
     return { name, type: named ?? profile.type, column: 0 };
   });

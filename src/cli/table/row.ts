@@ -41,6 +41,8 @@ export interface TableOptions {
   readonly expects?: (name: string) => 'number' | 'text' | undefined;
   /** Says whether a window or a rule reads a column as ids or as times. `kind`: the kind that a row of JSON states. */
   readonly uses?: (name: string, kind?: string) => 'id' | 'time' | undefined;
+  /** True for a column that a window or a rule reads in any way. */
+  readonly reads?: ((name: string) => boolean) | undefined;
   /** The schema of all rows, or its file. It comes before `schemaFor`. */
   readonly schema?: string | RecordSchema | undefined;
   /** The schema of the rows that state this kind, or that state none. */

@@ -1,4 +1,5 @@
 /** Fits the rows of a table to the schema of their kind. */
+
 import type { DeclaredField } from '../../agent/records/declared-fields.ts';
 import { foldedName } from '../../agent/records/names.ts';
 import type { RecordSchema } from '../../agent/records/schema.ts';
@@ -18,6 +19,7 @@ import {
   type Rows,
   type TableRow,
 } from './row.ts';
+import { inUtc } from './zoned-rows.ts';
 
 /** The options with the types of the schema. They come before those that the caller expects. */
 export function withDeclaredTypes(options: ReadOptions): ReadOptions {
@@ -103,7 +105,7 @@ class RowFitter {
     for (const steps of this.#nullable)
       if (isObject(namedValue(data, steps.slice(0, -1))) && namedValue(data, steps) === undefined)
         put(data, steps, null);
-    const cause = this.#schema.breachOf(data);
+    const cause = this.#fitTimes(data);
     const { keep = [], key, label, expects } = this.#options;
     for (const name of keep) if (aside.has(name)) put(data, [name], aside.get(name)!);
     const isUsed = (name: string): boolean => [key, label, ...keep].includes(name) || expects?.(name) !== undefined;
@@ -114,6 +116,25 @@ class RowFitter {
     const message = `Line ${line} breaks the schema: ${cause}.`;
     const breach: RowProblem = { code: 'RECORD_SCHEMA', message, line, column: 0, ...own, field: null, cause };
     return { ...row, data, aside, problems: [breach, ...problems.filter((each) => each !== own)] };
+  }
+
+  /** Writes a time in UTC if the schema refuses it with its offset, as Zod's does. Returns the breach that remains. */
+  #fitTimes(data: MutableObject): string | undefined {
+    const cause = this.#schema.breachOf(data);
+    if (cause === undefined) return undefined;
+    let isChanged = false;
+    forEachValue(data, (name, value, holder, key) => {
+      if (
+        typeof value !== 'string' ||
+        this.#schema.fields.get(name)?.format !== 'date-time' ||
+        !cause.startsWith(`${name} `)
+      )
+        return;
+      holder[key] = inUtc(value);
+      isChanged ||= holder[key] !== value;
+    });
+    // Each time changes only once, so the recursion ends.
+    return isChanged ? this.#fitTimes(data) : cause;
   }
 
   /** The recursion is as deep as the schema. */

@@ -95,6 +95,12 @@ function zonedText(text: string, order: 0 | 1 | undefined, zone: Zone | undefine
   return new Unreadable(`which the clocks of this zone ${what}: write it with its offset, such as +01:00`);
 }
 
+/** The same moment with `Z`. A text that is not RFC 3339 stays as it is. */
+export function inUtc(text: string): string {
+  const time = RFC_3339.test(text) ? timeOf(text) : undefined;
+  return time === undefined ? text : `${new Date(time.ms).toISOString().slice(0, 19)}${/\.\d+/.exec(text)?.[0] ?? ''}Z`;
+}
+
 /** It keeps the time of day as it was written, because a model may read the hour. */
 function rfc3339Of({ clockMs, nanos }: WrittenTime, offsetMs: number): string {
   // Before zones were agreed, offsets had seconds. RFC 3339 cannot write those.

@@ -1,8 +1,11 @@
 /** Finds the rows of a table whose windows differ from those in a running network. */
+import type { Field } from '../../agent/features/fields.ts';
 import { MAX_AHEAD_MS } from '../../agent/records/time.ts';
 import type { Placed } from '../../agent/windows/counter.ts';
-import type { TimedSet, Window } from '../../agent/windows/window-set.ts';
+import { sourcesOf, type TimedSet, type Window } from '../../agent/windows/window-set.ts';
+import { Absences } from '../model/rule-columns.ts';
 import { ProblemSummary } from '../table/problem.ts';
+import type { TableRow } from '../table/row.ts';
 import { plural } from '../ui/format.ts';
 
 interface Found {
@@ -18,7 +21,8 @@ export class CountRemarks {
   readonly #isRehearsal: boolean;
   /** These rows see later rows and labels, so a model looks too good. */
   readonly #backwards: Found = { count: 0 };
-  readonly #ungrouped: Found = { count: 0 };
+  readonly #absences = new Absences();
+  readonly #sources: readonly Field[];
   #rows = 0;
   /** Rows whose longest window begins before the oldest row. */
   #early = 0;
@@ -26,21 +30,23 @@ export class CountRemarks {
   #newestMs = -Infinity;
 
   /** `historyMs`: the time at which the history begins. */
-  constructor({ time, windows }: TimedSet, isRehearsal: boolean, historyMs = Infinity) {
+  constructor(set: TimedSet, isRehearsal: boolean, historyMs = Infinity) {
+    const { time, windows } = set;
+    this.#sources = sourcesOf(set).filter(({ use }) => use !== 'time');
     this.#time = time;
     this.#longest = windows.reduce((longest, each) => (each.overMs > longest.overMs ? each : longest));
     this.#isRehearsal = isRehearsal;
     this.#oldestMs = historyMs;
   }
 
-  add({ timeMs, groups, unusable }: Placed, line: number): void {
+  add({ timeMs, unusable }: Placed, row: TableRow): void {
     const note = (found: Found): void => {
       found.count += 1;
-      found.firstLine ??= line;
+      found.firstLine ??= row.line;
     };
     // Training may see the small disorder that a node sees too. A rehearsal must name every difference.
     if (timeMs < this.#newestMs - (this.#isRehearsal ? 0 : MAX_AHEAD_MS)) note(this.#backwards);
-    if (unusable === undefined && groups.includes(undefined)) note(this.#ungrouped);
+    if (unusable === undefined) this.#absences.add(row, this.#sources, 'window');
     this.#oldestMs = Math.min(this.#oldestMs, timeMs);
     this.#newestMs = Math.max(this.#newestMs, timeMs);
     this.#rows += 1;
@@ -55,9 +61,7 @@ export class CountRemarks {
     return [
       this.#backwards.count > 0 &&
         `Time runs backwards in ${where(this.#backwards)}.${sent} Their windows hold later records and labels: sort the table by ${this.#time}, and run this again.`,
-      this.#isRehearsal &&
-        this.#ungrouped.count > 0 &&
-        `A field of "by" is missing in ${where(this.#ungrouped)}. Its windows are missing there, and do not count these rows.`,
+      ...this.#absences.lines(),
       this.#isRehearsal &&
         this.#early > 0 &&
         `For ${this.#early} of ${plural(this.#rows, 'row')}, the window ${this.#longest.name} begins before the oldest row. A network with earlier records may decide otherwise: give those with --history FILE.`,

@@ -11,6 +11,7 @@ import { type JsonRecord, recordText } from '../../app/record-format.ts';
 import { isPqError } from '../../errors.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
 import { Occurrences } from '../model/expected.ts';
+import { Absences } from '../model/rule-columns.ts';
 import { findTarget, type TargetOptions } from '../propose/target.ts';
 import type { Surroundings } from '../surroundings.ts';
 import { isFormattedNumber } from '../table/ids.ts';
@@ -43,8 +44,8 @@ interface Row {
   readonly json: { readonly record: JsonRecord; readonly time: string; readonly label?: string };
   readonly bytes: number;
   readonly line: number;
-  /** The fields that windows read, and that the row lacks. */
-  readonly absent: readonly string[];
+  /** True if each window lacks a field of its `by`. */
+  readonly isUngrouped: boolean;
 }
 
 /** Throws only while nothing is sent. */
@@ -69,11 +70,14 @@ export async function importTable(file: string, options: ImportOptions, around: 
 
   around.onSending?.();
   const sums = { counted: 0, known: 0, skipped: 0 };
+  // A node reports these rows as known, because it stores nothing for them.
+  let ungrouped = 0;
   const run = randomInt(1, 2 ** 32);
   const send = async (rows: readonly Row[]): Promise<void> => {
     const request = { kind: set.kind, run, rows: rows.map(({ json }) => json) };
     const answer = await node!.call<Partial<typeof sums>>('ImportWindows', request, CALL_MS, signal);
     for (const name of ['counted', 'known', 'skipped'] as const) sums[name] += answer[name] ?? 0;
+    ungrouped += rows.filter(({ isUngrouped, json }) => isUngrouped && json.record.key === undefined).length;
     const done = sums.counted + sums.known + sums.skipped;
     terminal.status(`  ${progressBar(done, table.count)}  ${done} of ${table.count} rows`, performance.now());
   };
@@ -92,7 +96,8 @@ export async function importTable(file: string, options: ImportOptions, around: 
     failure = { error };
   }
   terminal.clearStatus();
-  say(`Counted: ${plural(sums.counted, 'row')}. Known already: ${sums.known}.`);
+  say(`Counted: ${plural(sums.counted, 'row')}. Known already: ${Math.max(0, sums.known - ungrouped)}.`);
+  if (ungrouped > 0) say(`In no window: ${plural(ungrouped, 'row')} without a field of "by".`);
   if (sums.skipped > 0) say(`Left out: ${plural(sums.skipped, 'row')} ahead of the node's clock.`);
   if (failure === undefined) return sums.skipped === 0 ? EXIT.OK : EXIT.NEGATIVE;
   if (!isPqError(failure.error, 'INTERRUPTED')) say(errorLine(failure.error));
@@ -109,11 +114,8 @@ async function requireRows(
   say: (text: string) => void,
 ): Promise<void> {
   const problems = new ProblemSummary();
-  const doubts = new Map<string, Occurrences>();
-  const doubt = (what: string, line: number): void => {
-    if (!doubts.has(what)) doubts.set(what, new Occurrences());
-    doubts.get(what)!.add(line);
-  };
+  const [absences, formatted] = [new Absences(), new Occurrences()];
+  const columns = countedColumnsOf(sourcesOf(set));
   let bad = 0;
   for await (const row of rowsOf(table, set, options)) {
     if ('code' in row) {
@@ -121,11 +123,11 @@ async function requireRows(
       bad++;
       continue;
     }
-    for (const path of row.absent) doubt(`without ${path}, which a window reads`, row.line);
-    if (isFormattedNumber(row.json.record.key ?? ''))
-      doubt('with a key such as 1001.0 or 1,001, which is another key than 1001', row.line);
+    absences.add({ data: row.json.record.data, line: row.line }, columns, 'window');
+    if (isFormattedNumber(row.json.record.key ?? '')) formatted.add(row.line);
   }
-  for (const [what, rows] of doubts) for (const line of rows.lines(what)) say(line);
+  for (const line of formatted.lines('with a key such as 1001.0 or 1,001, which is another key than 1001')) say(line);
+  for (const line of absences.lines()) say(line);
   if (bad === 0) return;
   for (const line of problems.lines()) say(line);
   const message = `${bad} of ${table.count} rows cannot be imported, so none was: correct them, and run this again.`;
@@ -174,7 +176,9 @@ async function* rowsOf(table: Table, set: TimedSet, options: RowOptions): AsyncG
           json: label === null ? json : { ...json, label: label ? 'REJECT' : 'APPROVE' },
           bytes: Buffer.byteLength(text),
           line,
-          absent: columns.flatMap((column) => (read.value(column) === undefined ? column.path : [])),
+          isUngrouped: set.windows.every(({ by }) =>
+            columns.some((column) => by.includes(column.path) && read.value(column) === undefined),
+          ),
         };
       } catch (error) {
         if (!isPqError(error)) throw error;

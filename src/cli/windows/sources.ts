@@ -18,9 +18,10 @@ export async function openSources(path: string, set: WindowSet, options: TableOp
   };
   const uses: TableOptions['uses'] = (name, kind = set.kind) =>
     sources.find(({ path }) => path === name && kind === set.kind)?.use ?? options.uses?.(name, kind);
+  const reads = (name: string): boolean => sources.some(({ path }) => path === name) || options.reads?.(name) === true;
   // The column of --time need not be a field of the records.
   const keep = set.time !== undefined && set.time === options.time ? [set.time] : [];
-  const table = await openTable(path, { ...options, expects, uses, keep: [...keep, ...(options.keep ?? [])] });
+  const table = await openTable(path, { ...options, expects, uses, reads, keep: [...keep, ...(options.keep ?? [])] });
   for (const { path: name } of sources) {
     table.require(name);
     if (table.asideNames.includes(name))

@@ -98,7 +98,7 @@ async function* windowedRows(counting: Counting): AsyncGenerator<WindowedRow> {
         yield row;
         continue;
       }
-      remarks.add(record, row.line);
+      remarks.add(record, row);
       labels.showUpTo(record.timeMs);
       const values = counter.valuesOf(record);
       const isRefused = receiver?.refuses(row.data, values);

@@ -234,6 +234,8 @@ export class NodeService {
     readonly lateMs?: number | undefined;
     /** The fields that rules read, without windows. */
     readonly rules?: readonly Field[];
+    /** The outermost names of the fields and windows on which a veto depends. */
+    readonly vetoes?: readonly string[];
     readonly schema?: RecordSchema['document'];
   }[] {
     const { rulebook, schemas } = this.#parts.agent.readers.policy;
@@ -256,6 +258,7 @@ export class NodeService {
       const ruled = rulebook.rules.flatMap((rule) => (rule.kind === kind ? rulebook.fieldsOf(rule) : []));
       const declared = {
         ...(rulebook.judges(kind) && { rules: withSources(ruled, set) }),
+        ...(rulebook.vetoes.has(kind) && { vetoes: [...rulebook.vetoes.get(kind)!] }),
         ...(schemas.has(kind) && { schema: schemas.get(kind)!.document }),
       };
       if (set === undefined) return { kind, fields: models.flat(), models, ...declared };

@@ -48,7 +48,10 @@ test("an import and a table follow the node's schema, and a veto costs only its 
   expect(await run(importTable, history, { zone: undefined })).toMatchObject(refusal('--zone'));
   expect(await run(importTable, history.replace('500', ''))).toMatchObject(refusal('amount is missing'));
   expect(await run(importTable, history)).toMatchObject({ code: 0 });
-  expect(await run(runPropose, history)).toMatchObject(refusal('shop is missing'));
+  expect(await run(runPropose, history)).toMatchObject({ code: 'RECORD_FIELD' });
+  expect(await run(runPropose, history, { zone: 'Europe/Berlin', allowMissing: ['shop'] })).toMatchObject(
+    refusal('shop is missing'),
+  );
 
   const { code, said, rows } = await run(runPropose, NEWEST_FIRST);
   expect(rows.map(({ key, decision, reason, act }) => `${key} ${decision} ${reason} ${act}`)).toEqual([

@@ -17,7 +17,9 @@ describe('a column of ids', () => {
     ['true False', [true, false]],
     ['4711.0 4711 NULL', [4711, 4711, undefined]],
     ['4711.0 A B', ['4711', 'A', 'B']],
-    ['1.0 1.10', ['1.0', '1.10']],
+    ['1.0 1.10', [1, '1.10']],
+    ['1.10 1.1', ['1.10', 1.1]],
+    ['10.100.200.123 A B', ['10.100.200.123', 'A', 'B']],
     ['4000010000000001 4000010000000002', ['4000010000000001', '4000010000000002']],
   ])('reads %s as %j', async (cells, values) => {
     const { data, problems } = await ids(cells);
@@ -28,13 +30,35 @@ describe('a column of ids', () => {
     expect((await ids('1.10 007', { expects: () => 'number' })).data).toMatchObject([{ card: 1.1 }, { card: 7 }]);
   });
 
-  test('refuses an id with a separator of thousands', async () => {
-    expect((await ids('"4,711" 12')).problems).toMatchObject([{ code: 'RECORD_NUMBER', line: 2 }]);
+  test.each([
+    '4,711',
+    '104 711',
+    '104,711.00',
+    '104.711,00',
+    '104.711',
+    '1.104.711',
+    '1,04,711',
+    '="4711"',
+    "'4711",
+    '#N/A',
+  ])('refuses %s among numbers and among texts', async (cell) => {
+    for (const other of ['12', 'A']) {
+      const { problems } = await read(`card;n\n${cell};1,5\n${other};2,5\n${other};1\n`, { uses });
+      expect(problems).toMatchObject([{ code: 'RECORD_NUMBER', line: 2 }]);
+    }
   });
 
-  test('gets a note if 4711.0 stays another id than 4711', async () => {
-    for (const table of [await ids('4711.0', { text: ['card'] }), await read('{"card":"4711.0"}', { uses })])
-      expect(table).toMatchObject({ data: [{ card: '4711.0' }], notes: [expect.stringContaining('another id')] });
+  test.each([
+    ['10.50', 10.5],
+    ['10,5', 10.5],
+    ['1.200,50', 1200.5],
+    ['(10.50)', -10.5],
+  ])('reads %s as an amount, or asks whether it is one', async (cell, value) => {
+    const table = (name, options = {}) => read(`${name};n\n${cell};1\n7;1\n`, { uses: () => 'id', ...options });
+    expect((await table('amount')).data[0].amount).toBe(value);
+    expect((await table('x')).problems).toMatchObject([{ message: expect.stringContaining('--number x') }]);
+    expect((await table('x', { number: ['x'] })).data[0].x).toBe(value);
+    expect(await table('x', { text: ['x'] })).toMatchObject({ data: [{ x: cell }, { x: '7' }], problems: [] });
   });
 
   test.each([{}, { text: ['card'] }, { number: ['card'] }])('refuses a rounded id with %j', async (options) => {
@@ -170,4 +194,33 @@ test('a table is refused if its rows are too far out of order to wait in memory'
     timeline.add({ kind: 'card', data: { at: new Date(1e12 - place).toISOString() } }, place);
   expect(timeline.order(100)![0]).toBe(19_999);
   expect(() => timeline.order(8192)).toThrow(expect.objectContaining({ code: 'RECORD_ORDER' }));
+});
+
+test('a time is written in UTC only where the schema refuses its offset', async () => {
+  const any = { type: 'string', format: 'date-time' };
+  const utc = { ...any, pattern: 'Z$' };
+  const schema = await schemaOf({
+    type: 'object',
+    properties: { a: utc, b: { anyOf: [utc, { type: 'null' }] }, c: any },
+  });
+  const table = await read('b,a,c\n2026-03-01 00:30,2026-07-01 03:00:00.250,2026-03-01 03:00\n', {
+    schema,
+    zone: 'Europe/Berlin',
+  });
+  expect(table).toMatchObject({
+    problems: [],
+    data: [{ a: '2026-07-01T01:00:00.250Z', b: '2026-02-28T23:30:00Z', c: '2026-03-01T03:00:00+01:00' }],
+  });
+});
+
+test('a first schema declares a grouped amount as a number, and warns of an optional field of a window', async () => {
+  const windows = fileOf(
+    JSON.stringify({ kind: 'a', windows: { same: { by: ['card', 'amount'], over: '1d', value: 'count' } } }),
+  );
+  const notes = [];
+  const { properties } = await firstSchema(fileOf('card,amount\nA,10.50\n,1200.00\n'), { windows }, (note) =>
+    notes.push(note),
+  );
+  expect(properties.amount).toEqual({ type: 'number' });
+  expect(notes.join()).toContain('Windows read card, which some rows lack');
 });

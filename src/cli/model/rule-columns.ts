@@ -1,0 +1,57 @@
+/** Finds the columns and cells that rules and windows read, and that a table lacks. */
+import type { Field } from '../../agent/features/fields.ts';
+import { plainText, valueAt } from '../../agent/records/values.ts';
+import { UsageError } from '../exit.ts';
+import { listed } from '../table/problem.ts';
+import type { TableRow } from '../table/row.ts';
+import type { Table } from '../table/table.ts';
+import { type ColumnOptions, columnsText, fieldsWithoutColumn, MISSING_ADVICE } from './columns.ts';
+import { Occurrences } from './expected.ts';
+
+/** The fields on which a veto depends. `names`: as in `Rulebook.vetoes`. */
+export function vetoFields(fields: readonly Field[], names: ReadonlySet<unknown> | undefined): Field[] {
+  return fields.filter(({ path }) => names?.has(path.split('.')[0]));
+}
+
+function lackingPaths(table: Table, fields: readonly Field[], { allowMissing, label }: ColumnOptions): string[] {
+  const paths = fieldsWithoutColumn(table, fields, label).map(({ path }) => path);
+  return [...new Set(paths).difference(new Set(allowMissing))];
+}
+
+/** Throws `RECORD_FIELD` if a field of a veto has no column. */
+export function requireVetoColumns(table: Table, vetoed: readonly Field[], options: ColumnOptions): void {
+  const fields = lackingPaths(table, vetoed, options);
+  if (fields.length === 0) return;
+  const message = `No column is called ${listed(fields)}, which a veto reads. ${MISSING_ADVICE} ${columnsText(table)}`;
+  throw new UsageError('RECORD_FIELD', message, { fields });
+}
+
+export function ruleColumnNotes(table: Table, fields: readonly Field[], options: ColumnOptions): string[] {
+  const paths = lackingPaths(table, fields, options);
+  return paths.length === 0
+    ? []
+    : [`No column is called ${listed(paths)}, which a rule reads and takes as missing. ${columnsText(table)}`];
+}
+
+/** Counts the rows that lack a field. */
+export class Absences {
+  readonly #rows = new Map<string, Occurrences>();
+
+  add(
+    { data, line }: Pick<TableRow, 'data' | 'line'>,
+    fields: readonly Pick<Field, 'path'>[],
+    reader: 'window' | 'veto',
+  ): void {
+    for (const path of new Set(fields.map((field) => field.path))) {
+      const value = valueAt(data, path.split('.')) ?? '';
+      if (typeof value !== 'string' || plainText(value) !== '') continue;
+      const what = `without ${path}, which a ${reader} reads`;
+      if (!this.#rows.has(what)) this.#rows.set(what, new Occurrences());
+      this.#rows.get(what)!.add(line);
+    }
+  }
+
+  lines(): string[] {
+    return [...this.#rows].flatMap(([what, rows]) => rows.lines(what));
+  }
+}

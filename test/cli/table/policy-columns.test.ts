@@ -1,0 +1,67 @@
+/** No command passes in silence over a column or cell that rules and windows miss. */
+import { expect, test } from 'vitest';
+import { temporaryDirectory } from '../../node/temporary.ts';
+import { jsonFile, policyNode } from '../../records/policy-node.ts';
+import { runPq } from '../members.ts';
+import { fileOf } from './files.ts';
+
+const SET = { kind: 'a', time: 'time', windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)' } } };
+const POLICY = {
+  lists: { blocked: ['X'] },
+  rules: {
+    a: [
+      { when: 'has(payee) && payee in blocked', verdict: 'veto' },
+      { when: 'has(tip) && tip > 9', verdict: 'reject' },
+      { otherwise: 'approve' },
+    ],
+  },
+};
+
+async function commands() {
+  const { node } = await policyNode({ windows: [SET], ...POLICY });
+  const [api, windows] = [`--kind a --api ${node.api}`, `--windows ${jsonFile(SET)}`];
+  const command =
+    (words) =>
+    (header, rows, flags = '') => {
+      const lines = [`time,label,${header}`, ...rows.map((row, i) => `2026-03-01T10:0${i}Z,${i % 2},${row}`)];
+      return runPq(temporaryDirectory(), `${words} ${fileOf(lines.join('\n'))} ${flags}`.trim());
+    };
+  return {
+    imported: command(`windows import ${api}`),
+    propose: command(`propose ${api}`),
+    rehearse: command(`rehearse ${windows} --rules ${jsonFile(POLICY)}`),
+    features: command(`model features ${windows}`),
+  };
+}
+
+test('a table needs exactly one column for the field of a veto', async () => {
+  const { propose, rehearse } = await commands();
+  for (const run of [propose, rehearse]) {
+    const renamed = ['card,amount,payee_id', ['A,1,X', 'A,1,Y']];
+    expect(await run(...renamed)).toMatchObject({ code: 2, stderr: expect.stringContaining('payee, which a veto') });
+    expect(await run(...renamed, '--allow-missing payee')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('tip, which'),
+    });
+    expect(await run('card,amount,payee,payee', ['A,1,Y,Y', 'A,1,Y,X'])).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('differ in line 3'),
+    });
+  }
+});
+
+test('every command names the rows that lack a field, and refuses two different columns for a window', async () => {
+  for (const [name, run] of Object.entries(await commands())) {
+    const { stderr } = await run('card,amount,payee', ['A,1,', 'A,#N/A,Y', ',1,Y']);
+    expect(stderr).toContain('1 record without amount, which a window reads, first in line 3');
+    expect(stderr).toContain('1 record without card, which a window reads, first in line 4');
+    if (name === 'imported') expect.soft(stderr).toContain('Known already: 0');
+    else if (name !== 'features') expect(stderr).toContain('1 record without payee, which a veto reads');
+    expect((await run('card,amount,payee,amount', ['A,1,Y,900'])).stderr).toContain('differ in line 2');
+  }
+});
+
+test('a first import with keys calls no row known', async () => {
+  const { imported } = await commands();
+  expect((await imported('ref,card,amount', ['a,A,1', 'b,,1'], '--key ref')).stderr).toContain('Known already: 0');
+});
