@@ -66,6 +66,11 @@ export interface ConnectOptions extends OpenOptions {
   readonly genesis?: unknown;
   /** The parsed file of `pq checkpoint`; it needs `genesis`. A decision up to its end is then reported only if it covers the proof. */
   readonly checkpoint?: unknown;
+  /**
+   * With false, records go only to the first URL, so that they never pass its member's vetoes. By default, this holds only for the kinds for
+   * which that node reports a veto when the connection is made.
+   */
+  readonly failover?: boolean;
 }
 
 /**
@@ -91,7 +96,7 @@ export async function connect(urls: string | readonly string[], options: Connect
   const kernels = await openKernels(options);
   const verifier =
     options.genesis === undefined ? null : new AnswerVerifier(kernels, options.genesis, options.checkpoint);
-  const connection = new Connection(nodes, kernels, verifier, options.genesis as Genesis | undefined);
+  const connection = new Connection(nodes, kernels, verifier, options.genesis as Genesis | undefined, options.failover);
   const { chainId } = await connection.status();
   if (verifier !== null && verifier.chainId !== chainId) {
     const message = 'These nodes belong to another network than the genesis document: check the URLs and the document.';

@@ -215,14 +215,14 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
   {
     name: 'reading: windows count a record that breaks the schema',
     file: 'node/windows/kind-windows.ts',
-    from: 'item?.breach === undefined',
-    to: 'true',
+    from: 'item?.breach !== undefined',
+    to: 'false',
     tests: ['records/node'],
   },
   {
     name: "reading: an imported row is any member's record under its key",
     file: 'node/windows/counted-records.ts',
-    from: 'if (this.isOwn(decision)) return true;',
+    from: 'if (data === undefined) return isOwn;',
     to: 'return true;',
     tests: ['records/node'],
   },
@@ -246,5 +246,12 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
     from: " || ruled === 'veto'",
     to: '',
     tests: ['records/node'],
+  },
+  {
+    name: 'reading: a veto forgets pending records at a restart',
+    file: 'node/admission/admission.ts',
+    from: 'this.#parts.screening?.resume(pending);',
+    to: '',
+    tests: ['records/veto.system'],
   },
 ];

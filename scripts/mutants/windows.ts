@@ -5,8 +5,8 @@ export const SIMULATED_WINDOW_MUTANTS: readonly SimulatedMutant[] = [
   {
     name: 'windows: a record counts again under a new id',
     file: 'node/windows/kind-windows.ts',
-    from: 'if (isRepeat) return true;',
-    to: '',
+    from: 'const due = isRepeat ?',
+    to: 'const due = false ?',
     scenario: 'windows',
   },
   {

@@ -174,6 +174,7 @@ export class DecisionsService {
         judged: BigInt(each.judged),
         stoppedAlone: BigInt(each.stoppedAlone),
       })),
+      vetoKinds: service.vetoKinds.filter((kind) => hasKind(caller, kind)),
       pooledKinds: Object.keys(service.rules).filter(
         (kind) => service.rules[kind] === 'pooled' && hasKind(caller, kind),
       ),

@@ -57,6 +57,7 @@ interface JsonStatus {
   readonly validators?: number;
   readonly commit?: string;
   readonly certified?: string;
+  readonly vetoKinds?: readonly string[];
   readonly pooledKinds?: readonly string[];
 }
 
@@ -85,9 +86,19 @@ export class Connection implements Decisions, Reviewing {
   #rules: DecisionRules;
   /** The node that answered last. Calls begin with it. */
   #current = 0;
+  /** The kinds that go only to the first node, because another member would not apply its vetoes. */
+  #vetoKinds: readonly string[] = [];
+  readonly #hasFailover: boolean;
 
   /** `genesis`: the document that `verifier` has. */
-  constructor(nodes: readonly HttpNode[], kernels: Kernels, verifier: AnswerVerifier | null, genesis?: Genesis) {
+  constructor(
+    nodes: readonly HttpNode[],
+    kernels: Kernels,
+    verifier: AnswerVerifier | null,
+    genesis?: Genesis,
+    hasFailover = true,
+  ) {
+    this.#hasFailover = hasFailover;
     this.#nodes = nodes;
     this.#kernels = kernels;
     this.#rules = genesis?.application.decide ?? {};
@@ -224,9 +235,11 @@ export class Connection implements Decisions, Reviewing {
   }
 
   async status(): Promise<NetworkStatus> {
-    const status = await this.#try({ untilMs: 0, patientUntilMs: 0 }, undefined, (node) =>
-      node.call<JsonStatus>('Status', {}, 0),
-    );
+    const status = await this.#try({ untilMs: 0, patientUntilMs: 0 }, undefined, async (node) => {
+      const said = await node.call<JsonStatus>('Status', {}, 0);
+      if (node === this.#nodes[0]) this.#vetoKinds = said.vetoKinds ?? [];
+      return said;
+    });
     const { chainId, version, problem = null, connected = 0, validators = 0, commit = 0, certified = 0 } = status;
     if (this.#checker === null) {
       this.#rules = Object.fromEntries((status.pooledKinds ?? []).map((kind) => [kind, 'pooled']));
@@ -263,8 +276,10 @@ export class Connection implements Decisions, Reviewing {
     // Also throws for a record that no node takes.
     let id = idOf(this.#kernels, this.#rules, { record, salt, expiryMs });
     let [calls, refusals] = [0, 0];
+    const only = this.#hasFailover && !this.#vetoKinds.includes(record.kind) ? undefined : this.#nodes[0];
     try {
-      return await this.#ask(timeout, signal, async (node, waitMs) => {
+      return await this.#ask(timeout, signal, async (next, waitMs) => {
+        const node = only ?? next;
         // While no node has taken the record, the time that it waits for room is not taken from its lifetime.
         if (calls > 0 && calls === refusals && options.expiryMs === undefined) {
           expiryMs = Date.now() + EXPIRY_MS;

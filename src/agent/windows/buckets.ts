@@ -74,6 +74,17 @@ export function addReport(page: Page, bucket: number, member: number, change: nu
   if (page[at + 2]! <= 0) page.splice(at, 3);
 }
 
+/** False if the pages cannot have a record with these numbers in this bucket. */
+export function mayHold(pages: Span['pages'], series: Series, bucket: number, numbers: readonly number[]): boolean {
+  return pages.some((page) => {
+    if (series.type !== 'sums') return series.type === 'labels' || rowOf(page, 2, bucket, numbers[0]) >= 0;
+    const at = rowOf(page, SUMS_HEAD + PER_FIELD * numbers.length, bucket);
+    const isOutside = (value: number, i: number): boolean =>
+      value < page[at + SUMS_HEAD + PER_FIELD * i + 2]! || value > page[at + SUMS_HEAD + PER_FIELD * i + 3]!;
+    return at >= 0 && !numbers.some(isOutside);
+  });
+}
+
 export function hasReport(page: ArrayLike<number>, bucket: number, member: number): boolean {
   return rowOf(page, 3, bucket, member) >= 0;
 }

@@ -10,6 +10,7 @@ import {
   bucketsAfter,
   fullestOf,
   hasReport,
+  mayHold,
   newestOver,
   type Page,
   type Span,
@@ -218,7 +219,11 @@ export class Counter {
       const unstored = further?.pagesOf?.(place).get(at);
       if (unstored !== undefined) pages = [...pages, unstored];
     }
-    const isCounted = countedMs !== undefined && isBetween(countedMs / bucketMs, first, last);
+    // The page that has counted a repeated record may be deleted by now.
+    const isCounted =
+      countedMs !== undefined &&
+      isBetween(countedMs / bucketMs, first, last) &&
+      mayHold(pages, series, Math.floor(countedMs / bucketMs), record.numbers[place]!);
     const isAdded = !isCounted && isQuery !== true && this.counts(record, place);
     const own = isAdded ? 'added' : isCounted ? 'counted' : undefined;
     const singles = isAdded ? [record] : [];

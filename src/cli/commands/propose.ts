@@ -24,7 +24,14 @@ import {
 import { RowReasons } from '../propose/reasons.ts';
 import { MAX_ROWS, TableRecords } from '../propose/records.ts';
 import { proposeAll, type RunReport } from '../propose/run.ts';
-import { addTargetOptions, findTarget, type Network, reachTarget, type TargetOptions } from '../propose/target.ts';
+import {
+  addTargetOptions,
+  findTarget,
+  keepingVetoes,
+  type Network,
+  reachTarget,
+  type TargetOptions,
+} from '../propose/target.ts';
 import { unsentUntimely } from '../propose/untimely.ts';
 import { type Surroundings, withSurroundings } from '../surroundings.ts';
 import { labelColumnOf } from '../table/labels.ts';
@@ -89,7 +96,7 @@ export async function runPropose(file: string, options: ProposeOptions, around: 
   const records = await readRecords(file, options, { models, nodes: told.nodes, terms: told.terms }, say);
   await out?.recover();
   await out?.requireOf(records);
-  const network = await reachTarget(target);
+  const network = keepingVetoes(await reachTarget(target), records.kinds, say);
   if (told.error !== undefined) {
     if (!willNotTell(told.error)) throw told.error;
     if (models.length === 0)

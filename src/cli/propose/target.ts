@@ -46,6 +46,8 @@ interface Found {
 
 /** The network behind the nodes of a {@link Target}. */
 export interface Network {
+  /** The kinds for which the first node has a veto. Undefined if that node has not answered. */
+  readonly vetoKinds?: readonly string[] | undefined;
   readonly nodes: readonly HttpNode[];
   /** The id that a record gets in this network. */
   readonly idOf: (submission: Submission) => string;
@@ -131,7 +133,13 @@ export async function reachTarget({ nodes, genesis: file }: Target): Promise<Net
   const kernels = loadKernels();
   const verifier = genesis === undefined ? null : new AnswerVerifier(kernels, genesis);
   const asked = await Promise.allSettled(
-    nodes.map((node) => node.call<{ readonly chainId: string; readonly pooledKinds?: string[] }>('Status', {}, 0)),
+    nodes.map((node) =>
+      node.call<{ readonly chainId: string; readonly pooledKinds?: string[]; readonly vetoKinds?: string[] }>(
+        'Status',
+        {},
+        0,
+      ),
+    ),
   );
   const statuses = asked.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
   const [first] = statuses;
@@ -142,5 +150,16 @@ export async function reachTarget({ nodes, genesis: file }: Target): Promise<Net
   }
   const told: DecisionRules = Object.fromEntries((first.pooledKinds ?? []).map((kind) => [kind, 'pooled']));
   const rules = genesis === undefined ? told : (genesis.application.decide ?? {});
-  return { nodes, verifier, idOf: (submission) => idOf(kernels, rules, submission) };
+  const vetoKinds = asked[0]!.status === 'fulfilled' ? (first.vetoKinds ?? []) : undefined;
+  return { nodes, verifier, vetoKinds, idOf: (submission) => idOf(kernels, rules, submission) };
+}
+
+/** Leaves out the other nodes if the first one has a veto on these kinds, because they would not apply it. */
+export function keepingVetoes(network: Network, kinds: ReadonlySet<string>, say: (text: string) => void): Network {
+  const { nodes, vetoKinds } = network;
+  if (vetoKinds === undefined)
+    say(`${nodes[0]!.url} does not answer. Other nodes do not apply its schemas and vetoes.`);
+  if (nodes.length === 1 || !vetoKinds?.some((kind) => kinds.has(kind))) return network;
+  say(`The rows go only to ${nodes[0]!.url}, because its member has a veto.`);
+  return { ...network, nodes: nodes.slice(0, 1) };
 }

@@ -29,7 +29,7 @@ export interface AdmissionParts {
   readonly judge: Pick<Judge, 'judge'>;
   /** Checks a proposal without looking at the state. Returns the problem, or null if there is none. */
   readonly check: (proposal: IdentifiedProposal) => PqError | null | Promise<PqError | null>;
-  readonly screening?: Pick<Screening, 'screen' | 'release'>;
+  readonly screening?: Pick<Screening, 'screen' | 'release' | 'resume'>;
   /** True if `check` finds no problem in this payload. Then it is not called for each proposal. */
   readonly areOpaque: (payload: Payload) => boolean;
   /** True while the consensus remembers a decision on this id, which is until the proposal's expiry. */
@@ -135,6 +135,7 @@ export class Admission {
       this.#bytes.add(EARLIER_CLIENTS, pending.sizeOf(i));
       this.#pending.add(pending, i, submit, this.#backlogOf(laneOf(pending, i)));
     }
+    this.#parts.screening?.resume(pending);
     if (submit.unsettled === 0) this.#parts.store.removeProposals([batch]);
   }
 

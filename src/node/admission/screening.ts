@@ -1,6 +1,7 @@
 /** Refuses the records of this member's clients that break its schema or meet its veto. Such a record reaches neither the log nor a peer. */
 import type { KindReaders } from '../../agent/records/kind-readers.ts';
 import type { ReadRecord } from '../../agent/records/reader.ts';
+import type { PolicyRule } from '../../agent/rules/rulebook.ts';
 import { withWindows } from '../../agent/windows/window-values.ts';
 import { recordIn } from '../../app/record-format.ts';
 import type { Refusal } from '../../client/messages.ts';
@@ -9,9 +10,10 @@ import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
 import { type ClientName, REVIEW_CLIENT } from '../../qzmq/shares.ts';
+import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Clock } from '../clock.ts';
 import { recordData } from '../drive/described.ts';
-import type { SeenWindows, Windows } from '../windows/windows.ts';
+import type { AsJudged, SeenWindows, Windows } from '../windows/windows.ts';
 
 /** Time after which the screening lets other work of the process run, milliseconds. */
 const TURN_MS = 5;
@@ -19,6 +21,8 @@ const TURN_MS = 5;
 export interface ScreeningParts {
   readonly readers: () => KindReaders;
   readonly windows: Pick<Windows, 'setOf' | 'untilKnown' | 'peek' | 'hold' | 'release'>;
+  readonly asJudged: AsJudged;
+  readonly isPending: (id: Uint8Array) => boolean;
   /** The voting window, milliseconds. */
   readonly windowMs: () => number;
   readonly clock: Clock;
@@ -30,10 +34,16 @@ export function schemaRefusal({ kind, breach }: ReadRecord): Refusal | undefined
   return { code: 'RECORD_SCHEMA', message: `The record does not fit the schema of ${kind}: ${breach}.` };
 }
 
+function vetoRefusal({ name, reason = '' }: PolicyRule): Refusal {
+  return { code: 'RECORD_VETOED', message: `This member's rule ${name} forbids the record. ${reason}`.trimEnd() };
+}
+
 export class Screening {
   readonly #parts: ScreeningParts;
   /** The newest work of each client's session. A client's records are screened in the order in which they came. */
   readonly #turns = new Map<number, Promise<void>>();
+  /** Records that were taken before a restart, and do not count in the windows yet. */
+  readonly #resumed: IdentifiedProposal[] = [];
 
   constructor(parts: ScreeningParts) {
     this.#parts = parts;
@@ -65,6 +75,21 @@ export class Screening {
     return turn;
   }
 
+  /** Call it with the pending proposals from before a restart. They have used up a part of their limits. */
+  resume(payload: Payload): void {
+    for (let i = 0; i < payload.count; i++)
+      if (this.#needsWindows(kindAt(payload, i))) this.#resumed.push(payload.at(i));
+  }
+
+  /** The refusal of a decided record on which a veto fires now. Its windows are those of the vote. Throws the codes of the archive. */
+  vetoOf(decision: ArchivedDecision | undefined): Refusal | undefined {
+    const { readers, asJudged } = this.#parts;
+    const { rulebook } = readers().policy;
+    const record = decision && rulebook.vetoes.has(decision.kind) ? decision.record() : undefined;
+    const veto = record && rulebook.vetoOn(asJudged(decision, readers().one(recordData(record))));
+    return veto && veto.problem === undefined ? vetoRefusal(veto.rule) : undefined;
+  }
+
   /** Takes refused records out of the windows again. */
   release(payload: Payload, places: readonly number[]): void {
     for (const i of places) this.#parts.windows.release(kindAt(payload, i), payload.idOf(i));
@@ -77,9 +102,8 @@ export class Screening {
     const seen: SeenWindows | undefined = this.#needsWindows(record.kind) ? windows.peek(proposal, record) : undefined;
     const veto = readers().policy.rulebook.vetoOn(withWindows(record, seen?.set, seen?.values ?? []));
     if (veto === undefined) return undefined;
-    const { name, reason = '' } = veto.rule;
-    if (veto.problem === undefined)
-      return { code: 'RECORD_VETOED', message: `This member's rule ${name} forbids the record. ${reason}`.trimEnd() };
+    if (veto.problem === undefined) return vetoRefusal(veto.rule);
+    const { name } = veto.rule;
     return {
       code: 'VETO_UNKNOWN',
       message: `This member's rule ${name} may forbid the record, and cannot be computed: ${veto.problem}.`,
@@ -93,6 +117,9 @@ export class Screening {
       kinds.flatMap((kind) => (this.#needsWindows(kind) ? { kind } : [])),
       windowMs(),
     );
+    const resumed = kinds.some((kind) => this.#needsWindows(kind)) ? this.#resumed.splice(0) : [];
+    for (const proposal of resumed)
+      if (this.#parts.isPending(proposal.id)) windows.hold(proposal, this.#read(proposal));
     let turnMs = clock.now();
     for (const i of places) {
       if (clock.now() > turnMs + TURN_MS) {

@@ -176,7 +176,7 @@ export const METRICS = {
     ({ status }) => status.modelProblems.length,
   ),
   window_gaps_total: counter(
-    'Judged records that windows could not use in full. The causes are no_by, unusable, no_time and late.',
+    'Judged records that windows could not use in full. The causes are no_by, unusable, no_time, late and schema.',
     ({ windowGaps = [] }) => windowGaps.map(({ kind, cause, count }) => [kind, cause, count]),
     ['kind', 'cause'],
   ),

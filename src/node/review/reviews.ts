@@ -7,7 +7,7 @@ import type { FindingSource, Review } from '../../api/review.ts';
 import type { Answer } from '../../app/ruling-format.ts';
 import { equalBytes, fromHex, toHex } from '../../bytes.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
-import { isPqError, type PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../errors.ts';
 import { decodeCommit } from '../../protocol/blocks/commit.ts';
 import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
@@ -20,6 +20,7 @@ import { Attempts, type AttemptsParts } from './attempts.ts';
 import { Beginning, type BeginningParts } from './beginning.ts';
 import { awaitsRuling, type Case, CaseBook, type Finding, REVIEW_FORMAT, recordName, type Terms } from './case-book.ts';
 import { type CaseListener, CaseTracker } from './case-tracker.ts';
+import type { CaseVetoes } from './case-vetoes.ts';
 import { FindingLog, findingIn, type PreviousFindings } from './finding-log.ts';
 import { AGREED_PAUSES, DEFAULT_CASES, DEFAULT_WITHIN_MS, LOOK_MS } from './limits.ts';
 import { ModelFindings, type ModelFindingsParts, type Models } from './model-findings.ts';
@@ -44,6 +45,7 @@ export interface ReviewsParts
   readonly onCase: (changed: Case, review: Review) => void;
   /** Called when a record gets a ruling, or when validators have claimed its key. */
   readonly onFollowed: CaseListener['followed'];
+  readonly vetoes?: Pick<CaseVetoes, 'on'>;
   readonly onAlarm: (alarm: Alarm) => void;
 }
 
@@ -213,11 +215,17 @@ export class Reviews {
   /** The finding that this node votes by. */
   findingOn(open: Case): (Omit<Finding, 'source'> & { readonly source: FindingSource }) | undefined {
     if (open.isVetoed) return { answer: 'reject', source: 'VETO' };
-    return this.#commitMs >= this.deadlineOf(open) ? { answer: 'reject', source: 'DEADLINE' } : open.finding;
+    if (this.#commitMs >= this.deadlineOf(open)) return { answer: 'reject', source: 'DEADLINE' };
+    // A list may have changed since the finding.
+    const refusal = open.finding?.answer === 'approve' ? this.#parts.vetoes?.on(open) : undefined;
+    if (refusal === undefined) return open.finding;
+    return refusal.code === 'RECORD_VETOED' ? { answer: 'reject', source: 'VOTE' } : undefined;
   }
 
-  /** Replaces the finding on an open case by that of a person. Resolves when it is on disk. */
+  /** Replaces the finding on an open case by that of a person. Resolves when it is on disk. Throws `RECORD_VETOED`. */
   async answer(open: Case, answer: Answer, by: string, note: string | undefined): Promise<void> {
+    const refusal = answer === 'approve' ? this.#parts.vetoes?.on(open) : undefined;
+    if (refusal !== undefined) throw new PqError(refusal.code, refusal.message);
     const { finding: last } = open;
     if (last?.source !== 'PERSON' || last.answer !== answer || last.by !== by || last.note !== note) {
       this.#setFinding(open, { answer, source: 'PERSON', by, atMs: this.#clock.systemMs(), ...(note && { note }) });

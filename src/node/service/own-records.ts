@@ -20,22 +20,26 @@ export function firstProposalOf({ standings }: OwnRecordParts, decision: Archive
   return isClaim ? first! : decision;
 }
 
+/** A record is this member's if the member has proposed it, or if a client has sent it to this node. */
+export function isOwnRecord(parts: OwnRecordParts, decision: ArchivedDecision): boolean {
+  return (
+    parts.owners.at(decision.cursor, decision.decided.id).length > 0 ||
+    firstProposalOf(parts, decision).proposer === parts.name()
+  );
+}
+
 /**
- * `found` if it is about a record of this member, or else the newest such decision under its key. A record is this member's if the member
- * has proposed it, or if a client has sent it to this node. Throws the codes of the archive.
+ * `found` if it is about a record of this member, or else the newest such decision under its key. Throws the codes of the archive.
  */
 export function ownUnderKey(
   parts: OwnRecordParts,
   found: ArchivedDecision,
   visibility: Visibility | undefined,
 ): ArchivedDecision | undefined {
-  const { archive, owners, name } = parts;
-  const isOwn = (each: ArchivedDecision): boolean =>
-    owners.at(each.cursor, each.decided.id).length > 0 || firstProposalOf(parts, each).proposer === name();
-  if (isOwn(found)) return found;
-  const own = archive
+  if (isOwnRecord(parts, found)) return found;
+  const own = parts.archive
     .byKey(found.entry.keyHash!)
     .take(MAX_SEARCHED_UNDER_KEY)
-    .find((each) => visibility?.sees(each) !== false && isOwn(each));
+    .find((each) => visibility?.sees(each) !== false && isOwnRecord(parts, each));
   return own?.hasRecordOf(found) === true ? found : own;
 }

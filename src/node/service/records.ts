@@ -40,6 +40,8 @@ export interface RecordServiceParts extends Salting, Pick<NodeParts, 'clock' | '
   readonly archivist: Pick<Archivist, 'reader' | 'keys' | 'checkpoints'>;
   readonly admission: Pick<Admission, 'overloadCheck' | 'isPending'>;
   readonly screening: Pick<Screening, 'refusalOf'>;
+  /** The refusal of a repeated record that was decided through another member, and that this member vetoes. */
+  readonly vetoOnForeign?: (id: Uint8Array) => Refusal | undefined;
   readonly metrics: Pick<NodeMetrics, 'submitted'>;
   readonly queue: SubmitQueue;
   readonly pending: PendingRecords;
@@ -299,6 +301,7 @@ export class RecordService {
       throw repeat.error;
     }
     if (repeat.becomes === 'decided') freshness.require('this is the newest decision under its key');
+    if ('id' in repeat) requireNo(this.#parts.vetoOnForeign?.(repeat.id));
     // An earlier proposal is returned even if this node has no model for its kind any more.
     if (repeat.becomes !== 'new') return repeat;
     if (key !== undefined) freshness.require('this key is free');

@@ -93,6 +93,6 @@ function keyTaken(key: string, winner: string | undefined, isKnownToDiffer: bool
     const deleted = `A record was approved ${where}. This node no longer has its content: this may be your own record.`;
     return new PqError('KEY_TAKEN', deleted, data);
   }
-  const message = `Another record was approved ${where}: choose another key.`;
+  const message = `Another record was approved ${where}. It may be the same event in another form, such as before a schema. Only for another event, choose another key.`;
   return new PqError('KEY_TAKEN', message, data);
 }

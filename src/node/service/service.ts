@@ -45,6 +45,7 @@ import type { ReportedRecord } from './labelled.ts';
 import { LabelService } from './labels.ts';
 import { Lookup } from './lookup.ts';
 import { Outcomes } from './outcomes.ts';
+import { isOwnRecord } from './own-records.ts';
 import { PendingRecords } from './pending.ts';
 import { ProposalService, type ProposalServiceParts } from './proposals.ts';
 import { ReasonFinder } from './reasons.ts';
@@ -162,6 +163,16 @@ export class NodeService {
       saltKey: parts.identity.saltKey,
       queue: new SubmitQueue((proposals, caller) => this.proposals.submit(proposals, caller)),
       stands: (earlier, visibility) => standings.stands(earlier, visibility),
+      vetoOnForeign: (id) => {
+        const decision = parts.agent.readers.policy.rulebook.vetoes.size > 0 ? archive.byId(id) : undefined;
+        const veto = parts.screening.vetoOf(decision);
+        if (veto === undefined || isOwnRecord({ owners: parts.owners, archive, standings, name }, decision!))
+          return undefined;
+        return {
+          ...veto,
+          message: `${veto.message} It was sent through another member before, and that decision stands.`,
+        };
+      },
     });
     const name = (): string | undefined => {
       const { members, validator } = status();
@@ -283,6 +294,11 @@ export class NodeService {
     const details = { kind, counted: imported.new, known: imported.known };
     await this.#parts.audit?.({ subject: 'labels', action: 'imported', via: 'client', by, details });
     return imported;
+  }
+
+  /** The kinds for which this member has a rule with the verdict `veto`. */
+  get vetoKinds(): string[] {
+    return [...this.#parts.agent.readers.policy.rulebook.vetoes.keys()];
   }
 
   /** The kinds that this node's models are made for. */

@@ -1,6 +1,7 @@
 /** Tells which records of a kind are the same, and which of them its series have counted. */
 
 import type { ReadRecord } from '../../agent/records/reader.ts';
+import { MAX_AHEAD_MS } from '../../agent/records/time.ts';
 import type { Data } from '../../agent/records/values.ts';
 import type { Counter, Placed } from '../../agent/windows/counter.ts';
 import { type Counted, numberOfHash } from '../../agent/windows/sources.ts';
@@ -56,30 +57,32 @@ export class CountedRecords {
     const identity = this.#counter.hashOf(textOf(keyHash));
     const [timeMs] = pages.readMark(`${identity}m`);
     if (timeMs === undefined || Math.abs(timeMs - (record.statedMs ?? timeMs)) > SAME_TIME_MS) return undefined;
-    const row = { timeMs, groups: pages.readMark(`${identity}g`) };
+    const row = { timeMs, values: pages.readMark(`${identity}g`) };
     const first = this.decisionOfRow(keyHash, row);
     if (first !== undefined)
       return attempt && compareCursors(first.cursor, attempt.cursor) === 0 ? identity : undefined;
-    return attempt === undefined && (record.isOwn || isSameEvent(row, record)) ? identity : undefined;
+    return attempt === undefined && isSameEvent(row, record, record.isOwn === true) ? identity : undefined;
   }
 
   /**
-   * The first decision under a key that is about an imported row. Members share the keys, so another member's record must also have the row's
-   * time and ids.
+   * The first decision under a key that is about an imported row. The key alone does not tell, because members share the keys, and
+   * some begin their numbers again each day.
    */
   decisionOfRow(keyHash: Uint8Array, row: RowFacts): ArchivedDecision | undefined {
     return this.attemptsUnder(keyHash).findLast((decision) => {
-      if (this.isOwn(decision)) return true;
-      const data = decision.record()?.data;
-      const record = data && this.read(data);
-      return record !== undefined && record.breach === undefined && isSameEvent(row, this.#counter.read(record));
+      const [data, isOwn] = [decision.record()?.data, this.isOwn(decision)];
+      if (data === undefined) return isOwn;
+      const record = this.read(data);
+      return (isOwn || record.breach === undefined) && isSameEvent(row, this.#counter.read(record), isOwn);
     });
   }
 
-  /** Keeps the ids of an imported row, for {@link importOf}. */
-  keepFacts(identity: string, { groups }: RowFacts): void {
+  /** Keeps the ids and numbers of an imported row, for {@link importOf}. */
+  keepFacts(identity: string, { timeMs, values }: RowFacts): void {
     const { book, clock } = this.#parts;
-    book.pages.writeMark(`${identity}g`, [...groups], clock.systemMs() + this.keepMs);
+    const [countedMs = timeMs] = book.pages.readMark(`${identity}m`);
+    if (countedMs !== timeMs) return;
+    book.pages.writeMark(`${identity}g`, [...values], clock.systemMs() + this.keepMs);
   }
 
   get hasKeyedImports(): boolean {
@@ -119,8 +122,23 @@ export class CountedRecords {
     return this.#counter.hashOf(textOf(proposal.sender.length > 0 ? textIn(proposal) : proposal.body));
   }
 
-  firstAttemptOf(proposal: Proposal): ArchivedDecision | undefined {
-    return this.attemptsUnder(keyHashOf(proposal)).findLast((other) => hasText(other, textIn(proposal)));
+  /** The first decision on a record at which its time was usable. */
+  firstAttemptOf(proposal: Proposal, record: Counted): ArchivedDecision | undefined {
+    return this.attemptsUnder(keyHashOf(proposal)).findLast(
+      (other) => !wasAhead(record, other) && hasText(other, textIn(proposal)),
+    );
+  }
+
+  /** The places of the series that have left a decided record out, because it broke the schema. A later attempt may fit. */
+  skippedBy(identity: string): number[] {
+    const ids = this.#parts.book.pages.readMark(`${identity}s`);
+    return this.#counter.series.flatMap(({ id }, place) => (ids.includes(id) ? place : []));
+  }
+
+  keepSkipped(identity: string, places: readonly number[]): void {
+    const { book, clock } = this.#parts;
+    const ids = [...new Set(places)].map((place) => this.#counter.series[place]!.id);
+    book.pages.writeMark(`${identity}s`, ids, clock.systemMs() + this.keepMs);
   }
 
   attemptsUnder(keyHash: Uint8Array | undefined): ArchivedDecision[] {
@@ -128,22 +146,30 @@ export class CountedRecords {
   }
 }
 
-/** The time of an imported row, and a number for each of its groups. Rows that release 0.2.0 imported have no groups. */
+/** The time of an imported row, and the result of {@link countedValuesOf}. Rows that release 0.2.0 imported have no values. */
 interface RowFacts {
   readonly timeMs: number;
-  readonly groups: readonly number[];
+  readonly values: readonly number[];
 }
 
-export function groupNumbersOf({ groups }: Counted): number[] {
-  return [...new Set(groups)].flatMap((group) => (group === undefined ? [] : numberOfHash(group)));
+/** A number for each group of a record, and the numbers that its windows count. */
+export function countedValuesOf({ groups, numbers }: Counted): number[] {
+  const all = groups.flatMap((group, place) => (group === undefined ? [] : [numberOfHash(group), ...numbers[place]!]));
+  return [...new Set(all)].filter((value) => !Number.isNaN(value));
 }
 
-/** The operator may have added or removed windows since the import, so one side may have more groups. */
-function isSameEvent({ timeMs, groups }: RowFacts, record: Counted): boolean {
-  const own = groupNumbersOf(record);
-  const shared = own.filter((group) => groups.includes(group)).length;
-  const isSameTime = Math.abs(timeMs - (record.statedMs ?? timeMs)) < SAME_MOMENT_MS;
-  return isSameTime && shared > 0 && shared === Math.min(own.length, groups.length);
+/** The operator may have added or removed windows since the import, so one side may have more values. */
+function isSameEvent({ timeMs, values }: RowFacts, record: Counted, isOwn: boolean): boolean {
+  const stated = countedValuesOf(record);
+  const shared = stated.filter((value) => values.includes(value)).length;
+  const isSameTime = Math.abs(timeMs - (record.statedMs ?? timeMs)) < (isOwn ? SAME_TIME_MS : SAME_MOMENT_MS);
+  if (!isSameTime || values.length === 0) return isSameTime && isOwn;
+  return shared > 0 && shared === Math.min(stated.length, values.length);
+}
+
+/** True if a record's time lay in the future at this decision, so that no window has counted it then. */
+export function wasAhead({ statedMs = 0 }: Counted, { entry }: ArchivedDecision): boolean {
+  return statedMs > entry.timeMs + MAX_AHEAD_MS;
 }
 
 export function keyHashOf({ sender }: Proposal): Uint8Array | undefined {

@@ -90,9 +90,9 @@ export class InFlight implements FurtherRecords {
     }
   }
 
-  /** `nowMs`: by the clock of {@link Sighting.seenMs}. */
-  expire(nowMs: number): void {
-    this.#deleteOldest(Number.POSITIVE_INFINITY, nowMs - MAX_AGE_MS);
+  /** `nowMs`: by the clock of {@link Sighting.seenMs}. `isPending`: true for the id of a record that this node still owes a decision. */
+  expire(nowMs: number, isPending?: (id: Uint8Array) => boolean): void {
+    this.#deleteOldest(Number.POSITIVE_INFINITY, nowMs - MAX_AGE_MS, isPending);
   }
 
   of(name: string): FurtherGroup | undefined {
@@ -123,10 +123,10 @@ export class InFlight implements FurtherRecords {
     this.#counter.addTo(page, record, place);
   }
 
-  #deleteOldest(count: number, beforeMs: number): void {
-    for (const { identity, seenMs } of this.#byIdentity.values().take(count)) {
+  #deleteOldest(count: number, beforeMs: number, isPending?: (id: Uint8Array) => boolean): void {
+    for (const { identity, id, seenMs } of this.#byIdentity.values().take(count)) {
       if (seenMs >= beforeMs) return;
-      this.delete(identity);
+      if (!isPending?.(Buffer.from(id, 'latin1'))) this.delete(identity);
     }
   }
 }

@@ -3,7 +3,7 @@ import type { Counter, Placed } from '../../agent/windows/counter.ts';
 import { bucketMsOf, reachMsOf } from '../../agent/windows/series.ts';
 import { type JsonRecord, recordKey } from '../../app/record-format.ts';
 import { PqError } from '../../errors.ts';
-import { type CountedRecords, groupNumbersOf, textOf } from './counted-records.ts';
+import { type CountedRecords, countedValuesOf, textOf } from './counted-records.ts';
 import { addToPeriods } from './imported-periods.ts';
 import { type Copy, importKeyless } from './keyless-imports.ts';
 import { IMPORTED, type KindLabels } from './kind-labels.ts';
@@ -101,11 +101,11 @@ export class KindImports {
     );
   }
 
-  /** A table seldom has exactly the fields of a record. So a row is this member's first record under its key: see `decisionOfRow`. */
+  /** A table seldom has exactly the fields of a record. So a row is compared by the values that windows count. */
   #importKeyed(kind: string, key: string, placed: Placed): Copy {
     const keyHash = recordKey(this.#parts.kernels, kind, key);
     const ofKey = this.#kind.counter.hashOf(textOf(keyHash));
-    const facts = { timeMs: placed.timeMs, groups: groupNumbersOf(placed) };
+    const facts = { timeMs: placed.timeMs, values: countedValuesOf(placed) };
     const first = this.#kind.counted.decisionOfRow(keyHash, facts);
     const isImported = this.#parts.book.pages.readMark(`${ofKey}m`).length > 0;
     const decided = isImported ? undefined : first?.proposal()?.proposal;

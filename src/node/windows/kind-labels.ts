@@ -28,10 +28,8 @@ export class KindLabels {
   take(decision: ArchivedDecision, label: MemberLabel, places: readonly number[]): void {
     const [proposal, record] = [decision.proposal()?.proposal, decision.record()];
     if (proposal === undefined || record === undefined) return;
-    const [counted, first] = [
-      this.#counter.read(this.#counted.read(record.data)),
-      this.#counted.firstAttemptOf(proposal),
-    ];
+    const counted = this.#counter.read(this.#counted.read(record.data));
+    const first = this.#counted.firstAttemptOf(proposal, counted);
     const identity = this.#counted.importOf(keyHashOf(proposal), counted, first) ?? this.#counted.identityOf(proposal);
     const timeMs = first?.entry.timeMs ?? this.#counted.markOf(identity, proposal)?.[0];
     const placed = this.#counter.place(counted, timeMs ?? decision.entry.timeMs, false);

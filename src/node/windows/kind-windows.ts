@@ -6,7 +6,7 @@ import type { WindowValue } from '../../agent/windows/window-values.ts';
 import type { IdentifiedProposal } from '../../protocol/types.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type Cursor, compareCursors } from '../archive/segment.ts';
-import { CountedRecords, keyHashOf, textOf } from './counted-records.ts';
+import { CountedRecords, keyHashOf, textOf, wasAhead } from './counted-records.ts';
 import { InFlight } from './in-flight.ts';
 import { KindImports } from './kind-imports.ts';
 import { KindLabels } from './kind-labels.ts';
@@ -58,29 +58,33 @@ export class KindWindows {
     return this.#ofWindows[window]!;
   }
 
-  /** The values for a vote. With `isKept`, the record counts from now on for those that are seen later. Throws the codes of the archive. */
+  /** The values for a vote. With `isKept`, the record counts from now on for those that are seen later. `known` hides the values of windows that are not filled. Throws the codes of the archive. */
   see(
     { id, proposal }: IdentifiedProposal,
     item: ReadRecord,
     nowMs: number,
     isOwn: boolean,
     isKept: boolean,
+    known: (values: readonly WindowValue[]) => readonly WindowValue[],
   ): readonly WindowValue[] {
     const { counter, inFlight } = this;
     const identity = this.#counted.identityOf(proposal);
     const earlier = inFlight.withIdentity(identity);
-    if (earlier !== undefined) return earlier.values;
+    if (earlier !== undefined) return known(earlier.values);
     const record = counter.place(counter.read(item), nowMs, isOwn);
     const readUpTo = this.progress.reduce<Cursor>(
       (last, { cursor = last }) => (compareCursors(cursor, last) > 0 ? cursor : last),
       { commit: 0, position: 0 },
     );
-    const first = this.#counted.firstAttemptOf(proposal);
-    const isRead = first !== undefined && compareCursors(first.cursor, readUpTo) <= 0;
+    const first = this.#counted.firstAttemptOf(proposal, record);
+    const isRead =
+      first !== undefined &&
+      compareCursors(first.cursor, readUpTo) <= 0 &&
+      this.#counted.skippedBy(identity).length === 0;
     const countedMs = isRead
       ? (record.statedMs ?? first.entry.timeMs)
       : this.#counted.markOf(this.#counted.importOf(keyHashOf(proposal), record, first) ?? identity, proposal)?.[0];
-    const values = counter.valuesOf(record, { countedMs, nowMs, more: inFlight });
+    const values = known(counter.valuesOf(record, { countedMs, nowMs, more: inFlight }));
     if (countedMs === undefined && isKept)
       inFlight.add({
         identity,
@@ -104,17 +108,25 @@ export class KindWindows {
     const data = seen === undefined ? decision.record()?.data : undefined;
     if (seen === undefined && data === undefined) return true;
     const identity = seen?.identity ?? this.#counted.identityOf(proposal!);
-    // An attempt that was decided after the sighting would have ended it.
-    const isRepeat =
-      !seen?.isFirst &&
-      this.#counted
-        .attemptsUnder(entry.keyHash)
-        .some((other) => compareCursors(other.cursor, decision.cursor) < 0 && other.hasRecordOf(decision) === true);
-    inFlight.delete(identity);
-    if (isRepeat) return true;
     const item = data && this.#counted.read(data);
     const record = counter.place(seen?.record ?? counter.read(item!), entry.timeMs, this.#counted.isOwn(decision));
-    const counting = item?.breach === undefined ? places : places.filter((place) => this.#isHistory(decision, place));
+    const isEarlier = (other: ArchivedDecision): boolean =>
+      compareCursors(other.cursor, decision.cursor) < 0 &&
+      !wasAhead(record, other) &&
+      other.hasRecordOf(decision) === true;
+    // An attempt that was decided after the sighting would have ended it.
+    const isRepeat = !seen?.isFirst && this.#counted.attemptsUnder(entry.keyHash).some(isEarlier);
+    inFlight.delete(identity);
+    const isBreach = item?.breach !== undefined;
+    const skipped = isRepeat || isBreach ? this.#counted.skippedBy(identity) : [];
+    const due = isRepeat ? places.filter((place) => skipped.includes(place)) : places;
+    if (due.length === 0) return true;
+    const counting = isBreach ? due.filter((place) => this.#isHistory(decision, place)) : due;
+    if (entry.keyHash !== undefined && (isRepeat || isBreach))
+      this.#counted.keepSkipped(
+        identity,
+        [...skipped, ...due].filter((place) => !counting.includes(place)),
+      );
     const hasKey = entry.keyHash !== undefined;
     this.#counted.countOnce(this.#counted.importOf(entry.keyHash, record, decision) ?? identity, record, counting, {
       isMarked: !hasKey,

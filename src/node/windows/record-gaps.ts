@@ -5,9 +5,9 @@ import type { Log } from '../log.ts';
 /** The status names a cause when so many records in a row have it. */
 const RECORDS_IN_A_ROW = 20;
 
-export type GapCause = 'no_time' | 'late' | 'unusable' | 'no_by';
+export type GapCause = 'no_time' | 'late' | 'unusable' | 'no_by' | 'schema';
 
-/** `detail`: the absent fields, or the problem of the unusable one. */
+/** `detail`: the absent fields, or the problem of a field. */
 export interface Gap {
   readonly cause: GapCause;
   readonly detail?: string;
@@ -25,6 +25,7 @@ function gapText({ time }: WindowSet, { cause, detail }: Gap): string {
     no_time: `have no past time in ISO 8601 in their field ${time}, so all their windows are unknown. Correct the records, or "time" in the file of windows.`,
     late: `are older than "late" allows, so all their windows are unknown. Check the clock and the zone in their field ${time}.`,
     unusable: `have a value that windows cannot use, so these windows are unknown: ${detail}.`,
+    schema: `from other members do not fit this validator's schema: ${detail}. Its windows do not count them, even if they are approved. Agree on the schema with the other members.`,
     no_by: `lack ${detail}, so no window by that field counts or limits them. Say in a schema whether it is required.`,
   }[cause];
 }

@@ -6,6 +6,7 @@ import { errorText } from '../../agent/budget.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
 import type { ReadRecord } from '../../agent/records/reader.ts';
 import { reachMsOf } from '../../agent/windows/series.ts';
+import { sourceSchemaOf } from '../../agent/windows/source-schema.ts';
 import { requireKeptFor, type WindowSet } from '../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../agent/windows/window-values.ts';
 import { unusableIn } from '../../agent/windows/window-values.ts';
@@ -38,6 +39,8 @@ export interface WindowParts extends Omit<KindParts, 'book'> {
   readonly randomBytes: () => Uint8Array;
   /** The time for which this node keeps records, milliseconds; infinite for ever. */
   readonly keepMs: number;
+  /** True while this node owes a client the decision on a proposal. */
+  readonly isPending?: (id: Uint8Array) => boolean;
   readonly log: Log;
 }
 
@@ -163,7 +166,7 @@ export class Windows {
     if (!this.#sets.has(item.kind)) return undefined;
     const record = this.#parts.readers().one(item);
     const seen = this.#valuesOf(proposal, record, isOwn, record.breach === undefined)!;
-    if (record.breach === undefined) this.gaps.note(seen.set, this.#gapOf(record, seen.values));
+    this.gaps.note(seen.set, this.#gapOf(record, seen.values));
     return seen;
   }
 
@@ -185,6 +188,7 @@ export class Windows {
   }
 
   #gapOf(record: ReadRecord, values: readonly WindowValue[]): Gap | undefined {
+    if (record.breach !== undefined) return { cause: 'schema', detail: record.breach };
     if (values.includes('no time')) return { cause: 'no_time' };
     if (values.includes('late')) return { cause: 'late' };
     const detail = unusableIn(values.find(unusableIn));
@@ -205,8 +209,8 @@ export class Windows {
     if (set === undefined) return undefined;
     const windows = this.#kinds.get(record.kind);
     try {
-      const values = windows?.see(proposal, record, this.#nowMs, isOwn, isKept);
-      if (values !== undefined) return { set, values: this.#known(windows!, values) };
+      const values = windows?.see(proposal, record, this.#nowMs, isOwn, isKept, (all) => this.#known(windows, all));
+      if (values !== undefined) return { set, values };
     } catch (error) {
       this.#fail(error);
     }
@@ -225,6 +229,7 @@ export class Windows {
   /** Resolves when the records are on disk. Throws as {@link show}, `WINDOWS_IMPORTED`, and the errors of records, the archive and the disk. */
   async import(kind: string, records: readonly ImportedRecord[], run: number): Promise<Imported> {
     const imported = { new: 0, known: 0, 'no time': 0 };
+    await this.#requireFit(this.#require(kind).counter.set, records);
     this.#require(kind).imports.admit(records, run);
     for (const record of records) {
       if (this.#state!.book.pages.isFlushDue) await this.#flushNext();
@@ -232,6 +237,19 @@ export class Windows {
     }
     await this.#flushNext();
     return imported;
+  }
+
+  /** Throws `RECORD_SCHEMA` if a field that windows read breaks the schema. */
+  async #requireFit(set: WindowSet, rows: readonly ImportedRecord[]): Promise<void> {
+    const schema = this.#parts.readers().policy.schemas.get(set.kind);
+    if (schema === undefined) return;
+    const { breachOf } = await sourceSchemaOf(schema, set);
+    for (const [i, { record }] of rows.entries()) {
+      const breach = breachOf(record.data);
+      if (breach === undefined) continue;
+      const message = `Row ${i + 1} of this call does not fit the schema of ${set.kind}: ${breach}. No row of the call was imported.`;
+      throw new PqError('RECORD_SCHEMA', message, { row: i + 1 });
+    }
   }
 
   /** Says which windows are unknown, and until when. For the operator. */
@@ -326,7 +344,7 @@ export class Windows {
     const { book, follower, clock } = this.#state!;
     let hasMore = false;
     try {
-      for (const { inFlight } of this.#kinds.values()) inFlight.expire(clock.now());
+      for (const { inFlight } of this.#kinds.values()) inFlight.expire(clock.now(), this.#parts.isPending);
       const isDue = book.pages.isFlushDue || clock.now() >= this.#flushedMs + FLUSH_MS;
       if (isDue && this.#flushing === undefined)
         this.#flush().then(

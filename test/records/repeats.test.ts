@@ -1,0 +1,57 @@
+/** A record that comes again, or that shares a key with an imported row, must not pass as counted when no window has it. */
+import { expect, test } from 'vitest';
+import { Counter } from '../../src/agent/windows/counter.ts';
+import { PageCache } from '../../src/agent/windows/page-cache.ts';
+import { seriesFor } from '../../src/agent/windows/series.ts';
+import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
+import { minutesAgo, policyNode } from './policy-node.ts';
+
+const SET = { kind: 'card', time: 'time', windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)' } } };
+const POLICY = {
+  windows: [SET],
+  rules: { card: [{ when: 'spent > 1000', verdict: 'reject' }, { otherwise: 'approve' }] },
+};
+const payment = (amount, more = {}) => ({ card: 'A', amount, time: minutesAgo(0), ...more });
+
+test('a record that lay too far ahead at first counts once when it is repeated', async () => {
+  const { act, seen } = await policyNode(POLICY);
+  await act(payment(10));
+  const early = payment(5000, { time: minutesAgo(-5.05) });
+  await expect
+    .poll(async () => [await act(early, 'k'), seen.at(-1).spent], { interval: 500, timeout: 30_000 })
+    .toEqual(['NO', 5010]);
+  await act(payment(1));
+  expect(seen.at(-1).spent).toBe(5011);
+});
+
+test('a repeated record whose page is deleted still counts itself', () => {
+  const set = parseWindowSet(SET);
+  const counter = new Counter(
+    set,
+    seriesFor(set, [], () => 1),
+    new PageCache(new Map()),
+    'secret',
+  );
+  const record = counter.place(counter.read(payment(5000)), Date.now(), true);
+  expect(counter.valuesOf(record, { countedMs: record.timeMs })).toEqual([5000]);
+});
+
+test('an imported row hides no other payment of the same member under its key', async () => {
+  const { act, call, seen } = await policyNode(POLICY);
+  const imported = (key, data) =>
+    call('ImportWindows', { kind: 'card', rows: [{ record: { kind: 'card', key, data } }] });
+  await imported('1', payment(400, { card: 'B', time: minutesAgo(1200) }));
+  await imported('2', payment(20));
+  for (const key of ['1', '2', '3']) await act(payment(400), key);
+  expect(seen.map(({ spent }) => spent)).toEqual([420, 820, 1220]);
+  expect(await imported('3', payment(400, { card: 'C' }))).toEqual({ counted: 1 });
+});
+
+test('an import through the API is checked against the schema', async () => {
+  const schema = { required: ['memo'], properties: { card: {}, time: {}, memo: {}, amount: { minimum: 0 } } };
+  const { call } = await policyNode({ ...POLICY, schemas: { card: schema } });
+  const imported = (amount) =>
+    call('ImportWindows', { kind: 'card', rows: [{ record: { kind: 'card', data: payment(amount) } }] });
+  await expect(imported(-5000)).rejects.toMatchObject({ code: 'RECORD_SCHEMA' });
+  expect(await imported(5)).toEqual({ counted: 1 });
+});

@@ -1,0 +1,116 @@
+/** Only the first of four members has a veto or a schema. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { schemaOf } from '../../src/agent/records/schema.ts';
+import { Rulebook } from '../../src/agent/rules/rulebook.ts';
+import { HttpNode } from '../../src/client/http-node.ts';
+import { Agent, connect } from '../../src/index.ts';
+import { startTestNetwork } from '../../src/testing.ts';
+import { rowsOf, runPq, SOON } from '../cli/members.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+import { jsonFile } from './policy-node.ts';
+
+const SET = { kind: 'card', windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)' } } };
+const VETOED = { code: 'RECORD_VETOED' };
+const card = (key, data) => ({ kind: 'card', key, data: { card: 'A', amount: 900, ...data } });
+const vetoOn = (when) => Rulebook.of([{ kind: 'card', name: 'mine', when, verdict: 'veto' }], new Map());
+
+async function start(options = {}) {
+  const [agents, logs] = [[], []];
+  const agent = (i) => {
+    agents[i] = new Agent();
+    agents[i].addModule('all', ({ data }) => ({ verdict: data.doubt ? 'abstain' : 'approve', weight: 1 }), ['card']);
+    return agents[i];
+  };
+  const network = await startTestNetwork({
+    agent,
+    api: true,
+    windows: [jsonFile(SET)],
+    log: (entry) => logs.push(entry),
+    ...options,
+  });
+  onTestFinished(() => network.stop());
+  return {
+    network,
+    agents,
+    logs,
+    first: (method, request) => new HttpNode(network.urls[0]).call(method, request, 30_000),
+  };
+}
+
+test("neither a review, a repeated call nor a failover gets past a member's veto", async () => {
+  const { network, agents } = await start({ review: { card: {} } });
+  const [own, other] = [network.node(0), network.node(1)];
+  await own.propose(card('before'));
+  const { id } = await own.propose(card('case', { doubt: true }));
+  await own.answerReview(id, 'APPROVE');
+  agents[0].useRules(await vetoOn('card == "A"'));
+  expect(JSON.stringify((await own.getReview(id)).finding)).toContain('REJECT');
+  await expect(own.answerReview(id, 'APPROVE')).rejects.toMatchObject(VETOED);
+
+  const outvoted = await other.propose(card('other'));
+  expect((await own.get(outvoted.id, { timeout: 30_000 })).act).toBe('YES');
+  await expect(own.propose(card('other'))).rejects.toMatchObject(VETOED);
+  expect((await own.propose(card('before'))).act).toBe('YES');
+
+  const folder = temporaryDirectory();
+  writeFileSync(join(folder, 'a.csv'), 'card,amount\nA,1\n');
+  const { stdout, stderr } = await runPq(
+    folder,
+    `propose a.csv --kind card --api ${network.urls[0]} --api ${network.urls[1]}`,
+  );
+  expect([rowsOf(stdout)[0].reason, stderr]).toEqual(['RECORD_VETOED', expect.stringContaining('only to')]);
+  const early = await connect(network.urls);
+  await network.stop(0);
+  const connections = [early, await connect(network.urls, { failover: false })];
+  const ends = connections.map((each) =>
+    each.propose(card('down'), { signal: AbortSignal.timeout(1500) }).then(
+      ({ act }) => act,
+      () => 'unsent',
+    ),
+  );
+  expect(await Promise.all(ends)).toEqual(['unsent', 'unsent']);
+  await expect(other.get({ kind: 'card', key: 'down' })).rejects.toMatchObject({ code: 'PROPOSAL_UNKNOWN' });
+});
+
+test('a record that broke the schema is reported, and counts once when a later attempt fits', async () => {
+  const { network, agents, logs, first } = await start();
+  const strict = await schemaOf({ properties: { card: {}, amount: {} }, additionalProperties: false });
+  agents[0].useSchemas(new Map([['card', strict]]));
+  const spent = async () => (await first('ShowWindows', { kind: 'card', data: { card: 'A' } })).windows[0].value;
+  await network.node(1).propose(card('k', { doubt: true }));
+  await network.node(0).propose(card('plain'));
+  await expect.poll(() => logs.map(({ data }) => data?.cause), SOON).toContain('schema');
+  expect(await spent()).toBe(900);
+  agents[0].useSchemas(new Map());
+  for (const _ of [1, 2]) await network.node(0).propose(card('k', { doubt: true }));
+  await network.node(0).propose(card('last', { amount: 1 }));
+  expect(await spent()).toBe(1801);
+});
+
+test('a veto on a window counts the records that were taken before a restart', async () => {
+  const { network } = await start({ rules: { card: [{ when: 'spent > 1000', verdict: 'veto' }] } });
+  await network.propose(card('first'));
+  for (const index of [2, 3]) await network.stop(index);
+  const submitAll = async () => {
+    const codes = [];
+    for (const id of 'BCDE')
+      codes.push(
+        await network
+          .node(0)
+          .submit({ kind: 'card', data: { card: id, amount: 900 } })
+          .then(
+            () => 'taken',
+            ({ code }) => code,
+          ),
+      );
+    return codes;
+  };
+  expect(await submitAll()).toEqual(Array(4).fill('taken'));
+  await network.stop(0);
+  const restarted = network.restart(0);
+  await expect.poll(() => network.node(0), SOON).toBeDefined();
+  const [codes] = await Promise.all([submitAll(), restarted, network.restart(2)]);
+  expect(codes).toEqual(Array(4).fill('RECORD_VETOED'));
+});
