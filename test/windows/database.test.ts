@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { Agent } from '../../src/agent/agent.ts';
 import { Counter } from '../../src/agent/windows/counter.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { notePreviousHome } from '../../src/node/previous-home.ts';
@@ -66,7 +67,7 @@ test('a home with new keys takes the windows of the previous one, or warns if th
 });
 
 test('a window that is longer than records are kept is refused', () => {
-  expect(() => new Windows({ keepMs: HOUR - 1 }).check([SET])).toThrow(
+  expect(() => new Windows({ readers: () => new Agent().readers, keepMs: HOUR - 1 }).check([SET])).toThrow(
     expect.objectContaining({ code: 'WINDOWS_INVALID' }),
   );
   expect(() => new Windows({ keepMs: HOUR }).check([SET])).not.toThrow();
