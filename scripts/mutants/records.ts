@@ -222,8 +222,8 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
   {
     name: "reading: an imported row is any member's record under its key",
     file: 'node/windows/counted-records.ts',
-    from: 'if (data === undefined) return isOwn;',
-    to: 'return true;',
+    from: 'if (data === undefined) return isOwn &&',
+    to: 'return true ||',
     tests: ['records/node'],
   },
   {

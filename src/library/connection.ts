@@ -296,6 +296,10 @@ export class Connection implements Decisions, Reviewing {
         };
         const answer = await node.call<JsonProposal>('Propose', request, waitMs, signal).catch((error: unknown) => {
           if (isOverload(error)) refusals += 1;
+          const isVeto = isPqError(error, 'RECORD_VETOED') || isPqError(error, 'VETO_UNKNOWN');
+          // A reload may have added the veto since the connection was made.
+          if (isVeto && only === undefined && node === this.#nodes[0])
+            this.#vetoKinds = [...this.#vetoKinds, record.kind];
           throw error;
         });
         const isChosen = options.salt !== undefined && options.expiryMs !== undefined;

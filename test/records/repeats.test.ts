@@ -4,6 +4,7 @@ import { Counter } from '../../src/agent/windows/counter.ts';
 import { PageCache } from '../../src/agent/windows/page-cache.ts';
 import { seriesFor } from '../../src/agent/windows/series.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
+import { CountedRecords } from '../../src/node/windows/counted-records.ts';
 import { minutesAgo, policyNode } from './policy-node.ts';
 
 const SET = { kind: 'card', time: 'time', windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)' } } };
@@ -45,6 +46,13 @@ test('an imported row hides no other payment of the same member under its key', 
   for (const key of ['1', '2', '3']) await act(payment(400), key);
   expect(seen.map(({ spent }) => spent)).toEqual([420, 820, 1220]);
   expect(await imported('3', payment(400, { card: 'C' }))).toEqual({ counted: 1 });
+  const time = minutesAgo(0);
+  await imported('4', payment(100, { card: 'D', time: minutesAgo(727) }));
+  await imported('5', { card: 'D', time });
+  for (const key of ['4', '5', '6']) await act(payment(100, { card: 'D', time }), key);
+  expect(seen.at(-1).spent).toBe(400);
+  for (const answer of [{ counted: 1 }, { known: 1 }])
+    expect(await imported('1', payment(5, { card: 'B', time }))).toEqual(answer);
 });
 
 test('an import through the API is checked against the schema', async () => {
@@ -54,4 +62,14 @@ test('an import through the API is checked against the schema', async () => {
     call('ImportWindows', { kind: 'card', rows: [{ record: { kind: 'card', data: payment(amount) } }] });
   await expect(imported(-5000)).rejects.toMatchObject({ code: 'RECORD_SCHEMA' });
   expect(await imported(5)).toEqual({ counted: 1 });
+});
+
+test('a deleted record is no imported row of a later time', () => {
+  const decision = { proposer: 'alice', entry: { timeMs: 1e9 }, record: () => undefined };
+  const counted = new CountedRecords(
+    { archive: { byKey: () => [decision].values() }, name: () => 'alice' },
+    { series: [] },
+  );
+  const found = [1e9, 2e9].map((timeMs) => counted.decisionOfRow(Uint8Array.of(1), { timeMs, values: [] }));
+  expect(found).toEqual([decision, undefined]);
 });

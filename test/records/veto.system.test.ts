@@ -42,6 +42,7 @@ async function start(options = {}) {
 test("neither a review, a repeated call nor a failover gets past a member's veto", async () => {
   const { network, agents } = await start({ review: { card: {} } });
   const [own, other] = [network.node(0), network.node(1)];
+  const beforeVeto = await connect(network.urls);
   await own.propose(card('before'));
   const { id } = await own.propose(card('case', { doubt: true }));
   await own.answerReview(id, 'APPROVE');
@@ -52,6 +53,10 @@ test("neither a review, a repeated call nor a failover gets past a member's veto
   const outvoted = await other.propose(card('other'));
   expect((await own.get(outvoted.id, { timeout: 30_000 })).act).toBe('YES');
   await expect(own.propose(card('other'))).rejects.toMatchObject(VETOED);
+  const keyless = { kind: 'card', data: { card: 'A' } };
+  const { id: copied, salt, expiryMs } = await other.propose(keyless);
+  await own.get(copied, { timeout: 30_000 });
+  await expect(beforeVeto.propose(keyless, { salt, expiryMs })).rejects.toMatchObject(VETOED);
   expect((await own.propose(card('before'))).act).toBe('YES');
 
   const folder = temporaryDirectory();
@@ -63,14 +68,14 @@ test("neither a review, a repeated call nor a failover gets past a member's veto
   expect([rowsOf(stdout)[0].reason, stderr]).toEqual(['RECORD_VETOED', expect.stringContaining('only to')]);
   const early = await connect(network.urls);
   await network.stop(0);
-  const connections = [early, await connect(network.urls, { failover: false })];
+  const connections = [early, beforeVeto, await connect(network.urls, { failover: false })];
   const ends = connections.map((each) =>
     each.propose(card('down'), { signal: AbortSignal.timeout(1500) }).then(
       ({ act }) => act,
       () => 'unsent',
     ),
   );
-  expect(await Promise.all(ends)).toEqual(['unsent', 'unsent']);
+  expect(await Promise.all(ends)).toEqual(['unsent', 'unsent', 'unsent']);
   await expect(other.get({ kind: 'card', key: 'down' })).rejects.toMatchObject({ code: 'PROPOSAL_UNKNOWN' });
 });
 

@@ -67,7 +67,7 @@ test('a home with new keys takes the windows of the previous one, or warns if th
 });
 
 test('a window that is longer than records are kept is refused', () => {
-  expect(() => new Windows({ readers: () => new Agent().readers, keepMs: HOUR - 1 }).check([SET])).toThrow(
+  expect(() => new Windows({ keepMs: HOUR - 1 }).check([SET])).toThrow(
     expect.objectContaining({ code: 'WINDOWS_INVALID' }),
   );
   expect(() => new Windows({ keepMs: HOUR }).check([SET])).not.toThrow();
@@ -75,7 +75,11 @@ test('a window that is longer than records are kept is refused', () => {
 
 test('if the database cannot be opened, the windows are unknown and the operator is told', async () => {
   const logs = [];
-  const windows = new Windows({ open: () => Promise.reject(new Error('no disk')), log: ({ code }) => logs.push(code) });
+  const windows = new Windows({
+    readers: () => new Agent().readers,
+    open: () => Promise.reject(new Error('no disk')),
+    log: ({ code }) => logs.push(code),
+  });
   await windows.configure([SET]);
   expect(windows.see({}, { kind: 'card', data: { card: 7 } }, true).values).toEqual(['unknown']);
   expect([logs, windows.problems()]).toEqual([['WINDOWS_UNKNOWN'], [expect.stringContaining('no disk')]]);

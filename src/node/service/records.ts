@@ -302,6 +302,8 @@ export class RecordService {
     }
     if (repeat.becomes === 'decided') freshness.require('this is the newest decision under its key');
     if ('id' in repeat) requireNo(this.#parts.vetoOnForeign?.(repeat.id));
+    else if (key === undefined && options.salt && this.#parts.agent.readers.policy.rulebook.vetoes.has(record.kind))
+      requireNo(this.#parts.vetoOnForeign?.(identifyProposal(kernels, encodeProposal(proposal)).id));
     // An earlier proposal is returned even if this node has no model for its kind any more.
     if (repeat.becomes !== 'new') return repeat;
     if (key !== undefined) freshness.require('this key is free');

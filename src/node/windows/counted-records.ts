@@ -14,10 +14,9 @@ import type { KindParts } from './kind-parts.ts';
 
 /** Decisions under one key among which an earlier attempt of a record is looked for, the newest first. */
 const MAX_ATTEMPTS = 64;
-/** A table may write the time of a record less exactly, or in another zone. Milliseconds. */
-const SAME_TIME_MS = 86_400_000;
-/** A table may leave out the fraction of a second. Milliseconds. */
-const SAME_MOMENT_MS = 1000;
+const [SECOND_MS, MINUTE_MS, DAY_MS] = [1000, 60_000, 86_400_000];
+/** Zones differ from UTC by whole quarters of an hour, and by 14 hours at most. Milliseconds. */
+const [ZONE_STEP_MS, MAX_ZONE_MS] = [15 * MINUTE_MS, 14 * 60 * MINUTE_MS];
 
 export const textOf = (bytes: Uint8Array): string =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
@@ -56,7 +55,7 @@ export class CountedRecords {
     const { pages } = this.#parts.book;
     const identity = this.#counter.hashOf(textOf(keyHash));
     const [timeMs] = pages.readMark(`${identity}m`);
-    if (timeMs === undefined || Math.abs(timeMs - (record.statedMs ?? timeMs)) > SAME_TIME_MS) return undefined;
+    if (timeMs === undefined || !mayBeSameTime(timeMs, record.statedMs ?? timeMs)) return undefined;
     const row = { timeMs, values: pages.readMark(`${identity}g`) };
     const first = this.decisionOfRow(keyHash, row);
     if (first !== undefined)
@@ -71,7 +70,7 @@ export class CountedRecords {
   decisionOfRow(keyHash: Uint8Array, row: RowFacts): ArchivedDecision | undefined {
     return this.attemptsUnder(keyHash).findLast((decision) => {
       const [data, isOwn] = [decision.record()?.data, this.isOwn(decision)];
-      if (data === undefined) return isOwn;
+      if (data === undefined) return isOwn && row.timeMs <= decision.entry.timeMs + MAX_AHEAD_MS;
       const record = this.read(data);
       return (isOwn || record.breach === undefined) && isSameEvent(row, this.#counter.read(record), isOwn);
     });
@@ -158,13 +157,20 @@ export function countedValuesOf({ groups, numbers }: Counted): number[] {
   return [...new Set(all)].filter((value) => !Number.isNaN(value));
 }
 
-/** The operator may have added or removed windows since the import, so one side may have more values. */
+/** A table may write the time of a record less exactly, or in another zone. */
+export function mayBeSameTime(rowMs: number, statedMs: number): boolean {
+  const unitMs = [DAY_MS, MINUTE_MS].find((each) => rowMs % each === 0) ?? SECOND_MS;
+  const apartMs = Math.abs(rowMs - statedMs);
+  const zoneMs = Math.min(MAX_ZONE_MS, ZONE_STEP_MS * Math.round(apartMs / ZONE_STEP_MS));
+  return apartMs < unitMs || Math.abs(apartMs - zoneMs) < Math.min(unitMs, MINUTE_MS);
+}
+
+/** The row must have counted all that the record would. It has more values if a window was removed since. */
 function isSameEvent({ timeMs, values }: RowFacts, record: Counted, isOwn: boolean): boolean {
+  const { statedMs = timeMs } = record;
+  if (!(isOwn ? mayBeSameTime(timeMs, statedMs) : Math.abs(timeMs - statedMs) < SECOND_MS)) return false;
   const stated = countedValuesOf(record);
-  const shared = stated.filter((value) => values.includes(value)).length;
-  const isSameTime = Math.abs(timeMs - (record.statedMs ?? timeMs)) < (isOwn ? SAME_TIME_MS : SAME_MOMENT_MS);
-  if (!isSameTime || values.length === 0) return isSameTime && isOwn;
-  return shared > 0 && shared === Math.min(stated.length, values.length);
+  return values.length === 0 ? isOwn : stated.length > 0 && stated.every((value) => values.includes(value));
 }
 
 /** True if a record's time lay in the future at this decision, so that no window has counted it then. */

@@ -3,7 +3,7 @@ import type { Counter, Placed } from '../../agent/windows/counter.ts';
 import { bucketMsOf, reachMsOf } from '../../agent/windows/series.ts';
 import { type JsonRecord, recordKey } from '../../app/record-format.ts';
 import { PqError } from '../../errors.ts';
-import { type CountedRecords, countedValuesOf, textOf } from './counted-records.ts';
+import { type CountedRecords, countedValuesOf, mayBeSameTime, textOf } from './counted-records.ts';
 import { addToPeriods } from './imported-periods.ts';
 import { type Copy, importKeyless } from './keyless-imports.ts';
 import { IMPORTED, type KindLabels } from './kind-labels.ts';
@@ -101,10 +101,20 @@ export class KindImports {
     );
   }
 
+  /** Numbers may begin again each day, so a row of another time under an imported key is another row. */
+  #identityOf(key: string, timeMs: number): string {
+    const { counter } = this.#kind;
+    const identity = counter.hashOf(key);
+    const [firstMs = timeMs] = this.#parts.book.pages.readMark(`${identity}m`);
+    return mayBeSameTime(firstMs, timeMs) || mayBeSameTime(timeMs, firstMs)
+      ? identity
+      : counter.hashOf(`${key}${timeMs}`);
+  }
+
   /** A table seldom has exactly the fields of a record. So a row is compared by the values that windows count. */
   #importKeyed(kind: string, key: string, placed: Placed): Copy {
     const keyHash = recordKey(this.#parts.kernels, kind, key);
-    const ofKey = this.#kind.counter.hashOf(textOf(keyHash));
+    const ofKey = this.#identityOf(textOf(keyHash), placed.timeMs);
     const facts = { timeMs: placed.timeMs, values: countedValuesOf(placed) };
     const first = this.#kind.counted.decisionOfRow(keyHash, facts);
     const isImported = this.#parts.book.pages.readMark(`${ofKey}m`).length > 0;
