@@ -68,7 +68,7 @@ export interface ConnectOptions extends OpenOptions {
   readonly checkpoint?: unknown;
   /**
    * With false, records go only to the first URL, so that they never pass its member's vetoes. By default, this holds only for the kinds for
-   * which that node reports a veto when the connection is made.
+   * which that node has reported a veto.
    */
   readonly failover?: boolean;
 }

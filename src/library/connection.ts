@@ -38,6 +38,7 @@ import { caseOf, type JsonCase, type JsonReviewPage, reviewPageOf } from './json
 import { listedOutcome } from './listed-outcome.ts';
 import { epochsOf, OutcomeChecker, requireAbout, requireUnder } from './outcome-checker.ts';
 import { isOverload, pause, TRY_MS } from './overload.ts';
+import { VetoKinds } from './veto-kinds.ts';
 
 /** Nodes take an expiry of up to 30 s ahead of their clock. The rest is for clocks that differ. Milliseconds. */
 const EXPIRY_MS = 25_000;
@@ -86,8 +87,7 @@ export class Connection implements Decisions, Reviewing {
   #rules: DecisionRules;
   /** The node that answered last. Calls begin with it. */
   #current = 0;
-  /** The kinds that go only to the first node, because another member would not apply its vetoes. */
-  #vetoKinds: readonly string[] = [];
+  readonly #vetoes: VetoKinds;
   readonly #hasFailover: boolean;
 
   /** `genesis`: the document that `verifier` has. */
@@ -98,6 +98,7 @@ export class Connection implements Decisions, Reviewing {
     genesis?: Genesis,
     hasFailover = true,
   ) {
+    this.#vetoes = new VetoKinds(nodes[0]!);
     this.#hasFailover = hasFailover;
     this.#nodes = nodes;
     this.#kernels = kernels;
@@ -237,9 +238,10 @@ export class Connection implements Decisions, Reviewing {
   async status(): Promise<NetworkStatus> {
     const status = await this.#try({ untilMs: 0, patientUntilMs: 0 }, undefined, async (node) => {
       const said = await node.call<JsonStatus>('Status', {}, 0);
-      if (node === this.#nodes[0]) this.#vetoKinds = said.vetoKinds ?? [];
+      if (node === this.#nodes[0]) this.#vetoes.told(said);
       return said;
     });
+    this.#vetoes.asked();
     const { chainId, version, problem = null, connected = 0, validators = 0, commit = 0, certified = 0 } = status;
     if (this.#checker === null) {
       this.#rules = Object.fromEntries((status.pooledKinds ?? []).map((kind) => [kind, 'pooled']));
@@ -276,7 +278,7 @@ export class Connection implements Decisions, Reviewing {
     // Also throws for a record that no node takes.
     let id = idOf(this.#kernels, this.#rules, { record, salt, expiryMs });
     let [calls, refusals] = [0, 0];
-    const only = this.#hasFailover && !this.#vetoKinds.includes(record.kind) ? undefined : this.#nodes[0];
+    const only = !this.#hasFailover || (await this.#vetoes.has(record.kind)) ? this.#nodes[0] : undefined;
     try {
       return await this.#ask(timeout, signal, async (next, waitMs) => {
         const node = only ?? next;
@@ -296,10 +298,7 @@ export class Connection implements Decisions, Reviewing {
         };
         const answer = await node.call<JsonProposal>('Propose', request, waitMs, signal).catch((error: unknown) => {
           if (isOverload(error)) refusals += 1;
-          const isVeto = isPqError(error, 'RECORD_VETOED') || isPqError(error, 'VETO_UNKNOWN');
-          // A reload may have added the veto since the connection was made.
-          if (isVeto && only === undefined && node === this.#nodes[0])
-            this.#vetoKinds = [...this.#vetoKinds, record.kind];
+          if (node === this.#nodes[0]) this.#vetoes.refused(record.kind, error);
           throw error;
         });
         const isChosen = options.salt !== undefined && options.expiryMs !== undefined;

@@ -104,10 +104,13 @@ describe('a schema', () => {
   });
 
   test('leaves earlier records their answers, and their place in a new window', async () => {
-    const { agent, act, call } = await policyNode({ rules: { card: [{ otherwise: 'approve' }] } });
+    const { node, agent, act, call } = await policyNode({ rules: { card: [{ otherwise: 'approve' }] } });
     const old = payment({ memo: 'x' });
     await act(old, 'old');
+    const keyless = { kind: 'card', data: { memo: 'x' } };
+    const { salt, expiryMs } = await node.propose(keyless);
     agent.useSchemas(await schemas());
+    expect((await node.propose(keyless, { salt, expiryMs })).act).toBe('YES');
     expect([await act(old, 'old'), await act(old, 'new')]).toEqual(['YES', 'RECORD_SCHEMA']);
     agent.setWindows([parseWindowSet(SET)]);
     await expect

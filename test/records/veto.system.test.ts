@@ -95,7 +95,7 @@ test('a record that broke the schema is reported, and counts once when a later a
 });
 
 test('a veto on a window counts the records that were taken before a restart', async () => {
-  const { network } = await start({ rules: { card: [{ when: 'spent > 1000', verdict: 'veto' }] } });
+  const { network, agents } = await start({ rules: { card: [{ when: 'spent > 1000', verdict: 'veto' }] } });
   await network.propose(card('first'));
   for (const index of [2, 3]) await network.stop(index);
   const submitAll = async () => {
@@ -114,8 +114,12 @@ test('a veto on a window counts the records that were taken before a restart', a
   };
   expect(await submitAll()).toEqual(Array(4).fill('taken'));
   await network.stop(0);
+  const whileDown = await connect(network.urls);
   const restarted = network.restart(0);
   await expect.poll(() => network.node(0), SOON).toBeDefined();
   const [codes] = await Promise.all([submitAll(), restarted, network.restart(2)]);
   expect(codes).toEqual(Array(4).fill('RECORD_VETOED'));
+  // The connection was made while the first member was down, and returns to it.
+  agents[1].useRules(Rulebook.EMPTY);
+  await expect(whileDown.propose(card('late', { amount: 5000 }))).rejects.toMatchObject(VETOED);
 });

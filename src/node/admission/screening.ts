@@ -28,12 +28,6 @@ export interface ScreeningParts {
   readonly clock: Clock;
 }
 
-/** The refusal of a record that breaks its schema. */
-export function schemaRefusal({ kind, breach }: ReadRecord): Refusal | undefined {
-  if (breach === undefined) return undefined;
-  return { code: 'RECORD_SCHEMA', message: `The record does not fit the schema of ${kind}: ${breach}.` };
-}
-
 function vetoRefusal({ name, reason = '' }: PolicyRule): Refusal {
   return { code: 'RECORD_VETOED', message: `This member's rule ${name} forbids the record. ${reason}`.trimEnd() };
 }
@@ -98,7 +92,11 @@ export class Screening {
   /** The refusal that a valid record would get now. It changes nothing. */
   refusalOf(proposal: IdentifiedProposal, record = this.#read(proposal)): Refusal | undefined {
     const { readers, windows } = this.#parts;
-    if (record.breach !== undefined) return schemaRefusal(record);
+    if (record.breach !== undefined)
+      return {
+        code: 'RECORD_SCHEMA',
+        message: `The record does not fit the schema of ${record.kind}: ${record.breach}.`,
+      };
     const seen: SeenWindows | undefined = this.#needsWindows(record.kind) ? windows.peek(proposal, record) : undefined;
     const veto = readers().policy.rulebook.vetoOn(withWindows(record, seen?.set, seen?.values ?? []));
     if (veto === undefined) return undefined;

@@ -15,7 +15,7 @@ import { spansOf } from '../../protocol/proofs/checkpoint.ts';
 import type { DecisionRules, Proposal, ProposalId } from '../../protocol/types.ts';
 import { LOCAL_CLIENT } from '../../qzmq/shares.ts';
 import type { Admission } from '../admission/admission.ts';
-import { type Screening, schemaRefusal } from '../admission/screening.ts';
+import type { Screening } from '../admission/screening.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Archivist } from '../archive/archivist.ts';
 import { recordData } from '../drive/described.ts';
@@ -315,7 +315,8 @@ export class RecordService {
   #requireJudged(record: JsonRecord): void {
     const { agent, windows } = this.#parts;
     const item = agent.readers.one(recordData(record));
-    requireNo(schemaRefusal(item));
+    // The screening refuses it with a better reason, unless it repeats a call from before the schema.
+    if (item.breach !== undefined) return;
     const unjudged = agent.unjudged(withAnyWindows(item, windows.setOf(record.kind)));
     if (unjudged !== null) throw new PqError('KIND_UNJUDGED', unjudged, { kind: record.kind });
   }
