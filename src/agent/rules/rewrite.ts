@@ -45,7 +45,7 @@ export class Rewriter {
   readonly limits: Limit[] = [];
   readonly comparisons: Comparison[] = [];
   /** Patterns such as `[^ｦ-ﾟ]`, which would find the plain form of the very characters that they allow. */
-  readonly asWritten = new Set<Expr>();
+  readonly asWritten: Set<Expr> = new Set();
   /** True if a text of the condition differs from its plain form. */
   isUntidy = false;
   readonly #env: CelEnv;
