@@ -139,7 +139,12 @@ export class Rulebook {
   }
 
   /** Undefined if there is no rule for the record's kind, or if all were computed and none has fired. */
-  judge(item: Pick<ProposalData, 'kind' | 'data'>, only?: readonly CompiledRule[]): RuleOutcome | undefined {
+  judge(item: Pick<ProposalData, 'kind' | 'data'>): RuleOutcome | undefined {
+    return this.#outcomeOf(item);
+  }
+
+  /** `only`: the rules that are computed. Each keeps its usual share of the steps. */
+  #outcomeOf(item: Pick<ProposalData, 'kind' | 'data'>, only?: readonly CompiledRule[]): RuleOutcome | undefined {
     const rules = this.#byKind.get(item.kind);
     if (rules === undefined) return undefined;
     const inputs = this.#compilers.get(item.kind)!.inputsOf(item);
@@ -161,7 +166,7 @@ export class Rulebook {
   vetoOn(item: ProposalData): { readonly rule: PolicyRule; readonly problem?: string } | undefined {
     if (!this.vetoes.has(item.kind)) return undefined;
     const deciding = decidingVeto(this.#byKind.get(item.kind)!);
-    const { fired = [], failed = [] } = this.judge(item, deciding) ?? {};
+    const { fired = [], failed = [] } = this.#outcomeOf(item, deciding) ?? {};
     const vetoes = deciding.filter(({ verdict }) => verdict === 'veto');
     const firing = vetoes.find(({ name }) => fired.includes(name));
     if (firing !== undefined) return { rule: firing };
