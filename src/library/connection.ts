@@ -241,7 +241,6 @@ export class Connection implements Decisions, Reviewing {
       if (node === this.#nodes[0]) this.#vetoes.told(said);
       return said;
     });
-    this.#vetoes.asked();
     const { chainId, version, problem = null, connected = 0, validators = 0, commit = 0, certified = 0 } = status;
     if (this.#checker === null) {
       this.#rules = Object.fromEntries((status.pooledKinds ?? []).map((kind) => [kind, 'pooled']));
@@ -278,7 +277,8 @@ export class Connection implements Decisions, Reviewing {
     // Also throws for a record that no node takes.
     let id = idOf(this.#kernels, this.#rules, { record, salt, expiryMs });
     let [calls, refusals] = [0, 0];
-    const only = !this.#hasFailover || (await this.#vetoes.has(record.kind)) ? this.#nodes[0] : undefined;
+    const only =
+      !this.#hasFailover || (await this.#vetoes.has(record.kind, this.#current !== 0)) ? this.#nodes[0] : undefined;
     try {
       return await this.#ask(timeout, signal, async (next, waitMs) => {
         const node = only ?? next;

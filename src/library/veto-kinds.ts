@@ -2,9 +2,9 @@
 import type { HttpNode } from '../client/http-node.ts';
 import { isPqError } from '../errors.ts';
 
-/** A record waits so long for the status of a node that has not answered yet. Milliseconds. */
+/** A record waits so long for the status of the first node. Its answer holds for as long. Milliseconds. */
 const STATUS_MS = 1000;
-/** The pause between two such calls is so many times as long as the last one, so a dead node costs little. */
+/** The pause after a failed call is so many times as long as that call, so a dead node costs little. */
 const PAUSE_FACTOR = 20;
 
 interface Status {
@@ -13,11 +13,10 @@ interface Status {
 
 export class VetoKinds {
   readonly #node: HttpNode;
-  /** Undefined until the node has answered. */
-  #kinds: Set<string> | undefined;
+  #kinds = new Set<string>();
   #asking: Promise<void> | undefined;
-  /** By `performance.now()`. Undefined before the first status. */
-  #nextMs: number | undefined;
+  /** By `performance.now()`. */
+  #nextMs = 0;
 
   constructor(node: HttpNode) {
     this.#node = node;
@@ -27,28 +26,25 @@ export class VetoKinds {
     this.#kinds = new Set(vetoKinds);
   }
 
-  /** Call it when any node has given its status. If that was another node, the first one is asked again later. */
-  asked(): void {
-    this.#nextMs ??= 0;
-  }
-
   /** Call it with the node's errors. A reload may have added a veto since its status. */
   refused(kind: string, error: unknown): void {
-    if (isPqError(error, 'RECORD_VETOED') || isPqError(error, 'VETO_UNKNOWN')) this.#kinds?.add(kind);
+    if (isPqError(error, 'RECORD_VETOED') || isPqError(error, 'VETO_UNKNOWN')) this.#kinds.add(kind);
   }
 
-  async has(kind: string): Promise<boolean> {
-    if (this.#kinds === undefined && performance.now() >= (this.#nextMs ?? Number.POSITIVE_INFINITY)) {
+  /** `isAway`: calls go to another node now, so the first one cannot refuse them. It is asked for its vetoes then. */
+  async has(kind: string, isAway: boolean): Promise<boolean> {
+    if (isAway && performance.now() >= this.#nextMs) {
       this.#asking ??= this.#ask();
       await this.#asking;
     }
-    return this.#kinds?.has(kind) === true;
+    return this.#kinds.has(kind);
   }
 
   async #ask(): Promise<void> {
     const beganMs = performance.now();
     try {
       this.told(await this.#node.call<Status>('Status', {}, 0, AbortSignal.timeout(STATUS_MS)));
+      this.#nextMs = performance.now() + STATUS_MS;
     } catch {
       // The node is still down, and the other nodes take the record.
       this.#nextMs = beganMs + PAUSE_FACTOR * (performance.now() - beganMs);

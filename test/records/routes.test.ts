@@ -130,11 +130,12 @@ test('no way takes an unusable value as absent', async () => {
   expect(said).toContain('amount is text');
 });
 
-test('an import names formatted keys, and rows that lack a field', async () => {
+test('an import names formatted and repeated keys, and rows that lack a field', async () => {
   const [first, second] = seededRows(seeded(SEED)).rows;
   const { stderr } = await (await ways()).imported('a.csv', [
     { ...first, ref: '1001.0' },
     { ...second, amount: '' },
+    second,
   ]);
-  expect(stderr).toMatch(/another key than 1001.*without amount/s);
+  expect(stderr).toMatch(/another key than 1001.*key of an earlier row.*without amount/s);
 });

@@ -123,3 +123,13 @@ test('a veto on a window counts the records that were taken before a restart', a
   agents[1].useRules(Rulebook.EMPTY);
   await expect(whileDown.propose(card('late', { amount: 5000 }))).rejects.toMatchObject(VETOED);
 });
+
+test('a connection that has failed over learns of a later veto of its first node', async () => {
+  const { network, agents } = await start();
+  const connection = await connect(network.urls);
+  await network.stop(0);
+  expect((await connection.propose(card('away'))).act).toBe('YES');
+  await network.restart(0);
+  agents[0].useRules(await vetoOn('card == "A"'));
+  await expect(connection.propose(card('back'))).rejects.toMatchObject(VETOED);
+});

@@ -8,6 +8,7 @@ import { converted, Unusable } from '../../agent/records/values.ts';
 import { countsLabels, sourcesOf, type TimedSet } from '../../agent/windows/window-set.ts';
 import { MAX_BATCH, MAX_REQUEST_BYTES } from '../../api/limits.ts';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
+import { BoundedMap } from '../../bounded-map.ts';
 import { isPqError } from '../../errors.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
 import { Occurrences } from '../model/expected.ts';
@@ -29,6 +30,8 @@ import { countedColumnsOf, openSources, unusableAmong } from './sources.ts';
 
 /** Time for the node to count and store one batch, milliseconds. */
 const CALL_MS = 60_000;
+/** A repeated key is noticed within so many rows. */
+const RECENT_KEYS = 200_000;
 
 export interface ImportOptions extends TargetOptions, TableFlags, LabelFlags {
   readonly kind?: string;
@@ -114,6 +117,7 @@ async function requireRows(
   say: (text: string) => void,
 ): Promise<void> {
   const problems = new ProblemSummary();
+  const [keys, repeated] = [new BoundedMap<string, true>(RECENT_KEYS), new Occurrences()];
   const [absences, formatted] = [new Absences(), new Occurrences()];
   const columns = countedColumnsOf(sourcesOf(set));
   let bad = 0;
@@ -124,9 +128,14 @@ async function requireRows(
       continue;
     }
     absences.add({ data: row.json.record.data, line: row.line }, columns, 'window');
-    if (isFormattedNumber(row.json.record.key ?? '')) formatted.add(row.line);
+    const { key } = row.json.record;
+    if (key === undefined) continue;
+    if (isFormattedNumber(key)) formatted.add(row.line);
+    if (keys.has(key)) repeated.add(row.line);
+    keys.set(key, true);
   }
   for (const line of formatted.lines('with a key such as 1001.0 or 1,001, which is another key than 1001')) say(line);
+  for (const line of repeated.lines('with the key of an earlier row, which may count only once')) say(line);
   for (const line of absences.lines()) say(line);
   if (bad === 0) return;
   for (const line of problems.lines()) say(line);

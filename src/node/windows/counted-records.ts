@@ -77,10 +77,12 @@ export class CountedRecords {
   }
 
   /** Keeps the ids and numbers of an imported row, for {@link importOf}. */
-  keepFacts(identity: string, { timeMs, values }: RowFacts): void {
+  keepFacts(identity: string, { values }: RowFacts): void {
     const { book, clock } = this.#parts;
-    const [countedMs = timeMs] = book.pages.readMark(`${identity}m`);
-    if (countedMs !== timeMs) return;
+    const [, ...counted] = book.pages.readMark(`${identity}m`);
+    const isCounted = this.#counter.series.every(({ id }) => counted.includes(id));
+    // The facts must stay those that the windows have counted.
+    if (isCounted && book.pages.readMark(`${identity}g`).length > 0) return;
     book.pages.writeMark(`${identity}g`, [...values], clock.systemMs() + this.keepMs);
   }
 

@@ -101,20 +101,25 @@ export class KindImports {
     );
   }
 
-  /** Numbers may begin again each day, so a row of another time under an imported key is another row. */
-  #identityOf(key: string, timeMs: number): string {
-    const { counter } = this.#kind;
+  /** Numbers may begin again each day. So a row of another time under an imported key is another row, unless only its zone or rounding differs. */
+  #identityOf(key: string, row: Placed): string {
+    const [{ counter }, { pages }, { timeMs }] = [this.#kind, this.#parts.book, row];
     const identity = counter.hashOf(key);
-    const [firstMs = timeMs] = this.#parts.book.pages.readMark(`${identity}m`);
-    return mayBeSameTime(firstMs, timeMs) || mayBeSameTime(timeMs, firstMs)
-      ? identity
-      : counter.hashOf(`${key}${timeMs}`);
+    const [firstMs = timeMs, ...counted] = pages.readMark(`${identity}m`);
+    if (firstMs === timeMs) return identity;
+    const [further, values] = [counter.hashOf(`${key}${timeMs}`), pages.readMark(`${identity}g`)];
+    // The values can be compared only if the first row was read for all of these windows.
+    const isComparable = values.length > 0 && counter.series.every(({ id }) => counted.includes(id));
+    const isOther =
+      pages.readMark(`${further}m`).length > 0 ||
+      (isComparable && countedValuesOf(row).some((value) => !values.includes(value)));
+    return !isOther && (mayBeSameTime(firstMs, timeMs) || mayBeSameTime(timeMs, firstMs)) ? identity : further;
   }
 
   /** A table seldom has exactly the fields of a record. So a row is compared by the values that windows count. */
   #importKeyed(kind: string, key: string, placed: Placed): Copy {
     const keyHash = recordKey(this.#parts.kernels, kind, key);
-    const ofKey = this.#identityOf(textOf(keyHash), placed.timeMs);
+    const ofKey = this.#identityOf(textOf(keyHash), placed);
     const facts = { timeMs: placed.timeMs, values: countedValuesOf(placed) };
     const first = this.#kind.counted.decisionOfRow(keyHash, facts);
     const isImported = this.#parts.book.pages.readMark(`${ofKey}m`).length > 0;
