@@ -68,7 +68,7 @@ export {
 export { Agent } from './library/agent.ts';
 export type { OwnNode, ReportOptions, TrainingData } from './library/decisions.ts';
 export { type OwnApiOptions, type StartNodeOptions, startNode } from './library/start-node.ts';
-export { type InitHomeOptions, initHome } from './node/home.ts';
+export { type InitHomeOptions, initHome } from './node/home/home.ts';
 export { createGenesis, type GenesisDetails, type ValidatorDetails, validatorEntry } from './node/new-genesis.ts';
 export type { Genesis, Parameters } from './protocol/committee/genesis.ts';
 export {

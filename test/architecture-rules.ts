@@ -81,7 +81,7 @@ const IMPURE: readonly RegExp[] = [
 ];
 
 /** The simulator runs these folders with its own time and chance. */
-const SIMULATED = ['node/service/', 'node/review/'];
+const SIMULATED = ['node/service/', 'node/features/review/'];
 const MACHINE_TIME = /(?<![.#\w$])(?:Date|performance|setTimeout|setInterval|randomBytes)\b|\bMath\.random\b/;
 
 /** They never wait. */

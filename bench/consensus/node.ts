@@ -4,7 +4,7 @@ import { Agent } from '../../src/agent/agent.ts';
 import { PROTOCOL_DATA } from '../../src/agent/proposals.ts';
 import { PAYMENT_DATA } from '../../src/app/payments-format.ts';
 import { devnetSeed } from '../../src/node/devnet.ts';
-import { initHome } from '../../src/node/home.ts';
+import { initHome } from '../../src/node/home/home.ts';
 import { startNode } from '../../src/node/node.ts';
 import { openIdentity, signerNamed } from '../../src/node/signer.ts';
 import { genesisOf, type Workload } from './workload.ts';

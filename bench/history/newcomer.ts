@@ -11,7 +11,7 @@ import { recordProposal, SALT_BYTES } from '../../src/app/record-format.ts';
 import { percentiles } from '../../src/cli/statistics.ts';
 import { type Identity, identityFromSeed } from '../../src/crypto/identity.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { initHome, readGenesis } from '../../src/node/home.ts';
+import { initHome, readGenesis } from '../../src/node/home/home.ts';
 import { createGenesis, validatorEntry } from '../../src/node/new-genesis.ts';
 import { type Node, startNode } from '../../src/node/node.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';

@@ -6,7 +6,7 @@ import { loadKernels } from '../../src/kernels/load.ts';
 import { createApplication } from '../../src/node/drive/applications.ts';
 import { readSnapshot, snapshotPieces } from '../../src/node/history/snapshots.ts';
 import { install } from '../../src/node/history/transfer/install.ts';
-import { homePaths, initHome, readGenesis } from '../../src/node/home.ts';
+import { homePaths, initHome, readGenesis } from '../../src/node/home/home.ts';
 import { createGenesis, validatorEntry } from '../../src/node/new-genesis.ts';
 import { type Node, startNode } from '../../src/node/node.ts';
 import { decodeBlock } from '../../src/protocol/blocks/block.ts';

@@ -13,8 +13,8 @@ import { pooledScores } from '../../src/cli/learning/offline-forests.ts';
 import { DEFAULT_ROUNDS, type LearningTask } from '../../src/cli/learning/task.ts';
 import { areaUnderCurve, recallAt } from '../../src/cli/statistics.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { PRIVATE_ROUNDS, type Privacy } from '../../src/node/learning/privacy/accountant.ts';
-import type { TrainingItem } from '../../src/node/learning/private-labels.ts';
+import { PRIVATE_ROUNDS, type Privacy } from '../../src/node/features/learning/privacy/accountant.ts';
+import type { TrainingItem } from '../../src/node/features/learning/private-labels.ts';
 import { trees } from '../robust/own-models.ts';
 import { forestMeasurements } from './forests.ts';
 

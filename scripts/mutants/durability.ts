@@ -249,7 +249,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'keys from a backup get a first record',
-    file: 'node/home.ts',
+    file: 'node/home/home.ts',
     from: 'if (!existsSync(paths.neverSigned)) return;',
     to: '',
     tests: ['node/home'],

@@ -214,14 +214,14 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'reading: windows count a record that breaks the schema',
-    file: 'node/windows/kind-windows.ts',
+    file: 'node/features/windows/kind-windows.ts',
     from: 'item?.breach !== undefined',
     to: 'false',
     tests: ['records/node'],
   },
   {
     name: "reading: an imported row is any member's record under its key",
-    file: 'node/windows/counted-records.ts',
+    file: 'node/features/windows/counted-records.ts',
     from: 'if (data === undefined) return isOwn &&',
     to: 'return true ||',
     tests: ['records/node'],

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { NodeEvent } from '../client/events.ts';
 import { type NodeProblem, TOPICS, type Topic } from '../client/messages.ts';
 import { PqError } from '../errors.ts';
-import type { Visibility } from '../node/owners/visibility.ts';
+import type { Visibility } from '../node/features/owners/visibility.ts';
 import type { NodeService } from '../node/service/service.ts';
 import type { WatchRequest } from './gen/pq/v1/pq_pb.ts';
 import { HEARTBEAT_MS, MAX_UNREAD_EVENTS, PROGRESS_MS } from './limits.ts';

@@ -9,7 +9,7 @@ import { isPqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { DecisionProver } from '../library/decision-prover.ts';
 import { devnetChainIds, MAX_DEVNET_VALIDATORS } from '../node/devnet.ts';
-import { homePaths } from '../node/home.ts';
+import { homePaths } from '../node/home/home.ts';
 import { chainFile } from '../node/known-network.ts';
 import { findNetwork } from '../qzmq/find-network.ts';
 import { UsageError } from './exit.ts';

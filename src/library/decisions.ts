@@ -11,7 +11,7 @@ import type { NodeEvent } from '../client/events.ts';
 import type { LearnedState } from '../client/learning.ts';
 import type { Topic } from '../client/messages.ts';
 import { PqError } from '../errors.ts';
-import type { Reported } from '../node/learning/private-labels.ts';
+import type { Reported } from '../node/features/learning/private-labels.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import type { ProvenMemory, SharedMemory, SyncOptions } from './hallucinations.ts';
 

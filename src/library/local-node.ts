@@ -10,7 +10,7 @@ import type { LearnedState } from '../client/learning.ts';
 import type { Topic } from '../client/messages.ts';
 import { PqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
-import type { Reported } from '../node/learning/private-labels.ts';
+import type { Reported } from '../node/features/learning/private-labels.ts';
 import type { NodeService } from '../node/service/service.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { Verifier } from '../protocol/proofs/verifier.ts';

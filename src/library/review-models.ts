@@ -4,9 +4,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ANY_KIND } from '../agent/proposals.ts';
 import type { ReviewPage } from '../api/review.ts';
 import { PqError } from '../errors.ts';
+import { DEFAULT_CASES, DEFAULT_WITHIN_MS, MODEL_TIMEOUT_MS } from '../node/features/review/limits.ts';
+import type { ReviewOptions } from '../node/features/review/reviews.ts';
 import type { Log } from '../node/log.ts';
-import { DEFAULT_CASES, DEFAULT_WITHIN_MS, MODEL_TIMEOUT_MS } from '../node/review/limits.ts';
-import type { ReviewOptions } from '../node/review/reviews.ts';
 import { Agent } from './agent.ts';
 import type { Settings } from './settings.ts';
 

@@ -7,7 +7,7 @@ import type { NodeEvent } from '../client/events.ts';
 import type { Topic } from '../client/messages.ts';
 import { PqError } from '../errors.ts';
 import { devnetGenesis, devnetSeed, withOpenMs } from '../node/devnet.ts';
-import { initHome } from '../node/home.ts';
+import { initHome } from '../node/home/home.ts';
 import { type Log, stderrLog } from '../node/log.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';
 import type { DecisionRules } from '../protocol/types.ts';

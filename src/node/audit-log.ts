@@ -10,7 +10,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { parseJson } from '../json.ts';
 import { syncDirectory } from '../store/durable-file.ts';
-import { homePaths } from './home.ts';
+import { homePaths } from './home/home.ts';
 import type { Log } from './log.ts';
 
 const FORMAT = 1;

@@ -8,7 +8,7 @@ import { parseJson } from '../json.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { MAX_CHAIN_BYTES } from '../protocol/proofs/epoch-chain.ts';
 import { parseEndpoint } from '../qzmq/endpoint.ts';
-import { homePaths } from './home.ts';
+import { homePaths } from './home/home.ts';
 import type { NodeMember } from './node.ts';
 
 const [EPOCHS, MEMBERS, ADDRESSES] = ['epochs.bin', 'members.json', 'addresses.json'];

@@ -14,16 +14,16 @@ import type { Store } from '../store/store.ts';
 import type { Audit } from './audit-log.ts';
 import type { Clock } from './clock.ts';
 import type { NodeApplication } from './drive/application.ts';
-import type { ForestHost, Forests } from './forests/forests.ts';
+import type { ForestHost, Forests } from './features/forests/forests.ts';
+import type { LearningOptions } from './features/learning/learner.ts';
+import type { PolicyParts } from './features/policies/policies.ts';
+import type { PreviousFindings } from './features/review/finding-log.ts';
+import type { ReviewOptions } from './features/review/reviews.ts';
+import type { ReviewVoter } from './features/review/votes.ts';
+import type { WindowDatabase } from './features/windows/window-book.ts';
 import type { HistoryOptions } from './history/history.ts';
 import type { SnapshotStore } from './history/snapshots.ts';
-import type { LearningOptions } from './learning/learner.ts';
 import type { Log } from './log.ts';
-import type { PolicyParts } from './policies/policies.ts';
-import type { PreviousFindings } from './review/finding-log.ts';
-import type { ReviewOptions } from './review/reviews.ts';
-import type { ReviewVoter } from './review/votes.ts';
-import type { WindowDatabase } from './windows/window-book.ts';
 
 /**
  * The parts of a running node, which owns them and closes them when it stops. The simulator replaces clock, disk, keys, models and

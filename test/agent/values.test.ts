@@ -10,9 +10,9 @@ import { NeuralModel } from '../../src/agent/neural-model.ts';
 import { SimpleModel } from '../../src/agent/simple-model.ts';
 import { readSource, sourceOf } from '../../src/app/learning/agreed-features.ts';
 import { recordData } from '../../src/node/drive/described.ts';
-import { LearnedModel } from '../../src/node/learning/learned-model.ts';
-import { PrivateLabels } from '../../src/node/learning/private-labels.ts';
-import { SourceReader } from '../../src/node/learning/source-reader.ts';
+import { LearnedModel } from '../../src/node/features/learning/learned-model.ts';
+import { PrivateLabels } from '../../src/node/features/learning/private-labels.ts';
+import { SourceReader } from '../../src/node/features/learning/source-reader.ts';
 
 const item = (data) => recordData({ kind: 'loan', data });
 

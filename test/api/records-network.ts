@@ -2,7 +2,7 @@ import { onTestFinished } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import type { JsonObject } from '../../src/app/record-format.ts';
 import type { HistoryOptions } from '../../src/node/history/history.ts';
-import { initHome } from '../../src/node/home.ts';
+import { initHome } from '../../src/node/home/home.ts';
 import type { Node } from '../../src/node/node.ts';
 import type { NodeService } from '../../src/node/service/service.ts';
 import type { Genesis } from '../../src/protocol/committee/genesis.ts';

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { wholeProgram } from '../../scripts/public-interface.ts';
 import { devnetGenesis, devnetHome, devnetSeed } from '../../src/node/devnet.ts';
-import { initHome } from '../../src/node/home.ts';
+import { initHome } from '../../src/node/home/home.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { makeGenesis } from '../support/chain.ts';
 

@@ -8,7 +8,7 @@ import { identityFromSeed } from '../../src/crypto/identity.ts';
 import { verify } from '../../src/crypto/verify.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { EvidenceBook } from '../../src/node/history/evidence-book.ts';
-import { homePaths } from '../../src/node/home.ts';
+import { homePaths } from '../../src/node/home/home.ts';
 import { HEADER_CONTEXT, signBlock } from '../../src/protocol/blocks/block.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';

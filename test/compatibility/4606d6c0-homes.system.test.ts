@@ -6,7 +6,7 @@ import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/launch.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { connect } from '../../src/connect.ts';
-import { readPreviousHome } from '../../src/node/previous-home.ts';
+import { readPreviousHome } from '../../src/node/home/previous-home.ts';
 import { remoteSigner } from '../../src/signer/remote-signer.ts';
 import { openVerifier } from '../../src/verify.ts';
 import { PATIENCE, Running } from '../cli/running.ts';

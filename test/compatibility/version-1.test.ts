@@ -7,7 +7,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { exportStore } from '../../src/cli/commands/store-export.ts';
 import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
 import { devnetSeed } from '../../src/node/devnet.ts';
-import { enterNetwork, initHome, initKeys, readGenesis } from '../../src/node/home.ts';
+import { enterNetwork, initHome, initKeys, readGenesis } from '../../src/node/home/home.ts';
 import { parseGenesisToRead } from '../../src/protocol/version-1.ts';
 import { readKeystore } from '../../src/store/keystore.ts';
 import { openVerifier } from '../../src/verify.ts';

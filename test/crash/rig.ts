@@ -6,7 +6,7 @@ import { toHex } from '../../src/bytes.ts';
 import { isPqError } from '../../src/errors.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { checkStore } from '../../src/node/check/check-store.ts';
-import { homePaths, initHome } from '../../src/node/home.ts';
+import { homePaths, initHome } from '../../src/node/home/home.ts';
 import type { Node } from '../../src/node/node.ts';
 import { identifyProposal } from '../../src/protocol/blocks/proposal.ts';
 import type { Genesis } from '../../src/protocol/committee/genesis.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { toHex } from '../../src/bytes.ts';
 import { type Identity, identityFromSeed } from '../../src/crypto/identity.ts';
 import { isPqError } from '../../src/errors.ts';
-import { homePaths } from '../../src/node/home.ts';
+import { homePaths } from '../../src/node/home/home.ts';
 import type { LogLine } from '../../src/node/log.ts';
 import type { Node } from '../../src/node/node.ts';
 import { Sessions } from '../../src/node/sessions/sessions.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { verifySync } from '../../src/crypto/verify.ts';
-import { enterNetwork, initHome, initKeys } from '../../src/node/home.ts';
+import { enterNetwork, initHome, initKeys } from '../../src/node/home/home.ts';
 import type { LogLine } from '../../src/node/log.ts';
 import { entryOf } from '../../src/node/new-genesis.ts';
 import { openIdentity } from '../../src/node/signer.ts';

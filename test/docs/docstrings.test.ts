@@ -12,7 +12,7 @@ const FILES = [
   'verify.ts',
   'library/agent.ts',
   'library/start-node.ts',
-  'node/home.ts',
+  'node/home/home.ts',
 ];
 
 /** The names that examples use without saying where they come from. */

@@ -12,7 +12,7 @@ import { linkTo } from '../../src/client/qzmq-link.ts';
 import { isPqError } from '../../src/errors.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { devnetGenesis, devnetSeed } from '../../src/node/devnet.ts';
-import { initHome } from '../../src/node/home.ts';
+import { initHome } from '../../src/node/home/home.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
 import { callerOf } from './callers.ts';
 import { Links } from './links.ts';

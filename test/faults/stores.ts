@@ -2,7 +2,7 @@
 import { equalBytes, toHex } from '../../src/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { isUnsigned } from '../../src/node/history/history-server.ts';
-import { homePaths } from '../../src/node/home.ts';
+import { homePaths } from '../../src/node/home/home.ts';
 import { decodeBlock } from '../../src/protocol/blocks/block.ts';
 import { commitDigest, decodeCommit } from '../../src/protocol/blocks/commit.ts';
 import type { SignedRecord } from '../../src/protocol/types.ts';

@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ForestBuilder } from '../../src/agent/forest/builder.ts';
 import { Agent } from '../../src/library/agent.ts';
-import { Forests } from '../../src/node/forests/forests.ts';
+import { Forests } from '../../src/node/features/forests/forests.ts';
 import { PeerChannel } from '../../src/node/peer-channel.ts';
 import { SimArchiveDisk } from '../../src/sim/edges/archive-disk.ts';
 import { ManualClock } from '../node/manual-clock.ts';

@@ -9,7 +9,7 @@ import { accountId } from '../../src/app/payments-format.ts';
 import { fromHex } from '../../src/bytes.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { devnetAccount, devnetGenesis, devnetIdentity, devnetSeed } from '../../src/node/devnet.ts';
-import { initHome } from '../../src/node/home.ts';
+import { initHome } from '../../src/node/home/home.ts';
 import { startNode } from '../../src/node/node.ts';
 import { decodeProposal, encodeProposal } from '../../src/protocol/blocks/proposal.ts';
 import { chainIdOf } from '../../src/protocol/committee/genesis.ts';

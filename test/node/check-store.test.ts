@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { rowBytes } from '../../src/node/archive/segment.ts';
 import { checkStore } from '../../src/node/check/check-store.ts';
-import { homePaths } from '../../src/node/home.ts';
+import { homePaths } from '../../src/node/home/home.ts';
 import { decodeCommit, encodeCommit } from '../../src/protocol/blocks/commit.ts';
 import { Database } from '../../src/store/database.ts';
 import * as keys from '../../src/store/keys.ts';

@@ -4,7 +4,7 @@ import { buildTransfer } from '../../src/app/payments-client.ts';
 import { accountId } from '../../src/app/payments-format.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { devnetAccount, devnetGenesis, devnetIdentity, devnetSeed } from '../../src/node/devnet.ts';
-import { initHome } from '../../src/node/home.ts';
+import { initHome } from '../../src/node/home/home.ts';
 import { type Node, startNode } from '../../src/node/node.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
 import { certified, submit } from './network.ts';

@@ -14,7 +14,7 @@ import {
   MAX_DEVNET_VALIDATORS,
   requireLoopback,
 } from '../../src/node/devnet.ts';
-import { enterNetwork, homePaths, initHome, initKeys, readGenesis, readHomeKeys } from '../../src/node/home.ts';
+import { enterNetwork, homePaths, initHome, initKeys, readGenesis, readHomeKeys } from '../../src/node/home/home.ts';
 import type { LogLine } from '../../src/node/log.ts';
 import { startNode } from '../../src/node/node.ts';
 import { parseGenesis } from '../../src/protocol/committee/genesis.ts';

@@ -5,7 +5,7 @@ import { recordProposal, SALT_BYTES } from '../../src/app/record-format.ts';
 import type { NodeEvent } from '../../src/client/events.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { devnetGenesis, devnetIdentity, devnetSeed } from '../../src/node/devnet.ts';
-import { initHome } from '../../src/node/home.ts';
+import { initHome } from '../../src/node/home/home.ts';
 import { startNode } from '../../src/node/node.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
 import { certified, submit } from './network.ts';

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
 import type { DecidedProposal } from '../../src/client/messages.ts';
 import type { HistoryOptions } from '../../src/node/history/history.ts';
-import { initHome } from '../../src/node/home.ts';
+import { initHome } from '../../src/node/home/home.ts';
 import type { LogLine } from '../../src/node/log.ts';
 import type { Node } from '../../src/node/node.ts';
 import type { Genesis } from '../../src/protocol/committee/genesis.ts';

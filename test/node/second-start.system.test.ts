@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { ChildProcesses } from '../../src/cli/devnet/child-processes.ts';
 import { devnetSeed } from '../../src/node/devnet.ts';
-import { initHome } from '../../src/node/home.ts';
+import { initHome } from '../../src/node/home/home.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { seeded } from '../support/random.ts';
 import { temporaryDirectory } from './temporary.ts';

@@ -2,7 +2,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { vi } from 'vitest';
 import type { HistoryOptions } from '../../src/node/history/history.ts';
-import { homePaths, initHome } from '../../src/node/home.ts';
+import { homePaths, initHome } from '../../src/node/home/home.ts';
 import type { Node } from '../../src/node/node.ts';
 import type { Genesis } from '../../src/protocol/committee/genesis.ts';
 import { certified, submit } from './network.ts';

@@ -4,7 +4,7 @@ import { Counter } from '../../src/agent/windows/counter.ts';
 import { PageCache } from '../../src/agent/windows/page-cache.ts';
 import { seriesFor } from '../../src/agent/windows/series.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
-import { CountedRecords } from '../../src/node/windows/counted-records.ts';
+import { CountedRecords } from '../../src/node/features/windows/counted-records.ts';
 import { minutesAgo, policyNode } from './policy-node.ts';
 
 const SET = { kind: 'card', time: 'time', windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)' } } };

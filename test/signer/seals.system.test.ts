@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { enterNetwork, initKeys } from '../../src/node/home.ts';
+import { enterNetwork, initKeys } from '../../src/node/home/home.ts';
 import { entryOf } from '../../src/node/new-genesis.ts';
 import { openIdentity } from '../../src/node/signer.ts';
 import { initSigner } from '../../src/signer/home.ts';

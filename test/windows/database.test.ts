@@ -4,10 +4,10 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { Counter } from '../../src/agent/windows/counter.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
-import { notePreviousHome } from '../../src/node/previous-home.ts';
-import { adoptWindows, openWindows } from '../../src/node/windows/database.ts';
-import { WindowBook } from '../../src/node/windows/window-book.ts';
-import { Windows } from '../../src/node/windows/windows.ts';
+import { adoptWindows, openWindows } from '../../src/node/features/windows/database.ts';
+import { WindowBook } from '../../src/node/features/windows/window-book.ts';
+import { Windows } from '../../src/node/features/windows/windows.ts';
+import { notePreviousHome } from '../../src/node/home/previous-home.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const [HOUR, NOW] = [3_600_000, Date.parse('2025-01-01')];

@@ -7,7 +7,7 @@ import { Terminal } from '../../src/cli/ui/terminal.ts';
 import { importTable } from '../../src/cli/windows/import.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { Agent, SimpleModel, startNode } from '../../src/index.ts';
-import { ArchiveFollower } from '../../src/node/windows/archive-follower.ts';
+import { ArchiveFollower } from '../../src/node/features/windows/archive-follower.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const SOON = { timeout: 30_000 };

@@ -1,4 +1,4 @@
-/** The part of the records that a client may see. `src/node/owners/visibility.ts` applies it. */
+/** The part of the records that a client may see. `src/node/features/owners/visibility.ts` applies it. */
 import type { Refusal } from '../../client/messages.ts';
 import type { ClientName } from '../../qzmq/shares.ts';
 

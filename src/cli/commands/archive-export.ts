@@ -14,7 +14,7 @@ import { archiveProofIn } from '../../node/archive/seals.ts';
 import { cursorIn, type Segment } from '../../node/archive/segment.ts';
 import { StoredArchive } from '../../node/archive/stored-archive.ts';
 import { certifiedProof } from '../../node/history/proofs.ts';
-import { homePaths } from '../../node/home.ts';
+import { homePaths } from '../../node/home/home.ts';
 import { DECISION_LEAF_BYTES } from '../../protocol/blocks/commit.ts';
 import { ARCHIVE_SEGMENT_COMMITS, CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { cursorText } from '../../protocol/cursor.ts';

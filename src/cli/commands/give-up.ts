@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { giveUp } from '../../node/archive/give-up.ts';
 import type { Range } from '../../node/archive/ranges.ts';
 import { wantedText } from '../../node/archive/wanted.ts';
-import { homePaths } from '../../node/home.ts';
+import { homePaths } from '../../node/home/home.ts';
 import { ArchiveDirectory } from '../../store/archive-disk.ts';
 import { DirectoryLock } from '../../store/directory-lock.ts';
 import { UsageError } from '../exit.ts';

@@ -6,9 +6,9 @@ import { type AlarmBudget, largerBudgets } from '../../agent/training/alarm-budg
 import { ADOPTION_ROUNDS } from '../../app/learning/shared-model.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
-import { modelFile } from '../../node/learning/learned-model.ts';
-import { PRIVATE_ROUNDS, parsePrivacy, totalEpsilon } from '../../node/learning/privacy/accountant.ts';
-import { fieldsOf } from '../../node/learning/source-reader.ts';
+import { modelFile } from '../../node/features/learning/learned-model.ts';
+import { PRIVATE_ROUNDS, parsePrivacy, totalEpsilon } from '../../node/features/learning/privacy/accountant.ts';
+import { fieldsOf } from '../../node/features/learning/source-reader.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import { firstPortOption, portsFrom } from '../devnet/first-port.ts';
 import { interruptible } from '../devnet/interruptible.ts';

@@ -19,8 +19,8 @@ import {
   withOpenMs,
 } from '../../node/devnet.ts';
 import { checkTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
-import { homePaths, readGenesis } from '../../node/home.ts';
-import { LEARN, type LearnData } from '../../node/learning/progress-log.ts';
+import { LEARN, type LearnData } from '../../node/features/learning/progress-log.ts';
+import { homePaths, readGenesis } from '../../node/home/home.ts';
 import type { Log } from '../../node/log.ts';
 import { type Committee, committeeOf } from '../../protocol/committee/committee.ts';
 import { chainIdOf, DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';

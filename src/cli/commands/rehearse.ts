@@ -12,7 +12,7 @@ import { readWindowSets } from '../../agent/windows/window-set.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { openRules, requireNoPooledReview } from '../../library/rules.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
-import { openModelFile } from '../../node/learning/learned-model.ts';
+import { openModelFile } from '../../node/features/learning/learned-model.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { UsageError } from '../exit.ts';

@@ -8,7 +8,7 @@ import type { HttpNode } from '../../client/http-node.ts';
 import { isPqError } from '../../errors.ts';
 import { caseOf, type JsonCase, type JsonReviewPage, reviewPageOf } from '../../library/json-review.ts';
 import { OutcomeChecker } from '../../library/outcome-checker.ts';
-import { DEFAULT_PAGE_CASES, MAX_NOTE_BYTES, MAX_PAGE_CASES } from '../../node/review/limits.ts';
+import { DEFAULT_PAGE_CASES, MAX_NOTE_BYTES, MAX_PAGE_CASES } from '../../node/features/review/limits.ts';
 import { UsageError } from '../exit.ts';
 import { integer } from '../options.ts';
 import { addTargetOptions, findTarget, reachTarget, type Target, type TargetOptions } from '../propose/target.ts';

@@ -8,7 +8,7 @@ import type { Kernels } from '../../kernels/kernels.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { requireChain, requireMark } from '../../node/chain-mark.ts';
 import { refsOf } from '../../node/history/history-server.ts';
-import { homePaths, version1Genesis } from '../../node/home.ts';
+import { homePaths, version1Genesis } from '../../node/home/home.ts';
 import { bitAt, decodeOldBlock } from '../../protocol/blocks/block.ts';
 import { commitDigest, decodeCommit, decodeDecisionLeaf, splitLeaves } from '../../protocol/blocks/commit.ts';
 import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';

@@ -3,7 +3,7 @@
 import { type Command, Option } from 'commander';
 import { checkStore } from '../../node/check/check-store.ts';
 import type { StoreReport } from '../../node/check/store-report.ts';
-import { readGenesis as genesisOfHome, version1Genesis } from '../../node/home.ts';
+import { readGenesis as genesisOfHome, version1Genesis } from '../../node/home/home.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { readGenesis, readGenesisToRead } from '../network.ts';

@@ -21,7 +21,7 @@ import { openRules, type RuleSettings, ruleWarnings } from '../../library/rules.
 import { historyOf, parseSettings, type RetentionSettings } from '../../library/settings.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS, withOpenMs } from '../../node/devnet.ts';
 import { checkTimeoutPhase, longestTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
-import { openModelFile } from '../../node/learning/learned-model.ts';
+import { openModelFile } from '../../node/features/learning/learned-model.ts';
 import type { SignerName } from '../../node/signer.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import { DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';

@@ -14,7 +14,7 @@ import { leastGoodFor, rarityOf, referenceOf } from '../../agent/pooling/rarity.
 import { SCALED_THRESHOLD } from '../../agent/thresholds.ts';
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
 import { voteOn } from '../../agent/vote.ts';
-import type { TrainingItem } from '../../node/learning/private-labels.ts';
+import type { TrainingItem } from '../../node/features/learning/private-labels.ts';
 import { UsageError } from '../exit.ts';
 
 type Items = readonly TrainingItem[];

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { ORIGINS } from '../../node/devnet.ts';
-import type { TrainingItem } from '../../node/learning/private-labels.ts';
+import type { TrainingItem } from '../../node/features/learning/private-labels.ts';
 import type { PaymentRecord } from '../devnet/records.ts';
 import { DEFAULT_LABEL, soundRecords } from '../model/records.ts';
 import { openTable } from '../table/table.ts';

@@ -5,8 +5,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
-import type { Privacy } from '../../node/learning/privacy/accountant.ts';
-import type { TrainingItem } from '../../node/learning/private-labels.ts';
+import type { Privacy } from '../../node/features/learning/privacy/accountant.ts';
+import type { TrainingItem } from '../../node/features/learning/private-labels.ts';
 import type { MemberOptions } from './member.ts';
 
 export const DEFAULT_ROUNDS = 400;

@@ -6,7 +6,7 @@ import { FieldReader } from '../../agent/features/fields.ts';
 import { listExtractor } from '../../agent/features/list.ts';
 import { isTextDefault, TRANSFORMATION_CALL } from '../../agent/features/transformations.ts';
 import { LLMModel } from '../../agent/llm/llm-model.ts';
-import { LearnedModel, openModelFile } from '../../node/learning/learned-model.ts';
+import { LearnedModel, openModelFile } from '../../node/features/learning/learned-model.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { labelReader } from '../table/labels.ts';
 import type { TableFlags } from '../table/options.ts';

@@ -3,7 +3,7 @@
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import type { Model } from '../../agent/model.ts';
-import { openModelFile } from '../../node/learning/learned-model.ts';
+import { openModelFile } from '../../node/features/learning/learned-model.ts';
 import { EXIT, type ExitCode } from '../exit.ts';
 import type { TableFlags } from '../table/options.ts';
 import { ProblemSummary } from '../table/problem.ts';

@@ -8,7 +8,7 @@ import { parseUserJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { duration, orAll } from '../../library/setting-values.ts';
 import { longestTimeoutPhase } from '../../node/drive/time-limit.ts';
-import { parseModelFile } from '../../node/learning/learned-model.ts';
+import { parseModelFile } from '../../node/features/learning/learned-model.ts';
 import { createGenesis, DEFAULT_RECORDS } from '../../node/new-genesis.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';

@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander';
 import { parseDocument, stringify } from 'yaml';
 import type { Identity } from '../../crypto/identity.ts';
 import { picked, type Settings } from '../../library/settings.ts';
-import { homePaths, initKeys } from '../../node/home.ts';
+import { homePaths, initKeys } from '../../node/home/home.ts';
 import { entryOf, type ValidatorDetails } from '../../node/new-genesis.ts';
 import { isSignerAddress, openIdentity, signerSetting } from '../../node/signer.ts';
 import { unusedKeyOf } from '../../signer/remote-signer.ts';

@@ -3,7 +3,7 @@ import { Writable } from 'node:stream';
 import type { StoredKeys } from '../../crypto/identity.ts';
 import { passwordsIn, unlockWith } from '../../library/password-file.ts';
 import { parseSettings, type Settings } from '../../library/settings.ts';
-import { readHomeKeys } from '../../node/home.ts';
+import { readHomeKeys } from '../../node/home/home.ts';
 import { UsageError } from '../exit.ts';
 import { givenSettings } from './settings.ts';
 

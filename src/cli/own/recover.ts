@@ -32,7 +32,7 @@ import {
 } from '../../node/disaster/plan.ts';
 import { checkAsSurvivor, makePlan, noData, reportOf, type Survivor } from '../../node/disaster/survivor.ts';
 import { Epochs } from '../../node/history/epochs.ts';
-import { homePaths, readGenesis } from '../../node/home.ts';
+import { homePaths, readGenesis } from '../../node/home/home.ts';
 import { openIdentity } from '../../node/signer.ts';
 import { chainIdOf } from '../../protocol/committee/genesis.ts';
 import { encodeEpochChain, encodeEpochLink } from '../../protocol/proofs/epoch-chain.ts';

@@ -26,7 +26,7 @@ import type { Settings } from '../../library/settings.ts';
 import { otherKindsOf, startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
 import { type Actor, auditOf, processUser } from '../../node/audit-log.ts';
 import { recordData } from '../../node/drive/described.ts';
-import { homePaths } from '../../node/home.ts';
+import { homePaths } from '../../node/home/home.ts';
 import type { NodeService } from '../../node/service/service.ts';
 import { printRemarks } from '../model/output.ts';
 import { runningAddress } from './running.ts';

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { homeTokenFile } from '../../api/access/access.ts';
 import { parseJson } from '../../json.ts';
 import type { Settings } from '../../library/settings.ts';
-import { homePaths } from '../../node/home.ts';
+import { homePaths } from '../../node/home/home.ts';
 import type { Node } from '../../node/node.ts';
 import { formatEndpoint, isWildcard, requireEndpoint } from '../../qzmq/endpoint.ts';
 import { UsageError } from '../exit.ts';

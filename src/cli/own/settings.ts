@@ -14,7 +14,7 @@ import {
   type Setting,
   type SettingName,
 } from '../../library/settings.ts';
-import { homePaths } from '../../node/home.ts';
+import { homePaths } from '../../node/home/home.ts';
 import { SIGNERS } from '../../node/signer.ts';
 import { UsageError } from '../exit.ts';
 import { readTextSync } from '../files.ts';

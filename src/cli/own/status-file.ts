@@ -6,7 +6,7 @@ import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import type { NodeStatus } from '../../client/messages.ts';
 import { parseJson } from '../../json.ts';
-import { homePaths } from '../../node/home.ts';
+import { homePaths } from '../../node/home/home.ts';
 import type { Log } from '../../node/log.ts';
 import type { Node } from '../../node/node.ts';
 

@@ -11,7 +11,7 @@ import type {
 } from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
 import { refusalText, wantedText } from '../../node/archive/wanted.ts';
-import { homePaths } from '../../node/home.ts';
+import { homePaths } from '../../node/home/home.ts';
 import { EXIT } from '../exit.ts';
 import { reach } from '../reach.ts';
 import { age, bytes, percent } from '../ui/format.ts';

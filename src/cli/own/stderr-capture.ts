@@ -4,7 +4,7 @@
  */
 import { closeSync, fstatSync, ftruncateSync, mkdirSync, openSync, readdirSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { homePaths } from '../../node/home.ts';
+import { homePaths } from '../../node/home/home.ts';
 import type { Log } from '../../node/log.ts';
 
 const [STDOUT, STDERR] = [1, 2];

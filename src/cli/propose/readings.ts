@@ -20,7 +20,7 @@ export interface Reading {
 }
 
 export async function readingOf(file: string): Promise<Reading> {
-  const { openModelFile } = await import('../../node/learning/learned-model.ts');
+  const { openModelFile } = await import('../../node/features/learning/learned-model.ts');
   const { kind, reader } = await openModelFile(file, {});
   return { kind, fields: reader.fields };
 }

@@ -8,7 +8,7 @@ import { PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { AnswerVerifier, idOf, type Submission } from '../../library/answer-verifier.ts';
 import { parseSettings } from '../../library/settings.ts';
-import { homePaths } from '../../node/home.ts';
+import { homePaths } from '../../node/home/home.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
 import { formatEndpoint, isWildcard } from '../../qzmq/endpoint.ts';
 import { UsageError } from '../exit.ts';

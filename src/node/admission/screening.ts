@@ -13,7 +13,7 @@ import { type ClientName, REVIEW_CLIENT } from '../../qzmq/shares.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Clock } from '../clock.ts';
 import { recordData } from '../drive/described.ts';
-import type { AsJudged, SeenWindows, Windows } from '../windows/windows.ts';
+import type { AsJudged, SeenWindows, Windows } from '../features/windows/windows.ts';
 
 /** Time after which the screening lets other work of the process run, milliseconds. */
 const TURN_MS = 5;

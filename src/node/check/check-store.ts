@@ -14,7 +14,7 @@ import { openStoreToRead, type StoreOnDisk } from '../../store/read-only.ts';
 import { SnapshotFiles } from '../../store/snapshot-files.ts';
 import { requireMark } from '../chain-mark.ts';
 import { keepBodiesMsIn } from '../drive/applications.ts';
-import { homePaths } from '../home.ts';
+import { homePaths } from '../home/home.ts';
 import { checkArchive } from './archive.ts';
 import { checkBlocks } from './blocks.ts';
 import { checkCertificates, committeesOf } from './certificates.ts';

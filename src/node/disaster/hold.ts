@@ -4,7 +4,7 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PqError } from '../../errors.ts';
 import { syncDirectory } from '../../store/durable-file.ts';
-import { homePaths } from '../home.ts';
+import { homePaths } from '../home/home.ts';
 import type { CheckedPlan } from './plan.ts';
 
 const REPORTED = 'recovery-reported';

@@ -11,8 +11,8 @@ import { signersOf, signingStakeOf } from '../../client/signers.ts';
 import type { Expiry } from '../../crypto/tls-files.ts';
 import { countOf } from '../archive/ranges.ts';
 import { WANTS } from '../archive/wanted.ts';
-import type { ReviewFigures } from '../review/reviews.ts';
-import type { GapCount } from '../windows/record-gaps.ts';
+import type { ReviewFigures } from '../features/review/reviews.ts';
+import type { GapCount } from '../features/windows/record-gaps.ts';
 import type { DiskUse } from './disk-use.ts';
 
 /** The state of a node at a scrape. */

@@ -9,7 +9,7 @@ import { BEGINNING, cursorOfToken, cursorText, pageTokenOf, parseCursor } from '
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
 import type { Cursor } from '../archive/segment.ts';
-import type { Visibility } from '../owners/visibility.ts';
+import type { Visibility } from '../features/owners/visibility.ts';
 import type { OutcomeDetails } from './outcomes.ts';
 import { type Found, type Row, type Search, type SearchParts, searchArchive } from './search.ts';
 

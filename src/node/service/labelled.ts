@@ -4,7 +4,7 @@ import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
 import type { DecisionRules, IdentifiedProposal } from '../../protocol/types.ts';
-import { unpublishable } from '../learning/labeller.ts';
+import { unpublishable } from '../features/labels/labeller.ts';
 
 /** A record with the salt and the expiry that its proposal had. `propose` returns the last two. */
 export interface ReportedRecord {

@@ -8,9 +8,9 @@ import type { Admission } from '../admission/admission.ts';
 import type { ApprovedKeys } from '../archive/approved-keys.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
+import type { Visibility } from '../features/owners/visibility.ts';
+import type { Standings } from '../features/review/standing.ts';
 import type { Decisions } from '../notifications/decisions.ts';
-import type { Visibility } from '../owners/visibility.ts';
-import type { Standings } from '../review/standing.ts';
 import type { PendingRecords } from './pending.ts';
 
 /** The newest decisions under a key among which a client with a scope finds its own. */

@@ -1,9 +1,9 @@
 /** Finds this member's record under a key. Members share the keys of a kind, so two of them may each have a payment 1001. */
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
-import type { Owners } from '../owners/owners.ts';
-import type { Visibility } from '../owners/visibility.ts';
-import type { Standings } from '../review/standing.ts';
+import type { Owners } from '../features/owners/owners.ts';
+import type { Visibility } from '../features/owners/visibility.ts';
+import type { Standings } from '../features/review/standing.ts';
 import { MAX_SEARCHED_UNDER_KEY } from './lookup.ts';
 
 export interface OwnRecordParts {

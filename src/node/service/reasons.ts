@@ -8,11 +8,11 @@ import { PqError } from '../../errors.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
 import { explainedOf, recordData } from '../drive/described.ts';
-import { type Visibility, visibleById } from '../owners/visibility.ts';
-import type { Policies } from '../policies/policies.ts';
-import { reasonsOfVote, type VoteReasons } from '../policies/vote-reasons.ts';
-import type { Standings } from '../review/standing.ts';
-import type { AsJudged } from '../windows/windows.ts';
+import { type Visibility, visibleById } from '../features/owners/visibility.ts';
+import type { Policies } from '../features/policies/policies.ts';
+import { reasonsOfVote, type VoteReasons } from '../features/policies/vote-reasons.ts';
+import type { Standings } from '../features/review/standing.ts';
+import type { AsJudged } from '../features/windows/windows.ts';
 import type { Freshness } from './freshness.ts';
 import { parseId, unknownProposal } from './lookup.ts';
 

@@ -9,8 +9,8 @@ import type { Kernels } from '../../kernels/kernels.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
 import { type Cursor, compareCursors } from '../archive/segment.ts';
-import type { Visibility } from '../owners/visibility.ts';
-import type { Standings } from '../review/standing.ts';
+import type { Visibility } from '../features/owners/visibility.ts';
+import type { Standings } from '../features/review/standing.ts';
 
 /** A key with more decisions is searched without the index, which gives them only from the newest on. */
 const MAX_INDEXED_DECISIONS = 1000;

@@ -24,8 +24,8 @@ import type { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { countProposals } from '../../protocol/blocks/payload.ts';
 import type { ProposalId } from '../../protocol/types.ts';
 import type { ClientName } from '../../qzmq/shares.ts';
+import type { Visibility } from '../features/owners/visibility.ts';
 import type { Follower } from '../notifications/followers.ts';
-import type { Visibility } from '../owners/visibility.ts';
 import type { NodeService } from '../service/service.ts';
 
 /** Submits of one client that are checked and logged at once; one more is refused with `CLIENT_BUSY`. */

@@ -2,7 +2,7 @@
 import { type JsonRecord, recordText, saltIn } from '../../app/record-format.ts';
 import { toHex } from '../../bytes.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
-import { labelsIn } from '../../node/labels/published.ts';
+import { labelsIn } from '../../node/features/labels/published.ts';
 
 const BUCKETS = 32;
 const MAX_DISTINCT = 64;

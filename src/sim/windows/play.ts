@@ -7,7 +7,7 @@ import { type JsonRecord, recordProposal, SALT_BYTES, saltIn } from '../../app/r
 import { toHex } from '../../bytes.ts';
 import { isPqError } from '../../errors.ts';
 import type { ArchivedDecision } from '../../node/archive/archived-decision.ts';
-import { LABELS_CONTEXT } from '../../node/labels/published.ts';
+import { LABELS_CONTEXT } from '../../node/features/labels/published.ts';
 import type { NodeService } from '../../node/service/service.ts';
 import { encodeProposal } from '../../protocol/blocks/proposal.ts';
 import type { Proposal } from '../../protocol/types.ts';

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { verifyWithGenesis } from '../../../src/cli/commands/verify.ts';
 import { copyArchive } from '../../../src/node/archive/stored-archive.ts';
-import { homePaths } from '../../../src/node/home.ts';
+import { homePaths } from '../../../src/node/home/home.ts';
 import { Database } from '../../../src/store/database.ts';
 import * as keys from '../../../src/store/keys.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';

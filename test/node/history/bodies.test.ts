@@ -8,7 +8,7 @@ import { exportStore } from '../../../src/cli/commands/store-export.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { checkStore } from '../../../src/node/check/check-store.ts';
 import { Bodies, type BodiesParts } from '../../../src/node/history/bodies.ts';
-import { homePaths, initHome } from '../../../src/node/home.ts';
+import { homePaths, initHome } from '../../../src/node/home/home.ts';
 import { encodeRef } from '../../../src/protocol/blocks/block.ts';
 import { encodeCommit } from '../../../src/protocol/blocks/commit.ts';
 import { encodeProposal } from '../../../src/protocol/blocks/proposal.ts';

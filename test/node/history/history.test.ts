@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { DEFAULT_HISTORY, historyOptions } from '../../../src/node/history/history.ts';
-import { homePaths } from '../../../src/node/home.ts';
+import { homePaths } from '../../../src/node/home/home.ts';
 import type { Node } from '../../../src/node/node.ts';
 import { GC_DEPTH_ROUNDS } from '../../../src/protocol/constants.ts';
 import { certified, makeNetwork, submit, type TestNetwork } from '../network.ts';

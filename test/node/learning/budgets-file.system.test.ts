@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { Agent, startNode } from '../../../src/index.ts';
-import { Accounts } from '../../../src/node/learning/privacy/accounts.ts';
-import { budgetsFile, copyBudgets, takeBudgets } from '../../../src/node/learning/privacy/budgets-file.ts';
-import { notePreviousHome } from '../../../src/node/previous-home.ts';
+import { Accounts } from '../../../src/node/features/learning/privacy/accounts.ts';
+import { budgetsFile, copyBudgets, takeBudgets } from '../../../src/node/features/learning/privacy/budgets-file.ts';
+import { notePreviousHome } from '../../../src/node/home/previous-home.ts';
 import { openStore } from '../../../src/store/store.ts';
 import { temporaryDirectory } from '../temporary.ts';
 

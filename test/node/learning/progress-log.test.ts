@@ -4,7 +4,7 @@ import { ADOPTION_KIND, learningProposal } from '../../../src/app/learning/learn
 import { SharedModel } from '../../../src/app/learning/shared-model.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { ORIGINS } from '../../../src/node/devnet.ts';
-import { ProgressLog } from '../../../src/node/learning/progress-log.ts';
+import { ProgressLog } from '../../../src/node/features/learning/progress-log.ts';
 import { DecisionList } from '../../../src/protocol/blocks/decisions.ts';
 import { SIGNATURE_BYTES } from '../../../src/protocol/constants.ts';
 

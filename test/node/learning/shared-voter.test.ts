@@ -5,7 +5,7 @@ import { SharedModel } from '../../../src/app/learning/shared-model.ts';
 import { toHex } from '../../../src/bytes.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
-import { SharedVoter } from '../../../src/node/learning/shared-voter.ts';
+import { SharedVoter } from '../../../src/node/features/learning/shared-voter.ts';
 
 const SPEC: SharedModelSpec = {
   name: 'amounts',

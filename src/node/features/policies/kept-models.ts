@@ -1,0 +1,108 @@
+/** Copies of the models that this node has voted by. Each has a folder named by its key, with `model.json` and `files/`. */
+import { mkdir, readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { MAX_MODEL_BYTES, MAX_MODELS_PER_KIND } from '../../../agent/limits.ts';
+import type { Model } from '../../../agent/model.ts';
+import { type ModelSource, modelKeyOf } from '../../../agent/model-source.ts';
+import { hashOfFiles } from '../../../agent/onnx/folder.ts';
+import { sha256 } from '../../../agent/onnx/parse.ts';
+import { readBounded } from '../../../agent/onnx/read-bounded.ts';
+import { OwnPools } from '../../../agent/processes/own-pools.ts';
+import { PqError } from '../../../errors.ts';
+import { openModelFile } from '../learning/learned-model.ts';
+import { contentOf, jsonFileOf } from './json-files.ts';
+
+const KEY = /^[0-9a-f]{32}$/;
+/** With more open copies, all are closed when no explanation uses them. */
+const MAX_OPEN_MODELS = MAX_MODELS_PER_KIND;
+
+interface Manifest extends Pick<ModelSource, 'card' | 'operators'> {
+  /** The model's own file comes first. */
+  readonly files: readonly { readonly name: string; readonly sha256: string }[];
+}
+
+export class KeptModels {
+  readonly #folder: string;
+  /** Loading stops the other runs of a process, so copies share none with the models that vote. */
+  readonly #pools = new OwnPools(1);
+  readonly #open = new Map<string, Promise<Model | undefined>>();
+
+  constructor(folder: string) {
+    this.#folder = folder;
+  }
+
+  /** Copies a model, unless it has a whole copy or no source. Calls must take turns. Throws `MODEL_HASH`, and the errors of the disk. */
+  async keep(model: Model): Promise<void> {
+    const { source } = model;
+    const key = modelKeyOf(model);
+    if (source === undefined || (await this.#wholeCopy(key)) !== undefined) return;
+    const files = await filesOf(source, model.sha256);
+    const [folder, unfinished] = [join(this.#folder, key), join(this.#folder, 'unfinished')];
+    await rm(unfinished, { recursive: true, force: true });
+    await mkdir(join(unfinished, 'files'), { recursive: true, mode: 0o700 });
+    for (const { name, bytes } of files) await writeFile(join(unfinished, 'files', name), bytes, { flush: true });
+    const { card, operators } = source;
+    const manifest = { files: files.map(({ name, sha256 }) => ({ name, sha256 })), card, operators };
+    await writeFile(join(unfinished, 'model.json'), jsonFileOf(manifest), { flush: true });
+    await rm(folder, { recursive: true, force: true });
+    await rename(unfinished, folder);
+  }
+
+  /** Undefined if the copy is missing or damaged. Throws the errors of opening a model. */
+  open(key: string, name: string): Promise<Model | undefined> {
+    const opening = this.#open.get(key) ?? this.#openCopy(key, name);
+    this.#open.set(key, opening);
+    const forget = (): void => void this.#open.delete(key);
+    opening.then((model) => model ?? forget(), forget);
+    return opening;
+  }
+
+  async #openCopy(key: string, name: string): Promise<Model | undefined> {
+    const { files, card, operators = [] } = (await this.#wholeCopy(key)) ?? {};
+    if (files === undefined) return undefined;
+    const options = { name, pool: this.#pools.main, allowOperators: operators, ...(card && { card }) };
+    return openModelFile(join(this.#folder, key, 'files', files[0]!.name), options);
+  }
+
+  async #wholeCopy(key: string): Promise<Manifest | undefined> {
+    const read = (...names: string[]): Promise<Buffer> =>
+      readFile(join(this.#folder, key, ...names)).catch(() => Buffer.alloc(0));
+    const manifest = contentOf<Manifest>(await read('model.json'));
+    for (const file of manifest?.files ?? [])
+      if (sha256(await read('files', file.name)) !== file.sha256) return undefined;
+    return manifest;
+  }
+
+  get hasTooManyOpen(): boolean {
+    return this.#open.size > MAX_OPEN_MODELS;
+  }
+
+  /** Ends the process of the open copies. They can be opened again. */
+  close(): Promise<void> {
+    this.#open.clear();
+    return this.#pools.close();
+  }
+
+  /** Notes that the models `used` have voted now, and deletes the copies whose last vote was before `oldestMs`. */
+  async renew(used: ReadonlySet<string>, nowMs: number, oldestMs: number): Promise<void> {
+    const names = await readdir(this.#folder).catch(() => []);
+    for (const key of names.filter((name) => KEY.test(name))) {
+      const folder = join(this.#folder, key);
+      if (used.has(key)) await utimes(folder, nowMs / 1000, nowMs / 1000);
+      else if (oldestMs > 0 && (await stat(folder)).mtimeMs < oldestMs) await rm(folder, { recursive: true });
+    }
+  }
+}
+
+async function filesOf(
+  { file, besides = [] }: ModelSource,
+  expected: string,
+): Promise<{ readonly name: string; readonly bytes: Uint8Array; readonly sha256: string }[]> {
+  const named = (name: string, bytes: Uint8Array) => ({ name, bytes, sha256: sha256(bytes) });
+  if (typeof file === 'function') return [named('model.json', file())];
+  const files = [];
+  for (const name of [basename(file), ...besides])
+    files.push(named(name, await readBounded(join(dirname(file), name), MAX_MODEL_BYTES)));
+  if (hashOfFiles(files.map((each) => each.sha256)) === expected) return files;
+  throw new PqError('MODEL_HASH', `${file} has changed since it was loaded.`, { file, expected });
+}

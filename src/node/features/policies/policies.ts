@@ -1,0 +1,247 @@
+/**
+ * This folder holds all that a node keeps to give the reasons of its votes later: its policies, copies of their models, the references,
+ * and the log of its opinions. Nothing here is agreed, and a failure here never costs a vote. It may import the agent and the store's disk.
+ */
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import type { Agent } from '../../../agent/agent.ts';
+import { errorText } from '../../../agent/budget.ts';
+import type { Model } from '../../../agent/model.ts';
+import { modelKeyOf } from '../../../agent/model-source.ts';
+import type { Verdict } from '../../../agent/opinion.ts';
+import { singleModelsOf } from '../../../agent/policy.ts';
+import type { Basis, Details } from '../../../agent/reasons/grounds.ts';
+import type { Reference, ReferenceStore } from '../../../agent/reasons/reference.ts';
+import type { WindowSet } from '../../../agent/windows/window-set.ts';
+import type { WindowValue } from '../../../agent/windows/window-values.ts';
+import { isPqError } from '../../../errors.ts';
+import { ArchiveDirectory, type ArchiveDisk } from '../../../store/archive-disk.ts';
+import type { ArchivedDecision } from '../../archive/archived-decision.ts';
+import type { Clock } from '../../clock.ts';
+import type { Log } from '../../log.ts';
+import { readJson, writeJson } from './json-files.ts';
+import { KeptModels } from './kept-models.ts';
+import { Periods } from './periods.ts';
+import { type Check, VoteLog } from './vote-log.ts';
+
+/** Time between two rounds of syncing, deleting and closing, milliseconds. */
+const UPKEEP_MS = 30_000;
+/** A vote comes before its decision, and clocks differ. So its facts are kept this much longer than the record. Milliseconds. */
+const MARGIN_MS = 3_600_000;
+/** A lasting failure is logged again after this time, milliseconds. */
+const WARN_AGAIN_MS = 600_000;
+
+export interface PolicyFiles {
+  readonly disk: ArchiveDisk;
+  readonly models: KeptModels;
+}
+
+/** Creates the folder if it is missing. */
+export function policyFilesIn(folder: string): PolicyFiles {
+  return { disk: new ArchiveDirectory(folder), models: new KeptModels(join(folder, 'models')) };
+}
+
+export interface PolicyParts extends PolicyFiles {
+  readonly agent: Pick<
+    Agent,
+    'policy' | 'readers' | 'models' | 'forestModels' | 'explaining' | 'explainItem' | 'requireWindows'
+  >;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** The newest commit of the node. */
+  readonly commit: () => number;
+  /** The time of the oldest decision whose record may still be kept; 0 if that is unknown. */
+  readonly oldestMs: () => number;
+}
+
+/** An opinion on one record. */
+export interface JudgedRecord {
+  readonly id: Uint8Array;
+  readonly verdict: Verdict;
+  /** Its kind and its place in the basis, or the check that has decided in place of the models. */
+  readonly by:
+    | { readonly kind: string; readonly place: number; readonly windows?: Details['windows'] | undefined }
+    | Check;
+}
+
+export class Policies {
+  readonly periods: Periods;
+  readonly votes: VoteLog;
+  readonly agent: PolicyParts['agent'];
+  readonly #parts: PolicyParts;
+  /** Keys of the models that have voted since the last upkeep. */
+  #used = new Set<string>();
+  /** Keys of recently used models that need no further copy. */
+  #copied = new Set<string>();
+  /** Work on the disk takes turns. */
+  #work: Promise<void> = Promise.resolve();
+  #cancel: (() => void) | undefined;
+  #warnedMs = Number.NEGATIVE_INFINITY;
+  #readers = 0;
+  #wasRead = false;
+  /** The id of the policy whose period is on disk. */
+  #noted = '';
+
+  constructor(parts: PolicyParts) {
+    this.#parts = parts;
+    this.agent = parts.agent;
+    this.periods = new Periods(parts.disk);
+    this.votes = new VoteLog(parts.disk, parts.commit);
+  }
+
+  readonly references: ReferenceStore = {
+    get: (key) => readJson<Reference>(this.#parts.disk, `${key}.reference`),
+    set: (key, reference) => {
+      writeJson(this.#parts.disk, `${key}.reference`, reference);
+      this.#later(() => this.#parts.disk.sync());
+    },
+  };
+
+  /** Call it at the start, before {@link notePolicy}. Throws `MODEL_UNREADABLE` if a window of the last run is still read, and gone. */
+  checkStart(): void {
+    const windows = this.periods.at(Number.POSITIVE_INFINITY)?.policy.windows;
+    if (windows !== undefined) this.agent.requireWindows(windows);
+  }
+
+  /** Call it at the start, and whenever the agent's policy may have changed. */
+  notePolicy(): void {
+    const { agent, clock, disk } = this.#parts;
+    this.#cancel ??= clock.after(UPKEEP_MS, () => this.#upkeep());
+    for (const model of this.#ownModels) this.#use(model);
+    if (this.#noted === agent.policy.id) return;
+    try {
+      this.periods.begin(agent.policy, clock.systemMs());
+      this.#noted = agent.policy.id;
+      this.#later(() => disk.sync());
+    } catch (error) {
+      this.#warn(error);
+    }
+  }
+
+  /** `basis`: undefined if no model was asked. */
+  noteVotes(records: readonly JudgedRecord[], basis: Basis | undefined): void {
+    const { agent, clock } = this.#parts;
+    try {
+      for (const { model } of basis?.voices ?? []) this.#use(model);
+      const votes = records.map(({ id, verdict, by }) =>
+        typeof by === 'string'
+          ? { id, verdict, p: Number.NaN, details: { check: by, scores: [] } }
+          : {
+              id,
+              verdict,
+              p: basis!.pAt(by.place),
+              details: withValues(basis!.detailsAt(by.place, by.kind), by.windows),
+            },
+      );
+      this.votes.add((basis ?? agent).policy.id, votes, clock.systemMs());
+    } catch (error) {
+      this.#warn(error);
+    }
+  }
+
+  /** The values that the windows of `set` had at the vote on a record. Those that the policy of the vote did not have are unknown. */
+  windowsAtVote({ decided, entry }: ArchivedDecision, set: WindowSet): WindowValue[] {
+    const vote = this.votes.near(decided.id, entry.commit);
+    const policy =
+      vote &&
+      (this.agent.policy.id.startsWith(vote.policy)
+        ? this.agent.policy
+        : this.periods.find(vote.policy, entry.timeMs)?.policy);
+    const then = policy?.windows?.find(({ kind }) => kind === set.kind)?.windows ?? [];
+    return set.windows.map((window) => {
+      const value = vote?.details?.windows?.[then.findIndex((each) => isDeepStrictEqual(each, window))];
+      return value === undefined ? 'unknown' : value;
+    });
+  }
+
+  /** The model with this key: the one in use, or its copy. Undefined if there is neither. Call it within {@link reading}. */
+  async model(key: string, name: string): Promise<Model | undefined> {
+    const own = this.#ownModels.find((model) => modelKeyOf(model) === key);
+    if (own !== undefined) return own;
+    await this.settled();
+    return this.#parts.models.open(key, name);
+  }
+
+  /** Copies of models stay open while `work` runs. */
+  async reading<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.#readers++;
+    try {
+      return await work();
+    } finally {
+      this.#wasRead = true;
+      if (--this.#readers === 0 && this.#parts.models.hasTooManyOpen) await this.#parts.models.close();
+    }
+  }
+
+  /** Resolves when the models in use are copied, so that their files may be replaced. */
+  settled(): Promise<void> {
+    return this.#work;
+  }
+
+  async close(): Promise<void> {
+    const { disk, models } = this.#parts;
+    this.#cancel?.();
+    this.#store(() => 0);
+    await this.settled();
+    await models.close();
+    disk.close();
+  }
+
+  get #ownModels(): Model[] {
+    return [...this.agent.models().flatMap(singleModelsOf), ...this.agent.forestModels()];
+  }
+
+  #use(model: Model): void {
+    const key = modelKeyOf(model);
+    if (this.#used.has(key)) return;
+    this.#used.add(key);
+    if (this.#copied.has(key)) return;
+    this.#later(async () => {
+      try {
+        await this.#parts.models.keep(model);
+        this.#copied.add(key);
+      } catch (error) {
+        // A full disk may have room later. A changed file stays changed.
+        if (isPqError(error)) this.#copied.add(key);
+        throw error;
+      }
+    });
+  }
+
+  #upkeep(): void {
+    const { models, oldestMs } = this.#parts;
+    this.#cancel = undefined;
+    if (this.#readers === 0 && !this.#wasRead) void models.close();
+    this.#wasRead = false;
+    this.#store(oldestMs);
+    this.notePolicy();
+  }
+
+  #store(oldestMs: () => number): void {
+    const { disk, models, clock } = this.#parts;
+    const used = this.#used;
+    [this.#copied, this.#used] = [this.#copied.intersection(used), new Set()];
+    this.#later(async () => {
+      const beforeMs = oldestMs() - MARGIN_MS;
+      this.votes.deleteBefore(beforeMs);
+      await models.renew(used, clock.systemMs(), beforeMs);
+      await disk.sync();
+    });
+  }
+
+  #later(work: () => Promise<void>): void {
+    this.#work = this.#work.then(work).catch((error: unknown) => this.#warn(error));
+  }
+
+  #warn(error: unknown): void {
+    const { clock, log } = this.#parts;
+    if (clock.now() < this.#warnedMs + WARN_AGAIN_MS) return;
+    this.#warnedMs = clock.now();
+    const message = `This validator goes on voting, but it may lack the reasons of these votes later. ${errorText(error)}`;
+    log({ level: 'warn', code: 'REASONS_NOT_KEPT', message });
+  }
+}
+
+function withValues(details: Details | undefined, windows: Details['windows']): Details | undefined {
+  return windows === undefined ? details : { ...details, windows };
+}

@@ -1,0 +1,36 @@
+/** Tells the open cases whose records a rule of this member forbids. No finding of this member approves those. */
+import type { Rulebook } from '../../../agent/rules/rulebook.ts';
+import type { Refusal } from '../../../client/messages.ts';
+import { isPqError } from '../../../errors.ts';
+import type { Screening } from '../../admission/screening.ts';
+import type { ArchiveReader } from '../../archive/reader.ts';
+import type { Case } from './case-book.ts';
+
+export class CaseVetoes {
+  readonly #archive: ArchiveReader;
+  readonly #screening: Pick<Screening, 'vetoOf'>;
+  readonly #rulebook: () => Rulebook;
+  /** A finding is asked for often. A reload brings another rulebook. */
+  readonly #known = new WeakMap<Rulebook, WeakMap<Case, Refusal | undefined>>();
+
+  constructor(archive: ArchiveReader, screening: Pick<Screening, 'vetoOf'>, rulebook: () => Rulebook) {
+    this.#archive = archive;
+    this.#screening = screening;
+    this.#rulebook = rulebook;
+  }
+
+  /** `RECORD_VETOED`, or the archive's error while the record cannot be read. Undefined if no veto fires. */
+  on(open: Case): Refusal | undefined {
+    const rulebook = this.#rulebook();
+    if (!rulebook.vetoes.has(open.kind)) return undefined;
+    const known = this.#known.get(rulebook) ?? new WeakMap<Case, Refusal | undefined>();
+    this.#known.set(rulebook, known);
+    try {
+      if (!known.has(open)) known.set(open, this.#screening.vetoOf(this.#archive.at(open.cursor)));
+      return known.get(open);
+    } catch (error) {
+      if (isPqError(error)) return error;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,170 @@
+/** Counts the archive's final decisions in the series that have not read them. A new series catches up beside the others. */
+import { reachMsOf } from '../../../agent/windows/series.ts';
+import { isPqError } from '../../../errors.ts';
+import { type ArchivedDecision, isRecordEntry } from '../../archive/archived-decision.ts';
+import { cursorBehind } from '../../archive/reader.ts';
+import { type Cursor, compareCursors } from '../../archive/segment.ts';
+import { LABELS_KIND, labelsIn } from '../labels/published.ts';
+import type { KindParts } from './kind-parts.ts';
+import type { KindWindows } from './kind-windows.ts';
+import type { Progress } from './window-book.ts';
+
+/** Decisions and labels that are read for each group of series in one turn of the event loop. */
+const WORK_PER_TURN = 256;
+/** A series whose next decision is older than this has fallen behind. Milliseconds. */
+const MAX_LAG_MS = 30_000;
+
+/** Series with the same cursor: by kind, their places in its counter. */
+interface Group {
+  readonly cursor: Cursor;
+  readonly kinds: Map<string, { readonly windows: KindWindows; readonly places: number[] }>;
+  readonly progress: Progress[];
+}
+
+export class ArchiveFollower {
+  /** The time of the newest decision that was read since the start. */
+  newestMs = 0;
+  readonly #parts: KindParts;
+  /** The series that have read all decisions, or all but the newest. */
+  readonly #current = new WeakSet<Progress>();
+
+  constructor(parts: KindParts) {
+    this.#parts = parts;
+  }
+
+  isCurrent(progress: Progress): boolean {
+    return this.#current.has(progress);
+  }
+
+  /** Reads some decisions. Returns true if more can be read at once. Throws the errors of the disk, but waits for what the archive lacks. */
+  read(kinds: Iterable<KindWindows>): boolean {
+    let hasMore = false;
+    let limit: Cursor | undefined;
+    for (const group of this.#groupsOf(kinds)) {
+      try {
+        hasMore = this.#advance(group, limit) || hasMore;
+      } catch (error) {
+        for (const progress of group.progress) this.#current.delete(progress);
+        hasMore = this.#skip(group, error) || hasMore;
+      }
+      limit = group.progress[0]!.cursor;
+    }
+    return hasMore;
+  }
+
+  /** The furthest group first. */
+  #groupsOf(kinds: Iterable<KindWindows>): Group[] {
+    const groups: Group[] = [];
+    for (const windows of kinds) {
+      for (const [place, progress] of windows.progress.entries()) {
+        // A home with new keys learns its member's name only when it reaches their epoch. It cannot tell its own records before.
+        if (progress.series.isOwn && this.#parts.name() === undefined) {
+          this.#current.delete(progress);
+          continue;
+        }
+        const cursor = progress.cursor ?? this.#startOf(progress);
+        if (cursor === undefined) continue;
+        progress.cursor = cursor;
+        let group = groups.find((each) => compareCursors(each.cursor, cursor) === 0);
+        group ??= groups[groups.push({ cursor, kinds: new Map(), progress: [] }) - 1]!;
+        const { kind } = progress.series;
+        group.kinds.set(kind, { windows, places: [...(group.kinds.get(kind)?.places ?? []), place] });
+        group.progress.push(progress);
+      }
+    }
+    return groups.sort((a, b) => compareCursors(b.cursor, a.cursor));
+  }
+
+  #startOf({ fromMs }: Progress): Cursor | undefined {
+    try {
+      return this.#parts.archive.startAt(fromMs);
+    } catch (error) {
+      if (!isWaiting(error)) throw error;
+      const unkeptUpTo = isPqError(error) ? error.data.unkeptUpTo : undefined;
+      return typeof unkeptUpTo === 'number' ? cursorBehind(unkeptUpTo - 1) : undefined;
+    }
+  }
+
+  /** `limit`: the cursor of the next group ahead, which this one joins there. */
+  #advance(group: Group, limit: Cursor | undefined): boolean {
+    const { archive, book, clock } = this.#parts;
+    const moveTo = (cursor: Cursor): void => {
+      for (const progress of group.progress) progress.cursor = cursor;
+    };
+    const oldestMs = Math.min(...group.progress.map(({ series }) => clock.systemMs() - reachMsOf(series)));
+    const end = cursorBehind(archive.finalCommit);
+    const last = limit !== undefined && compareCursors(limit, end) < 0 ? limit : end;
+    let work = 0;
+    for (const decision of archive.after(group.cursor, last.commit)) {
+      if (compareCursors(decision.cursor, last) > 0) break;
+      if (work >= WORK_PER_TURN || book.pages.isFlushDue) {
+        if (decision.entry.timeMs < clock.systemMs() - MAX_LAG_MS)
+          for (const progress of group.progress) this.#current.delete(progress);
+        return true;
+      }
+      work += this.#take(group, decision, oldestMs);
+      moveTo(decision.cursor);
+      this.newestMs = Math.max(this.newestMs, decision.entry.timeMs);
+    }
+    // After a restart, the archive may be behind the pages for a moment.
+    const isAhead = compareCursors(group.cursor, end) > 0;
+    if (!isAhead) moveTo(last);
+    for (const progress of group.progress) {
+      if (last === end && !isAhead) this.#current.add(progress);
+      else if (isAhead) this.#current.delete(progress);
+    }
+    return last !== end && compareCursors(group.cursor, last) < 0;
+  }
+
+  /** Returns the work that it took. */
+  #take({ kinds, progress }: Group, decision: ArchivedDecision, oldestMs: number): number {
+    const { archive } = this.#parts;
+    if (!isRecordEntry(decision.entry)) return 1;
+    const { kind, entry } = decision;
+    const own = kinds.get(kind);
+    const isLabels = kind === LABELS_KIND && progress.some(({ series }) => series.type === 'labels');
+    const lack = (isAffected: (each: Progress) => boolean): void => {
+      for (const each of progress.filter(isAffected)) each.lackingMs = Math.max(each.lackingMs ?? 0, entry.timeMs);
+    };
+    if (kind === '' && !decision.isKindKnown) {
+      archive.requireWhole('details', entry.commit);
+      lack(() => true);
+    }
+    if (own?.windows.count(decision, own.places) === false) lack(({ series }) => series.kind === kind);
+    if (!isLabels || !decision.isCarriedOut) return 1;
+    if (decision.proposal() === undefined) lack(({ series }) => series.type === 'labels');
+    const { member = '', order = 0, labels = [] } = labelsIn(decision) ?? {};
+    for (const { id, reject } of labels) {
+      const labelled = archive.byId(id);
+      if (labelled === undefined) archive.requireCompleteSince(oldestMs);
+      // A label on a later decision would count only at those validators that have read that far.
+      if (labelled === undefined || compareCursors(labelled.cursor, decision.cursor) > 0) continue;
+      const ofKind = kinds.get(labelled.kind);
+      ofKind?.windows.labels.take(labelled, { member, order, reject }, ofKind.places);
+    }
+    return 1 + labels.length;
+  }
+
+  /** Goes on behind deleted decisions, and returns true then. */
+  #skip({ progress }: Group, error: unknown): boolean {
+    const { archive, clock } = this.#parts;
+    const { oldest, unkeptUpTo } = isPqError(error) ? error.data : { oldest: undefined, unkeptUpTo: undefined };
+    const behind = typeof unkeptUpTo === 'number' ? cursorBehind(unkeptUpTo) : (oldest as Cursor | undefined);
+    if (behind === undefined && !isWaiting(error)) throw error;
+    if (behind === undefined) return false;
+    let lackingMs = clock.systemMs();
+    try {
+      const [next] = archive.after(behind);
+      lackingMs = next?.entry.timeMs ?? lackingMs;
+    } catch {
+      // The next turn meets the same error.
+    }
+    for (const each of progress)
+      Object.assign(each, { cursor: behind, lackingMs: Math.max(each.lackingMs ?? 0, lackingMs) });
+    return true;
+  }
+}
+
+function isWaiting(error: unknown): boolean {
+  return isPqError(error, 'NODE_STARTING') || isPqError(error, 'ARCHIVE_DAMAGED');
+}

@@ -1,0 +1,190 @@
+/** Tells which records of a kind are the same, and which of them its series have counted. */
+
+import type { ReadRecord } from '../../../agent/records/reader.ts';
+import { MAX_AHEAD_MS } from '../../../agent/records/time.ts';
+import type { Data } from '../../../agent/records/values.ts';
+import type { Counter, Placed } from '../../../agent/windows/counter.ts';
+import { type Counted, numberOfHash } from '../../../agent/windows/sources.ts';
+import { textIn } from '../../../app/record-format.ts';
+import { equalBytes } from '../../../bytes.ts';
+import type { Proposal } from '../../../protocol/types.ts';
+import type { ArchivedDecision } from '../../archive/archived-decision.ts';
+import { compareCursors } from '../../archive/segment.ts';
+import type { KindParts } from './kind-parts.ts';
+
+/** Decisions under one key among which an earlier attempt of a record is looked for, the newest first. */
+const MAX_ATTEMPTS = 64;
+const [SECOND_MS, MINUTE_MS, DAY_MS] = [1000, 60_000, 86_400_000];
+/** Zones differ from UTC by whole quarters of an hour, and by 14 hours at most. Milliseconds. */
+const [ZONE_STEP_MS, MAX_ZONE_MS] = [15 * MINUTE_MS, 14 * 60 * MINUTE_MS];
+
+export const textOf = (bytes: Uint8Array): string =>
+  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+
+export class CountedRecords {
+  /** How long a record's marks are kept, milliseconds. */
+  readonly keepMs: number;
+  readonly #parts: KindParts;
+  readonly #counter: Counter;
+
+  constructor(parts: KindParts, counter: Counter) {
+    this.#parts = parts;
+    this.#counter = counter;
+    this.keepMs = Math.max(...counter.series.map((series) => counter.keepMsOf(series)));
+  }
+
+  /** Reads the data of a record as the policy does. */
+  read(data: Data): ReadRecord {
+    return this.#parts.readers().of(this.#counter.set.kind).of({ data });
+  }
+
+  isOwn({ proposer }: ArchivedDecision): boolean {
+    return proposer !== '' && proposer === this.#parts.name();
+  }
+
+  /**
+   * The identity of the row that was imported under a key before its first decision, if that row is this record. `attempt`: the record's
+   * first decision. Further records under the key count, and so does one that states another time.
+   */
+  importOf(
+    keyHash: Uint8Array | undefined,
+    record: Counted & { readonly isOwn?: boolean },
+    attempt?: ArchivedDecision,
+  ): string | undefined {
+    if (keyHash === undefined || !this.hasKeyedImports) return undefined;
+    const { pages } = this.#parts.book;
+    const identity = this.#counter.hashOf(textOf(keyHash));
+    const [timeMs] = pages.readMark(`${identity}m`);
+    if (timeMs === undefined || !mayBeSameTime(timeMs, record.statedMs ?? timeMs)) return undefined;
+    const row = { timeMs, values: pages.readMark(`${identity}g`) };
+    const first = this.decisionOfRow(keyHash, row);
+    if (first !== undefined)
+      return attempt && compareCursors(first.cursor, attempt.cursor) === 0 ? identity : undefined;
+    return attempt === undefined && isSameEvent(row, record, record.isOwn === true) ? identity : undefined;
+  }
+
+  /**
+   * The first decision under a key that is about an imported row. The key alone does not tell, because members share the keys, and
+   * some begin their numbers again each day.
+   */
+  decisionOfRow(keyHash: Uint8Array, row: RowFacts): ArchivedDecision | undefined {
+    return this.attemptsUnder(keyHash).findLast((decision) => {
+      const [data, isOwn] = [decision.record()?.data, this.isOwn(decision)];
+      if (data === undefined) return isOwn && row.timeMs <= decision.entry.timeMs + MAX_AHEAD_MS;
+      const record = this.read(data);
+      return (isOwn || record.breach === undefined) && isSameEvent(row, this.#counter.read(record), isOwn);
+    });
+  }
+
+  /** Keeps the ids and numbers of an imported row, for {@link importOf}. */
+  keepFacts(identity: string, { values }: RowFacts): void {
+    const { book, clock } = this.#parts;
+    const [, ...counted] = book.pages.readMark(`${identity}m`);
+    const isCounted = this.#counter.series.every(({ id }) => counted.includes(id));
+    // The facts must stay those that the windows have counted.
+    if (isCounted && book.pages.readMark(`${identity}g`).length > 0) return;
+    book.pages.writeMark(`${identity}g`, [...values], clock.systemMs() + this.keepMs);
+  }
+
+  get hasKeyedImports(): boolean {
+    return this.#parts.book.head.imports.some(({ keyed }) => keyed !== undefined);
+  }
+
+  /**
+   * The archive finds the earlier attempts of a record with a key. Other records, and imported ones, get a mark: a page with their time and
+   * the ids of the series that have counted them. Returns false if all of them had.
+   */
+  countOnce(
+    identity: string,
+    record: Placed,
+    places: readonly number[],
+    marks: { isMarked: boolean; mayHaveMark: boolean },
+  ): boolean {
+    const { book, clock } = this.#parts;
+    const [nowMs, key] = [clock.systemMs(), `${identity}m`];
+    const mark = marks.mayHaveMark ? book.pages.readMark(key) : [];
+    const lacking = places.filter((place) => !mark.includes(this.#counter.series[place]!.id, 1));
+    if (lacking.length === 0 || Number.isNaN(record.timeMs)) return false;
+    const placed = mark.length === 0 ? record : { ...record, timeMs: mark[0]! };
+    for (const place of lacking) this.#counter.count(placed, place, nowMs);
+    if (!marks.isMarked && mark.length === 0) return true;
+    const ids = lacking.map((place) => this.#counter.series[place]!.id);
+    book.pages.writeMark(key, [placed.timeMs, ...mark.slice(1), ...ids], nowMs + this.keepMs);
+    return true;
+  }
+
+  markOf(identity: string, { sender }: Proposal): readonly number[] | undefined {
+    const { book } = this.#parts;
+    return sender.length === 0 || this.hasKeyedImports ? book.pages.readMark(`${identity}m`) : undefined;
+  }
+
+  /** Under a key, the same content is the same record. Without a key, a repeated record keeps its salt. */
+  identityOf(proposal: Proposal): string {
+    return this.#counter.hashOf(textOf(proposal.sender.length > 0 ? textIn(proposal) : proposal.body));
+  }
+
+  /** The first decision on a record at which its time was usable. */
+  firstAttemptOf(proposal: Proposal, record: Counted): ArchivedDecision | undefined {
+    return this.attemptsUnder(keyHashOf(proposal)).findLast(
+      (other) => !wasAhead(record, other) && hasText(other, textIn(proposal)),
+    );
+  }
+
+  /** The places of the series that have left a decided record out, because it broke the schema. A later attempt may fit. */
+  skippedBy(identity: string): number[] {
+    const ids = this.#parts.book.pages.readMark(`${identity}s`);
+    return this.#counter.series.flatMap(({ id }, place) => (ids.includes(id) ? place : []));
+  }
+
+  keepSkipped(identity: string, places: readonly number[]): void {
+    const { book, clock } = this.#parts;
+    const ids = [...new Set(places)].map((place) => this.#counter.series[place]!.id);
+    book.pages.writeMark(`${identity}s`, ids, clock.systemMs() + this.keepMs);
+  }
+
+  attemptsUnder(keyHash: Uint8Array | undefined): ArchivedDecision[] {
+    return keyHash === undefined ? [] : this.#parts.archive.byKey(keyHash).take(MAX_ATTEMPTS).toArray();
+  }
+}
+
+/** The time of an imported row, and the result of {@link countedValuesOf}. Rows that release 0.2.0 imported have no values. */
+interface RowFacts {
+  readonly timeMs: number;
+  readonly values: readonly number[];
+}
+
+/** A number for each group of a record, and the numbers that its windows count. */
+export function countedValuesOf({ groups, numbers }: Counted): number[] {
+  const all = groups.flatMap((group, place) => (group === undefined ? [] : [numberOfHash(group), ...numbers[place]!]));
+  return [...new Set(all)].filter((value) => !Number.isNaN(value));
+}
+
+/** A table may write the time of a record less exactly, or in another zone. */
+export function mayBeSameTime(rowMs: number, statedMs: number): boolean {
+  const unitMs = [DAY_MS, MINUTE_MS].find((each) => rowMs % each === 0) ?? SECOND_MS;
+  const apartMs = Math.abs(rowMs - statedMs);
+  const zoneMs = Math.min(MAX_ZONE_MS, ZONE_STEP_MS * Math.round(apartMs / ZONE_STEP_MS));
+  return apartMs < unitMs || Math.abs(apartMs - zoneMs) < Math.min(unitMs, MINUTE_MS);
+}
+
+/** The row must have counted all that the record would. It has more values if a window was removed since. */
+function isSameEvent({ timeMs, values }: RowFacts, record: Counted, isOwn: boolean): boolean {
+  const { statedMs = timeMs } = record;
+  if (!(isOwn ? mayBeSameTime(timeMs, statedMs) : Math.abs(timeMs - statedMs) < SECOND_MS)) return false;
+  const stated = countedValuesOf(record);
+  return values.length === 0 ? isOwn : stated.length > 0 && stated.every((value) => values.includes(value));
+}
+
+/** True if a record's time lay in the future at this decision, so that no window has counted it then. */
+export function wasAhead({ statedMs = 0 }: Counted, { entry }: ArchivedDecision): boolean {
+  return statedMs > entry.timeMs + MAX_AHEAD_MS;
+}
+
+export function keyHashOf({ sender }: Proposal): Uint8Array | undefined {
+  return sender.length > 0 ? sender : undefined;
+}
+
+function hasText(decision: ArchivedDecision, text: Uint8Array): boolean {
+  const proposal = decision.proposal()?.proposal;
+  return proposal !== undefined && equalBytes(textIn(proposal), text);
+}

@@ -1,0 +1,44 @@
+/** A row with a key and the same row without one cannot be matched. So each period of a kind is imported in one way. */
+import { PqError } from '../../../errors.ts';
+
+interface Period {
+  /** The last run that has brought such rows. One table may have rows of both sorts. */
+  run: number;
+  fromMs: number;
+  toMs: number;
+}
+
+/** Plain data, which a node stores as JSON. */
+export interface ImportedPeriods {
+  readonly kind: string;
+  /** Series from this id on have begun after the first import. */
+  readonly nextSeries: number;
+  keyed?: Period;
+  keyless?: Period;
+}
+
+export interface TimedRow {
+  readonly hasKey: boolean;
+  readonly timeMs: number;
+}
+
+const holds = (period: Period | undefined, timeMs: number): boolean =>
+  period !== undefined && period.fromMs <= timeMs && timeMs <= period.toMs;
+
+/** Adds the rows' times. Throws `WINDOWS_IMPORTED` before it adds any. */
+export function addToPeriods(periods: ImportedPeriods, rows: readonly TimedRow[], run: number): void {
+  for (const { hasKey, timeMs } of rows) {
+    const [own, other] = hasKey ? [periods.keyed, periods.keyless] : [periods.keyless, periods.keyed];
+    if (other?.run === run || !holds(other, timeMs) || holds(own, timeMs)) continue;
+    const [from, to] = [other!.fromMs, other!.toMs].map((ms) => new Date(ms).toISOString());
+    const way = hasKey ? 'without keys' : 'with keys';
+    const message = `The rows from ${from} to ${to} were imported ${way}, so these could count twice: import them ${way} too.`;
+    throw new PqError('WINDOWS_IMPORTED', message);
+  }
+  for (const { hasKey, timeMs } of rows) {
+    if (Number.isNaN(timeMs)) continue;
+    const sort = hasKey ? 'keyed' : 'keyless';
+    const { fromMs = timeMs, toMs = timeMs } = periods[sort] ?? {};
+    periods[sort] = { run, fromMs: Math.min(fromMs, timeMs), toMs: Math.max(toMs, timeMs) };
+  }
+}

@@ -1,0 +1,138 @@
+/** Counts history from before the network in the windows of one kind. A second import counts no row again. */
+import type { Counter, Placed } from '../../../agent/windows/counter.ts';
+import { bucketMsOf, reachMsOf } from '../../../agent/windows/series.ts';
+import { type JsonRecord, recordKey } from '../../../app/record-format.ts';
+import { PqError } from '../../../errors.ts';
+import { type CountedRecords, countedValuesOf, mayBeSameTime, textOf } from './counted-records.ts';
+import { addToPeriods } from './imported-periods.ts';
+import { type Copy, importKeyless } from './keyless-imports.ts';
+import { IMPORTED, type KindLabels } from './kind-labels.ts';
+import type { KindParts } from './kind-parts.ts';
+import type { Progress } from './window-book.ts';
+
+/** A row of history from before the network. */
+export interface ImportedRecord {
+  readonly record: JsonRecord;
+  readonly reject: boolean | undefined;
+  /** Its time, for a kind whose records state none. */
+  readonly timeMs: number;
+}
+
+interface Kind {
+  readonly counter: Counter;
+  readonly counted: CountedRecords;
+  readonly labels: KindLabels;
+  /** One for each series of the counter. */
+  readonly progress: readonly Progress[];
+}
+
+export class KindImports {
+  readonly #parts: KindParts;
+  readonly #kind: Kind;
+
+  constructor(parts: KindParts, kind: Kind) {
+    this.#parts = parts;
+    this.#kind = kind;
+  }
+
+  /** Checks rows before {@link add} gets them. Throws `WINDOWS_IMPORTED`, `RECORD_VALUE`. */
+  admit(rows: readonly ImportedRecord[], run: number): void {
+    const { imports, nextId: nextSeries } = this.#parts.book.head;
+    const { kind } = this.#kind.counter.set;
+    const timed = rows.map((row, i) => {
+      const { timeMs, unusable: [problem] = [] } = this.#placed(row);
+      if (problem === undefined) return { hasKey: row.record.key !== undefined, timeMs };
+      const message = `In row ${i + 1} of this call, ${problem.join(' ')}. No row of the call was imported: correct it, and send them again.`;
+      throw new PqError('RECORD_VALUE', message, { row: i + 1 });
+    });
+    const periods = imports.find((each) => each.kind === kind) ?? imports[imports.push({ kind, nextSeries }) - 1]!;
+    addToPeriods(periods, timed, run);
+    const times = timed.map(({ timeMs }) => timeMs).filter((timeMs) => !Number.isNaN(timeMs));
+    for (const progress of times.length === 0 ? [] : this.#kind.progress) {
+      if (progress.series.id < periods.nextSeries) continue;
+      const all = [...times, ...(progress.importedMs ?? [])];
+      progress.importedMs = [Math.min(...all), Math.max(...all)];
+    }
+  }
+
+  /** True if a series has begun after the first import, and has not got the imported rows of its whole time since. */
+  areLacking({ series, importedMs }: Progress): boolean {
+    const periods = this.#parts.book.head.imports.find(({ kind }) => kind === series.kind);
+    if (periods === undefined || series.id < periods.nextSeries) return false;
+    const both = [periods.keyed, periods.keyless].flatMap((period) => period ?? []);
+    const [oldestMs, newestMs] = [
+      Math.min(...both.map(({ fromMs }) => fromMs)),
+      Math.max(...both.map(({ toMs }) => toMs)),
+    ];
+    const nowMs = this.#parts.clock.systemMs();
+    if (newestMs + reachMsOf(series) < nowMs) return false;
+    if (importedMs === undefined) return true;
+    // An export of exactly the window's time begins a little later than the window.
+    return importedMs[1] < newestMs || importedMs[0] > Math.max(oldestMs, nowMs - series.overMs + bucketMsOf(series));
+  }
+
+  /** Counts a row in all series that lack it, and takes its label. Returns `no time`, or whether any series lacked it. */
+  add(row: ImportedRecord, run: number): 'new' | 'known' | 'no time' {
+    const { book, clock, name } = this.#parts;
+    const { record, reject } = row;
+    const placed = this.#placed(row);
+    if (Number.isNaN(placed.timeMs)) return 'no time';
+    const nowMs = clock.systemMs();
+    const copies =
+      record.key === undefined
+        ? importKeyless(this.#kind.counter, book.pages, placed, {
+            run,
+            nowMs,
+            untilMs: nowMs + this.#kind.counted.keepMs,
+          })
+        : [this.#importKeyed(record.kind, record.key, placed)];
+    if (reject !== undefined)
+      for (const { identity, places } of copies)
+        this.#kind.labels.apply(identity, placed, places, { member: name() ?? '', order: IMPORTED, reject });
+    return copies.some(({ isNew }) => isNew) ? 'new' : 'known';
+  }
+
+  #placed({ record, timeMs }: ImportedRecord): Placed {
+    const counted = this.#kind.counter.read(this.#kind.counted.read(record.data));
+    return this.#kind.counter.place(
+      { ...counted, statedMs: counted.statedMs ?? timeMs },
+      this.#parts.clock.systemMs(),
+      true,
+    );
+  }
+
+  /** Numbers may begin again each day. So a row of another time under an imported key is another row, unless only its zone or rounding differs. */
+  #identityOf(key: string, row: Placed): string {
+    const [{ counter }, { pages }, { timeMs }] = [this.#kind, this.#parts.book, row];
+    const identity = counter.hashOf(key);
+    const [firstMs = timeMs, ...counted] = pages.readMark(`${identity}m`);
+    if (firstMs === timeMs) return identity;
+    const [further, values] = [counter.hashOf(`${key}${timeMs}`), pages.readMark(`${identity}g`)];
+    // The values can be compared only if the first row was read for all of these windows.
+    const isComparable = values.length > 0 && counter.series.every(({ id }) => counted.includes(id));
+    const isOther =
+      pages.readMark(`${further}m`).length > 0 ||
+      (isComparable && countedValuesOf(row).some((value) => !values.includes(value)));
+    return !isOther && (mayBeSameTime(firstMs, timeMs) || mayBeSameTime(timeMs, firstMs)) ? identity : further;
+  }
+
+  /** A table seldom has exactly the fields of a record. So a row is compared by the values that windows count. */
+  #importKeyed(kind: string, key: string, placed: Placed): Copy {
+    const keyHash = recordKey(this.#parts.kernels, kind, key);
+    const ofKey = this.#identityOf(textOf(keyHash), placed);
+    const facts = { timeMs: placed.timeMs, values: countedValuesOf(placed) };
+    const first = this.#kind.counted.decisionOfRow(keyHash, facts);
+    const isImported = this.#parts.book.pages.readMark(`${ofKey}m`).length > 0;
+    const decided = isImported ? undefined : first?.proposal()?.proposal;
+    const identity = decided === undefined ? ofKey : this.#kind.counted.identityOf(decided);
+    if (decided === undefined) this.#kind.counted.keepFacts(ofKey, facts);
+    const places = [...this.#kind.progress.keys()];
+    // The series that began before its decision get the record from the archive.
+    const lacking = places.filter((place) => !(first && first.entry.timeMs >= this.#kind.progress[place]!.fromMs));
+    return {
+      identity,
+      places,
+      isNew: this.#kind.counted.countOnce(identity, placed, lacking, { isMarked: true, mayHaveMark: true }),
+    };
+  }
+}

@@ -1,0 +1,143 @@
+import type { ReadRecord } from '../../../agent/records/reader.ts';
+import { Counter } from '../../../agent/windows/counter.ts';
+import { reachMsOf } from '../../../agent/windows/series.ts';
+import type { WindowSet } from '../../../agent/windows/window-set.ts';
+import type { WindowValue } from '../../../agent/windows/window-values.ts';
+import type { IdentifiedProposal } from '../../../protocol/types.ts';
+import type { ArchivedDecision } from '../../archive/archived-decision.ts';
+import { type Cursor, compareCursors } from '../../archive/segment.ts';
+import { CountedRecords, keyHashOf, textOf, wasAhead } from './counted-records.ts';
+import { InFlight } from './in-flight.ts';
+import { KindImports } from './kind-imports.ts';
+import { KindLabels } from './kind-labels.ts';
+import type { KindParts } from './kind-parts.ts';
+import type { Progress } from './window-book.ts';
+
+export class KindWindows {
+  readonly counter: Counter;
+  readonly inFlight: InFlight;
+  readonly labels: KindLabels;
+  readonly imports: KindImports;
+  /** One for each series of the counter. */
+  readonly progress: readonly Progress[];
+  readonly #parts: KindParts;
+  readonly #ofWindows: readonly Progress[];
+  readonly #counted: CountedRecords;
+
+  /** `former`: the windows that these replace. */
+  constructor(parts: KindParts, set: WindowSet, former?: KindWindows) {
+    const { book, clock } = parts;
+    const ofWindows = book.progressFor(set, clock.systemMs());
+    const series = ofWindows.map((each) => each.series);
+    this.#parts = parts;
+    this.counter = new Counter(set, series, book.pages, book.head.secret);
+    this.inFlight = new InFlight(this.counter);
+    this.progress = [...new Set(ofWindows)];
+    this.#ofWindows = ofWindows;
+    const { counter, progress } = this;
+    const counted = new CountedRecords(parts, counter);
+    this.#counted = counted;
+    this.labels = new KindLabels(parts, counter, counted);
+    this.imports = new KindImports(parts, { counter, counted, labels: this.labels, progress });
+    for (const seen of former?.inFlight.all() ?? []) {
+      const record = this.counter.place(
+        this.counter.read(counted.read(seen.data)),
+        seen.record.timeMs,
+        seen.record.isOwn,
+      );
+      const values = this.counter.valuesOf(record, {
+        more: this.inFlight,
+        nowMs: Math.max(record.timeMs, clock.systemMs()),
+      });
+      this.inFlight.add({ ...seen, record, values });
+    }
+  }
+
+  /** The progress of a window, by its place in the set. */
+  progressOf(window: number): Progress {
+    return this.#ofWindows[window]!;
+  }
+
+  /** The values for a vote. With `isKept`, the record counts from now on for those that are seen later. `known` hides the values of windows that are not filled. Throws the codes of the archive. */
+  see(
+    { id, proposal }: IdentifiedProposal,
+    item: ReadRecord,
+    nowMs: number,
+    isOwn: boolean,
+    isKept: boolean,
+    known: (values: readonly WindowValue[]) => readonly WindowValue[],
+  ): readonly WindowValue[] {
+    const { counter, inFlight } = this;
+    const identity = this.#counted.identityOf(proposal);
+    const earlier = inFlight.withIdentity(identity);
+    if (earlier !== undefined) return known(earlier.values);
+    const record = counter.place(counter.read(item), nowMs, isOwn);
+    const readUpTo = this.progress.reduce<Cursor>(
+      (last, { cursor = last }) => (compareCursors(cursor, last) > 0 ? cursor : last),
+      { commit: 0, position: 0 },
+    );
+    const first = this.#counted.firstAttemptOf(proposal, record);
+    const isRead =
+      first !== undefined &&
+      compareCursors(first.cursor, readUpTo) <= 0 &&
+      this.#counted.skippedBy(identity).length === 0;
+    const countedMs = isRead
+      ? (record.statedMs ?? first.entry.timeMs)
+      : this.#counted.markOf(this.#counted.importOf(keyHashOf(proposal), record, first) ?? identity, proposal)?.[0];
+    const values = known(counter.valuesOf(record, { countedMs, nowMs, more: inFlight }));
+    if (countedMs === undefined && isKept)
+      inFlight.add({
+        identity,
+        id: textOf(id),
+        data: item.data,
+        record,
+        values,
+        seenMs: this.#parts.clock.now(),
+        isFirst: first === undefined,
+      });
+    return values;
+  }
+
+  /** Counts a decided record in the series at `places`. Returns false if its content is deleted. Throws the codes of the archive. */
+  count(decision: ArchivedDecision, places: readonly number[]): boolean {
+    const { counter, inFlight } = this;
+    const { entry } = decision;
+    const seen = inFlight.withId(textOf(entry.decided.id));
+    const proposal = seen === undefined ? decision.proposal()?.proposal : undefined;
+    if (seen === undefined && proposal === undefined) return false;
+    const data = seen === undefined ? decision.record()?.data : undefined;
+    if (seen === undefined && data === undefined) return true;
+    const identity = seen?.identity ?? this.#counted.identityOf(proposal!);
+    const item = data && this.#counted.read(data);
+    const record = counter.place(seen?.record ?? counter.read(item!), entry.timeMs, this.#counted.isOwn(decision));
+    const isEarlier = (other: ArchivedDecision): boolean =>
+      compareCursors(other.cursor, decision.cursor) < 0 &&
+      !wasAhead(record, other) &&
+      other.hasRecordOf(decision) === true;
+    // An attempt that was decided after the sighting would have ended it.
+    const isRepeat = !seen?.isFirst && this.#counted.attemptsUnder(entry.keyHash).some(isEarlier);
+    inFlight.delete(identity);
+    const isBreach = item?.breach !== undefined;
+    const skipped = isRepeat || isBreach ? this.#counted.skippedBy(identity) : [];
+    const due = isRepeat ? places.filter((place) => skipped.includes(place)) : places;
+    if (due.length === 0) return true;
+    const counting = isBreach ? due.filter((place) => this.#isHistory(decision, place)) : due;
+    if (entry.keyHash !== undefined && (isRepeat || isBreach))
+      this.#counted.keepSkipped(
+        identity,
+        [...skipped, ...due].filter((place) => !counting.includes(place)),
+      );
+    const hasKey = entry.keyHash !== undefined;
+    this.#counted.countOnce(this.#counted.importOf(entry.keyHash, record, decision) ?? identity, record, counting, {
+      isMarked: !hasKey,
+      mayHaveMark: !hasKey || this.#counted.hasKeyedImports,
+    });
+    return true;
+  }
+
+  /** True for a record that was approved before a series began. The schema may be newer than such a record, so it counts even if it does not fit. */
+  #isHistory({ entry }: ArchivedDecision, place: number): boolean {
+    const { fromMs, series } = this.progress[place]!;
+    return entry.decided.decision === 'APPROVED' && entry.timeMs < fromMs + reachMsOf(series);
+  }
+}

@@ -1,0 +1,111 @@
+/**
+ * The durable state of a node's windows: the pages, and how far each series has read the archive. Both are written together, so after a
+ * crash each series goes on from a point that fits its pages.
+ */
+import { deletionTimeOf, PAGE_TABLE, PageCache } from '../../../agent/windows/page-cache.ts';
+import { reachMsOf, type Series, seriesFor } from '../../../agent/windows/series.ts';
+import type { WindowSet } from '../../../agent/windows/window-set.ts';
+import { toHex, utf8 } from '../../../bytes.ts';
+import { PqError } from '../../../errors.ts';
+import { parseJson } from '../../../json.ts';
+import type { Database } from '../../../store/database.ts';
+import type { Cursor } from '../../archive/segment.ts';
+import type { ImportedPeriods } from './imported-periods.ts';
+
+const FORMAT = 1;
+const HEAD_KEY = utf8('head');
+const [FIRST_PAGE, BEHIND_PAGES] = [0, 1].map((step) => Buffer.of(PAGE_TABLE.charCodeAt(0) + step)) as [Buffer, Buffer];
+
+export type WindowDatabase = Pick<Database, 'get' | 'range' | 'writeThrough' | 'close'>;
+
+export interface Progress {
+  readonly series: Series;
+  /** The last decision that it has read. Absent until the archive can say where {@link fromMs} is. */
+  cursor?: Cursor;
+  /** It begins with the decisions of this time. */
+  readonly fromMs: number;
+  /** The newest time at which a decision or its record was deleted before it was read. */
+  lackingMs?: number;
+  /** The oldest and the newest time of the rows that it has got from imports, if it began after the first one. */
+  importedMs?: readonly [oldest: number, newest: number];
+  /** Absent while a window uses it. */
+  unusedSinceMs?: number | undefined;
+}
+
+interface Head {
+  readonly format: number;
+  /** Keys the hashes in the keys of pages. */
+  readonly secret: string;
+  nextId: number;
+  readonly imports: ImportedPeriods[];
+  progress: Progress[];
+}
+
+export class WindowBook {
+  readonly pages: PageCache;
+  readonly head: Head;
+  readonly #database: WindowDatabase;
+  #written = '';
+  /** The next key of a pass that deletes old pages. */
+  #sweptTo: Buffer = FIRST_PAGE;
+
+  /** Throws `WINDOWS_FORMAT`. */
+  constructor(database: WindowDatabase, randomBytes: () => Uint8Array) {
+    const stored = database.get(HEAD_KEY);
+    this.#database = database;
+    this.pages = new PageCache(database);
+    this.head = stored
+      ? (parseJson(Buffer.from(stored).toString()) as Head)
+      : { format: FORMAT, secret: toHex(randomBytes()), nextId: 1, imports: [], progress: [] };
+    if (this.head.format !== FORMAT)
+      throw new PqError('WINDOWS_FORMAT', 'A later release has written data/windows: start that release.');
+  }
+
+  /** The progress of each window. */
+  progressFor(set: WindowSet, nowMs: number): Progress[] {
+    const { head } = this;
+    const known = head.progress.map(({ series }) => series);
+    return seriesFor(set, known, () => head.nextId++).map((series) => {
+      const found = head.progress.find((each) => each.series === series);
+      const progress = found ?? { series, fromMs: nowMs - reachMsOf(series) };
+      if (found === undefined) head.progress.push(progress);
+      return progress;
+    });
+  }
+
+  /** A series that no window uses stays as long as its pages, in case its window comes back. */
+  keepOnly(used: readonly Progress[], nowMs: number): void {
+    const { head } = this;
+    for (const each of head.progress)
+      each.unusedSinceMs = used.includes(each) ? undefined : (each.unusedSinceMs ?? nowMs);
+    head.progress = head.progress.filter(
+      ({ series, unusedSinceMs = nowMs }) => unusedSinceMs + reachMsOf(series) > nowMs,
+    );
+  }
+
+  /** Writes the changes. They are durable when the promise resolves. Rejects with the errors of the disk. */
+  async flush(): Promise<void> {
+    const head = JSON.stringify(this.head);
+    if (!this.pages.isChanged && head === this.#written) return;
+    await this.pages.flush([{ key: HEAD_KEY, value: utf8(head) }]);
+    this.#written = head;
+  }
+
+  /** Looks at `count` pages, deletes those whose time has passed, and tells the cache where none are. Returns true at the end of a pass over all pages. */
+  sweep(nowMs: number, count: number): boolean {
+    const entries = this.#database.range(this.#sweptTo, BEHIND_PAGES).take(count).toArray();
+    let previous = this.#sweptTo;
+    for (const [key, value] of entries) {
+      if (deletionTimeOf(value) < nowMs) this.pages.delete(key);
+      this.pages.noteGap(previous, key);
+      previous = key;
+    }
+    if (entries.length < count) this.pages.noteGap(previous, undefined);
+    this.#sweptTo = entries.length < count ? FIRST_PAGE : Buffer.concat([entries.at(-1)![0], Buffer.of(0)]);
+    return entries.length < count;
+  }
+
+  close(): Promise<void> {
+    return this.#database.close();
+  }
+}

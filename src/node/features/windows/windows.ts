@@ -1,0 +1,403 @@
+/**
+ * This folder keeps a node's windows. They follow from the archive, from imported history and from the records in flight, and nothing
+ * about them is agreed. A failure here makes their values unknown, and stops nothing else. The counting is in `src/agent/windows`.
+ */
+import { errorText } from '../../../agent/budget.ts';
+import type { ProposalData } from '../../../agent/proposals.ts';
+import type { ReadRecord } from '../../../agent/records/reader.ts';
+import { reachMsOf } from '../../../agent/windows/series.ts';
+import { sourceSchemaOf } from '../../../agent/windows/source-schema.ts';
+import { requireKeptFor, type WindowSet } from '../../../agent/windows/window-set.ts';
+import type { WindowValue } from '../../../agent/windows/window-values.ts';
+import { unusableIn } from '../../../agent/windows/window-values.ts';
+import type { JsonRecord } from '../../../app/record-format.ts';
+import { PqError } from '../../../errors.ts';
+import type { IdentifiedProposal } from '../../../protocol/types.ts';
+import type { ArchivedDecision } from '../../archive/archived-decision.ts';
+import type { Log } from '../../log.ts';
+import { ArchiveFollower } from './archive-follower.ts';
+import { textOf } from './counted-records.ts';
+import type { ImportedRecord } from './kind-imports.ts';
+import type { KindParts } from './kind-parts.ts';
+import { KindWindows } from './kind-windows.ts';
+import { type Gap, RecordGaps } from './record-gaps.ts';
+import { type Progress, WindowBook, type WindowDatabase } from './window-book.ts';
+
+const TICK_MS = 1000;
+/** Changes are written after this time at the latest. The archive has them too, so a crash loses none. Milliseconds. */
+const FLUSH_MS = 5000;
+/** A pass that deletes old pages looks at so many of them at once, with this pause in milliseconds. */
+const [SWEEP_PAGES, SWEEP_PAUSE_MS] = [1024, 50];
+/** The time between two passes is half the shortest window, or ten times that of a pass, within these bounds. Milliseconds. */
+const [MIN_SWEEP_MS, MAX_SWEEP_MS] = [60_000, 3_600_000];
+/** After a restart, votes wait for at most this many voting windows. Clients repeat a record that times out, but not one that ends as SPLIT. */
+const RESUME_WINDOWS = 15;
+
+export interface WindowParts extends Omit<KindParts, 'book'> {
+  /** Opens the database. It is called once, when there is a first window. */
+  readonly open: () => Promise<WindowDatabase>;
+  readonly randomBytes: () => Uint8Array;
+  /** The time for which this node keeps records, milliseconds; infinite for ever. */
+  readonly keepMs: number;
+  /** True while this node owes a client the decision on a proposal. */
+  readonly isPending?: (id: Uint8Array) => boolean;
+  readonly log: Log;
+}
+
+/** The values of one record. */
+export interface SeenWindows {
+  readonly set: WindowSet;
+  readonly values: readonly WindowValue[];
+}
+
+/** A decided record with the values that its windows had at this validator's vote. Values that were not kept are unknown. */
+export type AsJudged = (decision: ArchivedDecision | undefined, item: ProposalData) => ProposalData;
+
+export interface Imported {
+  new: number;
+  known: number;
+  'no time': number;
+}
+
+export class Windows {
+  readonly gaps: RecordGaps;
+  readonly #parts: WindowParts;
+  #sets = new Map<string, WindowSet>();
+  #kinds = new Map<string, KindWindows>();
+  #opening: Promise<void> | undefined;
+  #state: (KindParts & { readonly follower: ArchiveFollower }) | undefined;
+  #failure: string | undefined;
+  #flushing: Promise<void> | undefined;
+  #flushedMs = 0;
+  /** The last failure that was logged. */
+  #logged: string | undefined;
+  readonly #cancel: Partial<Record<'read' | 'sweep' | 'listen', () => void>> = {};
+  /** Undefined once the windows have caught up after the start, or nobody waits for that any longer. */
+  #firstRead: (PromiseWithResolvers<void> & { cancel?: () => void }) | undefined = Promise.withResolvers();
+  /** True if all windows were filled before this start. */
+  #isResumed: boolean | undefined;
+  #isReadDue = false;
+  #isClosed = false;
+
+  constructor(parts: WindowParts) {
+    this.#parts = parts;
+    this.gaps = new RecordGaps(parts.log);
+  }
+
+  get sets(): WindowSet[] {
+    return [...this.#sets.values()];
+  }
+
+  setOf(kind: string): WindowSet | undefined {
+    return this.#sets.get(kind);
+  }
+
+  /** Throws `WINDOWS_INVALID` for a window that is longer than records are kept. */
+  check(sets: readonly WindowSet[]): void {
+    requireKeptFor(sets, this.#parts.keepMs);
+  }
+
+  /** From now on, these are the windows. Resolves when the database is open, or has failed to open. */
+  configure(sets: readonly WindowSet[]): Promise<void> {
+    const same = (set: WindowSet): WindowSet => {
+      const before = this.#sets.get(set.kind);
+      return before !== undefined && JSON.stringify(before) === JSON.stringify(set) ? before : set;
+    };
+    this.#sets = new Map(sets.map((set) => [set.kind, same(set)]));
+    if (sets.length > 0) this.#opening ??= this.#open().catch((error: unknown) => this.#fail(error));
+    else this.#endFirstRead();
+    this.#arrange();
+    return this.#opening ?? Promise.resolve();
+  }
+
+  async #open(): Promise<void> {
+    const database = await this.#parts.open();
+    try {
+      const parts = { ...this.#parts, book: new WindowBook(database, this.#parts.randomBytes) };
+      this.#state = { ...parts, follower: new ArchiveFollower(parts) };
+    } catch (error) {
+      await database.close();
+      throw error;
+    }
+    if (this.#isClosed) return;
+    this.#cancel.listen = this.#parts.archive.onFinal(() => this.#readSoon());
+    this.#arrange();
+    this.#sweep(this.#parts.clock.now());
+  }
+
+  #arrange(): void {
+    const state = this.#state;
+    if (state === undefined || this.#isClosed) return;
+    const before = this.#kinds;
+    this.#kinds = new Map(
+      Array.from(this.#sets, ([kind, set]) => {
+        const former = before.get(kind);
+        return [kind, former?.counter.set === set ? former : new KindWindows(state, set, former)];
+      }),
+    );
+    const used = [...this.#kinds.values()].flatMap(({ progress }) => progress);
+    this.#isResumed ??= used.every(({ cursor }) => cursor !== undefined);
+    state.book.keepOnly(used, state.clock.systemMs());
+    this.#read();
+  }
+
+  /**
+   * After a start, the windows need a moment to catch up with the archive. If all members restart, votes in that time would leave good records
+   * undecided. Returns a promise if one of these records should wait. The wait happens once after each start. It lasts at most
+   * {@link RESUME_WINDOWS} times `windowMs`, or `windowMs` if a window is new.
+   */
+  untilKnown(items: readonly (Pick<ProposalData, 'kind'> | null)[], windowMs: number): Promise<void> | undefined {
+    const first = this.#firstRead;
+    if (first === undefined || !items.some((item) => item !== null && this.#sets.has(item.kind))) return undefined;
+    first.cancel ??= this.#parts.clock.after((this.#isResumed ? RESUME_WINDOWS : 1) * windowMs, () =>
+      this.#endFirstRead(),
+    );
+    return first.promise;
+  }
+
+  #endFirstRead(): void {
+    this.#firstRead?.cancel?.();
+    this.#firstRead?.resolve();
+    this.#firstRead = undefined;
+  }
+
+  /** The values of a record that is to be judged; undefined if its kind has no windows. Never throws. */
+  see(proposal: IdentifiedProposal, item: ProposalData, isOwn: boolean): SeenWindows | undefined {
+    if (!this.#sets.has(item.kind)) return undefined;
+    const record = this.#parts.readers().one(item);
+    const seen = this.#valuesOf(proposal, record, isOwn, record.breach === undefined)!;
+    this.gaps.note(seen.set, this.#gapOf(record, seen.values));
+    return seen;
+  }
+
+  /** The values that a client's record would get. It counts for no other record. Never throws. */
+  peek(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined {
+    return this.#valuesOf(proposal, record, true, false);
+  }
+
+  /** Lets a client's record count before it is in a block. Never throws. */
+  hold(proposal: IdentifiedProposal, record: ReadRecord): void {
+    this.#valuesOf(proposal, record, true, true);
+  }
+
+  /** Undoes {@link hold} for a record that the node has not taken. */
+  release(kind: string, id: Uint8Array): void {
+    const inFlight = this.#kinds.get(kind)?.inFlight;
+    const held = inFlight?.withId(textOf(id));
+    if (held !== undefined) inFlight!.delete(held.identity);
+  }
+
+  #gapOf(record: ReadRecord, values: readonly WindowValue[]): Gap | undefined {
+    if (record.breach !== undefined) return { cause: 'schema', detail: record.breach };
+    if (values.includes('no time')) return { cause: 'no_time' };
+    if (values.includes('late')) return { cause: 'late' };
+    const detail = unusableIn(values.find(unusableIn));
+    if (detail !== undefined) return { cause: 'unusable', detail };
+    // A schema says whether a field may be absent.
+    if (!values.includes(null) || this.#parts.readers().policy.schemas.has(record.kind)) return undefined;
+    const absent = this.#kinds.get(record.kind)!.counter.sources.absentIn(record);
+    return absent.length === 0 ? undefined : { cause: 'no_by', detail: absent.join(', ') };
+  }
+
+  #valuesOf(
+    proposal: IdentifiedProposal,
+    record: ReadRecord,
+    isOwn: boolean,
+    isKept: boolean,
+  ): SeenWindows | undefined {
+    const set = this.#sets.get(record.kind);
+    if (set === undefined) return undefined;
+    const windows = this.#kinds.get(record.kind);
+    try {
+      const values = windows?.see(proposal, record, this.#nowMs, isOwn, isKept, (all) => this.#known(windows, all));
+      if (values !== undefined) return { set, values };
+    } catch (error) {
+      this.#fail(error);
+    }
+    return { set, values: set.windows.map(() => 'unknown') };
+  }
+
+  /** The values that a record would find, without counting itself. `timeMs`: default now. Throws `WINDOWS_NONE`, `WINDOWS_UNKNOWN`. */
+  show(kind: string, data: JsonRecord['data'], timeMs = this.#nowMs): SeenWindows {
+    const windows = this.#require(kind);
+    const { counter, inFlight } = windows;
+    const record = { ...counter.read(data), timeMs, isOwn: false };
+    const values = counter.valuesOf(record, { isQuery: true, more: inFlight });
+    return { set: counter.set, values: this.#known(windows, values) };
+  }
+
+  /** Resolves when the records are on disk. Throws as {@link show}, `WINDOWS_IMPORTED`, and the errors of records, the archive and the disk. */
+  async import(kind: string, records: readonly ImportedRecord[], run: number): Promise<Imported> {
+    const imported = { new: 0, known: 0, 'no time': 0 };
+    await this.#requireFit(this.#require(kind).counter.set, records);
+    this.#require(kind).imports.admit(records, run);
+    for (const record of records) {
+      if (this.#state!.book.pages.isFlushDue) await this.#flushNext();
+      imported[this.#require(kind).imports.add(record, run)]++;
+    }
+    await this.#flushNext();
+    return imported;
+  }
+
+  /** Throws `RECORD_SCHEMA` if a field that windows read breaks the schema. */
+  async #requireFit(set: WindowSet, rows: readonly ImportedRecord[]): Promise<void> {
+    const schema = this.#parts.readers().policy.schemas.get(set.kind);
+    if (schema === undefined) return;
+    const { breachOf } = await sourceSchemaOf(schema, set);
+    for (const [i, { record }] of rows.entries()) {
+      const breach = breachOf(record.data);
+      if (breach === undefined) continue;
+      const message = `Row ${i + 1} of this call does not fit the schema of ${set.kind}: ${breach}. No row of the call was imported.`;
+      throw new PqError('RECORD_SCHEMA', message, { row: i + 1 });
+    }
+  }
+
+  /** Says which windows are unknown, and until when. For the operator. */
+  problems(): string[] {
+    if (this.#sets.size === 0) return [];
+    if (this.#failure !== undefined) return [this.#failure];
+    const unfilled = [...this.#kinds].flatMap(([kind, windows]) => {
+      const untilOf = (_: unknown, i: number): number => this.#unknownUntil(windows.progressOf(i));
+      return Array.from(Map.groupBy(windows.counter.set.windows, untilOf)).flatMap(([untilMs, some]) => {
+        if (untilMs === 0) return [];
+        const until = Number.isFinite(untilMs)
+          ? `until ${new Date(untilMs).toISOString()}, because records of their time are deleted`
+          : `until this validator ${this.#parts.name() === undefined ? 'is a member and ' : ''}has read its archive (now at commit ${this.#commitOf(windows)} of ${this.#parts.archive.finalCommit})`;
+        const names = some.map(({ name }) => name).join(', ');
+        return `These windows of ${kind} are unknown ${until}: ${names}. Models and rules that read them cannot approve.`;
+      });
+    });
+    return [...unfilled, ...this.sets.flatMap((set) => this.gaps.problemsOf(set)), ...this.lackedImports()];
+  }
+
+  /** Says which windows are unknown because they are newer than the imported history. */
+  lackedImports(): string[] {
+    return [...this.#kinds].flatMap(([kind, windows]) => {
+      const lacking = windows.counter.set.windows.filter((_, i) => windows.imports.areLacking(windows.progressOf(i)));
+      if (lacking.length === 0) return [];
+      const names = lacking.map(({ name }) => name).join(', ');
+      return `These windows of ${kind} are unknown while they lack your imported history: ${names}. Run pq windows import again, with all rows of their time.`;
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#endFirstRead();
+    await this.#opening;
+    for (const cancel of Object.values(this.#cancel)) cancel();
+    await this.#flushing?.catch(() => undefined);
+    try {
+      await this.#state?.book.flush();
+    } finally {
+      await this.#state?.book.close();
+    }
+  }
+
+  /** A clock that is behind the network must not miss the newest buckets. */
+  get #nowMs(): number {
+    return Math.max(this.#parts.clock.systemMs(), this.#state?.follower.newestMs ?? 0);
+  }
+
+  #commitOf({ progress }: KindWindows): number {
+    return Math.min(...progress.map(({ cursor }) => cursor?.commit ?? 0));
+  }
+
+  #require(kind: string): KindWindows {
+    if (this.#isClosed) throw new PqError('NODE_STOPPED', 'The node has stopped: try again after its start.');
+    if (!this.#sets.has(kind)) {
+      const kinds = [...this.#sets.keys()];
+      const known = kinds.length === 0 ? 'name a file in its setting windows' : `it has some for ${kinds.join(', ')}`;
+      throw new PqError('WINDOWS_NONE', `This node has no windows for the kind ${kind}: ${known}.`, { kinds });
+    }
+    const windows = this.#kinds.get(kind);
+    if (windows !== undefined) return windows;
+    throw new PqError('WINDOWS_UNKNOWN', this.#failure ?? 'The windows are being opened: try again in a moment.');
+  }
+
+  /** 0 if the series is known, and infinite while nobody can say. */
+  #unknownUntil(progress: Progress): number {
+    if (this.#failure !== undefined || !this.#state!.follower.isCurrent(progress)) return Number.POSITIVE_INFINITY;
+    if (progress.lackingMs === undefined) return 0;
+    const untilMs = progress.lackingMs + reachMsOf(progress.series);
+    return untilMs < this.#parts.clock.systemMs() ? 0 : untilMs;
+  }
+
+  #known(windows: KindWindows, values: readonly WindowValue[]): readonly WindowValue[] {
+    const hasImports = this.#state!.book.head.imports.length > 0;
+    const isKnown = (progress: Progress): boolean =>
+      this.#unknownUntil(progress) === 0 && !(hasImports && windows.imports.areLacking(progress));
+    if (windows.progress.every(isKnown)) return values;
+    return values.map((value, i) => (isKnown(windows.progressOf(i)) ? value : 'unknown'));
+  }
+
+  #readSoon(delayMs = 0): void {
+    if (this.#isClosed || this.#isReadDue) return;
+    this.#isReadDue = delayMs === 0;
+    this.#cancel.read?.();
+    this.#cancel.read = this.#parts.clock.after(delayMs, () => {
+      this.#isReadDue = false;
+      this.#read();
+    });
+  }
+
+  #read(): void {
+    const { book, follower, clock } = this.#state!;
+    let hasMore = false;
+    try {
+      for (const { inFlight } of this.#kinds.values()) inFlight.expire(clock.now(), this.#parts.isPending);
+      const isDue = book.pages.isFlushDue || clock.now() >= this.#flushedMs + FLUSH_MS;
+      if (isDue && this.#flushing === undefined)
+        this.#flush().then(
+          () => this.#readSoon(),
+          (error: unknown) => this.#fail(error),
+        );
+      hasMore = follower.read(this.#kinds.values()) && !(book.pages.isFlushDue && this.#flushing);
+      if (!book.pages.isFlushDue) this.#failure = undefined;
+      const isCurrent = ({ progress }: KindWindows): boolean => progress.every((each) => follower.isCurrent(each));
+      if (this.#firstRead !== undefined && this.#kinds.values().every(isCurrent)) this.#endFirstRead();
+    } catch (error) {
+      this.#fail(error);
+    }
+    this.#readSoon(hasMore && this.#failure === undefined ? 0 : TICK_MS);
+  }
+
+  /** One flush runs at a time, which bounds their memory. */
+  async #flushNext(): Promise<void> {
+    while (this.#flushing !== undefined) await this.#flushing;
+    await this.#flush();
+  }
+
+  async #flush(): Promise<void> {
+    this.#flushedMs = this.#parts.clock.now();
+    const flushing = this.#state!.book.flush();
+    this.#flushing = flushing;
+    try {
+      await flushing;
+    } finally {
+      if (this.#flushing === flushing) this.#flushing = undefined;
+    }
+  }
+
+  #sweep(beganMs: number): void {
+    const { book, clock } = this.#state!;
+    let isDone = true;
+    try {
+      isDone = !book.pages.isFlushDue && book.sweep(clock.systemMs(), SWEEP_PAGES);
+      if (book.pages.isFlushDue && this.#failure === undefined) this.#readSoon();
+    } catch (error) {
+      this.#fail(error);
+    }
+    const shortestMs = Math.min(...book.head.progress.map(({ series }) => series.overMs));
+    const restMs = Math.min(MAX_SWEEP_MS, Math.max(MIN_SWEEP_MS, shortestMs / 2, 10 * (clock.now() - beganMs)));
+    this.#cancel.sweep = clock.after(isDone ? restMs : SWEEP_PAUSE_MS, () =>
+      this.#sweep(isDone ? clock.now() : beganMs),
+    );
+  }
+
+  #fail(error: unknown): void {
+    const message = `All windows are unknown, so models and rules that read them cannot approve. ${errorText(error)}`;
+    if (this.#logged !== message) this.#parts.log({ level: 'error', code: 'WINDOWS_UNKNOWN', message });
+    [this.#failure, this.#logged] = [message, message];
+    this.#endFirstRead();
+  }
+}
