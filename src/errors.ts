@@ -16,6 +16,9 @@ export class PqError<Code extends string = string> extends Error {
   }
 }
 
+/** The command cannot do what it was asked to do, and has done nothing: exit code 2. */
+export class UsageError<Code extends string = string> extends PqError<Code> {}
+
 /** True for a {@link PqError}, or one whose code is `code` if given. */
 export function isPqError(error: unknown, code?: string): error is PqError {
   return error instanceof PqError && (code === undefined || error.code === code);

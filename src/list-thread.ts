@@ -4,8 +4,8 @@
  */
 import { parentPort, workerData } from 'node:worker_threads';
 import { errorText } from './agent/budget.ts';
-import { readListFile } from './cli/table/list-file.ts';
 import type { ListAnswer, ListRequest } from './library/lists.ts';
+import { readListFile } from './tables/list-file.ts';
 
 try {
   const { packed, notes } = await readListFile(workerData as ListRequest);

@@ -9,19 +9,34 @@ export interface Breach {
 
 /** Folders of src/ that a folder may import from, besides itself and the ground. One way, from the bottom up. */
 const ARROWS: Readonly<Record<string, readonly string[]>> = {
+  disk: [],
   kernels: [],
   crypto: [],
   protocol: ['kernels'],
   consensus: ['protocol', 'kernels'],
   agent: ['protocol', 'kernels', 'crypto'],
   qzmq: ['kernels', 'crypto'],
-  store: ['kernels', 'crypto'],
-  signer: ['store', 'protocol', 'kernels', 'crypto'],
+  store: ['disk', 'kernels', 'crypto'],
+  signer: ['disk', 'store', 'protocol', 'kernels', 'crypto'],
   app: ['protocol', 'kernels', 'crypto'],
   client: ['qzmq', 'protocol', 'kernels', 'crypto'],
-  api: ['app', 'client', 'qzmq', 'protocol', 'kernels', 'crypto'],
-  node: ['consensus', 'agent', 'client', 'qzmq', 'signer', 'store', 'app', 'api', 'protocol', 'kernels', 'crypto'],
+  api: ['disk', 'app', 'client', 'qzmq', 'protocol', 'kernels', 'crypto'],
+  node: [
+    'disk',
+    'consensus',
+    'agent',
+    'client',
+    'qzmq',
+    'signer',
+    'store',
+    'app',
+    'api',
+    'protocol',
+    'kernels',
+    'crypto',
+  ],
   sim: [
+    'disk',
     'library',
     'node',
     'consensus',
@@ -35,11 +50,12 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
     'kernels',
     'crypto',
   ],
-  library: ['node', 'agent', 'client', 'qzmq', 'app', 'api', 'protocol', 'kernels', 'crypto'],
+  library: ['disk', 'node', 'agent', 'client', 'qzmq', 'app', 'api', 'protocol', 'kernels', 'crypto'],
+  tables: ['disk', 'agent', 'app', 'protocol'],
   bench: ['protocol', 'kernels', 'crypto'],
   cli: [
     ...['bench', 'sim', 'library', 'node', 'consensus', 'agent', 'client', 'qzmq', 'store', 'app', 'api'],
-    ...['signer', 'protocol', 'kernels', 'crypto'],
+    ...['tables', 'disk', 'signer', 'protocol', 'kernels', 'crypto'],
   ],
 };
 

@@ -1,7 +1,9 @@
 /** Files that people name on the command line. Input is read up to a size limit. Output paths are checked before long work begins. */
-import { accessSync, constants, createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
+
+import { accessSync, constants, createReadStream, existsSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Readable } from 'node:stream';
+import { requireNoFolder } from '../disk/input-file.ts';
 import { decodeText } from '../text.ts';
 import { UsageError } from './exit.ts';
 
@@ -26,11 +28,6 @@ export async function readBounded(path: string, maxBytes: number): Promise<Uint8
   if (path === '-') return collect(process.stdin, 'standard input', maxBytes);
   requireNoFolder(path);
   return collect(createReadStream(path), path, maxBytes);
-}
-
-/** Throws `FILE_FOLDER` and `ENOENT`. Opening a folder succeeds, and reading it fails with an unclear message. */
-export function requireNoFolder(path: string): void {
-  if (statSync(path).isDirectory()) throw new UsageError('FILE_FOLDER', `${path} is a folder; name a file.`, { path });
 }
 
 /** As {@link readBounded}, for text. Throws `FILE_TEXT` for other bytes. */

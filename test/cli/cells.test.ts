@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { checkCells } from '../../src/cli/model/cells.ts';
-import { openTable } from '../../src/cli/table/table.ts';
+import { openTable } from '../../src/tables/table.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const FIELDS = [

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { EntryList } from '../../src/agent/rules/entry-list.ts';
-import { readListFile } from '../../src/cli/table/list-file.ts';
 import { loadList } from '../../src/library/lists.ts';
+import { readListFile } from '../../src/tables/list-file.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 function fileOf(content: string | Uint8Array): string {

@@ -24,7 +24,7 @@ import { LearningRun } from '../learning/learning-run.ts';
 import { DEFAULT_ROUNDS, type LearningTask, memberOptions } from '../learning/task.ts';
 import { addBudgetOptions } from '../model/budget-options.ts';
 import { collect, integer } from '../options.ts';
-import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table/options.ts';
+import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table-options.ts';
 import { showBudgets } from '../ui/budgets.ts';
 import { percent, plural } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';

@@ -11,7 +11,7 @@ import { type FeaturesOptions, printFeatures } from '../model/features.ts';
 import { DEFAULT_LABEL } from '../model/records.ts';
 import { type ScoreOptions, scoreRecords } from '../model/score.ts';
 import { collect } from '../options.ts';
-import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table/options.ts';
+import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table-options.ts';
 import { addWindowOptions } from '../windows/options.ts';
 
 const FILE = ['<file>', 'a file of LightGBM or XGBoost, an ONNX model with its card, or a .json model'] as const;

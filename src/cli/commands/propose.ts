@@ -5,6 +5,10 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { ANY_KIND, judgesOf } from '../../agent/proposals.ts';
 import { isPqError } from '../../errors.ts';
+import { labelColumnOf } from '../../tables/labels.ts';
+import { STREAMED } from '../../tables/limits.ts';
+import type { TableOptions } from '../../tables/row.ts';
+import { openTable } from '../../tables/table.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
 import { checkCells } from '../model/cells.ts';
@@ -34,11 +38,7 @@ import {
 } from '../propose/target.ts';
 import { unsentUntimely } from '../propose/untimely.ts';
 import { type Surroundings, withSurroundings } from '../surroundings.ts';
-import { labelColumnOf } from '../table/labels.ts';
-import { STREAMED } from '../table/limits.ts';
-import { addTableOptions, TABLE_HELP, type TableFlags } from '../table/options.ts';
-import type { TableOptions } from '../table/row.ts';
-import { openTable } from '../table/table.ts';
+import { addTableOptions, TABLE_HELP, type TableFlags } from '../table-options.ts';
 import { harmless } from '../ui/terminal.ts';
 
 const RUN_AGAIN = 'Run the same command again to continue: no row is approved twice.';

@@ -32,7 +32,7 @@ import { type Member, rehearse } from '../rehearsal/rehearsal.ts';
 import { rehearsalSvg, showRehearsal } from '../rehearsal/report.ts';
 import { ruleFigures } from '../rehearsal/rules.ts';
 import { RULES_OPTION, readRulesFile } from '../rules-file.ts';
-import { addLabelOptions, addTableOptions, TABLE_HELP, type TableFlags } from '../table/options.ts';
+import { addLabelOptions, addTableOptions, TABLE_HELP, type TableFlags } from '../table-options.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { addWindowOptions, type WindowFlags } from '../windows/options.ts';
 

@@ -9,7 +9,7 @@ import { integer } from '../options.ts';
 import { addTargetOptions, findTarget } from '../propose/target.ts';
 import { type FileOptions, reportFile } from '../report/run.ts';
 import { withSurroundings } from '../surroundings.ts';
-import { addLabelOptions, TABLE_HELP } from '../table/options.ts';
+import { addLabelOptions, TABLE_HELP } from '../table-options.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { proposalId } from './decision.ts';
 

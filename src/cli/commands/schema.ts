@@ -6,7 +6,7 @@ import { readTextSync, requireFolderOf } from '../files.ts';
 import { printRemarks } from '../model/output.ts';
 import { collect } from '../options.ts';
 import { firstSchema, type SchemaOptions } from '../schema/first-schema.ts';
-import { addTypeOptions, TABLE_HELP } from '../table/options.ts';
+import { addTypeOptions, TABLE_HELP } from '../table-options.ts';
 
 export function addSchemaCommand(program: Command): void {
   const command = program

@@ -6,7 +6,7 @@ import { converted, Unusable } from '../../agent/records/values.ts';
 import { UsageError } from '../exit.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../propose/target.ts';
 import { withSurroundings } from '../surroundings.ts';
-import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table/options.ts';
+import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table-options.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { type JsonWindow, windowLines } from '../ui/windows.ts';
 import { type ImportOptions, importTable } from '../windows/import.ts';

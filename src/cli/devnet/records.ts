@@ -1,14 +1,14 @@
 /** The payments that `pq client` and `pq demo` submit: the rows of a table, or a built-in handful. */
 import { MAX_ORIGIN_BYTES } from '../../app/payments-format.ts';
 import type { Json } from '../../app/record-format.ts';
+import type { GridRow } from '../../tables/grid.ts';
+import { type LabelFlags, type LabelReader, labelReader } from '../../tables/labels.ts';
+import { KEPT } from '../../tables/limits.ts';
+import { listed, type Place, problemAt, quoted, type RowProblem } from '../../tables/problem.ts';
+import { type Column, type TableRow, valueIn } from '../../tables/row.ts';
+import { openTable, type Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
-import type { GridRow } from '../table/grid.ts';
-import { type LabelFlags, type LabelReader, labelReader } from '../table/labels.ts';
-import { KEPT } from '../table/limits.ts';
-import type { TableFlags } from '../table/options.ts';
-import { listed, type Place, problemAt, quoted, type RowProblem } from '../table/problem.ts';
-import { type Column, type TableRow, valueIn } from '../table/row.ts';
-import { openTable, type Table } from '../table/table.ts';
+import type { TableFlags } from '../table-options.ts';
 
 /** A payment to submit. The client chooses the values that are absent. */
 export interface PaymentRecord {

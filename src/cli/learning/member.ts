@@ -9,13 +9,13 @@ import type { LearnData } from '../../node/features/learning/progress-log.ts';
 import { fieldsOf } from '../../node/features/learning/source-reader.ts';
 import type { NodeService } from '../../node/service/service.ts';
 import { encodeState } from '../../protocol/proofs/model-state.ts';
+import { labelColumnOf } from '../../tables/labels.ts';
+import { KEPT } from '../../tables/limits.ts';
+import { openTable, type Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
 import { columnNotes } from '../model/columns.ts';
 import { DEFAULT_LABEL, type RecordOptions, readingFor, soundRecords } from '../model/records.ts';
 import { integer } from '../options.ts';
-import { labelColumnOf } from '../table/labels.ts';
-import { KEPT } from '../table/limits.ts';
-import { openTable, type Table } from '../table/table.ts';
 import { plural } from '../ui/format.ts';
 import { harmless } from '../ui/terminal.ts';
 

@@ -1,9 +1,9 @@
 import { fileURLToPath } from 'node:url';
 import { ORIGINS } from '../../node/devnet.ts';
 import type { TrainingItem } from '../../node/features/learning/private-labels.ts';
+import { openTable } from '../../tables/table.ts';
 import type { PaymentRecord } from '../devnet/records.ts';
 import { DEFAULT_LABEL, soundRecords } from '../model/records.ts';
-import { openTable } from '../table/table.ts';
 import type { LearningTask } from './task.ts';
 
 /** Labelled web origins, with the member that knows each. data/README.md names their sources. */

@@ -1,10 +1,10 @@
 /** Finds columns whose cells a model takes as missing, although it judges the rows. */
 import type { Field } from '../../agent/features/fields.ts';
 import { converted, isAbsent } from '../../agent/records/values.ts';
+import { quoted } from '../../tables/problem.ts';
+import { valueIn } from '../../tables/row.ts';
+import type { Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
-import { quoted } from '../table/problem.ts';
-import { valueIn } from '../table/row.ts';
-import type { Table } from '../table/table.ts';
 import { type ColumnOptions, fills } from './columns.ts';
 
 /** In a table with fewer rows, a column without any usable cell may be chance. */

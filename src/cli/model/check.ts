@@ -13,7 +13,7 @@ import type { Json, JsonObject } from '../../app/record-format.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { proposalData, recordData } from '../../node/drive/described.ts';
 import { openModelFile } from '../../node/features/learning/learned-model.ts';
-import { type MutableObject, put, stepsOf } from '../table/row.ts';
+import { type MutableObject, put, stepsOf } from '../../tables/row.ts';
 import { plural } from '../ui/format.ts';
 import { Terminal } from '../ui/terminal.ts';
 import { inBatches, verdictText } from './file.ts';

@@ -2,10 +2,10 @@
 import { Option } from 'commander';
 import { type Field, WHOLE_RECORD } from '../../agent/features/fields.ts';
 import { exportedName, withoutSpaces } from '../../agent/records/spellings.ts';
+import { listed } from '../../tables/problem.ts';
+import type { Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
 import { collect } from '../options.ts';
-import { listed } from '../table/problem.ts';
-import type { Table } from '../table/table.ts';
 
 export interface ColumnOptions {
   /** Fields that the records are known not to have. */

@@ -1,6 +1,6 @@
 /** `pq model score --expect`: compares the scores of a model with those that it gave where it was trained. */
 import { logit } from '../../agent/calibration.ts';
-import { valueIn } from '../table/row.ts';
+import { valueIn } from '../../tables/row.ts';
 import { plural } from '../ui/format.ts';
 import type { RowRecord } from './records.ts';
 

@@ -4,10 +4,10 @@ import { ANY_KIND, type ProposalData } from '../../agent/proposals.ts';
 import { scalarOf } from '../../agent/records/values.ts';
 import { isPqError } from '../../errors.ts';
 import { recordData } from '../../node/drive/described.ts';
-import { type LabelFlags, labelReader } from '../table/labels.ts';
-import { errorOf, ProblemSummary, problemAt, type RowProblem } from '../table/problem.ts';
-import { type TableOptions, type TableRow, valueIn, without } from '../table/row.ts';
-import type { Table } from '../table/table.ts';
+import { type LabelFlags, labelReader } from '../../tables/labels.ts';
+import { errorOf, ProblemSummary, problemAt, type RowProblem } from '../../tables/problem.ts';
+import { type TableOptions, type TableRow, valueIn, without } from '../../tables/row.ts';
+import type { Table } from '../../tables/table.ts';
 import { namesOfColumn } from './columns.ts';
 
 export interface ModelRecord {

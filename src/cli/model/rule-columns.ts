@@ -1,10 +1,10 @@
 /** Finds the columns and cells that rules and windows read, and that a table lacks. */
 import type { Field } from '../../agent/features/fields.ts';
 import { plainText, valueAt } from '../../agent/records/values.ts';
+import { listed } from '../../tables/problem.ts';
+import type { TableRow } from '../../tables/row.ts';
+import type { Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
-import { listed } from '../table/problem.ts';
-import type { TableRow } from '../table/row.ts';
-import type { Table } from '../table/table.ts';
 import { type ColumnOptions, columnsText, fieldsWithoutColumn, MISSING_ADVICE } from './columns.ts';
 import { Occurrences } from './expected.ts';
 

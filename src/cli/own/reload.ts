@@ -2,32 +2,19 @@
  * Reloads the models of a running validator, on SIGHUP or on `pq model reload`. That command asks through a file in the home, because a
  * signal has no answer, and a stored pid may belong to another process by now.
  */
+
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, renameSync, rmSync, unwatchFile, watchFile, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Agent } from '../../agent/agent.ts';
 import { errorText } from '../../agent/budget.ts';
-import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
-import type { ProposalData } from '../../agent/proposals.ts';
-import { checkPolicy, trySchemas } from '../../agent/records/policy-check.ts';
-import { readSchemas } from '../../agent/records/schema.ts';
-import { tryRules } from '../../agent/rules/trial.ts';
-import { misspeltThresholds } from '../../agent/thresholds.ts';
-import { TRIAL_RECORDS, tryModels } from '../../agent/trial.ts';
-import { requireWindows } from '../../agent/windows/trial.ts';
-import { readWindowSets, type WindowSet } from '../../agent/windows/window-set.ts';
-import { withAnyWindows } from '../../agent/windows/window-values.ts';
-import { isPqError, PqError } from '../../errors.ts';
+import { PqError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
-import { checkForests } from '../../library/forest-settings.ts';
-import { openRules, rulesText, ruleWarnings } from '../../library/rules.ts';
+import { type ReloadResult, reload } from '../../library/reload.ts';
 import type { Settings } from '../../library/settings.ts';
-import { otherKindsOf, startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
+import { startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
 import { type Actor, auditOf, processUser } from '../../node/audit-log.ts';
-import { recordData } from '../../node/drive/described.ts';
 import { homePaths } from '../../node/home/home.ts';
-import type { NodeService } from '../../node/service/service.ts';
 import { printRemarks } from '../model/output.ts';
 import { runningAddress } from './running.ts';
 
@@ -46,7 +33,7 @@ interface Answer {
   /** The text of the request: a random id, and the name of the user in brackets. */
   readonly request: string;
   /** Absent while the models load. */
-  readonly result?: { readonly code: 'MODEL_RELOADED' | 'MODEL_KEPT'; readonly message: string };
+  readonly result?: ReloadResult;
 }
 
 const requestFile = (home: string): string => join(homePaths(home).data, 'reload');
@@ -103,88 +90,6 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
   };
   void started.then(({ exited }) => exited).then(stopListening, stopListening);
   return started;
-}
-
-/** Models, shadow models, thresholds, rules, lists, windows, schemas and the settings of forests change together, or not at all. */
-async function reload(
-  { agent, genesis, settings: { review, privacy } }: ValidatorConfig,
-  readSettings: () => Settings,
-  service: NodeService,
-  isForced: boolean,
-): Promise<NonNullable<Answer['result']>> {
-  try {
-    const { models = [], shadowModels = [], allowOperator = [], thresholds = {}, ...more } = readSettings();
-    const { confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold } = more;
-    const before = thresholdsText(agent);
-    const recent = (sets: readonly WindowSet[]): ProposalData[] =>
-      service.reasons.recentRecords(TRIAL_RECORDS).map((record) =>
-        withAnyWindows(
-          agent.readers.one(recordData(record)),
-          sets.find(({ kind }) => kind === record.kind),
-        ),
-      );
-    const windows = await readWindowSets(more.windows ?? []);
-    service.windows.check(windows);
-    const schemas = await readSchemas(more.schemas);
-    const { rulebook, notes } = await openRules(more, genesis.application.decide, windows);
-    const { forests = {} } = more;
-    const hadRules = agent.policy.rules !== undefined;
-    const warnings = [
-      ...notes,
-      ...trySchemas(schemas, agent.policy.schemas ?? {}, recent([])),
-      ...checkForests({ forests, review, privacy: privacy ?? more.privacy }, genesis.application.decide),
-      ...tryRules(rulebook, isForced ? rulebook.rules : (agent.policy.rules ?? []), recent(windows)),
-    ];
-    const loaded = await agent.changeModels({
-      add: models,
-      shadows: shadowModels,
-      options: { allowOperators: allowOperator },
-      config: { thresholds, confidenceThreshold },
-      rulebook,
-      windows,
-      schemas,
-      check: (added) => {
-        warnings.push(
-          ...checkPolicy({ models: added, rulebook, windows, schemas }, otherKindsOf(more, genesis, agent)),
-        );
-        if (!isForced) requireWindows(service.windows.sets, windows, [...added, ...agent.forestReaders()], rulebook);
-        warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent(windows)));
-      },
-    });
-    if (!(service.forests?.configure(forests) ?? Object.keys(forests).length === 0))
-      warnings.push('The setting forests names other kinds than at the start. That change needs a restart.');
-    const lines = loaded.map(
-      ({ name, kind, sha256, thresholds: own }) =>
-        `${basename(name)} for ${kind} (sha256 ${sha256.slice(0, 12)}${own ? `, thresholds ${own.approveBelow} to ${own.rejectAbove}` : ''})`,
-    );
-    const after =
-      thresholdsText(agent) === before ? `${before}, as before` : `${thresholdsText(agent)}; before: ${before}`;
-    const rules = hadRules || rulebook.rules.length > 0 ? ` It has ${rulesText(rulebook)}.` : '';
-    const warning = [
-      ...warnings,
-      ...service.windows.lackedImports(),
-      ...ruleWarnings(agent.policy, review, forests),
-      misspeltThresholds(thresholds, loaded) ?? '',
-    ].join(' ');
-    const message =
-      `This validator now has the policy ${agent.policy.id.slice(0, 16)}, and judges with ${[...lines, ...(service.forests?.kinds ?? []).map((kind) => `the forests for ${kind}`)].join(', ') || 'no model'}.${rules} Thresholds in its settings: ${after}. ${warning}`.trimEnd();
-    return { code: 'MODEL_RELOADED', message };
-  } catch (error) {
-    const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);
-    const advice =
-      isPqError(error, 'MODEL_UNREADABLE') || isPqError(error, 'MODEL_CARD_GONE')
-        ? ' If this change is meant, use pq model reload --force.'
-        : '';
-    return {
-      code: 'MODEL_KEPT',
-      message: `The previous models and thresholds stay in use, as do all rules and lists. ${reason}${advice}`,
-    };
-  }
-}
-
-function thresholdsText({ config: { thresholds = {}, confidenceThreshold } }: Agent): string {
-  const pairs = Object.entries(thresholds).map(([kind, each]) => `${kind} ${each.approveBelow} to ${each.rejectAbove}`);
-  return [...pairs, `confidenceThreshold ${confidenceThreshold}`].join(', ');
 }
 
 /** `pq model reload`. Throws `NODE_NOT_RUNNING`, `MODEL_KEPT` and `RELOAD_UNANSWERED`. */

@@ -3,11 +3,11 @@
 import { createHash } from 'node:crypto';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
 import { isPqError } from '../../errors.ts';
+import { ProblemSummary, quoted, type RowProblem } from '../../tables/problem.ts';
+import { keyOf, type TableRow, valueIn, without } from '../../tables/row.ts';
+import type { Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
 import { Absences } from '../model/rule-columns.ts';
-import { ProblemSummary, quoted, type RowProblem } from '../table/problem.ts';
-import { keyOf, type TableRow, valueIn, without } from '../table/row.ts';
-import type { Table } from '../table/table.ts';
 import { unusableAmong } from '../windows/sources.ts';
 import type { KindTerms } from './readings.ts';
 import { type Refusal, Timeline } from './timeline.ts';

@@ -3,8 +3,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type JsonProposal, toBase64 } from '../../library/json-outcome.ts';
+import { ProblemSummary } from '../../tables/problem.ts';
 import { errorLine } from '../exit.ts';
-import { ProblemSummary } from '../table/problem.ts';
 import { Progress } from '../ui/progress.ts';
 import { harmless, type Terminal } from '../ui/terminal.ts';
 import type { Cells, Output } from './output.ts';

@@ -1,11 +1,12 @@
 /** Reads the columns of `--amount` and `--time`. A cell that cannot be read is unknown. */
+
+import { numberIn } from '../../tables/column-type.ts';
+import type { DecimalMark } from '../../tables/numbers.ts';
+import { quoted } from '../../tables/problem.ts';
+import { type TableRow, valueIn } from '../../tables/row.ts';
+import { TimeColumn } from '../../tables/times.ts';
 import { UsageError } from '../exit.ts';
 import type { RowRecord } from '../model/records.ts';
-import { numberIn } from '../table/column-type.ts';
-import type { DecimalMark } from '../table/numbers.ts';
-import { quoted } from '../table/problem.ts';
-import { type TableRow, valueIn } from '../table/row.ts';
-import { TimeColumn } from '../table/times.ts';
 import { plural } from '../ui/format.ts';
 
 export interface MeasureOptions {

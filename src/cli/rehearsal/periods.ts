@@ -1,8 +1,8 @@
 /** Divides the records by time, so that thresholds are measured on records that came after those they were chosen on. */
 import type { Agent } from '../../agent/agent.ts';
 import type { Answers } from '../../agent/vote.ts';
+import { dateText } from '../../tables/grid.ts';
 import { UsageError } from '../exit.ts';
-import { dateText } from '../table/grid.ts';
 import type { Judged } from './answers.ts';
 
 export interface Periods {

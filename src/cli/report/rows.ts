@@ -1,10 +1,16 @@
 /** Reads a label for a key or an id from each row of a table. This folder has the parts of `pq report FILE`. */
 import { rejects } from '../../agent/onnx/labels.ts';
+import {
+  type LabelFlags,
+  type LabelReader,
+  labelColumnOf,
+  labelReader,
+  requireLabelColumn,
+} from '../../tables/labels.ts';
+import { listed, ProblemSummary, problemAt, quoted, type RowProblem } from '../../tables/problem.ts';
+import { keyOf, type TableRow, valueIn } from '../../tables/row.ts';
+import { openTable, type Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
-import { type LabelFlags, type LabelReader, labelColumnOf, labelReader, requireLabelColumn } from '../table/labels.ts';
-import { listed, ProblemSummary, problemAt, quoted, type RowProblem } from '../table/problem.ts';
-import { keyOf, type TableRow, valueIn } from '../table/row.ts';
-import { openTable, type Table } from '../table/table.ts';
 import { contradictionsIn } from './contradictions.ts';
 
 const DEFAULT_KEY = 'key';

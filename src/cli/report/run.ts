@@ -1,12 +1,12 @@
 /** One run of `pq report FILE`. It holds one batch of rows at a time. */
 import { MAX_BATCH } from '../../api/limits.ts';
 import { isPqError } from '../../errors.ts';
+import { ProblemSummary } from '../../tables/problem.ts';
 import { csvText } from '../csv.ts';
 import { EXIT, type ExitCode, errorLine, UsageError } from '../exit.ts';
 import { DEFAULT_KIND } from '../model/records.ts';
 import { findTarget, type TargetOptions } from '../propose/target.ts';
 import type { Surroundings } from '../surroundings.ts';
-import { ProblemSummary } from '../table/problem.ts';
 import { plural } from '../ui/format.ts';
 import { progressBar } from '../ui/progress.ts';
 import { harmless } from '../ui/terminal.ts';

@@ -2,10 +2,10 @@
 
 import type { Field } from '../../agent/features/fields.ts';
 import { type Json, type JsonObject, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
-import { isIdName } from '../table/ids.ts';
-import { isObject } from '../table/row.ts';
-import { DayOrder, readingsOf } from '../table/times.ts';
-import { isNoTime } from '../table/zoned-rows.ts';
+import { isIdName } from '../../tables/ids.ts';
+import { isObject } from '../../tables/row.ts';
+import { DayOrder, readingsOf } from '../../tables/times.ts';
+import { isNoTime } from '../../tables/zoned-rows.ts';
 
 const DIGITS = /^\d+$/;
 

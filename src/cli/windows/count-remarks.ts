@@ -3,9 +3,9 @@ import type { Field } from '../../agent/features/fields.ts';
 import { MAX_AHEAD_MS } from '../../agent/records/time.ts';
 import type { Placed } from '../../agent/windows/counter.ts';
 import { sourcesOf, type TimedSet, type Window } from '../../agent/windows/window-set.ts';
+import { ProblemSummary } from '../../tables/problem.ts';
+import type { TableRow } from '../../tables/row.ts';
 import { Absences } from '../model/rule-columns.ts';
-import { ProblemSummary } from '../table/problem.ts';
-import type { TableRow } from '../table/row.ts';
 import { plural } from '../ui/format.ts';
 
 interface Found {

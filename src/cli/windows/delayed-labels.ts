@@ -1,9 +1,9 @@
 /** The labels of a table, which its windows see only after `--label-delay`. */
 import type { Counter, Placed } from '../../agent/windows/counter.ts';
 import { countsLabels, sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
+import { requireLabelColumn } from '../../tables/labels.ts';
+import type { Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
-import { requireLabelColumn } from '../table/labels.ts';
-import type { Table } from '../table/table.ts';
 import type { WindowFlags } from './options.ts';
 
 /** Undefined if no window counts labels. */

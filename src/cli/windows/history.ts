@@ -1,11 +1,11 @@
 /** The table of `--history`. Its rows fill the windows before the first row of the main table. */
 import type { Counter, Placed } from '../../agent/windows/counter.ts';
 import { isPqError } from '../../errors.ts';
+import { dateText } from '../../tables/grid.ts';
+import { STREAMED } from '../../tables/limits.ts';
+import { ProblemSummary } from '../../tables/problem.ts';
+import { namedType, type TableOptions } from '../../tables/row.ts';
 import { UsageError } from '../exit.ts';
-import { dateText } from '../table/grid.ts';
-import { STREAMED } from '../table/limits.ts';
-import { ProblemSummary } from '../table/problem.ts';
-import { namedType, type TableOptions } from '../table/row.ts';
 import { plural } from '../ui/format.ts';
 import { labelColumnFor } from './delayed-labels.ts';
 import type { WindowFlags } from './options.ts';

@@ -4,10 +4,10 @@ import { RecordReader } from '../../agent/records/reader.ts';
 import { Counter, type Placed } from '../../agent/windows/counter.ts';
 import { seriesFor } from '../../agent/windows/series.ts';
 import { sourcesOf, type TimedSet } from '../../agent/windows/window-set.ts';
-import { type LabelFlags, labelReader } from '../table/labels.ts';
-import { errorOf, problemAt, quoted, type RowProblem } from '../table/problem.ts';
-import { kindIn, type TableRow, valueIn } from '../table/row.ts';
-import type { Table } from '../table/table.ts';
+import { type LabelFlags, labelReader } from '../../tables/labels.ts';
+import { errorOf, problemAt, quoted, type RowProblem } from '../../tables/problem.ts';
+import { kindIn, type TableRow, valueIn } from '../../tables/row.ts';
+import type { Table } from '../../tables/table.ts';
 import { TablePages } from './table-pages.ts';
 import type { TemporaryPages } from './temporary-pages.ts';
 

@@ -3,9 +3,9 @@
 import type { RecordReader } from '../../agent/records/reader.ts';
 import type { TimedSet } from '../../agent/windows/window-set.ts';
 import { isPqError } from '../../errors.ts';
+import { kindIn } from '../../tables/row.ts';
+import type { Table } from '../../tables/table.ts';
 import { Timeline } from '../propose/timeline.ts';
-import { kindIn } from '../table/row.ts';
-import type { Table } from '../table/table.ts';
 
 /** The places of the rows in that order. Undefined if the table has it already, or if `pq propose` would refuse to sort it. */
 export async function sendingOrder(

@@ -5,9 +5,9 @@ import { Column } from '../../agent/records/column.ts';
 import type { ReadRecord } from '../../agent/records/reader.ts';
 import { Unusable } from '../../agent/records/values.ts';
 import { sourcesOf, type WindowSet } from '../../agent/windows/window-set.ts';
+import type { TableOptions } from '../../tables/row.ts';
+import { openTable, type Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
-import type { TableOptions } from '../table/row.ts';
-import { openTable, type Table } from '../table/table.ts';
 
 /** Opens a table whose columns fit a set of windows. Throws `RECORD_HEADER`, and the errors of the table. */
 export async function openSources(path: string, set: WindowSet, options: TableOptions): Promise<Table> {

@@ -2,10 +2,10 @@
 import type { RecordReader } from '../../agent/records/reader.ts';
 import { readWindowSets, type TimedSet, type WindowSet } from '../../agent/windows/window-set.ts';
 import { dataWithWindows, unusableIn, type WindowValue } from '../../agent/windows/window-values.ts';
+import type { TableOptions, TableRow } from '../../tables/row.ts';
+import { openTable, type Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
 import { printRemarks } from '../model/output.ts';
-import type { TableOptions, TableRow } from '../table/row.ts';
-import { openTable, type Table } from '../table/table.ts';
 import { CountRemarks } from './count-remarks.ts';
 import { DelayedLabels, delayNotes, labelColumnFor } from './delayed-labels.ts';
 import { type History, openHistory } from './history.ts';

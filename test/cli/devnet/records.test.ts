@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { readPayments, SAMPLES } from '../../../src/cli/devnet/records.ts';
 import { exitCodeOf } from '../../../src/cli/exit.ts';
-import { KEPT } from '../../../src/cli/table/limits.ts';
 import { isPqError } from '../../../src/errors.ts';
+import { KEPT } from '../../../src/tables/limits.ts';
 import { fileOf } from '../table/files.ts';
 
 const paymentsOf = (text, ...rest) => readPayments(fileOf(text), ...rest);

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { openTable } from '../../../src/cli/table/table.ts';
+import { openTable } from '../../../src/tables/table.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 
 export function fileOf(content, name = 'table') {

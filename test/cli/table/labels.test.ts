@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { requireLabelColumn } from '../../../src/cli/table/labels.ts';
-import { openTable } from '../../../src/cli/table/table.ts';
+import { requireLabelColumn } from '../../../src/tables/labels.ts';
+import { openTable } from '../../../src/tables/table.ts';
 import { fileOf } from './files.ts';
 
 test('a choice between two columns with usual names for labels is named', async () => {

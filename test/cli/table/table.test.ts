@@ -4,11 +4,11 @@ import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { strToU8, unzipSync, zipSync } from 'fflate';
 import { describe, expect, test } from 'vitest';
-import { labelReader } from '../../../src/cli/table/labels.ts';
-import { MAX_COLUMNS, MAX_ROW_BYTES } from '../../../src/cli/table/limits.ts';
-import { valueIn } from '../../../src/cli/table/row.ts';
-import { openTable } from '../../../src/cli/table/table.ts';
 import { isPqError } from '../../../src/errors.ts';
+import { labelReader } from '../../../src/tables/labels.ts';
+import { MAX_COLUMNS, MAX_ROW_BYTES } from '../../../src/tables/limits.ts';
+import { valueIn } from '../../../src/tables/row.ts';
+import { openTable } from '../../../src/tables/table.ts';
 import { fileOf, read, readFile } from './files.ts';
 
 const fixture = (name) => fileURLToPath(new URL(`fixtures/${name}`, import.meta.url));

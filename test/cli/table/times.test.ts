@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { TimeColumn } from '../../../src/cli/table/times.ts';
+import { TimeColumn } from '../../../src/tables/times.ts';
 
 function timesOf(...cells: (string | number)[]): number[] {
   const column = new TimeColumn('when');

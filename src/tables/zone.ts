@@ -1,7 +1,7 @@
 /** The zone of `--zone`. The machine's own zone is never used. */
-import { timeOf } from '../../agent/records/time.ts';
-import { BoundedMap } from '../../bounded-map.ts';
-import { UsageError } from '../exit.ts';
+import { timeOf } from '../agent/records/time.ts';
+import { BoundedMap } from '../bounded-map.ts';
+import { UsageError } from '../errors.ts';
 import { quoted } from './problem.ts';
 
 const DAY_MS = 86_400_000;

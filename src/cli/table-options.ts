@@ -1,7 +1,7 @@
 /** The options of the commands that read a table. */
 import { type Command, Option } from 'commander';
-import { collect } from '../options.ts';
-import type { DecimalMark } from './numbers.ts';
+import type { DecimalMark } from '../tables/numbers.ts';
+import { collect } from './options.ts';
 
 export interface TableFlags {
   readonly text?: readonly string[];

@@ -1,9 +1,9 @@
 /** A Parquet file. This file is loaded on demand, with its libraries. */
 import { type Compressors, parquetMetadata, parquetRead, parquetSchema, type SchemaTree } from 'hyparquet';
 import { compressors } from 'hyparquet-compressors';
-import { type Json, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
-import { namedValue } from '../../protocol/named-value.ts';
-import { UsageError } from '../exit.ts';
+import { type Json, MAX_RECORD_DEPTH } from '../app/record-format.ts';
+import { UsageError } from '../errors.ts';
+import { namedValue } from '../protocol/named-value.ts';
 import type { Grid, GridRow } from './grid.ts';
 import { type Limits, MAX_HELD_BYTES, refuseBytes, refuseRows } from './limits.ts';
 import { checkPages } from './parquet-pages.ts';

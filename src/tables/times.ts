@@ -1,7 +1,7 @@
 /** Reads the times of a table. ISO 8601 goes to the parser of records, and this file knows the other notations. */
-import { timeOf } from '../../agent/records/time.ts';
-import type { Json } from '../../app/record-format.ts';
-import { UsageError } from '../exit.ts';
+import { timeOf } from '../agent/records/time.ts';
+import type { Json } from '../app/record-format.ts';
+import { UsageError } from '../errors.ts';
 import { quoted } from './problem.ts';
 
 const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ');

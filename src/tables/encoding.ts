@@ -1,7 +1,7 @@
 /** Finds the encoding of a table that is text, and decodes it piece by piece. */
 import { isAscii, isUtf8 } from 'node:buffer';
-import { unicodeEncodingOf } from '../../text.ts';
-import { UsageError } from '../exit.ts';
+import { UsageError } from '../errors.ts';
+import { unicodeEncodingOf } from '../text.ts';
 import { MAX_ROW_BYTES, refuseLongRow } from './limits.ts';
 import type { Source } from './source.ts';
 

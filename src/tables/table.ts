@@ -4,9 +4,9 @@
  */
 
 import { createHash } from 'node:crypto';
-import { readSchema } from '../../agent/records/schema.ts';
-import { binaryFormatOf } from '../../text.ts';
-import { UsageError } from '../exit.ts';
+import { readSchema } from '../agent/records/schema.ts';
+import { UsageError } from '../errors.ts';
+import { binaryFormatOf } from '../text.ts';
 import { csvGrid } from './csv.ts';
 import { textOf } from './encoding.ts';
 import { gridRows } from './grid-rows.ts';

@@ -1,7 +1,7 @@
 /** Turns the cells of a grid into typed rows. */
 
-import type { Json } from '../../app/record-format.ts';
-import { UsageError } from '../exit.ts';
+import type { Json } from '../app/record-format.ts';
+import { UsageError } from '../errors.ts';
 import { ColumnProfile, markNotes, type Notation, notationOf, numberIn, Unreadable } from './column-type.ts';
 import { type Grid, type GridRow, isEmpty, NOT_CALCULATED, namesOf } from './grid.ts';
 import { holdsAmounts, IdColumn, type IdReading } from './ids.ts';

@@ -1,5 +1,5 @@
 /** Decides the one type of a column from all of its cells, and converts the cells to it. */
-import type { Json } from '../../app/record-format.ts';
+import type { Json } from '../app/record-format.ts';
 import {
   type DecimalMark,
   fitsRecord,

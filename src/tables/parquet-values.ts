@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { FileMetaData, SchemaElement, SchemaTree } from 'hyparquet';
 import { isListLike, isMapLike } from 'hyparquet/src/schema.js';
-import { type Json, MAX_RECORD_DEPTH } from '../../app/record-format.ts';
+import { type Json, MAX_RECORD_DEPTH } from '../app/record-format.ts';
 import { dateText, timeText } from './grid.ts';
 
 /** Every decimal with so many digits survives a 64-bit float. */

@@ -1,5 +1,5 @@
 /** The limits of a table. docs/files.md lists them. */
-import { UsageError } from '../exit.ts';
+import { UsageError } from '../errors.ts';
 
 const MIB = 1024 * 1024;
 

@@ -1,5 +1,5 @@
 /** Tables of cells, as CSV, xlsx and Parquet have them: where the header is, and what the columns are called. */
-import type { Json } from '../../app/record-format.ts';
+import type { Json } from '../app/record-format.ts';
 import { lineEnds } from './encoding.ts';
 import { MAX_COLUMNS, refuseColumns } from './limits.ts';
 import { type DecimalMark, isMissing, readingsOf } from './numbers.ts';

@@ -2,8 +2,8 @@
 import { zipSync } from 'fflate';
 import readWorkbook from 'read-excel-file/node';
 import { Open } from 'unzipper-esm';
-import type { Json } from '../../app/record-format.ts';
-import { UsageError } from '../exit.ts';
+import type { Json } from '../app/record-format.ts';
+import { UsageError } from '../errors.ts';
 import {
   dateText,
   extentOf,

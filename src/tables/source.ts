@@ -2,9 +2,9 @@
 import { createReadStream, type Stats, statSync } from 'node:fs';
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { binaryFormatOf } from '../../text.ts';
-import { UsageError } from '../exit.ts';
-import { requireNoFolder } from '../files.ts';
+import { requireNoFolder } from '../disk/input-file.ts';
+import { UsageError } from '../errors.ts';
+import { binaryFormatOf } from '../text.ts';
 import { MAX_HELD_BYTES, refuseBytes } from './limits.ts';
 
 export interface Source {

@@ -1,0 +1,108 @@
+/** Gives a running validator the policy that its settings describe now. */
+import { basename } from 'node:path';
+import type { Agent } from '../agent/agent.ts';
+import { errorText } from '../agent/budget.ts';
+import { DEFAULT_AGENT_CONFIG } from '../agent/config.ts';
+import type { ProposalData } from '../agent/proposals.ts';
+import { checkPolicy, trySchemas } from '../agent/records/policy-check.ts';
+import { readSchemas } from '../agent/records/schema.ts';
+import { tryRules } from '../agent/rules/trial.ts';
+import { misspeltThresholds } from '../agent/thresholds.ts';
+import { TRIAL_RECORDS, tryModels } from '../agent/trial.ts';
+import { requireWindows } from '../agent/windows/trial.ts';
+import { readWindowSets, type WindowSet } from '../agent/windows/window-set.ts';
+import { withAnyWindows } from '../agent/windows/window-values.ts';
+import { isPqError } from '../errors.ts';
+import { recordData } from '../node/drive/described.ts';
+import type { NodeService } from '../node/service/service.ts';
+import { checkForests } from './forest-settings.ts';
+import { openRules, rulesText, ruleWarnings } from './rules.ts';
+import type { Settings } from './settings.ts';
+import { otherKindsOf, type ValidatorConfig } from './validator.ts';
+
+export interface ReloadResult {
+  readonly code: 'MODEL_RELOADED' | 'MODEL_KEPT';
+  readonly message: string;
+}
+
+/** Models, shadow models, thresholds, rules, lists, windows, schemas and the settings of forests change together, or not at all. */
+export async function reload(
+  { agent, genesis, settings: { review, privacy } }: ValidatorConfig,
+  readSettings: () => Settings,
+  service: NodeService,
+  isForced: boolean,
+): Promise<ReloadResult> {
+  try {
+    const { models = [], shadowModels = [], allowOperator = [], thresholds = {}, ...more } = readSettings();
+    const { confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold } = more;
+    const before = thresholdsText(agent);
+    const recent = (sets: readonly WindowSet[]): ProposalData[] =>
+      service.reasons.recentRecords(TRIAL_RECORDS).map((record) =>
+        withAnyWindows(
+          agent.readers.one(recordData(record)),
+          sets.find(({ kind }) => kind === record.kind),
+        ),
+      );
+    const windows = await readWindowSets(more.windows ?? []);
+    service.windows.check(windows);
+    const schemas = await readSchemas(more.schemas);
+    const { rulebook, notes } = await openRules(more, genesis.application.decide, windows);
+    const { forests = {} } = more;
+    const hadRules = agent.policy.rules !== undefined;
+    const warnings = [
+      ...notes,
+      ...trySchemas(schemas, agent.policy.schemas ?? {}, recent([])),
+      ...checkForests({ forests, review, privacy: privacy ?? more.privacy }, genesis.application.decide),
+      ...tryRules(rulebook, isForced ? rulebook.rules : (agent.policy.rules ?? []), recent(windows)),
+    ];
+    const loaded = await agent.changeModels({
+      add: models,
+      shadows: shadowModels,
+      options: { allowOperators: allowOperator },
+      config: { thresholds, confidenceThreshold },
+      rulebook,
+      windows,
+      schemas,
+      check: (added) => {
+        warnings.push(
+          ...checkPolicy({ models: added, rulebook, windows, schemas }, otherKindsOf(more, genesis, agent)),
+        );
+        if (!isForced) requireWindows(service.windows.sets, windows, [...added, ...agent.forestReaders()], rulebook);
+        warnings.push(...tryModels(added, isForced ? [] : agent.models(), recent(windows)));
+      },
+    });
+    if (!(service.forests?.configure(forests) ?? Object.keys(forests).length === 0))
+      warnings.push('The setting forests names other kinds than at the start. That change needs a restart.');
+    const lines = loaded.map(
+      ({ name, kind, sha256, thresholds: own }) =>
+        `${basename(name)} for ${kind} (sha256 ${sha256.slice(0, 12)}${own ? `, thresholds ${own.approveBelow} to ${own.rejectAbove}` : ''})`,
+    );
+    const after =
+      thresholdsText(agent) === before ? `${before}, as before` : `${thresholdsText(agent)}; before: ${before}`;
+    const rules = hadRules || rulebook.rules.length > 0 ? ` It has ${rulesText(rulebook)}.` : '';
+    const warning = [
+      ...warnings,
+      ...service.windows.lackedImports(),
+      ...ruleWarnings(agent.policy, review, forests),
+      misspeltThresholds(thresholds, loaded) ?? '',
+    ].join(' ');
+    const message =
+      `This validator now has the policy ${agent.policy.id.slice(0, 16)}, and judges with ${[...lines, ...(service.forests?.kinds ?? []).map((kind) => `the forests for ${kind}`)].join(', ') || 'no model'}.${rules} Thresholds in its settings: ${after}. ${warning}`.trimEnd();
+    return { code: 'MODEL_RELOADED', message };
+  } catch (error) {
+    const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);
+    const advice =
+      isPqError(error, 'MODEL_UNREADABLE') || isPqError(error, 'MODEL_CARD_GONE')
+        ? ' If this change is meant, use pq model reload --force.'
+        : '';
+    return {
+      code: 'MODEL_KEPT',
+      message: `The previous models and thresholds stay in use, as do all rules and lists. ${reason}${advice}`,
+    };
+  }
+}
+
+function thresholdsText({ config: { thresholds = {}, confidenceThreshold } }: Agent): string {
+  const pairs = Object.entries(thresholds).map(([kind, each]) => `${kind} ${each.approveBelow} to ${each.rejectAbove}`);
+  return [...pairs, `confidenceThreshold ${confidenceThreshold}`].join(', ');
+}
