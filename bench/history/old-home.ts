@@ -1,12 +1,14 @@
 /** The home of a lone validator that seems to have decided millions of records. Deciding them one by one would take hours. */
+
 import { rmSync } from 'node:fs';
 import { Agent } from '../../src/agent/agent.ts';
 import { identityFromSeed } from '../../src/crypto/identity.ts';
+import { homePaths } from '../../src/disk/home-layout.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { createApplication } from '../../src/node/drive/applications.ts';
 import { readSnapshot, snapshotPieces } from '../../src/node/history/snapshots.ts';
 import { install } from '../../src/node/history/transfer/install.ts';
-import { homePaths, initHome, readGenesis } from '../../src/node/home/home.ts';
+import { initHome, readGenesis } from '../../src/node/home/home.ts';
 import { createGenesis, validatorEntry } from '../../src/node/new-genesis.ts';
 import { type Node, startNode } from '../../src/node/node.ts';
 import { decodeBlock } from '../../src/protocol/blocks/block.ts';

@@ -1,15 +1,16 @@
 /** How commands connect to a node: the options for its address and its network, and a session with it. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { fromHex } from '../bytes.ts';
 import { Client, type ClientOptions } from '../client/client.ts';
 import { linkTo, type Trusted } from '../client/qzmq-link.ts';
+import { homePaths } from '../disk/home-layout.ts';
 import { isPqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import { DecisionProver } from '../library/decision-prover.ts';
 import { devnetChainIds, MAX_DEVNET_VALIDATORS } from '../node/devnet.ts';
-import { homePaths } from '../node/home/home.ts';
 import { chainFile } from '../node/known-network.ts';
 import { findNetwork } from '../qzmq/find-network.ts';
 import { UsageError } from './exit.ts';

@@ -1,8 +1,9 @@
 /** Changes of the committee that an operator approves. They are lines of `approvals.txt` in the home, written before the change is proposed. */
+
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { UpgradeGuard } from '../agent/modules.ts';
 import { PROTOCOL_DATA } from '../agent/proposals.ts';
+import { homePaths } from '../disk/home-layout.ts';
 import type { Log } from '../node/log.ts';
 import { decodeText } from '../text.ts';
 
@@ -15,7 +16,7 @@ export function approvalLine(change: { readonly description?: unknown; readonly 
 }
 
 export function approvalsFile(home: string): string {
-  return join(home, 'approvals.txt');
+  return homePaths(home).approvals;
 }
 
 /** True if the text of an approvals.txt has this line. */

@@ -1,10 +1,11 @@
 import { existsSync, rmSync } from 'node:fs';
 import { toHex } from '../bytes.ts';
 import type { StoredKeys } from '../crypto/identity.ts';
+import { homePaths } from '../disk/home-layout.ts';
 import { PqError } from '../errors.ts';
 import { devnetGenesis, devnetIdentity, devnetSeed, withOpenMs } from '../node/devnet.ts';
 import { openMsFor } from '../node/drive/time-limit.ts';
-import { homePaths, readGenesis, readHomeKeys } from '../node/home/home.ts';
+import { readGenesis, readHomeKeys } from '../node/home/home.ts';
 import { type Log, stderrLog } from '../node/log.ts';
 import type { SignerSetting } from '../node/signer.ts';
 import { type Genesis, parseGenesis } from '../protocol/committee/genesis.ts';

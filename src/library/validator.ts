@@ -1,4 +1,5 @@
 /** The one way to start a validator. `pq start`, `pq node` and `startNode` only gather its configuration. */
+
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { isAsked } from '../agent/modules.ts';
@@ -14,11 +15,12 @@ import { parseSpecs } from '../app/learning/model-spec.ts';
 import { toHex } from '../bytes.ts';
 import type { StoredKeys } from '../crypto/identity.ts';
 import { watchExpiry } from '../crypto/tls-files.ts';
+import { homePaths } from '../disk/home-layout.ts';
 import { PqError } from '../errors.ts';
 import { parseUserJson } from '../json.ts';
 import { closeInOrder } from '../node/close-in-order.ts';
 import { isDevnetSeed } from '../node/devnet.ts';
-import { enterNetwork, homePaths, initHome } from '../node/home/home.ts';
+import { enterNetwork, initHome } from '../node/home/home.ts';
 import { takeClients } from '../node/home/previous-home.ts';
 import type { Log } from '../node/log.ts';
 import { type Node, type NodeOptions, startNode } from '../node/node.ts';

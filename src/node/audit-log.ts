@@ -4,13 +4,14 @@
  * Each subject has its own numbered files, so a flood of labels cannot push out the entries on clients. A full file is never renamed: the
  * next entry begins the next number. So the validator and commands can append at the same time without a lock.
  */
+
 import { existsSync } from 'node:fs';
 import { chown, type FileHandle, mkdir, open, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
+import { homePaths } from '../disk/home-layout.ts';
 import { parseJson } from '../json.ts';
 import { syncDirectory } from '../store/durable-file.ts';
-import { homePaths } from './home/home.ts';
 import type { Log } from './log.ts';
 
 const FORMAT = 1;

@@ -2,16 +2,16 @@
  * The files with which a home finds its network after the keys and addresses of genesis have changed: the chain of epochs, and the members'
  * addresses. A validator keeps them current in `data/`. A home without history gets them from the command that makes it.
  */
-import { existsSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { HOME_LAYOUT, homePaths } from '../disk/home-layout.ts';
+import { replaceFile } from '../disk/replace-file.ts';
 import { parseJson } from '../json.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
 import { MAX_CHAIN_BYTES } from '../protocol/proofs/epoch-chain.ts';
 import { parseEndpoint } from '../qzmq/endpoint.ts';
-import { homePaths } from './home/home.ts';
 import type { NodeMember } from './node.ts';
 
-const [EPOCHS, MEMBERS, ADDRESSES] = ['epochs.bin', 'members.json', 'addresses.json'];
 const ADDRESSES_VERSION = 1;
 const MAX_JSON_BYTES = 4 * 1024 * 1024;
 
@@ -33,10 +33,10 @@ export interface KnownNetwork {
 export function giveNetwork(home: string, { chain, addresses }: KnownNetwork): string[] {
   const distinct = new Map(addresses.toReversed().map((address) => [address.name ?? ` ${address.endpoint}`, address]));
   const text = JSON.stringify({ version: ADDRESSES_VERSION, addresses: [...distinct.values()].reverse() }, null, 2);
-  replaceFile(join(home, ADDRESSES), `${text}\n`);
-  if (chain === undefined) return [ADDRESSES];
-  replaceFile(join(home, EPOCHS), chain);
-  return [EPOCHS, ADDRESSES];
+  replaceFile(homePaths(home).givenAddresses, `${text}\n`);
+  if (chain === undefined) return [HOME_LAYOUT.givenAddresses];
+  replaceFile(homePaths(home).givenEpochs, chain);
+  return [HOME_LAYOUT.givenEpochs, HOME_LAYOUT.givenAddresses];
 }
 
 /** The newest chain and addresses that a home has, for {@link giveNetwork}. */
@@ -47,14 +47,14 @@ export function knownNetwork(home: string): KnownNetwork {
 
 /** The file with the longest chain of epochs in a home; undefined if there is none. */
 export function chainFile(home: string): string | undefined {
-  const [kept, given] = [join(homePaths(home).data, EPOCHS), join(home, EPOCHS)];
+  const [kept, given] = [homePaths(home).epochs, homePaths(home).givenEpochs];
   const longer = sizeOf(given, MAX_CHAIN_BYTES) > sizeOf(kept, MAX_CHAIN_BYTES) ? given : kept;
   return sizeOf(longer, MAX_CHAIN_BYTES) > 0 ? longer : undefined;
 }
 
 /** The addresses that a home knows, newest first. A damaged file or entry counts as absent. */
 export function knownAddresses(home: string, genesis?: Genesis): KnownAddress[] {
-  const file = jsonIn(join(home, ADDRESSES)) as { version?: unknown; addresses?: unknown } | null | undefined;
+  const file = jsonIn(homePaths(home).givenAddresses) as { version?: unknown; addresses?: unknown } | null | undefined;
   const given: unknown[] = file?.version === ADDRESSES_VERSION && Array.isArray(file.addresses) ? file.addresses : [];
   return [...(notedMembers(home) ?? []), ...given, ...(genesis?.validators ?? [])].flatMap((entry) => {
     const { name, endpoint } = (entry ?? {}) as Readonly<Record<string, unknown>>;
@@ -70,18 +70,18 @@ export function addressOf(addresses: readonly KnownAddress[], name: string): str
 
 /** The members of the newest committee that the validator knew. Undefined if it has never run, or if the file is damaged. */
 export function notedMembers(home: string): readonly NodeMember[] | undefined {
-  const members = jsonIn(join(homePaths(home).data, MEMBERS));
+  const members = jsonIn(homePaths(home).members);
   const isMember = (member: Readonly<Record<string, unknown>> | null): boolean =>
     ['name', 'publicKey', 'ed25519Key', 'gateKey'].every((field) => typeof member?.[field] === 'string');
   return Array.isArray(members) && members.every(isMember) ? members : undefined;
 }
 
 export function noteMembers(home: string, members: readonly NodeMember[]): void {
-  replaceFile(join(homePaths(home).data, MEMBERS), JSON.stringify(members));
+  replaceFile(homePaths(home).members, JSON.stringify(members));
 }
 
 export function noteChain(home: string, chain: Uint8Array): void {
-  replaceFile(join(homePaths(home).data, EPOCHS), chain);
+  replaceFile(homePaths(home).epochs, chain);
 }
 
 /** 0 for a file that is missing or too large. */
@@ -97,10 +97,4 @@ function jsonIn(file: string): unknown {
     if (error instanceof SyntaxError) return undefined;
     throw error;
   }
-}
-
-/** A crash leaves the old content or the new one. */
-function replaceFile(file: string, content: string | Uint8Array): void {
-  writeFileSync(`${file}.new`, content, { flush: true });
-  renameSync(`${file}.new`, file);
 }

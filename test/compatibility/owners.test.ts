@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
+import { homePaths } from '../../src/disk/home-layout.ts';
 import { copyOwners, ownersFile, takeOwners } from '../../src/node/features/owners/owners-file.ts';
-import { homePaths } from '../../src/node/home/home.ts';
 import { Database } from '../../src/store/database.ts';
 import { openStore, Store } from '../../src/store/store.ts';
 import { temporaryDirectory } from '../store/temporary.ts';

@@ -1,12 +1,14 @@
 /** A small network of which one node is killed again and again; the others, in this process, remember everything. */
+
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { toHex } from '../../src/bytes.ts';
+import { homePaths } from '../../src/disk/home-layout.ts';
 import { isPqError } from '../../src/errors.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { checkStore } from '../../src/node/check/check-store.ts';
-import { homePaths, initHome } from '../../src/node/home/home.ts';
+import { initHome } from '../../src/node/home/home.ts';
 import type { Node } from '../../src/node/node.ts';
 import { identifyProposal } from '../../src/protocol/blocks/proposal.ts';
 import type { Genesis } from '../../src/protocol/committee/genesis.ts';

@@ -1,7 +1,8 @@
 /** Disks that come back with less than they had. */
+
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { homePaths } from '../../src/node/home/home.ts';
+import { homePaths } from '../../src/disk/home-layout.ts';
 import { transferBytes } from './load.ts';
 import { lastOf, meanwhile, measureRecovery, restOf, votesWithin } from './recovery.ts';
 import type { Scenario, Stage } from './scenario.ts';

@@ -1,8 +1,9 @@
 /** What the stores of all validators hold, once these are down: the same commits, and one block for each slot. */
+
 import { equalBytes, toHex } from '../../src/bytes.ts';
+import { homePaths } from '../../src/disk/home-layout.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { isUnsigned } from '../../src/node/history/history-server.ts';
-import { homePaths } from '../../src/node/home/home.ts';
 import { decodeBlock } from '../../src/protocol/blocks/block.ts';
 import { commitDigest, decodeCommit } from '../../src/protocol/blocks/commit.ts';
 import type { SignedRecord } from '../../src/protocol/types.ts';

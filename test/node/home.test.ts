@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { toHex } from '../../src/bytes.ts';
 import { identityFromSeed } from '../../src/crypto/identity.ts';
+import { homePaths } from '../../src/disk/home-layout.ts';
 import { checkStore } from '../../src/node/check/check-store.ts';
 import {
   devnetAccount,
@@ -14,7 +15,7 @@ import {
   MAX_DEVNET_VALIDATORS,
   requireLoopback,
 } from '../../src/node/devnet.ts';
-import { enterNetwork, homePaths, initHome, initKeys, readGenesis, readHomeKeys } from '../../src/node/home/home.ts';
+import { enterNetwork, initHome, initKeys, readGenesis, readHomeKeys } from '../../src/node/home/home.ts';
 import type { LogLine } from '../../src/node/log.ts';
 import { startNode } from '../../src/node/node.ts';
 import { parseGenesis } from '../../src/protocol/committee/genesis.ts';

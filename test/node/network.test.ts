@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { verify } from '../../src/crypto/verify.ts';
+import { homePaths } from '../../src/disk/home-layout.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
-import { homePaths } from '../../src/node/home/home.ts';
 import type { Node } from '../../src/node/node.ts';
 import { decodeBlock } from '../../src/protocol/blocks/block.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';

@@ -1,6 +1,6 @@
 import { cpSync, rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { homePaths } from '../../src/node/home/home.ts';
+import { homePaths } from '../../src/disk/home-layout.ts';
 import { certified, makeNetwork, submit } from './network.ts';
 import { temporaryDirectory } from './temporary.ts';
 import { proposalOf } from './test-validator.ts';

@@ -1,8 +1,9 @@
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { vi } from 'vitest';
+import { homePaths } from '../../src/disk/home-layout.ts';
 import type { HistoryOptions } from '../../src/node/history/history.ts';
-import { homePaths, initHome } from '../../src/node/home/home.ts';
+import { initHome } from '../../src/node/home/home.ts';
 import type { Node } from '../../src/node/node.ts';
 import type { Genesis } from '../../src/protocol/committee/genesis.ts';
 import { certified, submit } from './network.ts';

@@ -1,9 +1,10 @@
 /** This folder decides who a caller is, and which calls it may make. The API and the QZMQ port both use it. */
 
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { BoundedMap } from '../../bounded-map.ts';
 import { toHex } from '../../bytes.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { PqError } from '../../errors.ts';
 import type { Log } from '../../node/log.ts';
 import type { Endpoint } from '../../qzmq/endpoint.ts';
@@ -45,7 +46,7 @@ type Holder = Fingerprints & Scoped & { readonly name?: string; readonly roles: 
 
 /** File with the token that commands with `--home` use. It has all roles, and closes no port. */
 export function homeTokenFile(home: string): string {
-  return join(home, 'data', 'token');
+  return homePaths(home).token;
 }
 
 /** True if the QZMQ port of a node with these options asks for a credential. */

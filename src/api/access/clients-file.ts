@@ -17,10 +17,11 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { toHex } from '../../bytes.ts';
 import { identityOfToken } from '../../client/token.ts';
 import { sha3_256, utf8 } from '../../crypto/bytes.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { PqError } from '../../errors.ts';
 import { parseUserJson } from '../../json.ts';
 import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
@@ -72,7 +73,7 @@ export interface ClientChange extends ClientScope {
 }
 
 export function clientsFile(home: string): string {
-  return join(home, 'clients.json');
+  return homePaths(home).clients;
 }
 
 /** The prefix lets scanners for secrets recognise a token. */

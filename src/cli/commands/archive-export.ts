@@ -1,9 +1,9 @@
 /** Exports the decision archive of a stopped validator or of a backup as NDJSON. `pq verify` checks each line that has a proof. */
 
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { RECEIPT, receiptName } from '../../app/application.ts';
 import { toHex } from '../../bytes.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { toBase64 } from '../../library/json-outcome.ts';
@@ -14,7 +14,6 @@ import { archiveProofIn } from '../../node/archive/seals.ts';
 import { cursorIn, type Segment } from '../../node/archive/segment.ts';
 import { StoredArchive } from '../../node/archive/stored-archive.ts';
 import { certifiedProof } from '../../node/history/proofs.ts';
-import { homePaths } from '../../node/home/home.ts';
 import { DECISION_LEAF_BYTES } from '../../protocol/blocks/commit.ts';
 import { ARCHIVE_SEGMENT_COMMITS, CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { cursorText } from '../../protocol/cursor.ts';
@@ -22,7 +21,6 @@ import { decodeEntry } from '../../protocol/proofs/archive-entry.ts';
 import { encodeArchiveProof } from '../../protocol/proofs/seal.ts';
 import { DirectoryLock } from '../../store/directory-lock.ts';
 import { UsageError } from '../exit.ts';
-import { BACKUP_ARCHIVE } from '../own/backup.ts';
 import { type ExportOptions, whole, writeLines } from './store-export.ts';
 
 type Options = Pick<ExportOptions, 'home' | 'from' | 'to' | 'out'>;
@@ -31,11 +29,11 @@ type Options = Pick<ExportOptions, 'home' | 'from' | 'to' | 'out'>;
 export async function exportArchive(options: Options, warn: (text: string) => void): Promise<void> {
   const { home, from = 1, to = Number.MAX_SAFE_INTEGER, out } = options;
   const paths = homePaths(home);
-  const isBackup = existsSync(join(home, BACKUP_ARCHIVE));
+  const isBackup = existsSync(homePaths(home).givenArchive);
   const lock = isBackup || !existsSync(paths.archive) ? undefined : DirectoryLock.acquire(paths.data);
   let archive: StoredArchive | undefined;
   try {
-    archive = StoredArchive.open(isBackup ? join(home, BACKUP_ARCHIVE) : paths.archive);
+    archive = StoredArchive.open(isBackup ? homePaths(home).givenArchive : paths.archive);
     if (archive === undefined) {
       const message = `${home} has no decision archive: name a backup, or the home of a validator that has run this release.`;
       throw new UsageError('ARCHIVE_MISSING', message, { home });

@@ -1,10 +1,11 @@
 /** `pq store give-up`: the operator of a stopped validator accepts that a part of its history is lost. */
+
 import { existsSync } from 'node:fs';
 import { type Command, InvalidArgumentError } from 'commander';
+import { homePaths } from '../../disk/home-layout.ts';
 import { giveUp } from '../../node/archive/give-up.ts';
 import type { Range } from '../../node/archive/ranges.ts';
 import { wantedText } from '../../node/archive/wanted.ts';
-import { homePaths } from '../../node/home/home.ts';
 import { ArchiveDirectory } from '../../store/archive-disk.ts';
 import { DirectoryLock } from '../../store/directory-lock.ts';
 import { UsageError } from '../exit.ts';

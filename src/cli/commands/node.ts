@@ -1,10 +1,12 @@
 /** `pq node`: one validator of the well-known development network, without any set-up. INSECURE by design. */
+
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { ModuleVerdict } from '../../agent/modules.ts';
 import { ANY_KIND, PROTOCOL_DATA } from '../../agent/proposals.ts';
 import { equalBytes } from '../../bytes.ts';
 import type { Topic } from '../../client/messages.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { Agent } from '../../library/agent.ts';
 import { parseSettings, requireLoopbackSettings, type Settings } from '../../library/settings.ts';
@@ -20,7 +22,7 @@ import {
 } from '../../node/devnet.ts';
 import { checkTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
 import { LEARN, type LearnData } from '../../node/features/learning/progress-log.ts';
-import { homePaths, readGenesis } from '../../node/home/home.ts';
+import { readGenesis } from '../../node/home/home.ts';
 import type { Log } from '../../node/log.ts';
 import { type Committee, committeeOf } from '../../protocol/committee/committee.ts';
 import { chainIdOf, DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';

@@ -1,14 +1,16 @@
 /** Exports the history in a store as NDJSON: one object per line, commit by commit. */
+
 import { once } from 'node:events';
 import { createWriteStream } from 'node:fs';
 import { finished } from 'node:stream/promises';
 import { equalBytes, toHex } from '../../bytes.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { requireChain, requireMark } from '../../node/chain-mark.ts';
 import { refsOf } from '../../node/history/history-server.ts';
-import { homePaths, version1Genesis } from '../../node/home/home.ts';
+import { version1Genesis } from '../../node/home/home.ts';
 import { bitAt, decodeOldBlock } from '../../protocol/blocks/block.ts';
 import { commitDigest, decodeCommit, decodeDecisionLeaf, splitLeaves } from '../../protocol/blocks/commit.ts';
 import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';

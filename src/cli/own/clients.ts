@@ -6,7 +6,7 @@ import { parseDocument } from 'yaml';
 import { addClient, type ClientScope, changeClient, readClients, removeClient } from '../../api/access/clients-file.ts';
 import { ROLES, type Role } from '../../api/access/rules.ts';
 import { SCOPES, type Scope } from '../../api/access/scope.ts';
-import { homePaths } from '../../node/home/home.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { UsageError } from '../exit.ts';
 import { readTextSync } from '../files.ts';
 import { kindNamed } from '../kind-options.ts';

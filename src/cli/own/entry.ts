@@ -1,6 +1,7 @@
 /** The public part of a validator: `validator.json`, which `pq init` writes. The genesis document contains it. */
+
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { parseUserJson } from '../../json.ts';
 import { createGenesis } from '../../node/new-genesis.ts';
@@ -35,7 +36,7 @@ export async function readEntry(file: string): Promise<Entry & { readonly endpoi
 }
 
 export function entryFile(home: string): string {
-  return join(home, 'validator.json');
+  return homePaths(home).entry;
 }
 
 /** Throws `HOME_MISSING`, and the errors of {@link readEntry}. */

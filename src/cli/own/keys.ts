@@ -1,18 +1,18 @@
 /** `pq keys`: shows the keys of a validator, takes them out of its home and back, and replaces them by new ones. */
 
 import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Command } from 'commander';
 import { clientsFile } from '../../api/access/clients-file.ts';
 import { fromHex, toHex } from '../../bytes.ts';
 import { publicKeysOf } from '../../crypto/identity.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { picked } from '../../library/settings.ts';
 import { carryAudit } from '../../node/audit-log.ts';
 import { consentTo, shortKey } from '../../node/drive/upgrades.ts';
 import { carryPolicies } from '../../node/features/policies/copy.ts';
 import { keyName } from '../../node/features/review/finding-log.ts';
-import { copyLabels, homePaths } from '../../node/home/home.ts';
+import { copyLabels } from '../../node/home/home.ts';
 import { notePreviousHome } from '../../node/home/previous-home.ts';
 import { giveNetwork } from '../../node/known-network.ts';
 import { isSignerAddress } from '../../node/signer.ts';
@@ -147,7 +147,7 @@ async function rotate(options: RotateOptions): Promise<void> {
   await carryOwners(home, to);
   const hasBudgets = await carryBudgets(home, to);
   if (existsSync(homePaths(home).snapshots)) await notePreviousHome(to, home, keyName(publicKey));
-  const consent = join(to, 'consent.json');
+  const consent = homePaths(to).consent;
   const signed = await consentTo(loadKernels(), committee, identity, { author });
   writeFileSync(consent, `${JSON.stringify(signed, null, 2)}\n`);
   const terminal = new Terminal(process.stdout, process.env);

@@ -1,8 +1,10 @@
 /** `pq recover`: continues a network in which too much stake has lost its data. Every step works on a stopped validator. */
+
 import { existsSync, renameSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { equalBytes, fromHex } from '../../bytes.ts';
 import { verify } from '../../crypto/verify.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { markRecovery, markStore, requireMark } from '../../node/chain-mark.ts';
@@ -32,7 +34,7 @@ import {
 } from '../../node/disaster/plan.ts';
 import { checkAsSurvivor, makePlan, noData, reportOf, type Survivor } from '../../node/disaster/survivor.ts';
 import { Epochs } from '../../node/history/epochs.ts';
-import { homePaths, readGenesis } from '../../node/home/home.ts';
+import { readGenesis } from '../../node/home/home.ts';
 import { openIdentity } from '../../node/signer.ts';
 import { chainIdOf } from '../../protocol/committee/genesis.ts';
 import { encodeEpochChain, encodeEpochLink } from '../../protocol/proofs/epoch-chain.ts';

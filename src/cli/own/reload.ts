@@ -5,16 +5,15 @@
 
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, renameSync, rmSync, unwatchFile, watchFile, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorText } from '../../agent/budget.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { PqError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
 import { type ReloadResult, reload } from '../../library/reload.ts';
 import type { Settings } from '../../library/settings.ts';
 import { startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
 import { type Actor, auditOf, processUser } from '../../node/audit-log.ts';
-import { homePaths } from '../../node/home/home.ts';
 import { printRemarks } from '../model/output.ts';
 import { runningAddress } from './running.ts';
 
@@ -36,8 +35,8 @@ interface Answer {
   readonly result?: ReloadResult;
 }
 
-const requestFile = (home: string): string => join(homePaths(home).data, 'reload');
-const answerFile = (home: string): string => join(homePaths(home).data, 'reload.json');
+const requestFile = (home: string): string => homePaths(home).reloadRequest;
+const answerFile = (home: string): string => homePaths(home).reloadAnswer;
 
 /** Starts a validator that reloads its models when it is asked to. `readSettings` reads the settings again. */
 export function startReloadable(config: ValidatorConfig, readSettings: () => Settings): Promise<Validator> {

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { homePaths } from '../../node/home/home.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { UsageError } from '../exit.ts';
 
 /** Throws `HOME_MISSING`. */

@@ -1,10 +1,11 @@
 /** The files with which the running validator of a home tells other commands how to connect. */
+
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { homeTokenFile } from '../../api/access/access.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { parseJson } from '../../json.ts';
 import type { Settings } from '../../library/settings.ts';
-import { homePaths } from '../../node/home/home.ts';
 import type { Node } from '../../node/node.ts';
 import { formatEndpoint, isWildcard, requireEndpoint } from '../../qzmq/endpoint.ts';
 import { UsageError } from '../exit.ts';
@@ -13,7 +14,7 @@ type ApiSettings = Pick<Settings, 'api' | 'apiTokenFile' | 'apiCert' | 'models'>
 
 /** File with the address at which the validator answers programs of this machine. It exists while the validator runs. */
 export function addressFile(home: string): string {
-  return join(homePaths(home).data, 'address');
+  return homePaths(home).address;
 }
 
 /** `otherwise`: another way to what the command wants, for the error. Throws `NODE_NOT_RUNNING`. */
@@ -41,7 +42,7 @@ export function ownTokenFile(home: string): string | undefined {
 }
 
 function apiFile(home: string): string {
-  return join(homePaths(home).data, 'api.json');
+  return homePaths(home).api;
 }
 
 /** Writes the files, and deletes them when the validator has stopped. */

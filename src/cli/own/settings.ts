@@ -2,9 +2,11 @@
  * The settings of a validator on the command line. Each can be given as a flag, as an environment variable `PQ_…`, or in `config.yaml` of the
  * home. The first of these that has it counts. This folder has the commands with which organisations set up and run a network of their own.
  */
+
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { parse, YAMLParseError } from 'yaml';
+import { homePaths } from '../../disk/home-layout.ts';
 import { oneOf } from '../../library/setting-values.ts';
 import {
   type Given,
@@ -14,7 +16,6 @@ import {
   type Setting,
   type SettingName,
 } from '../../library/settings.ts';
-import { homePaths } from '../../node/home/home.ts';
 import { SIGNERS } from '../../node/signer.ts';
 import { UsageError } from '../exit.ts';
 import { readTextSync } from '../files.ts';

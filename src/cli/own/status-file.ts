@@ -2,11 +2,11 @@
  * The status of a validator whose signer is down. Such a validator makes no handshakes, so `pq status` cannot ask it. It writes its status
  * to a file of its home instead.
  */
+
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { NodeStatus } from '../../client/messages.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { parseJson } from '../../json.ts';
-import { homePaths } from '../../node/home/home.ts';
 import type { Log } from '../../node/log.ts';
 import type { Node } from '../../node/node.ts';
 
@@ -15,7 +15,7 @@ const WRITE_MS = 1_000;
 const FRESH_MS = 3 * WRITE_MS;
 
 function statusFile(home: string): string {
-  return join(homePaths(home).data, 'status.json');
+  return homePaths(home).status;
 }
 
 /** Keeps the file current while the signer is down, until the node has stopped. */

@@ -10,8 +10,8 @@ import type {
   ShadowStatus,
 } from '../../client/messages.ts';
 import { signersOf } from '../../client/signers.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { refusalText, wantedText } from '../../node/archive/wanted.ts';
-import { homePaths } from '../../node/home/home.ts';
 import { EXIT } from '../exit.ts';
 import { reach } from '../reach.ts';
 import { age, bytes, percent } from '../ui/format.ts';

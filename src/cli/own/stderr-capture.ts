@@ -2,9 +2,10 @@
  * Keeps a log file in JSON when stderr goes into it too. Native code writes to stderr directly: LMDB reports a full disk there, without a
  * line end. So stderr goes to a file in `data/`, and its text becomes lines of the log.
  */
+
 import { closeSync, fstatSync, ftruncateSync, mkdirSync, openSync, readdirSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { homePaths } from '../../node/home/home.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import type { Log } from '../../node/log.ts';
 
 const [STDOUT, STDERR] = [1, 2];

@@ -1,14 +1,15 @@
 /** The nodes whose API a command calls, and what this machine knows about their network. */
+
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { fetchWithCertificate } from '../../client/certificate-fetch.ts';
 import { type Fetch, HttpNode } from '../../client/http-node.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { AnswerVerifier, idOf, type Submission } from '../../library/answer-verifier.ts';
 import { parseSettings } from '../../library/settings.ts';
-import { homePaths } from '../../node/home/home.ts';
 import type { DecisionRules } from '../../protocol/types.ts';
 import { formatEndpoint, isWildcard } from '../../qzmq/endpoint.ts';
 import { UsageError } from '../exit.ts';

@@ -2,10 +2,12 @@
  * Checks the store of a stopped validator: checksums, the agreement of log and index, every digest and signature, the result of executing
  * the history again, and the archive. This folder reads a home and changes nothing in it but its lock.
  */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { toHex } from '../../bytes.ts';
 import { BODIES_GONE_EARLY_MS } from '../../consensus/limits.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { Payload } from '../../protocol/blocks/payload.ts';
@@ -14,7 +16,6 @@ import { openStoreToRead, type StoreOnDisk } from '../../store/read-only.ts';
 import { SnapshotFiles } from '../../store/snapshot-files.ts';
 import { requireMark } from '../chain-mark.ts';
 import { keepBodiesMsIn } from '../drive/applications.ts';
-import { homePaths } from '../home/home.ts';
 import { checkArchive } from './archive.ts';
 import { checkBlocks } from './blocks.ts';
 import { checkCertificates, committeesOf } from './certificates.ts';
@@ -100,8 +101,8 @@ async function checkDisk(disk: StoreOnDisk, { home, genesis, onProgress }: Check
     lastSigned,
     replayedFrom,
     bytes: {
-      log: bytesIn(join(paths.data, 'log')),
-      index: bytesIn(join(paths.data, 'lmdb')),
+      log: bytesIn(paths.log),
+      index: bytesIn(paths.index),
       snapshots: bytesIn(paths.snapshots),
       archive: bytesIn(paths.archive),
     },

@@ -1,10 +1,11 @@
 /** Two files in `data/` keep a validator from starting during a recovery: a start could sign for commits beyond its report. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { homePaths } from '../../disk/home-layout.ts';
 import { PqError } from '../../errors.ts';
 import { syncDirectory } from '../../store/durable-file.ts';
-import { homePaths } from '../home/home.ts';
 import type { CheckedPlan } from './plan.ts';
 
 const REPORTED = 'recovery-reported';

@@ -1,9 +1,11 @@
-/** The home directory of a validator. The node owns `data/` and `labels/`, and the operator owns the other files. */
+/** Makes the home of a validator, and reads its keys and its genesis document. */
+
 import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toHex } from '../../bytes.ts';
 import { identityFromSeed, type StoredKeys } from '../../crypto/identity.ts';
+import { homePaths, LABELS_FILE } from '../../disk/home-layout.ts';
 import { PqError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -15,52 +17,6 @@ import { decodeText } from '../../text.ts';
 
 /** A genesis document of 128 validators has about 0.5 MB, and an application's first state some more. */
 const MAX_GENESIS_BYTES = 64 * 1024 * 1024;
-
-export const LABELS_FILE = 'labels.jsonl';
-
-export interface HomePaths {
-  /** Settings of the operator; may be absent. */
-  readonly config: string;
-  readonly genesis: string;
-  readonly keystore: string;
-  /** The folder of {@link LABELS_FILE}. It is outside `data/`, because a backup restores it. */
-  readonly labels: string;
-  /** The folder of the audit log. */
-  readonly audit: string;
-  readonly data: string;
-  readonly snapshots: string;
-  readonly archive: string;
-  /** The policies that the validator has voted by, and the log of its opinions. */
-  readonly policies: string;
-  readonly windows: string;
-  readonly forests: string;
-  /** The last-signed record. Losing it means that this validator may not sign any more. */
-  readonly record: string;
-  /** Marks a home whose keys have never signed. A copy of the keys alone lacks it, and must not sign. */
-  readonly neverSigned: string;
-  /** A file that a running validator writes from time to time, to see that the disk works. */
-  readonly diskCheck: string;
-}
-
-export function homePaths(home: string): HomePaths {
-  const data = join(home, 'data');
-  return {
-    config: join(home, 'config.yaml'),
-    genesis: join(home, 'genesis.json'),
-    keystore: join(home, 'keystore.json'),
-    labels: join(home, 'labels'),
-    audit: join(home, 'audit'),
-    data,
-    snapshots: join(data, 'snapshots'),
-    archive: join(data, 'archive'),
-    policies: join(data, 'policies'),
-    windows: join(data, 'windows'),
-    forests: join(data, 'forests'),
-    record: join(data, 'last-signed'),
-    neverSigned: join(data, 'never-signed'),
-    diskCheck: join(data, 'disk-check'),
-  };
-}
 
 /** Copies the labels to a backup, or to a home with new keys. The validator may run. Returns false if it has none. */
 export function copyLabels(home: string, to: string): boolean {

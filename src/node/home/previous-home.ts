@@ -1,9 +1,11 @@
 /** A home with new keys takes over the findings, and the owners of records, from the home that had the member's previous keys. */
+
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { copyFile, readFile, rm, writeFile } from 'node:fs/promises';
-import { join, relative, resolve } from 'node:path';
+import { relative, resolve } from 'node:path';
 import { clientsFile } from '../../api/access/clients-file.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { PqError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
 import { openStoreToRead } from '../../store/read-only.ts';
@@ -12,7 +14,6 @@ import { decodeText } from '../../text.ts';
 import { requireMark } from '../chain-mark.ts';
 import { type PreviousFindings, previousFindingsIn } from '../features/review/finding-log.ts';
 import type { Log } from '../log.ts';
-import { homePaths } from './home.ts';
 
 const FORMAT = 1;
 
@@ -26,7 +27,7 @@ interface Pointer {
 }
 
 function pointerOf(home: string): string {
-  return join(home, 'previous-home.json');
+  return homePaths(home).previousHome;
 }
 
 /** Names the previous home in a new one. It is read at the first start, because people may give findings there until then. */

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { homePaths } from '../../../src/disk/home-layout.ts';
 import { DEFAULT_HISTORY, historyOptions } from '../../../src/node/history/history.ts';
-import { homePaths } from '../../../src/node/home/home.ts';
 import type { Node } from '../../../src/node/node.ts';
 import { GC_DEPTH_ROUNDS } from '../../../src/protocol/constants.ts';
 import { certified, makeNetwork, submit, type TestNetwork } from '../network.ts';

@@ -2,14 +2,15 @@
  * All labels that were given at this node. They are lines of JSON in a file that only grows, so a backup can copy it while the node runs.
  * The store has an index and the sums, which a start brings up to the file. No line has a record's content.
  */
+
 import { hash } from 'node:crypto';
 import { fromHex, toHex, utf8 } from '../../../bytes.ts';
+import { LABELS_FILE } from '../../../disk/home-layout.ts';
 import { PqError } from '../../../errors.ts';
 import { parseJson } from '../../../json.ts';
 import type { ArchiveDisk } from '../../../store/archive-disk.ts';
 import type { Store } from '../../../store/store.ts';
 import type { ValidatorVote } from '../../archive/votes.ts';
-import { LABELS_FILE } from '../../home/home.ts';
 import type { Log } from '../../log.ts';
 import { MemberTally, type StoredTally } from './member-tally.ts';
 

@@ -6,14 +6,14 @@
  *   frame   length of the content u32 ‖ its CRC-32 u32 ‖ content
  *   content length of the key u8 ‖ key ‖ value, as in the table of owners
  */
+
 import { closeSync, existsSync, fsyncSync, openSync, readSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
+import { homePaths } from '../../../disk/home-layout.ts';
 import { isPqError, PqError } from '../../../errors.ts';
 import type { OwnerRow } from '../../../store/owners.ts';
 import { openStoreToRead } from '../../../store/read-only.ts';
 import type { Store } from '../../../store/store.ts';
-import { homePaths } from '../../home/home.ts';
 import type { Log } from '../../log.ts';
 
 const HEADER = Buffer.from('pq owners 1\n');
@@ -25,7 +25,7 @@ const ROWS_PER_SYNC = 500;
 const READ_TRIES = 3;
 
 export function ownersFile(home: string): string {
-  return join(home, 'owners.bin');
+  return homePaths(home).givenOwners;
 }
 
 /**

@@ -1,9 +1,10 @@
 /** Carries a node's policies and the log of its opinions to a backup, or to another home of the same member. */
+
 import { existsSync } from 'node:fs';
 import { cp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorText } from '../../../agent/budget.ts';
-import { homePaths } from '../../home/home.ts';
+import { homePaths } from '../../../disk/home-layout.ts';
 import { previousHomeOf } from '../../home/previous-home.ts';
 import type { Log } from '../../log.ts';
 

@@ -1,11 +1,12 @@
 /** The database of a home's windows. It is apart from the store, so that its writes never delay a block. */
+
 import { existsSync } from 'node:fs';
 import { cp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorText } from '../../../agent/budget.ts';
+import { homePaths } from '../../../disk/home-layout.ts';
 import { isPqError, PqError } from '../../../errors.ts';
 import { Database } from '../../../store/database.ts';
-import { homePaths } from '../../home/home.ts';
 import { previousHomeOf } from '../../home/previous-home.ts';
 import type { Log } from '../../log.ts';
 

@@ -2,6 +2,7 @@
  * The file `privacy.jsonl` carries the spent privacy budgets into a backup, or into a home with new keys. A start adds it to the store, and
  * deletes it. Its first line names the format, each further one is an entry `[name, value]`, and the last one has the SHA-256 of the others.
  */
+
 import { createHash } from 'node:crypto';
 import {
   closeSync,
@@ -13,14 +14,13 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { homePaths } from '../../../../disk/home-layout.ts';
 import { isPqError, PqError } from '../../../../errors.ts';
 import { parseJson } from '../../../../json.ts';
 import { metaKey } from '../../../../store/keys.ts';
 import { openStoreToRead } from '../../../../store/read-only.ts';
 import type { Store } from '../../../../store/store.ts';
-import { homePaths } from '../../../home/home.ts';
 import type { Log } from '../../../log.ts';
 import { Accounts, PREFIX } from './accounts.ts';
 
@@ -34,7 +34,7 @@ const READ_TRIES = 3;
 type Entry = readonly [name: string, value: unknown];
 
 export function budgetsFile(home: string): string {
-  return join(home, 'privacy.jsonl');
+  return homePaths(home).givenBudgets;
 }
 
 /**

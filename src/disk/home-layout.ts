@@ -1,0 +1,64 @@
+/** Every path in the home of a validator. This folder knows files but not their content, and imports no other folder. */
+import { join } from 'node:path';
+
+/** The paths, relative to a home. The node owns `data/`, `labels/` and `audit/`, and the operator owns the other files. */
+export const HOME_LAYOUT = {
+  /** Settings of the operator; may be absent. */
+  config: 'config.yaml',
+  genesis: 'genesis.json',
+  keystore: 'keystore.json',
+  /** The validator's entry for a genesis document. */
+  entry: 'validator.json',
+  consent: 'consent.json',
+  approvals: 'approvals.txt',
+  clients: 'clients.json',
+  previousHome: 'previous-home.json',
+  labels: 'labels',
+  audit: 'audit',
+
+  // A backup or a new home gets these from the command that makes it.
+  givenEpochs: 'epochs.bin',
+  givenAddresses: 'addresses.json',
+  givenOwners: 'owners.bin',
+  givenBudgets: 'privacy.jsonl',
+  givenPolicies: 'policies',
+  givenArchive: 'archive',
+
+  data: 'data',
+  log: 'data/log',
+  index: 'data/lmdb',
+  snapshots: 'data/snapshots',
+  archive: 'data/archive',
+  /** The policies that the validator has voted by, and the log of its opinions. */
+  policies: 'data/policies',
+  windows: 'data/windows',
+  forests: 'data/forests',
+  epochs: 'data/epochs.bin',
+  members: 'data/members.json',
+  /** The last-signed record. Losing it means that this validator may not sign any more. */
+  record: 'data/last-signed',
+  /** Marks a home whose keys have never signed. A copy of the keys alone lacks it, and must not sign. */
+  neverSigned: 'data/never-signed',
+  recoveryReported: 'data/recovery-reported',
+  /** Has the id of the recovery plan that this home's key has signed. */
+  recoverySigned: 'data/recovery-signed',
+
+  // These mean something only while the validator runs.
+  token: 'data/token',
+  address: 'data/address',
+  api: 'data/api.json',
+  status: 'data/status.json',
+  reloadRequest: 'data/reload',
+  reloadAnswer: 'data/reload.json',
+  /** A running validator writes it from time to time, to see that the disk works. */
+  diskCheck: 'data/disk-check',
+} as const;
+
+/** The file in the folder `labels`. */
+export const LABELS_FILE = 'labels.jsonl';
+
+export type HomePaths = { readonly [Name in keyof typeof HOME_LAYOUT]: string };
+
+export function homePaths(home: string): HomePaths {
+  return Object.fromEntries(Object.entries(HOME_LAYOUT).map(([name, path]) => [name, join(home, path)])) as HomePaths;
+}
