@@ -1,0 +1,39 @@
+/** A part of a home: its files, its names in the store, and how it reaches a backup or a home with new keys. */
+import type { Store } from '../../store/store.ts';
+import type { Log } from '../log.ts';
+
+export interface HomePart {
+  /** One word, for messages and file names. */
+  readonly name: string;
+  /** Its content, for the manual. */
+  readonly what: string;
+  /** Files and folders, relative to the home. A `*` at the end stands for any text. */
+  readonly paths: readonly string[];
+  /** Its names in the store. Each also stands for the names that go on with a slash. */
+  readonly storeNames?: readonly string[];
+  /** `never`: the reason, for the manual. For names in the store: `[storedValues('FILE', ['NAME'])]`. */
+  readonly travel: readonly Carrier[] | { readonly never: string };
+  /** Reads only, also while the validator runs. Returns the problems. */
+  check?(home: string): Promise<string[]>;
+}
+
+export interface Carrier {
+  /** Copies from a home or a backup into a new folder, outside its `data/`. The validator of `from` may run. */
+  copy(from: string, to: string): Promise<unknown> | unknown;
+  /** The copy, relative to the home, if a start must move it into `data/`. It is deleted then. */
+  readonly given?: string;
+  /** Adds the data of `from` to a home that is about to start. Doing it twice, or again after a kill, changes nothing. */
+  takeOver?(taking: Taking): Promise<unknown> | unknown;
+}
+
+export interface Taking {
+  /** The previous home or a backup of it. If it is `home` itself, only {@link Carrier.given} is to be taken. */
+  readonly from: string;
+  readonly home: string;
+  readonly store: Store;
+  /** The previous key, if `from` has all that the validator with this key ever got. */
+  readonly finalKey?: string | undefined;
+  /** The system time. */
+  readonly nowMs: number;
+  readonly log: Log;
+}
