@@ -65,6 +65,9 @@ const TYPE_ARROWS: Readonly<Record<string, readonly string[]>> = {
   api: ['node'],
 };
 
+/** The parts of node/ that may import a feature. All others are its core. */
+const ABOVE_NODE_CORE = /^node\/(?:(?:features|home|service)\/|(?:node|node-parts|running-node)\.ts$)/;
+
 /** Files of nothing but constants, which those may import too. */
 const CONSTANTS: readonly string[] = ['protocol/constants.ts'];
 
@@ -201,6 +204,8 @@ function checkImport(path: string, found: Import, report: (rule: Breach['rule'],
   if (!/\.(?:ts|json)$/.test(found.specifier)) report('extension', found.specifier);
   const target = resolve(path, found.specifier);
   const targetFolder = folderOf(target);
+  if (folder === 'node' && target.startsWith('node/features/') && !ABOVE_NODE_CORE.test(path))
+    report('arrow', `${path} belongs to the core, and imports ${target}`);
   if (targetFolder === folder && folder !== '') return;
   if (GROUND.includes(target) || (folder === '' && !GROUND.includes(path))) return;
   if (CONSTANTS.includes(target) && TYPE_ARROWS[folder]?.includes(targetFolder)) return;

@@ -184,3 +184,9 @@ describe('the checker', () => {
     expect(blank("a = 1 / 2; b = '/'", false)).toBe("a = 1 / 2; b = '/'");
   });
 });
+
+test('the core of a node may not import a feature, not even its types', () => {
+  const source = "import type { Windows } from '../features/windows/windows.ts';";
+  expect(breachesOf('node/drive/judge.ts', source)).toMatchObject([{ rule: 'arrow' }]);
+  expect(breachesOf('node/service/service.ts', source)).toEqual([]);
+});

@@ -1,7 +1,8 @@
 /** Converts the values of windows for `ShowWindows` and `Explain`. */
+
 import type { JsonObject, MessageInitShape } from '@bufbuild/protobuf';
 import { parseJson } from '../json.ts';
-import type { SeenWindows } from '../node/features/windows/windows.ts';
+import type { SeenWindows } from '../node/drive/judge.ts';
 import type { WindowSchema } from './gen/pq/v1/pq_pb.ts';
 
 const CAUSES: Readonly<Record<string, string>> = { unknown: 'NOT_FILLED', 'no time': 'NO_TIME', late: 'LATE' };

@@ -1,4 +1,5 @@
 /** Refuses the records of this member's clients that break its schema or meet its veto. Such a record reaches neither the log nor a peer. */
+import type { ProposalData } from '../../agent/proposals.ts';
 import type { KindReaders } from '../../agent/records/kind-readers.ts';
 import type { ReadRecord } from '../../agent/records/reader.ts';
 import type { PolicyRule } from '../../agent/rules/rulebook.ts';
@@ -13,15 +14,22 @@ import { type ClientName, REVIEW_CLIENT } from '../../qzmq/shares.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Clock } from '../clock.ts';
 import { recordData } from '../drive/described.ts';
-import type { AsJudged, SeenWindows, Windows } from '../features/windows/windows.ts';
+import type { SeenWindows } from '../drive/judge.ts';
 
 /** Time after which the screening lets other work of the process run, milliseconds. */
 const TURN_MS = 5;
 
 export interface ScreeningParts {
   readonly readers: () => KindReaders;
-  readonly windows: Pick<Windows, 'setOf' | 'untilKnown' | 'peek' | 'hold' | 'release'>;
-  readonly asJudged: AsJudged;
+  readonly windows: {
+    setOf(kind: string): SeenWindows['set'] | undefined;
+    untilKnown(items: readonly { readonly kind: string }[], windowMs: number): Promise<void> | undefined;
+    peek(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined;
+    hold(proposal: IdentifiedProposal, record: ReadRecord): void;
+    release(kind: string, id: Uint8Array): void;
+  };
+  /** Adds the windows that a decided record had at this validator's vote. */
+  readonly asJudged: (decision: ArchivedDecision | undefined, item: ProposalData) => ProposalData;
   readonly isPending: (id: Uint8Array) => boolean;
   /** The voting window, milliseconds. */
   readonly windowMs: () => number;

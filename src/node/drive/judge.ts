@@ -9,6 +9,8 @@ import {
 } from '../../agent/opinion.ts';
 import { PROTOCOL_DATA, type ProposalData } from '../../agent/proposals.ts';
 import type { Basis } from '../../agent/reasons/grounds.ts';
+import type { WindowSet } from '../../agent/windows/window-set.ts';
+import type { WindowValue } from '../../agent/windows/window-values.ts';
 import { withWindows } from '../../agent/windows/window-values.ts';
 import type { MissingCause } from '../../client/events.ts';
 import type { Opinion } from '../../consensus/io.ts';
@@ -21,8 +23,6 @@ import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal, PooledKinds, Proposal } from '../../protocol/types.ts';
 import type { KeyProblem } from '../archive/approved-keys.ts';
 import type { Clock } from '../clock.ts';
-import type { JudgedRecord, Policies } from '../features/policies/policies.ts';
-import type { Windows } from '../features/windows/windows.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { settled } from '../settled.ts';
 import type { NodeApplication } from './application.ts';
@@ -64,6 +64,23 @@ type Said = Pick<AgentOpinion, 'verdicts' | 'p' | 'scaled' | 'failed'> & {
   readonly workMs?: number | undefined;
 };
 
+/** The values of the windows of one record. */
+export interface SeenWindows {
+  readonly set: WindowSet;
+  readonly values: readonly WindowValue[];
+}
+
+/** An opinion on one record. */
+export interface JudgedRecord {
+  readonly id: Uint8Array;
+  readonly verdict: Verdict;
+  /** Its kind and its place in the basis, or the check that has decided in place of the models. */
+  readonly by:
+    | { readonly kind: string; readonly place: number; readonly windows?: SeenWindows['values'] | undefined }
+    | KeyProblem
+    | 'invalid';
+}
+
 export interface JudgeParts {
   /** This node's models and rules. */
   readonly agent: {
@@ -92,9 +109,14 @@ export interface JudgeParts {
   readonly pooledKinds: PooledKinds;
   readonly clock: Clock;
   readonly metrics?: Pick<NodeMetrics, 'startTimer'>;
-  readonly windows?: Pick<Windows, 'see' | 'untilKnown'>;
+  readonly windows?: {
+    /** Undefined for a kind without windows. Never throws. */
+    see(proposal: IdentifiedProposal, item: ProposalData, isOwn: boolean): SeenWindows | undefined;
+    /** Returns a promise if these records should wait for their windows. */
+    untilKnown(items: readonly (ProposalData | null)[], windowMs: number): Promise<void> | undefined;
+  };
   /** Keeps the facts of the opinions on records. */
-  readonly policies?: Pick<Policies, 'noteVotes'> | undefined;
+  readonly policies?: { noteVotes(records: readonly JudgedRecord[], basis: Basis | undefined): void } | undefined;
   /** Called when no opinion can be formed because of an error. The agent reports the failures of single models itself. */
   readonly onFailure: (error: unknown) => void;
 }

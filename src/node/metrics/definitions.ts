@@ -11,16 +11,22 @@ import { signersOf, signingStakeOf } from '../../client/signers.ts';
 import type { Expiry } from '../../crypto/tls-files.ts';
 import { countOf } from '../archive/ranges.ts';
 import { WANTS } from '../archive/wanted.ts';
-import type { ReviewFigures } from '../features/review/reviews.ts';
-import type { GapCount } from '../features/windows/record-gaps.ts';
 import type { DiskUse } from './disk-use.ts';
+
+export interface ReviewFigures {
+  readonly open: number;
+  readonly unanswered: number;
+  readonly overdue: number;
+  readonly missed: Readonly<Record<'deadline' | 'overflow' | 'dropped', number>>;
+  readonly rulings: Readonly<Record<string, number>>;
+}
 
 /** The state of a node at a scrape. */
 export interface Figures {
   readonly stats: NodeStats;
   readonly status: NodeStatus;
   readonly models: AgentStats['models'];
-  readonly windowGaps?: readonly GapCount[];
+  readonly windowGaps?: readonly { readonly kind: string; readonly cause: string; readonly count: number }[];
   readonly waitingCalls: number;
   readonly oldestUndecidedMs: number;
   readonly reviews: ReviewFigures;

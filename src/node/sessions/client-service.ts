@@ -24,7 +24,6 @@ import type { DecisionList } from '../../protocol/blocks/decisions.ts';
 import { countProposals } from '../../protocol/blocks/payload.ts';
 import type { ProposalId } from '../../protocol/types.ts';
 import type { ClientName } from '../../qzmq/shares.ts';
-import type { Visibility } from '../features/owners/visibility.ts';
 import type { Follower } from '../notifications/followers.ts';
 import type { NodeService } from '../service/service.ts';
 
@@ -216,7 +215,11 @@ export class ClientService implements Follower {
     );
   }
 
-  #subscribe(requestId: number, topics: readonly Topic[], visibility: Visibility | undefined): void {
+  #subscribe(
+    requestId: number,
+    topics: readonly Topic[],
+    visibility: ReturnType<NodeService['visibilityOf']> | undefined,
+  ): void {
     this.#unsubscribe?.();
     this.#send({ kind: 'subscribed', requestId });
     if (topics.length > 0) this.#session.listen();

@@ -70,7 +70,6 @@ export class NodeLearning {
   start(index: number): void {
     this.#proofs.executed(index, this.#parts.application);
     this.#progress.skip();
-    this.labeller.start();
   }
 
   /** Call it when a snapshot from peers has replaced the state, with its commit. */

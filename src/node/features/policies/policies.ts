@@ -2,13 +2,13 @@
  * This folder holds all that a node keeps to give the reasons of its votes later: its policies, copies of their models, the references,
  * and the log of its opinions. Nothing here is agreed, and a failure here never costs a vote. It may import the agent and the store's disk.
  */
+
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Agent } from '../../../agent/agent.ts';
 import { errorText } from '../../../agent/budget.ts';
 import type { Model } from '../../../agent/model.ts';
 import { modelKeyOf } from '../../../agent/model-source.ts';
-import type { Verdict } from '../../../agent/opinion.ts';
 import { singleModelsOf } from '../../../agent/policy.ts';
 import type { Basis, Details } from '../../../agent/reasons/grounds.ts';
 import type { Reference, ReferenceStore } from '../../../agent/reasons/reference.ts';
@@ -18,11 +18,12 @@ import { isPqError } from '../../../errors.ts';
 import { ArchiveDirectory, type ArchiveDisk } from '../../../store/archive-disk.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import type { Clock } from '../../clock.ts';
+import type { JudgedRecord } from '../../drive/judge.ts';
 import type { Log } from '../../log.ts';
 import { readJson, writeJson } from './json-files.ts';
 import { KeptModels } from './kept-models.ts';
 import { Periods } from './periods.ts';
-import { type Check, VoteLog } from './vote-log.ts';
+import { VoteLog } from './vote-log.ts';
 
 /** Time between two rounds of syncing, deleting and closing, milliseconds. */
 const UPKEEP_MS = 30_000;
@@ -52,16 +53,6 @@ export interface PolicyParts extends PolicyFiles {
   readonly commit: () => number;
   /** The time of the oldest decision whose record may still be kept; 0 if that is unknown. */
   readonly oldestMs: () => number;
-}
-
-/** An opinion on one record. */
-export interface JudgedRecord {
-  readonly id: Uint8Array;
-  readonly verdict: Verdict;
-  /** Its kind and its place in the basis, or the check that has decided in place of the models. */
-  readonly by:
-    | { readonly kind: string; readonly place: number; readonly windows?: Details['windows'] | undefined }
-    | Check;
 }
 
 export class Policies {

@@ -10,7 +10,7 @@ import { groundsOf } from '../../../agent/reasons/grounds.ts';
 import { needsPerson } from '../../../agent/rules/rulebook.ts';
 import { withWindows } from '../../../agent/windows/window-values.ts';
 import { parseJson } from '../../../json.ts';
-import type { SeenWindows } from '../windows/windows.ts';
+import type { SeenWindows } from '../../drive/judge.ts';
 import type { Period } from './periods.ts';
 import type { Policies } from './policies.ts';
 import type { Check, FoundVote } from './vote-log.ts';

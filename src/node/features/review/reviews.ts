@@ -15,7 +15,8 @@ import type { Store } from '../../../store/store.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import { cursorBehind } from '../../archive/reader.ts';
 import { compareCursors } from '../../archive/segment.ts';
-import { type Alarm, type MissedCause, ReviewAlarms } from './alarms.ts';
+import type { ReviewFigures } from '../../metrics/definitions.ts';
+import { type Alarm, ReviewAlarms } from './alarms.ts';
 import { Attempts, type AttemptsParts } from './attempts.ts';
 import { Beginning, type BeginningParts } from './beginning.ts';
 import { awaitsRuling, type Case, CaseBook, type Finding, REVIEW_FORMAT, recordName, type Terms } from './case-book.ts';
@@ -47,14 +48,6 @@ export interface ReviewsParts
   readonly onFollowed: CaseListener['followed'];
   readonly vetoes?: Pick<CaseVetoes, 'on'>;
   readonly onAlarm: (alarm: Alarm) => void;
-}
-
-export interface ReviewFigures {
-  readonly open: number;
-  readonly unanswered: number;
-  readonly overdue: number;
-  readonly missed: Readonly<Record<MissedCause | 'dropped', number>>;
-  readonly rulings: Readonly<CaseTracker['attempts']>;
 }
 
 export class Reviews {

@@ -2,6 +2,7 @@
  * This folder keeps a node's windows. They follow from the archive, from imported history and from the records in flight, and nothing
  * about them is agreed. A failure here makes their values unknown, and stops nothing else. The counting is in `src/agent/windows`.
  */
+
 import { errorText } from '../../../agent/budget.ts';
 import type { ProposalData } from '../../../agent/proposals.ts';
 import type { ReadRecord } from '../../../agent/records/reader.ts';
@@ -14,6 +15,7 @@ import type { JsonRecord } from '../../../app/record-format.ts';
 import { PqError } from '../../../errors.ts';
 import type { IdentifiedProposal } from '../../../protocol/types.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
+import type { SeenWindows } from '../../drive/judge.ts';
 import type { Log } from '../../log.ts';
 import { ArchiveFollower } from './archive-follower.ts';
 import { textOf } from './counted-records.ts';
@@ -42,12 +44,6 @@ export interface WindowParts extends Omit<KindParts, 'book'> {
   /** True while this node owes a client the decision on a proposal. */
   readonly isPending?: (id: Uint8Array) => boolean;
   readonly log: Log;
-}
-
-/** The values of one record. */
-export interface SeenWindows {
-  readonly set: WindowSet;
-  readonly values: readonly WindowValue[];
 }
 
 /** A decided record with the values that its windows had at this validator's vote. Values that were not kept are unknown. */

@@ -1,0 +1,74 @@
+import { fromHex } from '../../../bytes.ts';
+import { REVIEW_CLIENT } from '../../../qzmq/shares.ts';
+import type { Screening } from '../../admission/screening.ts';
+import type { FeatureHost } from '../../core.ts';
+import type { Feature } from '../../feature.ts';
+import type { Owners } from '../owners/owners.ts';
+import type { Policies } from '../policies/policies.ts';
+import { isKeptForPerson } from '../policies/vote-reasons.ts';
+import type { AsJudged } from '../windows/windows.ts';
+import { CaseVetoes } from './case-vetoes.ts';
+import { Reviews } from './reviews.ts';
+import { type ReviewVoter, ReviewVotes } from './votes.ts';
+
+interface OtherFeatures {
+  readonly owners: Owners;
+  readonly policies: Policies | undefined;
+  readonly screening: Screening;
+  readonly asJudged: AsJudged;
+}
+
+export function createReviews(core: FeatureHost, { owners, policies, screening, asJudged }: OtherFeatures): Reviews {
+  const { kernels, store, agent, clock, log, previousFindings, review = {} } = core.parts;
+  const { reader: archive, keys } = core.archivist;
+  return new Reviews({
+    kernels,
+    store,
+    agent,
+    clock,
+    log,
+    archive,
+    keys,
+    previousFindings,
+    asJudged,
+    options: review,
+    committeeOf: (epoch) => core.committeeOf(epoch),
+    vetoes: new CaseVetoes(archive, screening, () => agent.readers.policy.rulebook),
+    isForPerson:
+      policies &&
+      (({ id, kind, cursor: { commit }, openedMs }, isSlow) =>
+        isKeptForPerson(policies, { id: fromHex(id), kind, commit, timeMs: openedMs }, isSlow)),
+    rules: core.application.rules ?? {},
+    channel: core.sessions.channel,
+    consensus: core.consensus,
+    submit: (proposals) => core.submit(proposals, REVIEW_CLIENT),
+    onCase: ({ id, kind }, change) => core.hub.emit({ type: 'review', atMs: clock.systemMs(), id, kind, ...change }),
+    onFollowed: (record, by) => owners.pass(record, by),
+    onAlarm: (alarm) => core.alarm(alarm),
+  });
+}
+
+/** Votes on the records that only validators make: published labels and rulings. */
+export function createReviewVoter(core: FeatureHost, reviews: Reviews, labels: ReviewVoter): ReviewVoter {
+  const { kernels, reviewVoter } = core.parts;
+  const { reader: archive, keys } = core.archivist;
+  const rulings = new ReviewVotes({ kernels, archive, keys, rules: core.application.rules ?? {} }, reviews);
+  const voter: ReviewVoter = {
+    problemOf: (proposal) => labels.problemOf(proposal) ?? rulings.problemOf(proposal),
+    ruleOn: (proposal) => labels.ruleOn(proposal) ?? rulings.ruleOn(proposal),
+  };
+  return reviewVoter?.(voter) ?? voter;
+}
+
+export function reviewsFeature(reviews: Reviews): Feature {
+  return {
+    recovered(from) {
+      if (from === 'store') reviews.start();
+    },
+    onEvent(event) {
+      if (event.type === 'executed') reviews.executed(event);
+      if (event.type === 'epoch') reviews.epochBegan();
+    },
+    stop: () => reviews.stop(),
+  };
+}

@@ -1,0 +1,44 @@
+import type { WindowSet } from '../../../agent/windows/window-set.ts';
+import { withWindows } from '../../../agent/windows/window-values.ts';
+import type { FeatureHost } from '../../core.ts';
+import type { Feature } from '../../feature.ts';
+import type { Policies } from '../policies/policies.ts';
+import { type AsJudged, Windows } from './windows.ts';
+
+export function createWindows(core: FeatureHost): Windows {
+  const { parts, consensus } = core;
+  const { keepDecisions } = parts.history;
+  const { keepBodiesMs = Number.POSITIVE_INFINITY } = core.application;
+  return new Windows({
+    kernels: parts.kernels,
+    clock: parts.clock,
+    log: parts.log,
+    archive: core.archivist.reader,
+    randomBytes: parts.randomSalt,
+    open: () => parts.windows!.open(),
+    isPending: (id) => core.isPending(id),
+    readers: () => parts.agent.readers,
+    keepMs: keepDecisions === 'all' ? keepBodiesMs : Math.min(keepBodiesMs, keepDecisions),
+    name: () => consensus.committee.validators[consensus.self ?? -1]?.name,
+  });
+}
+
+export function asJudgedBy({ parts }: FeatureHost, windows: Windows, policies: Policies | undefined): AsJudged {
+  return (decision, item) => {
+    const set = windows.setOf(item.kind);
+    if (set === undefined) return item;
+    return withWindows(parts.agent.readers.one(item), set, (decision && policies?.windowsAtVote(decision, set)) ?? []);
+  };
+}
+
+export function windowsFeature({ parts }: FeatureHost, windows: Windows): Feature {
+  const sets = (): readonly WindowSet[] => parts.windows?.sets() ?? [];
+  return {
+    check: () => windows.check(sets()),
+    open: () => windows.configure(sets()),
+    onPolicy: () => void windows.configure(sets()),
+    problems: () => windows.problems(),
+    closesBefore: 'archive',
+    close: () => windows.close(),
+  };
+}
