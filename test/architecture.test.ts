@@ -185,7 +185,7 @@ describe('the checker', () => {
   });
 });
 
-test('the core of a node may not import a feature, not even its types', () => {
+it('the core of a node may not import a feature, not even its types', () => {
   const source = "import type { Windows } from '../features/windows/windows.ts';";
   expect(breachesOf('node/drive/judge.ts', source)).toMatchObject([{ rule: 'arrow' }]);
   expect(breachesOf('node/service/service.ts', source)).toEqual([]);
