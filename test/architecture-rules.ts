@@ -14,7 +14,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   crypto: [],
   protocol: ['kernels'],
   consensus: ['protocol', 'kernels'],
-  agent: ['protocol', 'kernels', 'crypto'],
+  agent: ['disk', 'protocol', 'kernels', 'crypto'],
   qzmq: ['kernels', 'crypto'],
   store: ['disk', 'kernels', 'crypto'],
   signer: ['disk', 'store', 'protocol', 'kernels', 'crypto'],

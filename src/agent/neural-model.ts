@@ -1,6 +1,5 @@
-/** A small neural network on the WebAssembly kernels, in one JSON file with its card. */
-import { writeFile } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { replaceFile } from '../disk/replace-file.ts';
 import { PqError } from '../errors.ts';
 import type { NeuralNetworkKernel } from '../kernels/learning/learning.ts';
 import { loadKernels } from '../kernels/load.ts';
@@ -102,8 +101,8 @@ export class NeuralModel implements Model {
   }
 
   /** Writes the model's file. */
-  save(file: string): Promise<void> {
-    return writeFile(file, this.#bytes);
+  async save(file: string): Promise<void> {
+    replaceFile(file, this.#bytes);
   }
 
   /** @internal */

@@ -1,5 +1,4 @@
-/** Logistic regression over named features, stored in a JSON file. It is computed here, in double precision. */
-import { writeFile } from 'node:fs/promises';
+import { replaceFile } from '../disk/replace-file.ts';
 import { PqError } from '../errors.ts';
 import { decodeText } from '../text.ts';
 import { type Calibration, calibrate, parseCalibration } from './calibration.ts';
@@ -102,8 +101,8 @@ export class SimpleModel implements Model {
   }
 
   /** Writes the model's file. */
-  save(file: string): Promise<void> {
-    return writeFile(file, this.#bytes);
+  async save(file: string): Promise<void> {
+    replaceFile(file, this.#bytes);
   }
 
   /** @internal */

@@ -50,7 +50,7 @@ async function apiOf({ api, endpoint, ...files }: Question): Promise<TargetOptio
   if (api !== undefined) return { ...files, api: [api] };
   if (home !== undefined)
     return existsSync(addressFile(home)) && runningAddress(home) === endpoint ? { ...files, api: [] } : undefined;
-  const member = (await import('./commands/testnet.ts')).apiAt(endpoint);
+  const member = (await import('./devnet/testnet-layout.ts')).apiAt(endpoint);
   return member && { genesis: member.genesis, ...files, api: [member.api] };
 }
 

@@ -23,6 +23,7 @@ const SYSTEM_HINTS: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file or folder: check the path',
   EISDIR: 'this is a folder where a file is needed',
   ENOSPC: 'the disk is full',
+  EFBIG: 'the file would pass the size limit of this process or disk: raise the limit',
   EROFS: 'the disk can only be read: choose another path',
 };
 

@@ -78,7 +78,7 @@ export function addNodeChoice(
       command.setOptionValue('endpoint', address);
       if (command.getOptionValue('genesis') !== undefined || !existsSync(join('.pq', 'testnet'))) return;
       // A test network with a voting window of its own is none of the development networks that a node can be asked about.
-      const file = (await import('./commands/testnet.ts')).genesisFileAt(address);
+      const file = (await import('./devnet/testnet-layout.ts')).genesisFileAt(address);
       if (file !== undefined) command.setOptionValue('genesis', file);
     })
     .option('--api-token-file <file>', 'file with the token of a client, if the node asks for one')
@@ -102,7 +102,7 @@ export function sameNode({ home, endpoint, genesis, epochs, apiTokenFile }: Node
 /** Throws `USAGE_ENDPOINT` if no test network runs in this folder. */
 async function testnetEndpoint(): Promise<string> {
   // Most calls name an endpoint, and need nothing of the test network.
-  const found = (await import('./commands/testnet.ts')).runningEndpoint();
+  const found = (await import('./devnet/testnet-layout.ts')).runningEndpoint();
   if (found !== null) return found;
   const message =
     'No test network runs in this folder: name a node with --endpoint HOST:PORT, or run pq testnet start.';

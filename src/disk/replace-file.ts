@@ -1,16 +1,25 @@
 /** Writes a file so that it appears whole or not at all, also after a full disk, a kill or a power failure. */
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, resolve } from 'node:path';
+import { promisify } from 'node:util';
 
 const DRAFT = /\.[0-9a-f]{12}\.new$/;
 const PERMISSIONS = 0o777;
+/** Names of open descriptors. The shell may have opened a file there, and still writes to it. */
+const DESCRIPTOR = /^\/(?:dev\/(?:stdout|stderr|fd\/\d+)|proc\/[^/]+\/fd\/\d+)$/;
+/** The folder takes no new name, or the file is a mount point. */
+const FIXED_NAME = /^E(?:ACCES|PERM|ROFS|BUSY)$/;
+
+type Pieces = Iterable<string | Uint8Array>;
 
 export interface ReplaceOptions {
   /** Default: the permissions of the earlier file, or those of any new file. */
   readonly mode?: number;
   /** False skips the syncs, for a file that means nothing after a restart of the machine. Default: true. */
   readonly isDurable?: boolean;
+  /** True throws `EEXIST` if there is an earlier file. */
+  readonly isNew?: boolean;
 }
 
 /** A name beside `path` for a file or folder that is still being written. */
@@ -25,46 +34,105 @@ export function isDraft(name: string): boolean {
 
 /**
  * Makes or replaces a file. A link stays a link, and its target is replaced. Throws the system's errors and those of `content`. The
- * earlier file is then unchanged.
+ * earlier file is then unchanged. Pipes and devices are only written to.
  */
-export function replaceFile(
-  path: string,
-  content: string | Uint8Array | Iterable<string | Uint8Array>,
-  { mode, isDurable = true }: ReplaceOptions = {},
-): void {
-  const earlier = fs.statSync(path, { throwIfNoEntry: false });
-  const target = earlier === undefined ? path : fs.realpathSync(path);
-  const permissions = mode ?? (earlier && earlier.mode & PERMISSIONS);
+export function replaceFile(path: string, content: string | Uint8Array | Pieces, options: ReplaceOptions = {}): void {
+  const pieces = typeof content === 'string' || content instanceof Uint8Array ? [content] : content;
+  const earlier = options.isNew ? undefined : fs.statSync(path, { throwIfNoEntry: false });
+  try {
+    if (earlier?.isFile() === false || DESCRIPTOR.test(resolve(path)))
+      withFile(fs.openSync(path, 'a'), (file) => writeAll(file, pieces));
+    else replaceByDraft(targetOf(path), pieces, earlier, options);
+  } catch (error) {
+    const failure = error as NodeJS.ErrnoException;
+    if (failure.syscall === 'write' || isDraft(failure.path ?? '')) failure.path = path;
+    throw error;
+  }
+}
+
+/** As {@link replaceFile}, for JSON that people read. */
+export function replaceJsonFile(path: string, value: unknown, options?: ReplaceOptions): void {
+  replaceFile(path, `${JSON.stringify(value, null, 2)}\n`, options);
+}
+
+/** Also follows a link whose target does not exist yet. */
+function targetOf(path: string): string {
+  if (fs.statSync(path, { throwIfNoEntry: false })) return fs.realpathSync(path);
+  if (!fs.lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) return path;
+  return targetOf(resolve(fs.realpathSync(dirname(path)), fs.readlinkSync(path)));
+}
+
+function replaceByDraft(target: string, pieces: Pieces, earlier: fs.Stats | undefined, options: ReplaceOptions): void {
+  const { mode = earlier && earlier.mode & PERMISSIONS, isDurable = true, isNew = false } = options;
+  // A rename would ignore that the owner has protected the file.
+  if (earlier !== undefined && options.mode === undefined && isDurable) fs.accessSync(target, fs.constants.W_OK);
   const draft = draftOf(target);
   try {
-    const file = fs.openSync(draft, 'wx', permissions);
-    try {
-      const pieces = typeof content === 'string' || content instanceof Uint8Array ? [content] : content;
-      for (const piece of pieces) fs.writeFileSync(file, piece);
-      if (permissions !== undefined) fs.fchmodSync(file, permissions);
-      // After a command with sudo, the validator's user must still be able to read its file.
-      if (earlier !== undefined && process.geteuid?.() === 0) fs.fchownSync(file, earlier.uid, earlier.gid);
+    withFile(fs.openSync(draft, 'wx', mode), (file) => {
+      writeAll(file, pieces);
+      if (mode !== undefined) fs.fchmodSync(file, mode);
+      if (earlier !== undefined) keepOwner(file, earlier);
       if (isDurable) fs.fsyncSync(file);
-    } finally {
-      fs.closeSync(file);
-    }
-    fs.renameSync(draft, target);
+    });
+    (isNew ? fs.linkSync : fs.renameSync)(draft, target);
   } catch (error) {
-    fs.rmSync(draft, { force: true });
-    const failure = error as NodeJS.ErrnoException;
-    if (failure.syscall === 'write' || failure.path === draft) failure.path = path;
-    throw error;
+    const { code = '', path, syscall } = error as NodeJS.ErrnoException;
+    if (earlier === undefined || path !== draft || !FIXED_NAME.test(code)) throw error;
+    overwrite(target, syscall === 'open' ? pieces : [fs.readFileSync(draft)]);
+    return;
+  } finally {
+    if (fs.existsSync(draft)) fs.rmSync(draft);
   }
   if (isDurable) syncFolder(dirname(target));
 }
 
+/** After a command with sudo, the validator's user must still be able to read its file. Other users can keep at most its group. */
+function keepOwner(file: number, { uid, gid }: fs.Stats): void {
+  try {
+    fs.fchownSync(file, process.geteuid?.() === 0 ? uid : -1, gid);
+  } catch (error) {
+    if (!/^E(?:PERM|INVAL|NOTSUP)$/.test((error as NodeJS.ErrnoException).code ?? '')) throw error;
+  }
+}
+
+/** For a file whose name is fixed. A failed write is undone, but a power failure can leave a mix of both contents. */
+function overwrite(path: string, pieces: Pieces): void {
+  const bytes = Buffer.concat(Array.from(pieces, (piece) => Buffer.from(piece)));
+  withFile(fs.openSync(path, 'r+'), (file) => {
+    const before = fs.readFileSync(file);
+    let done = 0;
+    try {
+      while (done < bytes.length) done += fs.writeSync(file, bytes, done, bytes.length - done, done);
+    } catch (error) {
+      if (done > before.length) fs.ftruncateSync(file, before.length);
+      fs.writeSync(file, before, 0, Math.min(done, before.length), 0);
+      throw error;
+    }
+    fs.ftruncateSync(file, bytes.length);
+    fs.fsyncSync(file);
+  });
+}
+
+function writeAll(file: number, pieces: Pieces): void {
+  for (const piece of pieces) fs.writeFileSync(file, piece);
+}
+
+function withFile(file: number, use: (file: number) => void): void {
+  try {
+    use(file);
+  } finally {
+    fs.closeSync(file);
+  }
+}
+
 /** Makes the new and the removed names of a folder durable. Windows cannot sync a folder, and NTFS journals names by itself. */
 export function syncFolder(path: string): void {
+  if (process.platform !== 'win32') withFile(fs.openSync(path, 'r'), fs.fsyncSync);
+}
+
+/** As {@link syncFolder}, without blocking the event loop. */
+export async function syncFolderAsync(path: string): Promise<void> {
   if (process.platform === 'win32') return;
-  const folder = fs.openSync(path, 'r');
-  try {
-    fs.fsyncSync(folder);
-  } finally {
-    fs.closeSync(folder);
-  }
+  const folder = await promisify(fs.open)(path, 'r');
+  await promisify(fs.fsync)(folder).finally(() => promisify(fs.close)(folder));
 }

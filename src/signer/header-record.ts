@@ -1,8 +1,9 @@
 /** The signer's record of the last header. Its file has the format of a validator's last-signed record, without commit votes. */
 import { existsSync } from 'node:fs';
-import { rename, rm, writeFile } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { equalBytes } from '../bytes.ts';
+import { replaceFile } from '../disk/replace-file.ts';
 import { isPqError, PqError } from '../errors.ts';
 import type { BlockDigest, HeaderFields } from '../protocol/types.ts';
 import { storageError, syncDirectory } from '../store/durable-file.ts';
@@ -24,7 +25,7 @@ export class HeaderRecord {
   /** Marks the home of a new key. */
   static async create(home: string): Promise<void> {
     const text = 'The key of this signer has signed no header. The first header deletes this file.\n';
-    await writeFile(join(home, NEVER_SIGNED), text, { flush: true });
+    replaceFile(join(home, NEVER_SIGNED), text);
   }
 
   /** Throws `SIGNER_RECORD_MISSING`, `SIGNED_RECORD_CORRUPT`. */
@@ -76,9 +77,7 @@ export class HeaderRecord {
   async #begin(chainId: Uint8Array): Promise<void> {
     const path = join(this.#home, RECORD);
     try {
-      await writeFile(`${path}.new`, firstSignedRecord(chainId), { mode: 0o600, flush: true });
-      await rename(`${path}.new`, path);
-      await syncDirectory(this.#home);
+      replaceFile(path, firstSignedRecord(chainId), { mode: 0o600 });
       await removeMark(this.#home);
     } catch (cause) {
       throw isPqError(cause) ? cause : storageError(cause, path, 'create');

@@ -1,10 +1,11 @@
 /** The home of a signer: `signer.json` with the public key, the records of headers and seals, and a keystore if the key is in one. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toHex } from '../bytes.ts';
 import { identityFromSeed, MASTER_SEED_BYTES, type Signer } from '../crypto/identity.ts';
+import { replaceFile } from '../disk/replace-file.ts';
 import { PqError } from '../errors.ts';
 import { parseJson } from '../json.ts';
 import { DirectoryLock } from '../store/directory-lock.ts';
@@ -74,7 +75,7 @@ export async function initSigner(
         if (isUnused) return;
         if (!(await token.exists())) {
           await token.generate();
-          return writeFile(note, toHex(await token.select()), { flush: true });
+          return replaceFile(note, toHex(await token.select()));
         }
         if (!existsSync(note) || (await readFile(note, 'utf8')) !== toHex(await token.select())) throw keyExists();
       });
@@ -82,7 +83,7 @@ export async function initSigner(
     await HeaderRecord.create(home);
     await new Guard(key, await HeaderRecord.open(home), await SealRecord.open(home)).check();
     const text = `${JSON.stringify({ version: VERSION, publicKey: toHex(key.publicKey) }, null, 2)}\n`;
-    await writeFile(signerPaths(home).description, text, { flag: 'wx', flush: true });
+    replaceFile(signerPaths(home).description, text, { isNew: true });
     await rm(note, { force: true });
     await syncDirectory(home);
     return key.publicKey;

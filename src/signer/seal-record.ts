@@ -3,14 +3,15 @@
  *
  *   version u32 ‖ floor u64 ‖ for each segment (first u64 ‖ last u64 ‖ hash 32) ‖ crc32 u32
  */
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { equalBytes } from '../bytes.ts';
 import { sha3_256 } from '../crypto/bytes.ts';
+import { replaceFile } from '../disk/replace-file.ts';
 import { PqError } from '../errors.ts';
 import { encodeSeal, type SealHead } from '../protocol/proofs/seal.ts';
-import { storageError, syncDirectory } from '../store/durable-file.ts';
+import { storageError } from '../store/durable-file.ts';
 
 const FILE = 'sealed';
 const VERSION = 1;
@@ -93,9 +94,7 @@ export class SealRecord {
   async #write(sealed: Sealed): Promise<void> {
     const path = join(this.#home, FILE);
     try {
-      await writeFile(`${path}.new`, encode(sealed), { mode: 0o600, flush: true });
-      await rename(`${path}.new`, path);
-      await syncDirectory(this.#home);
+      replaceFile(path, encode(sealed), { mode: 0o600 });
     } catch (cause) {
       throw storageError(cause, path, 'write');
     }

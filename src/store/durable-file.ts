@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { syncFolderAsync } from '../disk/replace-file.ts';
 import { PqError } from '../errors.ts';
 
 /**
@@ -188,16 +189,9 @@ function changeFile(path: string, what: string, change: (fd: number) => void): v
   }
 }
 
-/** Makes creations, renames and removals in a directory durable. */
-export async function syncDirectory(directory: string): Promise<void> {
-  if (process.platform === 'win32') return; // Directories cannot be opened there; NTFS journals names by itself.
-  let fd = -1;
-  try {
-    fd = await openFile(directory, 'r');
-    await fsync(fd);
-  } catch (cause) {
+/** {@link syncFolderAsync} with the errors of a store. */
+export function syncDirectory(directory: string): Promise<void> {
+  return syncFolderAsync(directory).catch((cause: unknown) => {
     throw storageError(cause, directory, 'sync');
-  } finally {
-    if (fd !== -1) await closeFile(fd);
-  }
+  });
 }

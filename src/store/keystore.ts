@@ -1,14 +1,13 @@
 /** The keystore file: one 32-byte master seed under a password, shaped like EIP-2335 (scrypt, AES-256-GCM). */
 import { createCipheriv, createDecipheriv, createHash, randomBytes, randomUUID, scrypt } from 'node:crypto';
 import type { Stats } from 'node:fs';
-import { link, open, rename, unlink } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { open } from 'node:fs/promises';
 import { fromHex, toHex } from '../bytes.ts';
 import { equalBytes } from '../crypto/bytes.ts';
 import { MASTER_SEED_BYTES, publicKeysOf, type StoredKeys } from '../crypto/identity.ts';
 import { type Keystore, parseKeystore } from '../crypto/keystore-format.ts';
-import { isPqError, PqError } from '../errors.ts';
-import { syncDirectory } from './durable-file.ts';
+import { replaceJsonFile } from '../disk/replace-file.ts';
+import { PqError } from '../errors.ts';
 
 /** OWASP's recommendation for scrypt: N = 2^17, r = 8, p = 1 (128 MiB). */
 const SCRYPT_N = 2 ** 17;
@@ -117,22 +116,12 @@ export async function writeKeystore(
   password: string,
   options: WriteKeystoreOptions = {},
 ): Promise<void> {
-  const text = `${JSON.stringify(await encrypt(seed, password, options), null, 2)}\n`;
-  const temporary = join(dirname(path), `.keystore-${randomUUID()}.tmp`);
+  const keystore = await encrypt(seed, password, options);
   try {
-    const file = await open(temporary, 'wx', 0o600);
-    try {
-      await file.writeFile(text);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    if (options.overwrite === true) await rename(temporary, path);
-    else await linkNew(temporary, path);
-    await syncDirectory(dirname(path));
+    replaceJsonFile(path, keystore, { mode: 0o600, isNew: options.overwrite !== true });
   } catch (cause) {
-    await unlink(temporary).catch(ignoreMissing);
-    if (isPqError(cause, 'KEYSTORE_EXISTS')) throw cause;
+    if ((cause as NodeJS.ErrnoException).code === 'EEXIST')
+      throw new PqError('KEYSTORE_EXISTS', `${path} exists already; move it away first`, { path }, cause);
     throw new PqError(
       'KEYSTORE_WRITE',
       `cannot write ${path}; check the folder, its permissions and the free disk space`,
@@ -140,21 +129,6 @@ export async function writeKeystore(
       cause,
     );
   }
-}
-
-/** `rename` would silently replace a key; `link` refuses to. */
-async function linkNew(temporary: string, path: string): Promise<void> {
-  try {
-    await link(temporary, path);
-  } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code !== 'EEXIST') throw cause;
-    throw new PqError('KEYSTORE_EXISTS', `${path} exists already; move it away first`, { path }, cause);
-  }
-  await unlink(temporary);
-}
-
-function ignoreMissing(error: NodeJS.ErrnoException): void {
-  if (error.code !== 'ENOENT') throw error;
 }
 
 /**

@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
+import { replaceFile } from '../disk/replace-file.ts';
 import { PqError } from '../errors.ts';
 import type { SignedRecord } from '../protocol/types.ts';
 import { PromptFile, storageError, syncDirectory } from './durable-file.ts';
@@ -76,7 +77,7 @@ export async function signedRecordIn(
   const slots = [0, SLOT_DISTANCE].map((at) => decodeSlot(bytes.subarray(at, at + SLOT_BYTES)));
   const [newest, other] = slots.toSorted((a, b) => (b?.counter ?? 0) - (a?.counter ?? 0));
   if (!newest) {
-    const message = `The last-signed record ${path} is damaged: treat it as lost, do not sign in this epoch with this key`;
+    const message = `The last-signed record ${path} is damaged: treat it as lost, and give this validator new keys (pq keys rotate). Never restore an old copy`;
     throw new PqError('SIGNED_RECORD_CORRUPT', message, { path });
   }
   const damaged = newest.counter > 1 && other?.counter !== newest.counter - 1;
@@ -90,19 +91,12 @@ export async function signedRecordIn(
 export async function createSignedRecord(path: string, chainId: Uint8Array): Promise<void> {
   const bytes = firstSignedRecord(chainId);
   try {
-    const fd = fs.openSync(path, 'wx', 0o600);
-    try {
-      fs.writeSync(fd, bytes);
-      fs.fsyncSync(fd);
-    } finally {
-      fs.closeSync(fd);
-    }
+    replaceFile(path, bytes, { mode: 0o600, isNew: true });
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== 'EEXIST') throw storageError(cause, path, 'create');
     const message = `There is a last-signed record at ${path}: use it; delete it only if its key has never signed`;
     throw new PqError('SIGNED_RECORD_EXISTS', message, { path }, cause);
   }
-  await syncDirectory(dirname(path));
 }
 
 /** The content of a new record's file. */

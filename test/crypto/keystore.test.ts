@@ -30,7 +30,7 @@ describe('keystore', () => {
     const path = await stored('a.json');
     expect(await readKeystore(path, 'correct horse')).toEqual(SEED);
     expect((await stat(path)).mode & 0o777).toBe(0o600);
-    expect((await readdir(folder)).filter((name) => name.endsWith('.tmp'))).toEqual([]);
+    expect((await readdir(folder)).filter((name) => name.endsWith('.new'))).toEqual([]);
   });
 
   it('does not contain the seed in the clear', async () => {
@@ -74,7 +74,7 @@ describe('keystore', () => {
     expect(await readKeystore(path, 'correct horse')).toEqual(SEED);
     await writeKeystore(path, other, 'x', { ...CHEAP, overwrite: true });
     expect(await readKeystore(path, 'x')).toEqual(other);
-    expect((await readdir(folder)).filter((name) => name.endsWith('.tmp'))).toEqual([]);
+    expect((await readdir(folder)).filter((name) => name.endsWith('.new'))).toEqual([]);
   });
 
   it('says what is wrong with a file that is no keystore', async () => {

@@ -5,6 +5,7 @@ import { LEARNING_CONTEXT } from '../../src/app/learning/learning-format.ts';
 import { TRANSFER_CONTEXT } from '../../src/app/payments-format.ts';
 import { toHex, utf8 } from '../../src/bytes.ts';
 import { verifySync } from '../../src/crypto/verify.ts';
+import { draftOf } from '../../src/disk/replace-file.ts';
 import { PqError } from '../../src/errors.ts';
 import { openIdentity, signerSetting } from '../../src/node/signer.ts';
 import { HEADER_CONTEXT } from '../../src/protocol/blocks/block.ts';
@@ -125,12 +126,12 @@ test('a signer does not start twice, with another key, or without its record', a
 
 test('a key signs its first header after the disk has failed to take its record', async () => {
   const { home, signer, stop } = await newSigner();
-  const unfinished = join(home, 'last-signed.new');
+  const unfinished = join(home, 'last-signed');
   mkdirSync(unfinished);
   await expect(signer.signHeader(headerOf(1).preimage)).rejects.toThrow(/Could not create/);
   await stop();
   rmSync(unfinished, { recursive: true });
-  writeFileSync(unfinished, 'cut off');
+  writeFileSync(draftOf(unfinished), 'cut off');
   await serveHome(home);
   expect(await codeOf(signer.signHeader(headerOf(1).preimage))).toBe('none');
   expect(await codeOf(signer.signHeader(headerOf(1, { timestampMs: 2 }).preimage))).toBe('SIGNER_REFUSED');

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { writeFile } from 'node:fs/promises';
+import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { decodeText } from '../../text.ts';
 import { reportFailures } from '../assessment.ts';
@@ -114,8 +114,8 @@ export class LLMModel implements Model {
   }
 
   /** Writes the configuration and its calibration to a file, but not the key of the endpoint. */
-  save(file: string): Promise<void> {
-    return writeFile(file, `${JSON.stringify({ type: 'llm', ...this.#config }, null, 2)}\n`);
+  async save(file: string): Promise<void> {
+    replaceJsonFile(file, { type: 'llm', ...this.#config });
   }
 
   /**

@@ -1,10 +1,11 @@
 /** This folder decides who a caller is, and which calls it may make. The API and the QZMQ port both use it. */
 
-import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { BoundedMap } from '../../bounded-map.ts';
 import { toHex } from '../../bytes.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
 import type { Log } from '../../node/log.ts';
 import type { Endpoint } from '../../qzmq/endpoint.ts';
@@ -107,7 +108,7 @@ export class Access {
     if (token.length < MIN_TOKEN_LENGTH) {
       token = newToken();
       mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-      writeFileSync(file, `${token}\n`, { mode: 0o600 });
+      replaceFile(file, `${token}\n`, { mode: 0o600 });
     }
     this.#tokens.push({ ...fingerprintsOf(token), roles: ROLES });
     this.#index([...this.#holders.values()]);

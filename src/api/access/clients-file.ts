@@ -5,23 +5,13 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import {
-  closeSync,
-  existsSync,
-  fchmodSync,
-  fsyncSync,
-  openSync,
-  readFileSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { toHex } from '../../bytes.ts';
 import { identityOfToken } from '../../client/token.ts';
 import { sha3_256, utf8 } from '../../crypto/bytes.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
 import { parseUserJson } from '../../json.ts';
 import { RECORD_KIND_NAME } from '../../protocol/constants.ts';
@@ -191,28 +181,17 @@ function textOf(clients: readonly NamedClient[]): string {
   return `${JSON.stringify(content, null, 2)}\n`;
 }
 
-/** The new file is also the lock. Without a lock, a command that adds a client could bring back one that another command removes. */
+/** Without a lock, a command that adds a client could bring back one that another command removes. */
 function change(home: string, edit: (clients: NamedClient[]) => NamedClient[]): void {
   // A link stays a link. Otherwise a client that is removed later at its target, such as a Kubernetes Secret, would stay valid here.
   const path = existsSync(clientsFile(home)) ? realpathSync(clientsFile(home)) : clientsFile(home);
-  const next = `${path}.new`;
-  const file = openNew(next);
+  const lock = `${path}.new`;
+  closeSync(openNew(lock));
   try {
-    writeFileSync(file, textOf(edit(readClients(home))));
-    fchmodSync(file, FILE_MODE);
-    fsyncSync(file);
-    renameSync(next, path);
-  } catch (error) {
-    rmSync(next, { force: true });
-    throw error;
+    replaceFile(path, textOf(edit(readClients(home))), { mode: FILE_MODE });
   } finally {
-    closeSync(file);
+    rmSync(lock, { force: true });
   }
-  // A removed client must not come back after a power failure. Windows cannot sync a folder.
-  if (process.platform === 'win32') return;
-  const folder = openSync(dirname(path), 'r');
-  fsyncSync(folder);
-  closeSync(folder);
 }
 
 function openNew(path: string): number {

@@ -1,6 +1,5 @@
-/** `pq bench wasm`: compares the kernels with their twins and with installed libraries, on this machine. */
-import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
+import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { Terminal } from '../ui/terminal.ts';
 
@@ -52,10 +51,10 @@ async function runBench(options: BenchOptions): Promise<ExitCode> {
     { core: wasmHash().slice(0, 16) },
   );
   printEnd(terminal, result);
-  if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify(result, null, 2)}\n`);
+  if (options.json !== undefined) replaceJsonFile(options.json, result);
   if (options.markdown !== undefined) {
     const { markdown } = await import('../../bench/markdown.ts');
-    writeFileSync(options.markdown, markdown(result, groups));
+    replaceFile(options.markdown, markdown(result, groups));
   }
   return EXIT.OK;
 }

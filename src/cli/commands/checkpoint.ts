@@ -1,9 +1,8 @@
-/** `pq checkpoint` writes the checkpoint of a node's history, and `pq proof` fetches the proofs that it covers. */
-import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { MAX_WAIT_MS } from '../../api/limits.ts';
 import { toHex } from '../../bytes.ts';
 import type { HttpNode } from '../../client/http-node.ts';
+import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { fromBase64, type JsonProposal } from '../../library/json-outcome.ts';
@@ -61,7 +60,7 @@ async function writeCheckpoint(
   );
   const { document, digest, epoch, spans } = new TrustedCheckpoint(loadKernels(), answer.checkpoint);
   const { range } = document;
-  writeFileSync(out, `${JSON.stringify(document, null, 2)}\n`);
+  replaceJsonFile(out, document);
   const terminal = new Terminal(process.stdout, process.env);
   const warnings = new Terminal(process.stderr, process.env);
   if (options.json === true) terminal.line(JSON.stringify({ file: out, range, epoch, digest }, null, 2));
@@ -97,6 +96,6 @@ async function writeProof(
       throw new PqError('CHECKPOINT_CONFLICT', message, { commit });
     }
   }
-  writeFileSync(out, `${JSON.stringify(answer, null, 2)}\n`);
+  replaceJsonFile(out, answer);
   new Terminal(process.stdout, process.env).line(`${out}: a decision of commit ${commit}. Check it with pq verify.`);
 }

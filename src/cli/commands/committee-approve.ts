@@ -1,12 +1,13 @@
 /** `pq committee approve`: an operator agrees to a change of the committee. */
 
-import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import type { Command } from 'commander';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { approvalsFile, hasApproval } from '../../library/approvals.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { PARAMETER_NAMES, type Parameters } from '../../protocol/committee/genesis.ts';
 import { applyUpgrade, emptyUpgrade } from '../../protocol/committee/upgrade.ts';
-import { storageError, syncDirectory } from '../../store/durable-file.ts';
+import { storageError } from '../../store/durable-file.ts';
 import { decodeText, unicodeEncodingOf } from '../../text.ts';
 import { UsageError } from '../exit.ts';
 import { auditCommand } from '../own/audit.ts';
@@ -56,11 +57,10 @@ export async function addApproval(home: string, line: string): Promise<boolean> 
   const encoding = unicodeEncodingOf(before);
   const bytes = Buffer.from(`${/[^\n]$/.test(text) ? '\n' : ''}${line}\n`, encoding === 'utf-8' ? 'utf8' : 'utf16le');
   try {
-    appendFileSync(file, encoding === 'utf-16be' ? bytes.swap16() : bytes, { flush: true });
+    replaceFile(file, [before, encoding === 'utf-16be' ? bytes.swap16() : bytes]);
   } catch (cause) {
     throw storageError(cause, file, 'write');
   }
-  await syncDirectory(home);
   await auditCommand(home, { subject: 'approvals', action: 'added', details: { line } });
   return true;
 }

@@ -1,9 +1,10 @@
 /** `pq committee`: the validators that decide, the chain of epochs that leads to them from genesis, and proposals that change them. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import type { Identity } from '../../crypto/identity.ts';
 import { verify } from '../../crypto/verify.ts';
+import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { devnetIdentity, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { consentTo } from '../../node/drive/upgrades.ts';
@@ -93,7 +94,7 @@ function show(options: ReachOptions): Promise<ExitCode> {
 
 function chain(options: ReachOptions & { readonly out: string }): Promise<ExitCode> {
   return withNode(options, async ({ committee, chain: encoded }) => {
-    writeFileSync(options.out, encoded);
+    replaceFile(options.out, encoded);
     if (options.json === true) print({ epoch: committee.epoch, bytes: encoded.length, file: options.out });
     else {
       const terminal = new Terminal(process.stdout, process.env);
@@ -120,7 +121,7 @@ function evidence(options: ReachOptions & { readonly out?: string }): Promise<Ex
       }
       mkdirSync(options.out, { recursive: true });
       const file = join(options.out, `epoch-${epoch}-${fileNameOf(name)}-round-${round}.evidence`);
-      writeFileSync(file, bytes);
+      replaceFile(file, bytes);
       cases.push({ ...equivocation, name, file });
     }
     printEvidence(cases, options.json === true);
@@ -166,7 +167,7 @@ async function consent(options: ConsentOptions): Promise<ExitCode> {
       ? { name, stake: options.stake ?? stake }
       : { author: authorNamed(committee, options.rotate) };
   const signed = await consentTo(loadKernels(), committee, identity, place);
-  writeFileSync(options.out, `${JSON.stringify(signed, null, 2)}\n`);
+  replaceJsonFile(options.out, signed);
   const what = { file: options.out, epoch: committee.epoch };
   if (options.json === true) print(what);
   else

@@ -1,5 +1,3 @@
-/** `pq decision`: the decision on a proposal, by its id. */
-import { writeFileSync } from 'node:fs';
 import { create, toJsonString } from '@bufbuild/protobuf';
 import { type Command, Option } from 'commander';
 import { ProposalSchema } from '../../api/gen/pq/v1/pq_pb.ts';
@@ -8,6 +6,7 @@ import type { Outcome } from '../../api/outcome.ts';
 import { fromHex, toHex, utf8 } from '../../bytes.ts';
 import type { Client } from '../../client/client.ts';
 import { NO_COMMIT } from '../../client/messages.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { askDecision, type Question, type Told } from '../decision-question.ts';
@@ -88,7 +87,7 @@ function writeProof(terminal: Terminal, id: Uint8Array, proof: Uint8Array | null
       'The proposal expired before it was in any commit, so there is no proof: submit it again.',
     );
   }
-  writeFileSync(file, proof);
+  replaceFile(file, proof);
   terminal.line(`proof of ${toHex(id)}: ${file}, ${bytes(proof.length)}`);
 }
 

@@ -1,8 +1,3 @@
-/**
- * `pq demo`, which `npm start` runs: validators start as processes of this machine and learn together. One record passes the five
- * phases, the others are decided under a progress bar, and the verifier checks a proof. `--verbose` and `--json` measure more.
- */
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
@@ -10,6 +5,7 @@ import { requireModelRuntime } from '../../agent/runtime.ts';
 import type { Client } from '../../client/client.ts';
 import { NEWEST_CERTIFICATE, NO_COMMIT } from '../../client/messages.ts';
 import { mlDsa } from '../../crypto/mldsa.ts';
+import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import type { SignerName } from '../../node/signer.ts';
 import { hasFailed } from '../client-report.ts';
@@ -163,7 +159,7 @@ async function demonstrate(
       const figures = await measure(demo, run, certificate);
       const report: DemoReport = { ...figures, certificate: checked(certificate), proof: checked(proof), learning };
       if (options.json !== undefined) {
-        writeFileSync(options.json, `${JSON.stringify(report, null, 2)}\n`);
+        replaceJsonFile(options.json, report);
         terminal.line(`\nThe figures are in ${options.json}.`);
       }
     }

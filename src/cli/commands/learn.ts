@@ -1,9 +1,8 @@
-/** `pq learn`: members of a development network learn one model from your labelled records. Each member has its own part of them. */
-import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Command } from 'commander';
 import { type AlarmBudget, largerBudgets } from '../../agent/training/alarm-budget.ts';
 import { ADOPTION_ROUNDS } from '../../app/learning/shared-model.ts';
+import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { modelFile } from '../../node/features/learning/learned-model.ts';
@@ -109,14 +108,14 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
   describeTable(terminal, path, read);
   if (options.forests === true) {
     const ways = await (await import('../learning/ways.ts')).compareWays(terminal, task, options);
-    if (json !== undefined) writeFileSync(json, `${JSON.stringify({ ways }, null, 2)}\n`);
+    if (json !== undefined) replaceJsonFile(json, { ways });
     return 0;
   }
   describeMembers(terminal, task);
   return interruptible(terminal, async (folder, signal) => {
     const document = devnetGenesis(members, [task.spec]);
     const genesis = join(folder, 'genesis.json');
-    writeFileSync(genesis, JSON.stringify(document));
+    replaceFile(genesis, JSON.stringify(document));
     const committee = committeeOf(loadKernels(), document);
     const launch = { signer: 'wasm', genesis, models: ['none'], members: memberOptions(task, folder) } as const;
     const testbed = await Testbed.start(committee, folder, { ...launch, ports });
@@ -138,14 +137,14 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
       // The curve has pushed the first warning out of sight.
       if (read.leftOut[0] !== undefined) terminal.line(`\n${terminal.paint('yellow', harmless(read.leftOut[0]))}`);
       if (svg !== undefined)
-        writeFileSync(svg, curveSvg(learned, `${basename(path)}: AUC on ${task.heldOut.length} held-out records`));
+        replaceFile(svg, curveSvg(learned, `${basename(path)}: AUC on ${task.heldOut.length} held-out records`));
       if (json !== undefined)
-        writeFileSync(
+        replaceFile(
           json,
           `${JSON.stringify({ ...learned.report, inForceRound, thresholds, budgets, curve: learned.curve }, null, 2)}\n`,
         );
       if (out !== undefined)
-        writeFileSync(out, modelFile({ ...task.spec, intervalMs: OWN_NETWORK_MS }, weights, thresholds));
+        replaceFile(out, modelFile({ ...task.spec, intervalMs: OWN_NETWORK_MS }, weights, thresholds));
       if (outputs.length > 0) terminal.line(`\nWritten: ${outputs.join(', ')}`);
       if (out !== undefined) terminal.line(terminal.paint('yellow', spentText(epsilon, rounds)));
       return new Set(learned.report.hashes).size === 1;

@@ -1,6 +1,5 @@
 /** `pq rehearse`: shows what a network would decide on a labelled table, before it goes live. */
 import { existsSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { type Command, Option } from 'commander';
 import { Agent } from '../../agent/agent.ts';
@@ -9,6 +8,7 @@ import { readSchemas } from '../../agent/records/schema.ts';
 import type { Rulebook } from '../../agent/rules/rulebook.ts';
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
 import { readWindowSets } from '../../agent/windows/window-set.ts';
+import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { openRules, requireNoPooledReview } from '../../library/rules.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
@@ -143,9 +143,9 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
     const { figures: votes, decisions } = rehearse(judged, { members, committee, rule, budget, periods });
     const figures = { ...votes, ...(options.rules !== undefined && { rules: ruleFigures(judged, rulebook) }) };
     showRehearsal(new Terminal(process.stdout, process.env), figures, hasModels);
-    if (svg !== undefined) await writeFile(svg, rehearsalSvg(figures));
-    if (json !== undefined) await writeFile(json, `${JSON.stringify(figures, null, 2)}\n`);
-    if (out !== undefined) await writeFile(out, decisionsCsv(judged, decisions));
+    if (svg !== undefined) replaceFile(svg, rehearsalSvg(figures));
+    if (json !== undefined) replaceJsonFile(json, figures);
+    if (out !== undefined) replaceFile(out, decisionsCsv(judged, decisions));
   } finally {
     await Promise.all(agents.map((agent) => agent.close()));
   }

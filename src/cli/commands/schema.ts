@@ -1,6 +1,7 @@
 /** `pq schema`: writes a first JSON Schema for the records of a table. */
-import { statSync, writeFileSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import type { Command } from 'commander';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { UsageError } from '../exit.ts';
 import { readTextSync, requireFolderOf } from '../files.ts';
 import { printRemarks } from '../model/output.ts';
@@ -31,6 +32,6 @@ async function writeSchema(file: string, options: SchemaOptions & { readonly out
   const size = statSync(out, { throwIfNoEntry: false })?.size ?? 0;
   if (size > 0 && (size !== Buffer.byteLength(text) || readTextSync(out) !== text))
     throw new UsageError('FILE_OUT', `${out} exists with other content: name another file with --out.`, { path: out });
-  writeFileSync(out, text);
+  replaceFile(out, text);
   printRemarks([`Wrote ${out}. Check it, and add the limits that you know, such as "minimum": 0.`]);
 }

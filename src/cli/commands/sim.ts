@@ -1,6 +1,5 @@
-/** `pq sim`: replays one simulated run, or runs many seeds and counts the faults in them. */
-import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { MAX_VALIDATORS } from '../../protocol/constants.ts';
 import { Totals } from '../../sim/report.ts';
 import { SCENARIOS } from '../../sim/scenarios.ts';
@@ -141,5 +140,5 @@ function writeJson({ json }: SimCommandOptions, content: object): void {
   if (json === undefined) return;
   const text = `${JSON.stringify(content, null, 2)}\n`;
   if (json === true) process.stdout.write(text);
-  else writeFileSync(json as string, text);
+  else replaceFile(json as string, text);
 }

@@ -1,10 +1,9 @@
 /** Exports the history in a store as NDJSON: one object per line, commit by commit. */
 
 import { once } from 'node:events';
-import { createWriteStream } from 'node:fs';
-import { finished } from 'node:stream/promises';
 import { equalBytes, toHex } from '../../bytes.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -84,19 +83,10 @@ function rangeOf({ firstCommitIndex, lastCommitIndex }: Store, options: Pick<Exp
 
 /** Writes NDJSON to a file, or to standard output. */
 export async function writeLines(out: string | undefined, lines: Iterable<object>): Promise<void> {
-  if (out === undefined) return write(process.stdout, lines);
-  const file = createWriteStream(out);
-  await once(file, 'open');
-  await write(file, lines);
-  file.end();
-  await finished(file);
-}
-
-/** Writes only as fast as the reader reads. */
-async function write(stream: NodeJS.WritableStream, lines: Iterable<object>): Promise<void> {
-  for (const line of lines) {
-    if (!stream.write(`${JSON.stringify(line)}\n`)) await once(stream, 'drain');
-  }
+  const texts = Iterator.from(lines).map((line) => `${JSON.stringify(line)}\n`);
+  if (out !== undefined) return replaceFile(out, texts);
+  // Writes only as fast as the reader reads.
+  for (const text of texts) if (!process.stdout.write(text)) await once(process.stdout, 'drain');
 }
 
 function* linesOf(source: Source, { from, to }: Range, only: ReadonlySet<ExportKind>): Generator<Line> {

@@ -1,6 +1,6 @@
 /** `pq testnet`: a development network of several processes on this machine. Their homes are under ./.pq/testnet. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
@@ -12,27 +12,39 @@ import { Client } from '../../client/client.ts';
 import { HttpNode } from '../../client/http-node.ts';
 import type { NodeStatus } from '../../client/messages.ts';
 import { linkTo } from '../../client/qzmq-link.ts';
+import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { isPqError, PqError } from '../../errors.ts';
-import { parseJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { untilReviewing } from '../../library/review-models.ts';
-import { namedRules } from '../../library/rule-settings.ts';
-import { openRules, type RuleSettings, ruleWarnings } from '../../library/rules.ts';
+import { openRules, ruleWarnings } from '../../library/rules.ts';
 import { historyOf, parseSettings, type RetentionSettings } from '../../library/settings.ts';
-import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS, withOpenMs } from '../../node/devnet.ts';
+import { DEFAULT_DEVNET_VALIDATORS, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { checkTimeoutPhase, longestTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
 import { openModelFile } from '../../node/features/learning/learned-model.ts';
 import type { SignerName } from '../../node/signer.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
-import { DEFAULT_PARAMETERS, type Genesis } from '../../protocol/committee/genesis.ts';
-import { isSameEndpoint } from '../../qzmq/endpoint.ts';
+import { DEFAULT_PARAMETERS } from '../../protocol/committee/genesis.ts';
 import { firstPortOption, portsFrom, requireFree } from '../devnet/first-port.ts';
-import { freePorts, isFree, launchNode, NO_MODEL, type NodeLaunch, shippedModel } from '../devnet/launch.ts';
+import { freePorts, isFree, launchNode } from '../devnet/launch.ts';
 import { SCHEMA_OPTION, schemaFilesOf } from '../devnet/schema-option.ts';
 import { lastWordOf } from '../devnet/testbed.ts';
-import { NodeProcess } from '../devnet/testnet-processes.ts';
+import {
+  API_PORT_BASE,
+  FOLDER,
+  GENESIS_FILE,
+  genesisOf,
+  hasLayout,
+  hasLiveNode,
+  hasShippedModel,
+  type Layout,
+  type Member,
+  members,
+  readLayout,
+  usualApiPort,
+  writeLayout,
+} from '../devnet/testnet-layout.ts';
 import { EXIT, UsageError } from '../exit.ts';
-import { POOLED_OPTION, withPooled } from '../kind-options.ts';
+import { POOLED_OPTION } from '../kind-options.ts';
 import { collect, integer } from '../options.ts';
 import { addNodeFlags } from '../own/settings.ts';
 import { RULES_OPTION, readRulesFile } from '../rules-file.ts';
@@ -40,44 +52,11 @@ import { OPEN_MS_OPTION } from '../time-options.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { type MemberStatus, printMembers } from '../ui/testnet-status.ts';
 
-const FOLDER = join('.pq', 'testnet');
-const GENESIS_FILE = join(FOLDER, 'genesis.json');
-/** The API of node 1 is at the port after this one, if that is free. */
-const API_PORT_BASE = 8100;
 const READY_TIMEOUT_MS = 60_000;
 const POLL_MS = 200;
 /** The kind of the sample records, and one on which the shipped models are in doubt. */
 const SAMPLE_KIND = 'order';
 const DOUBTFUL = '{"origin":"bank.example","amount":50}';
-
-/** The network as `init` created it. */
-interface Layout {
-  readonly ports: readonly number[];
-  /** The port of node 1's API, if the user chose it. The other APIs follow, and then `ports`. */
-  readonly firstPort?: number;
-  /** Ports of the APIs at the last start. */
-  readonly apiPorts?: readonly number[];
-  /** How much of the past every node keeps. */
-  readonly history?: RetentionSettings;
-  /** Default: wasm, because everybody knows the keys anyway. */
-  readonly signer?: SignerName;
-  /** Model files of every node, in addition to its shipped model. */
-  readonly models?: readonly string[];
-  /** Files of schemas, by kind. */
-  readonly schemas?: Readonly<Record<string, string>>;
-  /** Files of windows. */
-  readonly windows?: readonly string[];
-  /** Time for a model to judge a record, milliseconds. */
-  readonly timeoutPhase?: number;
-  /** The voting window in genesis, milliseconds; absent if it is the default. */
-  readonly openMs?: number;
-  /** Kinds that are decided by pooled score, sorted; absent if there is none. */
-  readonly pooled?: readonly string[];
-  /** The kind whose undecided records are reviewed. */
-  readonly review?: string;
-  /** The rules and lists of every node, as their file had them at the last `start --rules`. */
-  readonly ruled?: RuleSettings;
-}
 
 interface InitOptions extends RetentionSettings {
   readonly validators?: number;
@@ -95,12 +74,6 @@ interface StartOptions extends InitOptions {
   readonly schema: readonly string[];
   readonly review?: string | true;
   readonly rules?: string;
-}
-
-interface Member {
-  readonly launch: NodeLaunch;
-  readonly process: NodeProcess;
-  readonly endpoint: string;
 }
 
 export function addTestnetCommand(program: Command): void {
@@ -212,17 +185,13 @@ async function init(terminal: Terminal, options: InitOptions): Promise<void> {
     ...(openMs !== DEFAULT_PARAMETERS.openMs && { openMs }),
     ...(options.pooled.length > 0 && { pooled: options.pooled.toSorted() }),
   };
-  writeFileSync(layoutFile(), `${JSON.stringify(layout, null, 2)}\n`);
-  writeFileSync(GENESIS_FILE, `${JSON.stringify(genesisOf(layout), null, 2)}\n`);
+  writeLayout(layout);
+  replaceJsonFile(GENESIS_FILE, genesisOf(layout));
   terminal.line(`${validators} validators on ports ${layout.ports.join(' ')}; genesis document ${GENESIS_FILE}`);
 }
 
-function genesisOf({ ports, openMs, pooled = [] }: Layout): Genesis {
-  return withPooled(withOpenMs(devnetGenesis(ports.length), openMs), pooled);
-}
-
 async function start(terminal: Terminal, options: StartOptions): Promise<void> {
-  if (!existsSync(layoutFile())) await init(terminal, options);
+  if (!hasLayout()) await init(terminal, options);
   requireSame(options);
   if (options.timeoutPhase !== undefined) chooseTimeoutPhase(options.timeoutPhase);
   const absolute = (files: readonly string[]): string[] => files.map((file) => resolve(file));
@@ -308,11 +277,11 @@ function chooseReview(review: string): void {
   const layout = readLayout();
   if (review === layout.review) return;
   parseSettings([{ name: 'review', values: [{ [review]: {} }], source: '--review' }]);
-  if (members().some(({ process: running }) => running.state !== 'stopped')) {
+  if (hasLiveNode()) {
     const message = 'The nodes run without these reviews: stop them first (pq testnet stop).';
     throw new UsageError('TESTNET_RUNNING', message);
   }
-  writeFileSync(layoutFile(), `${JSON.stringify({ ...layout, review }, null, 2)}\n`);
+  writeLayout({ ...layout, review });
 }
 
 /** Gives all nodes the rules of this file from the next start on. Throws `TESTNET_RUNNING`, `CONFIG_…`. */
@@ -320,7 +289,7 @@ async function chooseRules(terminal: Terminal, file: string): Promise<void> {
   const layout = readLayout();
   const ruled = readRulesFile(file);
   if (JSON.stringify(ruled) === JSON.stringify(layout.ruled)) return;
-  if (members().some(({ process: running }) => running.state !== 'stopped')) {
+  if (hasLiveNode()) {
     const message = 'The nodes run with other rules: stop them first (pq testnet stop), then start them with --rules.';
     throw new UsageError('TESTNET_RUNNING', message);
   }
@@ -334,12 +303,7 @@ async function chooseRules(terminal: Terminal, file: string): Promise<void> {
   for (const note of [...notes, ...ruleWarnings({ rules: rulebook.rules, models, modules: [] }, review)])
     terminal.line(terminal.paint('yellow', harmless(note)));
   if (!hasShippedModel(ruled)) terminal.line('Rules approve in this network, so it runs without the shipped models.');
-  writeFileSync(layoutFile(), `${JSON.stringify({ ...layout, ruled }, null, 2)}\n`);
-}
-
-/** The shipped models judge every kind, so no rule could approve beside them. */
-function hasShippedModel({ rules = {} }: RuleSettings = {}): boolean {
-  return !namedRules(rules).some(({ verdict }) => verdict === 'approve');
+  writeLayout({ ...layout, ruled });
 }
 
 /** Gives the models of all nodes this time from the next start on. Throws `CONFIG_TIMEOUT_PHASE`, `TESTNET_RUNNING`. */
@@ -353,11 +317,11 @@ function chooseTimeoutPhase(timeoutPhase: number): void {
       `Lower it, or delete the network and begin anew: pq testnet init --force --timeout-phase ${timeoutPhase}.`;
     throw new UsageError('CONFIG_TIMEOUT_PHASE', message, { timeoutPhase, openMs });
   }
-  if (members().some(({ process: running }) => running.state !== 'stopped')) {
+  if (hasLiveNode()) {
     const message = 'The nodes run with another --timeout-phase: stop them first (pq testnet stop).';
     throw new UsageError('TESTNET_RUNNING', message);
   }
-  writeFileSync(layoutFile(), `${JSON.stringify({ ...layout, timeoutPhase }, null, 2)}\n`);
+  writeLayout({ ...layout, timeoutPhase });
 }
 
 /** Gives all nodes these files from the next start on, unless there are none. Throws `TESTNET_RUNNING`, and the errors of `check`. */
@@ -368,13 +332,13 @@ async function chooseFiles<Files extends object>(
 ): Promise<void> {
   // The same command again starts the nodes that have ended.
   if (Object.keys(files).length === 0 || isDeepStrictEqual(files, readLayout()[setting])) return;
-  if (members().some(({ process: running }) => running.state !== 'stopped')) {
+  if (hasLiveNode()) {
     const message = `The nodes run with other ${setting}: stop them first (pq testnet stop), then run this command again.`;
     throw new UsageError('TESTNET_RUNNING', message);
   }
   // The network remembers its files. With a bad one, no later start would work.
   await check(files);
-  writeFileSync(layoutFile(), `${JSON.stringify({ ...readLayout(), [setting]: files }, null, 2)}\n`);
+  writeLayout({ ...readLayout(), [setting]: files });
 }
 
 /**
@@ -391,11 +355,7 @@ async function chooseApiPorts(): Promise<void> {
       return (await isFree(usual)) ? usual : (await freePorts(1))[0]!;
     }),
   );
-  writeFileSync(layoutFile(), `${JSON.stringify({ ...layout, apiPorts }, null, 2)}\n`);
-}
-
-function usualApiPort({ firstPort = API_PORT_BASE + 1 }: Layout, node: number): number {
-  return firstPort + node - 1;
+  writeLayout({ ...layout, apiPorts });
 }
 
 /** Throws `TESTNET_EXISTS` for options that differ from those that the network was created with. */
@@ -447,7 +407,7 @@ async function waitUntilReady(all: readonly Member[], signal: AbortSignal): Prom
 }
 
 async function stop(terminal: Terminal): Promise<void> {
-  if (!existsSync(layoutFile())) {
+  if (!hasLayout()) {
     terminal.line(`There is no network under ${FOLDER} here, so nothing was stopped.`);
     return;
   }
@@ -486,102 +446,4 @@ async function askStatus({ endpoint }: Member): Promise<NodeStatus | null> {
   } finally {
     await client?.close();
   }
-}
-
-/** The endpoint of the first node that runs; null if there is none. Throws `TESTNET_LAYOUT`. */
-export function runningEndpoint(): string | null {
-  if (!existsSync(layoutFile())) return null;
-  return members().find(({ process: node }) => node.state === 'running')?.endpoint ?? null;
-}
-
-/** The genesis document of the network in this folder, if `endpoint` is one of its nodes and clients cannot guess the document. */
-export function genesisFileAt(endpoint: string): string | undefined {
-  return memberAt(endpoint)?.launch.genesis;
-}
-
-/** The API and the genesis file of the node at `endpoint`, if it belongs to the network in this folder. */
-export function apiAt(endpoint: string): { api: string; genesis: string } | undefined {
-  const port = memberAt(endpoint)?.launch.api;
-  return port === undefined ? undefined : { api: `127.0.0.1:${port}`, genesis: join(FOLDER, 'genesis.json') };
-}
-
-function memberAt(endpoint: string): Member | undefined {
-  try {
-    return members().find((member) => isSameEndpoint(member.endpoint, endpoint));
-  } catch (error) {
-    // The endpoint may belong to another network, so a missing or damaged test network is no error here.
-    if (error instanceof UsageError) return undefined;
-    throw error;
-  }
-}
-
-/** The APIs of the nodes that run, the genesis file and the user's models; null without a network. Throws `TESTNET_LAYOUT`. */
-export function runningNetwork(): { apis: string[]; genesis: string; models: readonly string[] } | null {
-  if (!existsSync(layoutFile())) return null;
-  const running = members().filter(({ process: node }) => node.state === 'running');
-  const apis = running.map(({ launch }) => `127.0.0.1:${launch.api}`);
-  return { apis, genesis: join(FOLDER, 'genesis.json'), models: readLayout().models ?? [] };
-}
-
-/** Throws `TESTNET_MISSING`, `TESTNET_LAYOUT`. */
-function members(): Member[] {
-  const layout = readLayout();
-  const {
-    ports,
-    apiPorts = [],
-    history = {},
-    signer = 'wasm',
-    models: ownModels = [],
-    windows,
-    timeoutPhase,
-    openMs,
-    pooled,
-    review,
-    ruled,
-  } = layout;
-  const times = { ...(timeoutPhase && { timeoutPhase }), ...((openMs || pooled) && { genesis: GENESIS_FILE }) };
-  const endpoints = ports.map((port) => `localhost:${port}`);
-  return ports.map((port, i) => {
-    const node = i + 1;
-    // The path is absolute, because it also identifies the process.
-    const home = resolve(FOLDER, `node-${node}`);
-    const log = join(FOLDER, `node-${node}.log`);
-    const peers = endpoints.filter((_, other) => other !== i);
-    const models = [hasShippedModel(ruled) ? shippedModel(node) : NO_MODEL, ...ownModels];
-    const api = apiPorts[i] ?? usualApiPort(layout, node);
-    const launch = {
-      node,
-      validators: ports.length,
-      port,
-      peers,
-      models,
-      home,
-      log,
-      ...history,
-      signer,
-      api,
-      ...times,
-      ...(windows && { windows }),
-      ...ruled,
-      ...(layout.schemas && { schemas: layout.schemas }),
-      ...(review && { review: { [review]: {} } }),
-    };
-    return { launch, process: new NodeProcess(join(FOLDER, `node-${node}.pid`), home), endpoint: endpoints[i]! };
-  });
-}
-
-function readLayout(): Layout {
-  if (!existsSync(layoutFile()))
-    throw new UsageError('TESTNET_MISSING', `There is no network under ${FOLDER} here: run pq testnet start.`);
-  try {
-    const layout = parseJson(readFileSync(layoutFile(), 'utf8')) as Layout;
-    if (layout.ports.length > 0 && layout.ports.every((port) => Number.isInteger(port))) return layout;
-  } catch {
-    // Not JSON, or without ports.
-  }
-  throw new UsageError('TESTNET_LAYOUT', `${layoutFile()} is damaged: run pq testnet init --force.`);
-}
-
-function layoutFile(): string {
-  return join(FOLDER, 'testnet.json');
 }

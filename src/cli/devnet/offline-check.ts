@@ -1,8 +1,9 @@
 /** Saves a proof or a certificate of a network, and checks it with `pq verify` in a separate process. */
 import { execFile } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
 import { parseJson } from '../../json.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import type { RefusedReport, VerifiedReport } from '../commands/verify.ts';
@@ -36,8 +37,8 @@ export async function checkOffline(
     return null;
   }
   mkdirSync(folder, { recursive: true });
-  writeFileSync(file, content);
-  writeFileSync(genesisFile, `${JSON.stringify(genesis, null, 2)}\n`);
+  replaceFile(file, content);
+  replaceJsonFile(genesisFile, genesis);
   const words = ['verify', file, '--genesis', genesisFile];
   const report = await runVerifier([...words, ...(id === undefined ? [] : ['--id', id])]);
   return { command: `npx pq ${words.map(shellWord).join(' ')}`, report };

@@ -1,7 +1,8 @@
 /** The processes of a test network. Pid files identify them, so any command can find them. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
 import { UsageError } from '../exit.ts';
 
@@ -38,7 +39,7 @@ export class NodeProcess {
   }
 
   record(pid: number): void {
-    writeFileSync(this.#pidFile, `${pid}\n`);
+    replaceFile(this.#pidFile, `${pid}\n`);
   }
 
   /** Throws `TESTNET_NOT_RUNNING`. */

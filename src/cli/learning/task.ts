@@ -1,10 +1,6 @@
-/**
- * Members that learn one model together, and the quality of this model. This folder may import everything below `src/cli`; it
- * starts no processes.
- */
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SharedModelSpec } from '../../app/learning/model-spec.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
 import type { Privacy } from '../../node/features/learning/privacy/accountant.ts';
 import type { TrainingItem } from '../../node/features/learning/private-labels.ts';
 import type { MemberOptions } from './member.ts';
@@ -30,7 +26,7 @@ export function memberOptions(task: LearningTask, folder: string): MemberOptions
   const all = members.flat();
   return [...members, ...Array.from({ length: liars }, () => all)].map((items, i) => {
     const learn = join(folder, `labels-${i + 1}.ndjson`);
-    writeFileSync(learn, items.map(lineOf).join(''));
+    replaceFile(learn, items.map(lineOf).join(''));
     const lie = i >= members.length;
     return { learn, learnRounds: rounds, lie, ...(privacy && !lie && { privacy }) };
   });

@@ -1,14 +1,15 @@
 /** `pq clients`: the programs and people that may call a validator. */
 
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import type { Command } from 'commander';
 import { parseDocument } from 'yaml';
 import { addClient, type ClientScope, changeClient, readClients, removeClient } from '../../api/access/clients-file.ts';
 import { ROLES, type Role } from '../../api/access/rules.ts';
 import { SCOPES, type Scope } from '../../api/access/scope.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
+import { decodeText } from '../../text.ts';
 import { UsageError } from '../exit.ts';
-import { readTextSync } from '../files.ts';
 import { kindNamed } from '../kind-options.ts';
 import { fittingTable } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
@@ -67,17 +68,16 @@ export function addClientsCommand(program: Command): void {
 /** Only the token goes to standard output, so that it can be written into a file. */
 async function add(name: string, { home, role, scope, kinds }: ClientsOptions): Promise<void> {
   requireUsable(home, { roles: role, scope, kinds });
-  process.stdout.write(`${addClient(home, name, role, { scope, kinds })}\n`);
-  await auditClient(home, 'added', name);
   const terminal = new Terminal(process.stderr, process.env);
-  terminal.line(`Added ${name}. Keep its token secret; it cannot be shown again. Both ports now ask for a token.`);
-  const { config } = homePaths(home);
+  const undo = requireCredentials(homePaths(home).config, terminal);
   try {
-    requireCredentials(config);
+    process.stdout.write(`${addClient(home, name, role, { scope, kinds })}\n`);
   } catch (error) {
-    // The file may be mounted read-only. The client is valid all the same.
-    terminal.line(harmless(`Set clientAuth: required in ${config} yourself: ${(error as Error).message}`));
+    undo?.();
+    throw error;
   }
+  await auditClient(home, 'added', name);
+  terminal.line(`Added ${name}. Keep its token secret; it cannot be shown again. Both ports now ask for a token.`);
 }
 
 async function change(name: string, { home, role: roles, scope, kinds, newToken }: ClientsOptions): Promise<void> {
@@ -126,12 +126,29 @@ function auditClient(home: string, action: string, name: string, newToken?: bool
   return auditCommand(home, { subject: 'clients', action, details: { name, ...rights, newToken } });
 }
 
-/** The setting keeps the ports closed if `clients.json` is lost. The operator's other settings and comments stay. */
-function requireCredentials(config: string): void {
-  const document = parseDocument(existsSync(config) ? readTextSync(config) : '');
-  if (document.get('clientAuth') === 'required') return;
-  document.set('clientAuth', 'required');
-  writeFileSync(config, document.toString({ lineWidth: 0, flowCollectionPadding: false }), { mode: 0o600 });
+/**
+ * The setting keeps the ports closed if `clients.json` is lost. The operator's other settings and comments stay. Returns a function that
+ * undoes the change. Throws if the disk fails.
+ */
+function requireCredentials(config: string, terminal: Terminal): (() => void) | undefined {
+  try {
+    const before = existsSync(config) ? readFileSync(config) : undefined;
+    const document = parseDocument(before ? decodeText(before, config) : '');
+    if (document.get('clientAuth') === 'required') return undefined;
+    document.set('clientAuth', 'required');
+    replaceFile(
+      config,
+      document.toString({ lineWidth: 0, flowCollectionPadding: false }),
+      before ? {} : { mode: 0o600 },
+    );
+    return () => (before ? replaceFile(config, before) : rmSync(config));
+  } catch (error) {
+    const { syscall, code = '', message } = error as NodeJS.ErrnoException;
+    // The file may be mounted read-only. The client is valid all the same.
+    if (syscall !== undefined && !/^E(?:ROFS|ACCES|PERM|ISDIR)$/.test(code)) throw error;
+    terminal.line(harmless(`Set clientAuth: required in ${config} yourself: ${message}`));
+    return undefined;
+  }
 }
 
 function list({ home, json }: ClientsOptions): void {

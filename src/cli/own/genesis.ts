@@ -1,8 +1,9 @@
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { parseSpecs } from '../../app/learning/model-spec.ts';
 import { KEEP_BODIES_MS } from '../../app/records.ts';
 import { toHex } from '../../bytes.ts';
+import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { isPqError } from '../../errors.ts';
 import { parseUserJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -93,7 +94,7 @@ async function create(files: readonly string[], options: CreateOptions): Promise
   const genesis = withPooled(createGenesis({ chainName: chain, validators, parameters, application }), options.pooled);
   if (existsSync(out))
     throw new UsageError('FILE_EXISTS', `${out} exists: choose another name with --out.`, { file: out });
-  writeFileSync(out, `${JSON.stringify(genesis, null, 2)}\n`);
+  replaceJsonFile(out, genesis);
   show(genesis);
   const terminal = new Terminal(process.stdout, process.env);
   const chosen = modelFiles.flatMap(({ spec, thresholds }) => (thresholds ? [[spec.kind, thresholds] as const] : []));

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { parseDocument, stringify } from 'yaml';
 import type { Identity } from '../../crypto/identity.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
 import { picked, type Settings } from '../../library/settings.ts';
 import { initKeys } from '../../node/home/home.ts';
 import { entryOf, type ValidatorDetails } from '../../node/new-genesis.ts';
@@ -76,8 +77,8 @@ export async function makeHome(home: string, details: ValidatorDetails, options:
   const identity = openIdentity({ seed, signerKey }, signer, () => undefined, signerTls);
   const password = await passwordFrom(passwordFile, { isNew: true });
   await initKeys(home, seed, password, signerKey);
-  writeFileSync(paths.config, withSettings(config, picked(options, 'signer', 'signerTls')), { mode: 0o600 });
-  writeFileSync(entryFile(home), `${JSON.stringify(entryOf(identity, details), null, 2)}\n`);
+  replaceFile(paths.config, withSettings(config, picked(options, 'signer', 'signerTls')), { mode: 0o600 });
+  replaceJsonFile(entryFile(home), entryOf(identity, details));
   return identity;
 }
 

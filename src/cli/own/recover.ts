@@ -1,10 +1,11 @@
 /** `pq recover`: continues a network in which too much stake has lost its data. Every step works on a stopped validator. */
 
-import { existsSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { equalBytes, fromHex } from '../../bytes.ts';
 import { verify } from '../../crypto/verify.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { markRecovery, markStore, requireMark } from '../../node/chain-mark.ts';
@@ -121,8 +122,8 @@ async function report({ home, out, epochsOut }: ReportOptions): Promise<void> {
     return { made, links: Array.from(new Epochs(survivor.store).linksFrom(0), encodeEpochLink) };
   });
   await markHome(home, true);
-  writeFileSync(out, reportText(made));
-  if (epochsOut !== undefined) writeFileSync(epochsOut, encodeEpochChain(links));
+  replaceFile(out, reportText(made));
+  if (epochsOut !== undefined) replaceFile(epochsOut, encodeEpochChain(links));
   print([
     `${made.name} has commit ${made.commit}, and knows epoch ${made.epoch}. Send ${out} to the survivor with the highest commit.`,
     'This validator stays stopped until pq recover apply or pq recover cancel.',
@@ -266,8 +267,7 @@ async function readPlan(home: string, files: readonly string[]): Promise<Checked
 
 /** A plan may have records in it, and signatures that took days to collect. */
 function writePlan(file: string, plan: RecoveryPlan): void {
-  writeFileSync(`${file}.new`, planText(plan), { mode: 0o600, flush: true });
-  renameSync(`${file}.new`, file);
+  replaceFile(file, planText(plan), { mode: 0o600 });
 }
 
 function terminal(): Terminal {

@@ -4,10 +4,11 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { existsSync, readFileSync, renameSync, rmSync, unwatchFile, watchFile, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, unwatchFile, watchFile } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorText } from '../../agent/budget.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
 import { type ReloadResult, reload } from '../../library/reload.ts';
@@ -118,7 +119,5 @@ function readIfThere(file: string): string | undefined {
 
 /** The reader never sees half a file. */
 function writeWhole(file: string, text: string): void {
-  const unfinished = `${file}.${randomUUID()}`;
-  writeFileSync(unfinished, text);
-  renameSync(unfinished, file);
+  replaceFile(file, text, { isDurable: false });
 }

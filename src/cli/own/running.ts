@@ -1,9 +1,10 @@
 /** The files with which the running validator of a home tells other commands how to connect. */
 
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { homeTokenFile } from '../../api/access/access.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { parseJson } from '../../json.ts';
 import type { Settings } from '../../library/settings.ts';
 import type { Node } from '../../node/node.ts';
@@ -53,9 +54,9 @@ export function announce(home: string, node: Node, { api, apiTokenFile, apiCert,
     apiCert: apiCert && resolve(apiCert),
     models: models.map((file) => resolve(file)),
   };
-  writeFileSync(apiFile(home), JSON.stringify({ api, ...paths, hasScopes: true }));
+  replaceFile(apiFile(home), JSON.stringify({ api, ...paths, hasScopes: true }));
   const { host, port } = requireEndpoint(node.clientAddress);
-  writeFileSync(addressFile(home), formatEndpoint({ host: isWildcard(host) ? 'localhost' : host, port }));
+  replaceFile(addressFile(home), formatEndpoint({ host: isWildcard(host) ? 'localhost' : host, port }));
   void node.exited.then(() => {
     for (const file of [addressFile(home), apiFile(home)]) rmSync(file, { force: true });
   });

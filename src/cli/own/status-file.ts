@@ -3,9 +3,10 @@
  * to a file of its home instead.
  */
 
-import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, statSync } from 'node:fs';
 import type { NodeStatus } from '../../client/messages.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { parseJson } from '../../json.ts';
 import type { Log } from '../../node/log.ts';
 import type { Node } from '../../node/node.ts';
@@ -25,8 +26,7 @@ export function keepStatusFile(home: string, node: Pick<Node, 'status' | 'stats'
   const update = (status: NodeStatus | undefined): void => {
     try {
       if (status === undefined) return rmSync(file, { force: true });
-      writeFileSync(`${file}.new`, JSON.stringify(status));
-      renameSync(`${file}.new`, file);
+      replaceFile(file, JSON.stringify(status), { isDurable: false });
     } catch (error) {
       const message = `pq status may fail while the signer is down, so ask /readyz: ${(error as Error).message}`;
       if (!hasFailed) log({ level: 'warn', code: 'STATUS_FILE', message });

@@ -16,6 +16,7 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { CsvError, parse } from 'csv-parse';
+import { syncFolder } from '../../disk/replace-file.ts';
 import { isRunning } from '../../library/temporary-home.ts';
 import { csvText } from '../csv.ts';
 import { UsageError } from '../exit.ts';
@@ -199,7 +200,9 @@ export class OutputFile {
       close: (isWhole) => {
         fsyncSync(file);
         closeSync(file);
-        if (isWhole) renameSync(partial, this.#path);
+        if (!isWhole) return;
+        renameSync(partial, this.#path);
+        syncFolder(dirname(this.#path));
       },
     };
   }

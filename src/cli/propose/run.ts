@@ -1,7 +1,7 @@
 /** One run of `pq propose`: reads the records a little ahead, sends them in the order of time, and writes their rows in the order of the file. */
 
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { type JsonProposal, toBase64 } from '../../library/json-outcome.ts';
 import { ProblemSummary } from '../../tables/problem.ts';
 import { errorLine } from '../exit.ts';
@@ -134,5 +134,5 @@ export async function proposeAll(records: TableRecords, network: Network, option
 /** Writes the answer with its record, as `pq verify` reads it. */
 function saveProof(folder: string, { record, proposal, cells }: Row, answer: JsonProposal): void {
   const whole = { ...answer, record, salt: toBase64(proposal!.salt), expireTime: cells.expireTime };
-  writeFileSync(join(folder, `${proposal!.id}.json`), `${JSON.stringify(whole)}\n`);
+  replaceFile(join(folder, `${proposal!.id}.json`), `${JSON.stringify(whole)}\n`, { isDurable: false });
 }

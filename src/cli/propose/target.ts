@@ -99,7 +99,7 @@ function fetchFor({ clientCert, clientKey = clientCert }: TargetOptions): Fetch 
 async function foundBy({ api, home }: TargetOptions): Promise<Found> {
   if (home === undefined) {
     if (api.length > 0) return { apis: api };
-    return (await import('../commands/testnet.ts')).runningNetwork() ?? { apis: [DEFAULT_API] };
+    return (await import('../devnet/testnet-layout.ts')).runningNetwork() ?? { apis: [DEFAULT_API] };
   }
   const { genesis } = homePaths(home);
   if (!existsSync(genesis)) {

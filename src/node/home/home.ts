@@ -1,11 +1,12 @@
 /** Makes the home of a validator, and reads its keys and its genesis document. */
 
 import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toHex } from '../../bytes.ts';
 import { identityFromSeed, type StoredKeys } from '../../crypto/identity.ts';
 import { homePaths, LABELS_FILE } from '../../disk/home-layout.ts';
+import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -72,7 +73,7 @@ export async function initHome(home: string, options: InitHomeOptions): Promise<
   await mkdir(home, { recursive: true, mode: 0o700 });
   await mkdir(paths.data, { recursive: true, mode: 0o700 });
   if (password !== undefined) await writeKeystore(paths.keystore, seed, password);
-  await writeNew(paths.genesis, `${JSON.stringify(genesis, null, 2)}\n`);
+  writeGenesis(paths.genesis, genesis);
   await createSignedRecord(paths.record, chainIdOf(loadKernels(), genesis));
 }
 
@@ -88,7 +89,7 @@ export async function initKeys(
   await mkdir(home, { recursive: true, mode: 0o700 });
   await writeKeystore(paths.keystore, seed, password, { signerKey });
   await mkdir(paths.data, { mode: 0o700 });
-  await writeFile(paths.neverSigned, 'The keys of this home have never signed. The first start deletes this file.\n');
+  replaceFile(paths.neverSigned, 'The keys of this home have never signed. The first start deletes this file.\n');
 }
 
 /**
@@ -99,7 +100,7 @@ export async function enterNetwork(home: string, genesis: Genesis): Promise<void
   refuseVersion1(home);
   const paths = homePaths(home);
   await mkdir(paths.data, { recursive: true, mode: 0o700 });
-  if (!existsSync(paths.genesis)) await writeNew(paths.genesis, `${JSON.stringify(genesis, null, 2)}\n`);
+  if (!existsSync(paths.genesis)) writeGenesis(paths.genesis, genesis);
   if (!existsSync(paths.neverSigned)) return;
   // The record may exist: an earlier start may have ended between these two steps.
   if (!existsSync(paths.record)) await createSignedRecord(paths.record, chainIdOf(loadKernels(), genesis));
@@ -137,14 +138,12 @@ function genesisJson(bytes: Uint8Array, path: string): unknown {
   }
 }
 
-async function writeNew(path: string, text: string): Promise<void> {
-  await writeFile(path, text, { flag: 'wx', mode: 0o600, flush: true }).catch((cause: NodeJS.ErrnoException) => {
-    if (cause.code !== 'EEXIST') throw cause;
-    throw new PqError(
-      'HOME_EXISTS',
-      `${path} exists: this home is made already; use another directory.`,
-      { path },
-      cause,
-    );
-  });
+function writeGenesis(path: string, genesis: Genesis): void {
+  try {
+    replaceJsonFile(path, genesis, { mode: 0o600, isNew: true });
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code !== 'EEXIST') throw cause;
+    const message = `${path} exists: this home is made already; use another directory.`;
+    throw new PqError('HOME_EXISTS', message, { path }, cause);
+  }
 }

@@ -8,6 +8,7 @@ import { hashOfFiles } from '../../../agent/onnx/folder.ts';
 import { sha256 } from '../../../agent/onnx/parse.ts';
 import { readBounded } from '../../../agent/onnx/read-bounded.ts';
 import { OwnPools } from '../../../agent/processes/own-pools.ts';
+import { syncFolderAsync } from '../../../disk/replace-file.ts';
 import { PqError } from '../../../errors.ts';
 import { openModelFile } from '../learning/learned-model.ts';
 import { contentOf, jsonFileOf } from './json-files.ts';
@@ -45,7 +46,9 @@ export class KeptModels {
     const manifest = { files: files.map(({ name, sha256 }) => ({ name, sha256 })), card, operators };
     await writeFile(join(unfinished, 'model.json'), jsonFileOf(manifest), { flush: true });
     await rm(folder, { recursive: true, force: true });
+    for (const each of [join(unfinished, 'files'), unfinished]) await syncFolderAsync(each);
     await rename(unfinished, folder);
+    await syncFolderAsync(this.#folder);
   }
 
   /** Undefined if the copy is missing or damaged. Throws the errors of opening a model. */

@@ -1,0 +1,77 @@
+import { spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { replaceFile } from '../../src/disk/replace-file.ts';
+import { initKeys } from '../../src/node/home/home.ts';
+import { temporaryDirectory } from '../store/temporary.ts';
+
+const SRC = join(import.meta.dirname, '../../src');
+
+function earlierFile() {
+  const folder = temporaryDirectory();
+  const file = join(folder, 'file');
+  fs.writeFileSync(file, 'earlier', { mode: 0o640 });
+  return { folder, file, text: () => fs.readFileSync(file, 'utf8') };
+}
+
+/** `"$@"` in the script is Node.js with these arguments. */
+function shell(script: string, ...args: string[]) {
+  return spawnSync('bash', ['-c', script, '-', process.execPath, ...args], { encoding: 'utf8' });
+}
+
+function writing(path: string, bytes: number): string[] {
+  return ['-e', `require('${SRC}/disk/replace-file.ts').replaceFile('${path}', 'x'.repeat(${bytes}))`];
+}
+
+test('a replaced file keeps its permissions, and a link stays a link even without a target', () => {
+  const { folder, file, text } = earlierFile();
+  const link = join(folder, 'link');
+  fs.symlinkSync('file', link);
+  replaceFile(link, ['a', Buffer.from('b')]);
+  expect([text(), fs.statSync(file).mode & 0o777]).toEqual(['ab', 0o640]);
+  fs.rmSync(file);
+  replaceFile(link, 'c');
+  expect([text(), fs.readdirSync(folder)]).toEqual(['c', ['file', 'link']]);
+});
+
+test('a failed write leaves the earlier file and no draft', () => {
+  const { folder, file, text } = earlierFile();
+  function* failing() {
+    yield 'half';
+    throw new Error('no more');
+  }
+  expect(() => replaceFile(file, failing())).toThrow('no more');
+  expect(() => replaceFile(file, 'new', { isNew: true })).toThrow(
+    expect.objectContaining({ code: 'EEXIST', path: file }),
+  );
+  expect([text(), fs.readdirSync(folder)]).toEqual(['earlier', ['file']]);
+});
+
+test('a file in a folder that takes no new name is overwritten, and restored after a failure', () => {
+  const { folder, file, text } = earlierFile();
+  fs.chmodSync(folder, 0o500);
+  const failed = [shell('ulimit -f 1; "$@"', ...writing(file, 5000)).stderr, text()];
+  replaceFile(file, 'new');
+  fs.chmodSync(folder, 0o700);
+  expect([...failed, text()]).toEqual([expect.stringContaining('EFBIG'), 'earlier', 'new']);
+});
+
+test('standard output is written to, as a pipe and as a file', () => {
+  const { file, text } = earlierFile();
+  expect(shell(`"$@" | cat; "$@" >> ${file}`, ...writing('/dev/stdout', 2)).stdout).toBe('xx');
+  expect(text()).toBe('earlierxx');
+});
+
+test('pq clients add changes nothing if it cannot write the settings or the client', async () => {
+  const home = temporaryDirectory();
+  await initKeys(home, new Uint8Array(32), 'a long password');
+  const config = `${'# a comment\n'.repeat(400)}retain: all\n`;
+  fs.writeFileSync(join(home, 'config.yaml'), config);
+  const add = (limit: string, name: string) =>
+    shell(`ulimit -f ${limit}; "$@"`, `${SRC}/cli/main.ts`, 'clients', 'add', name, '--role', 'read', '--home', home);
+  expect(add('2', 'shop')).toMatchObject({ status: 2, stdout: '', stderr: expect.stringContaining('error EFBIG') });
+  expect(add('1000', 'no name!').stderr).toMatch(/^error \w*CLIENT/);
+  expect(fs.readFileSync(join(home, 'config.yaml'), 'utf8')).toBe(config);
+  expect(fs.readdirSync(home)).toEqual(['config.yaml', 'data', 'keystore.json']);
+}, 60_000);
