@@ -46,6 +46,7 @@ export type {
   Decisions,
   FollowOptions,
   GetOptions,
+  LapsedOptions,
   ListOptions,
   ProposeOptions,
   SubmitOptions,

@@ -43,6 +43,7 @@ export {
   type Json,
   type JsonObject,
   type JsonRecord,
+  type LapsedOptions,
   type ListOptions,
   type ListReviewsOptions,
   type NetworkStatus,

@@ -9,13 +9,15 @@ import type { Visibility } from '../node/features/owners/visibility.ts';
 import type { Period } from '../node/features/policies/periods.ts';
 import type { RecordResult, WaitOptions } from '../node/service/records.ts';
 import type { NodeService } from '../node/service/service.ts';
-import type { Caller } from './access/access.ts';
+import type { Access, Caller } from './access/access.ts';
 import { readsAll, requireRole } from './access/rules.ts';
 import { hasKind } from './access/scope.ts';
 import { escapeControls } from './escape.ts';
 import { eventFeed, feedRequestOf } from './event-feed.ts';
 import {
   type AnswerReviewRequest,
+  type AssignRecordsRequest,
+  type AssignRecordsResponseSchema,
   type CaseSchema,
   type CheckpointRequest,
   type CheckpointResponseSchema,
@@ -29,6 +31,8 @@ import {
   type GetReviewRequest,
   type ImportWindowsRequest,
   type ImportWindowsResponseSchema,
+  type ListLapsedRequest,
+  type ListLapsedResponseSchema,
   type ListRequest,
   type ListResponseSchema,
   type ListReviewsRequest,
@@ -75,9 +79,11 @@ export interface CallContext {
 export class DecisionsService {
   readonly #service: () => NodeService;
   readonly #stopping: AbortSignal;
+  readonly #access: Pick<Access, 'named'>;
 
   /** `service` throws while there is none. `stopping` ends event streams and waits. */
-  constructor(service: () => NodeService, stopping: AbortSignal) {
+  constructor(service: () => NodeService, stopping: AbortSignal, access: Pick<Access, 'named'>) {
+    this.#access = access;
     this.#service = service;
     this.#stopping = stopping;
   }
@@ -128,7 +134,8 @@ export class DecisionsService {
       visibility: this.#visibilityOf(caller),
       ...this.#waitOf(wait, signal),
     };
-    return proposalFor(caller, await this.#service().records.get(isByKey ? { kind, key } : id, options));
+    const outcome = await this.#service().records.get(isByKey ? { kind, key } : id, options);
+    return proposalOf(namedFor(caller, outcome), request.rulings);
   }
 
   async list(request: ListRequest, { caller }: CallContext): Promise<MessageInitShape<typeof ListResponseSchema>> {
@@ -139,7 +146,20 @@ export class DecisionsService {
       pageToken,
       this.#visibilityOf(caller),
     );
-    return { proposals: outcomes.map(proposalOf), ...page };
+    return { proposals: outcomes.map((outcome) => proposalOf(outcome, request.rulings)), ...page };
+  }
+
+  async listLapsed(
+    { after, wait }: ListLapsedRequest,
+    { signal, caller }: CallContext,
+  ): Promise<MessageInitShape<typeof ListLapsedResponseSchema>> {
+    const options = { visibility: this.#visibilityOf(caller), ...this.#waitOf(wait, signal) };
+    const { outcomes, ...page } = await this.#service().lapsed.list(after, options);
+    return { proposals: outcomes.map((outcome) => proposalOf(outcome)), ...page };
+  }
+
+  async assignRecords(request: AssignRecordsRequest): Promise<MessageInitShape<typeof AssignRecordsResponseSchema>> {
+    return { results: await this.#service().assign(this.#access.named(request.client), request) };
   }
 
   async *watch(
@@ -151,7 +171,7 @@ export class DecisionsService {
     for await (const event of eventFeed(this.#service(), topics, until, decisions, this.#visibilityOf(caller))) {
       const { type, ...data } = event;
       yield event.type === 'decision'
-        ? { type, proposal: proposalOf(event.outcome) }
+        ? { type, proposal: proposalOf(event.outcome, request.rulings) }
         : { type, data: data as unknown as JsonObject };
     }
   }

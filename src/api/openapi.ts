@@ -83,7 +83,10 @@ function operationOf({ name, input, output }: DescMethod, comment = ''): Schema 
   const rule = RULES.get(name) ?? [];
   return {
     operationId: name,
-    description: rule === 'anybody' ? comment : `${comment} Needs the role ${rule.join(' or ')}.`,
+    description:
+      rule === 'anybody'
+        ? comment
+        : `${comment} Needs ${rule === 'operator' ? "the operator's token" : `the role ${rule.join(' or ')}`}.`,
     requestBody: { required: true, content: json(referenceTo(nameOf(input))) },
     responses: {
       200: { description: 'Empty and zero fields are left out.', content: json(referenceTo(nameOf(output))) },

@@ -32,7 +32,7 @@ export interface OutcomeVote {
   /** Its set of models: the first 16 hex digits of the hash. Empty without models. */
   readonly model: string;
   readonly verdict: 'APPROVE' | 'REJECT' | 'ABSTAIN';
-  /** 0 … 1: how sure it was of its verdict on this proposal. */
+  /** 0 … 1: how sure it was of its verdict on this proposal. 0 if the client's scope hides scores. */
   readonly confidence: number;
 }
 
@@ -107,6 +107,13 @@ export interface FinalOutcome extends Outcome {
   readonly commit: number;
   readonly decidedMs: number;
   readonly cursor: string;
+}
+
+/** Accepted proposals that expired outside any commit. Their cursors are not those of decisions. */
+export interface LapsedPage {
+  readonly outcomes: readonly FinalOutcome[];
+  readonly cursor: string;
+  readonly hasMore: boolean;
 }
 
 /** The name that a client has given to a record. */

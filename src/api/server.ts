@@ -102,7 +102,7 @@ export async function openApi({
     if (service === undefined) throw new PqError('NODE_STARTING', 'This node is starting: ask again soon.');
     return service;
   };
-  const decisions = new DecisionsService(serviceNow, stopping.signal);
+  const decisions = new DecisionsService(serviceNow, stopping.signal, access);
   const count: Count = (caller, method, error) =>
     service?.metrics.called(caller, method, error?.metadata.get('pq-code') ?? undefined);
   const connect = connectHandler(decisions, log, count);

@@ -71,7 +71,7 @@ export type NodeEvent =
       readonly confidence: number;
       /** A (approve), R (reject) or - (abstain) for each of the target's first {@link MAX_DESCRIBED_PROPOSALS} proposals. */
       readonly verdicts: string;
-      /** How sure the voter was of each of these verdicts, 0 … 1. */
+      /** How sure the voter was of each of these verdicts, 0 … 1. Empty if the client's scope hides scores; `confidence` is 0 then. */
       readonly sure: readonly number[];
     }
   /** A block entered the DAG. */

@@ -24,6 +24,7 @@ import {
   type Decisions,
   type FollowOptions,
   type GetOptions,
+  type LapsedOptions,
   type ListOptions,
   type ProposeOptions,
   requireExpiry,
@@ -35,6 +36,7 @@ import { type ProvenMemory, type SyncOptions, syncMemory } from './hallucination
 import { HttpSource, requestOf } from './http-source.ts';
 import { fromBase64, type JsonProposal, outcomeOf, toBase64 } from './json-outcome.ts';
 import { caseOf, type JsonCase, type JsonReviewPage, reviewPageOf } from './json-review.ts';
+import { lapsedOf, lapsedSourceOf } from './lapsed.ts';
 import { listedOutcome } from './listed-outcome.ts';
 import { epochsOf, OutcomeChecker, requireAbout, requireUnder } from './outcome-checker.ts';
 import { isOverload, pause, TRY_MS } from './overload.ts';
@@ -165,6 +167,12 @@ export class Connection implements Decisions, Reviewing {
   follow(options: FollowOptions = {}): AsyncGenerator<FinalOutcome, void> {
     const sources = this.#sourcesFor(options);
     return followNodes(sources, options, { witnesses: this.#checker === null ? [] : sources });
+  }
+
+  /** The proposals that these nodes accepted, and that expired before a commit held them. Every URL is asked. Throws `CURSOR_INVALID` and `CURSOR_PRUNED`. */
+  lapsed(options: LapsedOptions = {}): AsyncGenerator<FinalOutcome, void> {
+    const sources = this.#nodes.map((node) => lapsedSourceOf(node, options.signal));
+    return lapsedOf(sources, options);
   }
 
   /** One source for each URL, beginning with the current node. A URL that was given twice must not be its own witness. */

@@ -71,6 +71,14 @@ export interface FollowOptions extends Omit<ListOptions, 'endMs'> {
   readonly onProgress?: ((cursor: string) => unknown) | undefined;
 }
 
+/** Options of {@link OwnNode.lapsed}. */
+export interface LapsedOptions extends Pick<FollowOptions, 'onRetry' | 'signal'> {
+  /** The `cursor` of the last lapsed proposal that you have handled. Default: all that are kept. */
+  readonly after?: string | undefined;
+  /** Waits for further ones until `signal` aborts, also while a node is down. */
+  readonly follow?: boolean | undefined;
+}
+
 /**
  * The calls of a program to a network. A node in the program's own process (`startNode`), a client of nodes elsewhere (`connect`), and a
  * network for tests (`startTestNetwork`) all have it, so a program can use one in place of another.
@@ -127,6 +135,11 @@ export interface ReportOptions {
 
 /** A validator in this process. */
 export interface OwnNode extends Decisions, Reviewing {
+  /**
+   * The accepted proposals that expired before a commit held them, the oldest first. `list` and `follow` lack them. They have no kind, key
+   * or proof. Throws `CURSOR_INVALID` and `CURSOR_PRUNED`.
+   */
+  lapsed(options?: LapsedOptions): AsyncIterable<FinalOutcome>;
   /**
    * Gives this member a labelled record to learn from. The node keeps it in memory until it stops. It sends gradients, which can reveal the
    * record and its label to the other members. Returns false if no shared model of the network reads such records.

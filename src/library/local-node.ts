@@ -21,6 +21,7 @@ import {
   DEFAULT_TOPICS,
   type FollowOptions,
   type GetOptions,
+  type LapsedOptions,
   type ListOptions,
   type OwnNode,
   type ProposeOptions,
@@ -32,6 +33,7 @@ import {
 } from './decisions.ts';
 import { FollowingVerifier } from './following-verifier.ts';
 import { memoryOf, type ProvenMemory, type SharedMemory, type SyncOptions, syncMemory } from './hallucinations.ts';
+import { lapsedOf } from './lapsed.ts';
 import { despiteOverload } from './overload.ts';
 import type { Validator } from './validator.ts';
 
@@ -96,6 +98,11 @@ export class LocalNode implements OwnNode {
   follow(options: FollowOptions = {}): AsyncGenerator<FinalOutcome, void> {
     const signal = AbortSignal.any([this.#stopping.signal, ...(options.signal ? [options.signal] : [])]);
     return followNodes([this.decisionSource(options)], { ...options, signal });
+  }
+
+  lapsed(options: LapsedOptions = {}): AsyncGenerator<FinalOutcome, void> {
+    const signal = AbortSignal.any([this.#stopping.signal, ...(options.signal ? [options.signal] : [])]);
+    return lapsedOf([(after) => this.#service.lapsed.list(after)], { ...options, signal });
   }
 
   /** This node as one of several sources of decisions. @internal */

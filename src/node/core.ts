@@ -178,7 +178,11 @@ export class NodeCore<Features extends FeatureHooks> {
       ...kept,
     });
     this.driver = this.#makeDriver();
-    const decided = { decision: (id: Uint8Array) => this.archivist.decision(id), sync: () => store.sync() };
+    const decided = {
+      decision: (id: Uint8Array) => this.archivist.decision(id),
+      sync: () => store.sync(),
+      owners: store.owners,
+    };
     this.decisions = new Decisions(decided, this.certificates.newestIndex, this.#onStorageFailed);
     this.admission = this.#makeAdmission();
     this.snapshotSync = this.#makeSnapshotSync();

@@ -72,4 +72,6 @@ export const leavesKey = (index: number, chunk: number): Buffer => key(TABLE.LEA
 export const certificateKey = (index: number): Buffer => key(TABLE.CERTIFICATE, u64(index));
 export const proposalsKey = (batch: number): Buffer => key(TABLE.PROPOSALS, u64(batch));
 export const metaKey = (name: string): Buffer => key(TABLE.META, Buffer.from(name, 'utf8'));
-export const { BLOCK, SLOT_OF_DIGEST, COMMIT, LEAVES, DECISION, CERTIFICATE, PROPOSALS, OWNERS } = TABLE;
+export const ownersKey = (part: number, ...rest: readonly Uint8Array[]): Buffer =>
+  Buffer.concat([Buffer.of(TABLE.OWNERS, part), ...rest]);
+export const { BLOCK, SLOT_OF_DIGEST, COMMIT, LEAVES, DECISION, CERTIFICATE, PROPOSALS } = TABLE;

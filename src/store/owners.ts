@@ -6,12 +6,14 @@
  *   2 ‖ commit u64               the owned decisions of a commit, by position. Each is position u32 ‖ start of the id 8 ‖ owner 8.
  *   3 ‖ owner 8 ‖ commit u64     empty: this owner has a decision in this commit
  *   4 ‖ owner 8                  the owner's name
+ *   5 to 7                       see `lapsed.ts`
  *
  * So a commit costs a few writes at the ends of sorted ranges, however many decisions it has. Earlier releases ignore the table.
  */
 import { PqError } from '../errors.ts';
 import type { OrderedBytes } from './database.ts';
-import { OWNERS, readU64, u64 } from './keys.ts';
+import { ownersKey as keyOf, readU64, u64 } from './keys.ts';
+import { LapsedTable } from './lapsed.ts';
 import type { Operation } from './operation.ts';
 
 const FORMAT = 1;
@@ -50,6 +52,7 @@ export type OwnerRow = readonly [key: Uint8Array, value: Uint8Array];
 
 /** Writes are durable after the next sync of the store, and in their order with all its other writes. */
 export class OwnerTable {
+  readonly lapsed: LapsedTable;
   readonly #database: OrderedBytes;
   #hasFormat: boolean;
   #submits: number;
@@ -59,6 +62,7 @@ export class OwnerTable {
   /** Throws `STORE_FORMAT`. */
   constructor(database: OrderedBytes) {
     this.#database = database;
+    this.lapsed = new LapsedTable(database);
     const found = database.get(keyOf(PART.format))?.[0];
     if (found !== undefined && found !== FORMAT) {
       const message = `The owners of records in the store have format ${found}, and this release reads ${FORMAT}: use the release that wrote them`;
@@ -162,6 +166,7 @@ export class OwnerTable {
   /** The rows from which {@link addRow} makes the table again. */
   *rows(): Generator<OwnerRow> {
     for (const part of [PART.names, PART.submits, PART.commits]) yield* this.#rowsOf(part);
+    yield* this.lapsed.rows();
   }
 
   /** Adds a row of another table to this one. It does no harm to add a row twice. */
@@ -172,7 +177,7 @@ export class OwnerTable {
     else if (key[0] === PART.submits) {
       const { owner, takenMs, ids } = submitIn(0, bytes);
       this.addSubmit(owner, takenMs, ids);
-    }
+    } else this.lapsed.addRow(key, bytes);
   }
 
   /** `added` is sorted by position. */
@@ -208,10 +213,6 @@ export class OwnerTable {
     this.#database.write(this.#hasFormat ? operations : [format, ...operations]);
     this.#hasFormat = true;
   }
-}
-
-function keyOf(part: number, ...rest: readonly Uint8Array[]): Buffer {
-  return Buffer.concat([Buffer.of(OWNERS, part), ...rest]);
 }
 
 function bytesOf(owner: string): Buffer {

@@ -27,7 +27,7 @@ const OUTCOMES = ['Get', 'Checkpoint', 'queryDecision', 'queryProof'];
 const ALLOWED = {
   propose: ['Propose', 'ProposeMany', 'submit', '/v1/kinds', ...OUTCOMES],
   read: [
-    ...[...OUTCOMES, 'List', 'Watch', 'SharedModel', '/events'],
+    ...[...OUTCOMES, 'List', 'ListLapsed', 'Watch', 'SharedModel', '/events'],
     ...['subscribe', 'queryHallucinations', 'queryCertificate', 'queryEvidence', 'queryVotes'],
     ...['/v1/session', '/v1/view', '/v1/genesis', '/v1/epochs', '/v1/kinds', '/v1/learned', '/v1/proof', '/v1/record'],
   ],
@@ -125,7 +125,7 @@ async function refusals(node, token) {
 describe('a node with named clients', () => {
   it('allows each call on both ports to the roles of its rule, and to nobody else', async () => {
     const { home, node } = await start({ api: { port: 0, token: TOKEN } });
-    expect(new Set([...ANY_CLIENT, ...Object.values(ALLOWED).flat()])).toEqual(new Set(CALLS));
+    expect(new Set(['AssignRecords', ...ANY_CLIENT, ...Object.values(ALLOWED).flat()])).toEqual(new Set(CALLS));
     for (const role of ROLES) {
       const denied = CALLS.filter((name) => ![...ANY_CLIENT, ...ALLOWED[role]].includes(name));
       const expected = Object.fromEntries(denied.map((name) => [name, 'CLIENT_DENIED']));
@@ -133,7 +133,7 @@ describe('a node with named clients', () => {
     }
     const removed = addClient(home, 'removed', ROLES);
     for (const token of [removed, TOKEN, readFileSync(homeTokenFile(home), 'utf8').trim()]) {
-      expect(await refusals(node, token)).toEqual({});
+      expect(await refusals(node, token)).toEqual(token === removed ? { AssignRecords: 'CLIENT_DENIED' } : {});
     }
     removeClient(home, 'removed');
     const closed = CALLS.filter((name) => name !== 'queryStatus' && name !== 'queryEpochs');

@@ -12,6 +12,8 @@ import { fromHex, toHex } from '../../src/bytes.ts';
 import { TOPICS } from '../../src/client/messages.ts';
 import { connectQzmq, encodeRecord } from '../../src/client.ts';
 import { connect } from '../../src/index.ts';
+import { loadKernels } from '../../src/kernels/load.ts';
+import { AnswerVerifier } from '../../src/library/answer-verifier.ts';
 import { findChromium } from '../verify/chromium.ts';
 import { SOON } from './calls.ts';
 import { AMOUNTS, scopedMembers } from './scoped-members.ts';
@@ -210,10 +212,9 @@ const OTHERS = {
   ListReviews: (client) => answerOf(client, 'ListReviews', {}),
   Status: (client) => answerOf(client, 'Status', { votes: true }),
   ...Object.fromEntries(
-    ['SharedModel', 'Epochs', 'Checkpoint', 'ShowWindows', 'ImportWindows'].map((name) => [
-      name,
-      (client) => answerOf(client, name, {}),
-    ]),
+    ['SharedModel', 'Epochs', 'Checkpoint', 'ShowWindows', 'ImportWindows', 'ListLapsed', 'AssignRecords'].map(
+      (name) => [name, (client) => answerOf(client, name, {})],
+    ),
   ),
   ...Object.fromEntries(
     ['Watch', 'subscribe', '/events', '/v1/view'].map((name) => [name, async ({ streams }) => streams[name].text]),
@@ -287,6 +288,22 @@ describe('two clients with the scope own', () => {
       library.list({ decision: 'REJECTED', rulings: true, key: north.records[3].key }),
     );
     expect(rejected).toMatchObject([{ id: north.records[3].id, verified: true }]);
+  });
+
+  it('get the answer of a ruling together with the proof of its new id, if they set rulings', async () => {
+    const { id } = north.later[1];
+    const [plain, whole] = [
+      await north.call('Get', { id, proof: true }),
+      await north.call('Get', { id, proof: true, rulings: true }),
+    ];
+    expect([plain.review.answer, plain.evidence.answer, whole.review.answer]).toEqual([
+      undefined,
+      'APPROVE',
+      'APPROVE',
+    ]);
+    expect(await new AnswerVerifier(loadKernels(), net.genesis).verifyAnswer(whole)).toMatchObject({ act: 'YES' });
+    const rows = await listed(north, { kind: 'loan', key: whole.key, proof: true, rulings: true });
+    expect(rows.find((row) => row.id === id).review.answer).toBe('APPROVE');
   });
 
   it.each(Object.keys(ABOUT_ONE))('cannot tell a record of the other from an unknown one by %s', async (name) => {

@@ -135,3 +135,81 @@ describe('a record outside the scope', () => {
     vi.restoreAllMocks();
   });
 });
+
+describe('an accepted record that expires outside any commit', () => {
+  const LAPSED = { state: 'FINAL', act: 'NO', decision: 'EXPIRED', commit: 0 };
+  const lapsedAt = (net, caller, after = '') =>
+    net.wait(net.service().lapsed.list(after, { visibility: net.service().visibilityOf(caller) }));
+
+  /** Validator 0 accepts records of `north` while it has no quorum. */
+  async function stalled(options = {}) {
+    const net = await network(options);
+    for (const index of [2, 3]) net.validators[index].crash('power');
+    await net.send(MEMBER, loan(undefined, 'aaaa'), 2000);
+    const ids = [];
+    for (const key of ['k', undefined, undefined]) ids.push((await net.send(NORTH, loan(key, 'aaaa'), 400)).id);
+    return { net, ids };
+  }
+
+  it('keeps its answer, owner and cursor through power cuts, for seven days', async () => {
+    const { net, ids } = await stalled();
+    const before = await lapsedAt(net, NORTH);
+    await net.restart(0, 40_000);
+    for (const index of [2, 3]) await net.wait(net.validators[index].start());
+    await net.run(15_000);
+    const page = await lapsedAt(net, NORTH, before.cursor);
+    expect(page.outcomes).toMatchObject(ids.map((id) => ({ ...LAPSED, id })));
+    const pause = async (days) => {
+      for (const each of net.validators) each.crash('power');
+      await net.run(days * 86_400_000);
+      for (const each of net.validators) await net.wait(each.start());
+      await net.propose(1, loan(undefined, 'aaaa'), 10_000);
+    };
+    await pause(6.9);
+    for (const id of ids) expect(await net.seen(NORTH, id)).toMatchObject(LAPSED);
+    expect(await lapsedAt(net, NORTH)).toEqual(page);
+    expect(idsOf((await lapsedAt(net, NORTH, page.outcomes[0].cursor)).outcomes)).toEqual(ids.slice(1));
+    expect([await net.seen(SOUTH, ids[0]), (await lapsedAt(net, SOUTH)).outcomes]).toEqual(['PROPOSAL_UNKNOWN', []]);
+    await expect(lapsedAt(net, NORTH, '000000000001-00000000')).rejects.toMatchObject({ code: 'CURSOR_INVALID' });
+    await pause(0.2);
+    expect(await net.seen(NORTH, ids[0])).toBe('PROPOSAL_UNKNOWN');
+    await expect(lapsedAt(net, NORTH, before.cursor)).rejects.toMatchObject({ code: 'CURSOR_PRUNED' });
+    expect((await lapsedAt(net, NORTH, page.cursor)).outcomes).toEqual([]);
+  });
+
+  it('gets its answer after a snapshot has skipped its expiry', async () => {
+    const { net, ids } = await stalled({ settings: SHORT_HISTORY });
+    net.validators[0].crash('power');
+    for (const index of [2, 3]) await net.wait(net.validators[index].start());
+    for (let i = 0; i < 40; i++) await net.propose(1, loan(undefined, 'aaaa'), 1000);
+    await net.wait(net.validators[0].start());
+    await net.run(10_000);
+    expect(net.logs[0]).toContain('SNAPSHOT_INSTALLED');
+    expect(await net.seen(NORTH, ids[0])).toMatchObject({ state: 'PENDING' });
+    await net.run(30_000);
+    for (const id of ids) expect(await net.seen(NORTH, id)).toMatchObject(LAPSED);
+    expect(idsOf((await lapsedAt(net, NORTH)).outcomes)).toEqual(ids);
+  });
+});
+
+it('the operator assigns a reviewed record with its claim, and that of another client or member only by force', async () => {
+  const net = await network();
+  const doubted = await net.propose(0, loan('doubted'));
+  await net.answer(doubted, 'APPROVE');
+  await net.propose(1, loan('foreign', 'aaaa'), 10_000);
+  const assign = (client, force) =>
+    net.wait(net.service().assign(client, { kind: 'loan', records: ['doubted', 'foreign', 'none'], force }));
+  const codes = async (...asked) => (await assign(...asked)).map(({ code }) => code);
+  expect(await codes(NORTH, false)).toEqual(['RECORD_OWNED', 'RECORD_OWNED', 'PROPOSAL_UNKNOWN']);
+  expect(await codes({ ...NORTH, kinds: ['lease'] }, true)).toEqual([
+    'CLIENT_DENIED',
+    'CLIENT_DENIED',
+    'PROPOSAL_UNKNOWN',
+  ]);
+  expect(await net.listed(NORTH)).toEqual([]);
+  const [claim, foreign] = await assign(NORTH, true);
+  await net.restart(0);
+  await net.run(3000);
+  expect(idsOf(await net.listed(NORTH)).sort()).toEqual([doubted, claim.id, foreign.id].sort());
+  expect(await net.send(NORTH, loan('doubted'))).toMatchObject({ id: claim.id, act: 'YES' });
+});

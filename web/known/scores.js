@@ -28,6 +28,8 @@ export class Scores {
     this.unsure = new Array(validators).fill(0);
     this.judged = 0;
     this.unanimous = 0;
+    /** True if the reader's scope hides how sure the votes are. */
+    this.areHidden = false;
   }
 
   /** True when there are enough labels. Until then, verdicts are compared with the decisions of the network. */
@@ -43,6 +45,7 @@ export class Scores {
     const cast = votes.filter(Boolean);
     if (cast.length === 0) return;
     this.judged += 1;
+    this.areHidden = cast[0].sure === undefined;
     if (cast.every(({ verdict }) => verdict === cast[0].verdict)) this.unanimous += 1;
     for (const { voter, verdict } of cast) if (verdict === '-') this.unsure[voter] += 1;
     // Without a decision, nobody knows which verdicts were right.
@@ -56,6 +59,7 @@ export class Scores {
 
 function add(tallies, votes, reject) {
   for (const vote of votes) {
-    if (vote.verdict !== '-') tallies[vote.voter].add(vote, (vote.verdict === 'R') === reject);
+    if (vote.verdict !== '-' && vote.sure !== undefined)
+      tallies[vote.voter].add(vote, (vote.verdict === 'R') === reject);
   }
 }

@@ -163,7 +163,7 @@ function drawVotes(body, { answer: { votes = [], accepted, review } }) {
     );
   const rows = votes.map(({ validator, model, verdict, confidence = 0 }) => {
     const letter = verdict === 'APPROVE' ? 'A' : verdict === 'REJECT' ? 'R' : '-';
-    const sure = letter !== '-' && `, ${percent(confidence)} sure`;
+    const sure = letter !== '-' && confidence > 0 && `, ${percent(confidence)} sure`;
     return html`<tr><th>${validator}</th><td><b class="v-${letter}">${VERDICTS[letter].join(' ')}</b>${sure}</td>
       <td class="id">${model && `models ${model.slice(0, 8)}`}</td></tr>`;
   });

@@ -52,7 +52,7 @@ export async function drawReasons(body, { answer: { id, record }, signal }) {
   ];
   put(
     body,
-    html`<p>${(p !== undefined || !forests) && `This validator has ${scoreText(p)}.`} ${p !== undefined && `It approves below ${approveBelow}, and rejects above ${rejectAbove}.`}
+    html`<p>${(p !== undefined || !forests) && `This validator ${p === undefined ? 'shows' : 'has'} ${scoreText(p)}.`} ${p !== undefined && `It approves below ${approveBelow}, and rejects above ${rejectAbove}.`}
     ${forests && forestsText(forests)}
     ${changed && html`<b>Its models or rules have changed since the vote.</b>`}</p>
     ${contributions.length > 0 && bars(contributions)}

@@ -185,7 +185,7 @@ function stepOf([name, afterMs, text], i) {
 function ballot(vote) {
   if (!vote) return html`<li class="ballot in"><b class="v--">no vote</b></li>`;
   const [sign, word] = VERDICTS[vote.verdict];
-  const isSure = vote.verdict !== '-';
+  const isSure = vote.verdict !== '-' && vote.sure !== undefined;
   const meter = isSure && html`<div class="meter"><i data-css="width:${100 * vote.sure}%"></i></div>`;
   return html`<li class="ballot v-${vote.verdict}"><div><b><span>${sign} <span class="word">${word}</span></span><span>${isSure && percent(vote.sure)}</span></b>${meter}</div></li>`;
 }

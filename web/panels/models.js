@@ -36,14 +36,14 @@ export function drawModels({ scores, names }) {
     : rows;
   put(
     byId('models'),
-    html`${shown.map((row) => rowOf(row, measure))}${isMany && html`<li class="note">${rows.length - shown.length} more vote ${measure} more often</li>`}`,
+    html`${shown.map((row) => rowOf(row, measure, scores.areHidden))}${isMany && html`<li class="note">${rows.length - shown.length} more vote ${measure} more often</li>`}`,
   );
   put(byId('models-key'), html`<i class="o"></i> how sure <i class="d"></i> how often ${measure}`);
 }
 
-function rowOf({ name, count, sure, right }, measure) {
+function rowOf({ name, count, sure, right }, measure, isHidden) {
   if (count < ENOUGH) {
-    const text = count === 0 ? 'no votes yet' : 'too few votes yet';
+    const text = isHidden ? 'hidden from this client' : count === 0 ? 'no votes yet' : 'too few votes yet';
     return html`<li><button type="button" data-explain="models"><span>${name}</span><span class="few-votes">${text}</span></button></li>`;
   }
   const at = (share) => 100 * Math.max(0, Math.min(1, (share - LEAST) / (1 - LEAST)));

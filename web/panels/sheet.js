@@ -105,6 +105,6 @@ const recordText = ({ kind, key, data }) =>
 
 function voteText(vote) {
   if (!vote) return 'no vote in time';
-  const sure = vote.verdict !== '-' && `, ${percent(vote.sure)} sure`;
+  const sure = vote.verdict !== '-' && vote.sure !== undefined && `, ${percent(vote.sure)} sure`;
   return html`<b class="v-${vote.verdict}">${VERDICTS[vote.verdict].join(' ')}</b>${sure}`;
 }

@@ -146,6 +146,14 @@ export class Access {
     return holder === undefined ? { ...session, roles: [] } : this.#callerOf(holder, session);
   }
 
+  /** The named client. Throws `CLIENTS_UNKNOWN`. */
+  named(name: string): Caller {
+    this.#look();
+    const holder = this.#holders.values().find((each) => each.name === name);
+    if (holder !== undefined) return this.#callerOf(holder, this.#shareOf(''));
+    throw new PqError('CLIENTS_UNKNOWN', 'This node has no client with this name: pq clients list shows them.');
+  }
+
   /** Calls `listener` after each change of the named clients, until the returned function is called. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);

@@ -6,8 +6,8 @@ import { isLimited, type Scoped } from './scope.ts';
 export const ROLES = ['propose', 'read', 'report', 'review', 'metrics'] as const;
 export type Role = (typeof ROLES)[number];
 
-/** A caller needs one of these roles. `anybody` needs none; the API still asks for a credential, and the QZMQ port does not. */
-export type Rule = readonly Role[] | 'anybody';
+/** A caller needs one of these roles. `anybody` needs none; the API still asks for a credential, and the QZMQ port does not. `operator` needs all roles, and is no named client. */
+export type Rule = readonly Role[] | 'anybody' | 'operator';
 
 const PROPOSE: Rule = ['propose'];
 const REVIEW: Rule = ['review'];
@@ -37,6 +37,7 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ['Get with votes', READ],
   ['Get by key', READ],
   ['List', READ],
+  ['ListLapsed', READ],
   ['Watch', READ],
   ['/events', READ],
   ['subscribe', READ],
@@ -65,6 +66,8 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ['GetReview', REVIEW],
   ['AnswerReview', REVIEW],
 
+  ['AssignRecords', 'operator'],
+
   ['/metrics', ['metrics']],
   ['queryStats', ['metrics']],
 ]);
@@ -80,7 +83,7 @@ const ABOUT_ALL_RECORDS: ReadonlySet<string> = new Set([
   'queryStats',
 ]);
 
-type Rights = Scoped & { readonly roles: readonly Role[] };
+type Rights = Scoped & { readonly roles: readonly Role[]; readonly client?: string };
 
 /** True if a caller may read every record. Only such a caller learns how the members and their models vote. */
 export function readsAll(caller: Rights): boolean {
@@ -96,6 +99,12 @@ export function requireRole(caller: Rights, call: string): void {
   }
   const rule = RULES.get(call);
   if (rule === undefined) throw new PqError('CLIENT_DENIED', `No role allows ${call} at this node.`, { call });
+  if (rule === 'operator') {
+    if (caller.client === undefined && ROLES.every((role) => roles.includes(role))) return;
+    throw new PqError('CLIENT_DENIED', "Only the node's operator may make this call, with the token of the home.", {
+      call,
+    });
+  }
   if (rule === 'anybody' || rule.some((role) => roles.includes(role))) return;
   const message = `This call needs the token of a client with the role ${rule.join(' or ')}. The node's operator makes one with pq clients add.`;
   throw new PqError('CLIENT_DENIED', message, { call, roles: rule });

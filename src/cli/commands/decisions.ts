@@ -20,6 +20,7 @@ const COLUMNS = [
 ];
 /** These follow `data`, so that no column of an earlier release moves. */
 const ANSWER_COLUMNS = ['act', 'review', 'ruling', 'copyOf', 'unchecked'];
+const NOT_FOR_LAPSED = ['kind', 'key', 'decision', 'proposer', 'since', 'until', 'last', 'records', 'attempts'];
 /** `--last` holds its decisions in memory. */
 const MAX_LAST = 10_000;
 const MAX_AGO_MS = 100 * 365 * 86_400_000;
@@ -36,6 +37,7 @@ interface DecisionsOptions extends TargetOptions {
   readonly after?: string;
   readonly last?: number;
   readonly follow?: boolean;
+  readonly lapsed?: boolean;
   readonly records?: boolean;
   readonly attempts?: boolean;
   readonly json?: boolean;
@@ -44,6 +46,7 @@ interface DecisionsOptions extends TargetOptions {
 export function addDecisionsCommand(program: Command): void {
   const last = new Option('--last <n>', 'only the newest n').argParser(integer('last', 1, MAX_LAST));
   const follow = new Option('--follow', 'wait for further decisions; alone, it begins with the next one');
+  const lapsed = new Option('--lapsed', 'in place of decisions, the accepted records that expired outside any commit');
   addTargetOptions(program.command('decisions'), 'read', 'several')
     .description('list or follow the final decisions, the oldest first, as CSV or JSON lines')
     .option('--kind <kind>', 'only records of this kind', single('kind', String))
@@ -60,9 +63,10 @@ export function addDecisionsCommand(program: Command): void {
       timeOf('since'),
     )
     .option('--until <time>', 'before this time', timeOf('until'))
-    .option('--after <cursor>', 'continue after the decision with this cursor; 0 is the beginning', cursorOf)
+    .option('--after <cursor>', 'continue after the decision with this cursor; 0 is the beginning')
     .addOption(last.conflicts(['after', 'follow']))
     .addOption(follow.conflicts('until'))
+    .addOption(lapsed.conflicts(NOT_FOR_LAPSED))
     .option('--records', "add each record's data; with --json also the votes")
     .option('--attempts', "every decision as its commit holds it, with the validators' own attempts at rulings")
     .option('--json', 'print one JSON object on each line')
@@ -74,6 +78,7 @@ async function printDecisions(options: DecisionsOptions): Promise<void> {
   if (options.since !== undefined && options.since === options.until) {
     throw new UsageError('LIST_FILTER', '--until leaves out its own time: for one day, give it the next day.');
   }
+  if (options.after !== undefined && options.lapsed !== true) requireCursor(options.after);
   const target = await findTarget(options);
   // A proof for each decision makes a long list slow, so only --genesis asks for it.
   const { nodes, verifier } = await reachTarget({ ...target, genesis: options.genesis });
@@ -102,11 +107,10 @@ async function select(
     if (message !== warning) process.stderr.write(`${escapeControls(message)}\n`);
     warning = message;
   };
-  if (options.follow === true) {
-    const onRetry = ({ code, message }: { readonly code: string; readonly message: string }): void =>
-      void process.stderr.write(`${escapeControls(`${code}: ${message}`)} Trying again.\n`);
-    return network.follow({ ...query, after, onRetry, onWarning });
-  }
+  const onRetry = ({ code, message }: { readonly code: string; readonly message: string }): void =>
+    void process.stderr.write(`${escapeControls(`${code}: ${message}`)} Trying again.\n`);
+  if (options.lapsed === true) return network.lapsed({ after, follow: options.follow, onRetry });
+  if (options.follow === true) return network.follow({ ...query, after, onRetry, onWarning });
   if (last === undefined) return network.list({ ...query, after: after ?? BEGINNING, onWarning });
   const newest: FinalOutcome[] = [];
   for await (const outcome of network.list({ ...query, onWarning })) if (newest.push(outcome) === last) break;
@@ -145,10 +149,9 @@ function decisionOf(text: string): OutcomeDecision {
   throw new UsageError('LIST_FILTER', `--decision takes one of ${DECISIONS.join(', ')}, not ${JSON.stringify(text)}.`);
 }
 
-function cursorOf(text: string): string {
+function requireCursor(text: string): void {
   try {
     parseCursor(text);
-    return text;
   } catch (error) {
     throw new UsageError('CURSOR_INVALID', (error as Error).message);
   }

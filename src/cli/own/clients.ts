@@ -1,6 +1,7 @@
 /** `pq clients`: the programs and people that may call a validator. */
 
 import { existsSync, readFileSync, rmSync } from 'node:fs';
+
 import type { Command } from 'commander';
 import { parseDocument } from 'yaml';
 import { addClient, type ClientScope, changeClient, readClients, removeClient } from '../../api/access/clients-file.ts';
@@ -14,6 +15,7 @@ import { kindNamed } from '../kind-options.ts';
 import { fittingTable } from '../ui/table.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { auditCommand } from './audit.ts';
+import { defineAssign } from './clients-assign.ts';
 import { requireHome } from './require-home.ts';
 import { runningSettings } from './running.ts';
 
@@ -23,6 +25,10 @@ interface ClientsOptions extends ClientScope {
   readonly json?: boolean;
   readonly newToken?: boolean;
 }
+
+/** Any member may have windows, now or later, so every scope gets this warning. */
+const WINDOWS_WARNING =
+  'Warning: a scope cannot hide windows. If models or rules read one, this client can work out its value from the verdicts and the confidence of its own records. To prevent this, give it a kind that nobody else uses.';
 
 export function addClientsCommand(program: Command): void {
   const clients = program.command('clients').description('the programs and people that may call a validator');
@@ -54,6 +60,7 @@ export function addClientsCommand(program: Command): void {
     .option('--role <roles>', `one or more of ${ROLES.join(',')}`, rolesOf)
     .option('--new-token', 'print a new token, and refuse the old one')
     .action(change);
+  defineAssign(ofHome('assign'));
   ofHome('list').description('print the clients and their rights').option('--json', 'print JSON').action(list);
   ofHome('remove')
     .description('refuse the token of a client, and end its streams')
@@ -78,6 +85,7 @@ async function add(name: string, { home, role, scope, kinds }: ClientsOptions): 
   }
   await auditClient(home, 'added', name);
   terminal.line(`Added ${name}. Keep its token secret; it cannot be shown again. Both ports now ask for a token.`);
+  if ((scope ?? 'all') !== 'all') terminal.line(WINDOWS_WARNING);
 }
 
 async function change(name: string, { home, role: roles, scope, kinds, newToken }: ClientsOptions): Promise<void> {
@@ -95,7 +103,9 @@ async function change(name: string, { home, role: roles, scope, kinds, newToken 
   const isNarrowed = before?.scope === 'all' && (scope ?? 'all') !== 'all';
   const warning =
     ' It no longer sees records that it sent before release 0.2.0, because their owner is unknown. If some are still open, give it --scope all until they end.';
-  new Terminal(process.stderr, process.env).line(`Changed ${name}.${isNarrowed ? warning : ''}`);
+  const terminal = new Terminal(process.stderr, process.env);
+  terminal.line(`Changed ${name}.${isNarrowed ? warning : ''}`);
+  if ((scope ?? 'all') !== 'all') terminal.line(WINDOWS_WARNING);
 }
 
 /** Throws `USAGE_CLIENT` for rights that cannot work. `isChange`: the command is one that earlier releases lack. */

@@ -58,7 +58,8 @@ export class RecordPhases {
     const position = this.#positions.get(target.digest) ?? -1;
     const verdict = VERDICTS[verdicts[position] ?? ''];
     if (verdict === undefined) return;
-    const how = verdict === 'ABSTAIN' ? '' : `, ${confidence(Math.round(10_000 * sure[position]!))} sure`;
+    const how =
+      verdict === 'ABSTAIN' || sure.length === 0 ? '' : `, ${confidence(Math.round(10_000 * sure[position]!))} sure`;
     this.#say(
       'WAVE',
       atMs,

@@ -71,8 +71,12 @@ export class ArchiveReader {
 
   /** As {@link requireComplete}, for the decisions since a commit time. */
   requireCompleteSince(timeMs: number): void {
+    if (!this.isCompleteSince(timeMs)) throw this.wanting();
+  }
+
+  isCompleteSince(timeMs: number): boolean {
     const { gaps, isIndexed } = this.#archive;
-    if (!isIndexed || gaps.some(({ last }) => last > this.cursorAt(timeMs).commit)) throw this.wanting();
+    return isIndexed && !gaps.some(({ last }) => last > this.cursorAt(timeMs).commit);
   }
 
   /** Throws `NODE_STARTING` unless the archive {@link isSettled}. */

@@ -39,7 +39,7 @@ export interface RecoveryParts {
   readonly kernels: Kernels;
   readonly store: Pick<
     Store,
-    | ('acknowledgedProposals' | 'decision')
+    | ('acknowledgedProposals' | 'decision' | 'owners')
     | ('commit' | 'commits' | 'block' | 'blocksFrom' | 'firstCommitIndex' | 'lastCommitIndex')
   >;
   readonly snapshots: Pick<SnapshotStore, 'indexes' | 'read' | 'distrust'>;
@@ -152,6 +152,7 @@ function undecidedProposals({ kernels, store }: RecoveryParts): Acknowledged[] {
     // Nobody remembers the decision on an expired proposal if its commit was deleted. It must not be reported as expired then.
     const isForgotten = store.firstCommitIndex > lastCommitIndex + 1;
     const { open = [], others = [] } = Object.groupBy(Payload.read(kernels, payload).all(), ({ id, proposal }) => {
+      if (proposal.expiryMs < nowMs && store.owners.lapsed.get(id) !== undefined) return 'others';
       const isOver = store.decision(id, lastCommitIndex) !== undefined || (isForgotten && proposal.expiryMs < nowMs);
       return isOver ? 'others' : 'open';
     });

@@ -11,22 +11,24 @@ import { type Follower, Followers } from './followers.ts';
 /** As many as a mempool holds. */
 const MAX_REMEMBERED_LAPSED = MAX_MEMPOOL_PROPOSALS;
 
+type DecisionStore = Pick<Store, 'decision' | 'sync' | 'owners'>;
+
 /**
  * The decisions on proposals. Followers are notified of them, and later queries are answered from the store. Nobody is notified of a
  * decision before it is durable here. Certificates are announced at once, because a quorum has the signatures that they consist of.
  */
 export class Decisions {
-  readonly #store: Pick<Store, 'decision' | 'sync'>;
+  readonly #store: DecisionStore;
   readonly #followers = new Followers();
   readonly #onFailed: (error: unknown) => void;
   #certifiedIndex: number;
-  /** Proposals that expired before a commit decided on them. A client that missed the notification asks again. */
-  readonly #lapsed = new BoundedMap<string, DecidedProposal>(MAX_REMEMBERED_LAPSED);
+  /** Proposals that expired before a commit decided on them. The store has only those of clients. */
+  readonly #lapsed = new BoundedMap<string, true>(MAX_REMEMBERED_LAPSED);
   /** Notifications are sent one after the other, in the order of commits. */
   #telling: Promise<void> = Promise.resolve();
 
   /** `certifiedIndex`: commit of the newest certificate. `onFailed`: called when the store cannot be written any more. */
-  constructor(store: Pick<Store, 'decision' | 'sync'>, certifiedIndex: number, onFailed: (error: unknown) => void) {
+  constructor(store: DecisionStore, certifiedIndex: number, onFailed: (error: unknown) => void) {
     this.#store = store;
     this.#certifiedIndex = certifiedIndex;
     this.#onFailed = onFailed;
@@ -43,9 +45,8 @@ export class Decisions {
 
   /** Call it when a proposal expired before voting on it began. No commit contains it. */
   lapsed(id: ProposalId): void {
-    const decided = { id, decision: 'EXPIRED', reason: 'TIMEOUT', confidence: 0, receipt: 0 } as const;
-    this.#lapsed.set(digestKey(id), decided);
-    this.#tell(NO_COMMIT, DecisionList.of([decided]));
+    this.#lapsed.set(digestKey(id), true);
+    this.#tell(NO_COMMIT, DecisionList.of([expired(id)]));
   }
 
   /** Call it when the archive has fetched decisions that this node never executed. Notifies those who wait for one of them. */
@@ -72,8 +73,8 @@ export class Decisions {
   find(id: Uint8Array): Extract<DecisionAnswer, { readonly index: number }> | undefined {
     const entry = this.#store.decision(id);
     if (entry === undefined) {
-      const decided = this.#lapsed.get(digestKey(id));
-      return decided && { state: 'decided', index: NO_COMMIT, decided };
+      const lapsed = this.#lapsed.get(digestKey(id)) ?? this.#store.owners.lapsed.get(id);
+      return lapsed && { state: 'decided', index: NO_COMMIT, decided: expired(id as ProposalId) };
     }
     const state = entry.commitIndex <= this.#certifiedIndex ? 'certified' : 'decided';
     return { state, index: entry.commitIndex, decided: decodeDecisionLeaf(entry.leaf) };
@@ -128,4 +129,8 @@ export class Decisions {
     const durable = this.#store.sync();
     this.#telling = this.#telling.then(() => durable).then(tell, (error: unknown) => this.#onFailed(error));
   }
+}
+
+function expired(id: ProposalId): DecidedProposal {
+  return { id, decision: 'EXPIRED', reason: 'TIMEOUT', confidence: 0, receipt: 0 };
 }

@@ -8,6 +8,7 @@ import type { Admission } from '../admission/admission.ts';
 import type { ApprovedKeys } from '../archive/approved-keys.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { ArchiveReader } from '../archive/reader.ts';
+import type { Owners } from '../features/owners/owners.ts';
 import type { Visibility } from '../features/owners/visibility.ts';
 import type { Standings } from '../features/review/standing.ts';
 import type { Decisions } from '../notifications/decisions.ts';
@@ -33,6 +34,7 @@ export interface LookupParts {
   readonly keys: Pick<ApprovedKeys, 'winner' | 'approval'>;
   readonly admission: Pick<Admission, 'isPending'>;
   readonly decisions: Pick<Decisions, 'find'>;
+  readonly owners: Pick<Owners, 'isOpen'>;
   readonly standings: Pick<Standings, 'of'>;
   readonly pending: Pick<PendingRecords, 'newestUnder'>;
 }
@@ -51,14 +53,19 @@ export class Lookup {
   }
 
   byId(id: ProposalId, visibility?: Visibility): Found {
-    const { archive, admission, decisions } = this.#parts;
+    const { archive, admission } = this.#parts;
     const archived = archive.byId(id);
     if ((archived ? visibility?.sees(archived) : visibility?.seesUndecided(id)) === false)
       return { state: 'unknown', id };
     if (archived !== undefined) return this.of(archived);
-    if (admission.isPending(id)) return { state: 'pending', id };
+    return admission.isPending(id) ? { state: 'pending', id } : this.outsideArchive(id);
+  }
+
+  /** The lapse of a proposal, or its decision in the block log. Without either, it is pending if this member owes a client its answer. */
+  outsideArchive(id: ProposalId): Found {
+    const { decisions, owners } = this.#parts;
     const answer = decisions.find(id);
-    if (answer === undefined) return { state: 'unknown', id };
+    if (answer === undefined) return { state: owners.isOpen(id) ? 'pending' : 'unknown', id };
     const { decided, index: commit } = answer;
     return { state: 'decided', id, decided, commit, isFinal: isFinal(answer), archived: undefined };
   }

@@ -1,4 +1,5 @@
 /** Explains this validator's vote on a decided record. */
+
 import type { Explanation } from '../../agent/explanation.ts';
 import type { ProposalData } from '../../agent/proposals.ts';
 import { REFERENCE_RECORDS, References } from '../../agent/reasons/reference.ts';
@@ -9,6 +10,7 @@ import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import { type ArchiveReader, cursorBehind } from '../archive/reader.ts';
 import { explainedOf, recordData } from '../drive/described.ts';
 import { type Visibility, visibleById } from '../features/owners/visibility.ts';
+import { withoutWindows } from '../features/owners/visible-reasons.ts';
 import type { Policies } from '../features/policies/policies.ts';
 import { reasonsOfVote, type VoteReasons } from '../features/policies/vote-reasons.ts';
 import type { Standings } from '../features/review/standing.ts';
@@ -77,7 +79,7 @@ export class ReasonFinder {
     try {
       const vote = { id: decided.id, commit: entry.commit, timeMs: entry.timeMs, cast };
       const all = await reasonsOfVote(policies, vote, explainedOf(record, this.references(visibility)));
-      const reasons = visibility?.hasIndex ? withoutWindows(all) : all;
+      const reasons = visibility?.hasIndex ? await withoutWindows(policies, record.kind, all) : all;
       const ruled = `No model approved this record: the ruling ${review?.ruling ?? 'of a review'} did. The vote and the reasons are those of its case ${review?.case}.`;
       const isRuled = isClaim || review?.answer !== undefined;
       const notes = isRuled ? [isClaim ? ruled : BY_REVIEW, ...reasons.notes] : reasons.notes;
@@ -131,15 +133,6 @@ export class ReasonFinder {
       .take(count)
       .toArray();
   }
-}
-
-/** The value of a window may be a field of a hidden record, such as the largest amount. */
-function withoutWindows({ windows, ...reasons }: VoteReasons): VoteReasons {
-  const hide = (fields: Explanation['fields']): Explanation['fields'] =>
-    fields.map((each) =>
-      windows?.set.windows.some(({ name }) => each.field.includes(name)) ? { ...each, value: '"hidden"' } : each,
-    );
-  return { ...reasons, fields: hide(reasons.fields), contributions: hide(reasons.contributions) };
 }
 
 /** The sentences of a card would give a customer reasons that are not those of the answer. */

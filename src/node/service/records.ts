@@ -25,6 +25,7 @@ import type { Windows } from '../features/windows/windows.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { Freshness } from './freshness.ts';
+import type { LapsedService } from './lapsed.ts';
 import { type Found, type Lookup, MAX_SEARCHED_UNDER_KEY, parseId, unknownProposal } from './lookup.ts';
 import type { OutcomeDetails, Outcomes } from './outcomes.ts';
 import type { PendingRecords } from './pending.ts';
@@ -46,6 +47,7 @@ export interface RecordServiceParts extends Salting, Pick<NodeParts, 'clock' | '
   readonly queue: SubmitQueue;
   readonly pending: PendingRecords;
   readonly lookup: Lookup;
+  readonly lapsed: Pick<LapsedService, 'catchUp'>;
   readonly freshness: Freshness;
   readonly waiting: WaitingCalls;
   readonly outcomes: Outcomes;
@@ -228,6 +230,7 @@ export class RecordService {
     let found = lookup.byId(id, visibility);
     if (!isOver(found)) {
       const leftMs = this.#countdown(options.timeout);
+      if (found.state === 'pending' && !this.#parts.admission.isPending(id)) await this.#parts.lapsed.catchUp();
       // The end of the wait must not tell that a hidden proposal was decided.
       if (visibility !== undefined) await waiting.until(isKnown, leftMs(), signal);
       await waiting.wait(id, leftMs(), signal);

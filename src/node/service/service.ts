@@ -39,10 +39,12 @@ import type { EvidenceBook } from '../history/evidence-book.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { EventHub } from '../monitor/event-hub.ts';
 import type { NodeParts } from '../node-parts.ts';
+import { type Assigned, type Assignment, assignRecords } from './assignments.ts';
 import { DecisionFinder, type Page } from './finder.ts';
 import { Freshness, type FreshnessParts } from './freshness.ts';
 import type { ReportedRecord } from './labelled.ts';
 import { LabelService } from './labels.ts';
+import { type LapsedParts, LapsedService } from './lapsed.ts';
 import { Lookup } from './lookup.ts';
 import { Outcomes } from './outcomes.ts';
 import { isOwnRecord } from './own-records.ts';
@@ -60,6 +62,7 @@ const INDEX_WAIT_MS = 3000;
 export interface ServiceParts
   extends Pick<NodeParts, 'genesis' | 'identity' | 'store' | 'agent' | 'application' | 'randomSalt' | 'audit'>,
     Omit<ProposalServiceParts, 'freshness' | 'store' | 'own' | 'owners'>,
+    Pick<LapsedParts, 'maxExpiryAt'>,
     Omit<FreshnessParts, 'archivist' | 'store'> {
   readonly epochs: Epochs;
   readonly evidence: EvidenceBook;
@@ -90,6 +93,9 @@ export class NodeService {
   readonly proposals: ProposalService;
   /** Lists and streams of decisions. */
   readonly finder: DecisionFinder;
+  readonly lapsed: LapsedService;
+  /** See {@link assignRecords}. */
+  readonly assign: (client: Submitter, asked: Assignment) => Promise<Assigned[]>;
   readonly reviews: ReviewQueue;
   readonly labels: LabelService;
   readonly reasons: ReasonFinder;
@@ -156,8 +162,16 @@ export class NodeService {
       outcomeOf: (decision, proof) => outcomes.of(lookup.of(decision), { votes: true, proof }),
       label: (id, reject, by) => this.labels.addFinding(id, reject, by),
     });
+    const name = (): string | undefined => {
+      const { members, validator } = status();
+      return members[validator ?? -1]?.name;
+    };
+    this.lapsed = new LapsedService({ ...parts, archive, freshness, lookup, outcomes, waiting, name });
+    this.assign = (client, asked) =>
+      assignRecords({ ...parts, archive, freshness, lookup, standings, name, own }, client, asked);
     this.records = new RecordService({
       ...{ ...parts, freshness, pending, lookup, outcomes, waiting, own },
+      lapsed: this.lapsed,
       visibilityOf: (caller) => this.visibilityOf(caller),
       rules: this.rules,
       saltKey: parts.identity.saltKey,
@@ -174,10 +188,6 @@ export class NodeService {
         };
       },
     });
-    const name = (): string | undefined => {
-      const { members, validator } = status();
-      return members[validator ?? -1]?.name;
-    };
     this.labels = new LabelService({
       ...{ ...parts, archive, lookup, freshness, standings },
       ...{ rules: this.rules, records: this.records, labeller: parts.learning.labeller, waiting },
@@ -200,8 +210,8 @@ export class NodeService {
 
   /** The records that a caller may see; undefined if it may see all. */
   visibilityOf(caller: Submitter): Visibility | undefined {
-    const { owners, reviews } = this.#parts;
-    return isLimited(caller) ? new Visibility({ archive: this.archive, owners, reviews }, caller) : undefined;
+    const { owners, reviews, windows } = this.#parts;
+    return isLimited(caller) ? new Visibility({ archive: this.archive, owners, reviews, windows }, caller) : undefined;
   }
 
   /** One page of `List`: see {@link DecisionFinder.page}. Throws `NODE_STARTING` while this node catches up. Without a quorum, it only warns. */
@@ -325,8 +335,11 @@ export class NodeService {
 
   /** Makes a caller an owner of proposals that it has sent again, and of the rulings and claims that have followed them. */
   async #own(ids: readonly Uint8Array[], caller: Submitter): Promise<void> {
-    const { owners, reviews, store } = this.#parts;
-    const added = ids.filter((id) => owners.repeat(id, caller));
+    const { owners, reviews, store, archivist } = this.#parts;
+    // A decision that only the block log still has would look like an orphan later.
+    const isDeleted = (id: Uint8Array): boolean =>
+      this.archive.isSettled && this.archive.byId(id) === undefined && archivist.decision(id) !== undefined;
+    const added = ids.filter((id) => !isDeleted(id) && owners.repeat(id, caller));
     for (const decision of added.flatMap((id) => this.archive.byId(id) ?? []).filter(isUndecided)) {
       for (const later of reviews.standings.followersOf(decision)) owners.pass(decision, later);
     }

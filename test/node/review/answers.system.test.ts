@@ -290,6 +290,27 @@ describe('the answer on a record', () => {
     expect(await net.review(id)).toMatchObject({ answer: 'REJECT', cause: 'DEADLINE' });
   });
 
+  test('keeps its deadline and cause when within is raised, lowered or removed', async () => {
+    let own = { withinMs: 10_000 };
+    const net = await honestNetwork({ terms: (i) => (i === 0 ? own : { withinMs: 10_000 }) });
+    const [late, early] = [await net.call(0, loan('late')), await net.call(0, loan('early'))];
+    await net.answer(early.id, 'REJECT');
+    await net.run(20_000);
+    // This case ends while the member is down.
+    const missed = await net.call(0, loan('missed'));
+    const reviewsAt = async (index) => [
+      await net.review(late.id, index),
+      await net.review(early.id, index),
+      await net.review(missed.id, index),
+    ];
+    for (own of [{ withinMs: DAY_MS }, { withinMs: 1 }, null]) {
+      await net.restart(0, 20_000);
+      await net.run(5_000);
+      expect(await reviewsAt(0)).toEqual(await reviewsAt(1));
+    }
+    expect((await reviewsAt(0)).map(({ cause }) => cause)).toEqual(['DEADLINE', undefined, 'DEADLINE']);
+  });
+
   test("comes for another member's record under the same key too", async () => {
     const net = await honestNetwork();
     const [first, second] = [await net.call(0, loan('k')), await net.call(1, loan('k', '----', '---r'))];

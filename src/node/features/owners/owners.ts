@@ -5,9 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Submitter } from '../../../api/access/scope.ts';
 import { BoundedMap } from '../../../bounded-map.ts';
-import { MAX_MEMPOOL_PROPOSALS } from '../../../consensus/limits.ts';
 import { isPqError } from '../../../errors.ts';
-import { digestKey } from '../../../protocol/blocks/block.ts';
 import type { DecisionList } from '../../../protocol/blocks/decisions.ts';
 import { DIGEST_BYTES } from '../../../protocol/blocks/header.ts';
 import { IdPlaces } from '../../../protocol/id-places.ts';
@@ -23,14 +21,18 @@ import type { Clock } from '../../clock.ts';
 const OPEN_MS = 48 * 60 * 60_000;
 /** Commit time between two searches for such submits, and for the owners of deleted decisions. Milliseconds. */
 const TIDY_MS = 60_000;
-/** Commits whose owners are removed in one step. */
+/** Lapsed proposals, or commits with their owners, that are removed in one step. */
 const PRUNED_AT_ONCE = 64;
+/** How long a proposal stays known after it has expired outside any commit, in milliseconds. */
+const KEEP_LAPSED_MS = 7 * 24 * 60 * 60_000;
 const MAX_REMEMBERED_NAMES = 10_000;
 
 export interface OwnersParts {
   readonly table: OwnerTable;
   readonly archive: Pick<ArchiveReader, 'byId' | 'isSettled' | 'oldest'>;
   readonly clock: Pick<Clock, 'systemMs'>;
+  /** The time of the newest commit. */
+  readonly commitMs: () => number;
   /** True unless the operator keeps all decisions. */
   readonly hasRetention: boolean;
 }
@@ -48,12 +50,13 @@ export class Owners {
   /** The submits of each undecided proposal, by its place. Each has another owner. */
   readonly #submits: (readonly Open[] | undefined)[] = [];
   readonly #open = new Set<Open>();
-  /** The owners of proposals that expired outside any commit. The node remembers as many of these decisions. */
-  readonly #lapsed = new BoundedMap<string, readonly string[]>(MAX_MEMPOOL_PROPOSALS);
+  /** The open submits from before the last recovery. The consensus may no longer have their proposals. */
+  #recovered = new Set<Open>();
   readonly #names = new BoundedMap<string, string>(MAX_REMEMBERED_NAMES);
   #mayHaveMissed = false;
   #tidiedMs = 0;
   #isPruning = false;
+  #isPruningLapsed = false;
 
   /** Make it before the node executes a commit. */
   constructor(parts: OwnersParts) {
@@ -79,10 +82,9 @@ export class Owners {
     const owner = this.#ownerOf(submitter);
     const decision = this.#parts.archive.byId(id);
     if (decision !== undefined) return this.#add(decision, [owner]);
-    const lapsed = this.#lapsed.get(digestKey(id));
-    if (lapsed === undefined) this.take(id, submitter);
-    else if (!lapsed.includes(owner)) this.#lapsed.set(digestKey(id), [...lapsed, owner]);
-    return lapsed === undefined;
+    if (this.#parts.table.lapsed.get(id) !== undefined) return this.#addLapsed(id, [owner]);
+    this.take(id, submitter);
+    return true;
   }
 
   /** Call it with each executed commit, also when it is executed again. Returns a function that names the client of decision `i`. */
@@ -110,8 +112,28 @@ export class Owners {
   lapsed(id: Uint8Array): void {
     const ended: Open[] = [];
     const owners = this.#settle(id, 0, ended).map(({ owner }) => owner);
-    if (owners.length > 0) this.#lapsed.set(digestKey(id), owners);
+    if (owners.length > 0) this.#addLapsed(id, owners);
     this.#close(ended);
+  }
+
+  /** Ends the wait for a proposal whose end this node cannot learn. */
+  forget(id: Uint8Array): void {
+    const ended: Open[] = [];
+    this.#settle(id, 0, ended);
+    this.#close(ended);
+  }
+
+  /** True from the submit of a client's proposal until its decision or its lapse. */
+  isOpen(id: Uint8Array): boolean {
+    return this.#submitsOf(id) !== undefined;
+  }
+
+  /** The open submits from before the last recovery, also those of a previous home or a backup. `ids` gives their open proposals. */
+  recoveredSubmits(): { readonly takenMs: number; readonly ids: () => Uint8Array[] }[] {
+    return Array.from(this.#recovered, (open) => ({
+      takenMs: open.takenMs,
+      ids: () => idsOf(open).filter((id) => this.isOpen(id)),
+    }));
   }
 
   /** Gives the owners of a record to its ruling, or to the proposal that has claimed its key. Throws `ARCHIVE_DAMAGED`. */
@@ -122,6 +144,7 @@ export class Owners {
   /** Call it after a recovery. A snapshot may have skipped the decisions on open submits. */
   recovered(): void {
     this.#mayHaveMissed = true;
+    this.#recovered = new Set(this.#open);
   }
 
   /** Finds the decisions that a snapshot has skipped, once the archive has fetched them. Throws `ARCHIVE_DAMAGED`. */
@@ -146,7 +169,7 @@ export class Owners {
 
   /** The owners of a proposal that no commit has decided. */
   ofUndecided(id: Uint8Array): string[] {
-    return [...this.#openOwnersOf(id), ...(this.#lapsed.get(digestKey(id)) ?? [])];
+    return [...this.#openOwnersOf(id), ...(this.#parts.table.lapsed.get(id)?.owners ?? [])];
   }
 
   /** The name of the client that first submitted a decided proposal; empty if there is none. The id begins at position `at`. */
@@ -180,6 +203,12 @@ export class Owners {
     const added = [...new Set(owners)].filter((owner) => !held.includes(owner));
     const owned = added.map((owner) => ({ position, ids: decided.id, at: 0, owner }));
     return owned.length > 0 && table.add(commit, owned);
+  }
+
+  #addLapsed(id: Uint8Array, owners: readonly string[]): boolean {
+    const { table, clock } = this.#parts;
+    const commitMs = this.#parts.commitMs();
+    return table.lapsed.add({ id, owners, timeMs: Math.max(commitMs, Math.floor(clock.systemMs())) }, commitMs);
   }
 
   #submitsOf(ids: Uint8Array, at = 0): readonly Open[] | undefined {
@@ -216,27 +245,30 @@ export class Owners {
   }
 
   #close(ended: readonly Open[]): void {
-    for (const submit of ended) this.#open.delete(submit);
+    for (const submit of ended) {
+      this.#open.delete(submit);
+      this.#recovered.delete(submit);
+    }
     this.#parts.table.removeSubmits(ended.map(({ number }) => number));
   }
 
   #tidy(commitMs: number): void {
-    const { table, archive, hasRetention } = this.#parts;
+    const { table, archive, clock, hasRetention } = this.#parts;
     if (this.#isPruning) this.#isPruning = table.prune(archive.oldest.commit + 1, PRUNED_AT_ONCE);
+    if (this.#isPruningLapsed)
+      this.#isPruningLapsed = table.lapsed.prune(Math.min(commitMs, clock.systemMs()) - KEEP_LAPSED_MS, PRUNED_AT_ONCE);
     if (commitMs < this.#tidiedMs + TIDY_MS) return;
     // After an outage, commit time jumps before the open proposals are decided. So the time of the previous search counts.
     const beforeMs = this.#tidiedMs - OPEN_MS;
-    [this.#tidiedMs, this.#isPruning] = [commitMs, hasRetention];
+    [this.#tidiedMs, this.#isPruning, this.#isPruningLapsed] = [commitMs, hasRetention, true];
     try {
       this.catchUp();
     } catch (error) {
       if (!isPqError(error, 'ARCHIVE_DAMAGED')) throw error;
     }
     if (this.#mayHaveMissed) return;
-    const ended: Open[] = [];
-    for (const id of [...this.#open].filter(({ takenMs }) => takenMs < beforeMs).flatMap(idsOf))
-      this.#settle(id, 0, ended);
-    this.#close(ended);
+    const old = [...this.#open.difference(this.#recovered)].filter(({ takenMs }) => takenMs < beforeMs);
+    for (const id of old.flatMap(idsOf)) this.forget(id);
   }
 }
 

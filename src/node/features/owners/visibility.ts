@@ -1,4 +1,5 @@
 /** Decides which records a client with a scope may see. Every answer to such a client rests on {@link Visibility.sees}. */
+
 import { hasKind, type Submitter } from '../../../api/access/scope.ts';
 import type { Outcome } from '../../../api/outcome.ts';
 import type { Review } from '../../../api/review.ts';
@@ -7,12 +8,14 @@ import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import type { ArchiveReader } from '../../archive/reader.ts';
 import { type Cursor, compareCursors } from '../../archive/segment.ts';
 import type { Reviews } from '../review/reviews.ts';
+import type { Windows } from '../windows/windows.ts';
 import type { Owners } from './owners.ts';
 
 export interface VisibilityParts {
   readonly archive: ArchiveReader;
   readonly owners: Owners;
   readonly reviews: Pick<Reviews, 'standings' | 'readCommit'>;
+  readonly windows: Pick<Windows, 'sets'>;
 }
 
 /**
@@ -61,6 +64,12 @@ export class Visibility {
     return hasKind(this.caller, kind);
   }
 
+  /** True if the scores of a kind may depend on hidden records, through its windows. Without a kind, any kind of the client counts. */
+  hidesScores(kind?: string): boolean {
+    if (this.caller.scope === 'all') return false;
+    return this.#parts.windows.sets.some((set) => (kind === undefined ? this.hasKind(set.kind) : set.kind === kind));
+  }
+
   /** True if {@link between} finds the client's decisions. With the scope `all`, only their kinds tell. */
   get hasIndex(): boolean {
     return this.caller.scope !== 'all';
@@ -87,14 +96,16 @@ export class Visibility {
     }
   }
 
-  /** A visible outcome, without the things that it says about hidden records. Only the id of a winner stays, with its proof. */
+  /** A visible outcome, without the things that it says about hidden records. The id of a winner and the decision's confidence stay, because proofs have them. */
   shown<Shown extends Outcome>(outcome: Shown): Shown {
     const { client, copyOf, review, evidence, ...rest } = outcome;
     const isNamed = client !== undefined && (this.caller.scope !== 'own' || client === this.caller.client);
     const isCopy = copyOf !== undefined && this.seesId(fromHex(copyOf));
     const { winnerSalt, ...proofs } = evidence ?? {};
+    const votes = rest.votes && this.hidesScores(rest.kind) && rest.votes.map((vote) => ({ ...vote, confidence: 0 }));
     return {
       ...(rest as Shown),
+      ...(votes && { votes }),
       ...(isNamed && { client }),
       ...(isCopy && { copyOf }),
       ...(review && { review: this.shownReview(review, outcome.id) }),

@@ -58,9 +58,11 @@ class EventFilter {
       case 'photon': {
         const positions = this.#visibleAmong(event.proposals);
         const [proposals, summaries] = [pick(event.proposals, positions), pick(event.summaries, positions)];
-        return positions.length === 0 ? undefined : { ...event, proposals, summaries };
+        const confidence = this.#visibility.hidesScores() ? 0 : event.confidence;
+        return positions.length === 0 ? undefined : { ...event, proposals, summaries, confidence };
       }
       case 'opinion': {
+        if (this.#visibility.hidesScores()) return undefined;
         const proposals = pick(event.proposals, this.#visibleAmong(event.proposals.map(({ id }) => id)));
         return proposals.length === 0 ? undefined : { ...event, proposals };
       }
@@ -92,7 +94,8 @@ class EventFilter {
     const verdicts = pick([...event.verdicts], positions);
     const count = (sign: string): number => verdicts.filter((verdict) => verdict === sign).length;
     const counts = { approves: count('A'), rejects: count('R'), abstains: count('-') };
-    return { ...event, ...counts, verdicts: verdicts.join(''), sure: pick(event.sure, positions) };
+    const scores = this.#visibility.hidesScores() ? { confidence: 0, sure: [] } : { sure: pick(event.sure, positions) };
+    return { ...event, ...counts, ...scores, verdicts: verdicts.join('') };
   }
 
   #visibleAmong(ids: readonly string[]): number[] {

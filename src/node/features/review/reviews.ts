@@ -28,6 +28,7 @@ import { ModelFindings, type ModelFindingsParts, type Models } from './model-fin
 import { isUndecided, Rulings } from './rulings.ts';
 import { Standings } from './standing.ts';
 import { Timers } from './timers.ts';
+import { WithinLog } from './within-log.ts';
 
 /** The reviewed kinds of a node. `models`: its slow models, apart from those that vote. */
 export type ReviewOptions = Readonly<Record<string, Terms & { readonly models?: Models | undefined }>>;
@@ -53,6 +54,7 @@ export interface ReviewsParts
 export class Reviews {
   readonly book: CaseBook;
   readonly findings: FindingLog;
+  readonly withinLog: WithinLog;
   readonly rulings: Rulings;
   readonly tracker: CaseTracker;
   readonly standings: Standings;
@@ -85,6 +87,7 @@ export class Reviews {
     this.rulings = new Rulings(parts);
     this.book = new CaseBook(store, (id) => this.rulings.keyOf(id));
     this.findings = new FindingLog(store);
+    this.withinLog = new WithinLog(store);
     this.standings = new Standings(parts, this);
     this.attempts = new Attempts({ ...parts, clock, onFailed }, this);
     this.#alarms = new ReviewAlarms(clock, parts.onAlarm);
@@ -137,6 +140,7 @@ export class Reviews {
     const last = store.commit(store.lastCommitIndex);
     if (last !== undefined) this.#commitMs = decodeCommit(last.commit).timestampMs;
     this.#isStarted = true;
+    this.#noteWithin();
     if (this.book.head.format !== REVIEW_FORMAT) this.#migrate();
     if (previousFindings !== undefined) this.#inherit(previousFindings);
     if (this.kinds.length > 0) this.book.saveHead();
@@ -260,6 +264,16 @@ export class Reviews {
     }
   }
 
+  /** The setting of a home with new keys counts only once these keys are in the committee. */
+  #noteWithin(): void {
+    const nowMs = Math.max(this.#commitMs, this.#clock.systemMs());
+    for (const [kind, { withinMs }] of Object.entries(this.book.head.kinds)) {
+      if (this.#member !== undefined || this.withinLog.at(kind, nowMs) === undefined)
+        this.withinLog.note(kind, withinMs, nowMs);
+    }
+    if (this.kinds.length > 0) this.withinLog.save();
+  }
+
   get #member(): Committee['validators'][number] | undefined {
     const { committee, self } = this.#parts.consensus;
     return committee.validators[self ?? -1];
@@ -340,6 +354,7 @@ export class Reviews {
     const isSet = this.beginning.waiting.delete(kind);
     const { withinMs, limit } = isSet ? options[kind]! : { withinMs: DEFAULT_WITHIN_MS, limit: DEFAULT_CASES };
     this.tracker.adopt(kind, { withinMs, limit }, begin);
+    this.#noteWithin();
     this.hasReadAll = false;
     this.#readSoon();
     if (isSet) {
@@ -417,6 +432,7 @@ export class Reviews {
 
   /** Call it when an epoch has begun. This node may be a member now. */
   epochBegan(): void {
+    if (this.#isStarted) this.#noteWithin();
     this.#lookIn(LOOK_MS);
     this.beginning.logSoon();
   }

@@ -71,7 +71,8 @@ export class Standings {
   /** The standing of a record while its case was open. */
   whileOpen(decision: ArchivedDecision): Standing {
     const first = this.#reviews.caseOf(decision) ?? decision;
-    return { act: 'NOT_YET', first, review: { state: 'OPEN', ...this.#caseFields(first) } };
+    const fields = this.#caseFields(first, this.#rulingOf(first)?.decision);
+    return { act: 'NOT_YET', first, review: { state: 'OPEN', ...fields } };
   }
 
   /** True for the records that validators make to begin reviews, and to end cases. */
@@ -131,10 +132,11 @@ export class Standings {
     const needsKey = first.entry.keyHash !== undefined && ruled?.content?.answer === 'approve';
     if (ruled !== undefined && (!needsKey || (winner !== undefined && winner.isCopy !== false)))
       return this.#ruledReview(first, ruled);
-    const fields = this.#caseFields(first);
-    if (winner !== undefined) return { state: 'CLOSED', ...fields };
+    if (winner !== undefined)
+      return { state: 'CLOSED', ...this.#caseFields(first, ruled?.decision ?? winner.decision ?? first) };
     const lost = ruled === undefined ? reviews.rulings.lostOn(first) : undefined;
-    if (lost !== undefined) return { state: 'RULED', ...fields, ruling: lost };
+    if (lost !== undefined) return { state: 'RULED', ...this.#caseFields(first, first), ruling: lost };
+    const fields = this.#caseFields(first, ruled?.decision);
     const open = book.get(idOf(first));
     const atOnce = { ...fields, retryMs: (ruled?.decision ?? first).entry.timeMs };
     // Without the body, validators cannot claim the key of an approved record. Its client has to send it again.
@@ -144,12 +146,12 @@ export class Standings {
     const { unnoted } = book.head;
     // Nobody has claimed the key, or release 4606d6c0 has dropped the case. Neither is an answer.
     if (ruled !== undefined || (unnoted && compareCursors(first.cursor, unnoted) <= 0))
-      return { state: 'CLOSED', ...atOnce };
+      return { state: 'CLOSED', ...atOnce, ...this.#caseFields(first, ruled?.decision ?? first) };
     return { state: 'QUEUE_FULL', retryMs: reviews.roomAtMs(first.kind) };
   }
 
   #ruledReview(first: ArchivedDecision, { decision, content }: Ruled): Review {
-    const fields = this.#caseFields(first);
+    const fields = this.#caseFields(first, decision);
     const ruledMs = decision.entry.timeMs;
     const isLate = content?.answer === 'reject' && ruledMs >= (fields.deadlineMs ?? Infinity);
     const cause = content?.attempt === CLIENT_OVERFLOW ? 'OVERFLOW' : isLate ? 'DEADLINE' : undefined;
@@ -161,13 +163,18 @@ export class Standings {
     };
   }
 
-  #caseFields(first: ArchivedDecision): Pick<Review, 'case' | 'deadlineMs' | 'earlier'> {
+  /** `end`: the decision that has ended the case, or `first` if that is lost. Undefined while the case is open. */
+  #caseFields(
+    first: ArchivedDecision,
+    end: ArchivedDecision | undefined,
+  ): Pick<Review, 'case' | 'deadlineMs' | 'earlier'> {
     const [{ kind, entry }, id] = [first, idOf(first)];
-    const { earlier, openedMs = entry.timeMs } = this.#reviews.book.noteOn(id);
-    const isKnown = this.#reviews.book.termsOf(kind) !== undefined;
+    const { book, withinLog } = this.#reviews;
+    const { earlier, openedMs = entry.timeMs } = book.noteOn(id);
+    const withinMs = end === undefined ? book.termsOf(kind)?.withinMs : withinLog.at(kind, end.entry.timeMs);
     return {
       case: id,
-      ...(isKnown && { deadlineMs: this.#reviews.deadlineOf({ kind, openedMs }) }),
+      ...(withinMs !== undefined && { deadlineMs: openedMs + withinMs }),
       ...(earlier && { earlier }),
     };
   }

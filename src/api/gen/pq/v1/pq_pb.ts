@@ -19,7 +19,7 @@ import type { JsonObject, Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file pq/v1/pq.proto.
  */
 export const file_pq_v1_pq: GenFile = /*@__PURE__*/
-  fileDesc("Cg5wcS92MS9wcS5wcm90bxIFcHEudjEiSgoGUmVjb3JkEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEiUKBGRhdGEYAyABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0IqsBCg5Qcm9wb3NlUmVxdWVzdBIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtleHBpcmVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2FsdBgEIAEoDBISCgpyZWNvbnNpZGVyGAUgASgIIrEBChJQcm9wb3NlTWFueVJlcXVlc3QSHgoHcmVjb3JkcxgBIAMoCzINLnBxLnYxLlJlY29yZBIvCgtleHBpcmVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc2FsdHMYAyADKAwSEgoKcmVjb25zaWRlchgEIAEoCBInCgR3YWl0GAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIvEBChNQcm9wb3NlTWFueVJlc3BvbnNlEjIKB3Jlc3VsdHMYASADKAsyIS5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlLlJlc3VsdBqlAQoGUmVzdWx0EgoKAmlkGAEgASgJEgwKBGNvZGUYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIOCgZ3aW5uZXIYBCABKAkSDAoEc2FsdBgFIAEoDBIvCgtleHBpcmVfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoIcHJvcG9zYWwYByABKAsyDy5wcS52MS5Qcm9wb3NhbCKeAQoKR2V0UmVxdWVzdBIKCgJpZBgBIAEoCRInCgR3YWl0GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBXZvdGVzGAMgASgIEg0KBXByb29mGAQgASgIEg4KBnNlYWxlZBgFIAEoCBISCgpjaGVja3BvaW50GBAgASgJEgwKBGtpbmQYBiABKAkSCwoDa2V5GAcgASgJIs0CCgtMaXN0UmVxdWVzdBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRIqCghkZWNpc2lvbhgDIAEoDjIYLnBxLnYxLlByb3Bvc2FsLkRlY2lzaW9uEhAKCHByb3Bvc2VyGAQgASgJEi4KCnN0YXJ0X3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiwKCGVuZF90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVhZnRlchgHIAEoCRIRCglwYWdlX3NpemUYCCABKAUSEgoKcGFnZV90b2tlbhgJIAEoCRINCgV2b3RlcxgKIAEoCBINCgVwcm9vZhgLIAEoCBIVCghhdHRlbXB0cxgMIAEoCEgAiAEBEg8KB3J1bGluZ3MYDSABKAhCCwoJX2F0dGVtcHRzImwKDExpc3RSZXNwb25zZRIiCglwcm9wb3NhbHMYASADKAsyDy5wcS52MS5Qcm9wb3NhbBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkSDwoHd2FybmluZxgDIAEoCRIOCgZjdXJzb3IYBCABKAkigQgKCFByb3Bvc2FsEgoKAmlkGAEgASgJEiQKBXN0YXRlGAIgASgOMhUucHEudjEuUHJvcG9zYWwuU3RhdGUSIAoDYWN0GBcgASgOMhMucHEudjEuUHJvcG9zYWwuQWN0EhUKCGFjY2VwdGVkGAMgASgISACIAQESKgoIZGVjaXNpb24YBCABKA4yGC5wcS52MS5Qcm9wb3NhbC5EZWNpc2lvbhIOCgZyZWFzb24YBSABKAkSEgoKY29uZmlkZW5jZRgGIAEoARIRCglleGVjdXRpb24YByABKAkSDgoGY29tbWl0GAggASgEEg4KBndpbm5lchgJIAEoCRIPCgdjb3B5X29mGBggASgJEhoKBXZvdGVzGAogAygLMgsucHEudjEuVm90ZRINCgVwcm9vZhgLIAEoDBIqCghldmlkZW5jZRgZIAEoCzIYLnBxLnYxLlByb3Bvc2FsLkV2aWRlbmNlEh0KBnJlY29yZBgMIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GA0gASgMEi8KC2V4cGlyZV90aW1lGA4gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdwcm9ibGVtGA8gASgJEgwKBGtpbmQYECABKAkSCwoDa2V5GBEgASgJEi8KC2RlY2lkZV90aW1lGBIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZjdXJzb3IYEyABKAkSEAoIcHJvcG9zZXIYFCABKAkSDgoGY2xpZW50GBUgASgJEh0KBnJldmlldxgWIAEoCzINLnBxLnYxLlJldmlldxqpAQoIRXZpZGVuY2USDAoEaGVhZBgBIAEoDBIUCgx3aW5uZXJfcHJvb2YYAiABKAwSEwoLd2lubmVyX2hlYWQYAyABKAwSKQoJcmVqZWN0aW9uGAQgASgLMhYucHEudjEuUmV2aWV3LkV2aWRlbmNlEhMKC3dpbm5lcl9zYWx0GAUgASgMEiQKBmFuc3dlchgGIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXIiQwoFU3RhdGUSFQoRU1RBVEVfVU5TUEVDSUZJRUQQABILCgdQRU5ESU5HEAESCwoHREVDSURFRBACEgkKBUZJTkFMEAMiWwoIRGVjaXNpb24SGAoUREVDSVNJT05fVU5TUEVDSUZJRUQQABIMCghBUFBST1ZFRBABEgwKCFJFSkVDVEVEEAISDAoIQ09ORkxJQ1QQAxILCgdFWFBJUkVEEAQiOAoDQWN0EhMKD0FDVF9VTlNQRUNJRklFRBAAEgcKA1lFUxABEgYKAk5PEAISCwoHTk9UX1lFVBADQgsKCV9hY2NlcHRlZCK+BAoGUmV2aWV3EiIKBXN0YXRlGAEgASgOMhMucHEudjEuUmV2aWV3LlN0YXRlEiQKBmFuc3dlchgCIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXISLAoIZGVhZGxpbmUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBnJ1bGluZxgEIAEoCRIoCghldmlkZW5jZRgFIAEoCzIWLnBxLnYxLlJldmlldy5FdmlkZW5jZRIMCgRjYXNlGAYgASgJEi0KCXJ1bGVfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFY2F1c2UYCCABKAkSDwoHZWFybGllchgJIAEoCRIuCgpyZXRyeV90aW1lGAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBppCghFdmlkZW5jZRINCgVwcm9vZhgBIAEoDBIPCgdhdHRlbXB0GAIgASgFEgwKBHNhbHQYAyABKAwSLwoLZXhwaXJlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIk8KBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASCAoET1BFThABEgkKBVJVTEVEEAISCgoGQ0xPU0VEEAMSDgoKUVVFVUVfRlVMTBAEIjkKBkFuc3dlchIWChJBTlNXRVJfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAIihwMKBENhc2USIQoIcHJvcG9zYWwYASABKAsyDy5wcS52MS5Qcm9wb3NhbBIkCgdmaW5kaW5nGAIgASgLMhMucHEudjEuQ2FzZS5GaW5kaW5nEiUKCGZpbmRpbmdzGAMgAygLMhMucHEudjEuQ2FzZS5GaW5kaW5nGqUBCgdGaW5kaW5nEiQKBmFuc3dlchgBIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXISIgoGc291cmNlGAIgASgOMhIucHEudjEuQ2FzZS5Tb3VyY2USCgoCYnkYAyABKAkSKAoEdGltZRgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEbm90ZRgFIAEoCRIMCgRjYXNlGAYgASgJImcKBlNvdXJjZRIWChJTT1VSQ0VfVU5TUEVDSUZJRUQQABIICgRWT1RFEAESCQoFTU9ERUwQAhIKCgZQRVJTT04QAxIICgRWRVRPEAQSDAoIREVBRExJTkUQBRIMCghPVkVSRkxPVxAGIkYKEkxpc3RSZXZpZXdzUmVxdWVzdBISCgp1bmFuc3dlcmVkGAEgASgIEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJIocBChNMaXN0UmV2aWV3c1Jlc3BvbnNlEhoKBWNhc2VzGAEgAygLMgsucHEudjEuQ2FzZRIMCgRuZXh0GAIgASgJEgwKBG9wZW4YAyABKA0SEgoKdW5hbnN3ZXJlZBgEIAEoDRINCgVraW5kcxgFIAMoCRIVCg13YWl0aW5nX2tpbmRzGAYgAygJIh4KEEdldFJldmlld1JlcXVlc3QSCgoCaWQYASABKAkiVQoTQW5zd2VyUmV2aWV3UmVxdWVzdBIKCgJpZBgBIAEoCRIkCgZhbnN3ZXIYAiABKA4yFC5wcS52MS5SZXZpZXcuQW5zd2VyEgwKBG5vdGUYAyABKAkirAEKBFZvdGUSEQoJdmFsaWRhdG9yGAEgASgJEg0KBW1vZGVsGAIgASgJEiQKB3ZlcmRpY3QYAyABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSEgoKY29uZmlkZW5jZRgEIAEoASJICgdWZXJkaWN0EhcKE1ZFUkRJQ1RfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAISCwoHQUJTVEFJThADIokCCgxXYXRjaFJlcXVlc3QSDgoGdG9waWNzGAEgAygJEg0KBWFmdGVyGAIgASgJEgwKBGtpbmQYAyABKAkSCwoDa2V5GAQgASgJEioKCGRlY2lzaW9uGAUgASgOMhgucHEudjEuUHJvcG9zYWwuRGVjaXNpb24SEAoIcHJvcG9zZXIYBiABKAkSLgoKc3RhcnRfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFdm90ZXMYCCABKAgSDQoFcHJvb2YYCSABKAgSFQoIYXR0ZW1wdHMYCiABKAhIAIgBARIPCgdydWxpbmdzGAsgASgIQgsKCV9hdHRlbXB0cyJfCgVFdmVudBIMCgR0eXBlGAEgASgJEiUKBGRhdGEYAiABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0EiEKCHByb3Bvc2FsGAMgASgLMg8ucHEudjEuUHJvcG9zYWwiHgoNU3RhdHVzUmVxdWVzdBINCgV2b3RlcxgBIAEoCCLCAgoOU3RhdHVzUmVzcG9uc2USEAoIY2hhaW5faWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRISCgVyZWFkeRgDIAEoCEgAiAEBEg8KB3Byb2JsZW0YBCABKAkSEQoJY29ubmVjdGVkGAUgASgNEhIKCnZhbGlkYXRvcnMYBiABKA0SEwoGY29tbWl0GAcgASgESAGIAQESFgoJY2VydGlmaWVkGAggASgESAKIAQESFAoMcG9vbGVkX2tpbmRzGAkgAygJEiEKBXZvdGVzGAogAygLMhIucHEudjEuTWVtYmVyVm90ZXMSJAoHZm9yZXN0cxgLIAMoCzITLnBxLnYxLk1lbWJlckZvcmVzdBISCgp2ZXRvX2tpbmRzGAwgAygJQggKBl9yZWFkeUIJCgdfY29tbWl0QgwKCl9jZXJ0aWZpZWQi4wEKDE1lbWJlckZvcmVzdBIMCgRraW5kGAEgASgJEg4KBm1lbWJlchgCIAEoCRIOCgZpc19vd24YAyABKAgSDgoGc2hhMjU2GAQgASgJEhMKBmFnZV9tcxgFIAEoAUgAiAEBEg4KBmp1ZGdlZBgGIAEoBBIVCg1zdG9wcGVkX2Fsb25lGAcgASgEEg4KBnJlY2VudBgIIAEoDRIWCg5yZWplY3RlZF9hbG9uZRgJIAEoDRISCgppc19ndWFyZGVkGAogASgIEhIKCmlzX3JlZnVzZWQYCyABKAhCCQoHX2FnZV9tcyLXAQoLTWVtYmVyVm90ZXMSEQoJdmFsaWRhdG9yGAEgASgJEg4KBmFncmVlZBgCIAEoBBIRCglkaXNhZ3JlZWQYAyABKAQSEQoJYWJzdGFpbmVkGAQgASgEEhAKCGxhYmVsbGVkGAUgASgEEhIKBWJyaWVyGAYgASgBSACIAQESCwoDYmFkGAcgASgEEg4KBmNhdWdodBgIIAEoBBIMCgRnb29kGAkgASgEEg8KB3JlZnVzZWQYCiABKAQSEwoLbm90X2p1ZGdpbmcYCyABKAhCCAoGX2JyaWVyIu4BCg1SZXBvcnRSZXF1ZXN0EgoKAmlkGAEgASgJEikKBWxhYmVsGAIgASgOMhoucHEudjEuUmVwb3J0UmVxdWVzdC5MYWJlbBIPCgdwdWJsaXNoGAMgASgIEh0KBnJlY29yZBgEIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GAUgASgMEi8KC2V4cGlyZV90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCI3CgVMYWJlbBIVChFMQUJFTF9VTlNQRUNJRklFRBAAEgsKB0FQUFJPVkUQARIKCgZSRUpFQ1QQAiIzCg5SZXBvcnRSZXNwb25zZRIOCgZtb2RlbHMYASADKAkSEQoJcHVibGlzaGVkGAIgAygJItEBChFSZXBvcnRNYW55UmVxdWVzdBItCgZsYWJlbHMYASADKAsyHS5wcS52MS5SZXBvcnRNYW55UmVxdWVzdC5JdGVtEg8KB3B1Ymxpc2gYAiABKAgSDgoGc2FtcGxlGAMgASgIEhIKCmFueV9tZW1iZXIYBCABKAgaWAoESXRlbRIKCgJpZBgBIAEoCRIMCgRraW5kGAIgASgJEgsKA2tleRgDIAEoCRIpCgVsYWJlbBgEIAEoDjIaLnBxLnYxLlJlcG9ydFJlcXVlc3QuTGFiZWwi5gIKElJlcG9ydE1hbnlSZXNwb25zZRIxCgdyZXN1bHRzGAEgAygLMiAucHEudjEuUmVwb3J0TWFueVJlc3BvbnNlLlJlc3VsdBINCgVraW5kcxgCIAMoCRIQCghvd25fa2V5cxgDIAEoCBq3AQoGUmVzdWx0EgoKAmlkGAEgASgJEjAKBmNoYW5nZRgCIAEoDjIgLnBxLnYxLlJlcG9ydE1hbnlSZXNwb25zZS5DaGFuZ2USDgoGbW9kZWxzGAMgAygJEhEKCXB1Ymxpc2hlZBgEIAMoCRIXCg9wdWJsaXNoZWRfd3JvbmcYBSABKAgSDAoEY29kZRgGIAEoCRIPCgdtZXNzYWdlGAcgASgJEhQKDG90aGVyX21lbWJlchgIIAEoCCJCCgZDaGFuZ2USFgoSQ0hBTkdFX1VOU1BFQ0lGSUVEEAASBwoDTkVXEAESCAoEU0FNRRACEg0KCUNPUlJFQ1RFRBADIhwKDkV4cGxhaW5SZXF1ZXN0EgoKAmlkGAEgASgJItEKCg9FeHBsYWluUmVzcG9uc2USJAoHdmVyZGljdBgBIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBIhCgR2b3RlGAIgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0Eg8KB2NoYW5nZWQYAyABKAgSDgoBcBgEIAEoAUgAiAEBEhoKDWFwcHJvdmVfYmVsb3cYBSABKAFIAYgBARIZCgxyZWplY3RfYWJvdmUYBiABKAFIAogBARIsCgZtb2RlbHMYByADKAsyHC5wcS52MS5FeHBsYWluUmVzcG9uc2UuTW9kZWwSLgoHbW9kdWxlcxgIIAMoCzIdLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Nb2R1bGUSLAoGZmllbGRzGAkgAygLMhwucHEudjEuRXhwbGFpblJlc3BvbnNlLkZpZWxkEg0KBW5vdGVzGAogAygJEjMKDWNvbnRyaWJ1dGlvbnMYCyADKAsyHC5wcS52MS5FeHBsYWluUmVzcG9uc2UuRmllbGQSLQoGcG9saWN5GAwgASgLMh0ucHEudjEuRXhwbGFpblJlc3BvbnNlLlBvbGljeRIeCgd3aW5kb3dzGBQgAygLMg0ucHEudjEuV2luZG93EhIKCnVucmVjb3JkZWQYFSABKAgSLwoHZm9yZXN0cxgWIAEoCzIeLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Gb3Jlc3RzGjsKBU1vZGVsEgwKBG5hbWUYASABKAkSDgoGc2hhMjU2GAIgASgJEg4KAXAYAyABKAFIAIgBAUIECgJfcBo1CgRMaXN0EgwKBG5hbWUYASABKAkSDwoHZW50cmllcxgCIAEoDRIOCgZzaGEyNTYYAyABKAkaagoGTW9kdWxlEgwKBG5hbWUYASABKAkSJAoHdmVyZGljdBgCIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBIOCgZ3ZWlnaHQYAyABKAESDgoGcmVhc29uGAQgASgJEgwKBHJ1bGUYBSABKAkaYQoFRmllbGQSDQoFZmllbGQYASABKAkSDQoFdmFsdWUYAiABKAkSDgoGZWZmZWN0GAMgASgBEg4KBmFic2VudBgEIAEoCBIMCgRjb2RlGAUgASgJEgwKBHRleHQYBiABKAka7QEKBlBvbGljeRIKCgJpZBgBIAEoCRItCglmcm9tX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi4KCnVudGlsX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiwKBm1vZGVscxgEIAMoCzIcLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Nb2RlbBIPCgdtb2R1bGVzGAUgAygJEg0KBXJ1bGVzGAYgAygJEioKBWxpc3RzGAcgAygLMhsucHEudjEuRXhwbGFpblJlc3BvbnNlLkxpc3Qa3AEKB0ZvcmVzdHMSDgoGcmFyaXR5GAEgASgBEhUKDWFwcHJvdmVfYmVsb3cYAiABKAESFAoMcmVqZWN0X2Fib3ZlGAMgASgBEhIKCmlzX2xlYWRpbmcYBCABKAgSNgoHbWVtYmVycxgFIAMoCzIlLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Gb3Jlc3RzLk1lbWJlchpICgZNZW1iZXISDgoGbWVtYmVyGAEgASgJEg4KBmlzX293bhgCIAEoCBIOCgZzaGEyNTYYAyABKAkSDgoGcmFyaXR5GAQgASgBQgQKAl9wQhAKDl9hcHByb3ZlX2JlbG93Qg8KDV9yZWplY3RfYWJvdmUiRQoGV2luZG93EgwKBG5hbWUYASABKAkSEgoFdmFsdWUYAiABKAFIAIgBARIPCgd1bmtub3duGAMgASgJQggKBl92YWx1ZSJzChJTaG93V2luZG93c1JlcXVlc3QSDAoEa2luZBgBIAEoCRIlCgRkYXRhGAIgASgLMhcuZ29vZ2xlLnByb3RvYnVmLlN0cnVjdBIoCgR0aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJcChNTaG93V2luZG93c1Jlc3BvbnNlEh4KB3dpbmRvd3MYASADKAsyDS5wcS52MS5XaW5kb3cSJQoEc2V0cxgCIAMoCzIXLmdvb2dsZS5wcm90b2J1Zi5TdHJ1Y3Qi2wEKFEltcG9ydFdpbmRvd3NSZXF1ZXN0EgwKBGtpbmQYASABKAkSLQoEcm93cxgCIAMoCzIfLnBxLnYxLkltcG9ydFdpbmRvd3NSZXF1ZXN0LlJvdxILCgNydW4YAyABKA0aeQoDUm93Eh0KBnJlY29yZBgBIAEoCzINLnBxLnYxLlJlY29yZBIoCgR0aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIpCgVsYWJlbBgDIAEoDjIaLnBxLnYxLlJlcG9ydFJlcXVlc3QuTGFiZWwibwoVSW1wb3J0V2luZG93c1Jlc3BvbnNlEg8KB2NvdW50ZWQYASABKA0SDQoFa25vd24YAiABKA0SDwoHc2tpcHBlZBgDIAEoDRIlCgRzZXRzGAQgAygLMhcuZ29vZ2xlLnByb3RvYnVmLlN0cnVjdCIzChJTaGFyZWRNb2RlbFJlcXVlc3QSDQoFbW9kZWwYASABKAkSDgoGY29tbWl0GAIgASgEIiQKE1NoYXJlZE1vZGVsUmVzcG9uc2USDQoFcHJvb2YYASABKAwiHgoNRXBvY2hzUmVxdWVzdBINCgVlcG9jaBgBIAEoDSIfCg5FcG9jaHNSZXNwb25zZRINCgVjaGFpbhgBIAEoDCIiChFDaGVja3BvaW50UmVxdWVzdBINCgVyYW5nZRgBIAEoCSJQChJDaGVja3BvaW50UmVzcG9uc2USKwoKY2hlY2twb2ludBgBIAEoCzIXLmdvb2dsZS5wcm90b2J1Zi5TdHJ1Y3QSDQoFZXBvY2gYAiABKA0yrwgKCURlY2lzaW9ucxIxCgdQcm9wb3NlEhUucHEudjEuUHJvcG9zZVJlcXVlc3QaDy5wcS52MS5Qcm9wb3NhbBJECgtQcm9wb3NlTWFueRIZLnBxLnYxLlByb3Bvc2VNYW55UmVxdWVzdBoaLnBxLnYxLlByb3Bvc2VNYW55UmVzcG9uc2USLgoDR2V0EhEucHEudjEuR2V0UmVxdWVzdBoPLnBxLnYxLlByb3Bvc2FsIgOQAgESNAoETGlzdBISLnBxLnYxLkxpc3RSZXF1ZXN0GhMucHEudjEuTGlzdFJlc3BvbnNlIgOQAgESLAoFV2F0Y2gSEy5wcS52MS5XYXRjaFJlcXVlc3QaDC5wcS52MS5FdmVudDABEjoKBlN0YXR1cxIULnBxLnYxLlN0YXR1c1JlcXVlc3QaFS5wcS52MS5TdGF0dXNSZXNwb25zZSIDkAIBEjUKBlJlcG9ydBIULnBxLnYxLlJlcG9ydFJlcXVlc3QaFS5wcS52MS5SZXBvcnRSZXNwb25zZRJBCgpSZXBvcnRNYW55EhgucHEudjEuUmVwb3J0TWFueVJlcXVlc3QaGS5wcS52MS5SZXBvcnRNYW55UmVzcG9uc2USPQoHRXhwbGFpbhIVLnBxLnYxLkV4cGxhaW5SZXF1ZXN0GhYucHEudjEuRXhwbGFpblJlc3BvbnNlIgOQAgESSQoLU2hvd1dpbmRvd3MSGS5wcS52MS5TaG93V2luZG93c1JlcXVlc3QaGi5wcS52MS5TaG93V2luZG93c1Jlc3BvbnNlIgOQAgESSgoNSW1wb3J0V2luZG93cxIbLnBxLnYxLkltcG9ydFdpbmRvd3NSZXF1ZXN0GhwucHEudjEuSW1wb3J0V2luZG93c1Jlc3BvbnNlEkkKC0xpc3RSZXZpZXdzEhkucHEudjEuTGlzdFJldmlld3NSZXF1ZXN0GhoucHEudjEuTGlzdFJldmlld3NSZXNwb25zZSIDkAIBEjYKCUdldFJldmlldxIXLnBxLnYxLkdldFJldmlld1JlcXVlc3QaCy5wcS52MS5DYXNlIgOQAgESNwoMQW5zd2VyUmV2aWV3EhoucHEudjEuQW5zd2VyUmV2aWV3UmVxdWVzdBoLLnBxLnYxLkNhc2USSQoLU2hhcmVkTW9kZWwSGS5wcS52MS5TaGFyZWRNb2RlbFJlcXVlc3QaGi5wcS52MS5TaGFyZWRNb2RlbFJlc3BvbnNlIgOQAgESOgoGRXBvY2hzEhQucHEudjEuRXBvY2hzUmVxdWVzdBoVLnBxLnYxLkVwb2Noc1Jlc3BvbnNlIgOQAgESRgoKQ2hlY2twb2ludBIYLnBxLnYxLkNoZWNrcG9pbnRSZXF1ZXN0GhkucHEudjEuQ2hlY2twb2ludFJlc3BvbnNlIgOQAgFCGloYcGhvdG9uLXF1YXNhci9wcS92MTtwcXYxYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_struct, file_google_protobuf_timestamp]);
+  fileDesc("Cg5wcS92MS9wcS5wcm90bxIFcHEudjEiSgoGUmVjb3JkEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEiUKBGRhdGEYAyABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0IqsBCg5Qcm9wb3NlUmVxdWVzdBIdCgZyZWNvcmQYASABKAsyDS5wcS52MS5SZWNvcmQSJwoEd2FpdBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtleHBpcmVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2FsdBgEIAEoDBISCgpyZWNvbnNpZGVyGAUgASgIIrEBChJQcm9wb3NlTWFueVJlcXVlc3QSHgoHcmVjb3JkcxgBIAMoCzINLnBxLnYxLlJlY29yZBIvCgtleHBpcmVfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc2FsdHMYAyADKAwSEgoKcmVjb25zaWRlchgEIAEoCBInCgR3YWl0GAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIvEBChNQcm9wb3NlTWFueVJlc3BvbnNlEjIKB3Jlc3VsdHMYASADKAsyIS5wcS52MS5Qcm9wb3NlTWFueVJlc3BvbnNlLlJlc3VsdBqlAQoGUmVzdWx0EgoKAmlkGAEgASgJEgwKBGNvZGUYAiABKAkSDwoHbWVzc2FnZRgDIAEoCRIOCgZ3aW5uZXIYBCABKAkSDAoEc2FsdBgFIAEoDBIvCgtleHBpcmVfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoIcHJvcG9zYWwYByABKAsyDy5wcS52MS5Qcm9wb3NhbCKvAQoKR2V0UmVxdWVzdBIKCgJpZBgBIAEoCRInCgR3YWl0GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBXZvdGVzGAMgASgIEg0KBXByb29mGAQgASgIEg4KBnNlYWxlZBgFIAEoCBISCgpjaGVja3BvaW50GBAgASgJEgwKBGtpbmQYBiABKAkSCwoDa2V5GAcgASgJEg8KB3J1bGluZ3MYCCABKAgizQIKC0xpc3RSZXF1ZXN0EgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEioKCGRlY2lzaW9uGAMgASgOMhgucHEudjEuUHJvcG9zYWwuRGVjaXNpb24SEAoIcHJvcG9zZXIYBCABKAkSLgoKc3RhcnRfdGltZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLAoIZW5kX3RpbWUYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBWFmdGVyGAcgASgJEhEKCXBhZ2Vfc2l6ZRgIIAEoBRISCgpwYWdlX3Rva2VuGAkgASgJEg0KBXZvdGVzGAogASgIEg0KBXByb29mGAsgASgIEhUKCGF0dGVtcHRzGAwgASgISACIAQESDwoHcnVsaW5ncxgNIAEoCEILCglfYXR0ZW1wdHMibAoMTGlzdFJlc3BvbnNlEiIKCXByb3Bvc2FscxgBIAMoCzIPLnBxLnYxLlByb3Bvc2FsEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIPCgd3YXJuaW5nGAMgASgJEg4KBmN1cnNvchgEIAEoCSJLChFMaXN0TGFwc2VkUmVxdWVzdBINCgVhZnRlchgBIAEoCRInCgR3YWl0GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIloKEkxpc3RMYXBzZWRSZXNwb25zZRIiCglwcm9wb3NhbHMYASADKAsyDy5wcS52MS5Qcm9wb3NhbBIOCgZjdXJzb3IYAiABKAkSEAoIaGFzX21vcmUYAyABKAgiVAoUQXNzaWduUmVjb3Jkc1JlcXVlc3QSDgoGY2xpZW50GAEgASgJEg8KB3JlY29yZHMYAiADKAkSDAoEa2luZBgDIAEoCRINCgVmb3JjZRgEIAEoCCKCAQoVQXNzaWduUmVjb3Jkc1Jlc3BvbnNlEjQKB3Jlc3VsdHMYASADKAsyIy5wcS52MS5Bc3NpZ25SZWNvcmRzUmVzcG9uc2UuUmVzdWx0GjMKBlJlc3VsdBIKCgJpZBgBIAEoCRIMCgRjb2RlGAIgASgJEg8KB21lc3NhZ2UYAyABKAkigQgKCFByb3Bvc2FsEgoKAmlkGAEgASgJEiQKBXN0YXRlGAIgASgOMhUucHEudjEuUHJvcG9zYWwuU3RhdGUSIAoDYWN0GBcgASgOMhMucHEudjEuUHJvcG9zYWwuQWN0EhUKCGFjY2VwdGVkGAMgASgISACIAQESKgoIZGVjaXNpb24YBCABKA4yGC5wcS52MS5Qcm9wb3NhbC5EZWNpc2lvbhIOCgZyZWFzb24YBSABKAkSEgoKY29uZmlkZW5jZRgGIAEoARIRCglleGVjdXRpb24YByABKAkSDgoGY29tbWl0GAggASgEEg4KBndpbm5lchgJIAEoCRIPCgdjb3B5X29mGBggASgJEhoKBXZvdGVzGAogAygLMgsucHEudjEuVm90ZRINCgVwcm9vZhgLIAEoDBIqCghldmlkZW5jZRgZIAEoCzIYLnBxLnYxLlByb3Bvc2FsLkV2aWRlbmNlEh0KBnJlY29yZBgMIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GA0gASgMEi8KC2V4cGlyZV90aW1lGA4gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdwcm9ibGVtGA8gASgJEgwKBGtpbmQYECABKAkSCwoDa2V5GBEgASgJEi8KC2RlY2lkZV90aW1lGBIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZjdXJzb3IYEyABKAkSEAoIcHJvcG9zZXIYFCABKAkSDgoGY2xpZW50GBUgASgJEh0KBnJldmlldxgWIAEoCzINLnBxLnYxLlJldmlldxqpAQoIRXZpZGVuY2USDAoEaGVhZBgBIAEoDBIUCgx3aW5uZXJfcHJvb2YYAiABKAwSEwoLd2lubmVyX2hlYWQYAyABKAwSKQoJcmVqZWN0aW9uGAQgASgLMhYucHEudjEuUmV2aWV3LkV2aWRlbmNlEhMKC3dpbm5lcl9zYWx0GAUgASgMEiQKBmFuc3dlchgGIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXIiQwoFU3RhdGUSFQoRU1RBVEVfVU5TUEVDSUZJRUQQABILCgdQRU5ESU5HEAESCwoHREVDSURFRBACEgkKBUZJTkFMEAMiWwoIRGVjaXNpb24SGAoUREVDSVNJT05fVU5TUEVDSUZJRUQQABIMCghBUFBST1ZFRBABEgwKCFJFSkVDVEVEEAISDAoIQ09ORkxJQ1QQAxILCgdFWFBJUkVEEAQiOAoDQWN0EhMKD0FDVF9VTlNQRUNJRklFRBAAEgcKA1lFUxABEgYKAk5PEAISCwoHTk9UX1lFVBADQgsKCV9hY2NlcHRlZCK+BAoGUmV2aWV3EiIKBXN0YXRlGAEgASgOMhMucHEudjEuUmV2aWV3LlN0YXRlEiQKBmFuc3dlchgCIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXISLAoIZGVhZGxpbmUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBnJ1bGluZxgEIAEoCRIoCghldmlkZW5jZRgFIAEoCzIWLnBxLnYxLlJldmlldy5FdmlkZW5jZRIMCgRjYXNlGAYgASgJEi0KCXJ1bGVfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFY2F1c2UYCCABKAkSDwoHZWFybGllchgJIAEoCRIuCgpyZXRyeV90aW1lGAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBppCghFdmlkZW5jZRINCgVwcm9vZhgBIAEoDBIPCgdhdHRlbXB0GAIgASgFEgwKBHNhbHQYAyABKAwSLwoLZXhwaXJlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIk8KBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASCAoET1BFThABEgkKBVJVTEVEEAISCgoGQ0xPU0VEEAMSDgoKUVVFVUVfRlVMTBAEIjkKBkFuc3dlchIWChJBTlNXRVJfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAIihwMKBENhc2USIQoIcHJvcG9zYWwYASABKAsyDy5wcS52MS5Qcm9wb3NhbBIkCgdmaW5kaW5nGAIgASgLMhMucHEudjEuQ2FzZS5GaW5kaW5nEiUKCGZpbmRpbmdzGAMgAygLMhMucHEudjEuQ2FzZS5GaW5kaW5nGqUBCgdGaW5kaW5nEiQKBmFuc3dlchgBIAEoDjIULnBxLnYxLlJldmlldy5BbnN3ZXISIgoGc291cmNlGAIgASgOMhIucHEudjEuQ2FzZS5Tb3VyY2USCgoCYnkYAyABKAkSKAoEdGltZRgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEbm90ZRgFIAEoCRIMCgRjYXNlGAYgASgJImcKBlNvdXJjZRIWChJTT1VSQ0VfVU5TUEVDSUZJRUQQABIICgRWT1RFEAESCQoFTU9ERUwQAhIKCgZQRVJTT04QAxIICgRWRVRPEAQSDAoIREVBRExJTkUQBRIMCghPVkVSRkxPVxAGIkYKEkxpc3RSZXZpZXdzUmVxdWVzdBISCgp1bmFuc3dlcmVkGAEgASgIEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJIocBChNMaXN0UmV2aWV3c1Jlc3BvbnNlEhoKBWNhc2VzGAEgAygLMgsucHEudjEuQ2FzZRIMCgRuZXh0GAIgASgJEgwKBG9wZW4YAyABKA0SEgoKdW5hbnN3ZXJlZBgEIAEoDRINCgVraW5kcxgFIAMoCRIVCg13YWl0aW5nX2tpbmRzGAYgAygJIh4KEEdldFJldmlld1JlcXVlc3QSCgoCaWQYASABKAkiVQoTQW5zd2VyUmV2aWV3UmVxdWVzdBIKCgJpZBgBIAEoCRIkCgZhbnN3ZXIYAiABKA4yFC5wcS52MS5SZXZpZXcuQW5zd2VyEgwKBG5vdGUYAyABKAkirAEKBFZvdGUSEQoJdmFsaWRhdG9yGAEgASgJEg0KBW1vZGVsGAIgASgJEiQKB3ZlcmRpY3QYAyABKA4yEy5wcS52MS5Wb3RlLlZlcmRpY3QSEgoKY29uZmlkZW5jZRgEIAEoASJICgdWZXJkaWN0EhcKE1ZFUkRJQ1RfVU5TUEVDSUZJRUQQABILCgdBUFBST1ZFEAESCgoGUkVKRUNUEAISCwoHQUJTVEFJThADIokCCgxXYXRjaFJlcXVlc3QSDgoGdG9waWNzGAEgAygJEg0KBWFmdGVyGAIgASgJEgwKBGtpbmQYAyABKAkSCwoDa2V5GAQgASgJEioKCGRlY2lzaW9uGAUgASgOMhgucHEudjEuUHJvcG9zYWwuRGVjaXNpb24SEAoIcHJvcG9zZXIYBiABKAkSLgoKc3RhcnRfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFdm90ZXMYCCABKAgSDQoFcHJvb2YYCSABKAgSFQoIYXR0ZW1wdHMYCiABKAhIAIgBARIPCgdydWxpbmdzGAsgASgIQgsKCV9hdHRlbXB0cyJfCgVFdmVudBIMCgR0eXBlGAEgASgJEiUKBGRhdGEYAiABKAsyFy5nb29nbGUucHJvdG9idWYuU3RydWN0EiEKCHByb3Bvc2FsGAMgASgLMg8ucHEudjEuUHJvcG9zYWwiHgoNU3RhdHVzUmVxdWVzdBINCgV2b3RlcxgBIAEoCCLCAgoOU3RhdHVzUmVzcG9uc2USEAoIY2hhaW5faWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRISCgVyZWFkeRgDIAEoCEgAiAEBEg8KB3Byb2JsZW0YBCABKAkSEQoJY29ubmVjdGVkGAUgASgNEhIKCnZhbGlkYXRvcnMYBiABKA0SEwoGY29tbWl0GAcgASgESAGIAQESFgoJY2VydGlmaWVkGAggASgESAKIAQESFAoMcG9vbGVkX2tpbmRzGAkgAygJEiEKBXZvdGVzGAogAygLMhIucHEudjEuTWVtYmVyVm90ZXMSJAoHZm9yZXN0cxgLIAMoCzITLnBxLnYxLk1lbWJlckZvcmVzdBISCgp2ZXRvX2tpbmRzGAwgAygJQggKBl9yZWFkeUIJCgdfY29tbWl0QgwKCl9jZXJ0aWZpZWQi4wEKDE1lbWJlckZvcmVzdBIMCgRraW5kGAEgASgJEg4KBm1lbWJlchgCIAEoCRIOCgZpc19vd24YAyABKAgSDgoGc2hhMjU2GAQgASgJEhMKBmFnZV9tcxgFIAEoAUgAiAEBEg4KBmp1ZGdlZBgGIAEoBBIVCg1zdG9wcGVkX2Fsb25lGAcgASgEEg4KBnJlY2VudBgIIAEoDRIWCg5yZWplY3RlZF9hbG9uZRgJIAEoDRISCgppc19ndWFyZGVkGAogASgIEhIKCmlzX3JlZnVzZWQYCyABKAhCCQoHX2FnZV9tcyLXAQoLTWVtYmVyVm90ZXMSEQoJdmFsaWRhdG9yGAEgASgJEg4KBmFncmVlZBgCIAEoBBIRCglkaXNhZ3JlZWQYAyABKAQSEQoJYWJzdGFpbmVkGAQgASgEEhAKCGxhYmVsbGVkGAUgASgEEhIKBWJyaWVyGAYgASgBSACIAQESCwoDYmFkGAcgASgEEg4KBmNhdWdodBgIIAEoBBIMCgRnb29kGAkgASgEEg8KB3JlZnVzZWQYCiABKAQSEwoLbm90X2p1ZGdpbmcYCyABKAhCCAoGX2JyaWVyIu4BCg1SZXBvcnRSZXF1ZXN0EgoKAmlkGAEgASgJEikKBWxhYmVsGAIgASgOMhoucHEudjEuUmVwb3J0UmVxdWVzdC5MYWJlbBIPCgdwdWJsaXNoGAMgASgIEh0KBnJlY29yZBgEIAEoCzINLnBxLnYxLlJlY29yZBIMCgRzYWx0GAUgASgMEi8KC2V4cGlyZV90aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCI3CgVMYWJlbBIVChFMQUJFTF9VTlNQRUNJRklFRBAAEgsKB0FQUFJPVkUQARIKCgZSRUpFQ1QQAiIzCg5SZXBvcnRSZXNwb25zZRIOCgZtb2RlbHMYASADKAkSEQoJcHVibGlzaGVkGAIgAygJItEBChFSZXBvcnRNYW55UmVxdWVzdBItCgZsYWJlbHMYASADKAsyHS5wcS52MS5SZXBvcnRNYW55UmVxdWVzdC5JdGVtEg8KB3B1Ymxpc2gYAiABKAgSDgoGc2FtcGxlGAMgASgIEhIKCmFueV9tZW1iZXIYBCABKAgaWAoESXRlbRIKCgJpZBgBIAEoCRIMCgRraW5kGAIgASgJEgsKA2tleRgDIAEoCRIpCgVsYWJlbBgEIAEoDjIaLnBxLnYxLlJlcG9ydFJlcXVlc3QuTGFiZWwi5gIKElJlcG9ydE1hbnlSZXNwb25zZRIxCgdyZXN1bHRzGAEgAygLMiAucHEudjEuUmVwb3J0TWFueVJlc3BvbnNlLlJlc3VsdBINCgVraW5kcxgCIAMoCRIQCghvd25fa2V5cxgDIAEoCBq3AQoGUmVzdWx0EgoKAmlkGAEgASgJEjAKBmNoYW5nZRgCIAEoDjIgLnBxLnYxLlJlcG9ydE1hbnlSZXNwb25zZS5DaGFuZ2USDgoGbW9kZWxzGAMgAygJEhEKCXB1Ymxpc2hlZBgEIAMoCRIXCg9wdWJsaXNoZWRfd3JvbmcYBSABKAgSDAoEY29kZRgGIAEoCRIPCgdtZXNzYWdlGAcgASgJEhQKDG90aGVyX21lbWJlchgIIAEoCCJCCgZDaGFuZ2USFgoSQ0hBTkdFX1VOU1BFQ0lGSUVEEAASBwoDTkVXEAESCAoEU0FNRRACEg0KCUNPUlJFQ1RFRBADIhwKDkV4cGxhaW5SZXF1ZXN0EgoKAmlkGAEgASgJItEKCg9FeHBsYWluUmVzcG9uc2USJAoHdmVyZGljdBgBIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBIhCgR2b3RlGAIgASgOMhMucHEudjEuVm90ZS5WZXJkaWN0Eg8KB2NoYW5nZWQYAyABKAgSDgoBcBgEIAEoAUgAiAEBEhoKDWFwcHJvdmVfYmVsb3cYBSABKAFIAYgBARIZCgxyZWplY3RfYWJvdmUYBiABKAFIAogBARIsCgZtb2RlbHMYByADKAsyHC5wcS52MS5FeHBsYWluUmVzcG9uc2UuTW9kZWwSLgoHbW9kdWxlcxgIIAMoCzIdLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Nb2R1bGUSLAoGZmllbGRzGAkgAygLMhwucHEudjEuRXhwbGFpblJlc3BvbnNlLkZpZWxkEg0KBW5vdGVzGAogAygJEjMKDWNvbnRyaWJ1dGlvbnMYCyADKAsyHC5wcS52MS5FeHBsYWluUmVzcG9uc2UuRmllbGQSLQoGcG9saWN5GAwgASgLMh0ucHEudjEuRXhwbGFpblJlc3BvbnNlLlBvbGljeRIeCgd3aW5kb3dzGBQgAygLMg0ucHEudjEuV2luZG93EhIKCnVucmVjb3JkZWQYFSABKAgSLwoHZm9yZXN0cxgWIAEoCzIeLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Gb3Jlc3RzGjsKBU1vZGVsEgwKBG5hbWUYASABKAkSDgoGc2hhMjU2GAIgASgJEg4KAXAYAyABKAFIAIgBAUIECgJfcBo1CgRMaXN0EgwKBG5hbWUYASABKAkSDwoHZW50cmllcxgCIAEoDRIOCgZzaGEyNTYYAyABKAkaagoGTW9kdWxlEgwKBG5hbWUYASABKAkSJAoHdmVyZGljdBgCIAEoDjITLnBxLnYxLlZvdGUuVmVyZGljdBIOCgZ3ZWlnaHQYAyABKAESDgoGcmVhc29uGAQgASgJEgwKBHJ1bGUYBSABKAkaYQoFRmllbGQSDQoFZmllbGQYASABKAkSDQoFdmFsdWUYAiABKAkSDgoGZWZmZWN0GAMgASgBEg4KBmFic2VudBgEIAEoCBIMCgRjb2RlGAUgASgJEgwKBHRleHQYBiABKAka7QEKBlBvbGljeRIKCgJpZBgBIAEoCRItCglmcm9tX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi4KCnVudGlsX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiwKBm1vZGVscxgEIAMoCzIcLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Nb2RlbBIPCgdtb2R1bGVzGAUgAygJEg0KBXJ1bGVzGAYgAygJEioKBWxpc3RzGAcgAygLMhsucHEudjEuRXhwbGFpblJlc3BvbnNlLkxpc3Qa3AEKB0ZvcmVzdHMSDgoGcmFyaXR5GAEgASgBEhUKDWFwcHJvdmVfYmVsb3cYAiABKAESFAoMcmVqZWN0X2Fib3ZlGAMgASgBEhIKCmlzX2xlYWRpbmcYBCABKAgSNgoHbWVtYmVycxgFIAMoCzIlLnBxLnYxLkV4cGxhaW5SZXNwb25zZS5Gb3Jlc3RzLk1lbWJlchpICgZNZW1iZXISDgoGbWVtYmVyGAEgASgJEg4KBmlzX293bhgCIAEoCBIOCgZzaGEyNTYYAyABKAkSDgoGcmFyaXR5GAQgASgBQgQKAl9wQhAKDl9hcHByb3ZlX2JlbG93Qg8KDV9yZWplY3RfYWJvdmUiRQoGV2luZG93EgwKBG5hbWUYASABKAkSEgoFdmFsdWUYAiABKAFIAIgBARIPCgd1bmtub3duGAMgASgJQggKBl92YWx1ZSJzChJTaG93V2luZG93c1JlcXVlc3QSDAoEa2luZBgBIAEoCRIlCgRkYXRhGAIgASgLMhcuZ29vZ2xlLnByb3RvYnVmLlN0cnVjdBIoCgR0aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJcChNTaG93V2luZG93c1Jlc3BvbnNlEh4KB3dpbmRvd3MYASADKAsyDS5wcS52MS5XaW5kb3cSJQoEc2V0cxgCIAMoCzIXLmdvb2dsZS5wcm90b2J1Zi5TdHJ1Y3Qi2wEKFEltcG9ydFdpbmRvd3NSZXF1ZXN0EgwKBGtpbmQYASABKAkSLQoEcm93cxgCIAMoCzIfLnBxLnYxLkltcG9ydFdpbmRvd3NSZXF1ZXN0LlJvdxILCgNydW4YAyABKA0aeQoDUm93Eh0KBnJlY29yZBgBIAEoCzINLnBxLnYxLlJlY29yZBIoCgR0aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIpCgVsYWJlbBgDIAEoDjIaLnBxLnYxLlJlcG9ydFJlcXVlc3QuTGFiZWwibwoVSW1wb3J0V2luZG93c1Jlc3BvbnNlEg8KB2NvdW50ZWQYASABKA0SDQoFa25vd24YAiABKA0SDwoHc2tpcHBlZBgDIAEoDRIlCgRzZXRzGAQgAygLMhcuZ29vZ2xlLnByb3RvYnVmLlN0cnVjdCIzChJTaGFyZWRNb2RlbFJlcXVlc3QSDQoFbW9kZWwYASABKAkSDgoGY29tbWl0GAIgASgEIiQKE1NoYXJlZE1vZGVsUmVzcG9uc2USDQoFcHJvb2YYASABKAwiHgoNRXBvY2hzUmVxdWVzdBINCgVlcG9jaBgBIAEoDSIfCg5FcG9jaHNSZXNwb25zZRINCgVjaGFpbhgBIAEoDCIiChFDaGVja3BvaW50UmVxdWVzdBINCgVyYW5nZRgBIAEoCSJQChJDaGVja3BvaW50UmVzcG9uc2USKwoKY2hlY2twb2ludBgBIAEoCzIXLmdvb2dsZS5wcm90b2J1Zi5TdHJ1Y3QSDQoFZXBvY2gYAiABKA0ywwkKCURlY2lzaW9ucxIxCgdQcm9wb3NlEhUucHEudjEuUHJvcG9zZVJlcXVlc3QaDy5wcS52MS5Qcm9wb3NhbBJECgtQcm9wb3NlTWFueRIZLnBxLnYxLlByb3Bvc2VNYW55UmVxdWVzdBoaLnBxLnYxLlByb3Bvc2VNYW55UmVzcG9uc2USLgoDR2V0EhEucHEudjEuR2V0UmVxdWVzdBoPLnBxLnYxLlByb3Bvc2FsIgOQAgESNAoETGlzdBISLnBxLnYxLkxpc3RSZXF1ZXN0GhMucHEudjEuTGlzdFJlc3BvbnNlIgOQAgESRgoKTGlzdExhcHNlZBIYLnBxLnYxLkxpc3RMYXBzZWRSZXF1ZXN0GhkucHEudjEuTGlzdExhcHNlZFJlc3BvbnNlIgOQAgESSgoNQXNzaWduUmVjb3JkcxIbLnBxLnYxLkFzc2lnblJlY29yZHNSZXF1ZXN0GhwucHEudjEuQXNzaWduUmVjb3Jkc1Jlc3BvbnNlEiwKBVdhdGNoEhMucHEudjEuV2F0Y2hSZXF1ZXN0GgwucHEudjEuRXZlbnQwARI6CgZTdGF0dXMSFC5wcS52MS5TdGF0dXNSZXF1ZXN0GhUucHEudjEuU3RhdHVzUmVzcG9uc2UiA5ACARI1CgZSZXBvcnQSFC5wcS52MS5SZXBvcnRSZXF1ZXN0GhUucHEudjEuUmVwb3J0UmVzcG9uc2USQQoKUmVwb3J0TWFueRIYLnBxLnYxLlJlcG9ydE1hbnlSZXF1ZXN0GhkucHEudjEuUmVwb3J0TWFueVJlc3BvbnNlEj0KB0V4cGxhaW4SFS5wcS52MS5FeHBsYWluUmVxdWVzdBoWLnBxLnYxLkV4cGxhaW5SZXNwb25zZSIDkAIBEkkKC1Nob3dXaW5kb3dzEhkucHEudjEuU2hvd1dpbmRvd3NSZXF1ZXN0GhoucHEudjEuU2hvd1dpbmRvd3NSZXNwb25zZSIDkAIBEkoKDUltcG9ydFdpbmRvd3MSGy5wcS52MS5JbXBvcnRXaW5kb3dzUmVxdWVzdBocLnBxLnYxLkltcG9ydFdpbmRvd3NSZXNwb25zZRJJCgtMaXN0UmV2aWV3cxIZLnBxLnYxLkxpc3RSZXZpZXdzUmVxdWVzdBoaLnBxLnYxLkxpc3RSZXZpZXdzUmVzcG9uc2UiA5ACARI2CglHZXRSZXZpZXcSFy5wcS52MS5HZXRSZXZpZXdSZXF1ZXN0GgsucHEudjEuQ2FzZSIDkAIBEjcKDEFuc3dlclJldmlldxIaLnBxLnYxLkFuc3dlclJldmlld1JlcXVlc3QaCy5wcS52MS5DYXNlEkkKC1NoYXJlZE1vZGVsEhkucHEudjEuU2hhcmVkTW9kZWxSZXF1ZXN0GhoucHEudjEuU2hhcmVkTW9kZWxSZXNwb25zZSIDkAIBEjoKBkVwb2NocxIULnBxLnYxLkVwb2Noc1JlcXVlc3QaFS5wcS52MS5FcG9jaHNSZXNwb25zZSIDkAIBEkYKCkNoZWNrcG9pbnQSGC5wcS52MS5DaGVja3BvaW50UmVxdWVzdBoZLnBxLnYxLkNoZWNrcG9pbnRSZXNwb25zZSIDkAIBQhpaGHBob3Rvbi1xdWFzYXIvcHEvdjE7cHF2MWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_struct, file_google_protobuf_timestamp]);
 
 /**
  * @generated from message pq.v1.Record
@@ -274,6 +274,13 @@ export type GetRequest = Message<"pq.v1.GetRequest"> & {
    * @generated from field: string key = 7;
    */
   key: string;
+
+  /**
+   * With `proof`, every id of a ruled record has `review.answer`. Verifiers of release 4606d6c0 refuse such an answer.
+   *
+   * @generated from field: bool rulings = 8;
+   */
+  rulings: boolean;
 };
 
 /**
@@ -416,6 +423,151 @@ export type ListResponse = Message<"pq.v1.ListResponse"> & {
  */
 export const ListResponseSchema: GenMessage<ListResponse> = /*@__PURE__*/
   messageDesc(file_pq_v1_pq, 6);
+
+/**
+ * @generated from message pq.v1.ListLapsedRequest
+ */
+export type ListLapsedRequest = Message<"pq.v1.ListLapsedRequest"> & {
+  /**
+   * The `cursor` of an earlier answer or proposal of this call, from any node. Default: the oldest proposal that is kept.
+   *
+   * @generated from field: string after = 1;
+   */
+  after: string;
+
+  /**
+   * How long to wait if there is none yet, such as "30s"; at most 60 s.
+   *
+   * @generated from field: google.protobuf.Duration wait = 2;
+   */
+  wait?: Duration | undefined;
+};
+
+/**
+ * Describes the message pq.v1.ListLapsedRequest.
+ * Use `create(ListLapsedRequestSchema)` to create a new message.
+ */
+export const ListLapsedRequestSchema: GenMessage<ListLapsedRequest> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 7);
+
+/**
+ * @generated from message pq.v1.ListLapsedResponse
+ */
+export type ListLapsedResponse = Message<"pq.v1.ListLapsedResponse"> & {
+  /**
+   * At most 1000, the oldest first. They have no kind and no key. `decide_time` is the time at which this node gave them up.
+   *
+   * @generated from field: repeated pq.v1.Proposal proposals = 1;
+   */
+  proposals: Proposal[];
+
+  /**
+   * Continue after this cursor. It is no cursor of a decision.
+   *
+   * @generated from field: string cursor = 2;
+   */
+  cursor: string;
+
+  /**
+   * More may follow at once.
+   *
+   * @generated from field: bool has_more = 3;
+   */
+  hasMore: boolean;
+};
+
+/**
+ * Describes the message pq.v1.ListLapsedResponse.
+ * Use `create(ListLapsedResponseSchema)` to create a new message.
+ */
+export const ListLapsedResponseSchema: GenMessage<ListLapsedResponse> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 8);
+
+/**
+ * @generated from message pq.v1.AssignRecordsRequest
+ */
+export type AssignRecordsRequest = Message<"pq.v1.AssignRecordsRequest"> & {
+  /**
+   * The name of the client.
+   *
+   * @generated from field: string client = 1;
+   */
+  client: string;
+
+  /**
+   * The ids of the records, or with `kind` their keys.
+   *
+   * @generated from field: repeated string records = 2;
+   */
+  records: string[];
+
+  /**
+   * @generated from field: string kind = 3;
+   */
+  kind: string;
+
+  /**
+   * Also assigns records of another client or member.
+   *
+   * @generated from field: bool force = 4;
+   */
+  force: boolean;
+};
+
+/**
+ * Describes the message pq.v1.AssignRecordsRequest.
+ * Use `create(AssignRecordsRequestSchema)` to create a new message.
+ */
+export const AssignRecordsRequestSchema: GenMessage<AssignRecordsRequest> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 9);
+
+/**
+ * @generated from message pq.v1.AssignRecordsResponse
+ */
+export type AssignRecordsResponse = Message<"pq.v1.AssignRecordsResponse"> & {
+  /**
+   * @generated from field: repeated pq.v1.AssignRecordsResponse.Result results = 1;
+   */
+  results: AssignRecordsResponse_Result[];
+};
+
+/**
+ * Describes the message pq.v1.AssignRecordsResponse.
+ * Use `create(AssignRecordsResponseSchema)` to create a new message.
+ */
+export const AssignRecordsResponseSchema: GenMessage<AssignRecordsResponse> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 10);
+
+/**
+ * @generated from message pq.v1.AssignRecordsResponse.Result
+ */
+export type AssignRecordsResponse_Result = Message<"pq.v1.AssignRecordsResponse.Result"> & {
+  /**
+   * Empty if the record was not assigned.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * Why it was not assigned, such as RECORD_OWNED.
+   *
+   * @generated from field: string code = 2;
+   */
+  code: string;
+
+  /**
+   * @generated from field: string message = 3;
+   */
+  message: string;
+};
+
+/**
+ * Describes the message pq.v1.AssignRecordsResponse.Result.
+ * Use `create(AssignRecordsResponse_ResultSchema)` to create a new message.
+ */
+export const AssignRecordsResponse_ResultSchema: GenMessage<AssignRecordsResponse_Result> = /*@__PURE__*/
+  messageDesc(file_pq_v1_pq, 10, 0);
 
 /**
  * @generated from message pq.v1.Proposal
@@ -594,7 +746,7 @@ export type Proposal = Message<"pq.v1.Proposal"> & {
  * Use `create(ProposalSchema)` to create a new message.
  */
 export const ProposalSchema: GenMessage<Proposal> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 7);
+  messageDesc(file_pq_v1_pq, 11);
 
 /**
  * The proofs behind `act` and `key`, besides that of the decision. They hold no content of a record.
@@ -648,7 +800,7 @@ export type Proposal_Evidence = Message<"pq.v1.Proposal.Evidence"> & {
  * Use `create(Proposal_EvidenceSchema)` to create a new message.
  */
 export const Proposal_EvidenceSchema: GenMessage<Proposal_Evidence> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 7, 0);
+  messageDesc(file_pq_v1_pq, 11, 0);
 
 /**
  * @generated from enum pq.v1.Proposal.State
@@ -690,7 +842,7 @@ export type Proposal_State = (typeof Proposal_State)[keyof typeof Proposal_State
  * Describes the enum pq.v1.Proposal.State.
  */
 export const Proposal_StateSchema: GenEnum<Proposal_State> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 7, 0);
+  enumDesc(file_pq_v1_pq, 11, 0);
 
 /**
  * @generated from enum pq.v1.Proposal.Decision
@@ -735,7 +887,7 @@ export type Proposal_Decision = (typeof Proposal_Decision)[keyof typeof Proposal
  * Describes the enum pq.v1.Proposal.Decision.
  */
 export const Proposal_DecisionSchema: GenEnum<Proposal_Decision> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 7, 1);
+  enumDesc(file_pq_v1_pq, 11, 1);
 
 /**
  * @generated from enum pq.v1.Proposal.Act
@@ -777,7 +929,7 @@ export type Proposal_Act = (typeof Proposal_Act)[keyof typeof Proposal_Act] | Un
  * Describes the enum pq.v1.Proposal.Act.
  */
 export const Proposal_ActSchema: GenEnum<Proposal_Act> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 7, 2);
+  enumDesc(file_pq_v1_pq, 11, 2);
 
 /**
  * @generated from message pq.v1.Review
@@ -789,7 +941,8 @@ export type Review = Message<"pq.v1.Review"> & {
   state: Review_State;
 
   /**
-   * The answer of the ruling. With `proof`, only the id that the ruling names has this field and `evidence`.
+   * The answer of the ruling. With `proof`, only the id that the ruling names has `evidence`. Other ids then have this field only
+   * if the request sets `rulings`.
    *
    * @generated from field: pq.v1.Review.Answer answer = 2;
    */
@@ -857,7 +1010,7 @@ export type Review = Message<"pq.v1.Review"> & {
  * Use `create(ReviewSchema)` to create a new message.
  */
 export const ReviewSchema: GenMessage<Review> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 8);
+  messageDesc(file_pq_v1_pq, 12);
 
 /**
  * The proof of a ruling, and the values that make its id.
@@ -891,7 +1044,7 @@ export type Review_Evidence = Message<"pq.v1.Review.Evidence"> & {
  * Use `create(Review_EvidenceSchema)` to create a new message.
  */
 export const Review_EvidenceSchema: GenMessage<Review_Evidence> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 8, 0);
+  messageDesc(file_pq_v1_pq, 12, 0);
 
 /**
  * @generated from enum pq.v1.Review.State
@@ -940,7 +1093,7 @@ export type Review_State = (typeof Review_State)[keyof typeof Review_State] | Un
  * Describes the enum pq.v1.Review.State.
  */
 export const Review_StateSchema: GenEnum<Review_State> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 8, 0);
+  enumDesc(file_pq_v1_pq, 12, 0);
 
 /**
  * @generated from enum pq.v1.Review.Answer
@@ -971,7 +1124,7 @@ export type Review_Answer = (typeof Review_Answer)[keyof typeof Review_Answer] |
  * Describes the enum pq.v1.Review.Answer.
  */
 export const Review_AnswerSchema: GenEnum<Review_Answer> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 8, 1);
+  enumDesc(file_pq_v1_pq, 12, 1);
 
 /**
  * @generated from message pq.v1.Case
@@ -1004,7 +1157,7 @@ export type Case = Message<"pq.v1.Case"> & {
  * Use `create(CaseSchema)` to create a new message.
  */
 export const CaseSchema: GenMessage<Case> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 9);
+  messageDesc(file_pq_v1_pq, 13);
 
 /**
  * @generated from message pq.v1.Case.Finding
@@ -1052,7 +1205,7 @@ export type Case_Finding = Message<"pq.v1.Case.Finding"> & {
  * Use `create(Case_FindingSchema)` to create a new message.
  */
 export const Case_FindingSchema: GenMessage<Case_Finding> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 9, 0);
+  messageDesc(file_pq_v1_pq, 13, 0);
 
 /**
  * @generated from enum pq.v1.Case.Source
@@ -1111,7 +1264,7 @@ export type Case_Source = (typeof Case_Source)[keyof typeof Case_Source] | Unkno
  * Describes the enum pq.v1.Case.Source.
  */
 export const Case_SourceSchema: GenEnum<Case_Source> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 9, 0);
+  enumDesc(file_pq_v1_pq, 13, 0);
 
 /**
  * @generated from message pq.v1.ListReviewsRequest
@@ -1144,7 +1297,7 @@ export type ListReviewsRequest = Message<"pq.v1.ListReviewsRequest"> & {
  * Use `create(ListReviewsRequestSchema)` to create a new message.
  */
 export const ListReviewsRequestSchema: GenMessage<ListReviewsRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 10);
+  messageDesc(file_pq_v1_pq, 14);
 
 /**
  * @generated from message pq.v1.ListReviewsResponse
@@ -1196,7 +1349,7 @@ export type ListReviewsResponse = Message<"pq.v1.ListReviewsResponse"> & {
  * Use `create(ListReviewsResponseSchema)` to create a new message.
  */
 export const ListReviewsResponseSchema: GenMessage<ListReviewsResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 11);
+  messageDesc(file_pq_v1_pq, 15);
 
 /**
  * @generated from message pq.v1.GetReviewRequest
@@ -1215,7 +1368,7 @@ export type GetReviewRequest = Message<"pq.v1.GetReviewRequest"> & {
  * Use `create(GetReviewRequestSchema)` to create a new message.
  */
 export const GetReviewRequestSchema: GenMessage<GetReviewRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 12);
+  messageDesc(file_pq_v1_pq, 16);
 
 /**
  * @generated from message pq.v1.AnswerReviewRequest
@@ -1246,7 +1399,7 @@ export type AnswerReviewRequest = Message<"pq.v1.AnswerReviewRequest"> & {
  * Use `create(AnswerReviewRequestSchema)` to create a new message.
  */
 export const AnswerReviewRequestSchema: GenMessage<AnswerReviewRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 13);
+  messageDesc(file_pq_v1_pq, 17);
 
 /**
  * @generated from message pq.v1.Vote
@@ -1272,7 +1425,7 @@ export type Vote = Message<"pq.v1.Vote"> & {
   verdict: Vote_Verdict;
 
   /**
-   * 0 … 1: how sure the validator was of its verdict on this proposal.
+   * 0 … 1: how sure the validator was of its verdict on this proposal. Absent if the client's scope hides scores.
    *
    * @generated from field: double confidence = 4;
    */
@@ -1284,7 +1437,7 @@ export type Vote = Message<"pq.v1.Vote"> & {
  * Use `create(VoteSchema)` to create a new message.
  */
 export const VoteSchema: GenMessage<Vote> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 14);
+  messageDesc(file_pq_v1_pq, 18);
 
 /**
  * @generated from enum pq.v1.Vote.Verdict
@@ -1320,7 +1473,7 @@ export type Vote_Verdict = (typeof Vote_Verdict)[keyof typeof Vote_Verdict] | Un
  * Describes the enum pq.v1.Vote.Verdict.
  */
 export const Vote_VerdictSchema: GenEnum<Vote_Verdict> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 14, 0);
+  enumDesc(file_pq_v1_pq, 18, 0);
 
 /**
  * @generated from message pq.v1.WatchRequest
@@ -1400,7 +1553,7 @@ export type WatchRequest = Message<"pq.v1.WatchRequest"> & {
  * Use `create(WatchRequestSchema)` to create a new message.
  */
 export const WatchRequestSchema: GenMessage<WatchRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 15);
+  messageDesc(file_pq_v1_pq, 19);
 
 /**
  * @generated from message pq.v1.Event
@@ -1433,7 +1586,7 @@ export type Event = Message<"pq.v1.Event"> & {
  * Use `create(EventSchema)` to create a new message.
  */
 export const EventSchema: GenMessage<Event> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 16);
+  messageDesc(file_pq_v1_pq, 20);
 
 /**
  * @generated from message pq.v1.StatusRequest
@@ -1452,7 +1605,7 @@ export type StatusRequest = Message<"pq.v1.StatusRequest"> & {
  * Use `create(StatusRequestSchema)` to create a new message.
  */
 export const StatusRequestSchema: GenMessage<StatusRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 17);
+  messageDesc(file_pq_v1_pq, 21);
 
 /**
  * @generated from message pq.v1.StatusResponse
@@ -1541,7 +1694,7 @@ export type StatusResponse = Message<"pq.v1.StatusResponse"> & {
  * Use `create(StatusResponseSchema)` to create a new message.
  */
 export const StatusResponseSchema: GenMessage<StatusResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 18);
+  messageDesc(file_pq_v1_pq, 22);
 
 /**
  * The forest of one member at this validator. The counts go on when the member sends a new forest.
@@ -1622,7 +1775,7 @@ export type MemberForest = Message<"pq.v1.MemberForest"> & {
  * Use `create(MemberForestSchema)` to create a new message.
  */
 export const MemberForestSchema: GenMessage<MemberForest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 19);
+  messageDesc(file_pq_v1_pq, 23);
 
 /**
  * Votes of one member since this node started, on one proposal of each block.
@@ -1705,7 +1858,7 @@ export type MemberVotes = Message<"pq.v1.MemberVotes"> & {
  * Use `create(MemberVotesSchema)` to create a new message.
  */
 export const MemberVotesSchema: GenMessage<MemberVotes> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 20);
+  messageDesc(file_pq_v1_pq, 24);
 
 /**
  * @generated from message pq.v1.ReportRequest
@@ -1753,7 +1906,7 @@ export type ReportRequest = Message<"pq.v1.ReportRequest"> & {
  * Use `create(ReportRequestSchema)` to create a new message.
  */
 export const ReportRequestSchema: GenMessage<ReportRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 21);
+  messageDesc(file_pq_v1_pq, 25);
 
 /**
  * @generated from enum pq.v1.ReportRequest.Label
@@ -1784,7 +1937,7 @@ export type ReportRequest_Label = (typeof ReportRequest_Label)[keyof typeof Repo
  * Describes the enum pq.v1.ReportRequest.Label.
  */
 export const ReportRequest_LabelSchema: GenEnum<ReportRequest_Label> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 21, 0);
+  enumDesc(file_pq_v1_pq, 25, 0);
 
 /**
  * @generated from message pq.v1.ReportResponse
@@ -1810,7 +1963,7 @@ export type ReportResponse = Message<"pq.v1.ReportResponse"> & {
  * Use `create(ReportResponseSchema)` to create a new message.
  */
 export const ReportResponseSchema: GenMessage<ReportResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 22);
+  messageDesc(file_pq_v1_pq, 26);
 
 /**
  * @generated from message pq.v1.ReportManyRequest
@@ -1848,7 +2001,7 @@ export type ReportManyRequest = Message<"pq.v1.ReportManyRequest"> & {
  * Use `create(ReportManyRequestSchema)` to create a new message.
  */
 export const ReportManyRequestSchema: GenMessage<ReportManyRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 23);
+  messageDesc(file_pq_v1_pq, 27);
 
 /**
  * @generated from message pq.v1.ReportManyRequest.Item
@@ -1882,7 +2035,7 @@ export type ReportManyRequest_Item = Message<"pq.v1.ReportManyRequest.Item"> & {
  * Use `create(ReportManyRequest_ItemSchema)` to create a new message.
  */
 export const ReportManyRequest_ItemSchema: GenMessage<ReportManyRequest_Item> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 23, 0);
+  messageDesc(file_pq_v1_pq, 27, 0);
 
 /**
  * @generated from message pq.v1.ReportManyResponse
@@ -1913,7 +2066,7 @@ export type ReportManyResponse = Message<"pq.v1.ReportManyResponse"> & {
  * Use `create(ReportManyResponseSchema)` to create a new message.
  */
 export const ReportManyResponseSchema: GenMessage<ReportManyResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 24);
+  messageDesc(file_pq_v1_pq, 28);
 
 /**
  * @generated from message pq.v1.ReportManyResponse.Result
@@ -1975,7 +2128,7 @@ export type ReportManyResponse_Result = Message<"pq.v1.ReportManyResponse.Result
  * Use `create(ReportManyResponse_ResultSchema)` to create a new message.
  */
 export const ReportManyResponse_ResultSchema: GenMessage<ReportManyResponse_Result> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 24, 0);
+  messageDesc(file_pq_v1_pq, 28, 0);
 
 /**
  * @generated from enum pq.v1.ReportManyResponse.Change
@@ -2015,7 +2168,7 @@ export type ReportManyResponse_Change = (typeof ReportManyResponse_Change)[keyof
  * Describes the enum pq.v1.ReportManyResponse.Change.
  */
 export const ReportManyResponse_ChangeSchema: GenEnum<ReportManyResponse_Change> = /*@__PURE__*/
-  enumDesc(file_pq_v1_pq, 24, 0);
+  enumDesc(file_pq_v1_pq, 28, 0);
 
 /**
  * @generated from message pq.v1.ExplainRequest
@@ -2032,7 +2185,7 @@ export type ExplainRequest = Message<"pq.v1.ExplainRequest"> & {
  * Use `create(ExplainRequestSchema)` to create a new message.
  */
 export const ExplainRequestSchema: GenMessage<ExplainRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 25);
+  messageDesc(file_pq_v1_pq, 29);
 
 /**
  * @generated from message pq.v1.ExplainResponse
@@ -2143,7 +2296,7 @@ export type ExplainResponse = Message<"pq.v1.ExplainResponse"> & {
  * Use `create(ExplainResponseSchema)` to create a new message.
  */
 export const ExplainResponseSchema: GenMessage<ExplainResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 26);
+  messageDesc(file_pq_v1_pq, 30);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Model
@@ -2172,7 +2325,7 @@ export type ExplainResponse_Model = Message<"pq.v1.ExplainResponse.Model"> & {
  * Use `create(ExplainResponse_ModelSchema)` to create a new message.
  */
 export const ExplainResponse_ModelSchema: GenMessage<ExplainResponse_Model> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 26, 0);
+  messageDesc(file_pq_v1_pq, 30, 0);
 
 /**
  * @generated from message pq.v1.ExplainResponse.List
@@ -2199,7 +2352,7 @@ export type ExplainResponse_List = Message<"pq.v1.ExplainResponse.List"> & {
  * Use `create(ExplainResponse_ListSchema)` to create a new message.
  */
 export const ExplainResponse_ListSchema: GenMessage<ExplainResponse_List> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 26, 1);
+  messageDesc(file_pq_v1_pq, 30, 1);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Module
@@ -2238,7 +2391,7 @@ export type ExplainResponse_Module = Message<"pq.v1.ExplainResponse.Module"> & {
  * Use `create(ExplainResponse_ModuleSchema)` to create a new message.
  */
 export const ExplainResponse_ModuleSchema: GenMessage<ExplainResponse_Module> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 26, 2);
+  messageDesc(file_pq_v1_pq, 30, 2);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Field
@@ -2288,7 +2441,7 @@ export type ExplainResponse_Field = Message<"pq.v1.ExplainResponse.Field"> & {
  * Use `create(ExplainResponse_FieldSchema)` to create a new message.
  */
 export const ExplainResponse_FieldSchema: GenMessage<ExplainResponse_Field> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 26, 3);
+  messageDesc(file_pq_v1_pq, 30, 3);
 
 /**
  * The models, cards, thresholds and modules that a validator judges by.
@@ -2347,7 +2500,7 @@ export type ExplainResponse_Policy = Message<"pq.v1.ExplainResponse.Policy"> & {
  * Use `create(ExplainResponse_PolicySchema)` to create a new message.
  */
 export const ExplainResponse_PolicySchema: GenMessage<ExplainResponse_Policy> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 26, 4);
+  messageDesc(file_pq_v1_pq, 30, 4);
 
 /**
  * A rarity of 500 means that one in 500 of this validator's good records scores as high.
@@ -2390,7 +2543,7 @@ export type ExplainResponse_Forests = Message<"pq.v1.ExplainResponse.Forests"> &
  * Use `create(ExplainResponse_ForestsSchema)` to create a new message.
  */
 export const ExplainResponse_ForestsSchema: GenMessage<ExplainResponse_Forests> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 26, 5);
+  messageDesc(file_pq_v1_pq, 30, 5);
 
 /**
  * @generated from message pq.v1.ExplainResponse.Forests.Member
@@ -2422,7 +2575,7 @@ export type ExplainResponse_Forests_Member = Message<"pq.v1.ExplainResponse.Fore
  * Use `create(ExplainResponse_Forests_MemberSchema)` to create a new message.
  */
 export const ExplainResponse_Forests_MemberSchema: GenMessage<ExplainResponse_Forests_Member> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 26, 5, 0);
+  messageDesc(file_pq_v1_pq, 30, 5, 0);
 
 /**
  * @generated from message pq.v1.Window
@@ -2453,7 +2606,7 @@ export type Window = Message<"pq.v1.Window"> & {
  * Use `create(WindowSchema)` to create a new message.
  */
 export const WindowSchema: GenMessage<Window> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 27);
+  messageDesc(file_pq_v1_pq, 31);
 
 /**
  * @generated from message pq.v1.ShowWindowsRequest
@@ -2486,7 +2639,7 @@ export type ShowWindowsRequest = Message<"pq.v1.ShowWindowsRequest"> & {
  * Use `create(ShowWindowsRequestSchema)` to create a new message.
  */
 export const ShowWindowsRequestSchema: GenMessage<ShowWindowsRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 28);
+  messageDesc(file_pq_v1_pq, 32);
 
 /**
  * @generated from message pq.v1.ShowWindowsResponse
@@ -2510,7 +2663,7 @@ export type ShowWindowsResponse = Message<"pq.v1.ShowWindowsResponse"> & {
  * Use `create(ShowWindowsResponseSchema)` to create a new message.
  */
 export const ShowWindowsResponseSchema: GenMessage<ShowWindowsResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 29);
+  messageDesc(file_pq_v1_pq, 33);
 
 /**
  * @generated from message pq.v1.ImportWindowsRequest
@@ -2542,7 +2695,7 @@ export type ImportWindowsRequest = Message<"pq.v1.ImportWindowsRequest"> & {
  * Use `create(ImportWindowsRequestSchema)` to create a new message.
  */
 export const ImportWindowsRequestSchema: GenMessage<ImportWindowsRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 30);
+  messageDesc(file_pq_v1_pq, 34);
 
 /**
  * @generated from message pq.v1.ImportWindowsRequest.Row
@@ -2573,7 +2726,7 @@ export type ImportWindowsRequest_Row = Message<"pq.v1.ImportWindowsRequest.Row">
  * Use `create(ImportWindowsRequest_RowSchema)` to create a new message.
  */
 export const ImportWindowsRequest_RowSchema: GenMessage<ImportWindowsRequest_Row> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 30, 0);
+  messageDesc(file_pq_v1_pq, 34, 0);
 
 /**
  * @generated from message pq.v1.ImportWindowsResponse
@@ -2609,7 +2762,7 @@ export type ImportWindowsResponse = Message<"pq.v1.ImportWindowsResponse"> & {
  * Use `create(ImportWindowsResponseSchema)` to create a new message.
  */
 export const ImportWindowsResponseSchema: GenMessage<ImportWindowsResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 31);
+  messageDesc(file_pq_v1_pq, 35);
 
 /**
  * @generated from message pq.v1.SharedModelRequest
@@ -2635,7 +2788,7 @@ export type SharedModelRequest = Message<"pq.v1.SharedModelRequest"> & {
  * Use `create(SharedModelRequestSchema)` to create a new message.
  */
 export const SharedModelRequestSchema: GenMessage<SharedModelRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 32);
+  messageDesc(file_pq_v1_pq, 36);
 
 /**
  * @generated from message pq.v1.SharedModelResponse
@@ -2654,7 +2807,7 @@ export type SharedModelResponse = Message<"pq.v1.SharedModelResponse"> & {
  * Use `create(SharedModelResponseSchema)` to create a new message.
  */
 export const SharedModelResponseSchema: GenMessage<SharedModelResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 33);
+  messageDesc(file_pq_v1_pq, 37);
 
 /**
  * @generated from message pq.v1.EpochsRequest
@@ -2673,7 +2826,7 @@ export type EpochsRequest = Message<"pq.v1.EpochsRequest"> & {
  * Use `create(EpochsRequestSchema)` to create a new message.
  */
 export const EpochsRequestSchema: GenMessage<EpochsRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 34);
+  messageDesc(file_pq_v1_pq, 38);
 
 /**
  * @generated from message pq.v1.EpochsResponse
@@ -2692,7 +2845,7 @@ export type EpochsResponse = Message<"pq.v1.EpochsResponse"> & {
  * Use `create(EpochsResponseSchema)` to create a new message.
  */
 export const EpochsResponseSchema: GenMessage<EpochsResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 35);
+  messageDesc(file_pq_v1_pq, 39);
 
 /**
  * @generated from message pq.v1.CheckpointRequest
@@ -2711,7 +2864,7 @@ export type CheckpointRequest = Message<"pq.v1.CheckpointRequest"> & {
  * Use `create(CheckpointRequestSchema)` to create a new message.
  */
 export const CheckpointRequestSchema: GenMessage<CheckpointRequest> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 36);
+  messageDesc(file_pq_v1_pq, 40);
 
 /**
  * @generated from message pq.v1.CheckpointResponse
@@ -2737,7 +2890,7 @@ export type CheckpointResponse = Message<"pq.v1.CheckpointResponse"> & {
  * Use `create(CheckpointResponseSchema)` to create a new message.
  */
 export const CheckpointResponseSchema: GenMessage<CheckpointResponse> = /*@__PURE__*/
-  messageDesc(file_pq_v1_pq, 37);
+  messageDesc(file_pq_v1_pq, 41);
 
 /**
  * @generated from service pq.v1.Decisions
@@ -2782,6 +2935,26 @@ export const Decisions: GenService<{
     methodKind: "unary";
     input: typeof ListRequestSchema;
     output: typeof ListResponseSchema;
+  },
+  /**
+   * Gives the proposals that this node accepted, and that expired before a commit held them. No list or stream of decisions has them.
+   *
+   * @generated from rpc pq.v1.Decisions.ListLapsed
+   */
+  listLapsed: {
+    methodKind: "unary";
+    input: typeof ListLapsedRequestSchema;
+    output: typeof ListLapsedResponseSchema;
+  },
+  /**
+   * Makes a named client an owner of up to 1000 decided records, such as after a restore. One result for each, in order.
+   *
+   * @generated from rpc pq.v1.Decisions.AssignRecords
+   */
+  assignRecords: {
+    methodKind: "unary";
+    input: typeof AssignRecordsRequestSchema;
+    output: typeof AssignRecordsResponseSchema;
   },
   /**
    * Events as they happen, until the client ends the call. A `heartbeat` comes at once and whenever nothing else came for 15 seconds.
