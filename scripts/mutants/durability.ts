@@ -3,6 +3,13 @@ import type { Mutant } from '../mutants.ts';
 
 export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
+    name: 'restore: a backup and a new home get the last-signed record',
+    file: 'node/home/manifest.ts',
+    from: "{ never: 'a copy could sign twice' }",
+    to: '[plainFiles(AT.record)]',
+    tests: ['node/home/transfer'],
+  },
+  {
     name: 'restart: a proposal that a commit did not open is emitted again without end',
     file: 'consensus/photon/mempool.ts',
     from: ' || this.#retries[place]! >= MAX_EMISSION_RETRIES',

@@ -82,9 +82,9 @@ export const SIMULATED_REVIEW_MUTANTS: readonly SimulatedMutant[] = [
   },
   {
     name: 'reviews: findings do not move to the home with new keys',
-    file: 'node/features/review/reviews.ts',
-    from: 'this.findings.inherit(previous);',
-    to: 'this.findings.inherit({ ...previous, findings: [] });',
+    file: 'node/features/review/finding-log.ts',
+    from: 'findings.slice(first)',
+    to: 'findings.slice(0, first)',
     scenario: 'reviews-return',
   },
   {

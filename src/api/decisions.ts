@@ -194,6 +194,7 @@ export class DecisionsService {
         judged: BigInt(each.judged),
         stoppedAlone: BigInt(each.stoppedAlone),
       })),
+      missingParts: [...(service.status().missingParts ?? [])],
       vetoKinds: service.vetoKinds.filter((kind) => hasKind(caller, kind)),
       pooledKinds: Object.keys(service.rules).filter(
         (kind) => service.rules[kind] === 'pooled' && hasKind(caller, kind),

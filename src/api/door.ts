@@ -4,7 +4,7 @@ import { PqError } from '../errors.ts';
 import { hostOf } from '../qzmq/endpoint.ts';
 import { type Access, type Caller, isLoopback, type Secret } from './access/access.ts';
 import { cookieOf } from './access/clients-file.ts';
-import { requireRole } from './access/rules.ts';
+import { requireRole, suspendedToken } from './access/rules.ts';
 import { isSameScope } from './access/scope.ts';
 import { ERROR_HEADERS } from './problems.ts';
 
@@ -103,6 +103,7 @@ export class Door {
 
   #callerOf(request: IncomingMessage): Caller {
     const caller = this.#access.atApi(hostOf(request.socket.remoteAddress ?? ''), secretsOf(request));
+    if (caller?.isSuspended) throw suspendedToken();
     if (caller !== undefined) return caller;
     throw new PqError('API_TOKEN', 'Send the header "Authorization: Bearer TOKEN" with a valid token of this node.');
   }

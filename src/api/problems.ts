@@ -30,6 +30,7 @@ const CODES: Readonly<Record<string, Code>> = {
   KEY_TAKEN: Code.AlreadyExists,
   NODE_NOT_SIGNING: Code.Unavailable,
   CLOCK_SKEW: Code.Unavailable,
+  HAND_OVER_OPEN: Code.Unavailable,
   NODE_STARTING: Code.Unavailable,
   NODE_STOPPED: Code.Unavailable,
   ARCHIVE_DAMAGED: Code.Unavailable,

@@ -22,6 +22,8 @@ export const HOME_LAYOUT = {
   givenOwners: 'owners.bin',
   givenBudgets: 'privacy.jsonl',
   givenPolicies: 'policies',
+  givenForests: 'given-forests',
+  backupList: 'backup.json',
   givenArchive: 'archive',
 
   data: 'data',
@@ -42,8 +44,11 @@ export const HOME_LAYOUT = {
   recoveryReported: 'data/recovery-reported',
   /** Has the id of the recovery plan that this home's key has signed. */
   recoverySigned: 'data/recovery-signed',
+  /** Marks a home whose data has gone to one with new keys. */
+  retired: 'data/retired',
 
   // These mean something only while the validator runs.
+  lock: 'data/LOCK',
   token: 'data/token',
   address: 'data/address',
   api: 'data/api.json',

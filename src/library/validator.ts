@@ -21,7 +21,6 @@ import { parseUserJson } from '../json.ts';
 import { closeInOrder } from '../node/close-in-order.ts';
 import { isDevnetSeed } from '../node/devnet.ts';
 import { enterNetwork, initHome } from '../node/home/home.ts';
-import { takeClients } from '../node/home/previous-home.ts';
 import type { Log } from '../node/log.ts';
 import { type Node, type NodeOptions, startNode } from '../node/node.ts';
 import { openIdentity, waitForSigner } from '../node/signer.ts';
@@ -77,7 +76,6 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     const history = historyOf(settings);
     for (const message of checkForests(settings, genesis.application.decide))
       log({ level: 'warn', code: 'FOREST_NO_REVIEW', message });
-    await takeClients(home);
     const access = new Access({ ...accessOptionsOf(home, settings, config.apiToken), log });
     closers.unshift(() => access.close());
     // The API comes first, so that a port in use is noticed before other work.

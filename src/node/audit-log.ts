@@ -1,15 +1,9 @@
-/**
- * The audit log of a home: who changed what at the validator, and when. It has no record's content, and no token.
- *
- * Each subject has its own numbered files, so a flood of labels cannot push out the entries on clients. A full file is never renamed: the
- * next entry begins the next number. So the validator and commands can append at the same time without a lock.
- */
-
-import { existsSync } from 'node:fs';
-import { chown, type FileHandle, mkdir, open, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { chown, type FileHandle, mkdir, open, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
+import { filesIn } from '../disk/folders.ts';
 import { homePaths } from '../disk/home-layout.ts';
+import { replaceFile } from '../disk/replace-file.ts';
 import { parseJson } from '../json.ts';
 import { syncDirectory } from '../store/durable-file.ts';
 import type { Log } from './log.ts';
@@ -180,17 +174,19 @@ function entryIn(line: string): AuditEntry | undefined {
 }
 
 /** Gives a home the entries of a backup, or of the home with the previous keys. Entries that it has stay. No validator may run in `to`. */
-export async function carryAudit(home: string, to: string): Promise<boolean> {
+export async function carryAudit(home: string, to: string): Promise<void> {
   const [from, target] = [homePaths(home).audit, homePaths(to).audit];
-  if (!existsSync(from)) return false;
-  await mkdir(target, { recursive: true, mode: 0o700 });
   const linesOf = async (file: string): Promise<string[]> =>
-    (await readFile(file, 'utf8').catch(() => '')).split('\n').filter((line) => line !== '');
-  for (const name of await readdir(from)) {
+    ((await readFile(file, 'utf8').catch(unlessMissing)) ?? '').split('\n').filter((line) => line !== '');
+  for (const name of filesIn(from)) {
     const [theirs, own] = await Promise.all([linesOf(join(from, name)), linesOf(join(target, name))]);
     const known = new Set(theirs);
     const lines = [...theirs, ...own.filter((line) => !known.has(line))];
-    await writeFile(join(target, name), lines.map((line) => `${line}\n`).join(''), { mode: 0o600, flush: true });
+    if (lines.length > theirs.length) {
+      const times = new Map(lines.map((line) => [line, Date.parse(entryIn(line)?.time ?? '') || 0]));
+      lines.sort((a, b) => times.get(a)! - times.get(b)!);
+    }
+    await mkdir(target, { recursive: true, mode: 0o700 });
+    replaceFile(join(target, name), lines.map((line) => `${line}\n`).join(''), { mode: 0o600 });
   }
-  return true;
 }

@@ -4,7 +4,7 @@
  */
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { HOME_LAYOUT, homePaths } from '../disk/home-layout.ts';
+import { homePaths } from '../disk/home-layout.ts';
 import { replaceFile } from '../disk/replace-file.ts';
 import { parseJson } from '../json.ts';
 import type { Genesis } from '../protocol/committee/genesis.ts';
@@ -29,14 +29,12 @@ export interface KnownNetwork {
   readonly addresses: readonly KnownAddress[];
 }
 
-/** Tells a new home or a backup how to find the network. Returns the names of the files. A start checks the chain against genesis. */
-export function giveNetwork(home: string, { chain, addresses }: KnownNetwork): string[] {
+/** Tells a new home or a backup how to find the network. A start checks the chain against genesis. */
+export function giveNetwork(home: string, { chain, addresses }: KnownNetwork): void {
   const distinct = new Map(addresses.toReversed().map((address) => [address.name ?? ` ${address.endpoint}`, address]));
   const text = JSON.stringify({ version: ADDRESSES_VERSION, addresses: [...distinct.values()].reverse() }, null, 2);
   replaceFile(homePaths(home).givenAddresses, `${text}\n`);
-  if (chain === undefined) return [HOME_LAYOUT.givenAddresses];
-  replaceFile(homePaths(home).givenEpochs, chain);
-  return [HOME_LAYOUT.givenEpochs, HOME_LAYOUT.givenAddresses];
+  if (chain !== undefined) replaceFile(homePaths(home).givenEpochs, chain);
 }
 
 /** The newest chain and addresses that a home has, for {@link giveNetwork}. */

@@ -17,12 +17,12 @@ import type { NodeApplication } from './drive/application.ts';
 import type { ForestHost, Forests } from './features/forests/forests.ts';
 import type { LearningOptions } from './features/learning/learner.ts';
 import type { PolicyParts } from './features/policies/policies.ts';
-import type { PreviousFindings } from './features/review/finding-log.ts';
 import type { ReviewOptions } from './features/review/reviews.ts';
 import type { ReviewVoter } from './features/review/votes.ts';
 import type { WindowDatabase } from './features/windows/window-book.ts';
 import type { HistoryOptions } from './history/history.ts';
 import type { SnapshotStore } from './history/snapshots.ts';
+import type { HandOver } from './home/hand-over.ts';
 import type { Log } from './log.ts';
 
 /**
@@ -65,7 +65,8 @@ export interface NodeParts {
   readonly checkpoint?: TrustedCheckpoint | undefined;
   readonly learning?: LearningOptions;
   readonly review?: ReviewOptions | undefined;
-  readonly previousFindings?: PreviousFindings | undefined;
+  /** Default: the home lacks nothing of a previous one. */
+  readonly handOver?: Pick<HandOver, 'lacks' | 'isOpen' | 'missing'> | undefined;
   /** Replaces this node's votes in reviews. The simulator makes liars with it. */
   readonly reviewVoter?: ((honest: ReviewVoter) => ReviewVoter) | undefined;
   /** Default: every client may make every call. */

@@ -187,8 +187,9 @@ test('a new home whose previous home is gone lists the earlier cases as unanswer
   const record = { kind: 'loan', key: 'k', data: { score: -5 } };
   const dave = await members.client('dave');
   const { id } = await dave.propose(record);
+  const agree = await members.rotate('dave', 'dave-2');
   await expect.poll(() => dave.answerReview(id, 'REJECT').catch(String), SOON).toMatchObject({ id });
-  await (await members.rotate('dave', 'dave-2'))();
+  await agree();
   await members.stop('dave');
   rmSync(join(members.folder, 'dave'), { recursive: true });
   members.start('dave', 'dave-2');

@@ -8,7 +8,7 @@ import { Terminal } from '../../src/cli/ui/terminal.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { PqError } from '../../src/errors.ts';
 import { Agent, startNode } from '../../src/index.ts';
-import { copyLabels } from '../../src/node/home/home.ts';
+import { copyLabels } from '../../src/node/features/labels/carried-labels.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 /** A network of one validator, whose module rejects large orders. */

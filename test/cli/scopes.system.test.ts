@@ -70,7 +70,7 @@ test('clients keep their own records after new keys, also when these are made fr
   expect(await report('d2')).toMatchObject({ same: 1 });
 
   await send();
-  expect(await succeeds('backup --home d2 --out backup')).toContain('owners.bin');
+  expect(await succeeds('backup --home d2 --out backup')).toContain('owners');
   await succeeds(`keys rotate --home backup --to d3 --endpoint ${members.endpointOf('a')}`);
   await agreeTo('d3');
   const votesIn = (path) => readdirSync(join(folder, path)).filter((name) => name.endsWith('.votes'));

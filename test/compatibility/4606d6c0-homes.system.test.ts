@@ -6,10 +6,11 @@ import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/launch.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { connect } from '../../src/connect.ts';
-import { readPreviousHome } from '../../src/node/home/previous-home.ts';
+import { previousFindingsIn } from '../../src/node/features/review/finding-log.ts';
 import { remoteSigner } from '../../src/signer/remote-signer.ts';
 import { openVerifier } from '../../src/verify.ts';
 import { PATIENCE, Running } from '../cli/running.ts';
+import { start as handOver, withStore } from '../node/home/own-data.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { headerOf } from '../signer/headers.ts';
 import { ANSWERS, files, provedBy } from './4606d6c0.ts';
@@ -202,8 +203,8 @@ test('rulings of release 4606d6c0 keep their places in lists when their records 
 test('homes with reviews of format 2 keep their cases and findings, and hand them to new keys', PATIENCE, async () => {
   const upgraded = filesOf('reviews-2');
   unpack('homes.tar.br', upgraded);
-  const chainId = Buffer.from((await openVerifier(genesis)).chainId, 'hex');
-  const { findings } = await readPreviousHome(join(folder, 'bob-new'), chainId, () => {});
+  await handOver(join(folder, 'bob-new'), false);
+  const { findings } = await withStore(join(folder, 'bob-new'), (store) => previousFindingsIn(store, undefined, 0));
   expect(findings.map(({ note }) => note)).toEqual(['Payslip checked', 'Forged payslip', 'First look', 'Second look']);
 
   setClock(THEN_MS);

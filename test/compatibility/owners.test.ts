@@ -1,7 +1,8 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { homePaths } from '../../src/disk/home-layout.ts';
-import { copyOwners, ownersFile, takeOwners } from '../../src/node/features/owners/owners-file.ts';
+import { OWNERS_CARRIER } from '../../src/node/features/owners/owners-file.ts';
+import { HandOver } from '../../src/node/home/hand-over.ts';
 import { Database } from '../../src/store/database.ts';
 import { openStore, Store } from '../../src/store/store.ts';
 import { temporaryDirectory } from '../store/temporary.ts';
@@ -25,13 +26,20 @@ function expectFixture({ owners }) {
   expect(owners.submits().at(-1)).toMatchObject({ owner: NORTH, takenMs: 1_700_000_000_000, ids: id(5) });
 }
 
+const ownersFile = (home) => homePaths(home).givenOwners;
+
 /** A home whose store is open, as that of a running validator. */
 async function homeWith(file?) {
   const [home, codes] = [temporaryDirectory(), []];
   const store = await openStore(homePaths(home).data);
   onTestFinished(() => store.close());
   if (file !== undefined) writeFileSync(ownersFile(home), file);
-  return { home, store, codes, take: (previous?) => takeOwners(store, home, previous, ({ code }) => codes.push(code)) };
+  return {
+    home,
+    store,
+    codes,
+    take: () => new HandOver({ home, store, settings: {}, log: ({ code }) => codes.push(code) }).takeOver(),
+  };
 }
 
 test('a table of owners of format 1 opens, and one of a later format does not', async () => {
@@ -50,12 +58,11 @@ test('a file of owners of format 1 moves into the store, and from a store in use
   expectFixture(first.store);
   expect(existsSync(ownersFile(first.home))).toBe(false);
   const [restored, next] = [await homeWith(), await homeWith()];
-  expect([await copyOwners(next.home, restored.home), await copyOwners(first.home, restored.home)]).toEqual([
-    false,
-    true,
-  ]);
-  await restored.take(first.home);
-  await next.take(first.home);
+  await OWNERS_CARRIER.copy(next.home, restored.home);
+  expect(existsSync(ownersFile(restored.home))).toBe(false);
+  await OWNERS_CARRIER.copy(first.home, restored.home);
+  await restored.take();
+  await OWNERS_CARRIER.takeOver({ ...next, from: first.home });
   for (const { store } of [restored, next]) expectFixture(store);
   expect([first, restored, next].flatMap(({ codes }) => codes)).toEqual([]);
 });

@@ -1,13 +1,10 @@
-import { existsSync, mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { Counter } from '../../src/agent/windows/counter.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
-import { adoptWindows, openWindows } from '../../src/node/features/windows/database.ts';
+import { openWindows } from '../../src/node/features/windows/database.ts';
 import { WindowBook } from '../../src/node/features/windows/window-book.ts';
 import { Windows } from '../../src/node/features/windows/windows.ts';
-import { notePreviousHome } from '../../src/node/home/previous-home.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const [HOUR, NOW] = [3_600_000, Date.parse('2025-01-01')];
@@ -49,21 +46,6 @@ test('after a pass over all pages, new values are hardly looked for on the disk,
   expect(Array.from({ length: 500 }, (_, card) => countOf(500 + card))).toEqual(Array(500).fill(0));
   expect(get.mock.calls.length).toBeLessThan(10);
   expect(Array.from({ length: 500 }, (_, card) => countOf(card))).toEqual(Array(500).fill(1));
-});
-
-test('a home with new keys takes the windows of the previous one, or warns if that still runs', async () => {
-  const [previous, next] = [temporaryDirectory(), temporaryDirectory()];
-  mkdirSync(join(next, 'data'));
-  await notePreviousHome(next, previous, 'ab');
-  const { book, count } = await bookIn(previous);
-  count(7, NOW);
-  await book.flush();
-  const logs = [];
-  await adoptWindows(next, ({ code }) => logs.push(code));
-  expect([logs, existsSync(join(next, 'data/windows'))]).toEqual([['WINDOWS_NOT_MOVED'], false]);
-  await book.close();
-  await adoptWindows(next, ({ code }) => logs.push(code));
-  expect((await bookIn(next)).countOf(7)).toBe(1);
 });
 
 test('a window that is longer than records are kept is refused', () => {

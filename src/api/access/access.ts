@@ -38,6 +38,7 @@ export interface AccessOptions {
 export interface Caller extends Submitter {
   /** Empty for a stranger at a closed port. */
   readonly roles: readonly Role[];
+  readonly isSuspended?: true;
 }
 
 /** A token or the page's cookie, as a caller of the API shows it. */
@@ -76,6 +77,8 @@ export class Access {
   readonly #tokens: Holder[] = [];
   /** The holders of tokens by `tokenHash`, `cookieHash` and `nodeId`. The keys are hashes, so the time of a search reveals nothing. */
   #holders = new Map<string, Holder>();
+  /** The hashes of the tokens that are refused for now. */
+  #suspended = new Set<string>();
   #version = '';
   /** True after a failed read of the file. The cause may pass without a change of the file, such as a lack of descriptors. */
   #isUnread = false;
@@ -112,6 +115,12 @@ export class Access {
     }
     this.#tokens.push({ ...fingerprintsOf(token), roles: ROLES });
     this.#index([...this.#holders.values()]);
+  }
+
+  /** Refuses the tokens with these hashes, because the previous home may have removed them. */
+  suspend(tokenHashes: readonly string[]): void {
+    this.#suspended = new Set(tokenHashes);
+    for (const listener of [...this.#listeners]) listener();
   }
 
   /** True if the API asks for a credential. */
@@ -165,7 +174,8 @@ export class Access {
   }
 
   /** A named client has one share, whatever its addresses and ports. Behind a proxy, all clients have the same address. */
-  #callerOf({ name, roles, scope, kinds, owner }: Holder, unnamed: ClientName): Caller {
+  #callerOf({ name, roles, scope, kinds, owner, tokenHash }: Holder, unnamed: ClientName): Caller {
+    if (this.#suspended.has(tokenHash)) return { ...unnamed, roles: [], isSuspended: true };
     if (name === undefined) return { ...unnamed, roles };
     return { ...this.#shareOf(`client ${name}`), client: name, roles, scope, kinds, owner };
   }

@@ -91,7 +91,7 @@ export function readsAll(caller: Rights): boolean {
 }
 
 /** Throws `CLIENT_DENIED` unless the rule of `call` allows one of the caller's roles, and its scope. */
-export function requireRole(caller: Rights, call: string): void {
+export function requireRole(caller: Rights & { readonly isSuspended?: true }, call: string): void {
   const { roles } = caller;
   if (isLimited(caller) && ABOUT_ALL_RECORDS.has(call)) {
     const message = 'This call tells of all records, so it needs a client with the scope all and every kind.';
@@ -106,6 +106,13 @@ export function requireRole(caller: Rights, call: string): void {
     });
   }
   if (rule === 'anybody' || rule.some((role) => roles.includes(role))) return;
+  if (caller.isSuspended) throw suspendedToken();
   const message = `This call needs the token of a client with the role ${rule.join(' or ')}. The node's operator makes one with pq clients add.`;
   throw new PqError('CLIENT_DENIED', message, { call, roles: rule });
+}
+
+export function suspendedToken(): PqError {
+  const message =
+    'This node has new keys, and cannot tell yet whether this token is still valid. Its operator must complete the hand-over: pq doctor says how.';
+  return new PqError('HAND_OVER_OPEN', message);
 }

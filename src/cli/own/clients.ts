@@ -9,6 +9,7 @@ import { ROLES, type Role } from '../../api/access/rules.ts';
 import { SCOPES, type Scope } from '../../api/access/scope.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
+import { refuseRetired } from '../../node/home/previous-home.ts';
 import { decodeText } from '../../text.ts';
 import { UsageError } from '../exit.ts';
 import { kindNamed } from '../kind-options.ts';
@@ -36,7 +37,11 @@ export function addClientsCommand(program: Command): void {
     clients
       .command(name)
       .requiredOption('--home <folder>', 'home of the validator')
-      .hook('preAction', (command) => requireHome(command.opts<ClientsOptions>().home));
+      .hook('preAction', (command) => {
+        const { home } = command.opts<ClientsOptions>();
+        requireHome(home);
+        if (name !== 'list') refuseRetired(home);
+      });
   const withScope = (name: string): Command =>
     ofHome(name)
       .option(

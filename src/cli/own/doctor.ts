@@ -39,6 +39,7 @@ import { isPrivate } from '../../store/keystore.ts';
 import { EXIT } from '../exit.ts';
 import { networkOf } from '../network.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
+import { examineTransfer, isListedBackup } from './doctor-transfer.ts';
 import { entryOfHome } from './entry.ts';
 import { listenAddress } from './listen-address.ts';
 import { unlock } from './password.ts';
@@ -50,7 +51,7 @@ import { troubleOf } from './status.ts';
 const MIN_FREE_BYTES = 1024 ** 3;
 
 /** The result of one check. `mend`: the problem and what to do; null if all is well. */
-interface Finding {
+export interface Finding {
   readonly about: string;
   readonly mend: string | null;
   /** True if the validator works in spite of the problem. A warning does not change the exit code. */
@@ -78,6 +79,7 @@ export function addDoctorCommand(program: Command): void {
 }
 
 async function examine(home: string, settingsOf: () => Settings): Promise<Finding[]> {
+  if (isListedBackup(home)) return examineTransfer(home, {});
   const paths = homePaths(home);
   if (!existsSync(paths.keystore)) {
     return [
@@ -103,6 +105,7 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     return null;
   });
   const hasSettings = findings.at(-1)!.mend === null;
+  findings.push(...examineTransfer(home, settings));
   const { passwordFile, models = [], signer = 'openssl', signerTls } = settings;
   const open = (keys: StoredKeys): Identity => openIdentity(keys, signer, () => undefined, signerTls);
   const expiries: Expiry[] = [];

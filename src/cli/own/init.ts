@@ -63,15 +63,21 @@ interface NewHome extends SignerOptions {
   readonly usedKeys?: readonly Uint8Array[];
 }
 
-/** Makes a home with new keys, and returns them. Throws `HOME_EXISTS`, `PASSWORD_…`, `GENESIS_…`, `SIGNER_…`. */
-export async function makeHome(home: string, details: ValidatorDetails, options: NewHome): Promise<Identity> {
-  const { passwordFile, config, signer, signerTls, usedKeys } = options;
+/** Throws `HOME_EXISTS`, and the system's errors. */
+export function requireNoHome(home: string): void {
   const paths = homePaths(home);
   if (existsSync(paths.keystore) || existsSync(paths.data)) {
     throw new UsageError('HOME_EXISTS', `${home} is the home of a validator already: choose another folder.`, { home });
   }
   // Before the password, so that nobody types one for a folder that cannot be written.
   if (!existsSync(home)) requireNewFolder(home);
+}
+
+/** Makes a home with new keys, and returns them. Throws `HOME_EXISTS`, `PASSWORD_…`, `GENESIS_…`, `SIGNER_…`. */
+export async function makeHome(home: string, details: ValidatorDetails, options: NewHome): Promise<Identity> {
+  const { passwordFile, config, signer, signerTls, usedKeys } = options;
+  const paths = homePaths(home);
+  requireNoHome(home);
   const seed = new Uint8Array(randomBytes(32));
   const signerKey = isSignerAddress(signer) ? await unusedKeyOf(signer, signerTls, usedKeys) : undefined;
   const identity = openIdentity({ seed, signerKey }, signer, () => undefined, signerTls);

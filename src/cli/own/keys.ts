@@ -1,19 +1,19 @@
 /** `pq keys`: shows the keys of a validator, takes them out of its home and back, and replaces them by new ones. */
 
-import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Command } from 'commander';
-import { clientsFile } from '../../api/access/clients-file.ts';
 import { fromHex, toHex } from '../../bytes.ts';
 import { publicKeysOf } from '../../crypto/identity.ts';
-import { homePaths } from '../../disk/home-layout.ts';
+import { copyFile, makeFolder } from '../../disk/folders.ts';
+import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { picked } from '../../library/settings.ts';
-import { carryAudit } from '../../node/audit-log.ts';
 import { consentTo, shortKey } from '../../node/drive/upgrades.ts';
-import { carryPolicies } from '../../node/features/policies/copy.ts';
-import { keyName } from '../../node/features/review/finding-log.ts';
-import { copyLabels } from '../../node/home/home.ts';
-import { notePreviousHome } from '../../node/home/previous-home.ts';
+import { checkBackup, doubtsAbout, isBackup, requireWhole } from '../../node/home/backup-list.ts';
+import { signsIn } from '../../node/home/previous-home.ts';
+import { prepareNewHome } from '../../node/home/transfer.ts';
 import { giveNetwork } from '../../node/known-network.ts';
 import { isSignerAddress } from '../../node/signer.ts';
 import { readKeys, writeKeystore } from '../../store/keystore.ts';
@@ -24,9 +24,10 @@ import { readTextSync } from '../files.ts';
 import { addNodeChoice, type NodeChoice, sameNode } from '../reach.ts';
 import { shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
-import { carryBudgets, carryOwners } from './backup.ts';
 import { entryOfHome } from './entry.ts';
-import { addSignerOptions, makeHome, type SignerOptions } from './init.ts';
+import { addHandOverCommand, restoredLines } from './hand-over.ts';
+import { addSignerOptions, makeHome, requireNoHome, type SignerOptions } from './init.ts';
+import { carryNamedFiles } from './named-files.ts';
 import { addressesFor, requireHistory } from './new-member.ts';
 import { keysOfHome, passwordFrom, settingsOfHome, unlock } from './password.ts';
 import { configTemplate } from './settings.ts';
@@ -43,6 +44,7 @@ interface HomeOptions {
 interface RotateOptions extends NodeChoice, SignerOptions {
   readonly home: string;
   readonly to: string;
+  readonly skipDamaged?: boolean;
   readonly passwordFile?: string;
 }
 
@@ -72,7 +74,9 @@ export function addKeysCommand(program: Command): void {
     .description('make a home with new keys for the place of a validator. The members must agree to them')
     .requiredOption('--to <folder>', 'home to make')
     .option(...PASSWORD)
+    .option('--skip-damaged', 'use a damaged backup, without the parts that are damaged')
     .action(rotate);
+  addHandOverCommand(keys);
 }
 
 async function show({ home, json }: HomeOptions & { readonly json?: boolean }): Promise<void> {
@@ -111,7 +115,7 @@ async function importKeys(file: string, { home, passwordFile }: HomeOptions): Pr
   new Terminal(process.stdout, process.env).line(`${keystore} has the keys of ${file}, and its password.`);
 }
 
-/** The new home keeps name, address, settings, clients and the owners of records. Its keys have never signed, so it needs nothing of the old `data/`. */
+/** The new home keeps name, address, settings and all parts that travel. It appears whole or not at all. */
 async function rotate(options: RotateOptions): Promise<void> {
   const { home, to, genesis } = options;
   if (home === undefined || genesis === undefined) {
@@ -119,7 +123,9 @@ async function rotate(options: RotateOptions): Promise<void> {
       'Name the home of the validator with --home, and the genesis document with --genesis if the home has none.';
     throw new UsageError('USAGE_HOME', message);
   }
-  const { name, endpoint, stake, publicKey } = await entryOfHome(home);
+  const backup = existsSync(home) && isBackup(home) ? checkBackup(home) : undefined;
+  if (backup !== undefined && !options.skipDamaged) requireWhole(home, backup);
+  const { name, endpoint, stake } = await entryOfHome(home);
   const settings = settingsOfHome(home);
   if (isSignerAddress(settings.signer) && options.signer === undefined) {
     const message = `The key of ${name} is in a signer. Name a new signer with --signer, or give --signer openssl for a key in the keystore.`;
@@ -136,20 +142,33 @@ async function rotate(options: RotateOptions): Promise<void> {
   const config = existsSync(old) ? readTextSync(old) : configTemplate();
   const usedKeys = committee.validators.map(({ publicKey }) => publicKey);
   const signer = { ...picked(settings, 'signerTls'), ...picked(options, 'signer', 'signerTls') };
-  const identity = await makeHome(to, { name, stake, endpoint }, { ...signer, passwordFile, config, usedKeys });
-  copyFileSync(genesis, homePaths(to).genesis);
-  giveNetwork(to, { chain, addresses });
-  if (existsSync(clientsFile(home))) copyFileSync(clientsFile(home), clientsFile(to));
-  copyLabels(home, to);
-  await carryAudit(home, to);
-  // The policies of a home that has run are taken at the first start of the new one.
-  if (!existsSync(homePaths(home).policies)) await carryPolicies(home, to);
-  await carryOwners(home, to);
-  const hasBudgets = await carryBudgets(home, to);
-  if (existsSync(homePaths(home).snapshots)) await notePreviousHome(to, home, keyName(publicKey));
-  const consent = homePaths(to).consent;
-  const signed = await consentTo(loadKernels(), committee, identity, { author });
-  writeFileSync(consent, `${JSON.stringify(signed, null, 2)}\n`);
+  requireNoHome(to);
+  const warnings = backup === undefined ? [] : doubtsAbout(backup).map((doubt) => `${home} is a backup. ${doubt}`);
+  const fill = async (draft: string): Promise<void> => {
+    const identity = await makeHome(draft, { name, stake, endpoint }, { ...signer, passwordFile, config, usedKeys });
+    copyFile(genesis, homePaths(draft).genesis);
+    giveNetwork(draft, { chain, addresses });
+    const { copied: named, leftOut } = await carryNamedFiles(home, draft, true);
+    // The operator may have put files there already, such as a new password.
+    for (const file of named) if (existsSync(join(to, file))) rmSync(join(draft, file));
+    if (leftOut.length > 0)
+      warnings.push(`The settings name these files, which are not in the new home: ${leftOut.join(', ')}`);
+    for (const [file, part] of backup?.damaged ?? [])
+      if (part === 'settings') warnings.push(`Replace ${file} in ${to}: it is damaged.`);
+    const skipped = backup?.damaged.map(([, part]) => part) ?? [];
+    const unread = await prepareNewHome(home, draft, { to, skipped, named, nowMs: Date.now() });
+    for (const [part, cause] of Object.entries(unread)) warnings.push(`${to} lacks the part ${part}. ${cause}`);
+    if (Object.keys(unread).length > 0)
+      warnings.push(
+        `Make the new home from a whole backup instead, or accept the loss: pq keys hand-over --lost --home ${shellWord(to)}`,
+      );
+    const signed = await consentTo(loadKernels(), committee, identity, { author });
+    replaceFile(homePaths(draft).consent, `${JSON.stringify(signed, null, 2)}\n`);
+  };
+  await makeFolder(to, fill, HOME_LAYOUT.keystore);
+  const { consent, givenBudgets } = homePaths(to);
+  if (backup !== undefined || !signsIn(home)) warnings.push(...restoredLines(to));
+  if (settings.privacy !== undefined && !existsSync(givenBudgets)) warnings.push(BUDGETS_UNKNOWN);
   const terminal = new Terminal(process.stdout, process.env);
   terminal.line(
     `Made ${to} with new keys for ${harmless(name)}. The members must agree to them in epoch ${committee.epoch}:`,
@@ -160,7 +179,7 @@ async function rotate(options: RotateOptions): Promise<void> {
   terminal.line(`Without a token for a running node, send ${consent} to a member, who runs this command with --home.`);
   if (options.endpoint === undefined)
     terminal.line('In a recovery, send it to the survivor who makes the plan, and go on with docs/recovery.md.');
-  if (settings.privacy !== undefined && !hasBudgets) terminal.line(terminal.paint('yellow', BUDGETS_UNKNOWN));
+  for (const warning of warnings) terminal.line(terminal.paint('yellow', harmless(warning)));
   terminal.line('After the decision, stop the old validator, and start the new one:');
   terminal.command(`pq start --home ${shellWord(to)}`);
 }

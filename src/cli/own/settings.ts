@@ -4,6 +4,7 @@
  */
 
 import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
 import type { Command } from 'commander';
 import { parse, YAMLParseError } from 'yaml';
 import { homePaths } from '../../disk/home-layout.ts';
@@ -20,6 +21,7 @@ import { SIGNERS } from '../../node/signer.ts';
 import { UsageError } from '../exit.ts';
 import { readTextSync } from '../files.ts';
 import { addSpelling, collect } from '../options.ts';
+import { resolveInHome } from './setting-files.ts';
 
 const dashed = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 export const flagOf = (name: SettingName): string => `--${dashed(name)}`;
@@ -81,7 +83,7 @@ export function configTemplate(): string {
   const lines = SETTING_NAMES.map((name) => `# ${SETTINGS[name].what}\n# ${name}: ${SETTINGS[name].example}\n`);
   const head = [
     '# Settings of this validator. An option of pq start or a variable PQ_… counts before a line here.',
-    '# Paths begin at the folder in which you run pq start, not at this file.',
+    '# Paths begin at the folder in which you run pq start. A path such as home:fraud.onnx begins at this file.',
   ];
   return `${head.join('\n')}\n\n${lines.join('\n')}`.replace(/^# (?=clientAuth:)/m, '');
 }
@@ -92,6 +94,7 @@ export function fromFile(path: string): Readonly<Record<string, unknown>> {
   if (typeof content !== 'object' || Array.isArray(content)) {
     throw new UsageError('CONFIG_FILE', `${path} must have lines such as "api: 8080".`, { path });
   }
+  resolveInHome(content, dirname(path));
   const name = Object.keys(content).find((key) => !Object.hasOwn(SETTINGS, key));
   if (name === undefined) return content as Record<string, unknown>;
   throw new UsageError('CONFIG_UNKNOWN', `${path} has an unknown setting "${name}": ${hintFor(name)}.`, { name, path });

@@ -126,6 +126,11 @@ function describe(status: NodeStatus): string[] {
       : []),
     `${up.size} of ${members.length} validators connected${signing}${away.length === 0 ? '' : `, missing: ${away.join(', ')}`}`,
     ...notSigningLines(status),
+    ...(status.missingParts
+      ? [
+          `the hand-over from the previous home is open, see pq doctor; data may be missing: ${status.missingParts.join(', ')}`,
+        ]
+      : []),
     ...modelProblems,
     ...labelLines(status.memberVotes),
     ...(status.forests ?? []).map(forestText),

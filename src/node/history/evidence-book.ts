@@ -45,6 +45,21 @@ export class EvidenceBook {
   }
 }
 
+/** Adds the evidence that another home of this member has seen. */
+export function mergeEvidence(theirs: Pick<Store, 'getMeta'>, own: Pick<Store, 'getMeta' | 'setMeta'>): void {
+  const linesOf = (list: Uint8Array = new Uint8Array(0)): [string, Buffer][] =>
+    Array.from({ length: list.length / LINE_BYTES }, (_, i) => {
+      const line = Buffer.from(list.subarray(i * LINE_BYTES, (i + 1) * LINE_BYTES));
+      return [nameOf(line.readUInt32LE(0), line.readUInt16LE(8)), line];
+    });
+  const lines = new Map(linesOf(own.getMeta(LIST)));
+  for (const [name, line] of linesOf(theirs.getMeta(LIST))) {
+    if (lines.has(name) || lines.size >= MAX_KEPT_EVIDENCE) continue;
+    own.setMeta(name, theirs.getMeta(name)!);
+    own.setMeta(LIST, Buffer.concat([...lines.set(name, line).values()]));
+  }
+}
+
 function nameOf(epoch: number, author: number): string {
   return `evidence/${epoch}/${author}`;
 }

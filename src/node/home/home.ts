@@ -1,11 +1,11 @@
 /** Makes the home of a validator, and reads its keys and its genesis document. */
 
-import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toHex } from '../../bytes.ts';
 import { identityFromSeed, type StoredKeys } from '../../crypto/identity.ts';
-import { homePaths, LABELS_FILE } from '../../disk/home-layout.ts';
+import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
@@ -18,15 +18,6 @@ import { decodeText } from '../../text.ts';
 
 /** A genesis document of 128 validators has about 0.5 MB, and an application's first state some more. */
 const MAX_GENESIS_BYTES = 64 * 1024 * 1024;
-
-/** Copies the labels to a backup, or to a home with new keys. The validator may run. Returns false if it has none. */
-export function copyLabels(home: string, to: string): boolean {
-  const file = join(homePaths(home).labels, LABELS_FILE);
-  if (!existsSync(file)) return false;
-  mkdirSync(homePaths(to).labels, { recursive: true, mode: 0o700 });
-  copyFileSync(file, join(homePaths(to).labels, LABELS_FILE));
-  return true;
-}
 
 /** The path of the genesis document in a home of protocol version 1 (release 03e62a6). Undefined for any other folder. */
 export function version1Genesis(home: string): string | undefined {

@@ -1,57 +1,76 @@
 /** The one list of all that a home holds. Backups, new keys, the start and `pq doctor` go through it. */
-import { HOME_LAYOUT as AT } from '../../disk/home-layout.ts';
+
+import { existsSync } from 'node:fs';
+import { HOME_LAYOUT as AT, homePaths } from '../../disk/home-layout.ts';
+import { copyArchive } from '../archive/stored-archive.ts';
 import { carryAudit } from '../audit-log.ts';
 import { FORESTS_PART } from '../features/forests/home-part.ts';
 import { LABELS_PART } from '../features/labels/home-part.ts';
-import { LEARNING_PART } from '../features/learning/home-part.ts';
+import { LEARNING_PART, PRIVACY_PART } from '../features/learning/home-part.ts';
 import { OWNERS_PART } from '../features/owners/home-part.ts';
 import { POLICIES_PART } from '../features/policies/home-part.ts';
 import { REVIEW_PART } from '../features/review/home-part.ts';
 import { WINDOWS_PART } from '../features/windows/home-part.ts';
-import type { HomePart } from './part.ts';
+import { mergeEvidence } from '../history/evidence-book.ts';
+import { giveNetwork, knownNetwork } from '../known-network.ts';
+import { CLIENTS_CARRIER } from './carried-clients.ts';
+import { plainFiles } from './carried-files.ts';
+import { carriersOf, type HomePart } from './part.ts';
+import { storedValues } from './stored-values.ts';
 
 export const HOME_PARTS: readonly HomePart[] = [
   {
     name: 'keys',
     what: 'the encrypted keys',
-    travel: [],
-    paths: [AT.keystore, AT.entry, AT.consent],
+    travel: [{ ...plainFiles(AT.keystore, AT.entry), isBackupOnly: true }],
+    paths: [AT.keystore, AT.entry, AT.consent, AT.previousHome, AT.backupList, AT.retired],
   },
   {
     name: 'settings',
-    what: 'settings, and approved upgrades',
-    travel: [],
+    what: 'settings, their files inside the home, and approvals',
+    travel: [{ ...plainFiles(AT.config, AT.approvals), isBackupOnly: true }],
     paths: [AT.config, AT.approvals],
   },
   {
     name: 'network',
     what: 'genesis, later committees, and addresses',
-    travel: [],
+    travel: [
+      { ...plainFiles(AT.genesis), isBackupOnly: true },
+      { copy: copyNetwork, isBackupOnly: true },
+    ],
     paths: [AT.genesis, AT.givenEpochs, AT.givenAddresses, AT.epochs, AT.members],
   },
   {
     name: 'clients',
     what: 'named clients',
-    travel: [],
-    paths: [AT.clients],
+    travel: [CLIENTS_CARRIER],
+    paths: [`${AT.clients}*`],
   },
   {
     name: 'audit',
     what: 'the audit log',
-    travel: [{ copy: carryAudit }],
+    travel: [{ copy: carryAudit, takeOver: ({ from, home }) => carryAudit(from, home) }],
     paths: [AT.audit],
   },
   REVIEW_PART,
   WINDOWS_PART,
   LABELS_PART,
   LEARNING_PART,
+  PRIVACY_PART,
   FORESTS_PART,
   POLICIES_PART,
   OWNERS_PART,
   {
+    name: 'evidence',
+    what: 'proofs that a member signed twice',
+    travel: [storedValues('evidence', ['evidence'], mergeEvidence)],
+    paths: [],
+    storeNames: ['evidence'],
+  },
+  {
     name: 'archive',
     what: 'decisions and proofs',
-    travel: [],
+    travel: [{ copy: copyDecisions, isBackupOnly: true }],
     paths: [AT.archive, AT.givenArchive],
     storeNames: ['archive'],
   },
@@ -60,7 +79,7 @@ export const HOME_PARTS: readonly HomePart[] = [
     what: 'blocks and snapshots',
     travel: { never: 'peers supply them' },
     paths: [AT.log, AT.index, AT.snapshots],
-    storeNames: ['format', 'chainId', 'protocolVersion', 'installed', 'rewritten', 'epoch', 'evidence'],
+    storeNames: ['format', 'chainId', 'protocolVersion', 'installed', 'rewritten', 'epoch'],
   },
   {
     name: 'last-signed',
@@ -81,9 +100,29 @@ export const HOME_PARTS: readonly HomePart[] = [
       AT.reloadRequest,
       AT.reloadAnswer,
       AT.diskCheck,
-      'data/LOCK*',
+      `${AT.lock}*`,
       'data/kernel-lock',
       'data/stderr-*',
     ],
   },
 ];
+
+/** `file`: relative to the home, with forward slashes. Undefined for a file of the operator. */
+export function partOfFile(file: string): HomePart | undefined {
+  const covers = (path: string): boolean =>
+    path.endsWith('*') ? file.startsWith(path.slice(0, -1)) : `${file}/`.startsWith(`${path}/`);
+  return HOME_PARTS.find((part) =>
+    [...part.paths, ...carriersOf(part).flatMap(({ given }) => given ?? [])].some(covers),
+  );
+}
+
+function copyNetwork(from: string, to: string): void {
+  const network = knownNetwork(from);
+  if (network.chain !== undefined || network.addresses.length > 0) giveNetwork(to, network);
+}
+
+/** The copy is outside `data/`, so no validator starts from it. */
+function copyDecisions(from: string, to: string): void {
+  const archive = [homePaths(from).archive, homePaths(from).givenArchive].find((path) => existsSync(path));
+  if (archive !== undefined) copyArchive(archive, homePaths(to).givenArchive);
+}

@@ -1,6 +1,10 @@
 /** A part of a home: its files, its names in the store, and how it reaches a backup or a home with new keys. */
 import type { Store } from '../../store/store.ts';
 import type { Log } from '../log.ts';
+import type { Previous } from './previous-home.ts';
+
+/** A part with one of these settings is in use only if the setting has an entry. */
+export type PartSettings = { readonly [Name in 'review' | 'windows' | 'forests' | 'privacy']?: object | undefined };
 
 export interface HomePart {
   /** One word, for messages and file names. */
@@ -13,6 +17,9 @@ export interface HomePart {
   readonly storeNames?: readonly string[];
   /** `never`: the reason, for the manual. For names in the store: `[storedValues('FILE', ['NAME'])]`. */
   readonly travel: readonly Carrier[] | { readonly never: string };
+  readonly setting?: keyof PartSettings;
+  /** Logged if a start cannot take the part over. */
+  readonly warning?: { readonly code: string; readonly message: string };
   /** Reads only, also while the validator runs. Returns the problems. */
   check?(home: string): Promise<string[]>;
 }
@@ -20,10 +27,13 @@ export interface HomePart {
 export interface Carrier {
   /** Copies from a home or a backup into a new folder, outside its `data/`. The validator of `from` may run. */
   copy(from: string, to: string): Promise<unknown> | unknown;
+  readonly isBackupOnly?: true;
   /** The copy, relative to the home, if a start must move it into `data/`. It is deleted then. */
   readonly given?: string;
   /** Adds the data of `from` to a home that is about to start. Doing it twice, or again after a kill, changes nothing. */
   takeOver?(taking: Taking): Promise<unknown> | unknown;
+  /** Called if the data that came after the copy is lost. */
+  lose?(taking: Pick<Taking, 'store' | 'log'>): void;
 }
 
 export interface Taking {
@@ -33,7 +43,13 @@ export interface Taking {
   readonly store: Store;
   /** The previous key, if `from` has all that the validator with this key ever got. */
   readonly finalKey?: string | undefined;
+  /** The notes on `from`, which are stored afterwards. */
+  readonly previous?: Previous;
   /** The system time. */
   readonly nowMs: number;
   readonly log: Log;
+}
+
+export function carriersOf({ travel }: HomePart): readonly Carrier[] {
+  return 'never' in travel ? [] : travel;
 }

@@ -1,107 +1,164 @@
-/** A home with new keys takes over the findings, and the owners of records, from the home that had the member's previous keys. */
-
-import { hash } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { copyFile, readFile, rm, writeFile } from 'node:fs/promises';
-import { relative, resolve } from 'node:path';
-import { clientsFile } from '../../api/access/clients-file.ts';
+/** The file `previous-home.json` names the homes whose data a home with new keys still waits for. They are known by their keys. */
+import { existsSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
 import { homePaths } from '../../disk/home-layout.ts';
+import { isDraft, replaceFile, syncFolder } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
-import { openStoreToRead } from '../../store/read-only.ts';
+import { DirectoryLock } from '../../store/directory-lock.ts';
 import { isRevoked } from '../../store/signed-record.ts';
 import { decodeText } from '../../text.ts';
-import { requireMark } from '../chain-mark.ts';
-import { type PreviousFindings, previousFindingsIn } from '../features/review/finding-log.ts';
-import type { Log } from '../log.ts';
+import { keyName } from '../features/review/finding-log.ts';
+import { notedMembers } from '../known-network.ts';
+import { backupListOf, isBackup } from './backup-list.ts';
 
 const FORMAT = 1;
+/** Folders beside a home among which its previous one is looked for. */
+const MAX_SIBLINGS = 1000;
 
-/** `home` is relative to the new home. `key`: the beginning of the previous public key, hex. */
-interface Pointer {
-  readonly format: number;
-  readonly home: string;
+/** Release 0.2.0 wrote only the first three fields. */
+export interface Previous {
+  /** The folder where it was seen last, relative to the new home. */
+  home: string;
+  /** See `keyName`. */
   readonly key: string;
-  /** The hash of the clients file when it was last copied. */
-  readonly clients?: string;
+  /** The checksum of its clients when they were last copied. */
+  clients?: string;
+  /** The hashes of the tokens that came from it. */
+  tokens?: readonly string[];
+  /** The checksums of its settings, and of the files in it that they name. */
+  readonly files?: Readonly<Record<string, string>>;
+  /** The system time of the copy. */
+  readonly madeMs?: number;
+  /** True if it had a last-signed record. A restored backup has the same key, but no such record. */
+  readonly signs?: boolean;
+  /** The parts that were taken after its validator had stopped for good. */
+  done?: readonly string[];
+  /** True if the new home is to go on with the data that it can get. */
+  isLost?: boolean;
 }
 
-function pointerOf(home: string): string {
-  return homePaths(home).previousHome;
+/** Newest first. There are several if a home got new keys during its own hand-over. Throws `HAND_OVER_FILE`. */
+export function previousHomesOf(home: string): Previous[] {
+  const path = homePaths(home).previousHome;
+  if (!existsSync(path)) return [];
+  const { format, earlier = [], ...newest } = jsonIn(path) ?? {};
+  const all = [newest, earlier].flat() as (Previous | null)[];
+  if (format === FORMAT && all.every(isPrevious)) return all;
+  const message = `${path} is damaged, so this home may lack data of the previous one. Name that with pq keys hand-over --from FOLDER, or give --lost.`;
+  throw new PqError('HAND_OVER_FILE', message, { path });
 }
 
-/** Names the previous home in a new one. It is read at the first start, because people may give findings there until then. */
-export async function notePreviousHome(home: string, previous: string, key: string): Promise<void> {
-  const pointer: Pointer = { format: FORMAT, home: relative(home, previous), key, clients: await clientsHashOf(home) };
-  await writeFile(pointerOf(home), `${JSON.stringify(pointer, null, 2)}\n`);
+function isPrevious(value: Previous | null): value is Previous {
+  const { home, key, done = [], tokens = [] } = value ?? {};
+  return typeof home === 'string' && typeof key === 'string' && Array.isArray(done) && Array.isArray(tokens);
 }
 
-/** Throws unless the file is one of {@link notePreviousHome}. */
-async function readPointer(file: string): Promise<Pointer> {
-  const pointer = parseJson(decodeText(await readFile(file), file)) as Partial<Pointer> | null;
-  if (pointer?.format === FORMAT && typeof pointer.home === 'string' && typeof pointer.key === 'string')
-    return pointer as Pointer;
-  throw new PqError('FINDINGS_NOT_MOVED', 'The file is not as pq keys rotate has written it.');
+/** An empty list deletes the file. */
+export function notePreviousHomes(home: string, [newest, ...earlier]: readonly Previous[]): void {
+  const path = homePaths(home).previousHome;
+  if (newest !== undefined)
+    return replaceFile(path, `${JSON.stringify({ format: FORMAT, ...newest, earlier }, null, 2)}\n`);
+  if (!existsSync(path)) return;
+  rmSync(path);
+  syncFolder(home);
 }
 
-/** The folder of the previous home; undefined if no readable file names one. */
-export function previousHomeOf(home: string): Promise<string | undefined> {
-  return readPointer(pointerOf(home)).then(
-    (pointer) => resolve(home, pointer.home),
-    () => undefined,
+/** The previous homes of `from`, as a copy at `to` must name them. */
+export function previousHomesFor(from: string, to: string): Previous[] {
+  return previousHomesOf(from).map((each) => ({ ...each, home: relative(to, resolve(from, each.home)) }));
+}
+
+/** The member and the key of a home or a backup; undefined for any other folder. */
+export function memberIn(folder: string): { readonly name: unknown; readonly key: string } | undefined {
+  const { name, publicKey } = jsonIn(homePaths(folder).entry) ?? {};
+  return typeof publicKey === 'string' ? { name, key: keyName(publicKey) } : undefined;
+}
+
+/** True if the newest committee that the validator of a folder knew has this key. */
+export function knowsAsMember(folder: string, key: string | undefined): boolean {
+  return notedMembers(folder)?.some(({ publicKey }) => keyName(publicKey) === key) === true;
+}
+
+/** False for a home that only follows, and for its backups. */
+export function signsIn(folder: string): boolean {
+  const { record, neverSigned, log } = homePaths(folder);
+  return (
+    backupListOf(folder)?.signs ??
+    (existsSync(neverSigned) || (existsSync(record) && existsSync(log) && !isRevoked(record)))
   );
 }
 
-async function clientsHashOf(home: string): Promise<string> {
-  return existsSync(clientsFile(home)) ? hash('sha256', await readFile(clientsFile(home))) : '';
+/** Says why a folder cannot hand over the data of a previous home. Undefined if it can. */
+export function unfitnessOf(folder: string, { key, signs, isLost, madeMs = 0 }: Previous): string | undefined {
+  if (memberIn(folder)?.key !== key) return 'does not have the previous keys';
+  if (isBackup(folder) && (backupListOf(folder)?.madeMs ?? 0) < madeMs && !isRetired(folder))
+    return 'has nothing newer than the new home';
+  if (isBackup(folder) && !isRetired(folder)) return isLost ? undefined : 'was not made with pq backup --last';
+  return signs && !signsIn(folder) && !isRevoked(homePaths(folder).record) ? 'is only a restored copy' : undefined;
 }
 
-/**
- * Takes over the changes of clients that were made at the previous home after the new keys. Otherwise a removed token would work again.
- * Throws `CLIENTS_DIFFER` if both homes have changes.
- */
-export async function takeClients(home: string): Promise<void> {
-  const pointer = await readPointer(pointerOf(home)).catch(() => undefined);
-  if (pointer?.clients === undefined) return;
-  const previous = resolve(home, pointer.home);
-  const [theirs, own] = await Promise.all([clientsHashOf(previous), clientsHashOf(home)]);
-  if (theirs === '' || theirs === pointer.clients) return;
-  if (own !== pointer.clients && own !== theirs) {
-    const message = `Both ${clientsFile(previous)} and ${clientsFile(home)} have changed since pq keys rotate. Copy the first to the second, and repeat your changes of the new home.`;
-    throw new PqError('CLIENTS_DIFFER', message, { path: clientsFile(home) });
-  }
-  await copyFile(clientsFile(previous), clientsFile(home));
-  await writeFile(pointerOf(home), `${JSON.stringify({ ...pointer, clients: theirs }, null, 2)}\n`);
+/** The noted folder if it fits, or else those beside the home. A home counts before its last backup. */
+export function findPrevious(home: string, previous: Previous): string[] {
+  const fits = (folder: string): boolean =>
+    unfitnessOf(folder, previous) === undefined && realpathSync(folder) !== realpathSync(home);
+  const noted = resolve(home, previous.home);
+  if (fits(noted)) return [noted];
+  if (previous.isLost) return [];
+  const siblings = [...new Set([resolve(home), realpathSync(home)].map(dirname))].flatMap(foldersIn);
+  const found = [...new Set(siblings.filter(fits).map((folder) => realpathSync(folder)))];
+  const homes = found.filter((folder) => !isBackup(folder));
+  return homes.length > 0 ? homes : found;
 }
 
-/** The findings of the previous home; undefined if none is named, or if it cannot be read. `log` is told why. */
-export async function readPreviousHome(
-  home: string,
-  chainId: Uint8Array,
-  log: Log,
-): Promise<PreviousFindings | undefined> {
-  const file = pointerOf(home);
-  if (!existsSync(file)) return undefined;
+function foldersIn(parent: string): string[] {
   try {
-    const pointer = await readPointer(file);
-    const paths = homePaths(resolve(home, pointer.home));
-    const { store, close } = await openStoreToRead(paths.data);
-    try {
-      requireMark(store, chainId);
-      const isNewest = existsSync(paths.record) && !isRevoked(paths.record);
-      return previousFindingsIn(store, isNewest ? pointer.key : undefined, Date.now());
-    } finally {
-      await close();
-    }
+    const entries = readdirSync(parent, { withFileTypes: true }).filter(
+      (each) => !each.isFile() && !isDraft(each.name),
+    );
+    return entries.slice(0, MAX_SIBLINGS).map(({ name }) => join(parent, name));
+  } catch {
+    // A service may not be allowed to list it. The operator is then asked to name the folder.
+    return [];
+  }
+}
+
+/** Keeps the validator of a folder from starting, until the result is called. Throws `STORE_LOCKED` if it runs. */
+export function holdStopped(folder: string): () => void {
+  if (isBackup(folder)) return () => undefined;
+  try {
+    const lock = DirectoryLock.acquire(homePaths(folder).data);
+    return () => lock.release();
   } catch (error) {
-    const cause = error instanceof PqError ? error.code : (error as Error).message;
-    const message = `The findings of the previous home cannot be read (${cause}), so its cases count as unanswered here. Stop the previous validator, check "home" in ${file}, and restart. If its data is lost, delete that file.`;
-    log({ level: 'warn', code: 'FINDINGS_NOT_MOVED', message, data: { file } });
+    // Under systemd, every other home is read-only.
+    if ((error as NodeJS.ErrnoException).code !== 'EROFS' || existsSync(homePaths(folder).lock)) throw error;
+    return () => undefined;
+  }
+}
+
+/** Makes sure that the validator of a home gets no further data. */
+export function retire(home: string): void {
+  replaceFile(homePaths(home).retired, 'A home with new keys has the data of this one: see docs/operate.md.\n');
+}
+
+/** True for a home that no longer starts, and for its last backup. */
+export function isRetired(folder: string): boolean {
+  return backupListOf(folder)?.isLast ?? existsSync(homePaths(folder).retired);
+}
+
+/** Throws `HOME_RETIRED`. */
+export function refuseRetired(home: string): void {
+  const path = homePaths(home).retired;
+  if (!existsSync(path)) return;
+  const message = `${home} has handed its data to a home with new keys: use that one. If the members never agreed to those keys, delete that home, the last backup and ${path}.`;
+  throw new PqError('HOME_RETIRED', message, { path });
+}
+
+/** Undefined if the file cannot be read. */
+function jsonIn(path: string): Readonly<Record<string, unknown>> | undefined {
+  try {
+    return parseJson(decodeText(readFileSync(path), path)) as Readonly<Record<string, unknown>>;
+  } catch {
     return undefined;
   }
-}
-
-/** Call it when the findings are durable in the new home. */
-export function forgetPreviousHome(home: string): Promise<void> {
-  return rm(pointerOf(home), { force: true });
 }

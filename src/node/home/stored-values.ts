@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError, PqError } from '../../errors.ts';
+import { parseJson } from '../../json.ts';
 import { metaKey } from '../../store/keys.ts';
 import { openStoreToRead, type StoreOnDisk } from '../../store/read-only.ts';
 import type { Store } from '../../store/store.ts';
@@ -37,6 +38,17 @@ export type Merge = (theirs: Values, own: NamedValues, taking: Pick<Taking, 'fin
 const addMissing: Merge = (theirs, own) => {
   for (const [name, value] of theirs) if (own.getMeta(name) === undefined) own.setMeta(name, value);
 };
+
+/** For values in JSON. If both homes have a name, the value of higher rank stays. */
+export function highest<Value>(rankOf: (value: Value) => number): Merge {
+  const rankIn = (bytes: Uint8Array): number => rankOf(parseJson(Buffer.from(bytes).toString()) as Value);
+  return (theirs, own) => {
+    for (const [name, value] of theirs) {
+      const kept = own.getMeta(name);
+      if (kept === undefined || rankIn(value) > rankIn(kept)) own.setMeta(name, value);
+    }
+  };
+}
 
 /** Carries these names, and those that go on with a slash. Without `merge`, a name that both homes have keeps the value of the new one. */
 export function storedValues(file: string, names: readonly string[], merge: Merge = addMissing): Carrier {

@@ -181,6 +181,10 @@ export const METRICS = {
     'Models that cannot judge well now; pq status names them.',
     ({ status }) => status.modelProblems.length,
   ),
+  home_parts_missing: gauge(
+    'Parts of the home that may lack data of the home with the previous keys.',
+    ({ status }) => status.missingParts?.length ?? 0,
+  ),
   window_gaps_total: counter(
     'Judged records that windows could not use in full. The causes are no_by, unusable, no_time, late and schema.',
     ({ windowGaps = [] }) => windowGaps.map(({ kind, cause, count }) => [kind, cause, count]),

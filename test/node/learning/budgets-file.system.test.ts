@@ -4,12 +4,13 @@ import { brotliDecompressSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { Agent, startNode } from '../../../src/index.ts';
 import { Accounts } from '../../../src/node/features/learning/privacy/accounts.ts';
-import { budgetsFile, copyBudgets, takeBudgets } from '../../../src/node/features/learning/privacy/budgets-file.ts';
-import { notePreviousHome } from '../../../src/node/home/previous-home.ts';
+import { BUDGETS_CARRIER } from '../../../src/node/features/learning/privacy/budgets-file.ts';
+import { notePreviousHomes } from '../../../src/node/home/previous-home.ts';
 import { openStore } from '../../../src/store/store.ts';
 import { temporaryDirectory } from '../temporary.ts';
 
 const PRIVACY = { privacy: { epsilon: 8 } };
+const budgetsFile = (home: string): string => join(home, 'privacy.jsonl');
 const POLL = { timeout: 30_000 };
 
 /** Starts a network of one that learns from 200 records of each name. */
@@ -39,12 +40,13 @@ test('spent budgets move with a copy of the home, and later ones with the previo
     mkdirSync(home);
     return home;
   }) as [string, string, string, string];
-  expect(await copyBudgets(old, restored)).toBe(false);
+  await BUDGETS_CARRIER.copy(old, restored);
+  expect(existsSync(budgetsFile(restored))).toBe(false);
   const first = await learner(old, ['early']);
   const { id } = await first.node.propose({ kind: 'order', data: { origin: 'reported.example' } });
   await first.node.report(id, 'reject');
   await first.node.syncSharedMemory({ round: 2 });
-  for (const to of [restored, rotated]) expect(await copyBudgets(old, to)).toBe(true);
+  for (const to of [restored, rotated]) await BUDGETS_CARRIER.copy(old, to);
   await first.node.stop();
   const second = await learner(old, ['early', 'late']);
   const { round } = await second.node.syncSharedMemory();
@@ -58,7 +60,8 @@ test('spent budgets move with a copy of the home, and later ones with the previo
   expect(await codesUntil('PRIVACY_SETTING_MISSING', restored, ['early'], {})).not.toContain('GRADIENTS_REVEAL');
   await codesUntil('GRADIENTS_REVEAL', restored, ['early'], { plainGradients: true });
 
-  await notePreviousHome(rotated, old, '');
+  writeFileSync(join(old, 'validator.json'), '{"publicKey": "ab"}');
+  notePreviousHomes(rotated, [{ home: old, key: 'ab' }]);
   expect(await codesUntil('PRIVACY_PAUSED', rotated, ['early', 'late'])).not.toContain('PRIVACY_BUDGET_UNKNOWN');
 });
 
@@ -67,7 +70,7 @@ test('a file of format 1 with the budgets of release 4606d6c0 is taken', async (
   const fixture = new URL('../../compatibility/fixtures/budgets-2/privacy.jsonl.br', import.meta.url);
   writeFileSync(budgetsFile(home), brotliDecompressSync(readFileSync(fixture)));
   const store = await openStore(join(home, 'data'));
-  await takeBudgets(store, home, { previous: undefined, hasPrivacy: true, log: () => {} });
+  await BUDGETS_CARRIER.takeOver({ from: home, home, store });
   const accounts = new Accounts(store, 'learned');
   expect([accounts.head?.hasFormat1, accounts.firstInFormat1('01a817ddd936954afe4823eb48b9d258')]).toEqual([
     true,

@@ -15,7 +15,7 @@ import type { ArchiveDisk } from '../../../store/archive-disk.ts';
 import type { Store } from '../../../store/store.ts';
 import type { Log } from '../../log.ts';
 import type { TrainingItem } from '../learning/private-labels.ts';
-import { Reports } from '../learning/reports.ts';
+import { type ReportedRow, Reports } from '../learning/reports.ts';
 import type { Builders } from './builders.ts';
 import { Exchange, type ExchangeParts } from './exchange.ts';
 import { KindForests, type Members } from './kind-forests.ts';
@@ -48,10 +48,8 @@ export interface ForestParts extends ForestHost {
 }
 
 /** A reported label with the values of its record. They are kept because the record itself may be deleted later. */
-interface ForestReport {
-  readonly id: string;
+interface ForestReport extends ReportedRow {
   readonly kind: string;
-  readonly reject: boolean;
   readonly values: Values;
 }
 
@@ -137,7 +135,7 @@ export class Forests {
     }
     const missing = this.#windowsOf(kind).flatMap((name) => (item?.data[name] === undefined ? [[name, null]] : []));
     const values = known?.values ?? { ...Object.fromEntries(missing), ...valuesOf(item!.data, forests.leftOut) };
-    this.#reports.add({ id, kind, reject, values });
+    this.#reports.add({ id, kind, reject, values, atMs: this.#parts.clock.systemMs() });
     forests.add({ id, reject, values });
   }
 

@@ -1,11 +1,17 @@
 import { HOME_LAYOUT } from '../../../disk/home-layout.ts';
+import { dataFolder } from '../../home/carried-files.ts';
 import type { HomePart } from '../../home/part.ts';
 import { storedValues } from '../../home/stored-values.ts';
+import { mergeReports } from '../learning/reports.ts';
 
 export const FORESTS_PART: HomePart = {
   name: 'forests',
   what: 'forests, and their reported records',
-  travel: [storedValues('forests', ['forest-reports'])],
+  travel: [
+    storedValues('forests', ['forest-reports'], (theirs, own) => mergeReports(theirs, own, 'forest-reports')),
+    dataFolder(HOME_LAYOUT.forests, HOME_LAYOUT.givenForests, (theirs, own) => theirs.mtime > own.mtime),
+  ],
+  setting: 'forests',
   paths: [HOME_LAYOUT.forests],
   storeNames: ['forest-reports'],
 };

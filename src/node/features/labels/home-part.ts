@@ -1,11 +1,17 @@
 import { HOME_LAYOUT } from '../../../disk/home-layout.ts';
-import { copyLabels } from '../../home/home.ts';
 import type { HomePart } from '../../home/part.ts';
+import { highest, storedValues } from '../../home/stored-values.ts';
+import { copyLabels, mergeLabels } from './carried-labels.ts';
 
 export const LABELS_PART: HomePart = {
   name: 'labels',
   what: 'labels, published or not',
-  travel: [{ copy: copyLabels }],
+  // A start makes the index again, and the counts of passed records follow from blocks.
+  travel: [
+    { copy: copyLabels, takeOver: ({ from, home }) => mergeLabels(from, home) },
+    storedValues('label-order', ['labels/order'], highest(Number)),
+    storedValues('label-readers', ['labels/knowing']),
+  ],
   paths: [HOME_LAYOUT.labels],
   storeNames: ['labels', 'label'],
 };

@@ -121,7 +121,7 @@ export class LabelBook {
       if (end === 0 && chunk.length < CHUNK_BYTES) break;
       for (let at = 0, next = 0; at < end; at = next) {
         next = chunk.indexOf(NEWLINE, at) + 1;
-        const label = parsed(chunk.subarray(at, next));
+        const label = labelIn(chunk.subarray(at, next));
         if (label === undefined) damaged++;
         else this.#count({ label, isTaught: false, position: this.#bytes + at, length: next - at });
       }
@@ -150,7 +150,7 @@ export class LabelBook {
   async add(labels: readonly Label[]): Promise<void> {
     if (labels.length === 0) return;
     const { labelDisk } = this.#parts;
-    const lines = labels.map((label) => utf8(`${JSON.stringify({ format: FORMAT, ...label })}\n`));
+    const lines = labels.map(lineOf);
     // A write that has failed may have left some lines.
     if (labelDisk.size(LABELS_FILE) > this.#bytes) labelDisk.truncate(LABELS_FILE, this.#bytes);
     labelDisk.write(LABELS_FILE, this.#bytes, Buffer.concat(lines));
@@ -197,7 +197,7 @@ export class LabelBook {
     for (let at = 0; at < value.length; at += PLACE_BYTES) {
       const [position, length] = [value.readUIntLE(at, 6), value.readUInt32LE(at + 6)];
       const line = Buffer.allocUnsafe(length);
-      const label = this.#parts.labelDisk.read(LABELS_FILE, position, line) ? parsed(line) : undefined;
+      const label = this.#parts.labelDisk.read(LABELS_FILE, position, line) ? labelIn(line) : undefined;
       if (label && recordOf(label) === record) places.push({ label, isTaught: value[at + 10] === 1, position, length });
     }
     return places;
@@ -222,8 +222,12 @@ export class LabelBook {
   }
 }
 
+export function lineOf(label: Label): Uint8Array {
+  return utf8(`${JSON.stringify({ format: FORMAT, ...label })}\n`);
+}
+
 /** Undefined for a damaged line. Throws `LABELS_FORMAT`. */
-function parsed(line: Buffer): Label | undefined {
+export function labelIn(line: Buffer): Label | undefined {
   let read: (Label & { readonly format: unknown }) | null;
   try {
     read = parseJson(line.toString()) as typeof read;

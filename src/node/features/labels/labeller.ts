@@ -212,7 +212,7 @@ export class Labeller {
     const isShared = Object.keys(sources).length > 0;
     const fingerprint = content && this.#learner.fingerprintOf(() => ownData(content.described));
     const taught = isShared ? this.#learner.report(id, sources, reject, fingerprint) : undefined;
-    if (isShared) this.#reports.add({ id, reject, sources, fingerprint });
+    if (isShared) this.#reports.add({ id, reject, sources, fingerprint, atMs: label.atMs });
     if (content === undefined) return;
     const isHeldOut = taught === undefined || (taught.models > 0 && taught.isHeldOut);
     this.#parts.agent.noteLabel(content.item, reject, isHeldOut, isFinding, { id, isCorrection, isSelected });

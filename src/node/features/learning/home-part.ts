@@ -1,11 +1,30 @@
 import { HOME_LAYOUT } from '../../../disk/home-layout.ts';
 import type { HomePart } from '../../home/part.ts';
-import { copyBudgets } from './privacy/budgets-file.ts';
+import { highest, storedValues } from '../../home/stored-values.ts';
+import { BUDGETS_CARRIER, BUDGETS_UNKNOWN } from './privacy/budgets-file.ts';
+import { mergeReports } from './reports.ts';
 
 export const LEARNING_PART: HomePart = {
   name: 'learning',
-  what: 'reported records of shared models, and spent privacy budgets',
-  travel: [{ copy: copyBudgets }],
+  what: 'reported records and past rounds of shared models',
+  travel: [
+    storedValues('reports', ['reports'], (theirs, own) => mergeReports(theirs, own, 'reports')),
+    storedValues(
+      'rounds',
+      ['rounds'],
+      highest<{ readonly round: number }>(({ round }) => round),
+    ),
+  ],
+  paths: [],
+  storeNames: ['reports', 'rounds'],
+};
+
+export const PRIVACY_PART: HomePart = {
+  name: 'privacy',
+  what: 'spent privacy budgets',
+  travel: [BUDGETS_CARRIER],
+  setting: 'privacy',
+  warning: BUDGETS_UNKNOWN,
   paths: [HOME_LAYOUT.givenBudgets],
-  storeNames: ['reports', 'rounds', 'privacy'],
+  storeNames: ['privacy'],
 };

@@ -5,6 +5,7 @@ import { BoundedMap } from '../../../bounded-map.ts';
 import { utf8 } from '../../../bytes.ts';
 import { parseJson } from '../../../json.ts';
 import type { Store } from '../../../store/store.ts';
+import type { NamedValues } from '../../home/stored-values.ts';
 import { MAX_ROWS } from './private-labels.ts';
 
 /** Release 4606d6c0 kept so many rows, and their count under the bare name. */
@@ -16,11 +17,16 @@ interface Head {
   readonly shift: number;
 }
 
-/** A label, with the values that each shared model reads from the proposal. They are kept because the proposal itself may be deleted later. */
-interface Report {
+export interface ReportedRow {
   /** Id of the proposal, hex. */
   readonly id: string;
   readonly reject: boolean;
+  /** System time. Rows of release 0.2.0 have none. */
+  readonly atMs?: number;
+}
+
+/** A label, with the values that each shared model reads from the proposal. They are kept because the proposal itself may be deleted later. */
+interface Report extends ReportedRow {
   /** Values by the name of the model. */
   readonly sources: Readonly<Record<string, Source>>;
   /** See `Learner.fingerprintOf`. */
@@ -76,5 +82,26 @@ export class Reports<Row extends { readonly id: string } = Report> {
   #read<Value>(name: string): Value | undefined {
     const bytes = this.#store.getMeta(name);
     return bytes && (parseJson(new TextDecoder().decode(bytes)) as Value);
+  }
+}
+
+/** Adds the rows of another home of this member. If the two differ on a proposal, the later label holds. */
+export function mergeReports(theirs: NamedValues, store: NamedValues, name: string): void {
+  const reports = new Reports<ReportedRow>(store, name);
+  const [ownRows, rows] = [[...reports.all()], [...new Reports<ReportedRow>(theirs, name).all()]];
+  const [own, their] = [Map.groupBy(ownRows, ({ id }) => id), Map.groupBy(rows, ({ id }) => id)];
+  // A full store has dropped the rows before the first one that both have.
+  const first =
+    ownRows.length < MAX_ROWS
+      ? 0
+      : Math.max(
+          0,
+          rows.findIndex(({ id }) => own.has(id)),
+        );
+  for (const row of rows.slice(first)) {
+    const [here = [], there] = [own.get(row.id), their.get(row.id)!];
+    const last = here.at(-1);
+    const isLater = ((row.atMs ?? 0) - (last?.atMs ?? 0) || there.length - here.length) > 0;
+    if (last === undefined || (row === there.at(-1) && row.reject !== last.reject && isLater)) reports.add(row);
   }
 }

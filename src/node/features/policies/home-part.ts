@@ -1,10 +1,18 @@
 import { HOME_LAYOUT } from '../../../disk/home-layout.ts';
+import { dataFolder } from '../../home/carried-files.ts';
 import type { HomePart } from '../../home/part.ts';
-import { carryPolicies } from './copy.ts';
 
 export const POLICIES_PART: HomePart = {
   name: 'reasons',
   what: 'the reasons of votes',
-  travel: [{ copy: carryPolicies }],
+  // A log of votes grows, and the other files are written once.
+  travel: [
+    dataFolder(
+      HOME_LAYOUT.policies,
+      HOME_LAYOUT.givenPolicies,
+      (theirs, own, name) => name.endsWith('.votes') && theirs.size > own.size,
+    ),
+  ],
+  warning: { code: 'REASONS_NOT_KEPT', message: 'This home may lack the reasons of earlier votes.' },
   paths: [HOME_LAYOUT.policies, HOME_LAYOUT.givenPolicies],
 };

@@ -19,7 +19,7 @@ interface OtherFeatures {
 }
 
 export function createReviews(core: FeatureHost, { owners, policies, screening, asJudged }: OtherFeatures): Reviews {
-  const { kernels, store, agent, clock, log, previousFindings, review = {} } = core.parts;
+  const { kernels, store, agent, clock, log, handOver, review = {} } = core.parts;
   const { reader: archive, keys } = core.archivist;
   return new Reviews({
     kernels,
@@ -29,7 +29,7 @@ export function createReviews(core: FeatureHost, { owners, policies, screening, 
     log,
     archive,
     keys,
-    previousFindings,
+    handOver,
     asJudged,
     options: review,
     committeeOf: (epoch) => core.committeeOf(epoch),

@@ -18,6 +18,10 @@ export interface PersonFinding {
   /** System time. Absent if release 4606d6c0 took the finding. */
   readonly atMs?: number | undefined;
   readonly note?: string | undefined;
+  /** The key of the earlier home that has handed it on. Empty if it came from a copy: a person may have replaced it since. */
+  readonly via?: string;
+  /** The number of findings on its record that were given later, but reached this home first. */
+  readonly before?: number | undefined;
 }
 
 interface LogHead {
@@ -27,6 +31,8 @@ interface LogHead {
   keys: string[];
   /** Findings from before this time are lost, unless their case was open here ever since. */
   lostUpToMs: number;
+  /** True from a hand-over until the open cases have got their findings again. */
+  hasNews?: boolean;
 }
 
 /** The findings of the home that had a member's previous keys. */
@@ -43,7 +49,7 @@ export function keyName(publicKey: string): string {
 
 /**
  * Reads the findings in the store of another home. `publicKey`: that home's key, hex. Undefined if its store may be an old copy: a person
- * may have replaced its findings then, so only rejections are taken. `nowMs`: the system time.
+ * may have replaced its findings then, so its approvals are shown, but are no votes. `nowMs`: the system time.
  */
 export function previousFindingsIn(
   store: Pick<Store, 'getMeta'>,
@@ -55,16 +61,10 @@ export function previousFindingsIn(
   const logged = Array.from(keptNumbers(count), (number) => readFinding(store, number));
   const names = new Set(logged.map(({ record }) => record));
   const open = slots.flatMap((each) => (each && !names.has(recordName(each)) && findingIn(each)) || []);
-  const findings = [...logged, ...open];
-  if (publicKey !== undefined) {
-    return {
-      findings,
-      keys: [...keys, keyName(publicKey)],
-      lostUpToMs: head.format === REVIEW_FORMAT ? lostUpToMs : nowMs,
-    };
-  }
-  const last = new Map(findings.map(({ record, answer }) => [record, answer]));
-  return { findings: findings.filter(({ record }) => last.get(record) === 'reject'), keys: [], lostUpToMs: 0 };
+  const via = keyName(publicKey ?? '');
+  const findings = [...logged, ...open].map((finding) => ({ ...finding, via: via && (finding.via ?? via) }));
+  if (publicKey === undefined) return { findings, keys: [], lostUpToMs: 0 };
+  return { findings, keys: [...keys, via], lostUpToMs: head.format === REVIEW_FORMAT ? lostUpToMs : nowMs };
 }
 
 /** The finding of a case in the form of the log, if a person gave it. */
@@ -127,11 +127,51 @@ export class FindingLog {
     this.loseUpTo(0);
   }
 
-  /** Takes over the findings of the previous home, except on records that people have answered here since. */
+  /** Adds the findings of another home that this one lacks. On a record that was answered in both, the later finding holds. */
   inherit({ findings, keys, lostUpToMs }: PreviousFindings): void {
-    for (const finding of findings.filter(({ record }) => !this.#numbers.has(record))) this.add(finding);
+    const nameOf = ({ record, case: id, answer, by, atMs, note }: PersonFinding): string =>
+      JSON.stringify([record, id, answer, by, atMs, note]);
+    const numbers = [...keptNumbers(this.#head.count)];
+    const own = new Map(numbers.map((number) => [nameOf(readFinding(this.#store, number)), number]));
+    const theirs = new Set(findings.map(nameOf));
+    // A full log has dropped the findings before the first one that both have.
+    const first = numbers[0]
+      ? Math.max(
+          0,
+          findings.findIndex((each) => own.has(nameOf(each))),
+        )
+      : 0;
+    this.#head.hasNews = true;
+    this.loseUpTo(0);
+    for (const finding of findings) {
+      const number = own.get(nameOf(finding));
+      if (number === undefined || !finding.via) continue;
+      const kept = readFinding(this.#store, number);
+      if (kept.via === '')
+        writeValue(this.#store, `finding/${number % MAX_KEPT_FINDINGS}`, { ...kept, via: finding.via });
+    }
+    for (const finding of findings.slice(first).filter((each) => !own.has(nameOf(each)))) {
+      const later = this.on(finding.record).filter(
+        (each) => !theirs.has(nameOf(each)) && (each.atMs ?? 0) >= (finding.atMs ?? 0),
+      );
+      this.add({ ...finding, before: later.length + (finding.before ?? 0) || undefined });
+    }
     this.#head.keys = [...new Set([...this.#head.keys, ...keys])];
     this.loseUpTo(lostUpToMs);
+  }
+
+  /** Call it if an earlier home is lost. A person may have replaced any finding there. */
+  distrustEarlierHomes(): void {
+    Object.assign(this.#head, { keys: [], hasNews: true });
+    this.loseUpTo(0);
+  }
+
+  /** Calls `review` if other homes' findings have come or lost their trust since the last call. */
+  onNews(review: () => void): void {
+    if (!this.#head.hasNews) return;
+    review();
+    delete this.#head.hasNews;
+    this.loseUpTo(0);
   }
 
   /** Notes that findings from before a time may be missing. */
@@ -140,9 +180,13 @@ export class FindingLog {
     writeValue(this.#store, 'findings', this.#head);
   }
 
-  #index(number: number, { record, keyHash, answer, case: id }: PersonFinding): void {
+  #index(number: number, { record, keyHash, answer, case: id, before = 0 }: PersonFinding): void {
     if (record !== id) this.#records.set(id, record);
-    this.#numbers.set(record, [...(this.#numbers.get(record) ?? []), number].slice(-MAX_SHOWN_FINDINGS));
+    const numbers = this.#numbers.get(record) ?? [];
+    this.#numbers.set(
+      record,
+      numbers.toSpliced(Math.max(0, numbers.length - before), 0, number).slice(-MAX_SHOWN_FINDINGS),
+    );
     if (keyHash !== undefined && answer === 'reject') this.#rejectedKeys.add(Number.parseInt(keyHash.slice(0, 6), 16));
   }
 

@@ -15,6 +15,7 @@ import type { Store } from '../../../store/store.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import { cursorBehind } from '../../archive/reader.ts';
 import { compareCursors } from '../../archive/segment.ts';
+import type { HandOver } from '../../home/hand-over.ts';
 import type { ReviewFigures } from '../../metrics/definitions.ts';
 import { type Alarm, ReviewAlarms } from './alarms.ts';
 import { Attempts, type AttemptsParts } from './attempts.ts';
@@ -22,7 +23,7 @@ import { Beginning, type BeginningParts } from './beginning.ts';
 import { awaitsRuling, type Case, CaseBook, type Finding, REVIEW_FORMAT, recordName, type Terms } from './case-book.ts';
 import { type CaseListener, CaseTracker } from './case-tracker.ts';
 import type { CaseVetoes } from './case-vetoes.ts';
-import { FindingLog, findingIn, type PreviousFindings } from './finding-log.ts';
+import { FindingLog, findingIn } from './finding-log.ts';
 import { AGREED_PAUSES, DEFAULT_CASES, DEFAULT_WITHIN_MS, LOOK_MS } from './limits.ts';
 import { ModelFindings, type ModelFindingsParts, type Models } from './model-findings.ts';
 import { isUndecided, Rulings } from './rulings.ts';
@@ -42,7 +43,7 @@ export interface ReviewsParts
   readonly asJudged: ModelFindingsParts['asJudged'];
   readonly agent: Models;
   readonly committeeOf: (epoch: number) => Committee | undefined;
-  readonly previousFindings?: PreviousFindings | undefined;
+  readonly handOver?: Pick<HandOver, 'lacks'> | undefined;
   /** Called when a case opens or ends. */
   readonly onCase: (changed: Case, review: Review) => void;
   /** Called when a record gets a ruling, or when validators have claimed its key. */
@@ -136,13 +137,13 @@ export class Reviews {
 
   /** Call it after the recovery. */
   start(): void {
-    const { store, archive, previousFindings } = this.#parts;
+    const { store, archive } = this.#parts;
     const last = store.commit(store.lastCommitIndex);
     if (last !== undefined) this.#commitMs = decodeCommit(last.commit).timestampMs;
     this.#isStarted = true;
     this.#noteWithin();
     if (this.book.head.format !== REVIEW_FORMAT) this.#migrate();
-    if (previousFindings !== undefined) this.#inherit(previousFindings);
+    this.findings.onNews(() => this.#findAgain());
     if (this.kinds.length > 0) this.book.saveHead();
     for (const open of this.book.all()) {
       this.#schedule(open);
@@ -257,10 +258,10 @@ export class Reviews {
     this.book.saveHead();
   }
 
-  #inherit(previous: PreviousFindings): void {
-    this.findings.inherit(previous);
+  #findAgain(): void {
     for (const open of this.book.all()) {
-      if (open.finding?.source !== 'PERSON') this.#setFinding(open, undefined, 'first');
+      const isOwn = open.finding?.source === 'PERSON' && this.findings.lastOn(recordName(open))?.via === undefined;
+      if (!isOwn) this.#setFinding(open, undefined, 'first');
     }
   }
 
@@ -272,6 +273,11 @@ export class Reviews {
         this.withinLog.note(kind, withinMs, nowMs);
     }
     if (this.kinds.length > 0) this.withinLog.save();
+  }
+
+  /** True if the home with this key has handed on all its findings. */
+  #hasAllOf(publicKey: string): boolean {
+    return this.findings.hasAllOf(publicKey) && !this.#parts.handOver?.lacks('findings');
   }
 
   get #member(): Committee['validators'][number] | undefined {
@@ -294,7 +300,12 @@ export class Reviews {
     const member = this.#member;
     const last = this.findings.lastOn(recordName(open));
     if (last !== undefined) {
-      const { answer, by, atMs, note } = last;
+      const { answer, by, atMs, note, via } = last;
+      if (answer === 'approve' && via !== undefined) {
+        // Until the new keys count, the previous home may run again.
+        if (member === undefined) return;
+        if (!this.#hasAllOf(via)) return this.#setFinding(open, undefined);
+      }
       const finding: Finding = { answer, source: 'PERSON', by, ...(atMs && { atMs }), ...(note && { note }) };
       return this.#setFinding(open, last.earlier === open.earlier ? finding : undefined);
     }
@@ -319,7 +330,7 @@ export class Reviews {
       const before = this.#parts.committeeOf(later.epoch - 1);
       const key = before?.validators.find((each) => each.name === name)?.publicKey;
       if (before !== undefined && key === undefined) break;
-      if (key !== undefined && (equalBytes(key, publicKey) || this.findings.hasAllOf(toHex(key)))) later = before!;
+      if (key !== undefined && (equalBytes(key, publicKey) || this.#hasAllOf(toHex(key)))) later = before!;
       else fromMs = later.genesisTimeMs;
     }
     this.#known = { epoch, fromMs };

@@ -13,6 +13,7 @@ export function createWindows(core: FeatureHost): Windows {
     kernels: parts.kernels,
     clock: parts.clock,
     log: parts.log,
+    handOver: parts.handOver,
     archive: core.archivist.reader,
     randomBytes: parts.randomSalt,
     open: () => parts.windows!.open(),

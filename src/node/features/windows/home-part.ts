@@ -1,9 +1,12 @@
 import { HOME_LAYOUT } from '../../../disk/home-layout.ts';
 import type { HomePart } from '../../home/part.ts';
+import { WINDOWS_CARRIER } from './carried-windows.ts';
 
 export const WINDOWS_PART: HomePart = {
   name: 'windows',
   what: 'windows with imported history',
-  travel: [],
+  travel: [WINDOWS_CARRIER],
+  setting: 'windows',
+  warning: { code: 'WINDOWS_NOT_MOVED', message: 'All windows are unknown, because they may lack imported history.' },
   paths: [HOME_LAYOUT.windows],
 };

@@ -42,3 +42,13 @@ export function addToPeriods(periods: ImportedPeriods, rows: readonly TimedRow[]
     periods[sort] = { run, fromMs: Math.min(fromMs, timeMs), toMs: Math.max(toMs, timeMs) };
   }
 }
+
+/** Periods that cover both. */
+export function joinPeriods(one: ImportedPeriods, other: ImportedPeriods | undefined): ImportedPeriods {
+  const joined = { ...one, ...other };
+  for (const sort of ['keyed', 'keyless'] as const) {
+    const [a, b] = [one[sort], other?.[sort]];
+    if (a && b) joined[sort] = { run: b.run, fromMs: Math.min(a.fromMs, b.fromMs), toMs: Math.max(a.toMs, b.toMs) };
+  }
+  return joined;
+}

@@ -16,6 +16,7 @@ import { PqError } from '../../../errors.ts';
 import type { IdentifiedProposal } from '../../../protocol/types.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import type { SeenWindows } from '../../drive/judge.ts';
+import type { HandOver } from '../../home/hand-over.ts';
 import type { Log } from '../../log.ts';
 import { ArchiveFollower } from './archive-follower.ts';
 import { textOf } from './counted-records.ts';
@@ -43,6 +44,7 @@ export interface WindowParts extends Omit<KindParts, 'book'> {
   readonly keepMs: number;
   /** True while this node owes a client the decision on a proposal. */
   readonly isPending?: (id: Uint8Array) => boolean;
+  readonly handOver?: Pick<HandOver, 'lacks' | 'isOpen'> | undefined;
   readonly log: Log;
 }
 
@@ -224,6 +226,11 @@ export class Windows {
 
   /** Resolves when the records are on disk. Throws as {@link show}, `WINDOWS_IMPORTED`, and the errors of records, the archive and the disk. */
   async import(kind: string, records: readonly ImportedRecord[], run: number): Promise<Imported> {
+    if (this.#parts.handOver?.isOpen('windows')) {
+      const message =
+        'This node still waits for the imported history of its previous home. Complete the hand-over as pq doctor says, and import again.';
+      throw new PqError('HAND_OVER_OPEN', message);
+    }
     const imported = { new: 0, known: 0, 'no time': 0 };
     await this.#requireFit(this.#require(kind).counter.set, records);
     this.#require(kind).imports.admit(records, run);
@@ -252,6 +259,10 @@ export class Windows {
   problems(): string[] {
     if (this.#sets.size === 0) return [];
     if (this.#failure !== undefined) return [this.#failure];
+    if (this.#parts.handOver?.lacks('windows'))
+      return [
+        'All windows are unknown until the hand-over is complete. Models and rules that read them cannot approve.',
+      ];
     const unfilled = [...this.#kinds].flatMap(([kind, windows]) => {
       const untilOf = (_: unknown, i: number): number => this.#unknownUntil(windows.progressOf(i));
       return Array.from(Map.groupBy(windows.counter.set.windows, untilOf)).flatMap(([untilMs, some]) => {
@@ -319,6 +330,7 @@ export class Windows {
   }
 
   #known(windows: KindWindows, values: readonly WindowValue[]): readonly WindowValue[] {
+    if (this.#parts.handOver?.lacks('windows')) return values.map(() => 'unknown');
     const hasImports = this.#state!.book.head.imports.length > 0;
     const isKnown = (progress: Progress): boolean =>
       this.#unknownUntil(progress) === 0 && !(hasImports && windows.imports.areLacking(progress));

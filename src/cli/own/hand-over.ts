@@ -1,0 +1,112 @@
+/** `pq keys hand-over`: tells a home with new keys where its previous home is, or that it is lost. */
+import { relative } from 'node:path';
+import type { Command } from 'commander';
+import { readClients } from '../../api/access/clients-file.ts';
+import { checksumOf } from '../../disk/folders.ts';
+import { homePaths } from '../../disk/home-layout.ts';
+import { isPqError } from '../../errors.ts';
+import { isBackup, requireWhole } from '../../node/home/backup-list.ts';
+import { HandOver } from '../../node/home/hand-over.ts';
+import {
+  findPrevious,
+  holdStopped,
+  memberIn,
+  notePreviousHomes,
+  type Previous,
+  previousHomesOf,
+  unfitnessOf,
+} from '../../node/home/previous-home.ts';
+import { openStore } from '../../store/store.ts';
+import { EXIT, UsageError } from '../exit.ts';
+import { harmless, Terminal } from '../ui/terminal.ts';
+import { entryOfHome } from './entry.ts';
+import { settingsOfHome } from './password.ts';
+
+interface HandOverOptions {
+  readonly home: string;
+  readonly from?: string;
+  readonly lost?: boolean;
+}
+
+export function addHandOverCommand(keys: Command): void {
+  keys
+    .command('hand-over')
+    .description('give a home with new keys the data that the old one got since; both validators must be stopped')
+    .requiredOption('--home <folder>', 'home that pq keys rotate made')
+    .option('--from <folder>', 'the old home, or its backup from pq backup --last')
+    .option('--lost', 'go on without the data that cannot be read; --from may name the newest backup')
+    .action(handOver);
+}
+
+/** Tells the operator of a home that goes on from a copy what to repeat. */
+export function restoredLines(home: string): string[] {
+  const names = readClients(home).map(({ name }) => name);
+  const clients = `These clients work in ${home}. Remove those that you have removed since the copy was made: ${names.join(', ')}.`;
+  return [
+    'Repeat the imports, reports and answers that came after the copy was made.',
+    ...(names.length > 0 ? [clients] : []),
+  ];
+}
+
+async function handOver(options: HandOverOptions): Promise<void> {
+  const { home, lost } = options;
+  await entryOfHome(home);
+  if (isBackup(home)) throw new UsageError('HAND_OVER_SOURCE', `${home} is a backup: name the new home with --home.`);
+  const terminal = new Terminal(process.stdout, process.env);
+  const say = (line: string): void => terminal.line(harmless(line));
+  const all = awaitedBy(options);
+  if (all.length === 0 && options.from !== undefined)
+    throw new UsageError(
+      'HAND_OVER_SOURCE',
+      `${home} waits for no previous home, so nothing was taken from ${options.from}.`,
+    );
+  if (all.length === 0) return say(`${home} waits for no previous home.`);
+  const settings = settingsOfHome(home);
+  const store = await openStore(homePaths(home).data);
+  try {
+    choose(all, options);
+    notePreviousHomes(home, all);
+    const handing = new HandOver({ home, store, settings, nowMs: Date.now(), log: ({ message }) => say(message) });
+    await handing.takeOver();
+    if (handing.missing.length > 0) process.exitCode = EXIT.NEGATIVE;
+    else if (handing.isWatching)
+      say('The data is taken. Keep the old home stopped and in its place until the new validator is a member.');
+    if (lost) for (const line of restoredLines(home)) say(line);
+  } finally {
+    await store.close();
+  }
+}
+
+/** If the file that names them is damaged, any other home of the same member counts as the previous one. */
+function awaitedBy({ home, from, lost }: HandOverOptions): Previous[] {
+  try {
+    return previousHomesOf(home);
+  } catch (error) {
+    if (!isPqError(error, 'HAND_OVER_FILE') || (from === undefined && !lost)) throw error;
+    const [own, other] = [memberIn(home)!, from === undefined ? undefined : memberIn(from)];
+    const key = other !== undefined && other.name === own.name && other.key !== own.key ? other.key : '';
+    // No checksum is this text, so clients that differ stop the hand-over.
+    return [{ home: '.', key, clients: checksumOf(homePaths(home).clients) && 'unknown' }];
+  }
+}
+
+/** Notes the operator's word. Throws `HAND_OVER_SOURCE`, `BACKUP_DAMAGED`, and `STORE_LOCKED` if the old validator runs. */
+function choose(all: readonly Previous[], { home, from, lost = false }: HandOverOptions): void {
+  if (from === undefined) {
+    const open = lost ? all.filter(({ isLost }) => !isLost) : [];
+    const gone = open.filter((previous) => findPrevious(home, previous).length === 0);
+    for (const previous of gone.length > 0 ? gone : open) {
+      const found = findPrevious(home, previous);
+      for (const folder of found) holdStopped(folder)();
+      Object.assign(previous, { isLost: true }, found.length === 1 && { home: relative(home, found[0]!) });
+    }
+    return;
+  }
+  const previous = all.find(({ key }) => key === memberIn(from)?.key) ?? all[0]!;
+  if (memberIn(from) !== undefined && isBackup(from)) requireWhole(from);
+  Object.assign(previous, { home: relative(home, from), isLost: lost });
+  const unfitness = unfitnessOf(from, previous);
+  if (unfitness === undefined) return holdStopped(from)();
+  const message = `${from} ${unfitness}. Name the old home of ${home}, or a backup of it from pq backup --last. If it is lost, give --lost.`;
+  throw new UsageError('HAND_OVER_SOURCE', message, { from });
+}

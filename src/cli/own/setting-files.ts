@@ -1,0 +1,30 @@
+/** Finds the paths among settings that are not yet parsed. */
+import { join } from 'node:path';
+
+/** A path that begins with this is relative to the folder of the settings' file. */
+export const IN_HOME = 'home:';
+
+/** The places of paths, as keys with spaces between them. */
+const PATH_KEYS =
+  /^(?:(?:models|shadowModels|windows|review \S+ models)(?: \d+)?|schemas \S+|lists \S+(?: file)?|epochs|checkpoint|learn|api(?:TokenFile|Cert|Key|ClientCa)|passwordFile|signerTls)$/;
+const MAX_DEPTH = 4;
+
+interface NamedFile {
+  readonly keys: readonly string[];
+  readonly path: string;
+  /** The object or list that has the path. */
+  readonly holder: object;
+}
+
+export function filesNamedIn(holder: object, above: readonly string[] = []): NamedFile[] {
+  return Object.entries(holder).flatMap(([key, value]: [string, unknown]) => {
+    const keys = [...above, key];
+    if (typeof value === 'string') return PATH_KEYS.test(keys.join(' ')) ? { keys, path: value, holder } : [];
+    return typeof value === 'object' && value !== null && keys.length < MAX_DEPTH ? filesNamedIn(value, keys) : [];
+  });
+}
+
+export function resolveInHome(settings: object, home: string): void {
+  for (const { keys, path, holder } of filesNamedIn(settings))
+    if (path.startsWith(IN_HOME)) Reflect.set(holder, keys.at(-1)!, join(home, path.slice(IN_HOME.length)));
+}

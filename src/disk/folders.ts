@@ -1,0 +1,98 @@
+/** Lists and copies files, and makes a folder that appears whole or not at all. */
+import { createHash } from 'node:crypto';
+import * as fs from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { draftOf, isDraft, replaceFile, syncFolder } from './replace-file.ts';
+
+const CHUNK_BYTES = 1024 * 1024;
+/** A running validator may write a file while it is copied. */
+const COPY_TRIES = 3;
+
+/** The files below a folder, with forward slashes, and without drafts. A missing folder has none. */
+export function filesIn(folder: string): string[] {
+  if (!fs.existsSync(folder)) return [];
+  return fs.readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
+    if (isDraft(entry.name)) return [];
+    return entry.isDirectory() ? filesIn(join(folder, entry.name)).map((name) => `${entry.name}/${name}`) : entry.name;
+  });
+}
+
+export function* chunksOf(path: string): Generator<Buffer> {
+  const file = fs.openSync(path, 'r');
+  try {
+    for (let left = fs.fstatSync(file).size; left > 0; ) {
+      const chunk = Buffer.allocUnsafe(Math.min(left, CHUNK_BYTES));
+      const length = fs.readSync(file, chunk);
+      if (length === 0) return;
+      left -= length;
+      yield chunk.subarray(0, length);
+    }
+  } finally {
+    fs.closeSync(file);
+  }
+}
+
+/** The SHA-256 of a file, hex. Empty if there is no such file. */
+export function checksumOf(path: string): string {
+  if (!fs.statSync(path, { throwIfNoEntry: false })?.isFile()) return '';
+  const sum = createHash('sha256');
+  for (const chunk of chunksOf(path)) sum.update(chunk);
+  return sum.digest('hex');
+}
+
+/** Copies a file with its permissions and its time, whole or not at all. Does nothing if it is missing. */
+export function copyFile(from: string, to: string): void {
+  for (let tries = 1; tries <= COPY_TRIES; tries++) {
+    try {
+      const { mode, atime, mtime, mtimeMs } = fs.statSync(from);
+      fs.mkdirSync(dirname(to), { recursive: true, mode: 0o700 });
+      replaceFile(to, chunksOf(from), { mode: (mode & 0o777) | 0o600 });
+      fs.utimesSync(to, atime, mtime);
+      if (fs.statSync(from).mtimeMs === mtimeMs) return;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || fs.existsSync(from)) throw error;
+      return;
+    }
+  }
+}
+
+/**
+ * Lets `fill` write into a draft, syncs it, and gives it its name. If the folder exists, such as a mounted volume, the files are moved into
+ * it, and `lastFile` comes last. A failure leaves no draft.
+ */
+export async function makeFolder<Result>(
+  path: string,
+  fill: (draft: string) => Promise<Result>,
+  lastFile?: string,
+): Promise<Result> {
+  const [folder, exists] = [resolve(path), fs.existsSync(path)];
+  const draft = draftOf(exists ? join(folder, 'draft') : folder);
+  fs.mkdirSync(draft, { recursive: true, mode: 0o700 });
+  try {
+    const result = await fill(draft);
+    const names = filesIn(draft).sort((a, b) => Number(a === lastFile) - Number(b === lastFile));
+    const folders = new Set(names.flatMap((name) => name.split('/').map((_, i, all) => join(...all.slice(0, i)))));
+    for (const name of names) syncFile(join(draft, name));
+    if (exists) {
+      for (const name of folders) fs.mkdirSync(join(folder, name), { recursive: true, mode: 0o700 });
+      for (const name of names) fs.renameSync(join(draft, name), join(folder, name));
+    }
+    for (const name of folders) syncFolder(join(exists ? folder : draft, name));
+    if (!exists) {
+      fs.renameSync(draft, folder);
+      syncFolder(dirname(folder));
+    }
+    return result;
+  } finally {
+    fs.rmSync(draft, { recursive: true, force: true });
+  }
+}
+
+function syncFile(path: string): void {
+  const file = fs.openSync(path, 'r+');
+  try {
+    fs.fsyncSync(file);
+  } finally {
+    fs.closeSync(file);
+  }
+}

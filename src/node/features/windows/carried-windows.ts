@@ -1,0 +1,125 @@
+/**
+ * Carries a home's windows, because the archive does not have imported history. Counted rows cannot be told apart, so the database travels
+ * whole, and then reads the archive from where it was. A home takes no imports of its own until its hand-over is complete.
+ */
+import { existsSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { utf8 } from '../../../bytes.ts';
+import { copyFile } from '../../../disk/folders.ts';
+import { homePaths } from '../../../disk/home-layout.ts';
+import { syncFolder } from '../../../disk/replace-file.ts';
+import { isPqError, PqError } from '../../../errors.ts';
+import { Database } from '../../../store/database.ts';
+import type { Operation } from '../../../store/operation.ts';
+import { openStoreToRead } from '../../../store/read-only.ts';
+import { type Entry, readEntries, writeEntries } from '../../home/entries-file.ts';
+import type { Carrier, Taking } from '../../home/part.ts';
+import { openWindows } from './database.ts';
+import { joinPeriods } from './imported-periods.ts';
+import { WindowBook } from './window-book.ts';
+
+/** Each entry is a key and its value, in base64. */
+const [GIVEN, HEADER] = ['windows.values', '{"windows":1}'];
+/** The keys of windows begin with a letter. */
+const [FIRST_KEY, BEHIND_KEYS] = [utf8('a'), utf8('{')];
+/** Has the imported periods as they were when the database came from another home. */
+const TAKEN_KEY = utf8('Taken');
+const ENTRIES_PER_WRITE = 20_000;
+
+const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
+const bookOf = (database: Database): WindowBook => new WindowBook(database, () => new Uint8Array(0));
+
+export const WINDOWS_CARRIER: Carrier = {
+  given: GIVEN,
+
+  async copy(from: string, to: string): Promise<void> {
+    if (existsSync(join(from, GIVEN))) return copyFile(join(from, GIVEN), join(to, GIVEN));
+    await withEntriesOf(from, (entries) => writeEntries(join(to, GIVEN), HEADER, entries));
+  },
+
+  async takeOver({ from, home }: Taking): Promise<void> {
+    const path = join(from, GIVEN);
+    const message = `${path} is damaged, or a later release wrote it. Copy it from a backup again, or delete it and import your history again.`;
+    if (existsSync(path))
+      await install(
+        home,
+        readEntries(path, HEADER, () => new PqError('BACKUP_DAMAGED', message, { path })),
+      );
+    else await withEntriesOf(from, (entries) => install(home, entries));
+  },
+};
+
+/** One pass through the database sees one state of it, also while the validator writes. Throws `WINDOWS_DAMAGED`. */
+async function withEntriesOf(home: string, use: (entries: Iterable<Entry>) => Promise<void> | void): Promise<void> {
+  const path = homePaths(home).windows;
+  try {
+    const { bytes, close } = await openStoreToRead(path, { isShared: true });
+    try {
+      await use(bytes.range(FIRST_KEY, BEHIND_KEYS).map(([key, value]): Entry => [base64(key), base64(value)]));
+    } finally {
+      await close();
+    }
+  } catch (error) {
+    if (isPqError(error, 'STORE_MISSING')) return;
+    if (!isPqError(error, 'STORE_CORRUPT')) throw error;
+    throw new PqError('WINDOWS_DAMAGED', `${path} is damaged, so its history must be imported again.`, { path }, error);
+  }
+}
+
+async function install(home: string, entries: Iterable<Entry> | AsyncIterable<Entry>): Promise<void> {
+  const { windows } = homePaths(home);
+  const draft = `${windows}.new`;
+  rmSync(draft, { recursive: true, force: true });
+  try {
+    const theirs = await fill(draft, entries);
+    if (!existsSync(windows)) {
+      renameSync(draft, windows);
+      syncFolder(homePaths(home).data);
+    } else if (theirs.imports.length > 0 && (await givesWay(home, theirs))) {
+      // This one file has all entries, so a kill leaves either database whole.
+      renameSync(join(draft, 'lmdb', 'data.mdb'), join(windows, 'lmdb', 'data.mdb'));
+      syncFolder(join(windows, 'lmdb'));
+    }
+  } finally {
+    rmSync(draft, { recursive: true, force: true });
+  }
+}
+
+async function fill(folder: string, entries: Iterable<Entry> | AsyncIterable<Entry>): Promise<WindowBook['head']> {
+  const database = await Database.open(folder);
+  try {
+    const writes: Operation[] = [];
+    for await (const [key, value] of entries) {
+      writes.push({ key: Buffer.from(key, 'base64'), value: Buffer.from(value as string, 'base64') });
+      if (writes.length === ENTRIES_PER_WRITE) await database.writeThrough(writes.splice(0));
+    }
+    await database.writeThrough(writes);
+    const { head } = bookOf(database);
+    await database.writeThrough([{ key: TAKEN_KEY, value: utf8(JSON.stringify(head.imports)) }]);
+    return head;
+  } finally {
+    await database.close();
+  }
+}
+
+/** False if this home has imports that the other may lack. Its windows of the other's kinds are then unknown until these are imported here. */
+async function givesWay(home: string, theirs: WindowBook['head']): Promise<boolean> {
+  const database = await openWindows(home);
+  try {
+    const book = bookOf(database);
+    const { imports, secret, progress } = book.head;
+    const isCopy =
+      secret === theirs.secret && Buffer.from(database.get(TAKEN_KEY) ?? []).toString() === JSON.stringify(imports);
+    if (imports.length === 0 || isCopy) return true;
+    for (const periods of theirs.imports) {
+      const at = imports.findIndex(({ kind }) => kind === periods.kind);
+      if (JSON.stringify(imports[at]) === JSON.stringify(periods)) continue;
+      imports[at < 0 ? imports.length : at] = { ...joinPeriods(periods, imports[at]), nextSeries: 0 };
+      for (const each of progress) if (each.series.kind === periods.kind) delete each.importedMs;
+    }
+    await book.flush();
+    return false;
+  } finally {
+    await database.close();
+  }
+}

@@ -1,0 +1,37 @@
+/** Carries the named clients. A token that was removed at the previous home must not work again. */
+import { lstatSync } from 'node:fs';
+import { clientsFile, readClients } from '../../api/access/clients-file.ts';
+import { checksumOf, copyFile } from '../../disk/folders.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
+import { PqError } from '../../errors.ts';
+import type { Carrier, Taking } from './part.ts';
+
+export const CLIENTS_CARRIER: Carrier = {
+  copy: (from, to) => copyFile(clientsFile(from), clientsFile(to)),
+
+  /** Throws `CLIENTS_DIFFER` if both homes have changes, and `CLIENTS_FILE`. */
+  takeOver({ from, home, previous }: Taking): void {
+    if (previous?.clients === undefined || areClientsLinked(home)) return;
+    const [theirs, own] = [checksumOf(clientsFile(from)), checksumOf(clientsFile(home))];
+    if (theirs === previous.clients) return;
+    const tokens = tokensOf(from);
+    if (own !== previous.clients && own !== theirs) {
+      const message = `Both ${clientsFile(from)} and ${clientsFile(home)} have changed since pq keys rotate. Make the second a copy of the first, start, and repeat your changes of the new home.`;
+      throw new PqError('CLIENTS_DIFFER', message, { path: clientsFile(home) });
+    }
+    // Without any file, the ports could be open to everybody.
+    if (theirs === '') replaceFile(clientsFile(home), '{"version": 1, "clients": []}\n');
+    else copyFile(clientsFile(from), clientsFile(home));
+    Object.assign(previous, { clients: theirs, tokens });
+  },
+};
+
+/** The hashes of the tokens. Throws `CLIENTS_FILE`. */
+export function tokensOf(home: string): string[] {
+  return readClients(home).map(({ tokenHash }) => tokenHash);
+}
+
+/** True if the clients are kept outside the home, such as in a Kubernetes Secret. They need no hand-over then. */
+export function areClientsLinked(home: string): boolean {
+  return lstatSync(clientsFile(home), { throwIfNoEntry: false })?.isSymbolicLink() === true;
+}

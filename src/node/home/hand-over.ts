@@ -1,0 +1,289 @@
+/**
+ * Gives a home the data that its previous one got after `pq keys rotate`. Each start reads the previous home, if its validator has stopped.
+ * The hand-over is complete when that validator has stopped for good: it has made its last backup, or the members have agreed to the new
+ * keys and it has not run since it was read. It is then retired, and no longer starts.
+ */
+import { existsSync, rmSync, statSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { checksumOf } from '../../disk/folders.ts';
+import { homePaths } from '../../disk/home-layout.ts';
+import { isPqError, PqError } from '../../errors.ts';
+import type { Store } from '../../store/store.ts';
+import type { Log } from '../log.ts';
+import { backupListOf, isBackup, requireWhole } from './backup-list.ts';
+import { areClientsLinked, tokensOf } from './carried-clients.ts';
+import { HOME_PARTS } from './manifest.ts';
+import { type Carrier, carriersOf, type HomePart, type PartSettings, type Taking } from './part.ts';
+import {
+  findPrevious,
+  holdStopped,
+  isRetired,
+  knowsAsMember,
+  memberIn,
+  notePreviousHomes,
+  type Previous,
+  previousHomesOf,
+  retire,
+  signsIn,
+} from './previous-home.ts';
+
+const HANDED_PARTS = HOME_PARTS.filter((part) => carriersOf(part).some(({ takeOver }) => takeOver));
+/** Going on would let a removed client in, or reveal records. */
+const STOPPING = ['CLIENTS_DIFFER', 'PRIVACY_FILE'];
+
+export const HAND_OVER_ADVICE =
+  'Stop the previous validator, and restart this one. If its home is elsewhere, run pq keys hand-over --from FOLDER. If it is lost or damaged, run pq keys hand-over --lost.';
+
+export interface HandOverParts {
+  readonly home: string;
+  readonly store: Store;
+  readonly settings: PartSettings;
+  readonly nowMs: number;
+  readonly log: Log;
+}
+
+/** A previous home that this start has read. */
+interface Reading {
+  readonly previous: Previous;
+  readonly folder: string;
+  readonly stamp: string;
+  readonly taken: readonly string[];
+}
+
+/** The parts in use that have yet to come from a previous home. Throws `HAND_OVER_FILE`. */
+export function awaitedParts(home: string, settings: PartSettings): string[] {
+  const all = previousHomesOf(home);
+  return usedParts(settings).flatMap(({ name }) => (all.some((previous) => awaits(previous, name)) ? name : []));
+}
+
+function usedParts(settings: PartSettings): HomePart[] {
+  return HANDED_PARTS.filter(({ setting }) => setting === undefined || Object.keys(settings[setting] ?? {}).length > 0);
+}
+
+function awaits({ isLost, done }: Previous, part: string): boolean {
+  return !isLost && !done?.includes(part);
+}
+
+/** Changes when the validator of a folder starts, and when its clients change. */
+function stampOf(folder: string): string {
+  const { entry, members, clients } = homePaths(folder);
+  return [entry, members, clients].map((path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs).join();
+}
+
+export class HandOver {
+  readonly #parts: HandOverParts;
+  #previous: Previous[];
+  #readings: Reading[] = [];
+  /** The parts whose copy in this home could not be taken. */
+  readonly #damaged = new Set<string>();
+  /** The carriers whose copy this start has taken. */
+  readonly #given = new Set<Carrier>();
+
+  /** Throws `HAND_OVER_FILE`. */
+  constructor(parts: HandOverParts) {
+    this.#parts = parts;
+    this.#previous = previousHomesOf(parts.home);
+  }
+
+  /** True if this home may lack data of a part. */
+  lacks(part: string): boolean {
+    const isRead = (previous: Previous): boolean =>
+      this.#readings.some((each) => each.previous === previous && each.taken.includes(part));
+    return this.#damaged.has(part) || this.#previous.some((previous) => awaits(previous, part) && !isRead(previous));
+  }
+
+  /** True if a later start may take this part again. */
+  isOpen(part: string): boolean {
+    return this.#damaged.has(part) || this.#previous.some((previous) => awaits(previous, part));
+  }
+
+  /** The parts in use of which this home may lack data. */
+  get missing(): string[] {
+    return usedParts(this.#parts.settings).flatMap(({ name }) => (this.lacks(name) ? name : []));
+  }
+
+  /** The hashes of the tokens that the previous home may have removed. */
+  get doubtfulTokens(): string[] {
+    if (!this.lacks('clients') || areClientsLinked(this.#parts.home)) return [];
+    return this.#previous.flatMap(({ tokens = [] }) => tokens);
+  }
+
+  /** True while {@link look} has something to do. */
+  get isWatching(): boolean {
+    return this.#readings.length > 0;
+  }
+
+  /** Call it before anything else reads the home's data. Throws `CLIENTS_DIFFER`, `PRIVACY_FILE`, and the errors of the disk. */
+  async takeOver(): Promise<void> {
+    const { home, store, settings } = this.#parts;
+    const isMember = this.#previous.length > 0 && knowsAsMember(home, memberIn(home)?.key);
+    // A home that release 0.2.0 has run as a member has served its clients ever since.
+    for (const previous of this.#previous) previous.tokens ??= isMember ? [] : tokensOf(home);
+    await this.#takeCopies();
+    let obstacle: string | undefined;
+    for (const previous of this.#previous) {
+      obstacle = await this.#read(previous);
+      if (obstacle !== undefined && !previous.isLost) break;
+    }
+    const isLost = this.#previous.some((previous) => previous.isLost);
+    const lost = new Set([...this.#given, ...(isLost ? usedParts(settings).flatMap(carriersOf) : [])]);
+    if (lost.size > 0 && (isLost || this.#previous.length === 0)) {
+      for (const carrier of lost) carrier.lose?.(this.#parts);
+      await store.sync();
+    }
+    this.#settle(isMember);
+    this.#warn(obstacle);
+  }
+
+  /** Call it from time to time while the validator runs. Throws the errors of the disk. */
+  look(isMember: boolean): void {
+    const hasChanged = ({ previous, folder, stamp }: Reading): boolean => {
+      const [now = folder] = findPrevious(this.#parts.home, previous);
+      return existsSync(homePaths(now).lock) || stampOf(now) !== stamp;
+    };
+    if (this.#readings.some(hasChanged)) {
+      this.#readings = [];
+      this.#warn('The previous home has changed since this start read it.');
+    } else if (isMember) this.#settle(true);
+  }
+
+  /** Moves the copies of `pq backup` and `pq keys rotate` into `data/`. */
+  async #takeCopies(): Promise<void> {
+    const { home } = this.#parts;
+    for (const part of HANDED_PARTS) {
+      const carriers = carriersOf(part).filter(({ given }) => given !== undefined && existsSync(join(home, given)));
+      if (carriers.length === 0) continue;
+      for (const carrier of carriers) this.#given.add(carrier);
+      if (await this.#take(part, carriers, { from: home })) this.#removeCopies(part);
+      else this.#damaged.add(part.name);
+    }
+  }
+
+  #removeCopies(part: HomePart): void {
+    this.#damaged.delete(part.name);
+    try {
+      for (const { given } of carriersOf(part))
+        if (given) rmSync(join(this.#parts.home, given), { recursive: true, force: true });
+    } catch {
+      // The home may be read-only. The next start then takes the same data again.
+    }
+  }
+
+  /** Returns the obstacle, if there is one. */
+  async #read(previous: Previous): Promise<string | undefined> {
+    const { home } = this.#parts;
+    const due = HANDED_PARTS.filter(({ name }) => !previous.done?.includes(name));
+    if (due.length === 0) return undefined;
+    const [folder, other] = findPrevious(home, previous);
+    if (folder === undefined) return 'The previous home was not found.';
+    if (other !== undefined) return `Both ${folder} and ${other} have the previous keys.`;
+    let release: (() => void) | undefined;
+    try {
+      if (isBackup(folder)) requireWhole(folder);
+      release = holdStopped(folder);
+      const [stamp, finalKey, taken] = [
+        stampOf(folder),
+        !previous.isLost && signsIn(folder) ? previous.key : undefined,
+        [] as string[],
+      ];
+      const itsOwn = previousHomesOf(folder);
+      for (const part of due) {
+        if (!(await this.#take(part, carriersOf(part), { from: folder, finalKey, previous }))) continue;
+        taken.push(part.name);
+        this.#removeCopies(part);
+      }
+      // That home may have gone on with its own hand-over.
+      for (const earlier of this.#previous.slice(this.#previous.indexOf(previous) + 1)) {
+        const there = itsOwn.find(({ key }) => key === earlier.key);
+        earlier.done = [
+          ...new Set([...(earlier.done ?? []), ...taken.filter((name) => !there || !awaits(there, name))]),
+        ];
+        if (there?.clients !== undefined && earlier.clients !== checksumOf(homePaths(home).clients))
+          earlier.clients = there.clients;
+      }
+      previous.home = relative(home, folder);
+      this.#warnOfSettings(previous, folder);
+      if (!previous.isLost) this.#readings.push({ previous, folder, stamp, taken });
+      return taken.length === due.length ? undefined : `${folder} cannot be read in full.`;
+    } catch (error) {
+      if (isPqError(error) && STOPPING.includes(error.code)) throw error;
+      return isPqError(error, 'STORE_LOCKED') ? `The validator of ${folder} still runs.` : (error as Error).message;
+    } finally {
+      release?.();
+    }
+  }
+
+  /** Returns true when the data is durable here. */
+  async #take(
+    part: HomePart,
+    carriers: readonly Carrier[],
+    source: Pick<Taking, 'from' | 'finalKey' | 'previous'>,
+  ): Promise<boolean> {
+    const { home, store, nowMs, log } = this.#parts;
+    try {
+      const unread = backupListOf(source.from)?.unread[part.name];
+      if (unread !== undefined) throw new PqError('BACKUP_DAMAGED', `The backup was made without this part. ${unread}`);
+      for (const carrier of carriers) await carrier.takeOver?.({ ...source, home, store, nowMs, log });
+      await store.sync();
+      return true;
+    } catch (error) {
+      if (isPqError(error) && STOPPING.includes(error.code)) throw error;
+      this.#warnOf(part, `It cannot be taken from ${source.from}. ${(error as Error).message}`);
+      return false;
+    }
+  }
+
+  /** Notes the parts that are taken for good. An earlier home waits for the later ones, because they must be read first. */
+  #settle(isMember: boolean): void {
+    const { home, log } = this.#parts;
+    if (this.#previous.length === 0) return;
+    for (const { previous, folder, taken } of [...this.#readings]) {
+      if (!isMember && !isRetired(folder) && !knowsAsMember(folder, memberIn(home)?.key)) break;
+      try {
+        for (const each of findPrevious(home, previous)) if (!isRetired(each)) retire(each);
+      } catch (error) {
+        const message = `Never start ${folder} again: its later data would not reach this home. It could not be marked (${(error as Error).message}).`;
+        log({ level: 'warn', code: 'HOME_NOT_RETIRED', message });
+      }
+      previous.done = [...(previous.done ?? []), ...taken];
+      this.#readings.shift();
+    }
+    if (!HANDED_PARTS.some(({ name }) => this.#previous.some((previous) => awaits(previous, name))))
+      this.#previous = [];
+    notePreviousHomes(home, this.#previous);
+    if (this.#previous.length === 0)
+      log({
+        level: 'info',
+        code: 'HANDED_OVER',
+        message: 'The hand-over is complete: this home no longer needs the previous one.',
+      });
+  }
+
+  #warn(obstacle: string | undefined): void {
+    const { settings, log } = this.#parts;
+    const parts = this.missing;
+    if (obstacle === undefined || this.#previous.length === 0 || parts.length === 0) return;
+    const message = `This home may lack the newest data of its previous one: ${parts.join(', ')}. ${obstacle} ${HAND_OVER_ADVICE}`;
+    log({ level: 'warn', code: 'HAND_OVER_OPEN', message, data: { parts } });
+    for (const part of usedParts(settings))
+      if (part.setting && part.warning && this.lacks(part.name)) this.#warnOf(part, obstacle);
+  }
+
+  #warnOf({ name, warning }: HomePart, cause: string): void {
+    const { code, message } = warning ?? {
+      code: 'PART_NOT_MOVED',
+      message: `This home may lack data of the part ${name}.`,
+    };
+    this.#parts.log({ level: 'warn', code, message: `${message} ${cause}`, data: { part: name } });
+  }
+
+  /** The operator owns these files, so no start replaces them. */
+  #warnOfSettings({ files = {} }: Previous, folder: string): void {
+    const { home, log } = this.#parts;
+    const isChanged = (file: string): boolean =>
+      !['', files[file], checksumOf(join(home, file))].includes(checksumOf(join(folder, file)));
+    const changed = Object.keys(files).filter(isChanged);
+    const message = `These files have changed in ${folder} since pq keys rotate: ${changed.join(', ')}. Make the same changes in ${home}.`;
+    if (changed.length > 0) log({ level: 'warn', code: 'SETTINGS_NOT_MOVED', message, data: { files: changed } });
+  }
+}

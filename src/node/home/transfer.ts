@@ -1,0 +1,127 @@
+/** Copies the parts of a home into a backup, or into a home with new keys. `hand-over.ts` later adds what came after the copy. */
+import { rmSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { checksumOf, filesIn, makeFolder } from '../../disk/folders.ts';
+import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
+import { isPqError } from '../../errors.ts';
+import { type BackupList, backupListOf, isBackup, requireWhole, writeBackupList } from './backup-list.ts';
+import { tokensOf } from './carried-clients.ts';
+import { HOME_PARTS, partOfFile } from './manifest.ts';
+import { carriersOf } from './part.ts';
+import {
+  holdStopped,
+  memberIn,
+  notePreviousHomes,
+  type Previous,
+  previousHomesFor,
+  retire,
+  signsIn,
+} from './previous-home.ts';
+
+/** The parts that could not be read, each with the cause. */
+type Unread = BackupList['unread'];
+
+export interface Backing {
+  readonly leftOut?: readonly string[];
+  /** True: the validator must have stopped, and never starts again. */
+  readonly isLast?: boolean;
+  readonly nowMs: number;
+  /** Adds the operator's files. */
+  readonly complete?: (draft: string) => Promise<void>;
+}
+
+/** Makes a backup, also while the validator runs. Throws `STORE_LOCKED`, `BACKUP_DAMAGED`, and the errors of the disk. */
+export async function backUp(
+  home: string,
+  out: string,
+  { leftOut = [], isLast = false, nowMs, complete }: Backing,
+): Promise<BackupList> {
+  if (isBackup(home)) requireWhole(home);
+  const earlier = backupListOf(home);
+  const isRetiring = isLast && !isBackup(home);
+  const release = isRetiring ? holdStopped(home) : undefined;
+  try {
+    return await makeFolder(out, async (draft) => {
+      const unread = { ...earlier?.unread, ...(await copyParts(home, draft, 'backup', leftOut)) };
+      notePreviousHomes(draft, previousHomesFor(home, out));
+      await complete?.(draft);
+      const parts: Record<string, Record<string, string>> = {};
+      for (const file of filesIn(draft)) {
+        const name = partOfFile(file)?.name ?? 'settings';
+        parts[name] ??= {};
+        parts[name][file] = checksumOf(join(draft, file));
+      }
+      const list = {
+        madeMs: earlier?.madeMs ?? nowMs,
+        isLast: isRetiring,
+        signs: signsIn(home),
+        parts,
+        leftOut,
+        unread,
+      };
+      writeBackupList(draft, list);
+      if (isRetiring) retire(home);
+      return list;
+    });
+  } finally {
+    release?.();
+  }
+}
+
+export interface Preparing {
+  /** The folder that the draft will become. */
+  readonly to: string;
+  /** The damaged parts of a backup. */
+  readonly skipped?: readonly string[];
+  /** The files in the old home that its settings name. */
+  readonly named?: readonly string[];
+  readonly nowMs: number;
+}
+
+/** Gives the draft of a home with new keys all that a home or a backup has now, and opens its hand-over. Throws the errors of the disk. */
+export async function prepareNewHome(
+  from: string,
+  draft: string,
+  { to, skipped = [], named = [], nowMs }: Preparing,
+): Promise<Unread> {
+  const list = backupListOf(from);
+  // These come first: the hand-over of `from` may end during the copy.
+  const earlier = previousHomesFor(from, to);
+  const failed = {
+    ...list?.unread,
+    ...Object.fromEntries(skipped.map((name) => [name, 'Its files are damaged.'])),
+    ...(await copyParts(from, draft, 'home', skipped)),
+  };
+  const handed = HOME_PARTS.filter((part) => carriersOf(part).some(({ takeOver }) => takeOver)).map(({ name }) => name);
+  const unread = Object.entries(failed).filter(([name]) => handed.includes(name));
+  const copied = { key: memberIn(from)!.key, clients: checksumOf(homePaths(draft).clients), tokens: tokensOf(draft) };
+  const files = Object.fromEntries([HOME_LAYOUT.config, ...named].map((file) => [file, checksumOf(join(from, file))]));
+  const done = unread.length === 0 ? [] : handed.filter((name) => !(name in failed));
+  const previous: Previous = isBackup(from)
+    ? { home: '.', ...copied, madeMs: list?.madeMs ?? 0, isLost: unread.length === 0, done }
+    : { home: relative(to, from), ...copied, madeMs: nowMs, signs: signsIn(from), files };
+  notePreviousHomes(draft, [previous, ...earlier]);
+  return Object.fromEntries(unread);
+}
+
+/** The other parts of a damaged home are worth copying. A failure of the disk ends the copy. */
+async function copyParts(
+  from: string,
+  to: string,
+  into: 'backup' | 'home',
+  leftOut: readonly string[],
+): Promise<Unread> {
+  const unread: Record<string, string> = {};
+  for (const part of HOME_PARTS.filter(({ name }) => !leftOut.includes(name))) {
+    for (const carrier of carriersOf(part).filter(({ isBackupOnly }) => into === 'backup' || !isBackupOnly)) {
+      try {
+        await carrier.copy(from, to);
+      } catch (error) {
+        if (!isPqError(error) || String(error.data.path).startsWith(to)) throw error;
+        if (carrier.given !== undefined) rmSync(join(to, carrier.given), { recursive: true, force: true });
+        unread[part.name] = error.message;
+      }
+    }
+  }
+  return unread;
+}
