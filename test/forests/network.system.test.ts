@@ -83,7 +83,7 @@ test("after one member's report, all four stop a family that only it has met", P
   expect(Object.keys(await hashesAt(apiOf('bob')))).toEqual(['bob', 'carol', 'dave']);
   expect(await reasonsAt('bob')).toMatchObject(reasons);
 
-  // Dave's new home has no forests, and gets them all again.
+  // Dave's new home has the same forests as the others.
   const change = await members.rotate('dave', 'dave2');
   await change();
   await members.stop('dave');

@@ -1,7 +1,7 @@
 import type { Carrier, HomePart } from '../../home/part.ts';
 import { storedValues } from '../../home/stored-values.ts';
-import { mergeWithinLogs } from './within-log.ts';
 import { FindingLog, previousFindingsIn } from './finding-log.ts';
+import { mergeWithinLogs } from './within-log.ts';
 
 const FINDINGS: Carrier = {
   // Format 1 kept findings only in their cases.

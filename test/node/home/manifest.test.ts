@@ -1,0 +1,57 @@
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { homeTable, PAGE } from '../../../scripts/home-table.ts';
+import { carryNamedFiles } from '../../../src/cli/own/named-files.ts';
+import { settingsOfHome } from '../../../src/cli/own/password.ts';
+import { copyFile, filesIn, makeFolder } from '../../../src/disk/folders.ts';
+import { HOME_LAYOUT } from '../../../src/disk/home-layout.ts';
+import { partOfFile } from '../../../src/node/home/manifest.ts';
+import { temporaryDirectory } from '../temporary.ts';
+import { give, homeIn, withStore } from './own-data.ts';
+import { unlistedIn } from './unlisted.ts';
+
+test('the manual has the table of the manifest, and the manifest has every path of a home', () => {
+  expect(readFileSync(PAGE, 'utf8')).toContain(homeTable());
+  expect(Object.values(HOME_LAYOUT).filter((path) => partOfFile(path) === undefined)).toEqual(['data']);
+});
+
+test('a file or a stored name outside the manifest is found', async () => {
+  const home = homeIn(temporaryDirectory(), 'a');
+  await give(home, 1);
+  expect(await unlistedIn(home)).toEqual([]);
+  writeFileSync(join(home, 'data/windows-2'), '');
+  await withStore(home, (store) => store.setMeta('reviews/1', Buffer.of(1)));
+  expect(await unlistedIn(home)).toEqual(['data/windows-2', 'reviews/1']);
+});
+
+test('files of the settings travel from inside a home, and are found after a rename; a backup gets no secret', async () => {
+  const folder = temporaryDirectory();
+  const [home, copy, moved] = ['a', 'copy', 'moved'].map((name) => join(folder, name));
+  mkdirSync(join(home, 'lists'), { recursive: true });
+  const files = ['lists/blocked.csv', 'slow.json', 'trees.json', 'trees.txt'];
+  for (const file of [...files, 'password', 'unnamed', '../outside.csv']) writeFileSync(join(home, file), 'text');
+  const lines = [
+    `models: [${home}/trees.txt]`,
+    'lists: {blocked: {file: lists/blocked.csv}, words: [unnamed]}',
+    'review: {loan: {models: [a/slow.json]}}',
+    'learn: outside.csv',
+    'passwordFile: a/password',
+    'advertise: home:5001',
+  ];
+  writeFileSync(join(home, 'config.yaml'), lines.join('\n'));
+  copyFile(join(home, 'config.yaml'), join(copy, 'config.yaml'));
+  expect((await carryNamedFiles(home, copy, false)).leftOut).toEqual(['outside.csv', 'a/password']);
+  renameSync(copy, moved);
+  expect(filesIn(moved).sort()).toEqual(['config.yaml', ...files]);
+  expect(settingsOfHome(moved)).toMatchObject({
+    models: [join(moved, 'trees.txt')],
+    lists: { blocked: { file: join(moved, 'lists/blocked.csv') }, words: ['unnamed'] },
+    review: { loan: { models: [join(moved, 'slow.json')] } },
+    advertise: 'home:5001',
+  });
+  // A new home may be a folder that exists, such as a volume.
+  const volume = temporaryDirectory();
+  await makeFolder(volume, (draft) => carryNamedFiles(home, draft, true));
+  expect(filesIn(volume).sort()).toEqual([...files, 'password'].sort());
+});
