@@ -245,7 +245,11 @@ export class Clients {
   #recheck(submission: Submission): void {
     const { validator, id, told, expiryMs } = submission;
     const answer = validator.node?.service.proposals.answer(id);
-    if (!answer || told?.index === NO_COMMIT) return;
+    if (!answer) return;
+    if (told?.index === NO_COMMIT) {
+      if (answer.state === 'unknown') this.#invariants.fail('SIM_TOLD_OTHERWISE', { validator: validator.index, told });
+      return;
+    }
     if (answer.state === 'decided' || answer.state === 'certified') {
       const said = `${answer.decided.decision}/${answer.decided.reason}`;
       if (told && (told.index !== answer.index || told.decision !== said)) {

@@ -7,6 +7,7 @@
  *   3 ‖ owner 8 ‖ commit u64     empty: this owner has a decision in this commit
  *   4 ‖ owner 8                  the owner's name
  *   5 to 7                       see `lapsed.ts`
+ *   8 ‖ time u64                 owners may be lost from this time, until the u64 of the value
  *
  * So a commit costs a few writes at the ends of sorted ranges, however many decisions it has. Earlier releases ignore the table.
  */
@@ -17,7 +18,7 @@ import { LapsedTable } from './lapsed.ts';
 import type { Operation } from './operation.ts';
 
 const FORMAT = 1;
-const PART = { format: 0, submits: 1, commits: 2, index: 3, names: 4 } as const;
+const PART = { format: 0, submits: 1, commits: 2, index: 3, names: 4, lost: 8 } as const;
 const ID_AT = 4;
 const ID_START_BYTES = 8;
 const OWNER_AT = ID_AT + ID_START_BYTES;
@@ -45,6 +46,12 @@ export interface Owned {
   readonly ids: Uint8Array;
   readonly at: number;
   readonly owner: string;
+}
+
+/** A time whose owners may be lost, in milliseconds since 1970. `fromMs` is 0 if the beginning is unknown. */
+export interface LostSpan {
+  readonly fromMs: number;
+  readonly untilMs: number;
 }
 
 /** A key without the byte of the table, and its value. */
@@ -151,6 +158,20 @@ export class OwnerTable {
     this.#write([{ key: keyOf(PART.names, bytesOf(owner)), value: Buffer.from(name) }]);
   }
 
+  lose({ fromMs, untilMs }: LostSpan): void {
+    const key = keyOf(PART.lost, u64(fromMs));
+    const held = this.#database.get(key);
+    if (held === undefined || readU64(held) < untilMs) this.#write([{ key, value: u64(untilMs) }]);
+  }
+
+  /** One for each restore, the oldest first. */
+  lostSpans(): LostSpan[] {
+    return Array.from(this.#rowsOf(PART.lost), ([key, value]) => ({
+      fromMs: readU64(key, 1),
+      untilMs: readU64(value),
+    }));
+  }
+
   /** Removes the owners of at most `limit` commits before `commit`. Returns true if there may be more. */
   prune(commit: number, limit: number): boolean {
     const old = this.#database.range(keyOf(PART.commits), keyOf(PART.commits, u64(commit)));
@@ -165,7 +186,7 @@ export class OwnerTable {
 
   /** The rows from which {@link addRow} makes the table again. */
   *rows(): Generator<OwnerRow> {
-    for (const part of [PART.names, PART.submits, PART.commits]) yield* this.#rowsOf(part);
+    for (const part of [PART.names, PART.submits, PART.commits, PART.lost]) yield* this.#rowsOf(part);
     yield* this.lapsed.rows();
   }
 
@@ -174,6 +195,7 @@ export class OwnerTable {
     const bytes = Buffer.from(value);
     if (key[0] === PART.commits) this.#merge(readU64(key, 1), bytes, ownersIn(bytes));
     else if (key[0] === PART.names) this.setName(Buffer.from(key).toString('hex', 1), bytes.toString());
+    else if (key[0] === PART.lost) this.lose({ fromMs: readU64(key, 1), untilMs: readU64(bytes) });
     else if (key[0] === PART.submits) {
       const { owner, takenMs, ids } = submitIn(0, bytes);
       this.addSubmit(owner, takenMs, ids);

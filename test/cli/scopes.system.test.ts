@@ -1,9 +1,10 @@
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { setTimeout as delay } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
 import { addApproval } from '../../src/cli/commands/committee-approve.ts';
 import { connect } from '../../src/connect.ts';
-import { SOON, startMembers } from './members.ts';
+import { rowsOf, SOON, startMembers } from './members.ts';
 import { PATIENCE } from './running.ts';
 
 const MODEL = { input: ['amount'], weights: [1], bias: -100 };
@@ -37,18 +38,40 @@ test('clients keep their own records after new keys, also when these are made fr
   const expectOwn = async () => {
     for (const [name, keys] of Object.entries(sent)) {
       const list = async () =>
-        (await Array.fromAsync((await client(name)).list({ after: '0' }))).filter(({ accepted }) => accepted);
+        (await Array.fromAsync((await client(name)).list({ after: '0' }))).filter(
+          ({ accepted, key }) => accepted && key,
+        );
       await expect.poll(() => list().catch(String), SOON).toMatchObject(keys.map((key) => ({ key, client: name })));
     }
   };
-  const agreeTo = async (home) => {
+  const agreeTo = async (home, whileDown?) => {
     const propose = `committee propose --home a --rotate d=${home}/consent.json`;
     const [, line] = (await succeeds(`${propose} --dry-run`)).split('\n');
     for (const name of ['a', 'b', 'c']) await addApproval(join(folder, name), line);
     await succeeds(propose);
     await members.stop('d');
+    whileDown?.();
     members.start('d', home);
   };
+
+  expect((await pq('clients add west --role read --scope member --home d')).stderr).toContain('cannot hide windows');
+
+  // Without a quorum, the later ones of these records enter no block.
+  await Promise.all(['a', 'b'].map((name) => members.stop(name, 'SIGKILL')));
+  const [north, accepted] = [await client('north'), []];
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  const followed = north.lapsed({ follow: true, signal: stop.signal }).next();
+  for (let i = 0; i < 4; i++) {
+    accepted.push(await north.submit({ kind: 'loan', data: { amount: 1 } }, { expiryMs: Date.now() + 1500 }));
+    await delay(400);
+  }
+  await members.stop('d', 'SIGKILL');
+  await delay(1500);
+  for (const name of ['a', 'b', 'd']) members.start(name);
+  expect(accepted).toContain((await followed).value.id);
+  const lapsed = { id: accepted.at(-1), state: 'FINAL', act: 'NO', commit: 0 };
+  await expect.poll(() => north.get(lapsed.id).catch(String), SOON).toMatchObject(lapsed);
 
   await send();
   const removed = (await succeeds('clients add late --role read --home d')).trim();
@@ -71,12 +94,33 @@ test('clients keep their own records after new keys, also when these are made fr
 
   await send();
   expect(await succeeds('backup --home d2 --out backup')).toContain('owners');
+  const later = ['by-id', 'by-key'].map((key) => ({ kind: 'loan', key, data: { amount: 1 } }));
+  const approved = await Promise.all(later.map((record) => north.propose(record)));
+  const refusalOf = (id) => north.get(id).catch(({ code, message }) => `${code} ${message}`);
+  expect(await refusalOf('ab'.repeat(32))).not.toContain('owners');
   await succeeds(`keys rotate --home backup --to d3 --endpoint ${members.endpointOf('a')}`);
-  await agreeTo('d3');
+  await agreeTo('d3', () => rmSync(join(folder, 'd2'), { recursive: true }));
   const votesIn = (path) => readdirSync(join(folder, path)).filter((name) => name.endsWith('.votes'));
   expect(votesIn('backup/policies').length).toBeGreaterThan(1);
   await expect
     .poll(() => votesIn('d3/data/policies'), SOON)
     .toEqual(expect.arrayContaining(votesIn('backup/policies')));
   await expectOwn();
+
+  expect(await north.get(lapsed.id)).toMatchObject(lapsed);
+  expect(await Array.fromAsync((await client('south')).lapsed())).toEqual([]);
+  const rows = rowsOf(await succeeds('decisions --lapsed --home d3'));
+  expect(rows).toContainEqual(expect.objectContaining({ id: lapsed.id, act: 'NO' }));
+  expect(rowsOf(await succeeds(`decisions --lapsed --after ${rows[0].cursor} --home d3`))).toEqual(rows.slice(1));
+
+  expect(await refusalOf(approved[0].id)).toMatch(/^PROPOSAL_UNKNOWN .* owners of records from 2\S+ until 2/);
+  expect(await refusalOf(approved[0].id)).toBe(await refusalOf('ab'.repeat(32)));
+  await succeeds(`clients assign north ${approved[0].id} --home d3`);
+  writeFileSync(join(folder, 'keys.txt'), 'by-key\r\nsouth-0\r\n');
+  expect(await pq('clients assign north --kind loan --file keys.txt --home d3')).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/^south-0 +RECORD_OWNED/),
+  });
+  for (const [i, { id }] of approved.entries()) expect(await north.propose(later[i])).toMatchObject({ id, act: 'YES' });
+  expect(await succeeds('audit --home d3 --subject clients')).toContain(`name=north ids=${approved[1].id}`);
 });

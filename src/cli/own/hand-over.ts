@@ -41,10 +41,14 @@ export function addHandOverCommand(keys: Command): void {
 /** Tells the operator of a home that goes on from a copy what to repeat. */
 export function restoredLines(home: string): string[] {
   const names = readClients(home).map(({ name }) => name);
+  const hasScopes = readClients(home).some(({ scope }) => scope !== 'all');
   const clients = `These clients work in ${home}. Remove those that you have removed since the copy was made: ${names.join(', ')}.`;
   return [
     'Repeat the imports, reports and answers that came after the copy was made.',
     ...(names.length > 0 ? [clients] : []),
+    ...(hasScopes
+      ? ['Clients with a scope no longer see their later records: give them back with pq clients assign.']
+      : []),
   ];
 }
 

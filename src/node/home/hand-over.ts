@@ -128,7 +128,8 @@ export class HandOver {
     const isLost = this.#previous.some((previous) => previous.isLost);
     const lost = new Set([...this.#given, ...(isLost ? usedParts(settings).flatMap(carriersOf) : [])]);
     if (lost.size > 0 && (isLost || this.#previous.length === 0)) {
-      for (const carrier of lost) carrier.lose?.(this.#parts);
+      const copiedMs = this.#previous.findLast((previous) => previous.isLost)?.madeMs ?? 0;
+      for (const carrier of lost) carrier.lose?.(this.#parts, copiedMs);
       await store.sync();
     }
     this.#settle(isMember);

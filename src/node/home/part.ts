@@ -32,8 +32,8 @@ export interface Carrier {
   readonly given?: string;
   /** Adds the data of `from` to a home that is about to start. Doing it twice, or again after a kill, changes nothing. */
   takeOver?(taking: Taking): Promise<unknown> | unknown;
-  /** Called if the data that came after the copy is lost. */
-  lose?(taking: Pick<Taking, 'store' | 'log'>): void;
+  /** Called if the data that came after the copy is lost. `copiedMs`: the system time of the copy, or 0 if it is unknown. */
+  lose?(taking: Pick<Taking, 'store' | 'log' | 'nowMs'>, copiedMs: number): void;
 }
 
 export interface Taking {

@@ -84,7 +84,7 @@ export class LabelService {
     const decision = visibleById(archive, parseId(id), options.visibility);
     if (decision === undefined) {
       freshness.require('no decision has this id');
-      throw unknownProposal(parseId(id), archive);
+      throw unknownProposal(parseId(id), archive, options.visibility);
     }
     const proposal = labelledOf(kernels, rules, this.#held(decision), options.publish, submission);
     const given = this.#given(decision, proposal, reject, options.visibility);

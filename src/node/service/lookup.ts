@@ -104,7 +104,11 @@ export function parseId(id: string): ProposalId {
 }
 
 /** Throw it only when this node may claim that no decision has the id. */
-export function unknownProposal(id: Uint8Array, { deletedText }: Pick<ArchiveReader, 'deletedText'>): PqError {
-  const message = `This node knows of no decision on it. That is no refusal: check the id, and ask the node that took it.${deletedText}`;
+export function unknownProposal(
+  id: Uint8Array,
+  { deletedText }: Pick<ArchiveReader, 'deletedText'>,
+  visibility?: Visibility,
+): PqError {
+  const message = `This node knows of no decision on it. That is no refusal: check the id, and ask the node that took it.${deletedText}${visibility?.lostText ?? ''}`;
   return new PqError('PROPOSAL_UNKNOWN', message, { id: toHex(id) });
 }

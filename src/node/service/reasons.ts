@@ -59,7 +59,7 @@ export class ReasonFinder {
     const found = visibleById(archive, id, visibility);
     if (found === undefined) {
       freshness.require('no decision has this id');
-      throw unknownProposal(id, archive);
+      throw unknownProposal(id, archive, visibility);
     }
     const record = found.record();
     if (record === undefined || policies === undefined)

@@ -239,7 +239,7 @@ export class RecordService {
     }
     if (found.state !== 'unknown') return outcomes.of(found, options);
     freshness.require('no decision has this id');
-    throw unknownProposal(id, this.#parts.archivist.reader);
+    throw unknownProposal(id, this.#parts.archivist.reader, visibility);
   }
 
   /** Throws `KEY_TAKEN` if the key was approved, and this node no longer has the decision. */
@@ -264,7 +264,7 @@ export class RecordService {
       if (found?.state === 'decided') freshness.require('this is the newest decision under its key');
     }
     if (found === undefined) {
-      const message = `This node knows of no decision under this kind and key. That is no refusal: check both, and ask the node that took the record.${archivist.reader.deletedText}`;
+      const message = `This node knows of no decision under this kind and key. That is no refusal: check both, and ask the node that took the record.${archivist.reader.deletedText}${options.visibility?.lostText ?? ''}`;
       throw new PqError('PROPOSAL_UNKNOWN', message, { kind, key });
     }
     if (found.state === 'unknown') {
@@ -336,7 +336,7 @@ export class RecordService {
       const isSame = winner.decision && equalBytes(identifyProposal(kernels, encodeProposal(proposal)).id, winner.id);
       return isSame
         ? { becomes: 'approved', proposal, id: winner.id }
-        : { becomes: 'refused', error: keyTakenOutsideScope(key) };
+        : { becomes: 'refused', error: keyTakenOutsideScope(key, visibility.lostText) };
     }
     const all = reconsider === true || winner !== undefined ? NO_DECISIONS : archive.byKey(proposal.sender);
     const decisions = visibility ? all.take(MAX_SEARCHED_UNDER_KEY).filter((each) => visibility.sees(each)) : all;

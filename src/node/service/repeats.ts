@@ -80,8 +80,8 @@ function sameIn(salting: Salting, earlier: ArchivedDecision, proposal: Proposal)
 }
 
 /** The refusal for a client whose scope hides the proposal that has the key. It does not tell whether that has the same record. */
-export function keyTakenOutsideScope(key: string): PqError {
-  const message = `A record that this client may not see was approved under the key ${JSON.stringify(key)}. It may be yours, if you sent it through another node or client, or before this node was upgraded or restored. Its operator can tell.`;
+export function keyTakenOutsideScope(key: string, lostText: string): PqError {
+  const message = `A record that this client may not see was approved under the key ${JSON.stringify(key)}. It may be yours, if you sent it through another node or client, or before this node was upgraded or restored. Its operator can tell.${lostText}`;
   return new PqError('KEY_TAKEN', message);
 }
 

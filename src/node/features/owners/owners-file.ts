@@ -42,6 +42,8 @@ export const OWNERS_CARRIER: Carrier = {
     };
     return from === home ? take() : readStoreOf(from, take);
   },
+
+  lose: ({ store, nowMs }, copiedMs) => store.owners.lose({ fromMs: copiedMs, untilMs: nowMs }),
 };
 
 /** The rows in the file of a home, and those in its store. */

@@ -25,6 +25,7 @@ const TIDY_MS = 60_000;
 const PRUNED_AT_ONCE = 64;
 /** How long a proposal stays known after it has expired outside any commit, in milliseconds. */
 const KEEP_LAPSED_MS = 7 * 24 * 60 * 60_000;
+const MAX_NAMED_SPANS = 5;
 const MAX_REMEMBERED_NAMES = 10_000;
 
 export interface OwnersParts {
@@ -33,6 +34,8 @@ export interface OwnersParts {
   readonly clock: Pick<Clock, 'systemMs'>;
   /** The time of the newest commit. */
   readonly commitMs: () => number;
+  /** True while a previous home may have further owners. */
+  readonly awaitsHandOver: () => boolean;
   /** True unless the operator keeps all decisions. */
   readonly hasRetention: boolean;
 }
@@ -175,6 +178,19 @@ export class Owners {
   /** The name of the client that first submitted a decided proposal; empty if there is none. The id begins at position `at`. */
   clientAt({ commit, position }: Cursor, ids: Uint8Array, at = 0): string {
     return this.#nameOf(this.#parts.table.ownersAt(commit, position, ids.subarray(at))[0] ?? UNNAMED);
+  }
+
+  /** Sentences that name the owners which this node lacks. Empty if it lacks none. */
+  get lostText(): string {
+    const { table, awaitsHandOver } = this.#parts;
+    if (awaitsHandOver()) return ' This node still lacks owners of records from its previous home: tell its operator.';
+    const timeOf = (ms: number): string => new Date(ms).toISOString();
+    const spans = table
+      .lostSpans()
+      .map(({ fromMs, untilMs }) => `from ${fromMs === 0 ? 'its backup' : timeOf(fromMs)} until ${timeOf(untilMs)}`);
+    if (spans.length === 0) return '';
+    const named = `${spans.slice(-MAX_NAMED_SPANS).join(', ')}${spans.length > MAX_NAMED_SPANS ? ' and earlier' : ''}`;
+    return ` This node has lost the owners of records ${named}. A record of that time may be approved: the node's operator can give it back with pq clients assign.`;
   }
 
   /** As {@link OwnerTable.places}. */

@@ -64,6 +64,11 @@ export class Visibility {
     return hasKind(this.caller, kind);
   }
 
+  /** Sentences for an answer without a result. They are the same for a hidden record and an unknown one. */
+  get lostText(): string {
+    return this.caller.scope === 'all' ? '' : this.#parts.owners.lostText;
+  }
+
   /** True if the scores of a kind may depend on hidden records, through its windows. Without a kind, any kind of the client counts. */
   hidesScores(kind?: string): boolean {
     if (this.caller.scope === 'all') return false;

@@ -138,7 +138,7 @@ export class ReviewQueue {
     if (decision !== undefined && reviews.standings.of(decision).review) return this.#caseOf(decision, withProofs);
     const message =
       'This node has no case with this id. Only undecided records of a reviewed kind get one: pq review list shows them.';
-    throw new PqError('REVIEW_UNKNOWN', message, { id });
+    throw new PqError('REVIEW_UNKNOWN', message + (visibility?.lostText ?? ''), { id });
   }
 
   #caseOf(decision: ArchivedDecision, withProofs = false): ReviewCase {
