@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
@@ -12,8 +15,8 @@ import { createGenesis, type JsonRecord, type Outcome, validatorEntry } from 'ph
 import { openVerifier } from 'photon-quasar/verify';
 import { type Address, type Hash, parseEther, toHex } from 'viem';
 import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts';
-import type { Deposit, Route } from './deposit.ts';
-import { CONFIRMATIONS, MAX_HEAD_AGE_MS, WINDOW_LIMIT } from './guard.ts';
+import { type Deposit, type Route, recordOf } from './deposit.ts';
+import { CONFIRMATIONS, guardAgent, MAX_HEAD_AGE_MS, WINDOW_LIMIT } from './guard.ts';
 import { type BridgeOptions, type LocalBridge, startBridge } from './local-bridge.ts';
 import { startChain } from './local-chain.ts';
 import { confirmedRecord, decide, releaseArguments } from './relayer.ts';
@@ -117,6 +120,35 @@ test('relayers wait for the confirmations, and their four proposals of a deposit
   const answers = await Promise.all(records.map((record, i) => decide(bridge.network.node(i), record!)));
   assert.ok(answers.some(({ act }) => act === 'YES'));
   await assertPaid(bridge, await confirmedDeposit(bridge, (WINDOW_LIMIT * 4n) / 10n));
+});
+
+test('a deposit with all its confirmations is paid only when the chain has finalized it', async (t) => {
+  const slow = await startChain(source.id, [], 8);
+  t.after(slow.stop);
+  const bridge = await startBridge(slow, target);
+  t.after(() => bridge.network.stop());
+  const deposit = await bridge.deposit(newAddress(), ETHER);
+  await slow.client.mine({ blocks: 15 });
+  assert.equal(await confirmedRecord(slow.client, bridge.route, deposit), undefined);
+  assert.equal((await answerOn(bridge, deposit)).reason, 'SPLIT');
+  await slow.client.mine({ blocks: 1 });
+  assert.ok(await confirmedRecord(slow.client, bridge.route, deposit));
+  await assertPaid(bridge, deposit);
+});
+
+test("an error does not show the key in the chain node's URL", async (t) => {
+  const server = createServer(({ url }, response) => response.writeHead(429).end(`Too many calls of ${url}`));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close());
+  const route = { sourceChainId: source.id, vault: newAddress(), targetChainId: target.id, payout: newAddress() };
+  const deposit = { transaction: newHash(), logIndex: 0, recipient: newAddress(), amount: ETHER };
+  const record = recordOf(route, deposit, { number: 1n, hash: newHash() });
+  const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  for (const url of [`http://${host}/v2/SECRET`, `http://${host}/?key=SECRET`, `${host}/SECRET`]) {
+    const told = JSON.stringify(await guardAgent(route, url).explain(record));
+    assert.match(told, /HTTP request failed/);
+    assert.doesNotMatch(told, /SECRET/);
+  }
 });
 
 test('the transfer prints what the page shows', async () => {

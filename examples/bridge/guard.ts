@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Agent, type JsonRecord, type ModuleVerdict } from 'photon-quasar';
 import {
+  BaseError,
   BlockNotFoundError,
   createPublicClient,
   http,
@@ -12,7 +13,7 @@ import {
 } from 'viem';
 import { claimOf, depositsIn, KIND, type Route, recordOf } from './deposit.ts';
 
-/** Blocks on top of the deposit's block. A real chain needs as many as make a block final there. */
+/** Blocks on top of the deposit's block. No depth makes a block final, so the chain must also have finalized it. */
 export const CONFIRMATIONS = 3;
 /** The most that may cross the bridge within one window, in wei. */
 export const WINDOW_LIMIT = parseEther('100');
@@ -39,7 +40,7 @@ export function guardAgent(route: Route, url: string): Agent {
   const agent = new Agent();
   agent.configure({ timeoutPhase: CHECK_MS });
   // If the chain node is down or slow, the module throws or is late. The validator then logs it, and does not approve.
-  agent.addModule('source chain', ({ text }) => check(chain, route, withoutWindows(text)), [KIND]);
+  agent.addModule('source chain', ({ text }) => check(chain, route, withoutWindows(text)).catch(withoutUrl), [KIND]);
   return agent;
 }
 
@@ -66,10 +67,19 @@ async function check(chain: PublicClient, route: Route, record: JsonRecord): Pro
   if (!depositsIn(receipt, route).some((deposit) => isDeepStrictEqual(recordOf(route, deposit, head), record)))
     return reject('The transaction has no such deposit.');
   if (head.number - receipt.blockNumber < CONFIRMATIONS) return reject('The deposit has too few confirmations.');
+  const finalized = await chain.getBlock({ blockTag: 'finalized' });
+  if (!(receipt.blockNumber <= finalized.number)) return abstain('The chain node has not finalized the deposit.');
   // During a reorganisation, a node may still serve a receipt of the old branch.
   const block = await chain.getBlock({ blockNumber: receipt.blockNumber });
   if (block.hash !== receipt.blockHash) return abstain('The block of the deposit has left the chain.');
   return { verdict: 'approve', weight: 1 };
+}
+
+/** A module's error reaches logs and reviewers. viem's full message quotes the URL, which often has the key of a hosted node. */
+function withoutUrl(error: unknown): never {
+  throw new Error(
+    error instanceof BaseError ? error.shortMessage : 'The URL or the answer of the chain node is invalid.',
+  );
 }
 
 function ifMissing(error: unknown): undefined {

@@ -23,9 +23,13 @@ const CONTRACTS = compile();
 
 export type LocalChain = Awaited<ReturnType<typeof startChain>>;
 
-/** Starts a chain on a free port of the loopback. It mines a block for each transaction. `flags` go to anvil. */
-export async function startChain(id: number, flags: readonly string[] = []) {
+/**
+ * Starts a chain on a free port of the loopback. It mines a block for each transaction. `flags` go to anvil.
+ * A block is finalized after two epochs of `epochBlocks`.
+ */
+export async function startChain(id: number, flags: readonly string[] = [], epochBlocks = 1) {
   const args = [ANVIL, '--host', '127.0.0.1', '--port', '0', '--chain-id', String(id), ...flags];
+  args.push('--slots-in-an-epoch', String(epochBlocks));
   const anvil = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   const closed = once(anvil, 'close');
   const deadline = setTimeout(() => anvil.kill(), START_MS);

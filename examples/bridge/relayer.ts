@@ -17,9 +17,9 @@ export const PAYOUT_ABI = parseAbi([
 const DECISION_MS = 30_000;
 
 /**
- * The record to propose for a deposit; undefined while it has too few confirmations. Each different record counts against the limit. So its
- * head is the block that gave the last confirmation, which is the same for all relayers. If that block is too old, the head is the
- * newest block.
+ * The record to propose for a deposit; undefined while it has too few confirmations or is not finalized. Each different record counts
+ * against the limit. So its head is the block that gave the last confirmation, which is the same for all relayers. If that block is too
+ * old, the head is the newest block.
  */
 export async function confirmedRecord(
   chain: Pick<PublicClient, 'getBlock' | 'getTransactionReceipt'>,
@@ -28,7 +28,8 @@ export async function confirmedRecord(
 ): Promise<ReturnType<typeof recordOf> | undefined> {
   const { blockNumber } = await chain.getTransactionReceipt({ hash: deposit.transaction });
   const [newest, confirmedAt] = [await chain.getBlock(), blockNumber + BigInt(CONFIRMATIONS)];
-  if (newest.number < confirmedAt) return undefined;
+  const finalized = await chain.getBlock({ blockTag: 'finalized' });
+  if (newest.number < confirmedAt || finalized.number < blockNumber) return undefined;
   const confirming = await chain.getBlock({ blockNumber: confirmedAt });
   const isRecent = Date.now() - Number(confirming.timestamp) * 1000 < MAX_HEAD_AGE_MS - DECISION_MS;
   return recordOf(route, deposit, isRecent ? confirming : newest);
