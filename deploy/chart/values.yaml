@@ -97,7 +97,7 @@ monitoring:
   podMonitor: false
   # The rules of alerts.yaml cover all validators, so one release for each Prometheus is enough.
   rules: false
-  # The address of your copy of docs/operate.md, for the links in alerts.
+  # The address of your copy of docs/operate.md, for the links in alerts. Keep the other pages of docs/ beside it.
   guideUrl: docs/operate.md
   labels: {}
 

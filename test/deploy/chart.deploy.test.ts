@@ -177,6 +177,7 @@ test('the chart gives the rules of alerts.yaml to the Prometheus Operator', asyn
   const objects = parseAllDocuments(await render(context, { ...LEAST, monitoring })).map((each) => each.toJS());
   const specOf = (wanted: string) => objects.find(({ kind }) => kind === wanted).spec;
   const rules = readFileSync(join(ROOT, 'deploy/chart/alerts.yaml'), 'utf8');
-  expect(specOf('PrometheusRule')).toEqual(parse(rules.replaceAll('docs/operate.md', monitoring.guideUrl)));
+  const linked = rules.replaceAll('docs/operate.md', monitoring.guideUrl).replaceAll('docs/', 'https://wiki.example/');
+  expect(specOf('PrometheusRule')).toEqual(parse(linked));
   expect(specOf('StatefulSet').template.metadata.labels).toMatchObject(specOf('PodMonitor').selector.matchLabels);
 });

@@ -23,5 +23,8 @@ kind: PrometheusRule
 metadata:
   name: {{ quote .Release.Name }}
   labels: {{ toJson $labels }}
-spec: {{- .Files.Get "alerts.yaml" | replace "docs/operate.md" .Values.monitoring.guideUrl | nindent 2 }}
+{{- $guide := .Values.monitoring.guideUrl }}
+{{- $folder := regexReplaceAll "[^/]*$" $guide "" }}
+{{- $rules := .Files.Get "alerts.yaml" | replace "runbook_url: docs/" (print "runbook_url: " $folder) }}
+spec: {{- $rules | replace (print "runbook_url: " $folder "operate.md") (print "runbook_url: " $guide) | nindent 2 }}
 {{- end }}
