@@ -100,5 +100,7 @@ export const MAX_TREE_DEPTH = 256;
 /** Columns that trees were trained on, and the codes of one column's categories. */
 export const MAX_TREE_COLUMNS = 4096;
 export const MAX_CATEGORIES = 1 << 20;
+/** Values in one list of XGBoost's file. The longest list has the bytes of one column's categories. */
+export const MAX_TREE_LIST = 16 * MAX_CATEGORIES;
 /** Words of 32 bits in the category sets of all splits together. */
 export const MAX_CATEGORY_WORDS = 1 << 23;

@@ -11,6 +11,7 @@ import type { Extractor } from './features/extractor.ts';
 import { FieldReader } from './features/fields.ts';
 import { MAX_TREE_FILE_BYTES } from './limits.ts';
 import type { FeatureEffect, Model } from './model.ts';
+import { printDoubts } from './model-doubt.ts';
 import type { ModelSource } from './model-source.ts';
 import { brierOfCard, type Card, cardBeside, type FoundCard, requireHash } from './onnx/card.ts';
 import { sha256 } from './onnx/parse.ts';
@@ -25,7 +26,7 @@ import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import { formOf } from './trees/forms.ts';
 import type { TrainedTrees } from './trees/trained.ts';
 import { readTrees } from './trees/tree-file.ts';
-import { treePlanOf } from './trees/tree-plan.ts';
+import { treePlanOf, useTreesOf } from './trees/tree-plan.ts';
 import { type TreePlan, TreeScorer } from './trees/tree-scorer.ts';
 
 /** Options of {@link TreeModel.open}. */
@@ -58,6 +59,8 @@ export class TreeModel implements Model {
   readonly input: readonly string[];
   /** Properties that no card states and that were inferred, as text. */
   readonly inferred: readonly string[];
+  /** Reasons why it may score otherwise than in Python. Opening the model prints them as `MODEL_DOUBT`. */
+  readonly warnings: readonly string[];
   /** @internal */
   readonly card: FoundCard | null;
   /** @internal */
@@ -85,7 +88,9 @@ export class TreeModel implements Model {
     this.library = trained.library;
     this.trees = trained.ensemble.roots.length;
     this.card = found;
-    this.plan = treePlanOf(trained, card);
+    const warnings = [...(trained.warnings ?? [])];
+    this.plan = treePlanOf(trained, card, warnings);
+    this.warnings = warnings;
     this.input = this.plan.columns.map((column) => column.name);
     this.inferred = [
       ...(card.output?.rejectClasses === undefined ? ['class 1 means "reject"'] : []),
@@ -115,17 +120,18 @@ export class TreeModel implements Model {
   static async open(path: string, options: TreeModelOptions = {}): Promise<TreeModel> {
     const file = exampleOr(path);
     const bytes = await readBounded(file, MAX_TREE_FILE_BYTES);
+    const found = options.card ? { card: options.card, source: 'given' } : await cardBeside(file);
     const trained =
       formOf(bytes) === 'forest'
         ? (await import('./forest/format.ts')).readForest(decodeText(bytes, file)).trained
-        : readTrees(bytes, file);
+        : readTrees(bytes, file, useTreesOf(found?.card));
     const hash = sha256(bytes);
-    const found = options.card ? { card: options.card, source: 'given' } : await cardBeside(file);
     requireHash(found?.card, hash, file);
     const pool = options.pool ?? (await startSharedPool());
     try {
       const model = new TreeModel({ name: options.name ?? path, file: resolve(file), hash }, trained, found, pool);
       await pool.load(model.#key, new Uint8Array(0), model.plan);
+      printDoubts(path, model.warnings);
       return model;
     } catch (error) {
       if (!isPqError(error)) throw error;

@@ -50,6 +50,22 @@ export function unsupported(what: string, remedy: string): PqError {
   return new PqError('MODEL_TREES_UNSUPPORTED', `The model ${what}, which is not supported: ${remedy}.`, { what });
 }
 
+/** The newest releases that `scripts/compare-trees.ts` has compared. */
+export const TESTED = { LightGBM: [4, 7], XGBoost: [3, 4] } as const;
+const MAX_QUOTED_LENGTH = 120;
+
+/** The error for a part of a file that no tested release writes. */
+export function unknownPart(library: keyof typeof TESTED, part: 'key' | 'line' | 'value', name: string): PqError {
+  const quoted = name.slice(0, MAX_QUOTED_LENGTH).replace(/[^ -~]/g, '?');
+  const remedy = `train and save it with ${library} ${TESTED[library].join('.')}, and do not edit the file`;
+  return unsupported(`has the unknown ${part} ${quoted}`, remedy);
+}
+
+/** The warning for a file of a release that may score differently. */
+export function untested(library: keyof typeof TESTED, what: string): string {
+  return `The file ${what}. The newest tested version is ${library} ${TESTED[library].join('.')}. Compare the scores with Python's by "pq model score --expect".`;
+}
+
 export function requireAtMost(count: number, limit: number, what: string): void {
   if (count > limit)
     throw new PqError('MODEL_TOO_BIG', `The model has more than ${limit} ${what}: train a smaller one.`, { limit });

@@ -5,12 +5,15 @@ const HEAD_BYTES = 1024;
 
 /** Each form by the beginning of its file, without zero bytes and a byte order mark. */
 const FORMS = {
-  lightgbm: /^tree\r?\nversion=/,
-  xgboost: /^\s*\{\s*(?:"version"\s*:\s*\[[^\]]*\]\s*,\s*)?"learner"\s*:\s*\{/,
-  ubjson: /^\{[LlIiU].learner\{/s,
+  lightgbm: /^tree\r?\n\w+=/,
+  xgboost:
+    /^\s*\{\s*(?:"version"\s*:\s*\[[^\]]*\]\s*,\s*)?"learner"\s*:\s*\{|^\s*\{\s*".*"learner"\s*:\s*\{\s*"attributes"/s,
+  ubjson: /^\{[LlIiU].+learner\{/s,
   forest: /^\s*\{\s*"type"\s*:\s*"forest"/,
   dump: /^\s*(?:\{\s*"name"\s*:\s*"tree"\s*,\s*"version"|\[\s*\{\s*"nodeid"|booster\[0\])/,
-  pickle: /^\x80[^\w\s]\x95|^binf/,
+  pickle: /^\x80[^\w\s][\x95c]|^binf/,
+  // The compressors of joblib: zlib, gzip, bzip2, xz, lzma and lz4.
+  packed: /^(?:x[\cA^\x9c\xda]|[^ -~]\x8b|BZh\d|\xfd7zXZ|\].\xff{8}|\cD"M\cX)/s,
 } as const;
 
 /** Undefined for any other file, and for one that is missing. */

@@ -3,6 +3,9 @@ import type { Ensemble } from './ensemble.ts';
 
 export type Category = string | number;
 
+/** The trees of XGBoost that count after early stopping: all, or those up to the best iteration. */
+export type UseTrees = 'all' | 'best';
+
 export interface TrainedColumn {
   /** Undefined if the model was trained without names. */
   readonly name: string | undefined;
@@ -10,6 +13,10 @@ export interface TrainedColumn {
   readonly categories?: readonly Category[] | undefined;
   /** Why the file does not tell the categories reliably. A card must then list them. */
   readonly doubt?: string | undefined;
+  /** Why `categories` is only the most likely reading. The operator is warned until a card lists them. */
+  readonly warning?: string | undefined;
+  /** True if the list might belong to another column. Records would then have plain codes in this one. */
+  readonly mayBeCodes?: boolean;
 }
 
 export interface TrainedTrees {
@@ -20,6 +27,10 @@ export interface TrainedTrees {
   readonly columns: readonly TrainedColumn[];
   /** Facts for people, such as the number of trees that count. */
   readonly notes: readonly string[];
+  /** Reasons why Python might give other scores, each with advice. */
+  readonly warnings?: readonly string[];
+  /** A number that stands for a missing value, as float32. */
+  readonly missing?: number | undefined;
 }
 
 /** A list of categories from a file or a card; undefined if it is none. Booleans become 0 and 1, as in a record. */
@@ -28,4 +39,9 @@ export function categoriesIn(value: unknown): Category[] | undefined {
   const list: unknown[] = value.map((each) => (typeof each === 'boolean' ? Number(each) : each));
   const isCategory = (each: unknown): each is Category => typeof each === 'string' || Number.isFinite(each);
   return list.every(isCategory) ? list : undefined;
+}
+
+/** True if the value spells a place in the list. */
+export function looksLikeCode(value: unknown, list: readonly Category[]): boolean {
+  return /^\d+$/.test(String(value)) && Number(value) < list.length;
 }

@@ -4,16 +4,30 @@ import { isTransformation } from '../features/transformations.ts';
 import { type Card, isRecord } from '../onnx/card.ts';
 import { findMistakes, isTypoOf } from '../onnx/card-mistakes.ts';
 import { withoutSpaces } from '../records/spellings.ts';
-import { categoriesIn, type TrainedTrees } from './trained.ts';
+import { categoriesIn, type TrainedTrees, type UseTrees } from './trained.ts';
 import type { TreeColumn, TreePlan } from './tree-scorer.ts';
 
-/** Throws `MODEL_CARD` for a card that does not fit, and `MODEL_NO_CARD` if the file needs a card that says more. */
-export function treePlanOf(trained: TrainedTrees, card: Card): TreePlan {
+const LIST_THEM =
+  'Write them into the card as "categories": {"COLUMN": […]}, with the list of frame["COLUMN"].cat.categories. Give null for a column that was no category in pandas.';
+
+/** Throws `MODEL_CARD`. */
+export function useTreesOf(card: Card | undefined): UseTrees | undefined {
+  const value = card?.facts.useTrees;
+  if (value === undefined || value === 'all' || value === 'best') return value;
+  throw new PqError('MODEL_CARD', 'The card\'s "useTrees" must be "all" or "best".', { field: 'useTrees' });
+}
+
+/**
+ * Adds the questions that the card leaves open to `warnings`.
+ * Throws `MODEL_CARD` for a card that does not fit, and `MODEL_NO_CARD` if the file needs a card that says more.
+ */
+export function treePlanOf(trained: TrainedTrees, card: Card, warnings: string[] = []): TreePlan {
   const mistakes = [...findMistakes(card).mistakes, ...misspeltFacts(card)];
   if (mistakes.length > 0) throw new PqError('MODEL_CARD', mistakes.join(' '), { mistakes });
   return {
     ensemble: trained.ensemble,
-    columns: columnsOf(trained, card),
+    columns: withEmptyTexts(columnsOf(trained, card, warnings), card, warnings),
+    missing: trained.missing,
     takesUnknown: trained.library !== 'XGBoost',
     sign: signOf(card),
     calibration: card.calibration ?? { method: 'none' },
@@ -25,8 +39,9 @@ function misspeltFacts({ facts }: Card): string[] {
   return Object.keys(facts).flatMap((written) => {
     const letters = written.toLowerCase().replace(/[^a-z]/g, '');
     const isPair = /^(approvebelow|rejectabove)$/.test(letters);
-    const meant = ['thresholds', 'reasons', 'reference', 'categories'].find(
-      (name) => (isPair && name === 'thresholds') || letters === name || isTypoOf(letters, name),
+    const meant = ['thresholds', 'reasons', 'reference', 'categories', 'useTrees', 'absentAsEmpty'].find(
+      (name) =>
+        (isPair && name === 'thresholds') || letters === name.toLowerCase() || isTypoOf(letters, name.toLowerCase()),
     );
     if (meant === undefined || meant === written || written === 'references') return [];
     return [`The card's ${JSON.stringify(written)} is not read: write it ${isPair ? 'inside of' : 'as'} "${meant}".`];
@@ -41,7 +56,7 @@ function signOf({ output: { rejectClasses = [1], ...others } = {} }: Card): 1 | 
   throw new PqError('MODEL_CARD', message, { rejectClasses });
 }
 
-function columnsOf({ columns }: TrainedTrees, card: Card): TreeColumn[] {
+function columnsOf({ columns }: TrainedTrees, card: Card, warnings: string[]): TreeColumn[] {
   const names = namesOf(
     columns.map(({ name }) => name),
     card.input,
@@ -63,15 +78,44 @@ function columnsOf({ columns }: TrainedTrees, card: Card): TreeColumn[] {
   const doubtful = [...columns.keys()].filter((i) => columns[i]!.doubt !== undefined && keyOf(i) === undefined);
   if (doubtful.length > 0) {
     const fields = doubtful.map((i) => names[i]!);
-    const message = `The categories of ${fields.join(', ')} are not known: ${columns[doubtful[0]!]!.doubt}. Write them into this card as "categories": {"COLUMN": […]}, with the list of frame["COLUMN"].cat.categories. Give null for a column that was no category in pandas.`;
+    const message = `The categories of ${fields.join(', ')} are not known: ${columns[doubtful[0]!]!.doubt}. ${LIST_THEM}`;
     throw new PqError('MODEL_NO_CARD', message, { fields });
   }
+  const likely = [...columns.keys()].filter((i) => columns[i]!.warning !== undefined && keyOf(i) === undefined);
+  if (likely.length > 0)
+    warnings.push(
+      `The categories of ${likely.map((i) => names[i]).join(', ')} are not certain: ${columns[likely[0]!]!.warning}. ${LIST_THEM}`,
+    );
   return names.map((name, i) => {
     const key = keyOf(i);
     const categories = key === undefined ? columns[i]!.categories : categoriesIn(given.get(key));
+    const mayBeCodes = key === undefined && columns[i]!.mayBeCodes === true;
     // A column of the file may have any name. In a card, a name with brackets is a function or a mistake.
-    return { name, isFeature: isTransformation(name, card.input === undefined), categories };
+    return { name, isFeature: isTransformation(name, card.input === undefined), categories, mayBeCodes };
   });
+}
+
+/** An empty cell of a table reaches the model as an absent field. Only the card can say whether that means the category "". */
+function withEmptyTexts(columns: TreeColumn[], { facts }: Card, warnings: string[]): TreeColumn[] {
+  const knowing = columns.filter(({ categories }) => categories?.some((each) => String(each).trim() === ''));
+  const { absentAsEmpty: written } = facts;
+  if (written === undefined) {
+    const names = knowing.map(({ name }) => name);
+    if (names.length > 0)
+      warnings.push(
+        `The model knows the category "" in ${names.join(', ')}, but an empty cell of a table is a missing value. If an absent field means "", write "absentAsEmpty": ${JSON.stringify(names)} into the card. Otherwise write "absentAsEmpty": [].`,
+      );
+    return columns;
+  }
+  const columnOf = (given: unknown): TreeColumn | undefined =>
+    columns.find(({ name }) => typeof given === 'string' && (name === given || name === withoutSpaces(given)));
+  const named = Array.isArray(written) ? written.map(columnOf) : [undefined];
+  // A column that no split uses has no categories.
+  if (named.some((column) => column === undefined || (column.categories && !knowing.includes(column)))) {
+    const message = 'The card\'s "absentAsEmpty" must list columns that have the category "".';
+    throw new PqError('MODEL_CARD', message, { field: 'absentAsEmpty' });
+  }
+  return columns.map((column) => ({ ...column, isAbsentEmpty: named.includes(column) }));
 }
 
 function namesOf(written: readonly (string | undefined)[], input: Card['input']): readonly string[] {

@@ -7,15 +7,21 @@ import { Unusable } from '../records/values.ts';
 import type { Ensemble } from './ensemble.ts';
 import { marginScorer } from './margins.ts';
 import { contributionsOf } from './shap.ts';
-import type { Category } from './trained.ts';
+import { type Category, looksLikeCode } from './trained.ts';
 
 const FLOAT32_MAX = 3.4028234663852886e38;
+const LIKE_CODE = new Unusable('is no known category, and may be a code: write "categories" into the card');
+const AMBIGUOUS = new Unusable('fits several categories of the model: train it with distinct texts');
 
 export interface TreeColumn {
   /** The path of a field, or a function of fields if `isFeature`. */
   readonly name: string;
   readonly isFeature: boolean;
   readonly categories?: readonly Category[] | undefined;
+  /** True if the categories might belong to another column. A plain code in a record is a sign of that. */
+  readonly mayBeCodes?: boolean;
+  /** True if an absent field stands for the category "". */
+  readonly isAbsentEmpty?: boolean;
 }
 
 /** Plain data, because it is sent to the child process. */
@@ -24,6 +30,8 @@ export interface TreePlan {
   readonly columns: readonly TreeColumn[];
   /** LightGBM and forests take an unknown category as missing. XGBoost refuses it. */
   readonly takesUnknown: boolean;
+  /** A number that stands for a missing value, as float32. */
+  readonly missing?: number | undefined;
   /** −1 if class 0 means "reject". */
   readonly sign: 1 | -1;
   readonly calibration: Calibration;
@@ -96,7 +104,7 @@ function treeExtractor(plan: TreePlan): Extractor {
         const problem = typeof value === 'number' ? 'is too large for the model' : value.problem;
         return { path: plan.columns[column]!.name, wants: 'number', isOptional: false, problem };
       }
-      out[at + column] = value;
+      out[at + column] = Math.fround(value) === plan.missing ? Number.NaN : value;
     }
     // Every field may be missing, but a record without any is not what the model was trained on.
     if (fields.length === 0 || values.some((value) => value !== undefined)) return null;
@@ -111,7 +119,10 @@ function treeExtractor(plan: TreePlan): Extractor {
   };
 }
 
-function featureOf({ name, isFeature, categories }: TreeColumn, takesUnknown: boolean): Feature {
+function featureOf(
+  { name, isFeature, categories, mayBeCodes, isAbsentEmpty }: TreeColumn,
+  takesUnknown: boolean,
+): Feature {
   const plain: Feature = {
     fields: [{ path: name, wants: 'number', isOptional: true }],
     valueOf: ([value]) => value ?? Number.NaN,
@@ -120,18 +131,25 @@ function featureOf({ name, isFeature, categories }: TreeColumn, takesUnknown: bo
   if (categories === undefined) return feature;
   const areTexts = !isFeature && categories.some((category) => typeof category === 'string');
   const known = areTexts ? categories.map(String) : categories;
-  const codes = new Map<unknown, number>(known.map((category, code) => [category, code]));
+  const codes = new Map<unknown, number | Unusable>();
+  // 1 and "1" look the same here, and so do neighbours beyond 2^53.
+  for (const [code, category] of known.entries()) codes.set(category, codes.has(category) ? AMBIGUOUS : code);
   // The cells of a table lose their outer blanks, which a column of fixed width gives to its categories.
   for (const [trimmed, alike] of areTexts ? Map.groupBy(known as string[], (text) => text.trim()) : [])
     if (alike.length === 1) codes.set(trimmed, codes.get(alike[0])!);
   const unknown = takesUnknown ? Number.NaN : new Unusable('is a category that the model was not trained on');
+  const absent = isAbsentEmpty ? (codes.get('') ?? AMBIGUOUS) : Number.NaN;
+  // The reader then takes an empty text as absent, and a table may have empty cells.
+  if (isAbsentEmpty) codes.delete('');
   return {
     fields: areTexts
       ? [{ path: name, wants: 'text', isOptional: true, categories: [...codes.keys()] as string[] }]
       : feature.fields,
     valueOf: (values) => {
       const value = feature.valueOf(values);
-      return value instanceof Unusable || Number.isNaN(value) ? value : (codes.get(value) ?? unknown);
+      if (value instanceof Unusable) return value;
+      if (Number.isNaN(value)) return absent;
+      return codes.get(value) ?? (mayBeCodes && looksLikeCode(value, categories) ? LIKE_CODE : unknown);
     },
   };
 }

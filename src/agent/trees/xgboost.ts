@@ -2,11 +2,21 @@
 
 import { parseUserJson, RefusedJson } from '../../json.ts';
 import { decodeText } from '../../text.ts';
-import { MAX_CATEGORIES, MAX_TREE_COLUMNS, MAX_TREES } from '../limits.ts';
+import { MAX_CATEGORIES, MAX_TREE_COLUMNS, MAX_TREE_LIST, MAX_TREE_NODES, MAX_TREES } from '../limits.ts';
 import { isRecord } from '../onnx/card.ts';
-import { damaged, EnsembleBuilder, READING, requireAtMost, type TreeNode, unsupported } from './ensemble.ts';
-import { type Category, categoriesIn, type TrainedColumn, type TrainedTrees } from './trained.ts';
+import {
+  damaged,
+  EnsembleBuilder,
+  READING,
+  requireAtMost,
+  TESTED,
+  type TreeNode,
+  unsupported,
+  untested,
+} from './ensemble.ts';
+import type { Category, TrainedColumn, TrainedTrees, UseTrees } from './trained.ts';
 import { parseUbjson } from './ubjson.ts';
+import { isList, requireKnownKeys } from './xgboost-keys.ts';
 
 /** A tree has fewer than 32 lists and objects. Each one costs memory, however short its text is. */
 const MAX_CONTAINERS = 32 * MAX_TREES + 4 * MAX_TREE_COLUMNS;
@@ -18,44 +28,94 @@ const OBJECTIVES: Readonly<Record<string, boolean>> = {
 };
 /** A text of JSON, or a number that XGBoost writes although JSON has none for it. */
 const NOT_FINITE = /"[^"\\]*(?:\\.[^"\\]*)*"|NaN|Infinity/g;
+/** Since 3.2, a base score keeps this distance from 0 and 1. */
+const BASE_MARGIN = Math.fround(1e-6);
+/** The bits of the unsigned types of categories. UBJSON stores their values as signed numbers. */
+const UNSIGNED_BITS: ReadonlyMap<unknown, number> = new Map([
+  [12, 16],
+  [14, 32],
+  [16, 64],
+]);
+
+/** True if a version before this one has written the file. */
+type IsBefore = (...version: readonly number[]) => boolean;
 
 /** Throws `MODEL_TREES_DAMAGED`, `MODEL_TREES_UNSUPPORTED`, `MODEL_TOO_BIG`, `FILE_TEXT`. */
-export function readXgboost(bytes: Uint8Array, file: string, isBinary: boolean): TrainedTrees {
+export function readXgboost(bytes: Uint8Array, file: string, isBinary: boolean, useTrees?: UseTrees): TrainedTrees {
   const document = isBinary ? parseUbjson(bytes, MAX_CONTAINERS) : parseJson(decodeText(bytes, file));
-  const [learner, version] = [at(document, 'learner'), at(document, 'version')];
+  const [learner, version] = [at(document, 'learner'), listAt(document, 'version').slice(0, 3) as number[]];
+  const isBefore: IsBefore = (...other) =>
+    (other.map((part, i) => part - (version[i] ?? 0)).find((gap) => gap !== 0) ?? 0) > 0;
   const [booster, parameters] = [at(learner, 'gradient_booster'), at(learner, 'learner_model_param')];
-  if (Number(at(parameters, 'num_class')) > 1 || Number(at(parameters, 'num_target') ?? 1) !== 1)
+  if (
+    [at(parameters, 'num_class'), at(parameters, 'num_target')].some(
+      (count) => typeof count === 'string' && Number(count) > 1,
+    )
+  )
     throw unsupported('has several classes or targets', 'train it with the objective binary:logistic');
   const type = textOf(at(booster, 'name'));
   if (type !== 'gbtree' && type !== 'dart')
     throw unsupported(`has the booster ${type}`, 'train it with gbtree or dart');
-  const base = baseOf(learner);
+  const objective = textOf(at(learner, 'objective', 'name'));
+  if (!Object.hasOwn(OBJECTIVES, objective))
+    throw unsupported(`has the objective ${objective}`, 'train it with binary:logistic');
+  requireKnownKeys(document);
   const width = Number(at(parameters, 'num_feature'));
   if (!Number.isInteger(width) || width < 1) throw damaged('it does not say how many columns it has');
   requireAtMost(width, MAX_TREE_COLUMNS, 'columns');
-  const model = at(at(booster, 'gbtree') ?? booster, 'model');
+  const model = at(type === 'dart' ? at(booster, 'gbtree') : booster, 'model');
   const trees = listAt(model, 'trees');
   if (trees.length !== Number(at(model, 'gbtree_model_param', 'num_trees')))
     throw damaged('it lacks some of its trees');
-  const count = countedTrees(learner, model, trees.length);
-  const weights = at(booster, 'weight_drop') === undefined ? undefined : numbersAt(booster, 'weight_drop');
+  if (trees.some((tree, i) => (at(tree, 'id') ?? i) !== i)) throw damaged('its trees are out of order');
+  const count = useTrees === 'all' ? trees.length : countedTrees(learner, model, trees.length);
+  const weight = weightsOf(booster, model, trees.length);
   const builder = new EnsembleBuilder(width);
-  for (const [i, tree] of trees.slice(0, count).entries()) addTree(builder, tree, Math.fround(weights?.(i) ?? 1));
-  const ensemble = builder.finish(base, true);
-  const isBefore = (minor: number): boolean =>
-    !(Array.isArray(version) && 100 * version[0] + version[1] >= 300 + minor);
+  for (const [i, tree] of trees.slice(0, count).entries()) addTree(builder, tree, weight(i));
+  const ensemble = builder.finish(baseOf(parameters, objective, isBefore), true);
   const used = new Set(ensemble.inputColumns);
-  const columns = Array.from({ length: width }, (_, i) => {
-    const column = columnOf(learner, model, i, isBefore);
-    return used.has(i) ? column : { name: column.name };
+  const categorical = new Set(ensemble.inputColumns.filter((_, i) => ensemble.inputReadings[i] === READING.CATEGORY));
+  const columns = Array.from({ length: width }, (_, i): TrainedColumn => {
+    const name = listAt(learner, 'feature_names')[i] as string | undefined;
+    const isCategorical = categorical.has(i) || listAt(learner, 'feature_types')[i] === 'c';
+    return { name, ...(used.has(i) && categoriesOf(listAt(at(model, 'cats'), 'enc')[i], isCategorical, isBefore)) };
   });
+  const wrapper = at(learner, 'attributes', 'scikit_learn');
   const notes = count < trees.length ? [`early stopping: the first ${count} of ${trees.length} trees count`] : [];
-  return { library: 'XGBoost', ensemble, columns, notes };
+  const warnings: string[] = [];
+  if (count < trees.length && wrapper === undefined && useTrees === undefined)
+    warnings.push(
+      `Only the first ${count} of ${trees.length} trees count, because the file names a best iteration. Booster.predict uses all of them. Write "useTrees": "all" or "useTrees": "best" into the card.`,
+    );
+  // Before 1.7.3, XGBoost took some categories as missing.
+  if (!isBefore(TESTED.XGBoost[0], TESTED.XGBoost[1] + 1) || isBefore(1) || (isBefore(1, 7, 3) && categorical.size > 0))
+    warnings.push(untested('XGBoost', `is of version ${version.join('.') || 'unknown'}, which may score differently`));
+  return { library: 'XGBoost', ensemble, columns, notes, warnings, missing: missingOf(wrapper) };
+}
+
+/** Before 2.0, the wrapper for scikit-learn stored its options as JSON. */
+function missingOf(wrapper: unknown): number | undefined {
+  const written = typeof wrapper === 'string' ? /"missing": *(-?\d[\d.e+-]*)/.exec(wrapper)?.[1] : undefined;
+  return written === undefined ? undefined : Math.fround(Number(written));
+}
+
+/** The weights of DART. They are beside the model, or since 3.4 inside of it. A tree without a weight counts fully. */
+function weightsOf(booster: unknown, model: unknown, trees: number): (tree: number) => number {
+  const holder = at(booster, 'weight_drop') === undefined ? model : booster;
+  const [{ length }, weight] = [listAt(holder, 'weight_drop'), numbersAt(holder, 'weight_drop')];
+  if (length > trees) throw damaged('it has more weights than trees');
+  if (length === 0 && at(booster, 'name') === 'dart') throw damaged('it lacks weight_drop');
+  return (tree) => (tree < length ? Math.fround(weight(tree)) : 1);
 }
 
 function parseJson(text: string): unknown {
-  let containers = 0;
-  for (const _ of text.matchAll(/[[{]/g)) requireAtMost(++containers, MAX_CONTAINERS, 'lists');
+  for (let i = 0, containers = 0, values = 0; i < text.length; i++) {
+    const letter = text[i];
+    if (letter === ',') requireAtMost(++values, MAX_TREE_LIST, 'values in a list');
+    if (letter !== '[' && letter !== '{') continue;
+    requireAtMost(++containers, MAX_CONTAINERS, 'lists');
+    values = 0;
+  }
   const isPlain = !text.includes('NaN') && !text.includes('Infinity');
   const numbers: Readonly<Record<string, string>> = { NaN: 'null', Infinity: '1e999' };
   try {
@@ -76,7 +136,7 @@ function textOf(value: unknown): string {
 
 function listAt(holder: unknown, name: string): readonly unknown[] {
   const list = at(holder, name) ?? [];
-  if (!Array.isArray(list)) throw damaged(`${name} is no list`);
+  if (!isList(list)) throw damaged(`${name} is no list`);
   return list;
 }
 
@@ -90,13 +150,14 @@ function numbersAt(holder: unknown, name: string): (i: number) => number {
   };
 }
 
-function baseOf(learner: unknown): number {
-  const objective = textOf(at(learner, 'objective', 'name'));
-  if (!Object.hasOwn(OBJECTIVES, objective))
-    throw unsupported(`has the objective ${objective}`, 'train it with binary:logistic');
-  const written = textOf(at(learner, 'learner_model_param', 'base_score')).replace(/^\[|\]$/g, '');
+function baseOf(parameters: unknown, objective: string, isBefore: IsBefore): number {
+  const written = textOf(at(parameters, 'base_score')).replace(/^\[|\]$/g, '');
   const score = Math.fround(Number(written || Number.NaN));
-  return OBJECTIVES[objective] ? Math.fround(-Math.log(Math.fround(Math.fround(1 / score) - 1))) : score;
+  // Before 1.3.1, it was a probability for every objective.
+  if (!OBJECTIVES[objective] && !isBefore(1, 3, 1)) return score;
+  if (score < 0 || score > 1) throw damaged('its base score is no probability');
+  const p = isBefore(3, 2) ? score : Math.min(Math.max(score, BASE_MARGIN), Math.fround(1 - BASE_MARGIN));
+  return Math.fround(-Math.log(Math.fround(Math.fround(1 / p) - 1)));
 }
 
 /** After early stopping, the file also has the trees beyond the best iteration. `predict_proba` leaves them out. */
@@ -104,21 +165,24 @@ function countedTrees(learner: unknown, model: unknown, all: number): number {
   const best = at(learner, 'attributes', 'best_iteration');
   if (best === undefined) return all;
   const iterations = Number(textOf(best)) + 1;
-  const parallel = Number(at(model, 'gbtree_model_param', 'num_parallel_tree') ?? 1);
-  const count = listAt(model, 'iteration_indptr')[iterations] ?? iterations * parallel;
+  const parallel = at(model, 'gbtree_model_param', 'num_parallel_tree');
+  // Before 1.6, only this attribute tells that an iteration has several trees.
+  const limit = parallel === undefined ? at(learner, 'attributes', 'best_ntree_limit') : undefined;
+  const count =
+    listAt(model, 'iteration_indptr')[iterations] ??
+    (limit === undefined ? iterations * Number(parallel ?? 1) : Number(textOf(limit)));
   if (typeof count !== 'number' || !Number.isInteger(count) || count < 1 || count > all)
     throw damaged('its best iteration is not among its trees');
   return count;
 }
 
 function addTree(builder: EnsembleBuilder, tree: unknown, weight: number): void {
-  if (Number(at(tree, 'tree_param', 'size_leaf_vector') ?? 1) > 1)
-    throw unsupported('has several values in a leaf', 'train it without multi_strategy');
+  requireAtMost(listAt(tree, 'categories_nodes').length, MAX_TREE_NODES, 'nodes');
   const list = (name: string): ((i: number) => number) => numbersAt(tree, name);
   const [left, right, column] = [list('left_children'), list('right_children'), list('split_indices')];
   const [condition, isMissingLeft, cover] = [list('split_conditions'), list('default_left'), list('sum_hessian')];
   const [code, start, size] = [list('categories'), list('categories_segments'), list('categories_sizes')];
-  const places = new Map(listAt(tree, 'categories_nodes').map((node, place) => [node, place]));
+  const places = new Map(Array.from(listAt(tree, 'categories_nodes'), (node, place) => [node, place]));
   const types = listAt(tree, 'split_type');
   builder.add(0, (id): TreeNode => {
     if (left(id) === -1) return { cover: cover(id), value: Math.fround(weight * Math.fround(condition(id))) };
@@ -143,26 +207,32 @@ function below(condition: number): number {
   return Number.isFinite(condition) ? condition - (Math.abs(condition) * 2 ** -30 || Number.MIN_VALUE) : condition;
 }
 
-/** `isBefore`: true if a version before 3.`minor` has written the file. */
-function columnOf(learner: unknown, model: unknown, i: number, isBefore: (minor: number) => boolean): TrainedColumn {
-  const written = listAt(learner, 'feature_names')[i];
-  const name = typeof written === 'string' ? written : undefined;
-  if (listAt(learner, 'feature_types')[i] !== 'c') return { name };
-  const encoding = listAt(at(model, 'cats'), 'enc')[i];
-  if (encoding === undefined) return isBefore(1) ? { name, doubt: 'XGBoost stores them only since 3.1' } : { name };
-  const values = categoriesIn(listAt(encoding, 'values'));
-  if (values === undefined) throw damaged('its categories are no numbers');
-  requireAtMost(listAt(encoding, 'offsets').length, MAX_CATEGORIES, 'categories in a column');
-  if (at(encoding, 'offsets') === undefined) return { name, categories: values };
-  const bytes = Uint8Array.from(values, Number);
+/** `encoding`: the column's entry in `cats`. It is empty for a column that was no category in its data frame. */
+function categoriesOf(encoding: unknown, isCategorical: boolean, isBefore: IsBefore): Omit<TrainedColumn, 'name'> {
+  if (encoding === undefined) {
+    if (!isCategorical) return {};
+    if (isBefore(3, 1)) return { doubt: 'XGBoost stores them only since 3.1' };
+    return { warning: 'the model was trained on codes or by an older XGBoost, so each value is taken as a code' };
+  }
+  const [values, offsets] = [listAt(encoding, 'values'), listAt(encoding, 'offsets')];
+  if (values.length + offsets.length === 0) return {};
+  requireAtMost(offsets.length || values.length, MAX_CATEGORIES, 'categories in a column');
+  if (!values.every(Number.isFinite)) throw damaged('its categories are no numbers');
+  const numbers = values as readonly number[];
+  if (offsets.length === 0) {
+    if (at(encoding, 'type') === undefined) throw damaged('its categories have no type');
+    const bits = UNSIGNED_BITS.get(at(encoding, 'type'));
+    return { categories: Array.from(numbers, (value) => (bits && value < 0 ? value + 2 ** bits : value)) };
+  }
+  const bytes = Uint8Array.from(numbers);
   // These versions count characters and store bytes, so the names after such a letter are shifted, and the last ones are cut.
-  if (isBefore(4) && bytes.some((byte) => byte > 127))
-    return { name, doubt: 'XGBoost before 3.4 damages the names of categories that have letters outside of ASCII' };
-  return { name, categories: namesIn(bytes, numbersAt(encoding, 'offsets'), listAt(encoding, 'offsets').length - 1) };
+  if (isBefore(3, 4) && bytes.some((byte) => byte > 127))
+    return { doubt: 'XGBoost before 3.4 damages the names of categories that have letters outside of ASCII' };
+  return { categories: namesIn(bytes, numbersAt(encoding, 'offsets'), offsets.length - 1) };
 }
 
 function namesIn(bytes: Uint8Array, offset: (i: number) => number, count: number): Category[] {
-  const decoder = new TextDecoder();
+  const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
   return Array.from({ length: count }, (_, i) => {
     if (!(offset(i) >= 0 && offset(i) <= offset(i + 1) && offset(i + 1) <= bytes.length))
       throw damaged('the names of its categories overlap');

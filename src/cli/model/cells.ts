@@ -5,6 +5,7 @@ import { quoted } from '../../tables/problem.ts';
 import { valueIn } from '../../tables/row.ts';
 import type { Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
+import { shellWord } from '../ui/format.ts';
 import { type ColumnOptions, fills } from './columns.ts';
 
 /** In a table with fewer rows, a column without any usable cell may be chance. */
@@ -14,6 +15,8 @@ interface Watched {
   readonly column: string;
   readonly field: Field;
   readonly categories: ReadonlySet<unknown> | undefined;
+  /** True if the model tells the category "" from a missing value, and the table cannot. */
+  readonly losesEmpty: boolean;
   empty: number;
   unknown: number;
   example?: string;
@@ -39,14 +42,16 @@ export async function checkCells(
       continue;
     // A window is missing in many rows by its nature, and the parts of an object are columns of their own.
     if ((place === 0 && table.columns[0]!.column > 0) || column.startsWith(`${field.path}.`)) continue;
-    if (byColumn.get(column)?.categories === undefined)
-      byColumn.set(column, { column, field, categories, empty: 0, unknown: 0 });
+    const losesEmpty = field.isOptional && place !== 0 && categories?.has('') === true;
+    if (losesEmpty || byColumn.get(column)?.categories === undefined)
+      byColumn.set(column, { column, field, categories, losesEmpty, empty: 0, unknown: 0 });
   }
   const open = new Set(byColumn.values());
   for await (const row of open.size === 0 ? [] : table.rows()) {
     for (const watched of open) {
       const { column, field, categories } = watched;
       const value = valueIn(row, column);
+      if (value === '' && categories?.has('')) continue;
       if (isAbsent(value)) watched.empty++;
       else if (categories === undefined) open.delete(watched);
       else if (!categories.has(converted(value, 'text', field.categories))) {
@@ -56,6 +61,13 @@ export async function checkCells(
     }
     if (open.size === 0) break;
   }
+  const unclear = [...open]
+    .filter(({ losesEmpty, empty }) => losesEmpty && empty > 0)
+    .map(({ column, field }) => {
+      const message = `The column ${column} has empty cells, and a model tells the category "" from a missing value. If they mean "", use JSON, or list the column as "absentAsEmpty" in the card of the trees. If they are missing, give --allow-missing ${shellWord(field.path)}.`;
+      if (isStrict) throw new UsageError('RECORD_FIELD', message, { fields: [field.path] });
+      return message;
+    });
   const found = [...open].filter(
     ({ field, empty, unknown }) => unknown > 0 || (field.isOptional && empty === table.count),
   );
@@ -64,8 +76,8 @@ export async function checkCells(
     unknown === 0
       ? `The column ${column} is empty in every row, and a model takes it as missing.`
       : `In the column ${column}, ${unknown} of ${table.count - empty} values are no category that a model knows, such as ${example}.`;
-  if (!isStrict || lost.length === 0 || table.count < MIN_ROWS_TO_REFUSE) return found.map(textOf);
+  if (!isStrict || lost.length === 0 || table.count < MIN_ROWS_TO_REFUSE) return [...unclear, ...found.map(textOf)];
   const fields = lost.map(({ field }) => field.path);
-  const advice = `Correct the table, or give --allow-missing ${fields[0]} if the model may judge without it.`;
+  const advice = `Correct the table, or give --allow-missing ${shellWord(fields[0]!)} if the model may judge without it.`;
   throw new UsageError('RECORD_FIELD', `${lost.map(textOf).join(' ')} ${advice}`, { fields });
 }

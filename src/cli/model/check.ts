@@ -15,7 +15,7 @@ import { proposalData, recordData } from '../../node/drive/described.ts';
 import { openModelFile } from '../../node/features/learning/learned-model.ts';
 import { type MutableObject, put, stepsOf } from '../../tables/row.ts';
 import { plural } from '../ui/format.ts';
-import { Terminal } from '../ui/terminal.ts';
+import { harmless, Terminal } from '../ui/terminal.ts';
 import { inBatches, verdictText } from './file.ts';
 
 /** Example texts by field name, for fields of which the model has no example. */
@@ -53,13 +53,13 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
     // JSON has no NaN: null says that the model abstains.
     const example = { data, reject: Number.isNaN(p) ? null : p };
     const { kind, sha256 } = model;
-    const warnings = model instanceof OnnxModel ? model.warnings : [];
+    const warnings = model instanceof OnnxModel || model instanceof TreeModel ? model.warnings : [];
     return terminal.line(JSON.stringify({ file, kind, sha256, reads, example, warnings }, null, 2));
   }
-  const say = (name: string, text: string): void => terminal.line(`  ${name.padEnd(9)}  ${text}`);
+  const say = (name: string, text: string): void => terminal.line(`  ${name.padEnd(9)}  ${harmless(text)}`);
   const judged =
     model.kind === ANY_KIND ? 'records of every kind that have its fields' : `records of kind ${model.kind}`;
-  terminal.line(`${file} judges ${judged}.`);
+  terminal.line(harmless(`${file} judges ${judged}.`));
   say(
     'file',
     `${(await stat(model instanceof OnnxModel ? model.file.file : file)).size} bytes, sha256 ${model.sha256}`,

@@ -55,7 +55,8 @@ describe('a file is refused by name', () => {
     const named = await opened(LIGHTGBM, nameless, { input: Object.keys(RECORD) });
     expect(await scoreOf(named)).toBe(await scoreOf(await openModel(LIGHTGBM)));
     const cut = (text) => text.slice(0, text.indexOf('\npandas_categorical'));
-    const old = (text) => text.replace('"cats":', '"none":').replace('"version":[3,2,0]', '"version":[2,1,4]');
+    const old = (text) =>
+      text.replace(/"cats":.*?(?="gbtree_model_param")/, '').replace('"version":[3,2,0]', '"version":[2,1,4]');
     for (const opening of [() => opened(LIGHTGBM, cut), () => opened(XGBOOST, old), () => openModel(pathOf(/umlauts/))])
       await expect(opening()).rejects.toMatchObject({
         code: 'MODEL_NO_CARD',

@@ -23,6 +23,15 @@ function fileOf(name: string, content: string): string {
   return file;
 }
 
+test("a column's name cannot control the terminal or add a line", () => {
+  const file = join(import.meta.dirname, '../../agent/fixtures/tree-releases/names.json');
+  const { status, stdout } = model('check', file);
+  const names: string[] = JSON.parse(readFileSync(file, 'utf8')).learner.feature_names;
+  expect(status).toBe(0);
+  expect(stdout).toContain(names.find((name) => name.includes('\n')).replace(/\p{Cc}/gu, '·'));
+  expect(stdout).not.toContain('\u001b');
+});
+
 describe('a file of LightGBM', () => {
   const folder = fileURLToPath(new URL('../../agent/fixtures/trees/000-lightgbm-plain', import.meta.url));
   const { rows } = JSON.parse(readFileSync(join(folder, 'python.json'), 'utf8'));

@@ -1,0 +1,122 @@
+/**
+ * Finds the categories of LightGBM's columns. The file has the lists of pandas in the order of their columns, but without names. Mostly
+ * these are the categorical columns. But an ordered category is a number to LightGBM, and integers may be categorical without a list.
+ */
+import { parseUserJson } from '../../json.ts';
+import { MAX_TREE_COLUMNS, MAX_TREE_NODES } from '../limits.ts';
+import { scalarOf } from '../records/values.ts';
+import { damaged } from './ensemble.ts';
+import type { Section } from './lightgbm-lines.ts';
+import { type Category, categoriesIn, looksLikeCode, type TrainedColumn } from './trained.ts';
+
+const PANDAS = '\npandas_categorical:';
+const NO_LISTS = 'the file lacks its last line, pandas_categorical, which says whether they have codes';
+const NO_OWNERS = 'the file has lists of categories from pandas, and does not say which columns they belong to';
+
+/** `tail`: the text after the trees. `used`: the columns that some split reads. Throws `MODEL_TREES_DAMAGED`. */
+export function columnsOf(
+  names: readonly string[],
+  header: Section,
+  tail: string,
+  used: ReadonlySet<number>,
+): TrainedColumn[] {
+  const isNamed = names.some((name, i) => name !== `Column_${i}`);
+  const infos = header.get('feature_infos')?.split(' ', MAX_TREE_COLUMNS) ?? [];
+  if (infos.length !== names.length) throw damaged('it does not describe each column');
+  const stated = /^\[categorical_feature: ([\d,]*)\]/m.exec(tail)?.[1]?.split(',', MAX_TREE_COLUMNS) ?? [];
+  const isCategorical = infos.map((info, i) => /^-?\d/.test(info) || stated.includes(String(i)));
+  const lists = pandasLists(tail);
+  const found = lists
+    ? assign(lists, infos.map(highestCode), isCategorical, used)
+    : isCategorical.map((is) => (is ? { doubt: NO_LISTS } : {}));
+  return names.map((name, i) => ({ name: isNamed ? name : undefined, ...(used.has(i) && found[i]) }));
+}
+
+/** The categories of each column that pandas held as a category, without the columns' names. Undefined if the file does not say. */
+function pandasLists(tail: string): Category[][] | undefined {
+  const at = tail.lastIndexOf(PANDAS);
+  if (at < 0) return undefined;
+  try {
+    const lists = ((parseUserJson(tail.slice(at + PANDAS.length)) ?? []) as unknown[]).map(categoriesIn);
+    if (lists.length <= MAX_TREE_COLUMNS && lists.every((list) => list !== undefined)) return lists;
+  } catch (error) {
+    if (!(error instanceof SyntaxError || error instanceof TypeError)) throw error;
+  }
+  throw damaged('its last line, pandas_categorical, has no lists of texts and numbers');
+}
+
+/** `highest`: see {@link highestCode}. */
+function assign(
+  lists: readonly (readonly Category[])[],
+  highest: readonly number[],
+  isCategorical: readonly boolean[],
+  used: ReadonlySet<number>,
+): Omit<TrainedColumn, 'name'>[] {
+  const fits = (list: number, column: number): boolean => highest[column]! < lists[list]!.length;
+  const owners = ownersOf(lists, highest.length, fits);
+  // By default, LightGBM makes exactly the columns with lists categorical.
+  const usual = [...highest.keys()].filter((column) => isCategorical[column]);
+  // A model abstains on a word in a column of numbers, and 0, 1, 2 … are their own codes. Other lists can go wrong in silence.
+  const isRisky = lists.map(
+    (list) => list.some((each, code) => each !== code) && list.some((each) => scalarOf(String(each)) !== undefined),
+  );
+  // It also abstains on a plain code, if it reads the column and no category looks like a code.
+  const isSilent = lists.map(
+    (list, i) => isRisky[i] && (!used.has(usual[i]!) || list.some((each) => looksLikeCode(each, list))),
+  );
+  const fitsAsWell = (list: number, column: number): boolean => {
+    const [own, other, last] = [highest[usual[list]!]!, highest[column]!, lists[list]!.length - 1];
+    if (other > last || other < own) return false;
+    if (isCategorical[column]) return true;
+    return isSilent[list] ? own >= 0 || other === last : own >= 0 && own < last && other === last;
+  };
+  const isUsual =
+    usual.length === lists.length &&
+    usual.every((column, list) => fits(list, column)) &&
+    ownersOf(lists, highest.length, fitsAsWell).every((possible) => possible.length === 1);
+  // Every flag ranges over the codes of two categories, so that is no sign.
+  const isSign = (list: number, column: number): boolean =>
+    isRisky[list] || (highest[column]! > 1 && highest[column]! + 1 === lists[list]?.length);
+  const warns = owners.some(
+    (possible, column) => !isCategorical[column] && possible.some((list) => isSign(list, column)),
+  );
+  return owners.map((possible, column) => {
+    if (possible.length === 1) return { categories: lists[possible[0]!] };
+    if (!isUsual) return { doubt: NO_OWNERS };
+    return { categories: lists[usual.indexOf(column)], mayBeCodes: true, warning: warns ? NO_OWNERS : undefined };
+  });
+}
+
+/** For each of `width` columns, the lists that may be its own; −1 stands for none. */
+function ownersOf(
+  lists: readonly unknown[],
+  width: number,
+  fits: (list: number, column: number) => boolean,
+): number[][] {
+  // Each list belongs to a column between the first and the last one that it can have.
+  const [firsts, lasts] = [lists.map(() => 0), lists.map(() => 0)];
+  for (let list = 0, column = 0; list < lists.length; firsts[list++] = column++)
+    while (column < width && !fits(list, column)) column++;
+  for (let list = lists.length - 1, column = width - 1; list >= 0; lasts[list--] = column--)
+    while (column >= 0 && !fits(list, column)) column--;
+  if (firsts.some((column) => column >= width)) throw damaged('its categories do not fit its columns');
+  return Array.from({ length: width }, (_, column) => {
+    const possible = [...lists.keys()].filter(
+      (list) => firsts[list]! <= column && column <= lasts[list]! && fits(list, column),
+    );
+    const isCertain = possible.some((list) => firsts[list] === lasts[list]);
+    return isCertain ? possible : [-1, ...possible];
+  });
+}
+
+/** The highest value of a column in training; infinite if its values cannot be codes. `info`: `[least:most]`, a list of codes, or `none`. */
+function highestCode(info: string): number {
+  if (info === 'none') return -1;
+  const values = info
+    .replace(/^\[|\]$/g, '')
+    .split(':', MAX_TREE_NODES)
+    .map(Number);
+  const least = info.startsWith('[') ? 0 : -1;
+  const areCodes = values.every((value) => Number.isInteger(value) && value >= least);
+  return areCodes ? values.reduce((a, b) => Math.max(a, b)) : Number.POSITIVE_INFINITY;
+}
