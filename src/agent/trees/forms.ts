@@ -5,7 +5,7 @@ const HEAD_BYTES = 1024;
 
 /** Each form by the beginning of its file, without zero bytes and a byte order mark. */
 const FORMS = {
-  lightgbm: /^tree\r?\n\w+=/,
+  lightgbm: /^tree[ \t\r]*\n\w+=/,
   xgboost:
     /^\s*\{\s*(?:"version"\s*:\s*\[[^\]]*\]\s*,\s*)?"learner"\s*:\s*\{|^\s*\{\s*".*"learner"\s*:\s*\{\s*"attributes"/s,
   ubjson: /^\{[LlIiU].+learner\{/s,

@@ -105,6 +105,7 @@ test('a file that was saved on Windows, in UTF-16 or with indents scores the sam
   const utf16 = (text) => Buffer.from(`\ufeff${text}`, 'utf16le');
   for (const [file, change] of [
     [LIGHTGBM, (text) => `\ufeff${text.replaceAll('\n', '\r\n')}`],
+    [LIGHTGBM, (text) => text.replaceAll('\n', '  \n')],
     [LIGHTGBM, utf16],
     [XGBOOST, utf16],
     [XGBOOST, (text) => JSON.stringify(JSON.parse(text), null, 2)],
