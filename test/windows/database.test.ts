@@ -5,6 +5,8 @@ import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { openWindows } from '../../src/node/features/windows/database.ts';
 import { WindowBook } from '../../src/node/features/windows/window-book.ts';
 import { Windows } from '../../src/node/features/windows/windows.ts';
+import { HandOver } from '../../src/node/home/hand-over.ts';
+import { notePreviousHomes } from '../../src/node/home/previous-home.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const [HOUR, NOW] = [3_600_000, Date.parse('2025-01-01')];
@@ -65,4 +67,11 @@ test('if the database cannot be opened, the windows are unknown and the operator
   await windows.configure([SET]);
   expect(windows.see({}, { kind: 'card', data: { card: 7 } }, true).values).toEqual(['unknown']);
   expect([logs, windows.problems()]).toEqual([['WINDOWS_UNKNOWN'], [expect.stringContaining('no disk')]]);
+});
+
+test('an import is refused while a later start may replace the windows by those of the previous home', async () => {
+  const home = temporaryDirectory();
+  notePreviousHomes(home, [{ home: '../old', key: 'ab' }]);
+  const windows = new Windows({ handOver: new HandOver({ home }) });
+  await expect(windows.import('card', [], 1)).rejects.toMatchObject({ code: 'HAND_OVER_OPEN' });
 });

@@ -12,7 +12,7 @@ import { loadKernels } from '../../kernels/load.ts';
 import { picked } from '../../library/settings.ts';
 import { consentTo, shortKey } from '../../node/drive/upgrades.ts';
 import { checkBackup, doubtsAbout, isBackup, requireWhole } from '../../node/home/backup-list.ts';
-import { signsIn } from '../../node/home/previous-home.ts';
+import { isRetired, memberIn, signsIn } from '../../node/home/previous-home.ts';
 import { prepareNewHome } from '../../node/home/transfer.ts';
 import { giveNetwork } from '../../node/known-network.ts';
 import { isSignerAddress } from '../../node/signer.ts';
@@ -144,6 +144,12 @@ async function rotate(options: RotateOptions): Promise<void> {
   const signer = { ...picked(settings, 'signerTls'), ...picked(options, 'signer', 'signerTls') };
   requireNoHome(to);
   const warnings = backup === undefined ? [] : doubtsAbout(backup).map((doubt) => `${home} is a backup. ${doubt}`);
+  const presentKey = toHex(committee.validators[author]!.publicKey);
+  const isOutdated = isRetired(home) && !presentKey.startsWith(memberIn(home)!.key);
+  if (isOutdated)
+    warnings.push(
+      `${home} has handed over to a later home. Unless that one is lost, make the new keys from it instead.`,
+    );
   const fill = async (draft: string): Promise<void> => {
     const identity = await makeHome(draft, { name, stake, endpoint }, { ...signer, passwordFile, config, usedKeys });
     copyFile(genesis, homePaths(draft).genesis);
@@ -156,7 +162,7 @@ async function rotate(options: RotateOptions): Promise<void> {
     for (const [file, part] of backup?.damaged ?? [])
       if (part === 'settings') warnings.push(`Replace ${file} in ${to}: it is damaged.`);
     const skipped = backup?.damaged.map(([, part]) => part) ?? [];
-    const unread = await prepareNewHome(home, draft, { to, skipped, named, nowMs: Date.now() });
+    const unread = await prepareNewHome(home, draft, { to, skipped, named, isOutdated, nowMs: Date.now() });
     for (const [part, cause] of Object.entries(unread)) warnings.push(`${to} lacks the part ${part}. ${cause}`);
     if (Object.keys(unread).length > 0)
       warnings.push(
@@ -167,7 +173,7 @@ async function rotate(options: RotateOptions): Promise<void> {
   };
   await makeFolder(to, fill, HOME_LAYOUT.keystore);
   const { consent, givenBudgets } = homePaths(to);
-  if (backup !== undefined || !signsIn(home)) warnings.push(...restoredLines(to));
+  if (backup !== undefined || isOutdated || !signsIn(home)) warnings.push(...restoredLines(to));
   if (settings.privacy !== undefined && !existsSync(givenBudgets)) warnings.push(BUDGETS_UNKNOWN);
   const terminal = new Terminal(process.stdout, process.env);
   terminal.line(

@@ -75,6 +75,8 @@ export interface Preparing {
   readonly skipped?: readonly string[];
   /** The files in the old home that its settings name. */
   readonly named?: readonly string[];
+  /** True if the member has had another home since, whose data is lost then. */
+  readonly isOutdated?: boolean;
   readonly nowMs: number;
 }
 
@@ -82,7 +84,7 @@ export interface Preparing {
 export async function prepareNewHome(
   from: string,
   draft: string,
-  { to, skipped = [], named = [], nowMs }: Preparing,
+  { to, skipped = [], named = [], isOutdated = false, nowMs }: Preparing,
 ): Promise<Unread> {
   const list = backupListOf(from);
   // These come first: the hand-over of `from` may end during the copy.
@@ -99,7 +101,7 @@ export async function prepareNewHome(
   const done = unread.length === 0 ? [] : handed.filter((name) => !(name in failed));
   const previous: Previous = isBackup(from)
     ? { home: '.', ...copied, madeMs: list?.madeMs ?? 0, isLost: unread.length === 0, done }
-    : { home: relative(to, from), ...copied, madeMs: nowMs, signs: signsIn(from), files };
+    : { home: relative(to, from), ...copied, madeMs: nowMs, signs: signsIn(from), files, isLost: isOutdated };
   notePreviousHomes(draft, [previous, ...earlier]);
   return Object.fromEntries(unread);
 }

@@ -60,9 +60,9 @@ test(
         )
         .toBe(true);
     };
-    const importRow = (home, code = 0) => {
+    const importRow = (home) => {
       writeFileSync(at('cards.csv'), `customer,at\n7,${new Date().toISOString()}\n`);
-      return pq(`windows import cards.csv --time at --home ${home}`, code);
+      return pq(`windows import cards.csv --time at --home ${home}`);
     };
     const shown = async (token) =>
       (await call('ShowWindows', { kind: 'card', data: { customer: 7 } }, token)).windows[0];

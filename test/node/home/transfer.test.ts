@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -212,4 +213,14 @@ test('a damaged copy of the windows stays, and they count as missing', async () 
   writeFileSync(join(a2, 'windows.values'), 'noise');
   const { missing, codes } = await start(a2);
   expect([missing, codes[0], existsSync(join(a2, 'windows.values'))]).toEqual([['windows'], 'WINDOWS_NOT_MOVED', true]);
+});
+
+test('a backup of format 1 is whole, and all its parts arrive', async () => {
+  const folder = temporaryDirectory();
+  const input = readFileSync(new URL('../../compatibility/fixtures/backup-1/backup.tar.gz', import.meta.url));
+  execFileSync('tar', ['-xzf', '-', '-C', folder], { input });
+  requireWhole(join(folder, 'backup'));
+  const a3 = await rotate(join(folder, 'backup'), folder, 'a3');
+  expect((await start(a3)).lacks('windows')).toBe(true);
+  expect(await held(a3)).toEqual(everywhere(1));
 });
