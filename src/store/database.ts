@@ -64,6 +64,8 @@ export function readFlushed(lmdb: { get(key: Uint8Array): Uint8Array | undefined
 export interface DatabaseOptions {
   /** Size of a log segment in bytes. */
   readonly segmentBytes?: number;
+  /** An index up to this size is checked before it opens, and a larger one while it is in use. */
+  readonly checkFirstBytes?: number;
 }
 
 export interface DatabaseStats {
@@ -122,7 +124,7 @@ export class Database {
     try {
       mkdirSync(directory, { recursive: true, mode: 0o700 });
       lock = DirectoryLock.acquire(directory);
-      lmdb = new LmdbMap(join(directory, 'lmdb'));
+      lmdb = await LmdbMap.open(join(directory, 'lmdb'), options.checkFirstBytes);
       // The log of another format must not be read, and not be brought into LMDB.
       requireFormat(lmdb.get(FORMAT_KEY));
       const log = join(directory, 'log');
@@ -167,6 +169,7 @@ export class Database {
 
   /** Applies operations in order, all or none of them after a crash. Durable after {@link sync}. Throws `STORE_BEHIND`. */
   write(operations: readonly Operation[]): void {
+    this.#lmdb.requireWhole();
     if (this.#queue.length > 2 * MAX_OVERLAY_OPERATIONS || this.#overlayBytes > 2 * MAX_OVERLAY_BYTES) {
       const data = {
         operations: this.#queue.length,

@@ -2,8 +2,9 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { PqError } from '../errors.ts';
 import { storageError } from './durable-file.ts';
+import { checkBeforeOpen, GuardedReads, noteNoDamage } from './lmdb-check.ts';
 import { type LmdbRoot, openLmdb } from './lmdb-open.ts';
-import type { WorkerAnswer, WorkerRequest } from './lmdb-worker.ts';
+import type { WorkerAnswer, WorkerRequest, WorkerVerdict } from './lmdb-worker.ts';
 import { encodeOperations, type WrittenOperation } from './operation.ts';
 import { readSegmentCounts } from './segment-counts.ts';
 
@@ -38,44 +39,51 @@ export class LmdbMap {
   readonly #waiting: Waiting[] = [];
   #died: PqError | undefined;
   #closed = false;
+  readonly #path: string;
+  #guard: GuardedReads | undefined;
+  #damage: PqError | undefined;
 
-  /** Opens or creates the files in a directory. Throws `STORE_DISK_FULL` or `STORE_IO_FAILED`. */
-  constructor(path: string) {
+  /** Opens or creates the files in a directory. Throws `STORE_CORRUPT`, `STORE_DISK_FULL` or `STORE_IO_FAILED`. */
+  static async open(path: string, checkFirstBytes?: number): Promise<LmdbMap> {
+    return new LmdbMap(path, await checkBeforeOpen(path, checkFirstBytes));
+  }
+
+  private constructor(path: string, checksum: number | undefined) {
+    this.#path = path;
     try {
       this.#root = openLmdb(path);
     } catch (cause) {
       throw databaseError(cause as Error, path);
     }
+    if (checksum === undefined) this.#guard = new GuardedReads(this.#root, path);
     // A thread inherits the flags of Node.js, and cannot load a file with --input-type among them.
     const hasInputType = process.execArgv.some((flag) => flag.startsWith('--input-type'));
-    this.#worker = new Worker(WORKER, { workerData: path, ...(hasInputType && { execArgv: [] }) });
+    this.#worker = new Worker(WORKER, { workerData: { path, checksum }, ...(hasInputType && { execArgv: [] }) });
     this.#worker.unref();
-    this.#worker.on('message', (answer: WorkerAnswer) => {
+    this.#worker.on('message', (answer: WorkerAnswer | WorkerVerdict) => {
+      if ('damage' in answer) return this.#endGuard(answer.damage);
       const { resolve, reject } = this.#waiting.shift()!;
       // Otherwise, reads in this turn would still see an older snapshot.
       this.#root.resetReadTxn();
       if ('blocks' in answer) resolve(answer.blocks);
-      else reject(databaseError(answer, path));
+      else reject(this.#damage ?? databaseError(answer, path));
     });
     this.#worker.on('error', (cause) => this.#die(storageError(cause, path, 'write')));
     this.#worker.on('exit', () => this.#die(closedError()));
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    this.#requireOpen();
-    return this.#root.get(key);
+    return this.#reads.get(key);
   }
 
   /** Entries with from ≤ key < to, from the lowest up. */
   upwards(from: Uint8Array, to: Uint8Array): Iterable<LmdbEntry> {
-    this.#requireOpen();
-    return this.#root.getRange({ start: from, end: to });
+    return this.#reads.getRange({ start: from, end: to });
   }
 
   /** Entries with key < before, from the highest down to `from`. */
   downwards(before: Uint8Array, from: Uint8Array): Iterable<LmdbEntry> {
-    this.#requireOpen();
-    return this.#root.getRange({ start: before, end: from, reverse: true, exclusiveStart: true });
+    return this.#reads.getRange({ start: before, end: from, reverse: true, exclusiveStart: true });
   }
 
   /** Size of the pages in use. The file is larger, because it never shrinks. */
@@ -86,7 +94,7 @@ export class LmdbMap {
 
   /** The number of blocks in each segment of the log, for segments with blocks. */
   segmentCounts(): Map<number, number> {
-    return readSegmentCounts(this.#root);
+    return readSegmentCounts(this);
   }
 
   /**
@@ -94,7 +102,7 @@ export class LmdbMap {
    * of blocks in each segment where that has changed. Rejects with `STORE_DISK_FULL` or `STORE_IO_FAILED`.
    */
   write(operations: Iterable<WrittenOperation>): Promise<ReadonlyMap<number, number>> {
-    if (this.#died) return Promise.reject(this.#died);
+    if (this.#damage ?? this.#died) return Promise.reject(this.#damage ?? this.#died);
     const batch = pack(encodeOperations(operations));
     return new Promise((resolve, reject) => {
       this.#waiting.push({ resolve, reject });
@@ -112,6 +120,8 @@ export class LmdbMap {
       await ended;
     }
     this.#closed = true;
+    if (this.#guard && !this.#damage) noteNoDamage(this.#path);
+    this.#endGuard(undefined);
     await this.#root.close();
   }
 
@@ -120,8 +130,23 @@ export class LmdbMap {
     for (const { reject } of this.#waiting.splice(0)) reject(this.#died);
   }
 
-  #requireOpen(): void {
+  /** Throws `STORE_CORRUPT` once the check of a large file has found damage. */
+  requireWhole(): void {
+    if (this.#damage) throw this.#damage;
+  }
+
+  #endGuard(damage: string | undefined): void {
+    if (damage !== undefined) this.#damage ??= new PqError('STORE_CORRUPT', damage, { path: this.#path });
+    // After damage, a range that is being read still needs the guard.
+    if (this.#damage && !this.#closed) return;
+    this.#guard?.end();
+    this.#guard = undefined;
+  }
+
+  get #reads(): GuardedReads | LmdbRoot {
     if (this.#closed) throw closedError();
+    this.requireWhole();
+    return this.#guard ?? this.#root;
   }
 }
 

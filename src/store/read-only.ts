@@ -11,7 +11,7 @@ import { DirectoryLock } from './directory-lock.ts';
 import { storageError } from './durable-file.ts';
 import { FORMAT_KEY, requireFormat } from './format.ts';
 import { format1Index, format1Writes } from './format-1.ts';
-import { type LmdbRoot, openLmdb } from './lmdb-open.ts';
+import { type HeldPages, holdPages } from './lmdb-check.ts';
 import type { LogPlace } from './log.ts';
 import { type LogContent, readLog } from './log-reader.ts';
 import { MergedView, nameOf, type SortedReads } from './merged-view.ts';
@@ -79,7 +79,7 @@ export function openFormat1Store(directory: string): Promise<Pick<StoreOnDisk, '
 
 async function openWith<Content>(
   directory: string,
-  read: (index: Index, segments: SegmentReads) => Content,
+  read: (index: SortedReads, segments: SegmentReads) => Content,
   isShared = false,
 ): Promise<Content & Pick<StoreOnDisk, 'close'>> {
   if (!fs.existsSync(join(directory, 'lmdb')) && !fs.existsSync(join(directory, 'log'))) {
@@ -87,7 +87,7 @@ async function openWith<Content>(
     throw new PqError('STORE_MISSING', message, { directory });
   }
   let lock: DirectoryLock | undefined;
-  let index: Index | undefined;
+  let index: HeldPages | undefined;
   const segments = new SegmentReads(join(directory, 'log'));
   const close = async () => {
     segments.close();
@@ -96,15 +96,19 @@ async function openWith<Content>(
   };
   try {
     if (!isShared) lock = DirectoryLock.acquire(directory);
-    index = new Index(join(directory, 'lmdb'));
-    return { ...read(index, segments), close };
+    index = holdPages(join(directory, 'lmdb'));
+    return { ...read(index.pages ?? EMPTY_INDEX, segments), close };
   } catch (error) {
     await close();
     throw isPqError(error) ? error : unreadable(error, directory);
   }
 }
 
-function readStore(index: Index, segments: SegmentReads, { isWholeLog }: ReadOptions): Omit<StoreOnDisk, 'close'> {
+function readStore(
+  index: SortedReads,
+  segments: SegmentReads,
+  { isWholeLog }: ReadOptions,
+): Omit<StoreOnDisk, 'close'> {
   requireFormat(index.get(FORMAT_KEY));
   const flushed = readFlushed(index);
   const latest: Latest = new Map();
@@ -139,50 +143,8 @@ function wholeOf({ key, value, isHead }: WrittenOperation, before: Pick<OrderedB
   return { key: Buffer.from(key), value: Buffer.concat([value, rest]) };
 }
 
-/** The index on disk. If a crash left its file empty or missing, the index is empty. */
-class Index implements SortedReads {
-  readonly #path: string;
-  readonly #root: LmdbRoot | undefined;
-
-  constructor(path: string) {
-    this.#path = path;
-    const file = fs.statSync(join(path, 'data.mdb'), { throwIfNoEntry: false });
-    if (file && file.size > 0) this.#root = this.#read(() => openLmdb(path, true));
-  }
-
-  get(key: Uint8Array): Uint8Array | undefined {
-    return this.#read(() => this.#root?.get(key));
-  }
-
-  upwards(from: Uint8Array, to: Uint8Array): Iterable<{ key: Uint8Array; value: Uint8Array }> {
-    return this.#walk({ start: from, end: to });
-  }
-
-  downwards(before: Uint8Array, from: Uint8Array): Iterable<{ key: Uint8Array; value: Uint8Array }> {
-    return this.#walk({ start: before, end: from, reverse: true, exclusiveStart: true });
-  }
-
-  *#walk(range: Parameters<LmdbRoot['getRange']>[0]): Generator<{ key: Uint8Array; value: Uint8Array }> {
-    const entries = this.#read(() => this.#root?.getRange(range)[Symbol.iterator]());
-    for (let next = this.#read(() => entries?.next()); next && !next.done; next = this.#read(() => entries?.next())) {
-      yield next.value;
-    }
-  }
-
-  async close(): Promise<void> {
-    await this.#root?.close();
-  }
-
-  #read<Value>(read: () => Value): Value {
-    try {
-      return read();
-    } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause);
-      const message = `The index ${this.#path} cannot be read (${reason}): ${DAMAGED_STORE_ADVICE}`;
-      throw new PqError('STORE_CORRUPT', message, { path: this.#path }, cause);
-    }
-  }
-}
+/** A crash can leave the file of the index empty or missing. */
+const EMPTY_INDEX: SortedReads = { get: () => undefined, upwards: () => [], downwards: () => [] };
 
 /** A database whose writes stay in memory, on top of the data on disk. */
 class InMemory extends MergedView implements OrderedBytes {
@@ -246,7 +208,7 @@ class LastWrites {
    * Finds the keys whose value in the index differs from these writes. Finds none if the log ends before `flushedSequence`. A power loss
    * can undo the renaming of a recycled segment, so that old frames appear again.
    */
-  disagreements(index: Index, flushedSequence: number): Disagreement[] {
+  disagreements(index: SortedReads, flushedSequence: number): Disagreement[] {
     const found: Disagreement[] = [];
     if (this.#last !== flushedSequence) return found;
     for (const [name, { sequence, digest }] of this.#writes) {

@@ -1,5 +1,5 @@
-/** How many blocks each segment of the log still holds. LMDB has these numbers, so that a start need not look at every block. */
-import type { LmdbRoot } from './lmdb-open.ts';
+import type { IndexWrites } from './decision-index.ts';
+import type { SortedReads } from './merged-view.ts';
 import { rangesOf } from './place.ts';
 
 /** Keys: 0 ‖ 1 ‖ segment u32, before those of all tables. Values: u32. Both big-endian. There is no entry for a segment without blocks. */
@@ -7,18 +7,18 @@ const START = Buffer.from([0, 1]);
 const END = Buffer.from([0, 2]);
 
 /** The number of blocks by segment. */
-export function readSegmentCounts(root: Pick<LmdbRoot, 'getRange'>): Map<number, number> {
+export function readSegmentCounts(index: Pick<SortedReads, 'upwards'>): Map<number, number> {
   const counts = new Map<number, number>();
-  for (const { key, value } of root.getRange({ start: START, end: END })) counts.set(readU32(key, 2), readU32(value));
+  for (const { key, value } of index.upwards(START, END)) counts.set(readU32(key, 2), readU32(value));
   return counts;
 }
 
 /** The changes of one transaction. */
 export class SegmentCounts {
-  readonly #root: Pick<LmdbRoot, 'get' | 'put' | 'remove'>;
+  readonly #root: IndexWrites;
   readonly #changes = new Map<number, number>();
 
-  constructor(root: Pick<LmdbRoot, 'get' | 'put' | 'remove'>) {
+  constructor(root: IndexWrites) {
     this.#root = root;
   }
 

@@ -21,7 +21,12 @@ function shell(script: string, ...args: string[]) {
 }
 
 function writing(path: string, bytes: number): string[] {
-  return ['-e', `require('${SRC}/disk/replace-file.ts').replaceFile('${path}', 'x'.repeat(${bytes}))`];
+  // Root could write to every folder.
+  const asUser = path.startsWith('/dev') ? '' : 'if (process.getuid() === 0) process.setuid(65534);';
+  return [
+    '-e',
+    `const disk = require('${SRC}/disk/replace-file.ts'); ${asUser} disk.replaceFile('${path}', 'x'.repeat(${bytes}))`,
+  ];
 }
 
 test('a replaced file keeps its permissions, and a link stays a link even without a target', () => {
@@ -50,11 +55,12 @@ test('a failed write leaves the earlier file and no draft', () => {
 
 test('a file in a folder that takes no new name is overwritten, and restored after a failure', () => {
   const { folder, file, text } = earlierFile();
-  fs.chmodSync(folder, 0o500);
+  fs.chmodSync(folder, 0o555);
+  fs.chmodSync(file, 0o666);
   const failed = [shell('ulimit -f 1; "$@"', ...writing(file, 5000)).stderr, text()];
-  replaceFile(file, 'new');
+  shell('"$@"', ...writing(file, 3));
   fs.chmodSync(folder, 0o700);
-  expect([...failed, text()]).toEqual([expect.stringContaining('EFBIG'), 'earlier', 'new']);
+  expect([...failed, text()]).toEqual([expect.stringContaining('EFBIG'), 'earlier', 'xxx']);
 });
 
 test('standard output is written to, as a pipe and as a file', () => {
