@@ -3,7 +3,7 @@
 /** A breach: which file, which rule, and what of it. */
 export interface Breach {
   readonly file: string;
-  readonly rule: 'arrow' | 'purity' | 'web' | 'default-export' | 'any' | 'barrel' | 'extension' | 'json';
+  readonly rule: 'arrow' | 'purity' | 'web' | 'default-export' | 'any' | 'barrel' | 'extension' | 'json' | 'write';
   readonly what: string;
 }
 
@@ -122,6 +122,26 @@ const ANY = /(?:[:<|&=,]|\bas|\bextends|=>)\s*any\b(?!\s*[:(.])|\bany\[\]/;
 /** Ways to the engine's JSON parser, which can mistake a name that has an escape. */
 const ENGINE_PARSER = /\bJSON\b(?!\s*\.(?:stringify|rawJSON)\b)|\.json\s*\(\s*\)|\b(?:from|mergeFrom)JsonString\b/;
 
+/** Functions of Node that can leave half a file, or a name that a power failure undoes. */
+const WRITE = '(?:writeFile|appendFile|copyFile|cp|rename|createWriteStream)(?:Sync)?';
+const WRITES_BY_HAND = new RegExp(
+  `\\b(?:fs|promises)\\.${WRITE}\\b|\\b${WRITE}\\b(?=[\\w\\s,]*\\} from 'node:fs)|\\bopen(?:Sync)?\\(.*, 'w\\+?'`,
+);
+/** All other files write through src/disk. */
+const OWN_WRITERS: Readonly<Record<string, string>> = {
+  'agent/processes/worker.ts': 'sets a value of the kernel',
+  'cli/propose/output.ts': 'a later run continues its partial file',
+  'node/archive/stored-archive.ts': 'copies into the draft of a backup',
+  'node/features/policies/kept-models.ts': 'copies large models without blocking votes',
+  'node/features/windows/carried-windows.ts': 'moves a whole database',
+  'signer/pkcs11/pin.ts': 'prepares its note before a login',
+  'store/archive-disk.ts': 'syncs many files together',
+  'store/directory-lock.ts': 'takes a lock',
+  'store/segment-pool.ts': 'reuses segments',
+  'store/signed-record.ts': 'revokes a record on a full disk',
+  'store/snapshot-files.ts': 'writes in pieces without blocking',
+};
+
 /** Only src/json.ts may use the engine's parser. This rule holds for web/ too. */
 export function jsonBreachesOf(path: string, source: string): Breach[] {
   const used = path === 'json.ts' ? null : ENGINE_PARSER.exec(blank(source, true));
@@ -137,6 +157,8 @@ export function breachesOf(path: string, source: string): Breach[] {
 
   for (const found of importsOf(withStrings)) checkImport(path, found, report);
   if (/\bexport\s+default\b|\bas\s+default\b/.test(bare)) report('default-export', 'export default');
+  const write = folderOf(path) === 'disk' || path in OWN_WRITERS ? null : WRITES_BY_HAND.exec(withStrings);
+  if (write !== null) report('write', `${write[0]}: use replaceFile`);
   const any = ANY.exec(bare);
   if (any !== null) report('any', any[0]);
   if (path.includes('/') && isBarrel(bare)) report('barrel', 'export … from');

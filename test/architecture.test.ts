@@ -57,6 +57,14 @@ describe("the engine's JSON parser", () => {
   });
 });
 
+it.each(["import { rm, writeFile as put } from 'node:fs/promises';", 'fs.renameSync(a, b)', "openSync(path, 'w')"])(
+  'only src/disk may write a file with %s',
+  (source) => {
+    expect(breachesOf('cli/a.ts', source)).toMatchObject([{ rule: 'write' }]);
+    expect(breachesOf('disk/a.ts', source)).toEqual([]);
+  },
+);
+
 describe('an entry for browsers', () => {
   it.each(WEB_ENTRIES)('%s loads nothing of Node, however indirectly', (entry) => {
     expect(webBreachesOf(entry, (path) => readFileSync(join(SRC, path), 'utf8'))).toEqual([]);

@@ -34,6 +34,8 @@ export const HOME_LAYOUT = {
   /** The policies that the validator has voted by, and the log of its opinions. */
   policies: 'data/policies',
   windows: 'data/windows',
+  /** The periods of imported history. It outlasts the folder of the windows. */
+  windowImports: 'data/window-imports.json',
   forests: 'data/forests',
   epochs: 'data/epochs.bin',
   members: 'data/members.json',

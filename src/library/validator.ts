@@ -20,6 +20,7 @@ import { PqError } from '../errors.ts';
 import { parseUserJson } from '../json.ts';
 import { closeInOrder } from '../node/close-in-order.ts';
 import { isDevnetSeed } from '../node/devnet.ts';
+import { checkHome } from '../node/home/check-home.ts';
 import { enterNetwork, initHome } from '../node/home/home.ts';
 import type { Log } from '../node/log.ts';
 import { type Node, type NodeOptions, startNode } from '../node/node.ts';
@@ -35,6 +36,7 @@ import { checkForests } from './forest-settings.ts';
 import { openReviews } from './review-models.ts';
 import { openRules, rulesText, ruleWarnings } from './rules.ts';
 import { historyOf, picked, requireLoopbackSettings, type Settings } from './settings.ts';
+import { unworkableSettings } from './unworkable-settings.ts';
 
 const FREE_LOOPBACK_PORT = { host: '127.0.0.1', port: 0 } as const;
 
@@ -76,6 +78,8 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     const history = historyOf(settings);
     for (const message of checkForests(settings, genesis.application.decide))
       log({ level: 'warn', code: 'FOREST_NO_REVIEW', message });
+    for (const message of unworkableSettings(settings, genesis))
+      log({ level: 'warn', code: 'SETTINGS_UNWORKABLE', message });
     const access = new Access({ ...accessOptionsOf(home, settings, config.apiToken), log });
     closers.unshift(() => access.close());
     // The API comes first, so that a port in use is noticed before other work.
@@ -94,7 +98,10 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     const joining = settings.joining === true && !genesis.validators.some((member) => member.publicKey === publicKey);
     if (isDevelopment(config) && !existsSync(homePaths(home).genesis)) await initHome(home, { genesis, seed, joining });
     else await enterNetwork(home, genesis);
-    if (!isDevelopment(config)) access.openHomeToken();
+    if (!isDevelopment(config)) {
+      for (const { level, code, message } of await checkHome(home, 'start')) log({ level, code, message });
+      access.openHomeToken();
+    }
 
     const node = await startNode({
       ...{ home, genesis, identity, joining, history, agent, access, review, log },

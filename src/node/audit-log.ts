@@ -158,7 +158,7 @@ async function* entriesOn(
   }
 }
 
-function entryIn(line: string): AuditEntry | undefined {
+export function entryIn(line: string): AuditEntry | undefined {
   try {
     // Another process may have cut its line just before this one was appended. Texts cannot have this mark, because their quotes are escaped.
     const { format, ...entry } = parseJson(line.slice(Math.max(0, line.lastIndexOf('{"format":')))) as AuditEntry & {

@@ -8,7 +8,7 @@ import { type LmdbRoot, openLmdb } from './lmdb-open.ts';
 import { LmdbPages } from './lmdb-pages.ts';
 
 /** A larger file is checked while it is in use, so that a start stays quick. */
-const CHECK_FIRST_BYTES = 128 * 1024 * 1024;
+const CHECK_FIRST_BYTES = 64 * 1024 * 1024;
 const LEAVES_PER_TURN = 64;
 /** This file stays if a check has found damage, or if the process has died before its end. The next start then checks first. */
 const UNCHECKED = 'unchecked';

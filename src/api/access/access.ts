@@ -108,7 +108,7 @@ export class Access {
   openHomeToken(): void {
     const file = homeTokenFile(this.#options.home!);
     let token = existsSync(file) ? readFileSync(file, 'utf8').trim() : '';
-    if (token.length < MIN_TOKEN_LENGTH) {
+    if (!isHomeToken(token)) {
       token = newToken();
       mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
       replaceFile(file, `${token}\n`, { mode: 0o600 });
@@ -229,4 +229,9 @@ function versionOf(home: string): string {
   } catch (error) {
     return String((error as NodeJS.ErrnoException).code);
   }
+}
+
+/** False for the text of a damaged file. Anybody could guess a token of zero bytes. */
+export function isHomeToken(text: string): boolean {
+  return text.length >= MIN_TOKEN_LENGTH && /^[ -~]+$/.test(text);
 }

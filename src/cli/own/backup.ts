@@ -4,6 +4,7 @@ import { readClients } from '../../api/access/clients-file.ts';
 import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { StoredArchive } from '../../node/archive/stored-archive.ts';
+import { checkHome } from '../../node/home/check-home.ts';
 import { awaitedParts } from '../../node/home/hand-over.ts';
 import { HOME_PARTS } from '../../node/home/manifest.ts';
 import { backUp } from '../../node/home/transfer.ts';
@@ -62,6 +63,10 @@ async function backup({ home, out, archive, last: isLast = false }: BackupOption
   for (const [part, cause] of Object.entries(unread)) {
     warnings.line(harmless(`${out} lacks the part ${part}, so keep the previous backup. ${cause}`));
     process.exitCode = EXIT.NEGATIVE;
+  }
+  for (const { level, code, message } of await checkHome(home)) {
+    warnings.line(harmless(`The home has damage, so keep the previous backup. ${code}: ${message}`));
+    if (level === 'error') process.exitCode = EXIT.NEGATIVE;
   }
 }
 

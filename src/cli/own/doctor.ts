@@ -21,13 +21,14 @@ import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { checkForests } from '../../library/forest-settings.ts';
 import { openRules, ruleWarnings } from '../../library/rules.ts';
-import { parseSettings, type Settings } from '../../library/settings.ts';
+import { historyOf, parseSettings, type Settings } from '../../library/settings.ts';
+import { keepMsOf, unworkableSettings } from '../../library/unworkable-settings.ts';
 import { accessOptionsOf, apiTlsOf, otherKindsOf } from '../../library/validator.ts';
 import { StoredArchive } from '../../node/archive/stored-archive.ts';
 import { refusalText, wantedText } from '../../node/archive/wanted.ts';
 import { requireNoHold } from '../../node/disaster/hold.ts';
-import { keepBodiesMsIn } from '../../node/drive/applications.ts';
 import { openModelFile } from '../../node/features/learning/learned-model.ts';
+import { checkHome } from '../../node/home/check-home.ts';
 import { readGenesis, readHomeKeys } from '../../node/home/home.ts';
 import { addressOf, chainFile, knownAddresses, notedMembers } from '../../node/known-network.ts';
 import type { NodeMember } from '../../node/node.ts';
@@ -102,6 +103,7 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   let settings: Settings = {};
   await add('settings', () => {
     settings = settingsOf();
+    historyOf(settings);
     return null;
   });
   const hasSettings = findings.at(-1)!.mend === null;
@@ -153,11 +155,9 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   }
   if (settings.windows !== undefined) {
     const { windows } = settings;
-    const limits = [genesis && keepBodiesMsIn(genesis), settings.keepDecisions];
-    const keepMs = Math.min(...limits.filter((limit) => typeof limit === 'number'));
     await add('windows', async () => {
       policy = { ...policy, windows: await readWindowSets(windows) };
-      requireKeptFor(policy.windows, keepMs);
+      requireKeptFor(policy.windows, keepMsOf(settings, genesis));
       return null;
     });
   }
@@ -202,6 +202,7 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
       mend: 'the settings name none. Set models in config.yaml, or give --models at each start: without a model, this validator casts no votes',
     });
   }
+  for (const mend of unworkableSettings(settings, genesis)) findings.push({ about: 'settings', mend, isWarning: true });
   await add('disk', async () => {
     const { bavail, bsize } = await statfs(home);
     return bavail * bsize >= MIN_FREE_BYTES
@@ -215,6 +216,7 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   } catch (error) {
     findings.push({ about: 'recovery', mend: (error as Error).message });
   }
+  findings.push(...(await examineFiles(home, findings)));
   let entry: Awaited<ReturnType<typeof entryOfHome>> | undefined;
   await add('validator.json', async () => {
     entry = await entryOfHome(home);
@@ -245,6 +247,19 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   }
   if (genesis !== undefined) findings.push(...(await examineNetwork(home, genesis, entry, identity)));
   return findings;
+}
+
+/** Leaves out the problems that have a finding of their own. */
+async function examineFiles(home: string, known: readonly Finding[]): Promise<Finding[]> {
+  const problems = await checkHome(home);
+  if (problems.length === 0) return [{ about: 'files', mend: null }];
+  return problems
+    .filter(({ part, message }) => part !== 'clients' && !known.some(({ mend }) => mend === message))
+    .map(({ part, level, code, message }) => ({
+      about: `files of ${part}`,
+      mend: `${code}: ${message}`,
+      ...(level === 'warn' && { isWarning: true }),
+    }));
 }
 
 function wantedProblem(home: string): string | null {

@@ -34,7 +34,17 @@ export function runsAt(home: string, endpoint: string | undefined): boolean {
 /** The settings of the API that the validator runs with, also those from flags. Undefined if it does not run, or is of an older version. */
 export function runningSettings(home: string): ApiSettings | undefined {
   const file = apiFile(home);
-  return existsSync(file) ? (parseJson(readFileSync(file, 'utf8')) as ApiSettings) : undefined;
+  try {
+    return existsSync(file) ? (parseJson(readFileSync(file, 'utf8')) as ApiSettings) : undefined;
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    throw new UsageError(
+      'HOME_DAMAGED',
+      `${file} is damaged. A start of the validator writes a new one.`,
+      { file },
+      error,
+    );
+  }
 }
 
 /** File with the token of a home. Undefined before its first start. */

@@ -50,7 +50,7 @@ export function statusInFile(home: string): NodeStatus | undefined {
     if (Math.abs(Date.now() - statSync(file).mtimeMs) > FRESH_MS) return undefined;
     return parseJson(readFileSync(file, 'utf8')) as NodeStatus;
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
   }
 }

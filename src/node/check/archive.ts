@@ -1,8 +1,10 @@
 /** Checks the decision archive: checksums, Merkle roots, seals, bodies, kept certificates and indexes. */
 
 import { equalBytes, toHex } from '../../bytes.ts';
+import { BODIES_GONE_EARLY_MS } from '../../consensus/limits.ts';
 import { kernelCheck, verify } from '../../crypto/verify.ts';
 import { isPqError } from '../../errors.ts';
+import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { ARCHIVE_SEGMENT_COMMITS, MAX_VALIDATORS } from '../../protocol/constants.ts';
 import { decodeEntry } from '../../protocol/proofs/archive-entry.ts';
 import type { VerifySignature } from '../../protocol/proofs/certificate.ts';
@@ -17,9 +19,13 @@ import { fileOf, type Segment } from '../archive/segment.ts';
 import { PageRoots } from '../archive/segment-writer.ts';
 import { readStateFile, STATE_FILE, STATE_FILES } from '../archive/state-file.ts';
 import { StoredArchive, type StoredFile } from '../archive/stored-archive.ts';
+import { keepBodiesMsIn } from '../drive/applications.ts';
 import type { CheckedStore } from './checked-store.ts';
 
 const REPAIRED = 'A running validator restores it, as far as its own files or other members have the data.';
+
+/** Without the committees, a seal is checked only by its checksum. */
+type Checked = Pick<CheckedStore, 'kernels' | 'findings'> & Partial<Pick<CheckedStore, 'committees'>>;
 
 export interface ArchiveCounts {
   /** The oldest and the newest commit in its files; 0 without any. */
@@ -36,12 +42,19 @@ export interface ArchiveOptions {
   readonly directory: string;
   /** The bodies of records that were decided up to this commit time may be deleted. */
   readonly bodiesUpToMs: number;
+  /** The names of the segments to read. Default: all. */
+  readonly only?: ReadonlySet<string>;
   /** Called for each file with entries. */
   readonly onCommit: (index: number) => void;
 }
 
+/** The present value of {@link ArchiveOptions.bodiesUpToMs}. */
+export function bodiesUpToMsOf(genesis: Genesis): number {
+  return Date.now() + BODIES_GONE_EARLY_MS - (keepBodiesMsIn(genesis) ?? Number.POSITIVE_INFINITY);
+}
+
 /** Null for a home that only older releases have used. Throws `STORE_FORMAT` and the codes of the disk. */
-export async function checkArchive(checked: CheckedStore, options: ArchiveOptions): Promise<ArchiveCounts | null> {
+export async function checkArchive(checked: Checked, options: ArchiveOptions): Promise<ArchiveCounts | null> {
   const archive = StoredArchive.open(options.directory);
   if (archive === undefined) return null;
   try {
@@ -52,7 +65,7 @@ export async function checkArchive(checked: CheckedStore, options: ArchiveOption
 }
 
 class ArchiveCheck {
-  readonly #checked: CheckedStore;
+  readonly #checked: Checked;
   readonly #archive: StoredArchive;
   readonly #options: ArchiveOptions;
   readonly #verify: VerifySignature;
@@ -60,7 +73,7 @@ class ArchiveCheck {
   #decisions = 0;
   #sealed = 0;
 
-  constructor(checked: CheckedStore, archive: StoredArchive, options: ArchiveOptions) {
+  constructor(checked: Checked, archive: StoredArchive, options: ArchiveOptions) {
     this.#checked = checked;
     this.#archive = archive;
     this.#options = options;
@@ -75,6 +88,7 @@ class ArchiveCheck {
       if (isExpected && readStateFile(disk, name) === undefined) this.#damaged(name);
     }
     for (const file of files) {
+      if (file.part !== undefined && this.#options.only?.has(file.name) === false) continue;
       this.#options.onCommit(file.head.first);
       await this.#reading(() => this.#checkFile(file));
     }
@@ -130,7 +144,8 @@ class ArchiveCheck {
   async #checkSeal(segment: Segment): Promise<void> {
     const { kernels, committees } = this.#checked;
     const seal = readSeal(this.#archive.disk, segment.head.first);
-    const committee = seal && committees[seal.head.signingEpoch];
+    if (seal && committees === undefined) return;
+    const committee = seal && committees?.[seal.head.signingEpoch];
     if (!seal || !committee || !(await orFalse(verifySeal(kernels, committee, seal, this.#verify)))) {
       return this.#damaged(fileOf(segment.head.first, 'seal'));
     }

@@ -6,17 +6,16 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { toHex } from '../../bytes.ts';
-import { BODIES_GONE_EARLY_MS } from '../../consensus/limits.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { Payload } from '../../protocol/blocks/payload.ts';
 import { chainIdOf, type Genesis } from '../../protocol/committee/genesis.ts';
+import { checkLmdb } from '../../store/lmdb-check.ts';
 import { openStoreToRead, type StoreOnDisk } from '../../store/read-only.ts';
 import { SnapshotFiles } from '../../store/snapshot-files.ts';
 import { requireMark } from '../chain-mark.ts';
-import { keepBodiesMsIn } from '../drive/applications.ts';
-import { checkArchive } from './archive.ts';
+import { bodiesUpToMsOf, checkArchive } from './archive.ts';
 import { checkBlocks } from './blocks.ts';
 import { checkCertificates, committeesOf } from './certificates.ts';
 import { type CheckedStore, signatureCheck } from './checked-store.ts';
@@ -54,6 +53,7 @@ async function checkDisk(disk: StoreOnDisk, { home, genesis, onProgress }: Check
   const tell = onProgress ?? (() => undefined);
   const base = { kernels, disk, signature: signatureCheck(kernels), findings };
   checkLog(disk, findings);
+  await walk(findings, () => checkLmdb(paths.index));
   const committees = await committeesOf(base, genesis);
   const checked: CheckedStore = { ...base, committees };
   tell('checking blocks');
@@ -70,7 +70,7 @@ async function checkDisk(disk: StoreOnDisk, { home, genesis, onProgress }: Check
   const replayedFrom = findings.count > 0 ? [] : await checkReplay(checked, { genesis, snapshots, onCommit });
   const archive = await checkArchive(checked, {
     directory: paths.archive,
-    bodiesUpToMs: Date.now() + BODIES_GONE_EARLY_MS - (keepBodiesMsIn(genesis) ?? Number.POSITIVE_INFINITY),
+    bodiesUpToMs: bodiesUpToMsOf(genesis),
     onCommit: (index) => tell(`checking the archive from commit ${index}`),
   });
   const { log, flushedSequence } = disk;

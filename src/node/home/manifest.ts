@@ -15,6 +15,16 @@ import { mergeEvidence } from '../history/evidence-book.ts';
 import { giveNetwork, knownNetwork } from '../known-network.ts';
 import { CLIENTS_CARRIER } from './carried-clients.ts';
 import { plainFiles } from './carried-files.ts';
+import {
+  checkAudit,
+  checkClients,
+  checkKeys,
+  checkLastSigned,
+  checkNetwork,
+  checkProcessFiles,
+  checkSettings,
+} from './file-checks.ts';
+import { checkArchiveFiles, checkStoreFiles } from './history-checks.ts';
 import { carriersOf, type HomePart } from './part.ts';
 import { storedValues } from './stored-values.ts';
 
@@ -22,18 +32,21 @@ export const HOME_PARTS: readonly HomePart[] = [
   {
     name: 'keys',
     what: 'the encrypted keys',
+    check: checkKeys,
     travel: [{ ...plainFiles(AT.keystore, AT.entry), isBackupOnly: true }],
     paths: [AT.keystore, AT.entry, AT.consent, AT.previousHome, AT.backupList, AT.retired],
   },
   {
     name: 'settings',
     what: 'settings, their files inside the home, and approvals',
+    check: checkSettings,
     travel: [{ ...plainFiles(AT.config, AT.approvals), isBackupOnly: true }],
     paths: [AT.config, AT.approvals],
   },
   {
     name: 'network',
     what: 'genesis, later committees, and addresses',
+    check: checkNetwork,
     travel: [
       { ...plainFiles(AT.genesis), isBackupOnly: true },
       { copy: copyNetwork, isBackupOnly: true },
@@ -43,12 +56,14 @@ export const HOME_PARTS: readonly HomePart[] = [
   {
     name: 'clients',
     what: 'named clients',
+    check: checkClients,
     travel: [CLIENTS_CARRIER],
     paths: [`${AT.clients}*`],
   },
   {
     name: 'audit',
     what: 'the audit log',
+    check: checkAudit,
     travel: [{ copy: carryAudit, takeOver: ({ from, home }) => carryAudit(from, home) }],
     paths: [AT.audit],
   },
@@ -70,6 +85,7 @@ export const HOME_PARTS: readonly HomePart[] = [
   {
     name: 'archive',
     what: 'decisions and proofs',
+    check: checkArchiveFiles,
     travel: [{ copy: copyDecisions, isBackupOnly: true }],
     paths: [AT.archive, AT.givenArchive],
     storeNames: ['archive'],
@@ -77,6 +93,7 @@ export const HOME_PARTS: readonly HomePart[] = [
   {
     name: 'store',
     what: 'blocks and snapshots',
+    check: checkStoreFiles,
     travel: { never: 'peers supply them' },
     paths: [AT.log, AT.index, AT.snapshots],
     storeNames: ['format', 'chainId', 'protocolVersion', 'installed', 'rewritten', 'epoch'],
@@ -84,6 +101,7 @@ export const HOME_PARTS: readonly HomePart[] = [
   {
     name: 'last-signed',
     what: 'the record of what the keys have signed',
+    check: checkLastSigned,
     travel: { never: 'a copy could sign twice' },
     paths: [`${AT.record}*`, AT.neverSigned, AT.recoveryReported, AT.recoverySigned],
     storeNames: ['lastSigned'],
@@ -91,6 +109,7 @@ export const HOME_PARTS: readonly HomePart[] = [
   {
     name: 'process',
     what: 'locks, status and the local token',
+    check: checkProcessFiles,
     travel: { never: 'a start makes them' },
     paths: [
       AT.token,

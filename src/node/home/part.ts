@@ -1,6 +1,7 @@
 /** A part of a home: its files, its names in the store, and how it reaches a backup or a home with new keys. */
 import type { Store } from '../../store/store.ts';
 import type { Log } from '../log.ts';
+import type { Depth } from './damage.ts';
 import type { Previous } from './previous-home.ts';
 
 /** A part with one of these settings is in use only if the setting has an entry. */
@@ -20,8 +21,8 @@ export interface HomePart {
   readonly setting?: keyof PartSettings;
   /** Logged if a start cannot take the part over. */
   readonly warning?: { readonly code: string; readonly message: string };
-  /** Reads only, also while the validator runs. Returns the problems. */
-  check?(home: string): Promise<string[]>;
+  /** Reads only, also while the validator runs. Returns warnings, and throws if the part cannot be used. */
+  check?(home: string, depth: Depth): Promise<string[]>;
 }
 
 export interface Carrier {

@@ -3,10 +3,12 @@ import { dataFolder } from '../../home/carried-files.ts';
 import type { HomePart } from '../../home/part.ts';
 import { storedValues } from '../../home/stored-values.ts';
 import { mergeReports } from '../learning/reports.ts';
+import { checkForestFiles } from './check.ts';
 
 export const FORESTS_PART: HomePart = {
   name: 'forests',
   what: 'forests, and their reported records',
+  check: checkForestFiles,
   travel: [
     storedValues('forests', ['forest-reports'], (theirs, own) => mergeReports(theirs, own, 'forest-reports')),
     dataFolder(HOME_LAYOUT.forests, HOME_LAYOUT.givenForests, (theirs, own) => theirs.mtime > own.mtime),

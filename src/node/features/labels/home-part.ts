@@ -2,10 +2,12 @@ import { HOME_LAYOUT } from '../../../disk/home-layout.ts';
 import type { HomePart } from '../../home/part.ts';
 import { highest, storedValues } from '../../home/stored-values.ts';
 import { copyLabels, mergeLabels } from './carried-labels.ts';
+import { checkLabels } from './check.ts';
 
 export const LABELS_PART: HomePart = {
   name: 'labels',
   what: 'labels, published or not',
+  check: checkLabels,
   // A start makes the index again, and the counts of passed records follow from blocks.
   travel: [
     { copy: copyLabels, takeOver: ({ from, home }) => mergeLabels(from, home) },

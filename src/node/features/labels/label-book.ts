@@ -4,6 +4,7 @@
  */
 
 import { hash } from 'node:crypto';
+import { crc32 } from 'node:zlib';
 import { fromHex, toHex, utf8 } from '../../../bytes.ts';
 import { LABELS_FILE } from '../../../disk/home-layout.ts';
 import { PqError } from '../../../errors.ts';
@@ -65,6 +66,8 @@ interface Head {
   /** The index and the sums cover so many bytes of the file, which end with this hash. */
   readonly bytes: number;
   readonly tail: string;
+  /** The CRC-32 of these bytes. Release 0.2.0 writes none. */
+  readonly crc?: number;
   readonly tally: StoredTally;
 }
 
@@ -89,6 +92,7 @@ export class LabelBook {
   #tally = new MemberTally();
   #generation = 0;
   #bytes = 0;
+  #crc = 0;
 
   constructor(parts: LabelBookParts) {
     this.#parts = parts;
@@ -101,11 +105,12 @@ export class LabelBook {
   /** Indexes the lines that the store does not know. Throws `LABELS_FORMAT`, and the codes of the disk. */
   async open(): Promise<void> {
     const { store, labelDisk, log } = this.#parts;
-    const stored = store.getMeta(HEAD);
-    const head = stored && (parseJson(Buffer.from(stored).toString()) as Head);
-    const hasFile = head !== undefined && head.tail === this.#tailAt(head.bytes);
-    if (hasFile && head.version === INDEX_VERSION) {
+    const head = headIn(store);
+    const hasFile = head !== undefined && isIndexedFile(labelDisk, head);
+    if (hasFile && head.version === INDEX_VERSION && (head.crc !== undefined || countDamagedLines(labelDisk) === 0)) {
       [this.#generation, this.#bytes, this.#tally] = [head.generation, head.bytes, new MemberTally(head.tally)];
+      this.#crc = head.crc ?? crcOf(labelDisk, head.bytes);
+      if (head.crc === undefined) this.#writeHead();
     } else if (head !== undefined) {
       this.#generation = head.generation + 1;
       this.#writeHead();
@@ -113,20 +118,15 @@ export class LabelBook {
       if (!hasFile) log({ level: 'warn', code: 'LABELS_CHANGED', message });
     }
     let damaged = 0;
-    for (const size = labelDisk.size(LABELS_FILE); this.#bytes < size; await store.sync()) {
-      const chunk = Buffer.alloc(Math.min(CHUNK_BYTES, size - this.#bytes));
-      labelDisk.read(LABELS_FILE, this.#bytes, chunk);
-      const end = chunk.lastIndexOf(NEWLINE) + 1;
-      // A crash has cut the last line, which nobody was told of. The next label overwrites it.
-      if (end === 0 && chunk.length < CHUNK_BYTES) break;
-      for (let at = 0, next = 0; at < end; at = next) {
-        next = chunk.indexOf(NEWLINE, at) + 1;
-        const label = labelIn(chunk.subarray(at, next));
+    for (const chunk of chunksOf(labelDisk, this.#bytes)) {
+      for (const line of linesIn(chunk)) {
+        const label = labelIn(line);
         if (label === undefined) damaged++;
-        else this.#count({ label, isTaught: false, position: this.#bytes + at, length: next - at });
+        else this.#count({ label, isTaught: false, position: this.#bytes, length: line.length });
+        this.#pass(line);
       }
-      this.#bytes += end || chunk.length;
       this.#writeHead();
+      await store.sync();
     }
     const message = `${damaged} lines of labels/${LABELS_FILE} cannot be read: check the disk, and report your labels again.`;
     if (damaged > 0) log({ level: 'warn', code: 'LABELS_DAMAGED', message });
@@ -158,7 +158,7 @@ export class LabelBook {
     for (const [i, label] of labels.entries()) {
       const { length } = lines[i]!;
       this.#count({ label, isTaught: false, position: this.#bytes, length });
-      this.#bytes += length;
+      this.#pass(lines[i]!);
     }
     this.#writeHead();
   }
@@ -170,6 +170,11 @@ export class LabelBook {
 
   close(): void {
     this.#parts.labelDisk.close();
+  }
+
+  #pass(line: Uint8Array): void {
+    this.#bytes += line.length;
+    this.#crc = crc32(line, this.#crc);
   }
 
   #count(place: Place): void {
@@ -210,15 +215,63 @@ export class LabelBook {
 
   #writeHead(): void {
     const [generation, bytes, tally] = [this.#generation, this.#bytes, this.#tally.stored()];
-    const head: Head = { version: INDEX_VERSION, generation, bytes, tail: this.#tailAt(bytes), tally };
+    const head: Head = {
+      version: INDEX_VERSION,
+      generation,
+      bytes,
+      tail: tailAt(this.#parts.labelDisk, bytes),
+      crc: this.#crc,
+      tally,
+    };
     this.#parts.store.setMeta(HEAD, utf8(JSON.stringify(head)));
   }
+}
 
-  /** Empty if the file is shorter. */
-  #tailAt(bytes: number): string {
-    const tail = Buffer.alloc(Math.min(bytes, TAIL_BYTES));
-    const isRead = bytes === 0 || this.#parts.labelDisk.read(LABELS_FILE, bytes - tail.length, tail);
-    return isRead ? hash('sha256', tail, 'base64') : '';
+export function headIn(store: Pick<Store, 'getMeta'>): Head | undefined {
+  const stored = store.getMeta(HEAD);
+  return stored && (parseJson(Buffer.from(stored).toString()) as Head);
+}
+
+/** True if the file still has the bytes that were indexed. */
+export function isIndexedFile(disk: ArchiveDisk, { bytes, tail, crc }: Head): boolean {
+  return tail === tailAt(disk, bytes) && (crc === undefined || crc === crcOf(disk, bytes));
+}
+
+/** Throws `LABELS_FORMAT`. */
+export function countDamagedLines(disk: ArchiveDisk): number {
+  return chunksOf(disk, 0)
+    .flatMap(linesIn)
+    .reduce((count, line) => count + Number(labelIn(line) === undefined), 0);
+}
+
+/** Empty if the file is shorter. */
+function tailAt(disk: ArchiveDisk, bytes: number): string {
+  const tail = Buffer.alloc(Math.min(bytes, TAIL_BYTES));
+  const isRead = bytes === 0 || disk.read(LABELS_FILE, bytes - tail.length, tail);
+  return isRead ? hash('sha256', tail, 'base64') : '';
+}
+
+function crcOf(disk: ArchiveDisk, bytes: number): number {
+  return chunksOf(disk, 0, bytes).reduce((crc, chunk) => crc32(chunk, crc), 0);
+}
+
+/** Pieces of the file that end with a line, unless damage has made a line too long. */
+function* chunksOf(disk: ArchiveDisk, from: number, to = disk.size(LABELS_FILE)): Generator<Buffer> {
+  for (let at = from; at < to; ) {
+    const chunk = Buffer.alloc(Math.min(CHUNK_BYTES, to - at));
+    disk.read(LABELS_FILE, at, chunk);
+    const end = chunk.lastIndexOf(NEWLINE) + 1;
+    // A crash has cut the last line, which nobody was told of. The next label overwrites it.
+    if (end === 0 && chunk.length < CHUNK_BYTES) return;
+    yield chunk.subarray(0, end || chunk.length);
+    at += end || chunk.length;
+  }
+}
+
+function* linesIn(chunk: Buffer): Generator<Buffer, undefined> {
+  for (let at = 0, next = 0; at < chunk.length; at = next) {
+    next = chunk.indexOf(NEWLINE, at) + 1 || chunk.length;
+    yield chunk.subarray(at, next);
   }
 }
 

@@ -1,10 +1,12 @@
 import { HOME_LAYOUT } from '../../../disk/home-layout.ts';
 import { dataFolder } from '../../home/carried-files.ts';
 import type { HomePart } from '../../home/part.ts';
+import { checkPolicyFiles } from './check.ts';
 
 export const POLICIES_PART: HomePart = {
   name: 'reasons',
   what: 'the reasons of votes',
+  check: checkPolicyFiles,
   // A log of votes grows, and the other files are written once.
   travel: [
     dataFolder(

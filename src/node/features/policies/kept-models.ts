@@ -17,7 +17,7 @@ const KEY = /^[0-9a-f]{32}$/;
 /** With more open copies, all are closed when no explanation uses them. */
 const MAX_OPEN_MODELS = MAX_MODELS_PER_KIND;
 
-interface Manifest extends Pick<ModelSource, 'card' | 'operators'> {
+export interface Manifest extends Pick<ModelSource, 'card' | 'operators'> {
   /** The model's own file comes first. */
   readonly files: readonly { readonly name: string; readonly sha256: string }[];
 }

@@ -147,6 +147,17 @@ function frameOf(policy: string, votes: readonly (LoggedVote & { readonly id: Ui
   return frame;
 }
 
+export function isWholeVoteFile(file: Buffer): boolean {
+  let at = MAGIC.length;
+  while (at + FRAME_HEAD_BYTES <= file.length) {
+    const end = at + FRAME_HEAD_BYTES + file.readUInt32LE(at);
+    const body = file.subarray(at + FRAME_HEAD_BYTES, end);
+    if (body.length < BODY_HEAD_BYTES || crc32(body) !== file.readUInt32LE(at + 4)) return false;
+    at = end;
+  }
+  return at === file.length && file.subarray(0, MAGIC.length).equals(MAGIC);
+}
+
 /** Skips damaged frames. */
 function* votesIn(file: Buffer, id: Uint8Array): Generator<FoundVote> {
   if (!file.subarray(0, MAGIC.length).equals(MAGIC)) return;

@@ -14,8 +14,8 @@ import type { Operation } from '../../../store/operation.ts';
 import { openStoreToRead } from '../../../store/read-only.ts';
 import { type Entry, readEntries, writeEntries } from '../../home/entries-file.ts';
 import type { Carrier, Taking } from '../../home/part.ts';
+import { requireWholeWindows } from './check.ts';
 import { openWindows } from './database.ts';
-import { joinPeriods } from './imported-periods.ts';
 import { WindowBook } from './window-book.ts';
 
 /** Each entry is a key and its value, in base64. */
@@ -53,6 +53,7 @@ export const WINDOWS_CARRIER: Carrier = {
 async function withEntriesOf(home: string, use: (entries: Iterable<Entry>) => Promise<void> | void): Promise<void> {
   const path = homePaths(home).windows;
   try {
+    await requireWholeWindows(home);
     const { bytes, close } = await openStoreToRead(path, { isShared: true });
     try {
       await use(bytes.range(FIRST_KEY, BEHIND_KEYS).map(([key, value]): Entry => [base64(key), base64(value)]));
@@ -107,15 +108,12 @@ async function givesWay(home: string, theirs: WindowBook['head']): Promise<boole
   const database = await openWindows(home);
   try {
     const book = bookOf(database);
-    const { imports, secret, progress } = book.head;
+    const { imports, secret } = book.head;
     const isCopy =
       secret === theirs.secret && Buffer.from(database.get(TAKEN_KEY) ?? []).toString() === JSON.stringify(imports);
     if (imports.length === 0 || isCopy) return true;
     for (const periods of theirs.imports) {
-      const at = imports.findIndex(({ kind }) => kind === periods.kind);
-      if (JSON.stringify(imports[at]) === JSON.stringify(periods)) continue;
-      imports[at < 0 ? imports.length : at] = { ...joinPeriods(periods, imports[at]), nextSeries: 0 };
-      for (const each of progress) if (each.series.kind === periods.kind) delete each.importedMs;
+      if (!imports.some((own) => JSON.stringify(own) === JSON.stringify(periods))) book.markLacking(periods);
     }
     await book.flush();
     return false;

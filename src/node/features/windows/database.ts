@@ -1,15 +1,16 @@
 /** The database of a home's windows. It is apart from the store, so that its writes never delay a block. */
 
 import { homePaths } from '../../../disk/home-layout.ts';
-import { isPqError, PqError } from '../../../errors.ts';
 import { Database } from '../../../store/database.ts';
+import { refuseWindows } from './check.ts';
+import { ImportsNote } from './imports-note.ts';
 
 /** Throws `WINDOWS_DAMAGED`, and the codes of the disk. */
-export function openWindows(home: string): Promise<Database> {
-  const { windows } = homePaths(home);
-  return Database.open(windows).catch((error: unknown) => {
-    if (!isPqError(error, 'STORE_CORRUPT')) throw error;
-    const message = `${windows} is damaged. Stop the validator, delete only that folder, start it, and import your history again.`;
-    throw new PqError('WINDOWS_DAMAGED', message, { path: windows }, error);
-  });
+export async function openWindows(home: string): Promise<Database & { readonly note: ImportsNote }> {
+  const { windows, windowImports } = homePaths(home);
+  // Only the whole checksum shows a changed count, so no vote may come before it.
+  const database = await Database.open(windows, { checkFirstBytes: Number.POSITIVE_INFINITY }).catch((error: unknown) =>
+    refuseWindows(windows, error),
+  );
+  return Object.assign(database, { note: new ImportsNote(windowImports) });
 }

@@ -10,13 +10,16 @@ import { PqError } from '../../../errors.ts';
 import { parseJson } from '../../../json.ts';
 import type { Database } from '../../../store/database.ts';
 import type { Cursor } from '../../archive/segment.ts';
-import type { ImportedPeriods } from './imported-periods.ts';
+import { type ImportedPeriods, joinPeriods } from './imported-periods.ts';
+import type { ImportsNote } from './imports-note.ts';
 
 const FORMAT = 1;
 const HEAD_KEY = utf8('head');
 const [FIRST_PAGE, BEHIND_PAGES] = [0, 1].map((step) => Buffer.of(PAGE_TABLE.charCodeAt(0) + step)) as [Buffer, Buffer];
 
-export type WindowDatabase = Pick<Database, 'get' | 'range' | 'writeThrough' | 'close'>;
+export type WindowDatabase = Pick<Database, 'get' | 'range' | 'writeThrough' | 'close'> & {
+  readonly note?: Pick<ImportsNote, 'missingIn' | 'keep'>;
+};
 
 export interface Progress {
   readonly series: Series;
@@ -49,7 +52,7 @@ export class WindowBook {
   /** The next key of a pass that deletes old pages. */
   #sweptTo: Buffer = FIRST_PAGE;
 
-  /** Throws `WINDOWS_FORMAT`. */
+  /** Throws `WINDOWS_FORMAT`, `WINDOWS_DAMAGED`. */
   constructor(database: WindowDatabase, randomBytes: () => Uint8Array) {
     const stored = database.get(HEAD_KEY);
     this.#database = database;
@@ -59,6 +62,15 @@ export class WindowBook {
       : { format: FORMAT, secret: toHex(randomBytes()), nextId: 1, imports: [], progress: [] };
     if (this.head.format !== FORMAT)
       throw new PqError('WINDOWS_FORMAT', 'A later release has written data/windows: start that release.');
+    for (const periods of database.note?.missingIn(stored && this.head.imports) ?? []) this.markLacking(periods);
+  }
+
+  /** The windows of this kind are unknown until they get the imported rows of these periods. */
+  markLacking(periods: ImportedPeriods): void {
+    const { imports, progress } = this.head;
+    const at = imports.findIndex(({ kind }) => kind === periods.kind);
+    imports[at < 0 ? imports.length : at] = { ...joinPeriods(periods, imports[at]), nextSeries: 0 };
+    for (const each of progress) if (each.series.kind === periods.kind) delete each.importedMs;
   }
 
   /** The progress of each window. */
@@ -87,7 +99,9 @@ export class WindowBook {
   async flush(): Promise<void> {
     const head = JSON.stringify(this.head);
     if (!this.pages.isChanged && head === this.#written) return;
+    const imports = structuredClone(this.head.imports);
     await this.pages.flush([{ key: HEAD_KEY, value: utf8(head) }]);
+    this.#database.note?.keep(imports);
     this.#written = head;
   }
 

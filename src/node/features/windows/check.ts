@@ -1,0 +1,52 @@
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { homePaths } from '../../../disk/home-layout.ts';
+import { isPqError, PqError } from '../../../errors.ts';
+import { checkLmdb } from '../../../store/lmdb-check.ts';
+import { readLog } from '../../../store/log-reader.ts';
+import { type Depth, damagedAmong } from '../../home/damage.ts';
+import { contentOf } from '../policies/json-files.ts';
+
+const REBUILT =
+  'A start fills the windows from the archive, which lacks imported history: run each pq windows import again.';
+
+/** Throws the error again. Damage becomes `WINDOWS_DAMAGED`, because windows need no new keys. */
+export function refuseWindows(folder: string, error: unknown): never {
+  if (!isPqError(error, 'STORE_CORRUPT')) throw error;
+  const message = `${folder} is damaged. Stop the validator, and delete only that folder. ${REBUILT}`;
+  throw new PqError('WINDOWS_DAMAGED', message, { path: folder }, error);
+}
+
+/** Throws `WINDOWS_DAMAGED`. Call it before a copy, which would give changed values a valid checksum. */
+export async function requireWholeWindows(home: string): Promise<void> {
+  const { windows } = homePaths(home);
+  const [loss] = lossIn(home);
+  if (loss !== undefined) throw new PqError('WINDOWS_DAMAGED', loss, { path: windows });
+  await checkLmdb(join(windows, 'lmdb')).catch((error: unknown) => refuseWindows(windows, error));
+}
+
+export async function checkWindows(home: string, depth: Depth): Promise<string[]> {
+  const { windows, windowImports } = homePaths(home);
+  const problems = damagedAmong(
+    [windowImports],
+    contentOf,
+    'A start writes it again from the windows. Check the disk.',
+  );
+  if (depth === 'start') return [...problems, ...lossIn(home)];
+  await requireWholeWindows(home);
+  try {
+    readLog(join(windows, 'log'), 0, () => undefined);
+  } catch (error) {
+    refuseWindows(windows, error);
+  }
+  return problems;
+}
+
+function lossIn(home: string): string[] {
+  const { windows, windowImports } = homePaths(home);
+  const file = join(windows, 'lmdb', 'data.mdb');
+  const hasRun = existsSync(windowImports) || existsSync(join(windows, 'log'));
+  return hasRun && !statSync(file, { throwIfNoEntry: false })?.size
+    ? [`${file} is empty or missing. ${REBUILT} If you no longer use windows, delete ${windows} and ${windowImports}.`]
+    : [];
+}

@@ -1,0 +1,46 @@
+/** Looks for damage in every part of a home or a backup. It changes nothing, and the validator may run. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { isPqError } from '../../errors.ts';
+import type { Depth } from './damage.ts';
+import { HOME_PARTS } from './manifest.ts';
+import type { HomePart } from './part.ts';
+
+/** A running validator may be in the middle of a write. So a problem counts only if it is still there after this time. Milliseconds. */
+const SECOND_LOOK_MS = 250;
+const MAX_PROBLEMS_OF_PART = 10;
+
+export interface HomeProblem {
+  readonly part: string;
+  /** `error`: the part cannot be used until the operator acts. */
+  readonly level: 'warn' | 'error';
+  readonly code: string;
+  /** Names the file, and says what to do. */
+  readonly message: string;
+}
+
+export async function checkHome(
+  home: string,
+  depth: Depth = 'full',
+  pause = (): Promise<unknown> => delay(SECOND_LOOK_MS),
+): Promise<HomeProblem[]> {
+  const lasting: HomeProblem[] = [];
+  for (const part of HOME_PARTS) {
+    const first = new Set((await problemsOf(part, home, depth)).map(({ message }) => message));
+    if (first.size === 0) continue;
+    await pause();
+    const second = await problemsOf(part, home, depth);
+    lasting.push(...second.filter(({ message }) => first.has(message)).slice(0, MAX_PROBLEMS_OF_PART));
+  }
+  return lasting;
+}
+
+async function problemsOf({ name: part, check }: HomePart, home: string, depth: Depth): Promise<HomeProblem[]> {
+  try {
+    const messages = (await check?.(home, depth)) ?? [];
+    return messages.map((message) => ({ part, level: 'warn', code: 'HOME_DAMAGED', message }));
+  } catch (error) {
+    if (isPqError(error)) return [{ part, level: 'error', code: error.code, message: error.message }];
+    const message = `The part ${part} of ${home} cannot be read: check the disk and the permissions. ${(error as Error).message}`;
+    return [{ part, level: 'error', code: 'HOME_UNREADABLE', message }];
+  }
+}
