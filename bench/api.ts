@@ -140,7 +140,7 @@ function stubService(): NodeService {
       overloadCheck: () => () => null,
     },
     hub: { subscribe: () => () => {} },
-    clockWatch: { look: () => false },
+    timeWatch: { look: () => undefined, inBlockTime: (expiryMs: number) => expiryMs, peers: {} },
     stopping: new Promise(() => {}),
     isServing: () => true,
     isSigning: () => true,

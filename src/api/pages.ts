@@ -43,6 +43,9 @@ const PROBLEMS: Readonly<Record<NodeProblem, (status?: NodeStatus) => string>> =
   SIGNER_UNREACHABLE: () => 'the signer of this validator does not answer',
   OWN_EQUIVOCATION: () => 'the key of this validator signed two blocks of one round: give it new keys',
   CLOCK_SKEW: () => 'the clock of this machine differs from those of the other validators',
+  COMMIT_TIME_AHEAD: (status) =>
+    `commit time is ahead of this machine's clock until ${new Date(status?.clock?.commitMs ?? 0).toISOString()}`,
+  HISTORY_WANTED: () => 'the node lacks old decisions, so it takes no record with a key: see pq status',
 };
 
 /** Health checks for process managers. They need no token, so they reveal little. Undefined for other paths. */

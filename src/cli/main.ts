@@ -42,6 +42,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
     start: async () => (await import('./own/start.ts')).addStartCommand,
     status: async () => (await import('./own/status.ts')).addStatusCommand,
     doctor: async () => (await import('./own/doctor.ts')).addDoctorCommand,
+    clock: async () => (await import('./own/clock.ts')).addClockCommand,
     config: async () => (await import('./own/config.ts')).addConfigCommand,
     clients: async () => (await import('./own/clients.ts')).addClientsCommand,
     keys: async () => (await import('./own/keys.ts')).addKeysCommand,

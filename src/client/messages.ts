@@ -207,7 +207,23 @@ export type NodeProblem =
   | 'HISTORY_PRUNED'
   | 'SIGNER_UNREACHABLE'
   | 'OWN_EQUIVOCATION'
-  | 'CLOCK_SKEW';
+  | 'CLOCK_SKEW'
+  | 'COMMIT_TIME_AHEAD'
+  | 'HISTORY_WANTED';
+
+/** The doubts of a node about the time. All numbers are milliseconds. */
+export interface ClockStatus {
+  /** A leap of the system clock that the node has not followed; negative if it went back, and 0 if there is none. */
+  readonly leapMs: number;
+  /** The time of the newest commit, since 1970. */
+  readonly commitMs: number;
+  /** The time by which that is ahead of the node's clock; 0 up to 20 seconds. */
+  readonly commitAheadMs: number;
+  /** True if the operator has told the node to go on although commit time is ahead. */
+  readonly followsCommits: boolean;
+  /** Sentences for the operator. */
+  readonly notes: readonly string[];
+}
 
 /**
  * Why a connected member does not sign. It has said so itself: `NO_RECORD` (of what it signed last), `BEHIND`, `STARTING`, `SIGNER`, `DISK`,
@@ -333,6 +349,8 @@ export interface NodeStatus {
   readonly history?: KeptHistory;
   /** Present while this node fetches or installs a snapshot from its peers. */
   readonly snapshot?: SnapshotProgress;
+  /** Absent while this node has no doubt about the time. */
+  readonly clock?: ClockStatus;
 }
 
 /** A vote that was counted for a decision. */

@@ -1,9 +1,13 @@
+import { uptime } from 'node:os';
+
 /** The only clock and timer of the driver. The simulator replaces it by a virtual one. */
 export interface Clock {
   /** The monotonic time, for timeouts and rates. Milliseconds, an integer; never goes back while the process lives. */
   now(): number;
   /** The system time, for timestamps and expiries. Milliseconds since 1970, an integer; steps when the clock is corrected. */
   systemMs(): number;
+  /** Grows by the time for which the machine sleeps, if {@link now} does not count that time. Milliseconds. */
+  sleptMs?(): number;
   /**
    * Calls `run` once, after `delayMs` milliseconds or a little later, and never before this method returns. Returns a function that cancels
    * the call.
@@ -20,6 +24,7 @@ export function wallClock(offsetMs = 0): Clock {
   return {
     now: () => Math.floor(originMs + performance.now()),
     systemMs: () => Math.floor(Date.now() + offsetMs),
+    sleptMs: () => 1000 * uptime() - performance.now(),
     after(delayMs, run) {
       const handle = setTimeout(run, delayMs);
       return () => clearTimeout(handle);

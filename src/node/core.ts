@@ -36,7 +36,6 @@ import { SnapshotServer } from './history/transfer/server.ts';
 import { SnapshotSync } from './history/transfer/snapshot-sync.ts';
 import type { Figures } from './metrics/definitions.ts';
 import { NodeMetrics } from './metrics/metrics.ts';
-import { ClockWatch } from './monitor/clock-watch.ts';
 import { DiskWatch } from './monitor/disk-watch.ts';
 import { EventHub } from './monitor/event-hub.ts';
 import { connectedStake, QuorumWatch } from './monitor/quorum-watch.ts';
@@ -45,6 +44,9 @@ import { type OwnReason, SignerWatch } from './monitor/signer-watch.ts';
 import type { NodeParts } from './node-parts.ts';
 import { Decisions } from './notifications/decisions.ts';
 import { Sessions, type SessionsParts } from './sessions/sessions.ts';
+import { lastCommitMs, openTimekeeper } from './time/kept-time.ts';
+import { TimeWatch } from './time/time-watch.ts';
+import type { Timekeeper } from './time/timekeeper.ts';
 
 /** The calls that the core makes to the node that owns it. */
 interface CoreOwner {
@@ -67,7 +69,7 @@ export type FeatureHost = Pick<
 
 /** Builds and connects the parts that every node has: consensus, sessions, archive, history and admission. */
 export class NodeCore<Features extends FeatureHooks> {
-  readonly parts: NodeParts;
+  readonly parts: Omit<NodeParts, 'clock'> & { readonly clock: Timekeeper };
   readonly application: NodeApplication;
   readonly hub: EventHub;
   readonly metrics: NodeMetrics;
@@ -87,7 +89,7 @@ export class NodeCore<Features extends FeatureHooks> {
   readonly evidence: EvidenceBook;
   readonly signerWatch: SignerWatch;
   readonly diskWatch: DiskWatch | undefined;
-  readonly clockWatch: ClockWatch;
+  readonly timeWatch: TimeWatch;
   readonly archivedProposals: ArchivedProposals;
   readonly features: Features;
   readonly submit: CoreOwner['submit'];
@@ -97,7 +99,8 @@ export class NodeCore<Features extends FeatureHooks> {
   readonly #quorum: QuorumWatch;
   readonly #owner: CoreOwner;
 
-  constructor(parts: NodeParts, owner: CoreOwner, createFeatures: (core: FeatureHost) => Features) {
+  constructor(given: NodeParts, owner: CoreOwner, createFeatures: (core: FeatureHost) => Features) {
+    const parts = { ...given, clock: openTimekeeper(given.clock, given.store, given.committee.genesisTimeMs) };
     const { kernels, committee, identity, store, agent, clock, log } = parts;
     this.parts = parts;
     const application = withUpgrades(kernels, parts.application, () => this.consensus.committee);
@@ -126,7 +129,14 @@ export class NodeCore<Features extends FeatureHooks> {
     );
     this.#quorum = new QuorumWatch(log, this.reporter);
     const { makeRounds } = this;
-    this.clockWatch = new ClockWatch({ clock, log, consensus: this.consensus, makeRounds });
+    this.timeWatch = new TimeWatch({
+      clock,
+      log,
+      store,
+      onFailed: this.#onStorageFailed,
+      consensus: this.consensus,
+      makeRounds,
+    });
     this.certificates = new Certificates(store, clock);
     this.epochs = new Epochs(store);
     this.evidence = new EvidenceBook(store);
@@ -154,7 +164,10 @@ export class NodeCore<Features extends FeatureHooks> {
       ownReason: () => this.#reasonNotToSign,
       takeHeard: () => this.sessions.takeHeard(),
       checksWhileIdle: parts.checkDisk !== undefined,
-      onLooked: () => this.#quorum.look(this.consensus.committee, this.signerWatch.stake, this.connectedStake),
+      onLooked: () => {
+        this.#quorum.look(this.consensus.committee, this.signerWatch.stake, this.connectedStake);
+        this.timeWatch.look();
+      },
     });
     this.archivist = this.#makeArchivist();
     this.features = createFeatures(this);
@@ -175,6 +188,7 @@ export class NodeCore<Features extends FeatureHooks> {
       log,
       onFailed,
       archive: this.archivist,
+      passedMs: clock.passedMs,
       ...kept,
     });
     this.driver = this.#makeDriver();
@@ -227,6 +241,7 @@ export class NodeCore<Features extends FeatureHooks> {
   /** Call it after a recovery. Clients that wait for a decision which a snapshot has skipped get it from the archive. */
   recovered(from: 'store' | 'snapshot'): void {
     const { reader } = this.archivist;
+    this.parts.clock.committed(lastCommitMs(this.parts.store));
     this.archivist.reached(this.consensus.status().executedIndex);
     this.history.start();
     for (const feature of this.features.all) feature.recovered?.(from);
@@ -286,6 +301,7 @@ export class NodeCore<Features extends FeatureHooks> {
       keepDecisions,
       segmentCommits,
       disk: this.parts.archive,
+      passedMs: clock.passedMs,
       snapshotIndex: this.parts.snapshots.indexes[0],
       certificates: this.certificates,
       channel: this.sessions.channel,
@@ -420,6 +436,8 @@ export class NodeCore<Features extends FeatureHooks> {
       check: (proposal) => this.features.problemOf(proposal) ?? this.#checks.submitted(proposal),
       areOpaque: (payload) => this.application.areOpaque(payload),
       isDecided: (id, expiryMs) => this.consensus.isDecided(id, expiryMs),
+      refusalOfExpiry: (expiryMs) => this.timeWatch.refusalOf(expiryMs),
+      commitMs: () => clock.commitMs,
       wasDecided: (id) => this.decisions.find(id) !== undefined,
       onTaken: (ids, client) => this.features.owners.take(ids, client),
       post: (input) => this.post(input),

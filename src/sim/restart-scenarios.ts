@@ -44,8 +44,7 @@ export const RESTART_SCENARIOS: Readonly<Record<string, Scenario>> = {
     }),
   },
   'clock-step': {
-    about:
-      'the clock of one validator steps, or is wrong from its start; it must say so, and work once the clock is right',
+    about: 'the clock of one validator is wrong from its start; it must say so, and work once the clock is right',
     settings: (random) => ({
       ...PROMPT,
       validators: random.pick([3, 4, 7]),
@@ -54,7 +53,8 @@ export const RESTART_SCENARIOS: Readonly<Record<string, Scenario>> = {
         const { random, honest } = stage;
         const [victim, other] = honest as [SimValidator, SimValidator];
         const stepMs = random.pick([-HOUR_MS, -90_000, 90_000, HOUR_MS]);
-        stage.at(random.pick([0, 2_000]), () => stage.setClock(victim, stepMs));
+        stage.at(0, () => stage.restart(victim, 100));
+        stage.at(50, () => stage.setClock(victim, stepMs));
         if (random.chance(0.5)) stage.at(1_000, () => stage.submit(other));
         if (random.chance(0.3)) stage.at(2_500, () => stage.restart(victim, 100));
         stage.at(5_000, () => stage.submit(other));

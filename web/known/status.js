@@ -16,6 +16,11 @@ const PROBLEMS = {
   ],
   OWN_EQUIVOCATION: (name) => [`${name} signed two blocks of one round.`, 'Stop any copy of it, and give it new keys.'],
   CLOCK_SKEW: (name) => [`The clock of ${name} is wrong.`, 'It takes no proposals until the clock is set right.'],
+  COMMIT_TIME_AHEAD: (name) => [
+    `The network's time is ahead of the clock of ${name}.`,
+    'It takes no proposals: see pq status.',
+  ],
+  HISTORY_WANTED: (name) => [`${name} lacks old decisions.`, 'It takes no records with a key until it has them.'],
   NODE_NOT_SIGNING: (name) => [`${name} only follows.`, 'It does not vote, and takes no proposals.'],
 };
 

@@ -61,6 +61,7 @@ async function ask(home: string): Promise<NodeStatus> {
 export async function troubleOf(home: string): Promise<string | null> {
   const status = await ask(home);
   const lines = [...(status.problem === null ? [] : [PROBLEMS[status.problem]]), ...notSigningLines(status)];
+  if (status.clock && (status.clock.leapMs !== 0 || status.problem !== null)) lines.push(...status.clock.notes);
   return lines.length === 0 ? null : harmless(lines.join('; '));
 }
 
@@ -90,6 +91,8 @@ const PROBLEMS: Readonly<Record<NodeProblem, string>> = {
   SIGNER_UNREACHABLE: 'its signer does not answer: check pq signer',
   OWN_EQUIVOCATION: 'its key signed two blocks of one round: stop any copy of it, and give it new keys',
   CLOCK_SKEW: 'the clock of this machine differs from those of the others: set it right',
+  COMMIT_TIME_AHEAD: 'it takes no records, because commit time is ahead of its clock',
+  HISTORY_WANTED: 'it lacks old decisions, and takes no record with a key until a peer has supplied them',
 };
 
 const REASONS: Readonly<Record<NotSigningReason, string>> = {
@@ -131,6 +134,7 @@ function describe(status: NodeStatus): string[] {
           `the hand-over from the previous home is open, see pq doctor; data may be missing: ${status.missingParts.join(', ')}`,
         ]
       : []),
+    ...(status.clock?.notes ?? []),
     ...modelProblems,
     ...labelLines(status.memberVotes),
     ...(status.forests ?? []).map(forestText),

@@ -36,6 +36,9 @@ export interface AdmissionParts {
   readonly isDecided: (id: ProposalId, expiryMs: number) => boolean;
   /** True if this node knows a decision on this id, however old it is. */
   readonly wasDecided: (id: ProposalId) => boolean;
+  /** The time of the newest commit, and the refusal of an expiry that only this time has passed. */
+  readonly commitMs?: () => number;
+  readonly refusalOfExpiry?: (expiryMs: number) => Refusal | undefined;
   /** Called with the ids of new proposals, before these go to the log. */
   readonly onTaken?: (ids: Uint8Array, client: Submitter) => void;
   /** Hands proposals to the consensus, and later the confidence of this node's models in them. */
@@ -294,8 +297,8 @@ export class Admission {
    * it may be approved.
    */
   #unknown(payload: Payload, places: readonly number[], client: ClientName, refusals: Refusals): number[] {
-    const { clock, maxExpiryMs, isDecided, wasDecided } = this.#parts;
-    const nowMs = clock.systemMs();
+    const { clock, maxExpiryMs, isDecided, wasDecided, commitMs, refusalOfExpiry } = this.#parts;
+    const nowMs = Math.max(clock.systemMs(), commitMs?.() ?? 0);
     const furthestMs = Math.floor(maxExpiryMs() / 2);
     return places.filter((i) => {
       if (this.#pending.has(payload.ids, i * DIGEST_BYTES)) return false;
@@ -304,7 +307,8 @@ export class Admission {
       if (this.#searches.takeRow(client, 1, clock.now()) === 0) {
         const message = `This node looks up ${SEARCHES_PER_SECOND} expired proposals a second, divided among its clients: wait ${this.#searches.waitMs} ms.`;
         refusals.set(i, { code: 'RATE_LIMITED', message });
-      } else if (!wasDecided(payload.idOf(i))) refusals.set(i, expiryMs <= nowMs ? EXPIRED : tooFar(furthestMs));
+      } else if (!wasDecided(payload.idOf(i)))
+        refusals.set(i, expiryMs <= nowMs ? (refusalOfExpiry?.(expiryMs) ?? EXPIRED) : tooFar(furthestMs));
       return false;
     });
   }

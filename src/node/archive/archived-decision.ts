@@ -23,6 +23,8 @@ export interface DecisionSources {
   readonly committeeOf: (epoch: number) => Pick<Committee, 'chainId' | 'validators'> | undefined;
   /** The bodies of records that were decided up to this commit time count as deleted. */
   readonly bodiesUpToMs: () => number;
+  /** This node deletes its own bodies up to this time. It is earlier while the node's clock is behind commit time. */
+  readonly erasesUpToMs: () => number;
 }
 
 /** The proposal of an entry's record with this body. Undefined unless it has the entry's id. */
@@ -44,7 +46,7 @@ export function isRecordEntry({ proposalKind, decided }: ArchiveEntry): boolean 
 
 /** True if the archive should have the body of an entry, and `stored` is not that body. */
 export function lacksBody(
-  { kernels, bodiesUpToMs }: Omit<DecisionSources, 'committeeOf'>,
+  { kernels, bodiesUpToMs }: Pick<DecisionSources, 'kernels' | 'bodiesUpToMs'>,
   entry: ArchiveEntry,
   stored: Uint8Array | undefined,
 ): boolean {
@@ -142,8 +144,9 @@ export class ArchivedDecision {
 
   /** The whole proposal of a record. Undefined for other proposals, and once the body is deleted. Throws `ARCHIVE_DAMAGED` while it is wanted. */
   proposal(): IdentifiedProposal | undefined {
-    const { kernels, bodiesUpToMs } = this.#sources;
-    if (!isRecordKind(this.entry.proposalKind) || this.entry.timeMs <= bodiesUpToMs()) return undefined;
+    const { kernels, bodiesUpToMs, erasesUpToMs } = this.#sources;
+    const { proposalKind, timeMs } = this.entry;
+    if (!isRecordKind(proposalKind) || (timeMs <= bodiesUpToMs() && timeMs <= erasesUpToMs())) return undefined;
     if (this.#proposal !== undefined) return this.#proposal;
     const body = this.#segment.bodyOf(this.#row);
     this.#proposal = body && proposalWith(kernels, this.entry, body);

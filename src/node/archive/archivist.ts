@@ -56,6 +56,8 @@ export interface ArchivistParts
   /** Commit time after which bodies are deleted, and after which whole decisions are, in milliseconds. */
   readonly keepBodiesMs: number | undefined;
   readonly keepDecisions: number | 'all';
+  /** The time that has surely passed. Deletions go by it. */
+  readonly passedMs: () => number;
   /** Only tests and simulations change it. All validators need the same value. */
   readonly segmentCommits?: number | undefined;
   /** The commit of the newest snapshot at the start. */
@@ -103,6 +105,7 @@ export class Archivist {
       kernels,
       committeeOf: (epoch: number) => this.#committeeOf(epoch),
       bodiesUpToMs: () => this.#nowMs - keepBodiesMs,
+      erasesUpToMs: () => this.#passedMs - keepBodiesMs,
     };
     this.reader = new ArchiveReader(archive, sources, () => certificates.newestIndex);
     const jobs = new Jobs(clock, (error) => {
@@ -251,6 +254,11 @@ export class Archivist {
     await this.#archive.close();
   }
 
+  /** During a recovery, the archive is behind the stored commits. */
+  get #passedMs(): number {
+    return Math.min(this.#nowMs, this.#parts.passedMs());
+  }
+
   #scheduleJobs() {
     const { jobs, archive } = this.#context;
     const { clock, store, keepDecisions, verify } = this.#parts;
@@ -302,7 +310,7 @@ export class Archivist {
       }),
       look: jobs.scheduled(async () => {
         await upkeep.deleteBodies();
-        while (keepDecisions !== 'all' && (await upkeep.deleteSegments(this.#nowMs - keepDecisions))) onChanged();
+        while (keepDecisions !== 'all' && (await upkeep.deleteSegments(this.#passedMs - keepDecisions))) onChanged();
       }),
       scrub: jobs.scheduled(async () => {
         const restMs = Math.min(LONGEST_REST_MS, REST_SHARE * (clock.now() - this.#busyMs));

@@ -29,7 +29,7 @@ export function endsSegment({ index, committeeHash, nextCommitteeHash }: Commit,
  * rows lack, because a snapshot has neither the bodies of open records nor the notes on their votes.
  */
 export function writeRows(
-  sources: Omit<DecisionSources, 'committeeOf'>,
+  sources: Pick<DecisionSources, 'kernels' | 'bodiesUpToMs'>,
   writer: Pick<SegmentWriter, 'add'>,
   indexes: Pick<Indexes, 'add'>,
   { commit, decisions, proposals, votes }: DecidedRows,

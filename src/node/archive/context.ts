@@ -34,6 +34,8 @@ export interface ArchiveContext {
   readonly committeeOf: (epoch: number) => Committee | undefined;
   /** The bodies of records that were decided up to this commit time are deleted. */
   readonly bodiesUpToMs: () => number;
+  /** This node deletes its own bodies up to this time. It is earlier while the node's clock is behind commit time. */
+  readonly erasesUpToMs: () => number;
 }
 
 /** The segment that has an executed commit. In the newest epoch, it may still end earlier than this says. */

@@ -82,7 +82,7 @@ export class Rewrite {
     if (isUnseen) this.#lack('keys', entry.commit);
     else if (!isDetailed) this.#lack('details', entry.commit);
     // The hash in an erased body proves the record's key until there is a seal.
-    if (isOld && own?.body !== undefined) erase(kernels, own.body);
+    if (entry.timeMs <= this.#context.erasesUpToMs() && own?.body !== undefined) erase(kernels, own.body);
     const details = known.details ?? (own && equalBytes(own.entry, bytes) ? own.note : unknownDetails(entry));
     const names = { kind: known.kind ?? '', client: own?.note.client ?? '' };
     const body = known.body ?? own?.body;

@@ -119,12 +119,12 @@ export class ArchiveServer {
   }
 
   #rows(from: Cursor, last: number): Uint8Array {
-    const { archive, bodiesUpToMs } = this.#context;
+    const { archive, erasesUpToMs } = this.#context;
     const rows: Uint8Array[] = [];
     let bytes = 0;
     try {
       for (const [segment, row] of rowsFrom(archive, from, last)) {
-        const body = row.readUIntLE(ENTRY_AT.timeMs, 6) > bodiesUpToMs() ? segment.bodyOf(row) : undefined;
+        const body = row.readUIntLE(ENTRY_AT.timeMs, 6) > erasesUpToMs() ? segment.bodyOf(row) : undefined;
         rows.push(encodeRow({ entry: segment.entryOf(row), note: segment.noteOf(row), body }));
         bytes += rows.at(-1)!.length;
         if (bytes >= ANSWER_BYTES && rows.length >= MIN_ANSWER_ROWS) break;

@@ -46,8 +46,8 @@ export class Upkeep {
 
   /** Deletes the files whose bodies are all too old. In the next file, and in those that await a seal, overwrites the old ones. */
   async deleteBodies(): Promise<void> {
-    const { archive, disk, jobs, bodiesUpToMs } = this.#context;
-    const upToMs = bodiesUpToMs();
+    const { archive, disk, jobs, erasesUpToMs } = this.#context;
+    const upToMs = erasesUpToMs();
     if (upToMs < 0) return;
     archive.removeOrphans(upToMs);
     let next: Part | undefined;

@@ -24,6 +24,8 @@ export interface BodiesParts extends Omit<StepsParts, 'step'> {
   readonly storedCertificate: () => number;
   /** Commit time after which the bodies of records are deleted, in milliseconds; undefined: never. */
   readonly keepBodiesMs: number | undefined;
+  /** The time that has surely passed. Deletions go by it. */
+  readonly passedMs: () => number;
   readonly log: Log;
 }
 
@@ -76,7 +78,7 @@ export class Bodies {
     const { store, storedCertificate, keepBodiesMs = Number.POSITIVE_INFINITY } = this.#parts;
     const certified = store.commit(storedCertificate());
     if (certified === undefined) return undefined;
-    const oldMs = decodeCommit(certified.commit).timestampMs - keepBodiesMs;
+    const oldMs = Math.min(decodeCommit(certified.commit).timestampMs, this.#parts.passedMs()) - keepBodiesMs;
     // Commit time never goes back.
     let [low, high] = [store.firstCommitIndex - 1, certified.index];
     while (low < high) {

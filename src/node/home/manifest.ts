@@ -96,7 +96,7 @@ export const HOME_PARTS: readonly HomePart[] = [
     check: checkStoreFiles,
     travel: { never: 'peers supply them' },
     paths: [AT.log, AT.index, AT.snapshots],
-    storeNames: ['format', 'chainId', 'protocolVersion', 'installed', 'rewritten', 'epoch'],
+    storeNames: ['format', 'chainId', 'protocolVersion', 'installed', 'rewritten', 'clock', 'epoch'],
   },
   {
     name: 'last-signed',
@@ -118,6 +118,8 @@ export const HOME_PARTS: readonly HomePart[] = [
       AT.status,
       AT.reloadRequest,
       AT.reloadAnswer,
+      AT.clockRequest,
+      AT.clockAnswer,
       AT.diskCheck,
       `${AT.lock}*`,
       'data/kernel-lock',

@@ -64,6 +64,14 @@ export const METRICS = {
     ({ status }) => (status.problem === null ? [] : [[status.problem, 1]]),
     ['code'],
   ),
+  clock_leap_seconds: gauge(
+    'A leap of the system clock that the node has not followed; negative if it went back, else 0.',
+    ({ status }) => (status.clock?.leapMs ?? 0) / 1000,
+  ),
+  commit_time_ahead_seconds: gauge(
+    "The time by which commit time is ahead of the node's clock; 0 up to 20 seconds.",
+    ({ status }) => (status.clock?.commitAheadMs ?? 0) / 1000,
+  ),
   uptime_seconds: gauge('Time since the node started.', ({ stats }) => stats.uptimeMs / 1000),
 
   validators: gauge('Validators in the committee.', ({ stats }) => stats.validators),

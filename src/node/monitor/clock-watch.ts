@@ -12,9 +12,8 @@ import type { Committee } from '../../protocol/committee/committee.ts';
 import type { AcceptedBlock, AuthorIndex } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';
 import type { Log } from '../log.ts';
+import { MAX_SKEW_MS } from '../time/timekeeper.ts';
 
-/** A clock that differs by more is wrong. Proposals expire after 25 s by default. Milliseconds. */
-const MAX_SKEW_MS = 20_000;
 /** A larger step of the system clock starts a new comparison. Milliseconds. */
 const STEP_MS = 5_000;
 /** The time that a comparison gets, and the least time between two comparisons while the clock is wrong. Milliseconds. */
@@ -67,7 +66,20 @@ export class ClockWatch {
       this.#freshUntilMs = this.#parts.clock.now() + COMPARE_AGAIN_MS;
       this.look();
     }
-    if (event.type !== 'epoch') return;
+    if (event.type === 'epoch') this.forget();
+  }
+
+  /** True if the clocks of more than f of the stake differ from this node's by `leapMs`. One of them is honest then. */
+  vouchFor(leapMs: number): boolean {
+    const { stakes, validity } = this.#parts.consensus.committee;
+    const withinMs = Math.min(MAX_SKEW_MS, Math.abs(leapMs) / 2);
+    let stake = 0;
+    for (const [author, offsetMs] of this.offsets())
+      if (Math.abs(offsetMs - leapMs) < withinMs) stake += stakes[author] ?? 0;
+    return stake >= validity;
+  }
+
+  forget(): void {
     this.#bounds.clear();
     this.#madeMs = new BoundedMap(MAX_OWN_BLOCKS);
   }

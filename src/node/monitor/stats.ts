@@ -36,7 +36,10 @@ export interface StatsSources {
   /** False for a node that follows and never signs. */
   readonly signing: boolean;
   readonly signer: SignerStats;
-  readonly isClockWrong: boolean;
+  readonly timeProblem: NodeProblem | undefined;
+  readonly clock: NodeStatus['clock'] | undefined;
+  /** The reason why a record with a key would be refused. It is asked only if the node is otherwise ready. */
+  readonly keyProblem: () => NodeProblem | undefined;
   /** CPU time of the process before the node started, which is not the node's. */
   readonly cpuAtStart: NodeJS.CpuUsage;
 }
@@ -107,12 +110,13 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
     signing: isWorking && sources.signing,
     problem,
     history: sources.history,
+    ...(sources.clock && { clock: sources.clock }),
     ...(snapshot && { snapshot }),
   };
 }
 
 function problemOf(sources: StatsSources): NodeProblem | null {
-  const { committee, consensus, snapshotSync, signing, signer, signerWatch, peers, isClockWrong } = sources;
+  const { committee, consensus, snapshotSync, signing, signer, signerWatch, peers } = sources;
   if (snapshotSync.progress !== null) return 'NODE_BEHIND';
   if (snapshotSync.isCutOff) return 'HISTORY_PRUNED';
   if (consensus.stranded) return snapshotSync.isAvailable ? 'NODE_BEHIND' : 'HISTORY_PRUNED';
@@ -123,5 +127,5 @@ function problemOf(sources: StatsSources): NodeProblem | null {
   if (consensus.syncing || consensus.behind) return 'NODE_BEHIND';
   if (consensus.starting) return 'NODE_STARTING';
   if (signerWatch.stake < committee.quorum) return 'NODE_NO_QUORUM';
-  return isClockWrong ? 'CLOCK_SKEW' : null;
+  return sources.timeProblem ?? sources.keyProblem() ?? null;
 }

@@ -1,9 +1,10 @@
 import type { ConsensusStatus } from '../../consensus/options.ts';
 import { PqError } from '../../errors.ts';
-import { decodeCommit } from '../../protocol/blocks/commit.ts';
 import type { Store } from '../../store/store.ts';
 import type { Archivist } from '../archive/archivist.ts';
 import type { Clock } from '../clock.ts';
+import { lastCommitMs } from '../time/kept-time.ts';
+import type { NodeTime } from '../time/timekeeper.ts';
 
 /** Milliseconds that a call waits for this node to catch up, and between two looks at it. */
 const WAIT_MS = 3000;
@@ -14,7 +15,7 @@ const ROUNDS_EVERY_MS = 200;
 const LONGEST_OPEN_MS = 24 * 60 * 60_000;
 
 export interface FreshnessParts {
-  readonly clock: Clock;
+  readonly clock: Clock & Pick<NodeTime, 'followsCommits'>;
   readonly store: Pick<Store, 'commit' | 'lastCommitIndex'>;
   readonly archivist: Pick<Archivist, 'reader' | 'keys' | 'knowsKeys'>;
   readonly consensus: () => Pick<ConsensusStatus, 'behind' | 'syncing' | 'stranded'>;
@@ -40,14 +41,14 @@ export type Claim =
 /** Tells whether this node knows enough for an answer. Only a commit with a later time proves that it has all decisions up to a time. */
 export class Freshness {
   readonly #parts: FreshnessParts;
-  /** The time of the start, until a later commit is executed. Decisions may have been made while the node was down. */
-  #startedMs: number | undefined;
+  /** The monotonic time and the commit time at the start, until a later commit is executed. Decisions may have been made while the node was down. */
+  #start: { readonly atMs: number; readonly commitMs: number } | undefined;
   #roundsMs = Number.NEGATIVE_INFINITY;
 
   /** Make it before the node executes new commits. */
   constructor(parts: FreshnessParts) {
     this.#parts = parts;
-    this.#startedMs = parts.store.lastCommitIndex === 0 ? undefined : parts.clock.systemMs();
+    if (parts.store.lastCommitIndex > 0) this.#start = { atMs: parts.clock.now(), commitMs: lastCommitMs(parts.store) };
   }
 
   /**
@@ -92,21 +93,32 @@ export class Freshness {
 
   /** False if the node is far behind, or has seen no commit since its restart. */
   get isCurrent(): boolean {
-    if (this.#startedMs !== undefined && !this.#isPast(this.#startedMs)) return false;
-    this.#startedMs = undefined;
+    const { clock } = this.#parts;
+    if (this.#start !== undefined) {
+      // The clock may have been corrected since the start.
+      const startedMs = clock.followsCommits
+        ? this.#start.commitMs
+        : clock.systemMs() - (clock.now() - this.#start.atMs);
+      if (!this.#isPast(startedMs)) return false;
+    }
+    this.#start = undefined;
     const { behind, syncing, stranded } = this.#parts.consensus();
     return !behind && !syncing && !stranded;
   }
 
+  /** The reason why this node cannot tell that a key is free. If it only lacks a new commit, it asks for one. */
+  problem(): 'NODE_STARTING' | 'HISTORY_WANTED' | undefined {
+    if (this.isCurrent) return this.#parts.archivist.knowsKeys ? undefined : 'HISTORY_WANTED';
+    this.#askForRounds();
+    return 'NODE_STARTING';
+  }
+
   /** Waits a little until the node {@link isCurrent}, or with `timeMs` for a commit after that time. */
   async catchUp(timeMs?: number): Promise<void> {
-    const { clock, isServing, makeRounds } = this.#parts;
+    const { clock, isServing } = this.#parts;
     for (const endMs = clock.now() + WAIT_MS; isServing() && clock.now() < endMs; ) {
       if (timeMs === undefined ? this.isCurrent : this.#isPast(timeMs)) return;
-      if (clock.now() >= this.#roundsMs + ROUNDS_EVERY_MS) {
-        this.#roundsMs = clock.now();
-        makeRounds();
-      }
+      this.#askForRounds();
       await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));
     }
   }
@@ -123,10 +135,15 @@ export class Freshness {
     return total - connected < quorum && this.isCurrent;
   }
 
+  #askForRounds(): void {
+    const { clock, makeRounds } = this.#parts;
+    if (clock.now() < this.#roundsMs + ROUNDS_EVERY_MS) return;
+    this.#roundsMs = clock.now();
+    makeRounds();
+  }
+
   #isPast(timeMs: number): boolean {
-    const { store } = this.#parts;
-    const last = store.commit(store.lastCommitIndex);
-    return last !== undefined && decodeCommit(last.commit).timestampMs > timeMs;
+    return lastCommitMs(this.#parts.store) > timeMs;
   }
 }
 

@@ -18,12 +18,12 @@ import type { Owners } from '../features/owners/owners.ts';
 import type { Certificates } from '../history/certificates.ts';
 import { type ProofSources, proofAt } from '../history/proofs.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
-import type { ClockWatch } from '../monitor/clock-watch.ts';
 import type { Decisions } from '../notifications/decisions.ts';
 import type { Follower } from '../notifications/followers.ts';
+import type { TimeWatch } from '../time/time-watch.ts';
 import { checkExpired } from './expired.ts';
 import type { Freshness } from './freshness.ts';
-import { CLOCK_SKEW, NOT_SIGNING, refuseAll, submitList } from './submit-queue.ts';
+import { NOT_SIGNING, refuseAll, submitList } from './submit-queue.ts';
 
 export interface ProposalServiceParts extends ProofSources {
   readonly admission: Admission;
@@ -31,7 +31,7 @@ export interface ProposalServiceParts extends ProofSources {
   readonly archivist: Archivist;
   readonly certificates: Certificates;
   readonly freshness: Freshness;
-  readonly clockWatch: ClockWatch;
+  readonly timeWatch: TimeWatch;
   readonly metrics: NodeMetrics;
   readonly owners: Pick<Owners, 'mayLack'>;
   /** Makes the caller an owner of proposals that this node knew before. Resolves when that is durable. */
@@ -57,7 +57,7 @@ export class ProposalService {
 
   /**
    * Takes the proposals of an encoded payload. A taken proposal is in the log: even after a restart, it will be decided or expire. Codes of
-   * refusals: see `Admission`, `NODE_NOT_SIGNING` and `CLOCK_SKEW`. Rejects with `NODE_STOPPED` or a code of the store.
+   * refusals: see `Admission`, `NODE_NOT_SIGNING`, `CLOCK_SKEW` and `COMMIT_TIME_AHEAD`. Rejects with `NODE_STOPPED` or a code of the store.
    */
   async submitPayload(payload: Uint8Array, caller: Submitter = LOCAL_CLIENT): Promise<Submitted> {
     const submitted = await this.#admit(payload, caller);
@@ -99,17 +99,20 @@ export class ProposalService {
   }
 
   async #admit(payload: Uint8Array, caller: Submitter): Promise<Submitted> {
-    const { clockWatch, isServing, isSigning, admission, freshness, archivist } = this.#parts;
-    clockWatch.look();
-    if (clockWatch.comparison) await clockWatch.comparison;
+    const { timeWatch, isServing, isSigning, admission, freshness, archivist } = this.#parts;
+    // Only the peers can tell a clock that is behind from a commit time that is ahead.
+    if (timeWatch.look()?.code === 'COMMIT_TIME_AHEAD') await timeWatch.peers.recheck();
+    if (timeWatch.peers.comparison) await timeWatch.peers.comparison;
     if (!isServing()) throw new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
     if (!isSigning()) return refuseAll(payload, NOT_SIGNING);
-    if (clockWatch.look()) return refuseAll(payload, CLOCK_SKEW);
+    const untimely = timeWatch.look();
+    if (untimely !== undefined) return refuseAll(payload, untimely);
     const { ids, refusals } = await admission.submit(payload, caller);
     if (!refusals.values().some(isForExpiry)) return { ids, refusals };
-    if (!(await clockWatch.recheck()))
-      return checkExpired({ freshness, archive: archivist.reader }, payload, { ids, refusals });
-    return { ids, refusals: new Map(refusals.entries().map(([i, why]) => [i, isForExpiry(why) ? CLOCK_SKEW : why])) };
+    await timeWatch.peers.recheck();
+    const cause = timeWatch.look();
+    if (cause === undefined) return checkExpired({ freshness, archive: archivist.reader }, payload, { ids, refusals });
+    return { ids, refusals: new Map(refusals.entries().map(([i, why]) => [i, isForExpiry(why) ? cause : why])) };
   }
 }
 

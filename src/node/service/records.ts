@@ -24,6 +24,7 @@ import type { Visibility } from '../features/owners/visibility.ts';
 import type { Windows } from '../features/windows/windows.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { NodeParts } from '../node-parts.ts';
+import type { TimeWatch } from '../time/time-watch.ts';
 import type { Freshness } from './freshness.ts';
 import type { LapsedService } from './lapsed.ts';
 import { type Found, type Lookup, MAX_SEARCHED_UNDER_KEY, parseId, unknownProposal } from './lookup.ts';
@@ -48,6 +49,7 @@ export interface RecordServiceParts extends Salting, Pick<NodeParts, 'clock' | '
   readonly pending: PendingRecords;
   readonly lookup: Lookup;
   readonly lapsed: Pick<LapsedService, 'catchUp'>;
+  readonly timeWatch: Pick<TimeWatch, 'inBlockTime'>;
   readonly freshness: Freshness;
   readonly waiting: WaitingCalls;
   readonly outcomes: Outcomes;
@@ -142,7 +144,8 @@ export class RecordService {
       const isAsked = salts[at] !== undefined && equalBytes(salts[at], own.salt) && expiryMs === own.expiryMs;
       return { taken: true, id: toHex(id), ...(!isAsked && { earlier: own }) };
     };
-    const lifetimeMs = expiryMs === undefined ? DEFAULT_EXPIRY_MS : expiryMs - clock.systemMs();
+    const keyedExpiryMs = expiryMs && this.#parts.timeWatch.inBlockTime(expiryMs);
+    const lifetimeMs = keyedExpiryMs === undefined ? DEFAULT_EXPIRY_MS : keyedExpiryMs - clock.systemMs();
     const overload = admission.overloadCheck(caller, lifetimeMs);
     const refusals = new Map<number, Refusal>();
     const [places, proposals, repeated]: [number[], Proposal[], Uint8Array[]] = [[], [], []];
@@ -158,7 +161,8 @@ export class RecordService {
           results[at] = { taken: false, ...refusal };
           continue;
         }
-        const made = this.#make(record, { expiryMs, salt: salts[at], reconsider }, sender);
+        const options = { expiryMs: record?.key === undefined ? expiryMs : keyedExpiryMs, salt: salts[at], reconsider };
+        const made = this.#make(record, options, sender);
         if ('id' in made) {
           results[at] = taken(at, made.id, made.proposal);
           repeated.push(made.id);

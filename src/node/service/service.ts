@@ -39,6 +39,7 @@ import type { EvidenceBook } from '../history/evidence-book.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { EventHub } from '../monitor/event-hub.ts';
 import type { NodeParts } from '../node-parts.ts';
+import type { TimeWatch } from '../time/time-watch.ts';
 import { type Assigned, type Assignment, assignRecords } from './assignments.ts';
 import { DecisionFinder, type Page } from './finder.ts';
 import { Freshness, type FreshnessParts } from './freshness.ts';
@@ -101,6 +102,7 @@ export class NodeService {
   readonly reasons: ReasonFinder;
   readonly windows: Windows;
   readonly freshness: Freshness;
+  readonly time: Pick<TimeWatch, 'confirm'>;
   readonly waiting: Pick<WaitingCalls, 'size' | 'until'>;
   readonly archive: ArchiveReader;
   readonly checkpoints: Pick<Checkpoints, 'of'>;
@@ -151,6 +153,7 @@ export class NodeService {
       problem: () => status().problem,
     });
     this.freshness = freshness;
+    this.time = parts.timeWatch;
     this.windows = parts.windows;
     const own = (ids: readonly Uint8Array[], caller: Submitter): Promise<void> => this.#own(ids, caller);
     this.proposals = new ProposalService({ ...parts, freshness, own });

@@ -66,11 +66,6 @@ export const NOT_SIGNING: Refusal = {
   code: 'NODE_NOT_SIGNING',
   message: 'This validator does not sign, so it cannot propose: submit to another one.',
 };
-export const CLOCK_SKEW: Refusal = {
-  code: 'CLOCK_SKEW',
-  message:
-    'The clock of this validator differs from those of the others: submit to another one, and tell its operator.',
-};
 
 /** The answer of a node at which every proposal would only expire. */
 export function refuseAll(payload: Uint8Array, refusal: Refusal): Submitted {

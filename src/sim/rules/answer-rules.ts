@@ -11,7 +11,8 @@ import type { SimWorld } from '../world.ts';
 import type { Invariants } from './invariants.ts';
 
 /** The codes with which a node says that it has not taken a record. */
-const REFUSALS = /^(?:KEY_TAKEN|NODE_(?:STARTING|BUSY|NOT_SIGNING|STOPPED)|CLOCK_SKEW|PROPOSAL_(?:EXPIR.*|UNKNOWN))$/;
+const REFUSALS =
+  /^(?:KEY_TAKEN|NODE_(?:STARTING|BUSY|NOT_SIGNING|STOPPED)|CLOCK_SKEW|COMMIT_TIME_AHEAD|PROPOSAL_(?:EXPIR.*|UNKNOWN))$/;
 /** The codes of a failing disk, and of a record that the node still wants. The node may have taken the record. */
 const FAILURES = /^(?:STORE_|ARCHIVE_DAMAGED)/;
 

@@ -126,6 +126,7 @@ export class Member {
     const { sign } = cheapSigner(kernels, committee.validators[self]!.publicKey);
     const member = this;
     this.archivist = new Archivist({
+      passedMs: () => this.passedMs ?? Number.POSITIVE_INFINITY,
       ...{ kernels, clock, sign, disk: this.disk, recordKeys: () => this.records, segmentCommits: SEGMENT },
       log: (line) => this.lines.push(line),
       store: {

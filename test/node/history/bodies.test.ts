@@ -59,7 +59,13 @@ async function lastRound(certified: number, keepBodiesMs: number | undefined = D
     throw error;
   };
   const rest = { kernels, clock, log: () => undefined, onFailed };
-  const bodies = new Bodies({ ...rest, store, storedCertificate: () => certified, keepBodiesMs });
+  const bodies = new Bodies({
+    ...rest,
+    passedMs: () => Number.POSITIVE_INFINITY,
+    store,
+    storedCertificate: () => certified,
+    keepBodiesMs,
+  });
   bodies.wake();
   clock.advance(60_000);
   expect(clock.pending).toBe(0);

@@ -223,7 +223,7 @@ test('a missed deadline ends in a ruling and an alarm, and a fast clock does not
   await net.run(20_000);
   expect((await net.review(id)).state).toBe('OPEN');
   expect(await metric(net, 0, 'open')).toBe(1);
-  expect([await metric(net, 0, 'overdue'), await metric(net, 1, 'overdue')]).toEqual([0, 1]);
+  expect([await metric(net, 0, 'overdue'), await metric(net, 1, 'overdue')]).toEqual([0, 0]);
   net.validators[1].clockStepMs = 0;
   net.lie = 'r';
   await net.run(30_000);

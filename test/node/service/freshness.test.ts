@@ -19,7 +19,7 @@ function doubted(flaw) {
     if (flaw.hasGap) throw new PqError('NODE_STARTING', 'gap');
   };
   const freshness = new Freshness({
-    clock: { systemMs: () => flaw.startedMs ?? 0 },
+    clock: { now: () => 0, systemMs: () => flaw.startedMs ?? 0 },
     store: { lastCommitIndex: 1, commit: () => ({ commit }) },
     archivist: {
       reader: {

@@ -2,6 +2,7 @@
  * This folder knows which client has submitted which proposal, and what each client may see of them. Nothing here is agreed, and nothing
  * leaves this member.
  */
+
 import { randomBytes } from 'node:crypto';
 import type { Submitter } from '../../../api/access/scope.ts';
 import { BoundedMap } from '../../../bounded-map.ts';
@@ -16,6 +17,7 @@ import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import type { ArchiveReader } from '../../archive/reader.ts';
 import type { Cursor } from '../../archive/segment.ts';
 import type { Clock } from '../../clock.ts';
+import type { NodeTime } from '../../time/timekeeper.ts';
 
 /** Commit time after which a submit is given up whose proposals got no decision, in milliseconds. It exceeds every expiry. */
 const OPEN_MS = 48 * 60 * 60_000;
@@ -31,11 +33,11 @@ const MAX_REMEMBERED_NAMES = 10_000;
 export interface OwnersParts {
   readonly table: OwnerTable;
   readonly archive: Pick<ArchiveReader, 'byId' | 'isSettled' | 'oldest'>;
-  readonly clock: Pick<Clock, 'systemMs'>;
   /** The time of the newest commit. */
   readonly commitMs: () => number;
   /** True while a previous home may have further owners. */
   readonly awaitsHandOver: () => boolean;
+  readonly clock: Pick<Clock, 'systemMs'> & Pick<NodeTime, 'passedMs'>;
   /** True unless the operator keeps all decisions. */
   readonly hasRetention: boolean;
 }
@@ -105,7 +107,7 @@ export class Owners {
     const isAgain = decisions.length > 0 && this.#parts.table.hasOwners(index);
     if (owned.length > 0) this.#parts.table.add(index, owned);
     this.#close(ended);
-    this.#tidy(timestampMs);
+    this.#tidy(Math.min(timestampMs, this.#parts.clock.passedMs()));
     // The submits of a commit that is executed again may have left the log.
     if (isAgain) return (position) => this.clientAt({ commit: index, position }, leaves, decisions.idAt(position));
     return (position) => this.#nameOf(firsts[position] ?? UNNAMED);

@@ -7,9 +7,12 @@ export function createPolicies({ parts, archivist: { reader }, application }: Fe
   const { keepBodiesMs = Number.POSITIVE_INFINITY } = application;
   const oldestMs = (): number => {
     const [oldest] = reader.isComplete ? reader.after(reader.oldest) : [];
-    return Math.max(oldest?.entry.timeMs ?? 0, clock.systemMs() - keepBodiesMs);
+    const passedMs = clock.passedMs();
+    return Math.max(Math.min(oldest?.entry.timeMs ?? 0, passedMs), passedMs - keepBodiesMs);
   };
-  return policies && new Policies({ ...policies, clock, log, oldestMs, commit: () => store.lastCommitIndex });
+  // A vote is kept as long as its decision, so its stamp must not be earlier than commit time.
+  const stamping = { now: clock.now, after: clock.after, systemMs: () => Math.max(clock.systemMs(), clock.commitMs) };
+  return policies && new Policies({ ...policies, clock: stamping, log, oldestMs, commit: () => store.lastCommitIndex });
 }
 
 export function policiesFeature(policies: Policies): Feature {

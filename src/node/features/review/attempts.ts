@@ -1,4 +1,5 @@
 /** Proposes rulings, claims, and the records that begin reviews. Members take turns, and repeat an attempt with growing pauses. */
+
 import { DEFAULT_EXPIRY_MS } from '../../../api/limits.ts';
 import { type JsonRecord, recordProposal, SALT_BYTES } from '../../../app/record-format.ts';
 import { type Answer, beginRecord, rulingRecord } from '../../../app/ruling-format.ts';
@@ -9,6 +10,7 @@ import { isPqError } from '../../../errors.ts';
 import { encodeProposal } from '../../../protocol/blocks/proposal.ts';
 import type { Proposal } from '../../../protocol/types.ts';
 import type { Clock } from '../../clock.ts';
+import type { NodeTime } from '../../time/timekeeper.ts';
 import { awaitsRuling, type Case } from './case-book.ts';
 import { AGREED_PAUSES, LOOK_MS, MAX_ATTEMPT, PAUSES, PROPOSALS_PER_LOOK, TURN_MS } from './limits.ts';
 import type { Reviews } from './reviews.ts';
@@ -57,8 +59,10 @@ export class Attempts {
     this.#ofCases.set(open, { number, atMs: Math.min(atMs, this.#parts.clock.now() + this.#turnMs(open)) });
   }
 
-  /** Makes the attempts that are due. `systemMs`: the time by which deadlines pass. Returns the milliseconds until the next one. */
-  makeDue(systemMs: number): number {
+  /** Makes the attempts that are due. Returns the milliseconds until the next one. */
+  makeDue(time: NodeTime): number {
+    // In an idle network, only the attempt itself moves commit time past a deadline.
+    const systemMs = time.earliestMs();
     const reviews = this.#reviews;
     const { beginning, book } = reviews;
     const nowMs = this.#parts.clock.now();
@@ -90,7 +94,9 @@ export class Attempts {
       const next = isDue(attempt, leftMs <= 0 || open.isClaiming || open.isVetoed ? AGREED_PAUSES : PAUSES);
       if (next === undefined) continue;
       this.#ofCases.set(open, next);
-      proposals.push(...(open.isClaiming ? this.#claimOf(open, systemMs) : this.#rulingsOn(open, answer!, attempt)));
+      proposals.push(
+        ...(open.isClaiming ? this.#claimOf(open, time.passedMs()) : this.#rulingsOn(open, answer!, attempt)),
+      );
     }
     if (proposals.length > 0) void this.#submit(proposals);
     return waitMs;
@@ -120,11 +126,11 @@ export class Attempts {
   }
 
   /** The approved record once more. Without its body, the record's client has as long again as the review to send it. */
-  #claimOf(open: Case, systemMs: number): Proposal[] {
+  #claimOf(open: Case, passedMs: number): Proposal[] {
     const held = this.#parts.archive.byId(fromHex(open.id))?.proposal()?.proposal;
     if (held !== undefined) return [{ ...held, expiryMs: this.#expiryMs }];
     const deadlineMs = this.#reviews.deadlineOf(open);
-    if (systemMs > deadlineMs + (deadlineMs - open.openedMs)) this.#reviews.book.remove(open);
+    if (passedMs > deadlineMs + (deadlineMs - open.openedMs)) this.#reviews.book.remove(open);
     return [];
   }
 

@@ -17,6 +17,7 @@ import { cursorBehind } from '../../archive/reader.ts';
 import { compareCursors } from '../../archive/segment.ts';
 import type { HandOver } from '../../home/hand-over.ts';
 import type { ReviewFigures } from '../../metrics/definitions.ts';
+import type { NodeTime } from '../../time/timekeeper.ts';
 import { type Alarm, ReviewAlarms } from './alarms.ts';
 import { Attempts, type AttemptsParts } from './attempts.ts';
 import { Beginning, type BeginningParts } from './beginning.ts';
@@ -39,6 +40,7 @@ export interface ReviewsParts
     Pick<ModelFindingsParts, 'isForPerson'>,
     Pick<BeginningParts, 'log' | 'channel' | 'consensus'> {
   readonly options: ReviewOptions;
+  readonly time: NodeTime;
   readonly store: Pick<Store, 'getMeta' | 'setMeta' | 'sync' | 'commit' | 'lastCommitIndex'>;
   readonly asJudged: ModelFindingsParts['asJudged'];
   readonly agent: Models;
@@ -213,7 +215,12 @@ export class Reviews {
   /** The finding that this node votes by. */
   findingOn(open: Case): (Omit<Finding, 'source'> & { readonly source: FindingSource }) | undefined {
     if (open.isVetoed) return { answer: 'reject', source: 'VETO' };
-    if (this.#commitMs >= this.deadlineOf(open)) return { answer: 'reject', source: 'DEADLINE' };
+    const [{ time }, deadlineMs] = [this.#parts, this.deadlineOf(open)];
+    if (this.#commitMs >= deadlineMs) {
+      if (time.passedMs() >= deadlineMs) return { answer: 'reject', source: 'DEADLINE' };
+      // The deadline may have passed. That ends nothing, but it allows no approval either.
+      if (time.latestMs() >= deadlineMs && open.finding?.answer === 'approve') return undefined;
+    }
     // A list may have changed since the finding.
     const refusal = open.finding?.answer === 'approve' ? this.#parts.vetoes?.on(open) : undefined;
     if (refusal === undefined) return open.finding;
@@ -238,7 +245,7 @@ export class Reviews {
   figures(): ReviewFigures {
     const missed = { ...this.#alarms.missed, dropped: 0 };
     const figures = { open: 0, unanswered: 0, overdue: 0, missed, rulings: this.tracker.attempts };
-    const nowMs = Math.max(this.#commitMs, this.#clock.systemMs());
+    const nowMs = this.#parts.time.earliestMs();
     for (const open of this.book.all().filter(awaitsRuling)) {
       figures.open += 1;
       if (this.findingOn(open) === undefined) figures.unanswered += 1;
@@ -389,7 +396,7 @@ export class Reviews {
     this.#wanting = this.#attempt(() => {
       for (const kind of this.beginning.waiting) this.#begin(kind);
       [this.#isReading, this.#isReadDue] = [true, false];
-      this.hasReadAll = this.tracker.read(this.#commitMs);
+      this.hasReadAll = this.tracker.read(Math.min(this.#commitMs, this.#parts.time.passedMs()));
       if (!this.hasReadAll || !this.tracker.noteOldRulings()) this.#readSoon();
     });
     this.#isReading = false;
@@ -437,7 +444,7 @@ export class Reviews {
       if (this.findingOn(open)?.source === 'DEADLINE') this.#alarmOverdue(open);
     }
     this.#models.run();
-    const waitMs = this.attempts.makeDue(Math.max(this.#clock.systemMs(), this.#commitMs));
+    const waitMs = this.attempts.makeDue(this.#parts.time);
     if (this.book.size + this.beginning.waiting.size > 0) this.#lookIn(Math.max(LOOK_MS, waitMs));
   }
 

@@ -22,8 +22,6 @@ interface Group {
 }
 
 export class ArchiveFollower {
-  /** The time of the newest decision that was read since the start. */
-  newestMs = 0;
   readonly #parts: KindParts;
   /** The series that have read all decisions, or all but the newest. */
   readonly #current = new WeakSet<Progress>();
@@ -91,7 +89,7 @@ export class ArchiveFollower {
     const moveTo = (cursor: Cursor): void => {
       for (const progress of group.progress) progress.cursor = cursor;
     };
-    const oldestMs = Math.min(...group.progress.map(({ series }) => clock.systemMs() - reachMsOf(series)));
+    const oldestMs = Math.min(...group.progress.map(({ series }) => this.#parts.time.earliestMs() - reachMsOf(series)));
     const end = cursorBehind(archive.finalCommit);
     const last = limit !== undefined && compareCursors(limit, end) < 0 ? limit : end;
     let work = 0;
@@ -104,7 +102,6 @@ export class ArchiveFollower {
       }
       work += this.#take(group, decision, oldestMs);
       moveTo(decision.cursor);
-      this.newestMs = Math.max(this.newestMs, decision.entry.timeMs);
     }
     // After a restart, the archive may be behind the pages for a moment.
     const isAhead = compareCursors(group.cursor, end) > 0;

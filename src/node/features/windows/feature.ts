@@ -11,7 +11,8 @@ export function createWindows(core: FeatureHost): Windows {
   const { keepBodiesMs = Number.POSITIVE_INFINITY } = core.application;
   return new Windows({
     kernels: parts.kernels,
-    clock: parts.clock,
+    clock: { now: parts.clock.now, after: parts.clock.after, systemMs: () => parts.clock.latestMs() },
+    time: parts.clock,
     log: parts.log,
     handOver: parts.handOver,
     archive: core.archivist.reader,

@@ -1,8 +1,10 @@
 /** Counts members' labels in the windows of one kind. A member's later label on a record replaces its earlier one. */
+
 import type { Counter, Placed } from '../../../agent/windows/counter.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import { type CountedRecords, keyHashOf } from './counted-records.ts';
 import type { KindParts } from './kind-parts.ts';
+import { countedTimeOf } from './kind-parts.ts';
 
 /** The order of imported labels. Every published one comes later. */
 export const IMPORTED = -1;
@@ -32,7 +34,7 @@ export class KindLabels {
     const first = this.#counted.firstAttemptOf(proposal, counted);
     const identity = this.#counted.importOf(keyHashOf(proposal), counted, first) ?? this.#counted.identityOf(proposal);
     const timeMs = first?.entry.timeMs ?? this.#counted.markOf(identity, proposal)?.[0];
-    const placed = this.#counter.place(counted, timeMs ?? decision.entry.timeMs, false);
+    const placed = this.#counter.place(counted, countedTimeOf(this.#parts, timeMs ?? decision.entry.timeMs), false);
     this.apply(identity, placed, places, label);
   }
 

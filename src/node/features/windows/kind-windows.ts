@@ -11,6 +11,7 @@ import { InFlight } from './in-flight.ts';
 import { KindImports } from './kind-imports.ts';
 import { KindLabels } from './kind-labels.ts';
 import type { KindParts } from './kind-parts.ts';
+import { countedTimeOf } from './kind-parts.ts';
 import type { Progress } from './window-book.ts';
 
 export class KindWindows {
@@ -27,7 +28,7 @@ export class KindWindows {
   /** `former`: the windows that these replace. */
   constructor(parts: KindParts, set: WindowSet, former?: KindWindows) {
     const { book, clock } = parts;
-    const ofWindows = book.progressFor(set, clock.systemMs());
+    const ofWindows = book.progressFor(set, parts.time.earliestMs());
     const series = ofWindows.map((each) => each.series);
     this.#parts = parts;
     this.counter = new Counter(set, series, book.pages, book.head.secret);
@@ -109,7 +110,9 @@ export class KindWindows {
     if (seen === undefined && data === undefined) return true;
     const identity = seen?.identity ?? this.#counted.identityOf(proposal!);
     const item = data && this.#counted.read(data);
-    const record = counter.place(seen?.record ?? counter.read(item!), entry.timeMs, this.#counted.isOwn(decision));
+    const timeMs = countedTimeOf(this.#parts, entry.timeMs);
+    const record = counter.place(seen?.record ?? counter.read(item!), timeMs, this.#counted.isOwn(decision));
+    this.#parts.book.reach(record.timeMs);
     const isEarlier = (other: ArchivedDecision): boolean =>
       compareCursors(other.cursor, decision.cursor) < 0 &&
       !wasAhead(record, other) &&

@@ -42,6 +42,8 @@ interface Head {
   nextId: number;
   readonly imports: ImportedPeriods[];
   progress: Progress[];
+  /** The latest time at which a record was counted or a page was deleted. Release 0.2.0 did not note it. */
+  reachedMs?: number;
 }
 
 export class WindowBook {
@@ -59,7 +61,7 @@ export class WindowBook {
     this.pages = new PageCache(database);
     this.head = stored
       ? (parseJson(Buffer.from(stored).toString()) as Head)
-      : { format: FORMAT, secret: toHex(randomBytes()), nextId: 1, imports: [], progress: [] };
+      : { format: FORMAT, secret: toHex(randomBytes()), nextId: 1, imports: [], progress: [], reachedMs: 0 };
     if (this.head.format !== FORMAT)
       throw new PqError('WINDOWS_FORMAT', 'A later release has written data/windows: start that release.');
     for (const periods of database.note?.missingIn(stored && this.head.imports) ?? []) this.markLacking(periods);
@@ -86,13 +88,26 @@ export class WindowBook {
   }
 
   /** A series that no window uses stays as long as its pages, in case its window comes back. */
-  keepOnly(used: readonly Progress[], nowMs: number): void {
+  keepOnly(used: readonly Progress[], nowMs: number, passedMs: number): void {
     const { head } = this;
     for (const each of head.progress)
       each.unusedSinceMs = used.includes(each) ? undefined : (each.unusedSinceMs ?? nowMs);
     head.progress = head.progress.filter(
-      ({ series, unusedSinceMs = nowMs }) => unusedSinceMs + reachMsOf(series) > nowMs,
+      ({ series, unusedSinceMs = nowMs }) => unusedSinceMs + reachMsOf(series) > passedMs,
     );
+  }
+
+  reach(timeMs: number): void {
+    if (timeMs > (this.head.reachedMs ?? 0)) this.head.reachedMs = timeMs;
+  }
+
+  /** Gives up all series if they have counted or deleted by a time after `latestMs`, and returns true then. New ones read the archive again. */
+  rewindTo(latestMs: number): boolean {
+    const { head } = this;
+    const hasBegunLater = ({ fromMs, series }: Progress): boolean => fromMs + reachMsOf(series) > latestMs;
+    if ((head.reachedMs ?? 0) <= latestMs && !head.progress.some(hasBegunLater)) return false;
+    [head.progress, head.reachedMs] = [[], 0];
+    return true;
   }
 
   /** Writes the changes. They are durable when the promise resolves. Rejects with the errors of the disk. */
@@ -110,7 +125,10 @@ export class WindowBook {
     const entries = this.#database.range(this.#sweptTo, BEHIND_PAGES).take(count).toArray();
     let previous = this.#sweptTo;
     for (const [key, value] of entries) {
-      if (deletionTimeOf(value) < nowMs) this.pages.delete(key);
+      if (deletionTimeOf(value) < nowMs) {
+        this.pages.delete(key);
+        this.reach(deletionTimeOf(value));
+      }
       this.pages.noteGap(previous, key);
       previous = key;
     }

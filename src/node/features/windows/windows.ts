@@ -6,6 +6,7 @@
 import { errorText } from '../../../agent/budget.ts';
 import type { ProposalData } from '../../../agent/proposals.ts';
 import type { ReadRecord } from '../../../agent/records/reader.ts';
+import { MAX_AHEAD_MS } from '../../../agent/records/time.ts';
 import { reachMsOf } from '../../../agent/windows/series.ts';
 import { sourceSchemaOf } from '../../../agent/windows/source-schema.ts';
 import { requireKeptFor, type WindowSet } from '../../../agent/windows/window-set.ts';
@@ -112,6 +113,7 @@ export class Windows {
     const database = await this.#parts.open();
     try {
       const parts = { ...this.#parts, book: new WindowBook(database, this.#parts.randomBytes) };
+      parts.book.head.reachedMs ??= this.#nowMs;
       this.#state = { ...parts, follower: new ArchiveFollower(parts) };
     } catch (error) {
       await database.close();
@@ -123,19 +125,19 @@ export class Windows {
     this.#sweep(this.#parts.clock.now());
   }
 
-  #arrange(): void {
+  #arrange(isRewound = false): void {
     const state = this.#state;
     if (state === undefined || this.#isClosed) return;
     const before = this.#kinds;
     this.#kinds = new Map(
       Array.from(this.#sets, ([kind, set]) => {
         const former = before.get(kind);
-        return [kind, former?.counter.set === set ? former : new KindWindows(state, set, former)];
+        return [kind, former?.counter.set === set && !isRewound ? former : new KindWindows(state, set, former)];
       }),
     );
     const used = [...this.#kinds.values()].flatMap(({ progress }) => progress);
     this.#isResumed ??= used.every(({ cursor }) => cursor !== undefined);
-    state.book.keepOnly(used, state.clock.systemMs());
+    state.book.keepOnly(used, state.clock.systemMs(), state.time.passedMs());
     this.#read();
   }
 
@@ -300,9 +302,15 @@ export class Windows {
     }
   }
 
-  /** A clock that is behind the network must not miss the newest buckets. */
   get #nowMs(): number {
-    return Math.max(this.#parts.clock.systemMs(), this.#state?.follower.newestMs ?? 0);
+    return this.#parts.clock.systemMs();
+  }
+
+  /** True while nobody can say where a window ends, because commit time and this node's clock disagree. */
+  get #isTimeUnknown(): boolean {
+    const { time } = this.#parts;
+    if (time.commitAheadMs <= MAX_AHEAD_MS) return false;
+    return !time.followsCommits || (this.#state?.book.head.reachedMs ?? 0) > this.#nowMs + MAX_AHEAD_MS;
   }
 
   #commitOf({ progress }: KindWindows): number {
@@ -330,7 +338,7 @@ export class Windows {
   }
 
   #known(windows: KindWindows, values: readonly WindowValue[]): readonly WindowValue[] {
-    if (this.#parts.handOver?.lacks('windows')) return values.map(() => 'unknown');
+    if (this.#isTimeUnknown || this.#parts.handOver?.lacks('windows')) return values.map(() => 'unknown');
     const hasImports = this.#state!.book.head.imports.length > 0;
     const isKnown = (progress: Progress): boolean =>
       this.#unknownUntil(progress) === 0 && !(hasImports && windows.imports.areLacking(progress));
@@ -350,6 +358,7 @@ export class Windows {
 
   #read(): void {
     const { book, follower, clock } = this.#state!;
+    if (this.#parts.time.followsCommits && book.rewindTo(this.#nowMs + MAX_AHEAD_MS)) return this.#arrange(true);
     let hasMore = false;
     try {
       for (const { inFlight } of this.#kinds.values()) inFlight.expire(clock.now(), this.#parts.isPending);
@@ -390,7 +399,7 @@ export class Windows {
     const { book, clock } = this.#state!;
     let isDone = true;
     try {
-      isDone = !book.pages.isFlushDue && book.sweep(clock.systemMs(), SWEEP_PAGES);
+      isDone = !book.pages.isFlushDue && book.sweep(this.#parts.time.passedMs(), SWEEP_PAGES);
       if (book.pages.isFlushDue && this.#failure === undefined) this.#readSoon();
     } catch (error) {
       this.#fail(error);

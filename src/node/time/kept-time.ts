@@ -1,0 +1,30 @@
+/** Keeps the state of a node's clock in its store. */
+import { utf8 } from '../../bytes.ts';
+import { parseJson } from '../../json.ts';
+import { decodeCommit } from '../../protocol/blocks/commit.ts';
+import type { Store } from '../../store/store.ts';
+import type { Clock } from '../clock.ts';
+import { type KeptTime, Timekeeper } from './timekeeper.ts';
+
+const NAME = 'clock';
+const FORMAT = 1;
+
+export type TimeStore = Pick<Store, 'getMeta' | 'setMeta' | 'sync' | 'commit' | 'lastCommitIndex'>;
+
+/** The time of the newest stored commit; 0 if there is none. */
+export function lastCommitMs(store: Pick<Store, 'commit' | 'lastCommitIndex'>): number {
+  const last = store.commit(store.lastCommitIndex);
+  return last === undefined ? 0 : decodeCommit(last.commit).timestampMs;
+}
+
+export function openTimekeeper(machine: Clock, store: TimeStore, genesisMs: number): Timekeeper {
+  const bytes = store.getMeta(NAME);
+  const kept = bytes && (parseJson(new TextDecoder().decode(bytes)) as KeptTime & { readonly format: number });
+  return new Timekeeper(machine, lastCommitMs(store), kept?.format === FORMAT ? kept : {}, genesisMs);
+}
+
+/** Resolves when the state is on disk. Rejects with the errors of the store. */
+export async function keepTime(time: Timekeeper, store: TimeStore): Promise<void> {
+  store.setMeta(NAME, utf8(JSON.stringify({ format: FORMAT, ...time.kept })));
+  await store.sync();
+}

@@ -1,0 +1,194 @@
+/** Tells the operator and the clients what is wrong with the time, and takes the confirmations of a leap. */
+import type { ClockStatus, Refusal } from '../../client/messages.ts';
+import type { ConsensusEvent } from '../../consensus/events.ts';
+import { PqError } from '../../errors.ts';
+import { ClockWatch, type ClockWatchParts } from '../monitor/clock-watch.ts';
+import { keepTime, type TimeStore } from './kept-time.ts';
+import { MAX_SKEW_MS, type Timekeeper } from './timekeeper.ts';
+
+/** An operator's time may differ from the system clock by this much. Milliseconds. */
+const STATED_WITHIN_MS = 300_000;
+const CONFIRM = 'pq clock confirm';
+
+const CLOCK_SKEW = {
+  code: 'CLOCK_SKEW',
+  message:
+    'The clock of this validator differs from those of the others: submit to another one, and tell its operator.',
+} as const;
+
+interface TimeWatchParts extends ClockWatchParts {
+  readonly clock: Timekeeper;
+  readonly store: TimeStore;
+  readonly onFailed: (error: unknown) => void;
+}
+
+export class TimeWatch {
+  /** Compares this node's clock with those of the others. */
+  readonly peers: ClockWatch;
+  readonly #parts: TimeWatchParts;
+  /** The time of each member's newest block. */
+  readonly #blockTimes = new Map<number, number>();
+  /** The state that is on disk and in the log. */
+  #noted: string | undefined;
+  #hasWarned = false;
+  #isStopped = false;
+
+  constructor(parts: TimeWatchParts) {
+    this.#parts = parts;
+    this.peers = new ClockWatch(parts);
+  }
+
+  record(event: ConsensusEvent): void {
+    const { clock } = this.#parts;
+    if (event.type === 'committed') clock.committed(event.timestampMs);
+    if (event.type === 'accepted') this.#blockTimes.set(event.block.ref.author, event.block.header.timestampMs);
+    if (event.type === 'epoch') this.#blockTimes.clear();
+    if (event.type === 'certified') this.#note();
+    // Blocks that follow commit time say nothing about clocks.
+    if (clock.followsCommits) this.peers.forget();
+    else this.peers.record(event);
+  }
+
+  /** The reason why this node can take no proposal now. Undefined if the time is no obstacle. */
+  look(): (Refusal & { readonly code: 'CLOCK_SKEW' | 'COMMIT_TIME_AHEAD' }) | undefined {
+    const { clock } = this.#parts;
+    this.#note();
+    if (!clock.followsCommits && this.peers.look()) return CLOCK_SKEW;
+    if (!this.#isAhead || (clock.followsCommits && this.#doesQuorumFollow)) return undefined;
+    return {
+      code: 'COMMIT_TIME_AHEAD',
+      message: `The network's time is ahead of this validator's clock. It takes no records until ${this.#until}, unless the operators act: tell them, and send the record again later.`,
+    };
+  }
+
+  /** The refusal of a proposal whose expiry is right by the system clock, but not by the time of blocks. Undefined for all others. */
+  refusalOf(expiryMs: number): Refusal | undefined {
+    const { clock } = this.#parts;
+    const ownMs = clock.ownMs();
+    if (expiryMs <= ownMs || expiryMs > Math.max(clock.commitMs, clock.systemMs())) return undefined;
+    return {
+      code: 'COMMIT_TIME_AHEAD',
+      message: `The network's time is ahead of this expiry until ${this.#until} or later. Give the record a key, and leave its expiry to the node.`,
+    };
+  }
+
+  /**
+   * Moves an expiry from the system clock to the time of blocks, where they differ. That changes the id of the proposal, so it is safe
+   * only for a record with a key.
+   */
+  inBlockTime(expiryMs: number): number {
+    const { clock, consensus } = this.#parts;
+    const { leapMs, followsCommits } = clock;
+    if (leapMs <= 0 && !followsCommits) return expiryMs;
+    const fits = (lifetimeMs: number): boolean =>
+      lifetimeMs > 0 && lifetimeMs <= consensus.committee.parameters.maxExpiryMs / 2;
+    const blockMs = clock.systemMs();
+    if (!followsCommits && fits(expiryMs - blockMs)) return expiryMs;
+    const lifetimeMs = expiryMs - clock.ownMs() - (followsCommits ? 0 : leapMs);
+    return fits(lifetimeMs) ? blockMs + lifetimeMs : expiryMs;
+  }
+
+  /** Undefined while there is nothing to say. */
+  status(): ClockStatus | undefined {
+    const { leapMs, commitAheadMs, commitMs, followsCommits } = this.#parts.clock;
+    const notes = this.#notes().map(({ message }) => message);
+    if (notes.length === 0) return undefined;
+    return { leapMs, commitMs, commitAheadMs: this.#isAhead ? commitAheadMs : 0, followsCommits, notes };
+  }
+
+  /** Takes the operator's word that the time is `statedMs`. Resolves when that is on disk. Throws `CLOCK_DIFFERS` if the system clock disagrees. */
+  async confirm(statedMs: number): Promise<void> {
+    const { clock, store, makeRounds } = this.#parts;
+    const systemMs = clock.ownMs() + clock.leapMs;
+    // A small leap must not be confirmed by a time that is nearer to the clock before it.
+    if (!(Math.abs(statedMs - systemMs) <= Math.min(STATED_WITHIN_MS, Math.abs(statedMs - systemMs + clock.leapMs)))) {
+      const message = `The clock of this machine says ${new Date(systemMs).toISOString()}, so nothing was confirmed. Set the clock right, or check the time that you gave.`;
+      throw new PqError('CLOCK_DIFFERS', message, { systemMs });
+    }
+    clock.confirm();
+    makeRounds();
+    await keepTime(clock, store);
+  }
+
+  /** Notes the time of the stop, so that the next start knows for how long the node was down. */
+  stop(): Promise<void> {
+    this.#isStopped = true;
+    // Without the note, the next start only waits longer with deletions. A failed store has been reported already.
+    return this.#noted === undefined
+      ? Promise.resolve()
+      : keepTime(this.#parts.clock, this.#parts.store).catch(() => undefined);
+  }
+
+  get #isAhead(): boolean {
+    return this.#parts.clock.commitAheadMs > MAX_SKEW_MS;
+  }
+
+  get #until(): string {
+    return new Date(this.#parts.clock.commitMs).toISOString();
+  }
+
+  /** Commit time goes on only if the blocks of a quorum follow it. */
+  get #doesQuorumFollow(): boolean {
+    const { clock, consensus } = this.#parts;
+    const follows = (author: number): boolean =>
+      author === consensus.self || (this.#blockTimes.get(author) ?? 0) >= clock.commitMs - MAX_SKEW_MS;
+    const { validators, quorum } = consensus.committee;
+    return validators.reduce((sum, { index, stake }) => sum + (follows(index) ? stake : 0), 0) >= quorum;
+  }
+
+  /** Logs and stores each change of the state. */
+  #note(): void {
+    const { clock, store, log, makeRounds, onFailed } = this.#parts;
+    if (this.#isStopped) return;
+    if (clock.leapMs !== 0 && this.peers.vouchFor(clock.leapMs)) clock.confirmLeap();
+    const { leap, downtime, followsCommits } = clock.kept;
+    const state = `${leap?.sinceMs} ${downtime?.countsAtMs} ${followsCommits} ${this.#isAhead}`;
+    if (state === this.#noted) return;
+    this.#noted = state;
+    keepTime(clock, store).catch(onFailed);
+    const notes = this.#notes();
+    for (const note of notes) log(note);
+    const hasWarning = notes.some(({ level }) => level === 'warn');
+    if (this.#hasWarned && !hasWarning)
+      log({ level: 'warn', code: 'CLOCK_RIGHT', message: 'This validator goes by the clock of its machine again.' });
+    this.#hasWarned = hasWarning;
+    if (hasWarning) makeRounds();
+  }
+
+  #notes(): { level: 'info' | 'warn'; code: string; message: string }[] {
+    const { clock } = this.#parts;
+    const { leap, downtime, followsCommits } = clock.kept;
+    const notes = [];
+    if (leap !== undefined) {
+      const { leapCountsInMs } = clock;
+      const byItself = Number.isFinite(leapCountsInMs)
+        ? ` Otherwise the leap counts in ${spanText(leapCountsInMs)}.`
+        : '';
+      const message = `The clock of this machine has leapt ${spanText(leap.byMs)} ${leap.byMs > 0 ? 'ahead' : 'back'}, and this validator goes on with the time from before. Set the clock right. If it is right, run ${CONFIRM}.${byItself}`;
+      notes.push({ level: 'warn', code: 'CLOCK_LEAP', message } as const);
+    }
+    if (this.#isAhead && followsCommits) {
+      const message = `Commit time is ${spanText(clock.commitAheadMs)} ahead, and this validator follows it until the true time has caught up. Records are decided once a quorum has run ${CONFIRM}. Their decisions show the later time.`;
+      notes.push({ level: 'warn', code: 'COMMIT_TIME_FOLLOWED', message } as const);
+    } else if (this.#isAhead) {
+      const message = `Commit time is ahead of this machine's clock, so this validator takes no records until ${this.#until}. If the clock is behind, set it right. If it is right, every operator runs ${CONFIRM}.`;
+      notes.push({ level: 'warn', code: 'COMMIT_TIME_AHEAD', message } as const);
+    }
+    if (downtime !== undefined) {
+      const message = `By its clock, this validator was down or paused for ${spanText(downtime.forMs)}. That time counts for deletions and deadlines from ${new Date(downtime.countsAtMs).toISOString()}, or after ${CONFIRM}. If the clock is wrong, set it right now.`;
+      notes.push({ level: 'info', code: 'CLOCK_DOWNTIME', message } as const);
+    }
+    return notes;
+  }
+}
+
+const UNITS = [
+  ['days', 86_400_000],
+  ['hours', 3_600_000],
+  ['minutes', 60_000],
+] as const;
+
+function spanText(ms: number): string {
+  const [unit, unitMs] = UNITS.find(([, each]) => Math.abs(ms) >= 1.5 * each) ?? ['s', 1000];
+  return `${Math.round(Math.abs(ms) / unitMs)} ${unit}`;
+}
