@@ -6,6 +6,8 @@ import type { VirtualClock } from './edges/clock.ts';
  * the life it is ignored. While the process is frozen (SIGSTOP, a long pause of the machine) it waits.
  */
 export class Life {
+  /** Whole milliseconds that its monotonic clock has missed. */
+  pausedMs = 0;
   #ended = false;
   #waiting: (() => void)[] | null = null;
 
@@ -54,18 +56,21 @@ export class ProcessClock implements Clock {
   }
 
   now(): number {
-    return Math.floor(this.#clock.nowMs + this.#skewMs);
+    return Math.floor(this.#clock.nowMs + this.#skewMs) - this.#life.pausedMs;
   }
 
   systemMs(): number {
-    return this.now() + this.#stepMs();
+    return this.now() + this.#life.pausedMs + this.#stepMs();
   }
 
   after(delayMs: number, run: () => void): () => void {
     let off = false;
-    const cancel = this.#clock.after(Math.max(delayMs, LEAST_TIMER_MS), () => {
+    const [dueMs, { pausedMs }] = [this.now() + delayMs, this.#life];
+    let cancel = this.#clock.after(Math.max(delayMs, LEAST_TIMER_MS), () => {
       this.#life.do(() => {
-        if (!off) run();
+        if (off) return;
+        if (pausedMs === this.#life.pausedMs) run();
+        else cancel = this.after(dueMs - this.now(), run);
       });
     });
     return () => {

@@ -53,6 +53,8 @@ export interface Settings {
   readonly windows?: { readonly cards: number };
   /** Members exchange forests, and judge orders by them. It needs four validators. */
   readonly forests?: ForestScene;
+  /** Clocks go wrong, while validators keep windows, reasons and a case. */
+  readonly clocks?: ClockScene;
   /** Payments and records are decided by pooled score. */
   readonly pooled: boolean;
   /** Number of Byzantine validators, which act together. They are the last ones of the committee, and have at most f of the stake. */
@@ -99,6 +101,19 @@ export interface ForestScene {
   readonly orders: number;
   /** It leaves once a newcomer has joined. */
   readonly isLiarLeaving: boolean;
+}
+
+export interface ClockScene {
+  /**
+   * `leap`: clocks leap under running validators, and are soon corrected. `long leap`: they are corrected after the leap has entered blocks.
+   * `start`: validators start with wrong clocks. `pause`: machines and their monotonic clocks stand still. `off`: they have no power.
+   */
+  readonly event: 'leap' | 'long leap' | 'start' | 'pause' | 'off';
+  readonly machines: number;
+  /** The error of the clocks, or the duration of the stop. */
+  readonly byMs: number;
+  /** The states of their clocks in which these machines restart. */
+  readonly restarts: readonly ('wrong' | 'corrected' | 'confirmed')[];
 }
 
 export interface NetworkSettings {

@@ -159,6 +159,14 @@ export class Stage {
     clock.after(ms, () => life.thaw());
   }
 
+  /** As {@link freeze}, but its monotonic clock stands still too, as in a paused virtual machine. */
+  pause(validator: SimValidator, ms: number): void {
+    this.#parts.world.clock.after(ms, () => {
+      validator.life.pausedMs += ms;
+    });
+    this.freeze(validator, ms);
+  }
+
   /** Makes the next sync of a disk fail. The process ends because of it, and is started again. */
   failDisk(validator: SimValidator, downMs: number): void {
     if (!validator.isUp) return;

@@ -78,6 +78,8 @@ export interface Counters {
   bodyDeletions: number;
   /** Files of archives in which a bit was changed. */
   damagedFiles: number;
+  /** Times that an operator confirmed a clock. */
+  clockConfirmations: number;
   /** Newcomers that signed something. */
   newcomers: number;
   /** Epochs that ended. */
@@ -133,6 +135,7 @@ function zeroCounters(): Counters {
     snapshotWrongAnswers: 0,
     bodyDeletions: 0,
     damagedFiles: 0,
+    clockConfirmations: 0,
     newcomers: 0,
     epochs: 0,
     recoveries: 0,

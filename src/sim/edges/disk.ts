@@ -34,6 +34,7 @@ interface Sync {
 export class SimDisk {
   readonly archive = new SimArchiveDisk(() => this.#archiveSync());
   readonly labels = new SimArchiveDisk();
+  readonly policies = new SimArchiveDisk();
   readonly forests = new SimArchiveDisk(() => this.#archiveSync());
   readonly #world: SimWorld;
   readonly #tables = new Map<number, OrderedMap>();
@@ -127,6 +128,7 @@ export class SimDisk {
     this.#crashes += 1;
     this.archive.crash(() => random.chance(0.5));
     this.labels.crash(() => false);
+    this.policies.crash(() => false);
     this.forests.crash(() => random.chance(0.5));
   }
 

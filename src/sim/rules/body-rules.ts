@@ -34,7 +34,7 @@ export class BodyRules {
     const { keepBodiesMs } = this.#world.settings;
     const certified = this.#commits[this.#invariants.decisiveIndex - 1];
     if (keepBodiesMs === null || certified === undefined) return;
-    const youngMs = certified.timestampMs - keepBodiesMs;
+    const youngMs = Math.min(certified.timestampMs, this.#world.clock.nowMs) - keepBodiesMs;
     const [old, young] = [false, true].map((isYoung) =>
       this.#commits.filter(({ timestampMs }) => timestampMs > youngMs === isYoung),
     ) as [SeenCommit[], SeenCommit[]];

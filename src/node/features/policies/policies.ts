@@ -34,7 +34,7 @@ const WARN_AGAIN_MS = 600_000;
 
 export interface PolicyFiles {
   readonly disk: ArchiveDisk;
-  readonly models: KeptModels;
+  readonly models: Pick<KeptModels, keyof KeptModels>;
 }
 
 /** Creates the folder if it is missing. */
