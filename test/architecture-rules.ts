@@ -103,6 +103,17 @@ const IMPURE: readonly RegExp[] = [
 const SIMULATED = ['node/service/', 'node/features/review/'];
 const MACHINE_TIME = /(?<![.#\w$])(?:Date|performance|setTimeout|setInterval|randomBytes)\b|\bMath\.random\b/;
 
+/** A node takes its time from `node/time`, which holds leaps back. Only these files may read the system clock. */
+const MAY_READ_SYSTEM_TIME = [
+  'node/clock.ts',
+  // These run without a node, or before its start. None of them deletes by that time.
+  'node/new-genesis.ts',
+  'node/audit-log.ts',
+  'node/check/check-store.ts',
+  'node/home/previous-home.ts',
+];
+const SYSTEM_TIME = /\bDate\s*\.\s*now\b|\bDate\(\s*\)|\btimeOrigin\b/;
+
 /** They never wait. */
 const WAITING = /(?<![.#\w$])(?:async|await|Promise)\b/;
 /** But its verifiers take the signature check as a function, which may. */
@@ -163,7 +174,8 @@ export function breachesOf(path: string, source: string): Breach[] {
   if (any !== null) report('any', any[0]);
   if (path.includes('/') && isBarrel(bare)) report('barrel', 'export … from');
   const time = SIMULATED.some((folder) => path.startsWith(folder)) ? MACHINE_TIME.exec(bare) : null;
-  if (time !== null) report('purity', time[0]);
+  const read = time ?? (folderOf(path) === 'node' && !MAY_READ_SYSTEM_TIME.includes(path) ? SYSTEM_TIME.exec(bare) : null);
+  if (read !== null) report('purity', read[0]);
   if (PURE.includes(folderOf(path)) || folderOf(path) === 'app') {
     const strict = MAY_WAIT.includes(path) ? IMPURE : [...IMPURE, WAITING];
     const patterns = folderOf(path) === 'app' ? INEXACT : strict;

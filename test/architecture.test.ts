@@ -95,6 +95,10 @@ describe('an entry for browsers', () => {
 describe('the checker', () => {
   const rules = (path: string, source: string): string[] => breachesOf(path, source).map((breach) => breach.rule);
 
+  it.each(['Date.now()', 'new Date()', 'f(Date.now)'])('refuses %s in a node, except in its clock', (source) => {
+    expect([rules('node/archive/a.ts', source), rules('node/clock.ts', source)]).toEqual([['purity'], []]);
+  });
+
   it.each([
     ['the consensus imports the node', 'consensus/a.ts', "import { startNode } from '../node/start.ts';"],
     [

@@ -110,6 +110,23 @@ groups:
           summary: 'The clocks of {{ $labels.instance }} and {{ $labels.validator }} differ by over 5 seconds.'
           runbook_url: docs/operate.md#clock-offset
 
+      - alert: PqClockLeap
+        # Most leaps count within an hour, so this alert does not wait.
+        expr: abs(pq_clock_leap_seconds) > 60
+        labels: { severity: critical }
+        annotations:
+          summary: 'The clock of {{ $labels.instance }} has leapt.'
+          runbook_url: docs/operate.md#clocks
+
+      - alert: PqCommitTimeAhead
+        # It ends when the operators have confirmed their clocks.
+        expr: pq_commit_time_ahead_seconds > 0 and pq_ready == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Commit time is ahead of the clock of {{ $labels.instance }}.'
+          runbook_url: docs/operate.md#clocks
+
       - alert: PqSlowSigning
         expr: histogram_quantile(0.9, rate(pq_signing_seconds_bucket[5m])) > 0.05
         for: 10m

@@ -33,7 +33,7 @@ export async function openMetrics({ host = HOST, port, log }: MetricsOptions): P
   const answer = async ({ method, url = '/' }: IncomingMessage): Promise<{ code: number; text: string }> => {
     const [path = '/'] = url.split('?');
     if (method !== 'GET' && method !== 'HEAD') return { code: 405, text: 'use GET\n' };
-    const probed = probe(path === '/metrics' && service === undefined ? '/readyz' : path, () => service?.status());
+    const probed = probe(path === '/metrics' && service === undefined ? '/readyz' : url, () => service?.status());
     if (probed !== undefined) return probed;
     if (path === '/metrics') return { code: 200, text: await service!.metrics.text() };
     return { code: 404, text: 'this port has only /metrics, /healthz and /readyz\n' };

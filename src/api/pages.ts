@@ -45,20 +45,27 @@ const PROBLEMS: Readonly<Record<NodeProblem, (status?: NodeStatus) => string>> =
   CLOCK_SKEW: () => 'the clock of this machine differs from those of the other validators',
   COMMIT_TIME_AHEAD: (status) =>
     `commit time is ahead of this machine's clock until ${new Date(status?.clock?.commitMs ?? 0).toISOString()}`,
+  WINDOWS_UNKNOWN: () => 'records of some kind need windows that the node does not know: see pq status',
+  NODE_FEW_VOTERS: () => 'too few validators sign for the votes that an approval needs',
   HISTORY_WANTED: () => 'the node lacks old decisions, so it takes no record with a key: see pq status',
 };
 
+/** With these problems, a node still signs with a quorum and answers reads. All members may have them at once, and no restart helps. */
+const BESIDE_CONSENSUS: readonly NodeProblem[] = ['COMMIT_TIME_AHEAD', 'HISTORY_WANTED', 'WINDOWS_UNKNOWN', 'NODE_FEW_VOTERS'];
+
 /** Health checks for process managers. They need no token, so they reveal little. Undefined for other paths. */
 export function probe(
-  path: string,
+  url: string,
   statusNow: () => NodeStatus | undefined,
 ): { readonly code: number; readonly text: string } | undefined {
+  const [path, query] = url.split('?');
   if (path === '/healthz') return { code: 200, text: 'ok\n' };
   if (path !== '/readyz') return undefined;
   const status = statusNow();
   const problem = status === undefined ? 'NODE_STARTING' : status.problem;
   if (problem === null) return { code: 200, text: 'ok\n' };
-  return { code: 503, text: `${problem}: ${PROBLEMS[problem](status)}\n` };
+  const code = query === 'for=consensus' && BESIDE_CONSENSUS.includes(problem) ? 200 : 503;
+  return { code, text: `${problem}: ${PROBLEMS[problem](status)}\n` };
 }
 
 async function serveMetrics({ serviceNow, response }: PageContext): Promise<void> {

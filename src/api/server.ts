@@ -113,7 +113,7 @@ export async function openApi({
     const [path = '/'] = (request.url ?? '/').split('?');
     door.share(request, response);
     if (request.method === 'OPTIONS' && request.headers.origin !== undefined) return void door.admit(request, response);
-    const probed = probe(path, () => service?.status());
+    const probed = probe(request.url ?? '/', () => service?.status());
     if (probed !== undefined) {
       response.writeHead(probed.code, { 'content-type': 'text/plain; charset=utf-8' });
       return void response.end(probed.text);

@@ -209,12 +209,16 @@ export type NodeProblem =
   | 'OWN_EQUIVOCATION'
   | 'CLOCK_SKEW'
   | 'COMMIT_TIME_AHEAD'
-  | 'HISTORY_WANTED';
+  | 'HISTORY_WANTED'
+  | 'WINDOWS_UNKNOWN'
+  | 'NODE_FEW_VOTERS';
 
 /** The doubts of a node about the time. All numbers are milliseconds. */
 export interface ClockStatus {
   /** A leap of the system clock that the node has not followed; negative if it went back, and 0 if there is none. */
   readonly leapMs: number;
+  /** The time that the node puts into blocks, since 1970. Expiries count from it. */
+  readonly blockMs: number;
   /** The time of the newest commit, since 1970. */
   readonly commitMs: number;
   /** The time by which that is ahead of the node's clock; 0 up to 20 seconds. */

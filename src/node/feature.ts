@@ -1,4 +1,5 @@
 /** The calls that the core of a node makes to its features. The core knows them only by these types. */
+import type { NodeProblem } from '../client/messages.ts';
 import type { ConsensusEvent } from '../consensus/events.ts';
 import type { PqError } from '../errors.ts';
 import type { IdentifiedProposal } from '../protocol/types.ts';
@@ -22,6 +23,8 @@ export interface Feature {
   onPolicy?(): void;
   /** Sentences for the operator. */
   problems?(): readonly string[];
+  /** The reason why ordinary records cannot be approved here. `isVoteNeeded`: the other signers are too few for an approval. */
+  obstacle?(isVoteNeeded: boolean): NodeProblem | undefined;
   /** Ends timers at once. */
   stop?(): void;
   /** The first part of the core that {@link close} needs. They close in this order, with the sessions after the archive. Default: the store. */

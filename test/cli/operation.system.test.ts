@@ -80,9 +80,8 @@ test(
 
     a.child.kill('SIGUSR2');
     await a.says(/stepped to -90000/);
-    await propose();
-    await expect.poll(readiness, POLL).toMatch(/^CLOCK_SKEW: /);
-    expect(await propose()).toMatchObject({ code: 'unavailable', message: expect.stringMatching(/^CLOCK_SKEW: /) });
+    expect(await propose()).toMatchObject({ state: 'FINAL', accepted: true });
+    await a.says(/"code":"CLOCK_LEAP"/);
     a.child.kill('SIGUSR2');
     await a.says(/stepped to 0/);
     expect(await propose()).toMatchObject({ state: 'FINAL', accepted: true });

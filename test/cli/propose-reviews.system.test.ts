@@ -142,6 +142,7 @@ test('a second run finds the rulings after the nodes have deleted the records', 
   vi.stubEnv('CLOCK_SHIFT_MS', String(3 * 86_400_000));
   members.start('alice');
   await members.ready('alice');
+  await members.pq(`clock confirm --home alice --now ${new Date(Date.now() + 3 * 86_400_000).toISOString()}`);
   writeFileSync(join(members.folder, 'later.csv'), 'score\n-5\n');
   await members.pq('propose later.csv --home alice');
   await expect

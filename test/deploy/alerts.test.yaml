@@ -363,3 +363,34 @@ tests:
             exp_annotations:
               summary: Less than a tenth of the disk of a is free.
               runbook_url: docs/operate.md#disk-almost-full
+
+  - name: a clock leaps back and is corrected, and a short pause is no fault
+    interval: 1m
+    input_series:
+      - { series: 'pq_clock_leap_seconds{instance="a"}', values: 0 30 -172800 0 }
+    alert_rule_test:
+      - { alertname: PqClockLeap, eval_time: 1m }
+      - { alertname: PqClockLeap, eval_time: 3m }
+      - alertname: PqClockLeap
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { instance: a, severity: critical }
+            exp_annotations:
+              summary: The clock of a has leapt.
+              runbook_url: docs/operate.md#clocks
+
+  - name: commit time is ahead, until the operators confirm their clocks
+    interval: 1m
+    input_series:
+      - { series: 'pq_commit_time_ahead_seconds{instance="a"}', values: 0 0 172800x5 }
+      - { series: 'pq_ready{instance="a"}', values: 0x4 1x2 }
+    alert_rule_test:
+      - { alertname: PqCommitTimeAhead, eval_time: 1m }
+      - { alertname: PqCommitTimeAhead, eval_time: 5m }
+      - alertname: PqCommitTimeAhead
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { instance: a, severity: critical }
+            exp_annotations:
+              summary: Commit time is ahead of the clock of a.
+              runbook_url: docs/operate.md#clocks

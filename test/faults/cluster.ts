@@ -1,6 +1,6 @@
 /** Validators of one devnet as real `pq node` processes, each reached by its peers through a proxy of this process only. */
 import type { ChildProcess } from 'node:child_process';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ChildProcesses, isAlive } from '../../src/cli/devnet/child-processes.ts';
 import { freePorts, launchNode, type NodeLaunch, shippedModel } from '../../src/cli/devnet/launch.ts';
@@ -21,6 +21,7 @@ import { until } from './until.ts';
 
 /** What is shown of each log when something goes wrong. */
 const TAIL_LINES = 8;
+const SHIFTED_CLOCK = new URL('../compatibility/shifted-clock.ts', import.meta.url);
 
 export interface ClusterOptions {
   readonly size: number;
@@ -69,6 +70,7 @@ export class Cluster {
         home: join(folder, `node-${index + 1}`),
         log: join(folder, `node-${index + 1}.log`),
         quiet: true,
+        environment: { NODE_OPTIONS: `--import ${SHIFTED_CLOCK}`, CLOCK_SHIFT_FILE: join(folder, `clock-${index + 1}`) },
       },
       endpoint: `127.0.0.1:${ports[index]}`,
       child: null,
@@ -102,6 +104,7 @@ export class Cluster {
         });
         cluster.#proxies.push(proxy);
       }
+      cluster.setClocks(cluster.all, 0);
       for (const index of cluster.all) cluster.launch(index);
       await cluster.connected(cluster.all);
       return cluster;
@@ -146,6 +149,11 @@ export class Cluster {
     validator.paused = false;
     const { launch, clockOffsetMs: offset } = validator;
     validator.child = this.#processes.add(launchNode({ ...launch, clockOffsetMs: offset }, { detached: false }));
+  }
+
+  /** Moves the system clocks of these machines, whether their validators run or not. */
+  setClocks(indexes: readonly number[], errorMs: number): void {
+    for (const index of indexes) writeFileSync(this.#at(index).launch.environment!.CLOCK_SHIFT_FILE!, String(errorMs));
   }
 
   /** SIGKILL; resolves when they are gone. */

@@ -124,3 +124,21 @@ test('the stored state of format 1 opens', () => {
   const store = { getMeta: () => Buffer.from(stored), commit: () => undefined };
   expect(openTimekeeper(it.clock, store).systemMs()).toBe(START);
 });
+
+test('a second start with the same wrong clock deletes nothing while commit time is ahead', () => {
+  const it = machine();
+  it.restart(3 * DAY);
+  it.commit();
+  it.set(0);
+  it.restart(3 * DAY);
+  expect(it.time.passedMs()).toBeLessThanOrEqual(it.trueMs);
+});
+
+test('a leap that the peers share deletes nothing at first, and its correction counts at once', () => {
+  const it = machine();
+  it.wait(DAY);
+  it.set(3 * DAY);
+  it.time.confirmLeap();
+  it.commit();
+  expect([it.errorMs(), it.time.passedMs(), it.set(0)]).toEqual([3 * DAY, it.trueMs, 0]);
+});

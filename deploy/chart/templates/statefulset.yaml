@@ -106,7 +106,8 @@ spec:
             - { name: metrics, containerPort: 9464 }
           startupProbe: { httpGet: { path: /healthz, port: metrics }, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 360 }
           livenessProbe: { httpGet: { path: /healthz, port: metrics }, periodSeconds: 20, timeoutSeconds: 10, failureThreshold: 6 }
-          readinessProbe: { httpGet: { path: /readyz, port: metrics }, periodSeconds: 5, timeoutSeconds: 5 }
+          # A validator that refuses records may still be needed for the quorum, and the budget protects only ready pods.
+          readinessProbe: { httpGet: { path: "/readyz?for=consensus", port: metrics }, periodSeconds: 5, timeoutSeconds: 5 }
           resources: {{ toJson $v.resources }}
           {{- include "pq.container" $ | nindent 10 }}
           volumeMounts:

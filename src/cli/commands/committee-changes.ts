@@ -69,14 +69,14 @@ export function namesChange({ join, leave, stake, rotate, parameter }: ChangeOpt
 }
 
 /** The change that the options name, checked against `committee`. Throws `USAGE_…`, `UPGRADE_…`, and the errors of the files with keys. */
-export async function changeOf(committee: Committee, options: ChangeOptions): Promise<Change> {
+export async function changeOf(committee: Committee, options: ChangeOptions, nowMs = Date.now()): Promise<Change> {
   const upgrade = await upgradeOf(committee, options);
   const next = applyUpgrade(committee, upgrade);
   const fields = {
     version: UPGRADE_VERSION,
     kind: UPGRADE_KIND,
     // A node accepts an expiry up to half of the agreed maximum ahead. A third of it leaves a margin for clocks that differ.
-    expiryMs: Date.now() + Math.floor(committee.parameters.maxExpiryMs / 3),
+    expiryMs: nowMs + Math.floor(committee.parameters.maxExpiryMs / 3),
     sender: new Uint8Array(0),
     body: encodeUpgrade(upgrade),
     signature: new Uint8Array(0),

@@ -34,7 +34,8 @@ export function addProposeChange(committee: Command): void {
 
 function propose(options: ProposeOptions): Promise<ExitCode> {
   return withNode(options, async ({ client, committee }) => {
-    const { next, fields, line } = await changeOf(committee, options);
+    const { clock } = await client.status();
+    const { next, fields, line } = await changeOf(committee, options, clock?.blockMs);
     const shortfall = await shortfallAt(client, committee, next);
     if (shortfall !== undefined) {
       const { error, mayPropose } = shortfall;

@@ -69,14 +69,12 @@ export class ClockWatch {
     if (event.type === 'epoch') this.forget();
   }
 
-  /** True if the clocks of more than f of the stake differ from this node's by `leapMs`. One of them is honest then. */
-  vouchFor(leapMs: number): boolean {
-    const { stakes, validity } = this.#parts.consensus.committee;
-    const withinMs = Math.min(MAX_SKEW_MS, Math.abs(leapMs) / 2);
+  /** The stake of the other validators whose {@link offsets} meet a condition. */
+  stakeWith(isMet: (offsetMs: number) => boolean): number {
+    const { stakes } = this.#parts.consensus.committee;
     let stake = 0;
-    for (const [author, offsetMs] of this.offsets())
-      if (Math.abs(offsetMs - leapMs) < withinMs) stake += stakes[author] ?? 0;
-    return stake >= validity;
+    for (const [author, offsetMs] of this.offsets()) if (isMet(offsetMs)) stake += stakes[author] ?? 0;
+    return stake;
   }
 
   forget(): void {

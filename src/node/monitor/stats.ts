@@ -8,6 +8,7 @@ import type { ConsensusStatus } from '../../consensus/options.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { AuthorIndex } from '../../protocol/types.ts';
 import type { TransportStats } from '../../qzmq/counters.ts';
+import type { Feature } from '../feature.ts';
 import type { SnapshotSync } from '../history/transfer/snapshot-sync.ts';
 import { packageVersion } from '../version.ts';
 import { connectedStake } from './quorum-watch.ts';
@@ -40,6 +41,7 @@ export interface StatsSources {
   readonly clock: NodeStatus['clock'] | undefined;
   /** The reason why a record with a key would be refused. It is asked only if the node is otherwise ready. */
   readonly keyProblem: () => NodeProblem | undefined;
+  readonly features: readonly Pick<Feature, 'obstacle'>[];
   /** CPU time of the process before the node started, which is not the node's. */
   readonly cpuAtStart: NodeJS.CpuUsage;
 }
@@ -127,5 +129,12 @@ function problemOf(sources: StatsSources): NodeProblem | null {
   if (consensus.syncing || consensus.behind) return 'NODE_BEHIND';
   if (consensus.starting) return 'NODE_STARTING';
   if (signerWatch.stake < committee.quorum) return 'NODE_NO_QUORUM';
-  return sources.timeProblem ?? sources.keyProblem() ?? null;
+  return sources.timeProblem ?? sources.keyProblem() ?? voteProblemOf(sources) ?? null;
+}
+
+function voteProblemOf({ committee, consensus, signerWatch, features }: StatsSources): NodeProblem | undefined {
+  const spareStake = signerWatch.stake - committee.requiredVotes;
+  if (spareStake < 0) return 'NODE_FEW_VOTERS';
+  const isVoteNeeded = spareStake < (committee.stakes[consensus.self ?? -1] ?? 0);
+  return features.map((feature) => feature.obstacle?.(isVoteNeeded)).find((problem) => problem !== undefined);
 }

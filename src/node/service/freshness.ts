@@ -41,14 +41,15 @@ export type Claim =
 /** Tells whether this node knows enough for an answer. Only a commit with a later time proves that it has all decisions up to a time. */
 export class Freshness {
   readonly #parts: FreshnessParts;
-  /** The monotonic time and the commit time at the start, until a later commit is executed. Decisions may have been made while the node was down. */
-  #start: { readonly atMs: number; readonly commitMs: number } | undefined;
+  /** The monotonic time and the last commit at the start, until a later commit is executed. Decisions may have been made while the node was down. */
+  #start: { readonly atMs: number; readonly commit: number; readonly commitMs: number } | undefined;
   #roundsMs = Number.NEGATIVE_INFINITY;
 
   /** Make it before the node executes new commits. */
   constructor(parts: FreshnessParts) {
     this.#parts = parts;
-    if (parts.store.lastCommitIndex > 0) this.#start = { atMs: parts.clock.now(), commitMs: lastCommitMs(parts.store) };
+    const commit = parts.store.lastCommitIndex;
+    if (commit > 0) this.#start = { atMs: parts.clock.now(), commit, commitMs: lastCommitMs(parts.store) };
   }
 
   /**
@@ -93,13 +94,14 @@ export class Freshness {
 
   /** False if the node is far behind, or has seen no commit since its restart. */
   get isCurrent(): boolean {
-    const { clock } = this.#parts;
+    const { clock, store } = this.#parts;
     if (this.#start !== undefined) {
       // The clock may have been corrected since the start.
       const startedMs = clock.followsCommits
         ? this.#start.commitMs
         : clock.systemMs() - (clock.now() - this.#start.atMs);
-      if (!this.#isPast(startedMs)) return false;
+      // To a clock that is behind, an old commit looks new.
+      if (store.lastCommitIndex === this.#start.commit || !this.#isPast(startedMs)) return false;
     }
     this.#start = undefined;
     const { behind, syncing, stranded } = this.#parts.consensus();

@@ -13,7 +13,7 @@ import type { Clock } from '../clock.ts';
 import type { Owners } from '../features/owners/owners.ts';
 import type { Visibility } from '../features/owners/visibility.ts';
 import type { Decisions } from '../notifications/decisions.ts';
-import { storedCommitMs } from '../stored-commit-time.ts';
+import { storedCommitMs } from '../time/kept-time.ts';
 import type { Freshness } from './freshness.ts';
 import type { Lookup } from './lookup.ts';
 import type { Outcomes } from './outcomes.ts';

@@ -13,8 +13,13 @@ export type TimeStore = Pick<Store, 'getMeta' | 'setMeta' | 'sync' | 'commit' | 
 
 /** The time of the newest stored commit; 0 if there is none. */
 export function lastCommitMs(store: Pick<Store, 'commit' | 'lastCommitIndex'>): number {
-  const last = store.commit(store.lastCommitIndex);
-  return last === undefined ? 0 : decodeCommit(last.commit).timestampMs;
+  return storedCommitMs(store, store.lastCommitIndex);
+}
+
+/** The time of a commit; 0 if the store lacks it. */
+export function storedCommitMs(store: Pick<Store, 'commit'>, index: number): number {
+  const stored = store.commit(index);
+  return stored === undefined ? 0 : decodeCommit(stored.commit).timestampMs;
 }
 
 export function openTimekeeper(machine: Clock, store: TimeStore, genesisMs: number): Timekeeper {

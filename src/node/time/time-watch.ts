@@ -53,8 +53,8 @@ export class TimeWatch {
   look(): (Refusal & { readonly code: 'CLOCK_SKEW' | 'COMMIT_TIME_AHEAD' }) | undefined {
     const { clock } = this.#parts;
     this.#note();
-    if (!clock.followsCommits && this.peers.look()) return CLOCK_SKEW;
-    if (!this.#isAhead || (clock.followsCommits && this.#doesQuorumFollow)) return undefined;
+    if ((!clock.followsCommits && this.peers.look()) || this.#mayCommitsLeap) return CLOCK_SKEW;
+    if (!clock.isCommitAhead || (clock.followsCommits && this.#doesQuorumFollow)) return undefined;
     return {
       code: 'COMMIT_TIME_AHEAD',
       message: `The network's time is ahead of this validator's clock. It takes no records until ${this.#until}, unless the operators act: tell them, and send the record again later.`,
@@ -79,7 +79,7 @@ export class TimeWatch {
   inBlockTime(expiryMs: number): number {
     const { clock, consensus } = this.#parts;
     const { leapMs, followsCommits } = clock;
-    if (leapMs <= 0 && !followsCommits) return expiryMs;
+    if (leapMs === 0 && !followsCommits) return expiryMs;
     const fits = (lifetimeMs: number): boolean =>
       lifetimeMs > 0 && lifetimeMs <= consensus.committee.parameters.maxExpiryMs / 2;
     const blockMs = clock.systemMs();
@@ -90,10 +90,10 @@ export class TimeWatch {
 
   /** Undefined while there is nothing to say. */
   status(): ClockStatus | undefined {
-    const { leapMs, commitAheadMs, commitMs, followsCommits } = this.#parts.clock;
+    const { leapMs, commitAheadMs, commitMs, followsCommits, isCommitAhead } = this.#parts.clock;
     const notes = this.#notes().map(({ message }) => message);
     if (notes.length === 0) return undefined;
-    return { leapMs, commitMs, commitAheadMs: this.#isAhead ? commitAheadMs : 0, followsCommits, notes };
+    return { leapMs, blockMs: this.#parts.clock.systemMs(), commitMs, commitAheadMs: isCommitAhead ? commitAheadMs : 0, followsCommits, notes };
   }
 
   /** Takes the operator's word that the time is `statedMs`. Resolves when that is on disk. Throws `CLOCK_DIFFERS` if the system clock disagrees. */
@@ -119,12 +119,23 @@ export class TimeWatch {
       : keepTime(this.#parts.clock, this.#parts.store).catch(() => undefined);
   }
 
-  get #isAhead(): boolean {
-    return this.#parts.clock.commitAheadMs > MAX_SKEW_MS;
-  }
-
   get #until(): string {
     return new Date(this.#parts.clock.commitMs).toISOString();
+  }
+
+  /** True if enough clocks are ahead to move commit time at any moment. Every open proposal of this node would expire then. */
+  get #mayCommitsLeap(): boolean {
+    const { clock, consensus } = this.#parts;
+    const { quorum, validity } = consensus.committee;
+    const stake = this.peers.stakeWith((offsetMs) => offsetMs > MAX_SKEW_MS);
+    return stake >= validity && stake > quorum / 2 && !clock.isCommitAhead;
+  }
+
+  /** True if the clocks of more than f of the stake have made this node's leap. One of them is honest then. */
+  get #isLeapShared(): boolean {
+    const { leapMs } = this.#parts.clock;
+    const isSame = (offsetMs: number): boolean => Math.abs(offsetMs - leapMs) < Math.min(MAX_SKEW_MS, Math.abs(leapMs) / 2);
+    return leapMs !== 0 && this.peers.stakeWith(isSame) >= this.#parts.consensus.committee.validity;
   }
 
   /** Commit time goes on only if the blocks of a quorum follow it. */
@@ -140,9 +151,9 @@ export class TimeWatch {
   #note(): void {
     const { clock, store, log, makeRounds, onFailed } = this.#parts;
     if (this.#isStopped) return;
-    if (clock.leapMs !== 0 && this.peers.vouchFor(clock.leapMs)) clock.confirmLeap();
+    if (this.#isLeapShared) clock.confirmLeap();
     const { leap, downtime, followsCommits } = clock.kept;
-    const state = `${leap?.sinceMs} ${downtime?.countsAtMs} ${followsCommits} ${this.#isAhead}`;
+    const state = `${leap?.sinceMs} ${downtime?.countsAtMs} ${followsCommits} ${clock.isCommitAhead}`;
     if (state === this.#noted) return;
     this.#noted = state;
     keepTime(clock, store).catch(onFailed);
@@ -167,10 +178,10 @@ export class TimeWatch {
       const message = `The clock of this machine has leapt ${spanText(leap.byMs)} ${leap.byMs > 0 ? 'ahead' : 'back'}, and this validator goes on with the time from before. Set the clock right. If it is right, run ${CONFIRM}.${byItself}`;
       notes.push({ level: 'warn', code: 'CLOCK_LEAP', message } as const);
     }
-    if (this.#isAhead && followsCommits) {
+    if (clock.isCommitAhead && followsCommits) {
       const message = `Commit time is ${spanText(clock.commitAheadMs)} ahead, and this validator follows it until the true time has caught up. Records are decided once a quorum has run ${CONFIRM}. Their decisions show the later time.`;
       notes.push({ level: 'warn', code: 'COMMIT_TIME_FOLLOWED', message } as const);
-    } else if (this.#isAhead) {
+    } else if (clock.isCommitAhead) {
       const message = `Commit time is ahead of this machine's clock, so this validator takes no records until ${this.#until}. If the clock is behind, set it right. If it is right, every operator runs ${CONFIRM}.`;
       notes.push({ level: 'warn', code: 'COMMIT_TIME_AHEAD', message } as const);
     }

@@ -27,6 +27,8 @@ export interface KeptTime {
   /** The time for which the node was down or paused, while it does not count yet. */
   readonly downtime?: { readonly forMs: number; readonly countsAtMs: number } | undefined;
   readonly followsCommits?: boolean | undefined;
+  /** True if commit time was ahead, so that it does not show how long the node ran. */
+  readonly isCommitAhead?: boolean | undefined;
 }
 
 /** The times that the parts of a node ask for, beside that of its blocks. */
@@ -60,7 +62,7 @@ export class Timekeeper implements Clock {
     this.#leap = kept.leap && mayStillHold(kept.leap, systemMs) ? kept.leap : undefined;
     const ownMs = systemMs - (this.#leap?.byMs ?? 0);
     this.#offsetMs = ownMs - nowMs;
-    const ranMs = Math.max(commitMs, kept.ranMs ?? 0);
+    const ranMs = Math.max(kept.isCommitAhead ? 0 : commitMs, kept.ranMs ?? 0);
     this.#downtime = downtimeOf(ranMs, ownMs, kept.downtime);
     this.#start = {
       atMs: nowMs,
@@ -88,11 +90,7 @@ export class Timekeeper implements Clock {
     const [nowMs, systemMs] = [this.#machine.now(), this.#machine.systemMs()];
     const byMs = systemMs - nowMs - this.#offsetMs;
     if (Math.abs(byMs) <= MAX_STEP_MS) this.#follow(byMs);
-    else if (this.#mayFollow(byMs, systemMs)) {
-      this.#formerOffsetMs = this.#downtime === undefined ? this.#offsetMs : Number.NaN;
-      this.#downtime = downtimeOf(systemMs - byMs, systemMs, this.#downtime);
-      this.#follow(byMs);
-    }
+    else if (this.#mayFollow(byMs, systemMs)) this.#followLeap(byMs, systemMs);
     const ownMs = nowMs + this.#offsetMs;
     if (this.#downtime !== undefined && !isHeld(this.#downtime, ownMs)) this.#downtime = undefined;
     if (ownMs >= Math.max(this.#commitMs, this.#following?.timeMs ?? 0)) this.#following = undefined;
@@ -123,6 +121,11 @@ export class Timekeeper implements Clock {
     return Math.max(0, this.#commitMs - this.ownMs());
   }
 
+  /** True if that is more than clocks may differ. */
+  get isCommitAhead(): boolean {
+    return this.commitAheadMs > MAX_SKEW_MS;
+  }
+
   /** True from the operator's word that commit time is wrongly ahead, until this node's clock has reached it. */
   get followsCommits(): boolean {
     this.ownMs();
@@ -142,7 +145,7 @@ export class Timekeeper implements Clock {
 
   get kept(): KeptTime {
     const ranMs = this.ownMs();
-    return { ranMs, leap: this.#leap, downtime: this.#downtime, followsCommits: this.#following !== undefined };
+    return { ranMs, leap: this.#leap, downtime: this.#downtime, followsCommits: this.#following !== undefined, isCommitAhead: this.isCommitAhead };
   }
 
   /** Call it with the time of each commit. */
@@ -150,17 +153,17 @@ export class Timekeeper implements Clock {
     this.#commitMs = Math.max(this.#commitMs, timeMs);
   }
 
-  /** Call it when the clocks of other validators show that the leap is right. */
+  /** Call it when the clocks of other validators have made the same leap. They may share a wrong source, so deletions still wait. */
   confirmLeap(): void {
-    this.#follow(this.leapMs);
+    this.#followLeap(this.leapMs, this.#machine.systemMs());
   }
 
   /** Takes the operator's word that the system clock is right. */
   confirm(): void {
-    this.confirmLeap();
+    this.#follow(this.leapMs);
     this.#downtime = undefined;
     this.#formerOffsetMs = Number.NaN;
-    if (this.commitAheadMs > MAX_SKEW_MS) this.#following ??= { timeMs: this.#commitMs, atMs: this.now() };
+    if (this.isCommitAhead) this.#following ??= { timeMs: this.#commitMs, atMs: this.now() };
   }
 
   /** Notes a leap, and says whether it needs no further confirmation. */
@@ -182,6 +185,12 @@ export class Timekeeper implements Clock {
       return this.now() < this.#start.atMs + MAX_HOLD_MS && offsetMs >= this.#start.leastOffsetMs - MAX_STEP_MS;
     const wasBehind = this.#following === undefined && systemMs - byMs < this.#commitMs - MAX_STEP_MS;
     return wasBehind && systemMs < this.#commitMs + MAX_PAUSE_MS;
+  }
+
+  #followLeap(byMs: number, systemMs: number): void {
+    this.#formerOffsetMs = this.#downtime === undefined ? this.#offsetMs : Number.NaN;
+    this.#downtime = downtimeOf(systemMs - byMs, systemMs, this.#downtime);
+    this.#follow(byMs);
   }
 
   #follow(byMs: number): void {

@@ -110,6 +110,8 @@ export class ClockPlay {
     await this.#sleep(UPKEEP_MS);
     await this.#setClocks(0, restarts.includes('corrected'));
     await this.#probe(event === 'leap' && Math.abs(byMs) >= HOLD_MS ? 'all' : 'any');
+    // A small correction may look like a leap, and counts once it has lasted as long as it is large.
+    if (Math.abs(byMs) < DOUBT_MS) await this.#sleep(Math.abs(byMs));
     if (!this.#all.some(({ node }) => node!.status().problem === 'COMMIT_TIME_AHEAD')) return;
     const { world } = this.#parts;
     for (const { index, node } of this.#all) {

@@ -18,9 +18,10 @@ function doubted(flaw) {
   const requireComplete = () => {
     if (flaw.hasGap) throw new PqError('NODE_STARTING', 'gap');
   };
+  const store = { lastCommitIndex: 1, commit: () => ({ commit }) };
   const freshness = new Freshness({
     clock: { now: () => 0, systemMs: () => flaw.startedMs ?? 0 },
-    store: { lastCommitIndex: 1, commit: () => ({ commit }) },
+    store,
     archivist: {
       reader: {
         requireComplete,
@@ -35,6 +36,7 @@ function doubted(flaw) {
     stake: () => ({ connected: flaw.connected ?? 4, quorum: 3, total: 4 }),
     isBeforeCheckpoint: () => flaw.isBeforeCheckpoint,
   });
+  store.lastCommitIndex += 1;
   return Object.entries(CLAIMS).flatMap(([name, claim]) => {
     try {
       return freshness.require(claim) === undefined ? [] : `${name} warns`;

@@ -1,11 +1,11 @@
 import type { FeatureHost } from '../../core.ts';
 import type { Feature } from '../../feature.ts';
-import { storedCommitMs } from '../../stored-commit-time.ts';
+import { lastCommitMs } from '../../time/kept-time.ts';
 import { Owners } from './owners.ts';
 
 export function createOwners({ parts: { store, clock, history, handOver }, archivist }: FeatureHost): Owners {
   const hasRetention = history.keepDecisions !== 'all';
-  const commitMs = (): number => storedCommitMs(store, store.lastCommitIndex);
+  const commitMs = (): number => lastCommitMs(store);
   const awaitsHandOver = (): boolean => handOver?.lacks('owners') === true;
   return new Owners({ table: store.owners, archive: archivist.reader, clock, commitMs, awaitsHandOver, hasRetention });
 }

@@ -270,15 +270,15 @@ export class Owners {
     this.#parts.table.removeSubmits(ended.map(({ number }) => number));
   }
 
-  #tidy(commitMs: number): void {
-    const { table, archive, clock, hasRetention } = this.#parts;
+  #tidy(passedMs: number): void {
+    const { table, archive, hasRetention } = this.#parts;
     if (this.#isPruning) this.#isPruning = table.prune(archive.oldest.commit + 1, PRUNED_AT_ONCE);
     if (this.#isPruningLapsed)
-      this.#isPruningLapsed = table.lapsed.prune(Math.min(commitMs, clock.systemMs()) - KEEP_LAPSED_MS, PRUNED_AT_ONCE);
-    if (commitMs < this.#tidiedMs + TIDY_MS) return;
+      this.#isPruningLapsed = table.lapsed.prune(passedMs - KEEP_LAPSED_MS, PRUNED_AT_ONCE);
+    if (passedMs < this.#tidiedMs + TIDY_MS) return;
     // After an outage, commit time jumps before the open proposals are decided. So the time of the previous search counts.
     const beforeMs = this.#tidiedMs - OPEN_MS;
-    [this.#tidiedMs, this.#isPruning, this.#isPruningLapsed] = [commitMs, hasRetention, true];
+    [this.#tidiedMs, this.#isPruning, this.#isPruningLapsed] = [passedMs, hasRetention, true];
     try {
       this.catchUp();
     } catch (error) {

@@ -1,3 +1,4 @@
+import { fieldUsersOf } from '../../../agent/records/kind-readers.ts';
 import type { WindowSet } from '../../../agent/windows/window-set.ts';
 import { withWindows } from '../../../agent/windows/window-values.ts';
 import type { FeatureHost } from '../../core.ts';
@@ -40,6 +41,15 @@ export function windowsFeature({ parts }: FeatureHost, windows: Windows): Featur
     open: () => windows.configure(sets()),
     onPolicy: () => void windows.configure(sets()),
     problems: () => windows.problems(),
+    obstacle(isVoteNeeded) {
+      const { policy } = parts.agent.readers;
+      const isNeeded = (kind: string, name: string): boolean =>
+        isVoteNeeded
+          ? fieldUsersOf({ ...policy, windows: [] }, kind).some(({ fields }) => fields.some(({ path }) => path === name))
+          : policy.rulebook.vetoes.get(kind)?.has(name) === true;
+      const isBlocked = windows.sets.some((set) => windows.unknownIn(set).some((name) => isNeeded(set.kind, name)));
+      return isBlocked ? 'WINDOWS_UNKNOWN' : undefined;
+    },
     closesBefore: 'archive',
     close: () => windows.close(),
   };

@@ -257,6 +257,13 @@ export class Windows {
     }
   }
 
+  /** The names of the windows that are unknown for every record. */
+  unknownIn({ kind, windows: all }: WindowSet): string[] {
+    const windows = this.#kinds.get(kind);
+    const values = windows && this.#known(windows, new Array(all.length).fill(0));
+    return all.filter((_, i) => values?.[i] !== 0).map(({ name }) => name);
+  }
+
   /** Says which windows are unknown, and until when. For the operator. */
   problems(): string[] {
     if (this.#sets.size === 0) return [];
