@@ -110,7 +110,6 @@ const MAY_READ_SYSTEM_TIME = [
   'node/new-genesis.ts',
   'node/audit-log.ts',
   'node/check/check-store.ts',
-  'node/home/previous-home.ts',
 ];
 const SYSTEM_TIME = /\bDate\s*\.\s*now\b|\bDate\(\s*\)|\btimeOrigin\b/;
 
@@ -174,7 +173,8 @@ export function breachesOf(path: string, source: string): Breach[] {
   if (any !== null) report('any', any[0]);
   if (path.includes('/') && isBarrel(bare)) report('barrel', 'export … from');
   const time = SIMULATED.some((folder) => path.startsWith(folder)) ? MACHINE_TIME.exec(bare) : null;
-  const read = time ?? (folderOf(path) === 'node' && !MAY_READ_SYSTEM_TIME.includes(path) ? SYSTEM_TIME.exec(bare) : null);
+  const read =
+    time ?? (folderOf(path) === 'node' && !MAY_READ_SYSTEM_TIME.includes(path) ? SYSTEM_TIME.exec(bare) : null);
   if (read !== null) report('purity', read[0]);
   if (PURE.includes(folderOf(path)) || folderOf(path) === 'app') {
     const strict = MAY_WAIT.includes(path) ? IMPURE : [...IMPURE, WAITING];

@@ -51,7 +51,12 @@ const PROBLEMS: Readonly<Record<NodeProblem, (status?: NodeStatus) => string>> =
 };
 
 /** With these problems, a node still signs with a quorum and answers reads. All members may have them at once, and no restart helps. */
-const BESIDE_CONSENSUS: readonly NodeProblem[] = ['COMMIT_TIME_AHEAD', 'HISTORY_WANTED', 'WINDOWS_UNKNOWN', 'NODE_FEW_VOTERS'];
+const BESIDE_CONSENSUS: readonly NodeProblem[] = [
+  'COMMIT_TIME_AHEAD',
+  'HISTORY_WANTED',
+  'WINDOWS_UNKNOWN',
+  'NODE_FEW_VOTERS',
+];
 
 /** Health checks for process managers. They need no token, so they reveal little. Undefined for other paths. */
 export function probe(

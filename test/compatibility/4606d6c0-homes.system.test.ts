@@ -81,6 +81,13 @@ async function startNetwork() {
   return { nodes, urls };
 }
 
+/** Without this, the time for which the validators were down would count only after ten minutes. */
+async function confirmClocks() {
+  const now = new Date(Date.now() + Number(process.env.CLOCK_SHIFT_MS)).toISOString();
+  for (const home of ['alice', 'bob'])
+    expect(await start('clock', 'confirm', '--home', home, '--now', now).code()).toBe(0);
+}
+
 async function expectWhole(nodes, homes) {
   await Promise.all(nodes.map((node) => node.stop()));
   for (const home of homes) expect(await pq('store', 'check', '--home', home, '--json')).toMatchObject({ ok: true });
@@ -181,6 +188,7 @@ test('the cases in homes of release 4606d6c0 are rejected after their deadline',
   unpack('homes.tar.br');
   setClock(THEN_MS + 2 * 86_400_000);
   const { urls } = await startNetwork();
+  await confirmClocks();
   const bob = await connect(urls[1], { genesis });
   for (const { proposal } of files.json('cases.json').cases) {
     const review = { state: 'RULED', answer: 'REJECT', verified: true };
@@ -192,6 +200,7 @@ test('rulings of release 4606d6c0 keep their places in lists when their records 
   unpack('homes.tar.br');
   setClock(THEN_MS + 40 * 86_400_000);
   const { urls } = await startNetwork();
+  await confirmClocks();
   const bob = await connect(urls[1], { genesis });
   const { id, review } = saved('ruled-approved-keyless');
   await expect.poll(async () => (await bob.get(id, { votes: true })).record, POLL).toBeUndefined();

@@ -70,7 +70,10 @@ export class Cluster {
         home: join(folder, `node-${index + 1}`),
         log: join(folder, `node-${index + 1}.log`),
         quiet: true,
-        environment: { NODE_OPTIONS: `--import ${SHIFTED_CLOCK}`, CLOCK_SHIFT_FILE: join(folder, `clock-${index + 1}`) },
+        environment: {
+          NODE_OPTIONS: `--import ${SHIFTED_CLOCK}`,
+          CLOCK_SHIFT_FILE: join(folder, `clock-${index + 1}`),
+        },
       },
       endpoint: `127.0.0.1:${ports[index]}`,
       child: null,

@@ -16,10 +16,13 @@ test.each([
   ['pause', 1, 1, 7 * DAY_MS, 0],
   ['start', 1, 4, -90_000, 0],
   ['start', 4, 4, 3 * DAY_MS, 4],
-])('the scene "%s" at %i of %i machines by %i ms needs %i operators', async (event, machines, size, byMs, operators) => {
-  const { counters } = await simulate(1, withClocks(size, { event, machines, byMs, restarts: ['confirmed'] })).run();
-  expect(counters).toMatchObject({ clockConfirmations: operators, windowValues: 2 * size });
-});
+])(
+  'the scene "%s" at %i of %i machines by %i ms needs %i operators',
+  async (event, machines, size, byMs, operators) => {
+    const { counters } = await simulate(1, withClocks(size, { event, machines, byMs, restarts: ['confirmed'] })).run();
+    expect(counters).toMatchObject({ clockConfirmations: operators, windowValues: 2 * size });
+  },
+);
 
 /** The problem of the first of four validators, while `away` others are down. */
 async function problemWith(away, settings, prepare = (_validator) => {}) {
@@ -43,11 +46,14 @@ test.each([
   ['reject', 'n > 5', 0, null],
   ['reject', 'n > 5', 1, 'WINDOWS_UNKNOWN'],
   ['veto', 'amount > 5', 1, null],
-])('an unknown window n, a %s on %s and %i absent members give the problem %s', async (verdict, when, away, problem) => {
-  const sets = [parseWindowSet({ kind: 'card', windows: { n: { by: 'card', over: '1d', value: 'count' } } })];
-  const agent = new Agent();
-  agent.useRules(await Rulebook.of([{ kind: 'card', name: 'limit', when, verdict }], new Map()));
-  const windows = { sets: () => [], open: () => new Promise(() => {}) };
-  const partsOf = (index) => (index === 0 ? { agent, windows } : {});
-  expect(await problemWith(away, { partsOf }, ({ node }) => node.service.windows.configure(sets))).toBe(problem);
-});
+])(
+  'an unknown window n, a %s on %s and %i absent members give the problem %s',
+  async (verdict, when, away, problem) => {
+    const sets = [parseWindowSet({ kind: 'card', windows: { n: { by: 'card', over: '1d', value: 'count' } } })];
+    const agent = new Agent();
+    agent.useRules(await Rulebook.of([{ kind: 'card', name: 'limit', when, verdict }], new Map()));
+    const windows = { sets: () => [], open: () => new Promise(() => {}) };
+    const partsOf = (index) => (index === 0 ? { agent, windows } : {});
+    expect(await problemWith(away, { partsOf }, ({ node }) => node.service.windows.configure(sets))).toBe(problem);
+  },
+);

@@ -8,6 +8,8 @@ import { MAX_SKEW_MS, type Timekeeper } from './timekeeper.ts';
 
 /** An operator's time may differ from the system clock by this much. Milliseconds. */
 const STATED_WITHIN_MS = 300_000;
+/** The least time between two requests for blocks that show who follows commit time. Milliseconds. */
+const ASK_AGAIN_MS = 2_000;
 const CONFIRM = 'pq clock confirm';
 
 const CLOCK_SKEW = {
@@ -30,6 +32,7 @@ export class TimeWatch {
   readonly #blockTimes = new Map<number, number>();
   /** The state that is on disk and in the log. */
   #noted: string | undefined;
+  #askedMs = Number.NEGATIVE_INFINITY;
   #hasWarned = false;
   #isStopped = false;
 
@@ -55,6 +58,11 @@ export class TimeWatch {
     this.#note();
     if ((!clock.followsCommits && this.peers.look()) || this.#mayCommitsLeap) return CLOCK_SKEW;
     if (!clock.isCommitAhead || (clock.followsCommits && this.#doesQuorumFollow)) return undefined;
+    // After a start and in a new epoch, only new blocks show who follows.
+    if (clock.followsCommits && clock.now() >= this.#askedMs + ASK_AGAIN_MS) {
+      this.#askedMs = clock.now();
+      this.#parts.makeRounds();
+    }
     return {
       code: 'COMMIT_TIME_AHEAD',
       message: `The network's time is ahead of this validator's clock. It takes no records until ${this.#until}, unless the operators act: tell them, and send the record again later.`,
@@ -93,7 +101,14 @@ export class TimeWatch {
     const { leapMs, commitAheadMs, commitMs, followsCommits, isCommitAhead } = this.#parts.clock;
     const notes = this.#notes().map(({ message }) => message);
     if (notes.length === 0) return undefined;
-    return { leapMs, blockMs: this.#parts.clock.systemMs(), commitMs, commitAheadMs: isCommitAhead ? commitAheadMs : 0, followsCommits, notes };
+    return {
+      leapMs,
+      blockMs: this.#parts.clock.systemMs(),
+      commitMs,
+      commitAheadMs: isCommitAhead ? commitAheadMs : 0,
+      followsCommits,
+      notes,
+    };
   }
 
   /** Takes the operator's word that the time is `statedMs`. Resolves when that is on disk. Throws `CLOCK_DIFFERS` if the system clock disagrees. */
@@ -134,7 +149,8 @@ export class TimeWatch {
   /** True if the clocks of more than f of the stake have made this node's leap. One of them is honest then. */
   get #isLeapShared(): boolean {
     const { leapMs } = this.#parts.clock;
-    const isSame = (offsetMs: number): boolean => Math.abs(offsetMs - leapMs) < Math.min(MAX_SKEW_MS, Math.abs(leapMs) / 2);
+    const isSame = (offsetMs: number): boolean =>
+      Math.abs(offsetMs - leapMs) < Math.min(MAX_SKEW_MS, Math.abs(leapMs) / 2);
     return leapMs !== 0 && this.peers.stakeWith(isSame) >= this.#parts.consensus.committee.validity;
   }
 

@@ -145,7 +145,13 @@ export class Timekeeper implements Clock {
 
   get kept(): KeptTime {
     const ranMs = this.ownMs();
-    return { ranMs, leap: this.#leap, downtime: this.#downtime, followsCommits: this.#following !== undefined, isCommitAhead: this.isCommitAhead };
+    return {
+      ranMs,
+      leap: this.#leap,
+      downtime: this.#downtime,
+      followsCommits: this.#following !== undefined,
+      isCommitAhead: this.isCommitAhead,
+    };
   }
 
   /** Call it with the time of each commit. */

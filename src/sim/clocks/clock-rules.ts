@@ -45,7 +45,8 @@ export class ClockRules {
 
   /** Call it when the validator has caught up, and has synced its reasons. */
   checkKept(validator: SimValidator): void {
-    const lost = (what: string): void => this.#invariants.fail('SIM_DELETED_EARLY', { validator: validator.index, what });
+    const lost = (what: string): void =>
+      this.#invariants.fail('SIM_DELETED_EARLY', { validator: validator.index, what });
     const votes = new VoteLog(validator.disk.policies, () => 0);
     for (const { id, voters } of this.#younger(KEEP_MS)) {
       const decision = validator.node!.service.archive.byId(id);

@@ -25,6 +25,7 @@ function nodeOf(secret = 1) {
   let salts = 0;
   const records = new RecordService({
     ...{ kernels, archivist, pending, rules: {}, clock: wallClock(), saltKey: new Uint8Array(32).fill(secret) },
+    timeWatch: { inBlockTime: (expiryMs) => expiryMs },
     randomSalt: () => new Uint8Array(16).fill(++salts),
     agent: { readers: new Agent().readers, unjudged: ({ kind }) => (kind === 'loan' ? null : 'Nobody judges this.') },
     own: async () => undefined,

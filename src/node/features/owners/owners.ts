@@ -273,8 +273,7 @@ export class Owners {
   #tidy(passedMs: number): void {
     const { table, archive, hasRetention } = this.#parts;
     if (this.#isPruning) this.#isPruning = table.prune(archive.oldest.commit + 1, PRUNED_AT_ONCE);
-    if (this.#isPruningLapsed)
-      this.#isPruningLapsed = table.lapsed.prune(passedMs - KEEP_LAPSED_MS, PRUNED_AT_ONCE);
+    if (this.#isPruningLapsed) this.#isPruningLapsed = table.lapsed.prune(passedMs - KEEP_LAPSED_MS, PRUNED_AT_ONCE);
     if (passedMs < this.#tidiedMs + TIDY_MS) return;
     // After an outage, commit time jumps before the open proposals are decided. So the time of the previous search counts.
     const beforeMs = this.#tidiedMs - OPEN_MS;

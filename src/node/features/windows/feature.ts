@@ -45,7 +45,9 @@ export function windowsFeature({ parts }: FeatureHost, windows: Windows): Featur
       const { policy } = parts.agent.readers;
       const isNeeded = (kind: string, name: string): boolean =>
         isVoteNeeded
-          ? fieldUsersOf({ ...policy, windows: [] }, kind).some(({ fields }) => fields.some(({ path }) => path === name))
+          ? fieldUsersOf({ ...policy, windows: [] }, kind).some(({ fields }) =>
+              fields.some(({ path }) => path === name),
+            )
           : policy.rulebook.vetoes.get(kind)?.has(name) === true;
       const isBlocked = windows.sets.some((set) => windows.unknownIn(set).some((name) => isNeeded(set.kind, name)));
       return isBlocked ? 'WINDOWS_UNKNOWN' : undefined;

@@ -1632,7 +1632,7 @@ export type StatusResponse = Message<"pq.v1.StatusResponse"> & {
 
   /**
    * Why not: NODE_STARTING, NODE_NO_QUORUM, NODE_NOT_SIGNING, NODE_BEHIND, HISTORY_PRUNED, CLOCK_SKEW, SIGNER_UNREACHABLE,
-   * OWN_EQUIVOCATION, NODE_STOPPED.
+   * OWN_EQUIVOCATION, NODE_STOPPED, COMMIT_TIME_AHEAD, HISTORY_WANTED, WINDOWS_UNKNOWN, NODE_FEW_VOTERS.
    *
    * @generated from field: string problem = 4;
    */
