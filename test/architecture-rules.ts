@@ -109,7 +109,7 @@ const MAY_READ_SYSTEM_TIME = [
   // These run without a node, or before its start. None of them deletes by that time.
   'node/new-genesis.ts',
   'node/audit-log.ts',
-  'node/check/check-store.ts',
+  'node/check/archive.ts',
 ];
 const SYSTEM_TIME = /\bDate\s*\.\s*now\b|\bDate\(\s*\)|\btimeOrigin\b/;
 

@@ -150,7 +150,7 @@ describe('the checker', () => {
     'const small = 1e-3;',
   ])('refuses in the consensus, and not in the node: %s', (source) => {
     expect(rules('consensus/a.ts', source)).toEqual(['purity']);
-    expect(rules('node/a.ts', source)).toEqual([]);
+    expect(rules('node/clock.ts', source)).toEqual([]);
   });
 
   it.each([

@@ -179,5 +179,9 @@ function partsOf({ disk }: SimValidator): Partial<NodeParts> {
   agent.addModule('unsure', { verdict: 'abstain', weight: 1 }, ['loan']);
   const nothing = async (): Promise<undefined> => undefined;
   const models = { keep: nothing, open: nothing, renew: nothing, close: nothing, hasTooManyOpen: false };
-  return { agent, policies: { agent, disk: disk.policies, models }, review: { loan: { withinMs: SPAN_MS, limit: 100 } } };
+  return {
+    agent,
+    policies: { agent, disk: disk.policies, models },
+    review: { loan: { withinMs: SPAN_MS, limit: 100 } },
+  };
 }
