@@ -224,3 +224,13 @@ test('a backup of format 1 is whole, and all its parts arrive', async () => {
   expect((await start(a3)).lacks('windows')).toBe(true);
   expect(await held(a3)).toEqual(everywhere(1));
 });
+
+test("if the old home's windows are damaged and given up, the new ones know that they lack imports", async () => {
+  const { folder, a } = await oldHome(['windows']);
+  writeFileSync(join(homePaths(a).windows, 'lmdb/data.mdb'), Buffer.alloc(16_384, 7));
+  const a2 = await rotate(a, folder, 'a2');
+  expect((await start(a2)).missing).toEqual(['windows']);
+  notePreviousHomes(a2, [{ ...previousHomesOf(a2)[0], isLost: true }]);
+  expect((await start(a2)).missing).toEqual([]);
+  expect(await withWindows(a2, (book) => book.head.imports)).toMatchObject([{ nextSeries: 0 }]);
+});

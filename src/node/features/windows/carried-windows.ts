@@ -29,6 +29,20 @@ const ENTRIES_PER_WRITE = 20_000;
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
 const bookOf = (database: Database): WindowBook => new WindowBook(database, () => new Uint8Array(0));
 
+const GIVEN_NOTE = 'window-imports.json';
+
+function copyNote(from: string, to: string): void {
+  const note = [join(from, GIVEN_NOTE), homePaths(from).windowImports].find((path) => existsSync(path));
+  if (note !== undefined) copyFile(note, to);
+}
+
+/** The note of the imports travels first. If the database is damaged, the new home's windows then know what they lack. */
+export const IMPORTS_NOTE_CARRIER: Carrier = {
+  given: GIVEN_NOTE,
+  copy: (from, to) => copyNote(from, join(to, GIVEN_NOTE)),
+  takeOver: ({ from, home }) => copyNote(from, homePaths(home).windowImports),
+};
+
 export const WINDOWS_CARRIER: Carrier = {
   given: GIVEN,
 
@@ -107,7 +121,8 @@ async function fill(folder: string, entries: Iterable<Entry> | AsyncIterable<Ent
 async function givesWay(home: string, theirs: WindowBook['head']): Promise<boolean> {
   const database = await openWindows(home);
   try {
-    const book = bookOf(database);
+    // The note is already that of the other home.
+    const book = bookOf(Object.assign(database as Database, { note: undefined }));
     const { imports, secret } = book.head;
     const isCopy =
       secret === theirs.secret && Buffer.from(database.get(TAKEN_KEY) ?? []).toString() === JSON.stringify(imports);

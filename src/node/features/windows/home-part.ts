@@ -1,13 +1,13 @@
 import { HOME_LAYOUT } from '../../../disk/home-layout.ts';
 import type { HomePart } from '../../home/part.ts';
-import { WINDOWS_CARRIER } from './carried-windows.ts';
+import { IMPORTS_NOTE_CARRIER, WINDOWS_CARRIER } from './carried-windows.ts';
 import { checkWindows } from './check.ts';
 
 export const WINDOWS_PART: HomePart = {
   name: 'windows',
   what: 'windows with imported history',
   check: checkWindows,
-  travel: [WINDOWS_CARRIER],
+  travel: [IMPORTS_NOTE_CARRIER, WINDOWS_CARRIER],
   setting: 'windows',
   warning: { code: 'WINDOWS_NOT_MOVED', message: 'All windows are unknown, because they may lack imported history.' },
   paths: [HOME_LAYOUT.windows, HOME_LAYOUT.windowImports],
