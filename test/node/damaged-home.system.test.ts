@@ -165,6 +165,7 @@ test('after noise in any file, a start gives a coded error, a warning, or the ri
         )
         .toEqual([]);
       const isNamed = problems.some((line) => !usual.includes(line.split(':')[0]));
+      if (/lmdb|window/.test(file)) return isNamed || counts.join() === RIGHT.join();
       // The archive mends some damage without a word, and a start reads only the newest snapshot.
       return isNamed || mayPass(file, noise) || (/archive|snapshots/.test(file) && counts[0] === RIGHT[0]);
     };
