@@ -235,6 +235,8 @@ describe('the answer on a record', () => {
     expect(await net.get(soon.id)).toMatchObject(again);
     expect(await net.call(0, loan('soon'))).toMatchObject({ act: 'YES' });
     await net.run(5 * DAY_MS);
+    // Only a commit shows that the time has passed.
+    await net.propose(0, loan(undefined, 'aaaa'), 35_000);
     expect(await net.get(late.id)).toMatchObject({ ...again, review: { ...again.review, state: 'CLOSED' } });
   });
 
