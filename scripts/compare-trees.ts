@@ -37,14 +37,17 @@ interface Drawn {
   /** The library's own error for these options and columns. Nothing else is present then. */
   readonly untrainable?: string;
   readonly library: string;
+  readonly options: { readonly way: string };
   readonly file: string;
   readonly input: readonly string[];
   readonly categories: JsonObject;
+  /** Entries of a card that the manual asks for, because the file may have no sign of them. */
+  readonly untold: JsonObject;
   readonly rows: readonly { readonly data: JsonObject; readonly p: number }[];
 }
 
 interface Obstacle {
-  readonly kind: 'refused' | 'warned' | 'wrong';
+  readonly kind: 'refused' | 'warned' | 'abstains' | 'wrong';
   readonly text: string;
 }
 
@@ -86,10 +89,13 @@ async function obstacleOf({ file, rows }: Drawn): Promise<Obstacle | null> {
     .map(({ p }, i) => ({ i, gap: Math.abs(p - scores[i]!), problem: model.reader.missing(items[i]!)[0]?.problem }))
     // By design, a model abstains on a record without any of its fields.
     .filter(({ problem }) => !problem?.includes('so is every other field'));
+  // A warning does not excuse a risk that is too low.
+  const low = compared.find(({ i }) => scores[i]! < rows[i]!.p - TOLERANCE);
+  if (low !== undefined) return { kind: 'wrong', text: `Row ${low.i} is too low by ${low.gap}.` };
   const wrong = compared.find(({ gap }) => !(gap <= TOLERANCE));
   if (wrong !== undefined) {
     const text = `Row ${wrong.i} ${wrong.problem ?? `differs by ${wrong.gap}`}. ${model.warnings.join(' ')}`;
-    return { kind: model.warnings.length > 0 ? 'warned' : 'wrong', text };
+    return { kind: model.warnings.length > 0 ? 'warned' : wrong.problem ? 'abstains' : 'wrong', text };
   }
   largest = Math.max(largest, ...compared.map(({ gap }) => gap));
   add('rows that agree', compared.length);
@@ -98,14 +104,19 @@ async function obstacleOf({ file, rows }: Drawn): Promise<Obstacle | null> {
 }
 
 /** Adds the entries that a message asks for to a card, and no others. */
-function advisedCard(card: JsonObject, text: string, { input, categories }: Drawn): JsonObject {
+function advisedCard(card: JsonObject, text: string, { input, categories, untold, options }: Drawn): JsonObject {
   const named = /The categories of (.*?) are not/.exec(text)?.[1]?.split(', ').map(withoutSpaces);
   const lists = Object.entries(categories).filter(([name]) => named?.includes(withoutSpaces(name)));
   return {
     ...card,
     ...(text.includes('as "input"') && { input }),
-    ...(text.includes('"useTrees": "all"') && { useTrees: 'all' }),
-    ...(named && { categories: { ...(card.categories as JsonObject), ...Object.fromEntries(lists) } }),
+    ...(text.includes('"useTrees": "all"') && { useTrees: options.way === 'wrapper' ? 'best' : 'all' }),
+    ...(text.includes('"missingValue"') && { missingValue: untold.missingValue ?? null }),
+    ...(text.includes('write "categories"') && { categories }),
+    ...(named &&
+      !text.includes('write "categories"') && {
+        categories: { ...(card.categories as JsonObject), ...Object.fromEntries(lists) },
+      }),
   };
 }
 
@@ -116,10 +127,13 @@ async function compare(seed: number, folder: string, first: Drawn): Promise<stri
   const obstacles: Obstacle[] = [];
   for (let drawn = first; obstacles.length <= MAX_REMEDIES && drawn.untrainable === undefined; ) {
     const obstacle = await obstacleOf(drawn);
+    if (obstacle === null && obstacles.some(({ kind }) => kind === 'wrong'))
+      return 'WRONG until the card has the entry that the manual asks for';
     if (obstacle === null) return obstacles[0] ? `${obstacles[0].kind}, and the advice works` : 'agree';
     obstacles.push(obstacle);
     const change = Object.entries(RETRAINING).find(([advice]) => obstacle.text.includes(advice))?.[1];
     if (change) drawn = await draw(seed, folder, Object.assign(changes, change));
+    else if (obstacle.kind === 'wrong') card = { ...card, ...drawn.untold };
     else card = advisedCard(card, obstacle.text, drawn);
     writeFileSync(`${drawn.file}.json`, JSON.stringify(card));
   }

@@ -10,10 +10,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { promisify } from 'node:util';
+import { inspect, promisify } from 'node:util';
 import { createGenesis, type JsonRecord, type Outcome, validatorEntry } from 'photon-quasar';
 import { openVerifier } from 'photon-quasar/verify';
-import { type Address, type Hash, parseEther, toHex } from 'viem';
+import { type Address, createPublicClient, type Hash, http, parseEther, toHex } from 'viem';
 import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts';
 import { type Deposit, type Route, recordOf } from './deposit.ts';
 import { CONFIRMATIONS, guardAgent, MAX_HEAD_AGE_MS, WINDOW_LIMIT } from './guard.ts';
@@ -148,6 +148,10 @@ test("an error does not show the key in the chain node's URL", async (t) => {
     const told = JSON.stringify(await guardAgent(route, url).explain(record));
     assert.match(told, /HTTP request failed/);
     assert.doesNotMatch(told, /SECRET/);
+    const chain = createPublicClient({ transport: http(url, { retryCount: 0 }) });
+    const thrown = inspect(await confirmedRecord(chain, route, deposit).catch((error: unknown) => error));
+    assert.match(thrown, /HTTP request failed/);
+    assert.doesNotMatch(thrown, /SECRET/);
   }
 });
 

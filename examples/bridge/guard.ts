@@ -76,7 +76,7 @@ async function check(chain: PublicClient, route: Route, record: JsonRecord): Pro
 }
 
 /** A module's error reaches logs and reviewers. viem's full message quotes the URL, which often has the key of a hosted node. */
-function withoutUrl(error: unknown): never {
+export function withoutUrl(error: unknown): never {
   throw new Error(
     error instanceof BaseError ? error.shortMessage : 'The URL or the answer of the chain node is invalid.',
   );

@@ -2,7 +2,7 @@
 import { type Decisions, isPqError, type JsonRecord, type Outcome } from 'photon-quasar';
 import { type PublicClient, parseAbi, parseSignature } from 'viem';
 import { type Deposit, type Route, recordOf } from './deposit.ts';
-import { CONFIRMATIONS, MAX_HEAD_AGE_MS } from './guard.ts';
+import { CONFIRMATIONS, MAX_HEAD_AGE_MS, withoutUrl } from './guard.ts';
 import type { SignedRelease } from './signer.ts';
 
 export const PAYOUT_ABI = parseAbi([
@@ -26,11 +26,11 @@ export async function confirmedRecord(
   route: Route,
   deposit: Deposit,
 ): Promise<ReturnType<typeof recordOf> | undefined> {
-  const { blockNumber } = await chain.getTransactionReceipt({ hash: deposit.transaction });
-  const [newest, confirmedAt] = [await chain.getBlock(), blockNumber + BigInt(CONFIRMATIONS)];
-  const finalized = await chain.getBlock({ blockTag: 'finalized' });
+  const { blockNumber } = await chain.getTransactionReceipt({ hash: deposit.transaction }).catch(withoutUrl);
+  const [newest, confirmedAt] = [await chain.getBlock().catch(withoutUrl), blockNumber + BigInt(CONFIRMATIONS)];
+  const finalized = await chain.getBlock({ blockTag: 'finalized' }).catch(withoutUrl);
   if (newest.number < confirmedAt || finalized.number < blockNumber) return undefined;
-  const confirming = await chain.getBlock({ blockNumber: confirmedAt });
+  const confirming = await chain.getBlock({ blockNumber: confirmedAt }).catch(withoutUrl);
   const isRecent = Date.now() - Number(confirming.timestamp) * 1000 < MAX_HEAD_AGE_MS - DECISION_MS;
   return recordOf(route, deposit, isRecent ? confirming : newest);
 }

@@ -6,7 +6,9 @@ Each line of the input is a request {seed, folder, changes}. The answer is one l
 import json
 import os
 import random
+import re
 import sys
+import tempfile
 import warnings
 from pathlib import Path
 
@@ -14,6 +16,7 @@ import joblib
 import lightgbm
 import numpy
 import pandas
+import scipy.sparse
 import xgboost
 
 TRAINED, SCORED = 240, 60
@@ -76,12 +79,28 @@ def column_of(kind, draw):
     return pandas.Series(values).mask((numbers.random(size) < 0.15) & (numpy.arange(size) >= draw.choice([0, TRAINED, size])))
 
 
+def lookalikes_of(draw):
+    """A category of small numbers beside integers of a similar range. Its top category may never occur."""
+    size, count, numbers = TRAINED + SCORED, draw.choice([2, 3, 5]), numpy.random.default_rng(draw.getrandbits(32))
+    kinds = draw.choice([["category", "integer"], ["ordered", "codes"]])
+    codes = numbers.integers(0, max(2, count - draw.choice([0, 1])), size)
+    x = pandas.DataFrame({"rating": pandas.Categorical.from_codes(codes, range(1, count + 1), kinds[0] == "ordered")})
+    x["channel"] = numbers.integers(0, count, size)
+    return x, x, (codes + x["channel"].to_numpy() >= count - 1) * 1, kinds
+
+
 def table_of(draw):
+    if draw.random() < 0.08:
+        return lookalikes_of(draw)
     kinds = draw.choices(["float", "integer", "flag", "codes", "category", "ordered"], [3, 1, 1, 1, 4, 1], k=draw.randint(2, 6))
     names = draw.sample(["amount", "Loan Amount", "größe", "a.b", "x_1", "rate (%)", "k=v", "7"], len(kinds))
     x = pandas.DataFrame({name: column_of(kind, draw) for name, kind in zip(names, kinds)})
     numbers = numpy.random.default_rng(draw.getrandbits(32))
     risk = sum(numbers.normal(0, 1, len(x))[pandas.factorize(x[name])[0]] for name in x) + numbers.normal(0, 0.3, len(x))
+    if draw.random() < 0.08:
+        x = pandas.get_dummies(x).astype(float).fillna(0)
+        x.columns = [f"c{i}" for i in range(x.shape[1])]
+        return x, scipy.sparse.csr_matrix(x.to_numpy()), (risk > numpy.median(risk)) * 1, ["float"] * x.shape[1]
     if draw.random() < 0.1:
         x = pandas.DataFrame({name: x[name].cat.codes if x[name].dtype == "category" else x[name] for name in x}).astype(float)
         return x, x.to_numpy(), (risk > numpy.median(risk)) * 1, kinds
@@ -121,17 +140,27 @@ def with_lightgbm(draw, x, y, kinds, changes):
 
 def with_xgboost(draw, x, y, kinds, changes):
     options = options_of(draw, {"objective": "binary:logistic", "tree_method": "hist", "max_depth": 3}, XGBOOST, kinds, changes)
-    way, rounds = draw.choice(["wrapper", "wrapper", "plain", "continued", "sliced"]), draw.randint(2, 6)
+    way, rounds = draw.choice(["wrapper", "wrapper", "plain", "continued", "sliced", "resumed", "resaved"]), draw.randint(2, 6)
     patience, file = draw.choice([None, None, 2]), draw.choice(["model.json", "model.ubj"])
     reading = {"enable_categorical": True}
     if "codes" in kinds:
         reading["feature_types"] = ["c" if kind in ("codes", "category", "ordered") else "q" for kind in kinds]
-    if way == "wrapper":
-        # Later versions do not store this option.
-        missing = draw.choice([numpy.nan, numpy.nan, 0, 1]) if xgboost.__version__.startswith("1.") else numpy.nan
+    is_sparse = scipy.sparse.issparse(x)
+    missing = draw.choice([numpy.nan] * 4 + [0, 1]) if way == "wrapper" and not is_sparse else numpy.nan
+    # The manual asks for these entries of a card, because the file may have no sign of them.
+    untold = {"missingValue": 0} if is_sparse else {}
+    if missing in (0, 1) and not xgboost.__version__.startswith("1."):
+        untold["missingValue"] = missing
+    if way in ("wrapper", "resumed"):
         model = xgboost.XGBClassifier(n_estimators=rounds, early_stopping_rounds=patience, missing=missing, **reading, **options)
         model.fit(x[:TRAINED], y[:TRAINED], eval_set=[(x[TRAINED:], y[:SCORED])], verbose=False)
         p = model.predict_proba(x[TRAINED:])[:, 1]
+        if way == "resumed":
+            with tempfile.TemporaryDirectory() as folder:
+                model.save_model(f"{folder}/first.json")
+                frauds = y[:TRAINED] | (numpy.arange(TRAINED) % 2) if draw.random() < 0.5 else 1 - y[:TRAINED]
+                model = xgboost.train(options, xgboost.DMatrix(x[:TRAINED], frauds, **reading), 3, xgb_model=f"{folder}/first.json")
+            p, untold["useTrees"] = model.predict(xgboost.DMatrix(x[TRAINED:], **reading)), "all"
     else:
         data, scored = xgboost.DMatrix(x[:TRAINED], y[:TRAINED], **reading), xgboost.DMatrix(x[TRAINED:], y[:SCORED], **reading)
         model = xgboost.train(options, data, rounds, evals=[(scored, "test")], early_stopping_rounds=patience, verbose_eval=False)
@@ -140,8 +169,12 @@ def with_xgboost(draw, x, y, kinds, changes):
         if way == "sliced":
             model = model[1:]
         p = model.predict(scored)
+        if way == "resaved":
+            # A file of a version before 3.1 has no categories.
+            older = re.sub(rb'"cats":.*?(?="gbtree_model_param")', b"", bytes(model.save_raw("json")))
+            model = xgboost.Booster(model_file=bytearray(older))
     is_raw = options["objective"] == "binary:logitraw"
-    return model, file, 1 / (1 + numpy.exp(-p.astype(float))) if is_raw else p, {**options, "way": way}
+    return model, file, 1 / (1 + numpy.exp(-p.astype(float))) if is_raw else p, {**options, "way": way, "untold": untold}
 
 
 def answer(seed, folder, changes):
@@ -161,6 +194,7 @@ def answer(seed, folder, changes):
     return {
         "library": f"{library.__name__} {library.__version__}",
         "file": file,
+        "untold": options.pop("untold", {}),
         "options": options,
         "input": list(frame),
         "categories": {name: frame[name].cat.categories.tolist() if frame[name].dtype == "category" else None for name in frame},

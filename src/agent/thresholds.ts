@@ -50,7 +50,7 @@ const STEPS_OF = {
 } as const;
 
 /** Stands in for a model without thresholds among models that have some. */
-const SYMMETRIC: Thresholds = { approveBelow: 0.3, rejectAbove: 0.7 };
+export const SYMMETRIC: Thresholds = { approveBelow: 0.3, rejectAbove: 0.7 };
 
 /** The thresholds of models whose log-odds are averaged: the mean of their log-odds. Undefined if no model has any. */
 export function meanThresholds(all: readonly (Thresholds | undefined)[]): Thresholds | undefined {

@@ -40,6 +40,7 @@ interface TreeFile {
 
 /** Nodes whose contributions are computed in one turn of the event loop. That takes about a millisecond. */
 const NODES_PER_TURN = 2048;
+const IF_CATEGORY = ' (if it was a category in training, write "categories" into the card)';
 
 /** A binary classifier of LightGBM (`model.txt`) or XGBoost (`model.json`, `model.ubj`), or a forest. It needs no card. */
 export class TreeModel implements Model {
@@ -100,12 +101,14 @@ export class TreeModel implements Model {
     this.pool = pool;
     const { ensemble: _, ...settings } = this.plan;
     this.#key = createHash('sha256')
-      .update(JSON.stringify([hash, settings]))
+      .update(JSON.stringify([hash, this.trees, settings]))
       .digest('hex');
     this.#scorer = new TreeScorer(this.plan);
     const { fields, refusal } = this.#scorer.extractor;
     const isSpaced = trained.library === 'LightGBM' && card.input === undefined;
-    this.#reader = new FieldReader(withSpelling(fields, isSpaced ? 'withoutSpaces' : undefined), refusal);
+    const unsure = this.plan.columns.filter(({ mayBeCodes, categories }) => mayBeCodes && categories === undefined);
+    const advice = new Map(unsure.map((column) => [column.name, IF_CATEGORY]));
+    this.#reader = new FieldReader(withSpelling(fields, isSpaced ? 'withoutSpaces' : undefined), refusal, advice);
     requireWorded(
       this.reasonCard,
       this.input.flatMap((_, column) => this.#scorer.pathsOf(column)).map((path) => ({ path })),

@@ -316,6 +316,8 @@ export interface NodeStatus {
   readonly version: string;
   /** Problems that keep models of this node from judging, as text. One line for each model. */
   readonly modelProblems: readonly string[];
+  /** Reasons why its models may score otherwise than where they were trained. Absent if there is none. */
+  readonly modelDoubts?: readonly string[];
   /** The parts of its home that may lack data of the home with the previous keys. Absent if there is none. */
   readonly missingParts?: readonly string[];
   /** The shadow models, each with the Brier score of the best voting model of its kind. Absent if there is none. */

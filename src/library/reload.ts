@@ -3,6 +3,7 @@ import { basename } from 'node:path';
 import type { Agent } from '../agent/agent.ts';
 import { errorText } from '../agent/budget.ts';
 import { DEFAULT_AGENT_CONFIG } from '../agent/config.ts';
+import { doubtsOf } from '../agent/model-doubt.ts';
 import type { ProposalData } from '../agent/proposals.ts';
 import { checkPolicy, trySchemas } from '../agent/records/policy-check.ts';
 import { readSchemas } from '../agent/records/schema.ts';
@@ -82,6 +83,7 @@ export async function reload(
     const rules = hadRules || rulebook.rules.length > 0 ? ` It has ${rulesText(rulebook)}.` : '';
     const warning = [
       ...warnings,
+      ...doubtsOf(agent.models()),
       ...service.windows.lackedImports(),
       ...ruleWarnings(agent.policy, review, forests),
       misspeltThresholds(thresholds, loaded) ?? '',

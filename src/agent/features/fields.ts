@@ -64,6 +64,7 @@ export function fieldValue(item: ProposalData, path: string): unknown {
 export class FieldReader {
   readonly fields: readonly Field[];
   readonly #refusal: Refusal | undefined;
+  readonly #advice: ReadonlyMap<string, string> | undefined;
   readonly #reader: RecordReader;
   readonly #columns: readonly Column[];
   /** Fields of which no proposal has had a usable value yet, with the last problem of such a value. */
@@ -75,7 +76,9 @@ export class FieldReader {
   /** Why the model last refused a proposal that had all fields. Kept until it judges one. */
   #refused: Unread | null = null;
 
-  constructor(fields: readonly Field[], refusal?: Refusal) {
+  /** `advice`: by path, words to add to the problem of an unusable value. */
+  constructor(fields: readonly Field[], refusal?: Refusal, advice?: ReadonlyMap<string, string>) {
+    this.#advice = advice;
     this.fields = fields;
     this.#refusal = refusal;
     this.#reader = new RecordReader(fields);
@@ -91,7 +94,7 @@ export class FieldReader {
       ? []
       : this.fields.flatMap((field, i): Unread[] => {
           const value = values[i];
-          if (value instanceof Unusable) return [{ ...field, problem: value.problem }];
+          if (value instanceof Unusable) return [{ ...field, problem: this.#problemOf(field, value) }];
           return value === undefined && !field.isOptional ? [field] : [];
         });
     const refused = unread.length === 0 ? this.#refusal?.(values) : null;
@@ -151,11 +154,15 @@ export class FieldReader {
       const value = values[i];
       if (value instanceof Unusable) {
         isComplete = false;
-        if (this.#unseen.has(field)) this.#unseen.set(field, value.problem);
+        if (this.#unseen.has(field)) this.#unseen.set(field, this.#problemOf(field, value));
       } else if (value === undefined) isComplete &&= field.isOptional;
       else if (this.#unseen.size > 0) this.#unseen.delete(field);
     }
     return isComplete ? values : null;
+  }
+
+  #problemOf({ path }: Field, { problem }: Unusable): string {
+    return problem + (this.#advice?.get(path) ?? '');
   }
 
   #valuesOf(item: ProposalData): Row {

@@ -1,11 +1,11 @@
 /** Recognises the files of LightGBM and XGBoost by their content, because both libraries save under any name. A forest begins with its type. */
 import { open, stat } from 'node:fs/promises';
 
-const HEAD_BYTES = 1024;
+const HEAD_BYTES = 16_384;
 
 /** Each form by the beginning of its file, without zero bytes and a byte order mark. */
 const FORMS = {
-  lightgbm: /^tree[ \t\r]*\n\w+=/,
+  lightgbm: /^tree[ \t\r]*\n\w+=|^(?:[ -~]*\r?\n)+tree\r?\nversion=/,
   xgboost:
     /^\s*\{\s*(?:"version"\s*:\s*\[[^\]]*\]\s*,\s*)?"learner"\s*:\s*\{|^\s*\{\s*".*"learner"\s*:\s*\{\s*"attributes"/s,
   ubjson: /^\{[LlIiU].+learner\{/s,

@@ -7,11 +7,23 @@ import { MAX_TREE_COLUMNS, MAX_TREE_NODES } from '../limits.ts';
 import { scalarOf } from '../records/values.ts';
 import { damaged } from './ensemble.ts';
 import type { Section } from './lightgbm-lines.ts';
-import { type Category, categoriesIn, looksLikeCode, type TrainedColumn } from './trained.ts';
+import {
+  type Category,
+  categoriesIn,
+  type ListOwners,
+  looksLikeCode,
+  type TrainedColumn,
+  type TrainedTrees,
+} from './trained.ts';
 
 const PANDAS = '\npandas_categorical:';
 const NO_LISTS = 'the file lacks its last line, pandas_categorical, which says whether they have codes';
 const NO_OWNERS = 'the file has lists of categories from pandas, and does not say which columns they belong to';
+
+interface Assignment {
+  readonly found: readonly Omit<TrainedColumn, 'name'>[];
+  readonly owners?: ListOwners | undefined;
+}
 
 /** `tail`: the text after the trees. `used`: the columns that some split reads. Throws `MODEL_TREES_DAMAGED`. */
 export function columnsOf(
@@ -19,17 +31,18 @@ export function columnsOf(
   header: Section,
   tail: string,
   used: ReadonlySet<number>,
-): TrainedColumn[] {
+): Pick<TrainedTrees, 'columns' | 'rivals'> {
   const isNamed = names.some((name, i) => name !== `Column_${i}`);
   const infos = header.get('feature_infos')?.split(' ', MAX_TREE_COLUMNS) ?? [];
   if (infos.length !== names.length) throw damaged('it does not describe each column');
   const stated = /^\[categorical_feature: ([\d,]*)\]/m.exec(tail)?.[1]?.split(',', MAX_TREE_COLUMNS) ?? [];
   const isCategorical = infos.map((info, i) => /^-?\d/.test(info) || stated.includes(String(i)));
   const lists = pandasLists(tail);
-  const found = lists
+  const { found, owners }: Assignment = lists
     ? assign(lists, infos.map(highestCode), isCategorical, used)
-    : isCategorical.map((is) => (is ? { doubt: NO_LISTS } : {}));
-  return names.map((name, i) => ({ name: isNamed ? name : undefined, ...(used.has(i) && found[i]) }));
+    : { found: isCategorical.map((is) => (is ? { doubt: NO_LISTS } : {})) };
+  const columns = names.map((name, i) => ({ name: isNamed ? name : undefined, ...(used.has(i) && found[i]) }));
+  return { columns, rivals: { categories: owners } };
 }
 
 /** The categories of each column that pandas held as a category, without the columns' names. Undefined if the file does not say. */
@@ -51,7 +64,7 @@ function assign(
   highest: readonly number[],
   isCategorical: readonly boolean[],
   used: ReadonlySet<number>,
-): Omit<TrainedColumn, 'name'>[] {
+): Assignment {
   const fits = (list: number, column: number): boolean => highest[column]! < lists[list]!.length;
   const owners = ownersOf(lists, highest.length, fits);
   // By default, LightGBM makes exactly the columns with lists categorical.
@@ -60,31 +73,40 @@ function assign(
   const isRisky = lists.map(
     (list) => list.some((each, code) => each !== code) && list.some((each) => scalarOf(String(each)) !== undefined),
   );
-  // It also abstains on a plain code, if it reads the column and no category looks like a code.
-  const isSilent = lists.map(
-    (list, i) => isRisky[i] && (!used.has(usual[i]!) || list.some((each) => looksLikeCode(each, list))),
-  );
-  const fitsAsWell = (list: number, column: number): boolean => {
-    const [own, other, last] = [highest[usual[list]!]!, highest[column]!, lists[list]!.length - 1];
-    if (other > last || other < own) return false;
-    if (isCategorical[column]) return true;
-    return isSilent[list] ? own >= 0 || other === last : own >= 0 && own < last && other === last;
-  };
+  // A record shows which column has the list, unless some category looks like a code.
+  const isSilent = lists.map((list, i) => isRisky[i] && list.some((each) => looksLikeCode(each, list)));
+  const isFull = (list: number, column: number): boolean => highest[column] === lists[list]!.length - 1;
+  const ownersIf = (isRival: (list: number, column: number) => boolean): number[][] =>
+    ownersOf(
+      lists,
+      highest.length,
+      (list, column) => column === usual[list] || (fits(list, column) && isRival(list, column)),
+    );
+  const fitsBetter = (list: number, column: number): boolean =>
+    isSilent[list]! && used.has(usual[list]!) && isFull(list, column) && !isFull(list, usual[list]!);
   const isUsual =
     usual.length === lists.length &&
     usual.every((column, list) => fits(list, column)) &&
-    ownersOf(lists, highest.length, fitsAsWell).every((possible) => possible.length === 1);
-  // Every flag ranges over the codes of two categories, so that is no sign.
-  const isSign = (list: number, column: number): boolean =>
-    isRisky[list] || (highest[column]! > 1 && highest[column]! + 1 === lists[list]?.length);
-  const warns = owners.some(
-    (possible, column) => !isCategorical[column] && possible.some((list) => isSign(list, column)),
-  );
-  return owners.map((possible, column) => {
-    if (possible.length === 1) return { categories: lists[possible[0]!] };
-    if (!isUsual) return { doubt: NO_OWNERS };
-    return { categories: lists[usual.indexOf(column)], mayBeCodes: true, warning: warns ? NO_OWNERS : undefined };
+    ownersIf(fitsBetter).every((possible) => possible.length === 1);
+  if (!isUsual)
+    return {
+      found: owners.map((possible) =>
+        possible.length === 1 ? { categories: lists[possible[0]!] } : { doubt: NO_OWNERS },
+      ),
+    };
+  // A flag or a small count fits into every long list, so that alone is no sign.
+  const rivals = ownersIf((list, column) => {
+    const [own, other] = [highest[usual[list]!]!, highest[column]!];
+    if (!isSilent[list] || isFull(list, column)) return true;
+    return (own >= 0 && other >= own) || (other > 1 && 2 * (other + 1) > lists[list]!.length);
   });
+  const columns = rivals.map((possible, column) => ({ own: usual.indexOf(column), possible }));
+  const found = columns.map(({ own, possible }, column) => ({
+    categories: lists[own],
+    mayBeCodes: owners[column]!.length > 1,
+    warning: possible.length > 1 && possible.some((list) => isSilent[list]) ? NO_OWNERS : undefined,
+  }));
+  return { found, owners: rivals.some((possible) => possible.length > 1) ? { lists, columns } : undefined };
 }
 
 /** For each of `width` columns, the lists that may be its own; −1 stands for none. */

@@ -17,6 +17,22 @@ export interface TrainedColumn {
   readonly warning?: string | undefined;
   /** True if the list might belong to another column. Records would then have plain codes in this one. */
   readonly mayBeCodes?: boolean;
+  /** True if a value might stand for any code. The model abstains on it until a card lists the categories. */
+  readonly lacksCodes?: boolean;
+}
+
+/** The lists of pandas, and for each column its usual list and all that it may have. −1 stands for none. */
+export interface ListOwners {
+  readonly lists: readonly (readonly Category[])[];
+  readonly columns: readonly { readonly own: number; readonly possible: readonly number[] }[];
+}
+
+/** Readings that the file allows beside the usual one. Each is named by the entry of a card that settles it. */
+export interface Rivals {
+  readonly categories?: ListOwners | undefined;
+  /** The roots of all trees, also of those after the best iteration. */
+  readonly useTrees?: Int32Array | undefined;
+  readonly missingValue?: number | undefined;
 }
 
 export interface TrainedTrees {
@@ -25,6 +41,7 @@ export interface TrainedTrees {
   readonly kind?: string;
   readonly ensemble: Ensemble;
   readonly columns: readonly TrainedColumn[];
+  readonly rivals?: Rivals;
   /** Facts for people, such as the number of trees that count. */
   readonly notes: readonly string[];
   /** Reasons why Python might give other scores, each with advice. */

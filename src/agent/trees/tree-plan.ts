@@ -4,11 +4,14 @@ import { isTransformation } from '../features/transformations.ts';
 import { type Card, isRecord } from '../onnx/card.ts';
 import { findMistakes, isTypoOf } from '../onnx/card-mistakes.ts';
 import { withoutSpaces } from '../records/spellings.ts';
-import { categoriesIn, type TrainedTrees, type UseTrees } from './trained.ts';
+import { thresholdsOfFile } from '../thresholds.ts';
+import { categoriesIn, type ListOwners, type TrainedTrees, type UseTrees } from './trained.ts';
 import type { TreeColumn, TreePlan } from './tree-scorer.ts';
 
 const LIST_THEM =
   'Write them into the card as "categories": {"COLUMN": […]}, with the list of frame["COLUMN"].cat.categories. Give null for a column that was no category in pandas.';
+const STATE_MISSING =
+  'If XGBoost was trained on a sparse matrix, write "missingValue": 0 into the card. Otherwise write "missingValue": null.';
 
 /** Throws `MODEL_CARD`. */
 export function useTreesOf(card: Card | undefined): UseTrees | undefined {
@@ -24,14 +27,42 @@ export function useTreesOf(card: Card | undefined): UseTrees | undefined {
 export function treePlanOf(trained: TrainedTrees, card: Card, warnings: string[] = []): TreePlan {
   const mistakes = [...findMistakes(card).mistakes, ...misspeltFacts(card)];
   if (mistakes.length > 0) throw new PqError('MODEL_CARD', mistakes.join(' '), { mistakes });
+  const columns = withEmptyTexts(columnsOf(trained, card, warnings), card, warnings);
+  const { categories, useTrees, missingValue } = trained.rivals ?? {};
+  const maySkipZeros = missingValue !== undefined && card.facts.missingValue === undefined;
+  if (maySkipZeros) warnings.push(`A column seems to have had only ones and missing values. ${STATE_MISSING}`);
   return {
     ensemble: trained.ensemble,
-    columns: withEmptyTexts(columnsOf(trained, card, warnings), card, warnings),
-    missing: trained.missing,
+    columns,
+    missing: missingOf(trained, card),
+    rivals: {
+      categories: categories && narrowed(categories, columns),
+      useTrees,
+      missingValue: maySkipZeros ? missingValue : undefined,
+    },
+    thresholds: thresholdsOfFile(card.facts),
     takesUnknown: trained.library !== 'XGBoost',
     sign: signOf(card),
     calibration: card.calibration ?? { method: 'none' },
   };
+}
+
+function missingOf({ library, missing }: TrainedTrees, { facts: { missingValue } }: Card): number | undefined {
+  if (missingValue === undefined || missingValue === null) return missing;
+  if (library === 'XGBoost' && typeof missingValue === 'number') return Math.fround(missingValue);
+  const message = 'The card\'s "missingValue" must be a number or null, and is only for XGBoost.';
+  throw new PqError('MODEL_CARD', message, { field: 'missingValue' });
+}
+
+/** Leaves out the owners that the card contradicts. */
+function narrowed({ lists, columns }: ListOwners, stated: readonly TreeColumn[]): ListOwners {
+  const texts = lists.map(String);
+  const left = columns.map(({ own, possible }, i) => {
+    const text = stated[i]!.categories?.join();
+    const agreeing = stated[i]!.isStated ? possible.filter((list) => texts[list] === text) : [];
+    return { own, possible: agreeing.length > 0 ? agreeing : possible };
+  });
+  return { lists, columns: left };
 }
 
 /** A card may have fields for people, so only a name that is nearly one of these is a mistake. */
@@ -39,11 +70,19 @@ function misspeltFacts({ facts }: Card): string[] {
   return Object.keys(facts).flatMap((written) => {
     const letters = written.toLowerCase().replace(/[^a-z]/g, '');
     const isPair = /^(approvebelow|rejectabove)$/.test(letters);
-    const meant = ['thresholds', 'reasons', 'reference', 'categories', 'useTrees', 'absentAsEmpty'].find(
+    const meant = [
+      'thresholds',
+      'reasons',
+      'reference',
+      'categories',
+      'useTrees',
+      'absentAsEmpty',
+      'missingValue',
+    ].find(
       (name) =>
         (isPair && name === 'thresholds') || letters === name.toLowerCase() || isTypoOf(letters, name.toLowerCase()),
     );
-    if (meant === undefined || meant === written || written === 'references') return [];
+    if (meant === undefined || meant === written || written === 'references' || letters === 'missingvalues') return [];
     return [`The card's ${JSON.stringify(written)} is not read: write it ${isPair ? 'inside of' : 'as'} "${meant}".`];
   });
 }
@@ -56,10 +95,11 @@ function signOf({ output: { rejectClasses = [1], ...others } = {} }: Card): 1 | 
   throw new PqError('MODEL_CARD', message, { rejectClasses });
 }
 
-function columnsOf({ columns }: TrainedTrees, card: Card, warnings: string[]): TreeColumn[] {
+function columnsOf({ columns, library }: TrainedTrees, card: Card, warnings: string[]): TreeColumn[] {
   const names = namesOf(
     columns.map(({ name }) => name),
     card.input,
+    library === 'XGBoost' ? ` ${STATE_MISSING}` : '',
   );
   const { categories: written = {} } = card.facts;
   // LightGBM has no spaces in its names, and the card may use those of the table.
@@ -90,8 +130,16 @@ function columnsOf({ columns }: TrainedTrees, card: Card, warnings: string[]): T
     const key = keyOf(i);
     const categories = key === undefined ? columns[i]!.categories : categoriesIn(given.get(key));
     const mayBeCodes = key === undefined && columns[i]!.mayBeCodes === true;
+    const lacksCodes = key === undefined && columns[i]!.lacksCodes === true;
     // A column of the file may have any name. In a card, a name with brackets is a function or a mistake.
-    return { name, isFeature: isTransformation(name, card.input === undefined), categories, mayBeCodes };
+    return {
+      name,
+      isFeature: isTransformation(name, card.input === undefined),
+      categories,
+      mayBeCodes,
+      lacksCodes,
+      isStated: key !== undefined,
+    };
   });
 }
 
@@ -118,10 +166,10 @@ function withEmptyTexts(columns: TreeColumn[], { facts }: Card, warnings: string
   return columns.map((column) => ({ ...column, isAbsentEmpty: named.includes(column) }));
 }
 
-function namesOf(written: readonly (string | undefined)[], input: Card['input']): readonly string[] {
+function namesOf(written: readonly (string | undefined)[], input: Card['input'], advice: string): readonly string[] {
   if (input === undefined && written.every((name) => name !== undefined)) return written;
   if (input === undefined) {
-    const message = `The model was trained without names for its ${written.length} columns. List their fields in this card as "input", in the order of training.`;
+    const message = `The model was trained without names for its ${written.length} columns. List their fields in this card as "input", in the order of training.${advice}`;
     throw new PqError('MODEL_NO_CARD', message, { columns: written.length });
   }
   if (typeof input === 'string' || input.length !== written.length) {

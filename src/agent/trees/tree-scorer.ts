@@ -4,13 +4,19 @@ import type { Extractor } from '../features/extractor.ts';
 import type { Field, Row, Unread } from '../features/fields.ts';
 import { type Feature, numberFeature } from '../features/transformations.ts';
 import { Unusable } from '../records/values.ts';
+import { SYMMETRIC, type Thresholds, verdictBy } from '../thresholds.ts';
 import type { Ensemble } from './ensemble.ts';
 import { marginScorer } from './margins.ts';
+import { rivalCodes } from './rivals.ts';
 import { contributionsOf } from './shap.ts';
-import { type Category, looksLikeCode } from './trained.ts';
+import { type Category, looksLikeCode, type Rivals } from './trained.ts';
 
 const FLOAT32_MAX = 3.4028234663852886e38;
 const LIKE_CODE = new Unusable('is no known category, and may be a code: write "categories" into the card');
+const NO_CODE = new Unusable('has no known code: write "categories" into the card');
+const UNKNOWN = 'is a category that the model was not trained on';
+/** Saving such a model with a later version hides the damage. */
+const MAYBE_DAMAGED = `${UNKNOWN}, or XGBoost before 3.4 has damaged its name: write "categories" into the card`;
 const AMBIGUOUS = new Unusable('fits several categories of the model: train it with distinct texts');
 
 export interface TreeColumn {
@@ -20,6 +26,9 @@ export interface TreeColumn {
   readonly categories?: readonly Category[] | undefined;
   /** True if the categories might belong to another column. A plain code in a record is a sign of that. */
   readonly mayBeCodes?: boolean;
+  readonly lacksCodes?: boolean;
+  /** True if the card gives its categories. */
+  readonly isStated?: boolean;
   /** True if an absent field stands for the category "". */
   readonly isAbsentEmpty?: boolean;
 }
@@ -32,6 +41,9 @@ export interface TreePlan {
   readonly takesUnknown: boolean;
   /** A number that stands for a missing value, as float32. */
   readonly missing?: number | undefined;
+  readonly rivals?: Rivals;
+  /** The card's thresholds, by which the verdicts of rival readings are compared. */
+  readonly thresholds?: Thresholds | undefined;
   /** −1 if class 0 means "reject". */
   readonly sign: 1 | -1;
   readonly calibration: Calibration;
@@ -41,25 +53,75 @@ export class TreeScorer {
   /** It reads only the columns that some split uses. */
   readonly extractor: Extractor;
   readonly #plan: TreePlan;
-  /** Made on first use, because the validator's own process only reads fields. */
-  #margins: ((values: Float64Array) => Float64Array) | undefined;
+  readonly #usual: TreeExtractor;
+  readonly #rivalCodes: ReturnType<typeof rivalCodes> | undefined;
+  /** The entries of a card that would settle the rival readings. */
+  readonly #unsettled: readonly string[];
+  /** By the roots of their trees. Made on first use, because the validator's own process mostly reads fields. */
+  readonly #margins = new Map<Int32Array, (values: Float64Array) => Float64Array>();
 
   /** Throws `MODEL_FEATURE`. */
   constructor(plan: TreePlan) {
     this.#plan = plan;
-    this.extractor = treeExtractor(plan);
+    this.#usual = treeExtractor(plan);
+    this.#rivalCodes = plan.rivals?.categories && rivalCodes(plan.rivals.categories);
+    this.#unsettled = Object.entries(plan.rivals ?? {}).flatMap(([name, rival]) =>
+      rival === undefined ? [] : `"${name}"`,
+    );
+    this.extractor = { ...this.#usual, refusal: (row) => this.#usual.refusal?.(row) ?? this.#disagreement(row) };
   }
 
   /** Calibrated P(should be rejected) of each row, or NaN. */
   score(rows: readonly Row[]): Float64Array {
-    return this.logOdds(rows).map((margin) => calibrate(this.#plan.calibration, 'probability', sigmoid(margin)));
+    return this.logOdds(rows).map((margin) => this.#probability(margin));
   }
 
   /** The log-odds of a rejection before the calibration, or NaN. */
   logOdds(rows: readonly Row[]): Float64Array {
     const { values, isRead } = this.#read(rows);
-    this.#margins ??= marginScorer(this.#plan.ensemble);
-    return this.#margins(values).map((margin, row) => (isRead[row] ? this.#plan.sign * margin : Number.NaN));
+    return this.#marginsOf(values).map((margin, row) =>
+      isRead[row] ? (this.#amongRivals(rows[row]!) ?? margin) : Number.NaN,
+    );
+  }
+
+  #probability(margin: number): number {
+    return calibrate(this.#plan.calibration, 'probability', sigmoid(margin));
+  }
+
+  #marginsOf(values: Float64Array, roots = this.#plan.ensemble.roots): Float64Array {
+    if (!this.#margins.has(roots)) this.#margins.set(roots, marginScorer({ ...this.#plan.ensemble, roots }));
+    return this.#margins.get(roots)!(values).map((margin) => this.#plan.sign * margin);
+  }
+
+  /**
+   * Undefined for a row with one reading, and NaN if its readings give different verdicts. Otherwise the log-odds with the highest
+   * risk, so that other thresholds in the settings cannot approve on a guess either.
+   */
+  #amongRivals(row: Row): number | undefined {
+    if (this.#unsettled.length === 0) return undefined;
+    const { rivals: { useTrees, missingValue } = {}, thresholds = SYMMETRIC } = this.#plan;
+    const { values } = this.#read([row]);
+    const recoded = this.#rivalCodes ? this.#rivalCodes(this.#usual.openCells(row), values) : [];
+    if (recoded === null) return Number.NaN;
+    const readings = [
+      values,
+      ...recoded.map((changes) => changes.reduce((all, change) => all.with(...change), values)),
+    ];
+    if (missingValue !== undefined) readings.push(values.map((value) => (value === missingValue ? Number.NaN : value)));
+    if (readings.length === 1 && useTrees === undefined) return undefined;
+    const margins = readings.flatMap((each) => [
+      ...this.#marginsOf(each),
+      ...(useTrees ? this.#marginsOf(each, useTrees) : []),
+    ]);
+    const risks = margins.map((margin) => this.#probability(margin));
+    const [least, most] = [Math.min(...risks), Math.max(...risks)];
+    return verdictBy(least, thresholds) === verdictBy(most, thresholds) ? margins[risks.indexOf(most)] : Number.NaN;
+  }
+
+  #disagreement(row: Row): Unread | null {
+    if (!Number.isNaN(this.#amongRivals(row))) return null;
+    const problem = `depends on how the model was trained: write ${this.#unsettled.join(' and ')} into the card`;
+    return { path: 'the verdict', wants: 'value', isOptional: false, problem };
   }
 
   /** One number for each column of each row, or NaN. `roots`: the trees that count. */
@@ -85,7 +147,12 @@ export class TreeScorer {
   }
 }
 
-function treeExtractor(plan: TreePlan): Extractor {
+interface TreeExtractor extends Extractor {
+  /** The values before they become codes, by column. Undefined if a value is absent, or if the card settles its column. */
+  readonly openCells: (values: Row) => unknown[];
+}
+
+function treeExtractor(plan: TreePlan): TreeExtractor {
   const { columns, inputColumns, isFloat32 } = plan.ensemble;
   const fields: Field[] = [];
   const used = [...new Set(inputColumns)]
@@ -93,7 +160,9 @@ function treeExtractor(plan: TreePlan): Extractor {
     .map((column) => {
       const feature = featureOf(plan.columns[column]!, plan.takesUnknown);
       const from = fields.push(...feature.fields) - feature.fields.length;
-      return { column, feature, from, to: fields.length };
+      const { name, isFeature, isStated } = plan.columns[column]!;
+      const plain = isStated ? undefined : featureOf({ name, isFeature }, true);
+      return { column, feature, plain, from, to: fields.length };
     });
   /** Returns the first problem. */
   const write = (values: Row, out: Float64Array, at: number): Unread | null => {
@@ -116,11 +185,19 @@ function treeExtractor(plan: TreePlan): Extractor {
     tensors: [{ type: 'float64', width: columns }],
     extract: (values, row, [out]) => write(values, out as Float64Array, row * columns) === null,
     refusal: (values) => write(values, scratch, 0),
+    openCells: (values) => {
+      const cells: unknown[] = [];
+      for (const { column, plain, from, to } of used) {
+        const cell = plain?.valueOf(values.slice(from, to));
+        if (!Number.isNaN(cell)) cells[column] = cell;
+      }
+      return cells;
+    },
   };
 }
 
 function featureOf(
-  { name, isFeature, categories, mayBeCodes, isAbsentEmpty }: TreeColumn,
+  { name, isFeature, categories, mayBeCodes, lacksCodes, isAbsentEmpty }: TreeColumn,
   takesUnknown: boolean,
 ): Feature {
   const plain: Feature = {
@@ -128,6 +205,8 @@ function featureOf(
     valueOf: ([value]) => value ?? Number.NaN,
   };
   const feature = isFeature ? numberFeature(name) : plain;
+  if (lacksCodes)
+    return { ...feature, valueOf: (values) => (Number.isNaN(feature.valueOf(values)) ? Number.NaN : NO_CODE) };
   if (categories === undefined) return feature;
   const areTexts = !isFeature && categories.some((category) => typeof category === 'string');
   const known = areTexts ? categories.map(String) : categories;
@@ -137,7 +216,7 @@ function featureOf(
   // The cells of a table lose their outer blanks, which a column of fixed width gives to its categories.
   for (const [trimmed, alike] of areTexts ? Map.groupBy(known as string[], (text) => text.trim()) : [])
     if (alike.length === 1) codes.set(trimmed, codes.get(alike[0])!);
-  const unknown = takesUnknown ? Number.NaN : new Unusable('is a category that the model was not trained on');
+  const unknown = takesUnknown ? Number.NaN : new Unusable(/\P{ASCII}/u.test(known.join()) ? MAYBE_DAMAGED : UNKNOWN);
   const absent = isAbsentEmpty ? (codes.get('') ?? AMBIGUOUS) : Number.NaN;
   // The reader then takes an empty text as absent, and a table may have empty cells.
   if (isAbsentEmpty) codes.delete('');

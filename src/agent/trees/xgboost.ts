@@ -17,6 +17,7 @@ import {
 import type { Category, TrainedColumn, TrainedTrees, UseTrees } from './trained.ts';
 import { parseUbjson } from './ubjson.ts';
 import { isList, requireKnownKeys } from './xgboost-keys.ts';
+import { seemsContinued, seemsSparse } from './xgboost-signs.ts';
 
 /** A tree has fewer than 32 lists and objects. Each one costs memory, however short its text is. */
 const MAX_CONTAINERS = 32 * MAX_TREES + 4 * MAX_TREE_COLUMNS;
@@ -70,27 +71,41 @@ export function readXgboost(bytes: Uint8Array, file: string, isBinary: boolean, 
   if (trees.some((tree, i) => (at(tree, 'id') ?? i) !== i)) throw damaged('its trees are out of order');
   const count = useTrees === 'all' ? trees.length : countedTrees(learner, model, trees.length);
   const weight = weightsOf(booster, model, trees.length);
+  const wrapper = at(learner, 'attributes', 'scikit_learn');
+  const lists = trees.map((tree) => (key: string) => numbersIn(tree, key));
+  // Further training inherits both the best iteration and the wrapper's attribute.
+  const mayUseAll =
+    count < trees.length && useTrees === undefined && (wrapper === undefined || seemsContinued(lists, count));
   const builder = new EnsembleBuilder(width);
-  for (const [i, tree] of trees.slice(0, count).entries()) addTree(builder, tree, weight(i));
-  const ensemble = builder.finish(baseOf(parameters, objective, isBefore), true);
+  for (const [i, tree] of (mayUseAll ? trees : trees.slice(0, count)).entries()) addTree(builder, tree, weight(i));
+  const whole = builder.finish(baseOf(parameters, objective, isBefore), true);
+  const ensemble = { ...whole, roots: whole.roots.slice(0, count) };
+  const isNamed = listAt(learner, 'feature_names').length > 0;
   const used = new Set(ensemble.inputColumns);
   const categorical = new Set(ensemble.inputColumns.filter((_, i) => ensemble.inputReadings[i] === READING.CATEGORY));
   const columns = Array.from({ length: width }, (_, i): TrainedColumn => {
     const name = listAt(learner, 'feature_names')[i] as string | undefined;
     const isCategorical = categorical.has(i) || listAt(learner, 'feature_types')[i] === 'c';
-    return { name, ...(used.has(i) && categoriesOf(listAt(at(model, 'cats'), 'enc')[i], isCategorical, isBefore)) };
+    return {
+      name,
+      ...(used.has(i) && categoriesOf(listAt(at(model, 'cats'), 'enc')[i], isCategorical, isNamed, isBefore)),
+    };
   });
-  const wrapper = at(learner, 'attributes', 'scikit_learn');
   const notes = count < trees.length ? [`early stopping: the first ${count} of ${trees.length} trees count`] : [];
   const warnings: string[] = [];
-  if (count < trees.length && wrapper === undefined && useTrees === undefined)
+  if (mayUseAll)
     warnings.push(
       `Only the first ${count} of ${trees.length} trees count, because the file names a best iteration. Booster.predict uses all of them. Write "useTrees": "all" or "useTrees": "best" into the card.`,
     );
   // Before 1.7.3, XGBoost took some categories as missing.
   if (!isBefore(TESTED.XGBoost[0], TESTED.XGBoost[1] + 1) || isBefore(1) || (isBefore(1, 7, 3) && categorical.size > 0))
     warnings.push(untested('XGBoost', `is of version ${version.join('.') || 'unknown'}, which may score differently`));
-  return { library: 'XGBoost', ensemble, columns, notes, warnings, missing: missingOf(wrapper) };
+  const missing = missingOf(wrapper);
+  const rivals = {
+    useTrees: mayUseAll ? whole.roots : undefined,
+    missingValue: !isNamed && missing === undefined && seemsSparse(lists) ? 0 : undefined,
+  };
+  return { library: 'XGBoost', ensemble, columns, notes, warnings, missing, rivals };
 }
 
 /** Before 2.0, the wrapper for scikit-learn stored its options as JSON. */
@@ -102,6 +117,7 @@ function missingOf(wrapper: unknown): number | undefined {
 /** The weights of DART. They are beside the model, or since 3.4 inside of it. A tree without a weight counts fully. */
 function weightsOf(booster: unknown, model: unknown, trees: number): (tree: number) => number {
   const holder = at(booster, 'weight_drop') === undefined ? model : booster;
+  if (holder === booster && at(model, 'weight_drop') !== undefined) throw damaged('it has weight_drop twice');
   const [{ length }, weight] = [listAt(holder, 'weight_drop'), numbersAt(holder, 'weight_drop')];
   if (length > trees) throw damaged('it has more weights than trees');
   if (length === 0 && at(booster, 'name') === 'dart') throw damaged('it lacks weight_drop');
@@ -138,6 +154,10 @@ function listAt(holder: unknown, name: string): readonly unknown[] {
   const list = at(holder, name) ?? [];
   if (!isList(list)) throw damaged(`${name} is no list`);
   return list;
+}
+
+function numbersIn(holder: unknown, name: string): number[] {
+  return Array.from(listAt(holder, name), (value) => (typeof value === 'number' ? value : Number.NaN));
 }
 
 /** Older versions write `default_left` as booleans. */
@@ -208,11 +228,22 @@ function below(condition: number): number {
 }
 
 /** `encoding`: the column's entry in `cats`. It is empty for a column that was no category in its data frame. */
-function categoriesOf(encoding: unknown, isCategorical: boolean, isBefore: IsBefore): Omit<TrainedColumn, 'name'> {
+function categoriesOf(
+  encoding: unknown,
+  isCategorical: boolean,
+  isNamed: boolean,
+  isBefore: IsBefore,
+): Omit<TrainedColumn, 'name'> {
   if (encoding === undefined) {
     if (!isCategorical) return {};
-    if (isBefore(3, 1)) return { doubt: 'XGBoost stores them only since 3.1' };
-    return { warning: 'the model was trained on codes or by an older XGBoost, so each value is taken as a code' };
+    if (isBefore(3, 1))
+      return { doubt: 'XGBoost stores them only since 3.1, and saving the model again does not add them' };
+    // Only a data frame has categories, and it also has names.
+    if (!isNamed) return {};
+    return {
+      warning: 'the model was trained on codes or by an older XGBoost, so it abstains on their values',
+      lacksCodes: true,
+    };
   }
   const [values, offsets] = [listAt(encoding, 'values'), listAt(encoding, 'offsets')];
   if (values.length + offsets.length === 0) return {};

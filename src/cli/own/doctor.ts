@@ -4,6 +4,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { createServer, type ListenOptions } from 'node:net';
 import type { Command } from 'commander';
+import { doubtsOf } from '../../agent/model-doubt.ts';
 import type { PolicyReaders, ReadingModel } from '../../agent/records/kind-readers.ts';
 import { checkPolicy, policyAdvice } from '../../agent/records/policy-check.ts';
 import { readSchemas } from '../../agent/records/schema.ts';
@@ -148,10 +149,14 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   let policy: PolicyReaders = { models: opened, rulebook: Rulebook.EMPTY, windows: [], schemas: new Map() };
   const beforePolicy = findings.length;
   for (const file of models) {
+    const doubts: string[] = [];
     await add(`model ${file}`, async () => {
-      opened.push(await openModelFile(file, { allowOperators: settings.allowOperator ?? [] }));
+      const model = await openModelFile(file, { allowOperators: settings.allowOperator ?? [] });
+      opened.push(model);
+      doubts.push(...doubtsOf([model]));
       return null;
     });
+    findings.push(...doubts.map((mend): Finding => ({ about: 'models', mend, isWarning: true })));
   }
   if (settings.windows !== undefined) {
     const { windows } = settings;

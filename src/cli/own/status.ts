@@ -138,6 +138,7 @@ function describe(status: NodeStatus): string[] {
       : []),
     ...(status.clock?.notes ?? []),
     ...modelProblems,
+    ...(status.modelDoubts ?? []),
     ...labelLines(status.memberVotes),
     ...(status.forests ?? []).map(forestText),
     ...(status.shadows ?? []).map(shadowText),

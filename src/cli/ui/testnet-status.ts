@@ -32,7 +32,8 @@ export function printMembers(terminal: Terminal, members: readonly MemberStatus[
   });
   for (const line of fittingTable(HEADER, rows, terminal.width)) terminal.line(line);
   for (const { node, status } of members) {
-    for (const problem of status?.modelProblems ?? []) terminal.line(harmless(`node ${node}: ${problem}`));
+    for (const problem of [...(status?.modelProblems ?? []), ...(status?.modelDoubts ?? [])])
+      terminal.line(harmless(`node ${node}: ${problem}`));
   }
   printVotes(terminal, members);
   const connected = connectedOf(members);

@@ -185,6 +185,10 @@ export const METRICS = {
     ({ models }) => models.map(({ kind, name, sha256 }) => [kind, fileNameOf(name), sha256, 1]),
     ['kind', 'model', 'sha256'],
   ),
+  model_doubts: gauge(
+    'Open doubts about how to read the files of models; pq status names them.',
+    ({ status }) => status.modelDoubts?.length ?? 0,
+  ),
   model_problems: gauge(
     'Models that cannot judge well now; pq status names them.',
     ({ status }) => status.modelProblems.length,

@@ -93,6 +93,7 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
     chainId: toHex(committee.chainId),
     version: packageVersion(),
     modelProblems: sources.agent.problems.map((text) => withoutFolders(text, { models })),
+    ...(sources.agent.doubts && { modelDoubts: sources.agent.doubts.map((text) => withoutFolders(text, { models })) }),
     ...(sources.agent.shadows && { shadows: shadowsOf(sources.agent) }),
     ...(sources.forests && { forests: sources.forests }),
     validator: consensus.self,

@@ -71,17 +71,22 @@ test.each([
   [XGBOOST, '"version":[3,4', '"version":[4,0', '--expect'],
   [LIGHTGBM, 'version=v3', 'version=v5', '--expect'],
   [LIGHTGBM, '[boosting:', '[novelty: 1]\n[boosting:', '--expect'],
-  [LIGHTGBM, '"a", "b", "c", "d"', '1, 2, 3, 4', '"categories"'],
-  [LIGHTGBM, '[0:1]', '[0:3]', '"categories"'],
+  ['ordered.txt', '[0:4]', '[0:3]', '"categories"'],
   ['continued.json', '', '', '"useTrees"'],
   ['empty.txt', '', '', '"absentAsEmpty": ["employer"]'],
 ])('%s with %j as %j loads with a warning', async (name, from, to, advice) => {
   expect((await opened(changed(name, from, to))).warnings).toEqual([expect.stringContaining(advice)]);
 });
 
-test.each([{ useTrees: 3 }, { use_trees: 'all' }, { absentAsEmpty: 'job' }, { absentAsEmpty: ['job'] }])(
-  'the card %j is refused',
-  (facts) => expect(opened(bytesOf(LIGHTGBM), facts)).rejects.toMatchObject({ code: 'MODEL_CARD' }),
+test.each([
+  { useTrees: 3 },
+  { missingValue: 0 },
+  { missing_value: 0 },
+  { use_trees: 'all' },
+  { absentAsEmpty: 'job' },
+  { absentAsEmpty: ['job'] },
+])('the card %j is refused', (facts) =>
+  expect(opened(bytesOf(LIGHTGBM), facts)).rejects.toMatchObject({ code: 'MODEL_CARD' }),
 );
 
 test('a tree of DART without a weight counts fully', () => {
@@ -91,19 +96,68 @@ test('a tree of DART without a weight counts fully', () => {
   expect(leavesWith('0.5')).not.toEqual(leavesWith('1'));
 });
 
-test.each(['[0:4] -1:0:1:2:3', '[0:4] -1:0:1:2:3:4', '[0:3] -1:0:1:2:3'])(
-  'a list of numbers that fits both columns of %s needs a card',
-  (infos) =>
-    expect(opened(changed('ordered.txt', '[0:4] -1:0:1:2:3', infos))).rejects.toMatchObject({
-      code: 'MODEL_NO_CARD',
-      data: { fields: ['rating', 'channel'] },
-    }),
+test('a list of numbers that fits another column better needs a card', () =>
+  expect(opened(bytesOf('ordered.txt'))).rejects.toMatchObject({
+    code: 'MODEL_NO_CARD',
+    data: { fields: ['rating', 'channel'] },
+  }));
+
+const RIVALS = JSON.parse(String(bytesOf('rivals.json')));
+
+test.each([
+  ['resumed.json', { useTrees: 'all' }, 1],
+  ['one-hot.json', { missingValue: 0 }, 1],
+  ['unseen-top.txt', { categories: { ratrare: [1, 2, 3, 4, 5], chan: null } }, 1],
+  ['classes.txt', { categories: { pclass: [1, 2, 3], parch: null } }, 1],
+  ['resaved.json', { categories: { pclass: [1, 2, 3] } }, 1],
+  ['resaved-umlauts.json', { categories: { uni: ['Bern', 'Genève', 'Zürich'] } }, 0],
+])('%s never scores too low, and abstains with advice until its card has %j', async (name, facts, doubts) => {
+  const { input, rows } = RIVALS[name];
+  const file = fileOf(name, bytesOf(name));
+  const [open, settled] = [
+    await openModel(file, { card: { input, facts: {} } }),
+    await openModel(file, { card: { input, facts } }),
+  ];
+  expect([open.warnings.length, settled.warnings.length]).toEqual([doubts, 0]);
+  const advice = new Set();
+  for (const { data, p } of rows) {
+    expect(await scoreOf(settled, data)).toBeCloseTo(p, 5);
+    const score = await scoreOf(open, data);
+    if (Number.isNaN(score))
+      advice.add(/write "(\w+)"/.exec(open.reader.missing(recordData({ kind: 'loan', data }))[0].problem)[1]);
+    else expect([score > p - 1e-6, score > 0.7]).toEqual([true, p > 0.7]);
+  }
+  expect([...advice]).toEqual(Object.keys(facts));
+});
+
+test.each(['stopped.json', 'rare-word.txt', 'months.txt'])(
+  'the default model %s keeps its scores, without a warning',
+  async (name) => {
+    const model = await opened(bytesOf(name));
+    expect(model.warnings).toEqual([]);
+    for (const { data, p } of RIVALS[name].rows) expect(await scoreOf(model, data)).toBeCloseTo(p, 5);
+  },
 );
+
+test('the refusal of XGBoost without names also asks about a sparse matrix', () =>
+  expect(opened(bytesOf('one-hot.json'))).rejects.toEqual(refusal('MODEL_NO_CARD', '"missingValue": 0')));
+
+test('weights of DART in two places are refused', () =>
+  expect(opened(changed(XGBOOST, '"model":', '"weight_drop":[],"model":'))).rejects.toEqual(
+    refusal('MODEL_TREES_DAMAGED', 'twice'),
+  ));
+
+test('an unknown beginning is refused by name', async () => {
+  for (const text of [changed(XGBOOST, '{', `{"bias":"${'x'.repeat(2048)}",`), changed(LIGHTGBM, '', 'bias=1\n')])
+    await expect(opened(text)).rejects.toEqual(refusal('MODEL_TREES_UNSUPPORTED', 'bias'));
+});
 
 test('a model abstains on a plain code in a column whose list might belong to another one', async () => {
   const model = await opened(bytesOf(LIGHTGBM));
   expect(await scoreOf(model, { job: 2, flag: 1 })).toBeNaN();
   expect(await scoreOf(model, { job: 'new', flag: 1 })).toBeGreaterThan(0);
+  const worded = recordData({ kind: 'loan', data: { job: 2, flag: 'a' } });
+  expect(model.reader.missing(worded)[0].problem).toContain('"categories"');
 });
 
 test('an empty cell is refused for a model with the category "", until its meaning is stated', async () => {
