@@ -2,23 +2,28 @@ import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { temporaryDirectory } from '../node/temporary.ts';
-import { runPq } from './members.ts';
+import { freePorts, runPq } from './members.ts';
 import { PATIENCE, Running } from './running.ts';
 
 test('the status, the doctor, a reload and a metric show a doubt until the card settles it', PATIENCE, async () => {
   const folder = temporaryDirectory();
-  const pq = async (line: string) => (await runPq(folder, line)).stdout;
+  const pq = async (line: string) => {
+    const { stdout, stderr } = await runPq(folder, line);
+    // A reload answers on stderr.
+    return stdout || stderr;
+  };
+  const [port, api] = await freePorts(2);
   vi.stubEnv('PQ_PASSWORD', 'correct horse');
   onTestFinished(() => void vi.unstubAllEnvs());
-  await pq('init --home alice --name alice --address 127.0.0.1:21571');
-  await pq('genesis create alice/validator.json --name loans');
+  await pq(`init --home alice --name alice --address 127.0.0.1:${port}`);
+  await pq('genesis create alice/validator.json --chain loans');
   copyFileSync(join(import.meta.dirname, '../agent/fixtures/tree-releases/resumed.json'), join(folder, 'model.json'));
-  writeFileSync(join(folder, 'alice/config.yaml'), 'models: [model.json]\napi: 21572\n');
+  writeFileSync(join(folder, 'alice/config.yaml'), `models: [model.json]\napi: ${api}\n`);
   const node = new Running(['start', '--home', 'alice', '--genesis', 'genesis.json'], folder);
   onTestFinished(async () => void (await node.stop('SIGINT')));
   await node.says(/"code":"STARTED"/);
   const gauges = async () => {
-    const text = await (await fetch('http://127.0.0.1:21572/metrics')).text();
+    const text = await (await fetch(`http://127.0.0.1:${api}/metrics`)).text();
     return ['doubts', 'problems'].map((name) => new RegExp(`^pq_model_${name}\\S* (\\d+)`, 'm').exec(text)[1]);
   };
   for (const command of ['status', 'doctor', 'model reload'])
