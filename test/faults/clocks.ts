@@ -46,7 +46,10 @@ export const CLOCKS: readonly Scenario[] = [
       await cluster.kill(victim);
       cluster.setClocks([victim], LEAP_MS);
       cluster.launch(victim);
-      await cluster.until('a start that doubts its clock', () => cluster.log(victim).includes('was down or paused'));
+      await cluster.until(
+        'a start that doubts its clock',
+        async () => (await cluster.status(victim))?.clock !== undefined,
+      );
       await meanwhile(stage, [victim]);
       await setClocks([victim], 0);
       await measureRecovery(stage, [victim]);

@@ -142,3 +142,11 @@ test('a leap that the peers share deletes nothing at first, and its correction c
   it.commit();
   expect([it.errorMs(), it.time.passedMs(), it.set(0)]).toEqual([3 * DAY, it.trueMs, 0]);
 });
+
+test('a new home follows a leap back only as far as commit time', () => {
+  const it = machine();
+  it.wrongMs = DAY;
+  it.time = new Timekeeper(it.clock, 0, {}, START - 9 * DAY);
+  it.time.committed(START);
+  expect([it.set(0), it.set(-2 * DAY)]).toEqual([0, 0]);
+});

@@ -40,10 +40,11 @@ export type NodeTime = Pick<Timekeeper, 'passedMs' | 'earliestMs' | 'latestMs' |
  */
 export class Timekeeper implements Clock {
   readonly #machine: Clock;
+  readonly #genesisMs: number;
   /** This node's time minus the monotonic time. */
   #offsetMs: number;
   /** The offset if no time had passed while the node was down. Soon after the start, a leap back to it may correct a wrong clock. */
-  readonly #start: { readonly atMs: number; readonly leastOffsetMs: number };
+  readonly #start: { readonly atMs: number; readonly leastOffsetMs: number | undefined };
   /** The offset before the last leap that nobody has confirmed. A leap back to it undoes that one. */
   #formerOffsetMs = Number.NaN;
   #sleptMs: number;
@@ -57,6 +58,7 @@ export class Timekeeper implements Clock {
   constructor(machine: Clock, commitMs: number, kept: KeptTime, genesisMs = 0) {
     const [nowMs, systemMs] = [machine.now(), machine.systemMs()];
     this.#machine = machine;
+    this.#genesisMs = genesisMs;
     this.#commitMs = commitMs;
     this.#sleptMs = machine.sleptMs?.() ?? 0;
     this.#leap = kept.leap && mayStillHold(kept.leap, systemMs) ? kept.leap : undefined;
@@ -66,7 +68,7 @@ export class Timekeeper implements Clock {
     this.#downtime = downtimeOf(ranMs, ownMs, kept.downtime);
     this.#start = {
       atMs: nowMs,
-      leastOffsetMs: Math.min(ranMs || genesisMs, ownMs - (this.#downtime?.forMs ?? 0)) - nowMs,
+      leastOffsetMs: ranMs === 0 ? undefined : Math.min(ranMs, ownMs - (this.#downtime?.forMs ?? 0)) - nowMs,
     };
     if (kept.followsCommits === true) this.#following = { timeMs: commitMs, atMs: nowMs };
   }
@@ -187,8 +189,9 @@ export class Timekeeper implements Clock {
   #isCorrection(byMs: number, systemMs: number): boolean {
     const offsetMs = this.#offsetMs + byMs;
     if (Math.abs(offsetMs - this.#formerOffsetMs) <= MAX_STEP_MS) return true;
-    if (byMs < 0)
-      return this.now() < this.#start.atMs + MAX_HOLD_MS && offsetMs >= this.#start.leastOffsetMs - MAX_STEP_MS;
+    // In a home that never ran before, only the network's time shows that a leap goes back too far.
+    const { atMs, leastOffsetMs = (this.#commitMs || this.#genesisMs) - this.now() } = this.#start;
+    if (byMs < 0) return this.now() < atMs + MAX_HOLD_MS && offsetMs >= leastOffsetMs - MAX_STEP_MS;
     const wasBehind = this.#following === undefined && systemMs - byMs < this.#commitMs - MAX_STEP_MS;
     return wasBehind && systemMs < this.#commitMs + MAX_PAUSE_MS;
   }
