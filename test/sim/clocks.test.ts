@@ -4,7 +4,7 @@ import { Rulebook } from '../../src/agent/rules/rulebook.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { withClocks } from '../../src/sim/clock-scenarios.ts';
 import { CALM } from '../../src/sim/settings.ts';
-import { simulate } from './run.ts';
+import { scenario, simulate } from './run.ts';
 
 const DAY_MS = 86_400_000;
 const IDLE = { ...CALM, hostileMs: 3000, clients: { ...CALM.clients, proposals: 0 } };
@@ -57,3 +57,7 @@ test.each([
     expect(await problemWith(away, { partsOf }, ({ node }) => node.service.windows.configure(sets))).toBe(problem);
   },
 );
+
+test.each([179, 189])('an idle validator notices that the three other clocks are behind (seed %i)', async (seed) => {
+  expect((await scenario('clocks', seed)).counters.windowValues).toBe(8);
+});

@@ -39,7 +39,7 @@ export interface StatsSources {
   readonly signer: SignerStats;
   readonly timeProblem: NodeProblem | undefined;
   readonly clock: NodeStatus['clock'] | undefined;
-  /** The reason why a record with a key would be refused. It is asked only if the node is otherwise ready. */
+  /** The reason why a record with a key would be refused. It is asked only if the node signs with a quorum. */
   readonly keyProblem: () => NodeProblem | undefined;
   readonly features: readonly Pick<Feature, 'obstacle'>[];
   /** CPU time of the process before the node started, which is not the node's. */
@@ -130,7 +130,9 @@ function problemOf(sources: StatsSources): NodeProblem | null {
   if (consensus.syncing || consensus.behind) return 'NODE_BEHIND';
   if (consensus.starting) return 'NODE_STARTING';
   if (signerWatch.stake < committee.quorum) return 'NODE_NO_QUORUM';
-  return sources.timeProblem ?? sources.keyProblem() ?? voteProblemOf(sources) ?? null;
+  // After a start, this asks for rounds. They also show a wrong clock to the others.
+  const keyProblem = sources.keyProblem();
+  return sources.timeProblem ?? keyProblem ?? voteProblemOf(sources) ?? null;
 }
 
 function voteProblemOf({ committee, consensus, signerWatch, features }: StatsSources): NodeProblem | undefined {

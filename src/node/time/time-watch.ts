@@ -8,7 +8,7 @@ import { MAX_SKEW_MS, type Timekeeper } from './timekeeper.ts';
 
 /** An operator's time may differ from the system clock by this much. Milliseconds. */
 const STATED_WITHIN_MS = 300_000;
-/** The least time between two requests for blocks that show who follows commit time. Milliseconds. */
+/** The least time between two requests for blocks that show the members' times. Milliseconds. */
 const ASK_AGAIN_MS = 2_000;
 const CONFIRM = 'pq clock confirm';
 
@@ -179,7 +179,10 @@ export class TimeWatch {
     if (this.#hasWarned && !hasWarning)
       log({ level: 'warn', code: 'CLOCK_RIGHT', message: 'This validator goes by the clock of its machine again.' });
     this.#hasWarned = hasWarning;
-    if (hasWarning) makeRounds();
+    if (!hasWarning) return;
+    makeRounds();
+    // A peer can measure this clock only by a block that links a new one of its own.
+    clock.after(ASK_AGAIN_MS, () => this.#isStopped || makeRounds());
   }
 
   #notes(): { level: 'info' | 'warn'; code: string; message: string }[] {
