@@ -26,7 +26,7 @@ import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import { formOf } from './trees/forms.ts';
 import type { TrainedTrees } from './trees/trained.ts';
 import { readTrees } from './trees/tree-file.ts';
-import { treePlanOf, useTreesOf } from './trees/tree-plan.ts';
+import { assumesNaN, treePlanOf, useTreesOf } from './trees/tree-plan.ts';
 import { type TreePlan, TreeScorer } from './trees/tree-scorer.ts';
 
 /** Options of {@link TreeModel.open}. */
@@ -97,6 +97,9 @@ export class TreeModel implements Model {
       ...(card.output?.rejectClasses === undefined ? ['class 1 means "reject"'] : []),
       'an absent field is a missing value',
       ...trained.notes,
+      ...(assumesNaN(trained, card)
+        ? ['it was trained without the option missing; otherwise write "missingValue" into the card']
+        : []),
     ];
     this.pool = pool;
     const { ensemble: _, ...settings } = this.plan;

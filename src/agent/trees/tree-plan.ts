@@ -31,6 +31,10 @@ export function treePlanOf(trained: TrainedTrees, card: Card, warnings: string[]
   const { categories, useTrees, missingValue } = trained.rivals ?? {};
   const maySkipZeros = missingValue !== undefined && card.facts.missingValue === undefined;
   if (maySkipZeros) warnings.push(`A column seems to have had only ones and missing values. ${STATE_MISSING}`);
+  else if (assumesNaN(trained, card) && trained.columns.every(({ name }) => name === undefined))
+    warnings.push(
+      `The columns have no names, and the file does not say whether zeros were missing values. ${STATE_MISSING}`,
+    );
   return {
     ensemble: trained.ensemble,
     columns,
@@ -45,6 +49,11 @@ export function treePlanOf(trained: TrainedTrees, card: Card, warnings: string[]
     sign: signOf(card),
     calibration: card.calibration ?? { method: 'none' },
   };
+}
+
+/** True if neither the file nor the card says which value was missing in training. */
+export function assumesNaN({ library, missing }: TrainedTrees, card: Card): boolean {
+  return library === 'XGBoost' && missing === undefined && card.facts.missingValue === undefined;
 }
 
 function missingOf({ library, missing }: TrainedTrees, { facts: { missingValue } }: Card): number | undefined {

@@ -190,3 +190,12 @@ test('a list of UBJSON is refused by its count, before its values are read', asy
 test.each([deflateSync, gzipSync])('a compressed pickle gets the advice to use save_model (%#)', (pack) =>
   expect(opened(pack(Buffer.from([0x80, 4, 0x95])))).rejects.toEqual(refusal('MODEL_TREES_UNSUPPORTED', 'save_model')),
 );
+
+test('XGBoost without names warns until its card says which value was missing', async () => {
+  const document = JSON.parse(String(bytesOf(XGBOOST)));
+  const input = document.learner.feature_names.splice(0);
+  const open = (facts) => openModel(fileOf('saved', JSON.stringify(document)), { card: { input, facts } });
+  expect((await open({})).warnings).toEqual([expect.stringContaining('"missingValue": 0')]);
+  expect((await open({ missingValue: null })).warnings).toEqual([]);
+  expect((await opened(bytesOf(XGBOOST))).inferred).toContainEqual(expect.stringContaining('"missingValue"'));
+});
