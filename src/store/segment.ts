@@ -24,7 +24,8 @@ const FRAME_ALIGN = 8;
 /** Bytes at the end of a payload that tell whether its write was cut off. */
 const TAIL_BYTES = 16;
 const SEGMENT_MAGIC = Uint8Array.from([0x50, 0x51, 0x57, 0x41, 0x4c, 0x31, 0x0a, 0x1a]); // "PQWAL1\n\x1a"
-const FRAME_MAGIC = 0x4d524650; // "PFRM"
+const FRAME_MAGIC_BYTES = Buffer.from('PFRM');
+const FRAME_MAGIC = FRAME_MAGIC_BYTES.readUInt32LE();
 
 export interface SegmentHeader {
   readonly number: number;
@@ -86,7 +87,10 @@ export function readFrames(segment: Buffer, salt: number): Frame[] {
   while (position + FRAME_HEADER_BYTES <= segment.length) {
     const frame = readFrame(segment, position, salt);
     if (frame) frames.push(frame);
-    position += frame ? paddedFrameBytes(frame.payload.length) : FRAME_ALIGN;
+    // Most of a new segment is empty, and a search passes that much faster than this loop.
+    const next = frame ? frameEnd(frame) : segment.indexOf(FRAME_MAGIC_BYTES, position + FRAME_ALIGN);
+    if (next < 0) break;
+    position = Math.ceil(next / FRAME_ALIGN) * FRAME_ALIGN;
   }
   return frames;
 }
