@@ -3,12 +3,14 @@
  *
  * A seed chooses the first release, whether records arrive during the events, and the events. `--release` and `--load` overrule it.
  * `--steps new-keys:alice,restart-all` runs these events instead. The exit code is 1 if a sequence failed.
+ * With `--steps` and `--release 6a719d6f`, `--strict` excuses none of that release's known losses of a member's own data.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { mainFile } from '../src/cli/devnet/launch.ts';
 import { RELEASES, type Release, THIS_RELEASE } from '../test/operations/model.ts';
 import { runSequence, type Sequence } from '../test/operations/sequence.ts';
 import { releasedProgram } from '../test/support/released-program.ts';
@@ -21,13 +23,27 @@ function refuse(message: string): never {
 function sequencesOfArguments(): Sequence[] {
   const text = { type: 'string' } as const;
   const { values } = parseArgs({
-    options: { seeds: text, events: text, release: text, steps: text, load: { type: 'boolean' } },
+    options: {
+      seeds: text,
+      events: text,
+      release: text,
+      steps: text,
+      load: { type: 'boolean' },
+      strict: { type: 'boolean' },
+    },
   });
   const { seeds = '1', events = '15', steps, load } = values;
   const release = values.release as Release | undefined;
   if (release !== undefined && !RELEASES.includes(release)) refuse(`--release is one of ${RELEASES.join(', ')}.`);
   if (steps !== undefined) {
-    return [{ release: release ?? THIS_RELEASE, hasLoad: load === true, steps: steps.split(',').filter(Boolean) }];
+    return [
+      {
+        release: release ?? THIS_RELEASE,
+        hasLoad: load === true,
+        isStrict: values.strict === true,
+        steps: steps.split(',').filter(Boolean),
+      },
+    ];
   }
   const [, first, last = first] = /^(\d+)(?:\.\.(\d+))?$/.exec(seeds) ?? [];
   if (!(Number(first) <= Number(last)) || !/^\d+$/.test(events))
@@ -39,23 +55,44 @@ function sequencesOfArguments(): Sequence[] {
   });
 }
 
+/** Built code starts with less processor time, and later edits of the source do not reach it. Returns its `pq`. */
+function buildIn(folder: string): string {
+  const [root, build] = [fileURLToPath(new URL('..', import.meta.url)), join(folder, 'build')];
+  mkdirSync(build, { recursive: true });
+  const shared = [...readdirSync(root), 'build/core.wasm', 'build/core.scalar.wasm', 'build/onnxruntime'];
+  for (const name of shared) if (name !== 'build') symlinkSync(join(root, name), join(folder, name));
+  const flags = ['--noCheck', '--declaration', 'false', '--outDir', build];
+  execFileSync('npm', ['run', '-s', 'build:ts', '--', ...flags], { cwd: root, stdio: 'inherit' });
+  return join(build, 'cli/pq.js');
+}
+
 const sequences = sequencesOfArguments();
 const scratch = mkdtempSync(join(tmpdir(), 'pq-operations-'));
 process.on('exit', () => rmSync(scratch, { recursive: true, force: true }));
 process.env.PQ_PASSWORD = 'correct horse';
 process.env.NODE_COMPILE_CACHE ??= join(scratch, 'compiled');
 process.env.RELEASES_FOLDER ||= join(scratch, 'releases');
-const programs = new Map<Release, string>([[THIS_RELEASE, mainFile()]]);
+const programs = new Map<Release, string>();
+const programOf = (release: Release): string => {
+  if (!programs.has(release))
+    programs.set(
+      release,
+      release === THIS_RELEASE ? buildIn(join(scratch, release)) : releasedProgram(release, refuse),
+    );
+  return programs.get(release)!;
+};
 let failed = 0;
 for (const sequence of sequences) {
   const { release, hasLoad, steps } = sequence;
-  if (!programs.has(release)) programs.set(release, releasedProgram(release, refuse));
+  // A build during the sequence would use up the time of its checks.
+  programOf(release);
+  if (!sequence.isStrict) programOf(THIS_RELEASE);
   console.log(`${'seed' in steps ? `seed ${steps.seed}` : 'steps'}, release ${release}, ${hasLoad ? 'load' : 'idle'}`);
   const beginMs = performance.now();
   const report = (text: string): void =>
     console.log(`${((performance.now() - beginMs) / 1000).toFixed(0).padStart(5)} s  ${text}`);
   try {
-    await runSequence(sequence, (each) => programs.get(each)!, report);
+    await runSequence(sequence, programOf, report);
     report('passed');
   } catch (error) {
     failed++;

@@ -15,9 +15,9 @@ import { Running } from './running.ts';
 export const SOON = { timeout: 90_000, interval: 200 };
 
 /** Runs `pq` in a folder. `words`: a list, or a line without spaces in its words. */
-export async function runPq(cwd, words, program = mainFile()) {
+export async function runPq(cwd, words, program = mainFile(), environment = {}) {
   const args = [program, ...(Array.isArray(words) ? words : words.split(' '))];
-  const options = { cwd, env: { ...process.env, NO_COLOR: '1' }, maxBuffer: 1 << 26 };
+  const options = { cwd, env: { ...process.env, NO_COLOR: '1', ...environment }, maxBuffer: 1 << 26 };
   const { stdout, stderr, code = 0 } = await promisify(execFile)(process.execPath, args, options).catch((end) => end);
   return { code, stdout, stderr };
 }

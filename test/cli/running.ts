@@ -15,11 +15,11 @@ export class Running {
   output = '';
 
   /** `program`: the `pq` of another release. */
-  constructor(args: readonly string[], cwd: string, program = MAIN) {
+  constructor(args: readonly string[], cwd: string, program = MAIN, environment = {}) {
     this.child = spawn(process.execPath, [program, ...args], {
       cwd,
       stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...process.env, NO_COLOR: '1' },
+      env: { ...process.env, NO_COLOR: '1', ...environment },
     });
     for (const stream of [this.child.stdout!, this.child.stderr!]) {
       stream.on('data', (chunk: Buffer) => {

@@ -1,6 +1,9 @@
 /** A program that calls the members' APIs, and notes each final answer in the model. */
+
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { eventually, Violation } from './eventually.ts';
 import type { Decided, LoanRecord, Member, Model } from './model.ts';
@@ -17,17 +20,28 @@ export interface Answer {
   readonly text: string;
 }
 
+function homeTokenOf({ folder, home }: Member): string {
+  const file = join(folder, home, 'data', 'token');
+  return existsSync(file) ? readFileSync(file, 'utf8').trim() : '';
+}
+
 /** Gets a path, or posts `request` to it. */
-export async function ask({ apiPort }: Member, path: string, request?: object): Promise<Answer> {
-  const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(request) };
-  const options = { ...(request && post), signal: AbortSignal.timeout(CALL_MS) };
-  const response = await fetch(`http://127.0.0.1:${apiPort}${path}`, options);
+export async function ask(
+  member: Member,
+  path: string,
+  request?: object,
+  token = homeTokenOf(member),
+): Promise<Answer> {
+  const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
+  const post = { method: 'POST', body: JSON.stringify(request) };
+  const options = { ...(request && post), headers, signal: AbortSignal.timeout(CALL_MS) };
+  const response = await fetch(`http://127.0.0.1:${member.apiPort}${path}`, options);
   return { status: response.status, text: await response.text() };
 }
 
 /** Calls a method of the API, which must succeed. */
-export async function call(member: Member, method: string, request: object = {}) {
-  const { status, text } = await ask(member, `/pq.v1.Decisions/${method}`, request);
+export async function call(member: Member, method: string, request: object = {}, token?: string) {
+  const { status, text } = await ask(member, `/pq.v1.Decisions/${method}`, request, token);
   assert.ok(status === 200, `${method} answers ${status} ${text}`);
   return JSON.parse(text);
 }

@@ -1,12 +1,15 @@
 /** The steps of "Change who decides" in docs/operate.md. */
+
 import assert from 'node:assert/strict';
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, existsSync, rmSync } from 'node:fs';
 import { ask, metricsOf } from './client.ts';
 import { eventually } from './eventually.ts';
 import type { Network } from './machine.ts';
-import { type Member, THIS_RELEASE } from './model.ts';
+import { isAtLeast, type Member, THIS_RELEASE } from './model.ts';
+import { type Move, startEarly } from './moves.ts';
+import { carriedBy, giveData, importRows, noteAudit, replaceGuest } from './own-data.ts';
 import { newSigner, type Transport } from './signers.ts';
-import { backUp, configure, newValidator, ready, start, stop } from './validators.ts';
+import { backUp, cheapenKeystore, configure, newValidator, ready, start, stop } from './validators.ts';
 
 /** The chain of epochs. It is written again after each change. */
 export const EPOCHS = 'epochs.bin';
@@ -23,11 +26,12 @@ async function agree(network: Network, change: string, concerned?: Member): Prom
   const proposer = model.signing.findLast((member) => member !== concerned)!;
   const propose = `committee propose --home ${proposer.home} ${change}`;
   const line = /^.*ends epoch \d+$/m.exec(await machine.pq(proposer.release, `${propose} --dry-run`))![0];
-  const approved = model.signing.map(({ home, release }) =>
-    release === THIS_RELEASE
-      ? machine.pq(release, `committee approve --home ${home} ${change}`)
-      : appendFileSync(machine.path(home, 'approvals.txt'), `${line}\n`),
-  );
+  const approved = model.signing.map(async (member) => {
+    const { home, release } = member;
+    if (release !== THIS_RELEASE) return appendFileSync(machine.path(home, 'approvals.txt'), `${line}\n`);
+    await machine.pq(release, `committee approve --home ${home} ${change}`);
+    noteAudit(member, `approvals added ${line}`);
+  });
   await Promise.all(approved);
   const sealedCommit = model.samples.at(-1)!.commit;
   assert.match(await machine.pq(proposer.release, propose), /^APPROVED/m);
@@ -77,8 +81,22 @@ export async function changeMembers(network: Network, joins: boolean, leaver?: M
   if (leaver) await retire(network, leaver);
 }
 
-/** Gives a member new keys, in its keystore or in a new signer. Its new home starts with the command that `pq keys rotate` prints. */
-export async function rotate(network: Network, member: Member, transport?: Transport): Promise<void> {
+export interface Rotation {
+  /** The new key is in a signer, and not in the keystore. */
+  readonly transport?: Transport;
+  readonly move?: Move;
+  readonly startsEarly?: true;
+}
+
+/**
+ * Gives a member new keys. The old validator gets more data before and after the decision. The new home starts with the command that
+ * `pq keys rotate` prints, and the old one is deleted after the hand-over.
+ */
+export async function rotate(
+  network: Network,
+  member: Member,
+  { transport, move, startsEarly }: Rotation = {},
+): Promise<void> {
   const { machine, model } = network;
   const to = machine.newName(member.name);
   const signer = transport && (await newSigner(machine, transport));
@@ -88,11 +106,23 @@ export async function rotate(network: Network, member: Member, transport?: Trans
     ...(signer?.tls ? [`--signer-tls ${signer.tls.validator}`] : []),
   ];
   const printed = await makeKeys(network, member, [`--to ${to}`, ...options].join(' '));
+  await cheapenKeystore(network, to, member.release);
+  const getsData = member.condition === 'signs' && model.hasOwnData(member) && isAtLeast(member, '6a719d6f');
+  if (startsEarly) await startEarly(network, member, to);
+  if (getsData) await giveData(network, member);
   await agree(network, /--rotate \S+/.exec(printed)![0], member);
+  if (getsData) await Promise.all([importRows(network, member), replaceGuest(network, member)]);
   await retire(network, member);
-  Object.assign(member, { home: to, signer, keyEpoch: model.epoch, isRestored: false });
-  await start(network, member, /\$ (?:npx )?pq (start .*)/.exec(printed)![1]);
+  const { home, old } = (await move?.(network, member, to)) ?? { home: to, old: member.home };
+  const own = carriedBy('keys', model, member);
+  Object.assign(member, { home, own, signer, keyEpoch: model.epoch, isRestored: false });
+  await start(network, member, /\$ (?:npx )?pq (start .*)/.exec(printed)![1]!.replace(to, home));
   await ready(member);
+  if (member.release === THIS_RELEASE) {
+    const awaited = machine.path(home, 'previous-home.json');
+    await eventually(`the hand-over to ${home} ends`, async () => assert.ok(!existsSync(awaited)));
+    rmSync(machine.path(old), { recursive: true });
+  }
   if (member.retainsAll && member.release === THIS_RELEASE) {
     assert.equal((await metricsOf(member)).pq_oldest_block_commit, 1, `the oldest commit of ${to}, with retain: all`);
   }

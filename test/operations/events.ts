@@ -1,18 +1,24 @@
 /** The events of a network's life, and the states in which the manual allows each. A new event is one entry of {@link EVENTS}. */
+
 import assert from 'node:assert/strict';
 import { makeCheckpoint } from './checkpoint.ts';
+import { checkDeciding } from './checks/decisions.ts';
 import { checkMonitoring } from './checks/monitoring.ts';
-import { decide, metricsOf, underLoad } from './client.ts';
-import { changeMembers, EPOCHS, rotate } from './committee.ts';
+import { call, decide, metricsOf, underLoad } from './client.ts';
+import { changeMembers, EPOCHS, type Rotation, rotate } from './committee.ts';
 import { eventually } from './eventually.ts';
 import type { Network } from './machine.ts';
-import { type Member, type Model, THIS_RELEASE } from './model.ts';
+import { isAtLeast, type Member, type Model, THIS_RELEASE } from './model.ts';
+import { goToOtherMachine, moveAway, renameBoth, takeOldPlace } from './moves.ts';
+import { giveData, replaceGuest } from './own-data.ts';
 import { recover } from './recovery.ts';
 import { startSigner, writeCertificates } from './signers.ts';
-import { hasNameLeft, loseData, ready, start, stop } from './validators.ts';
+import { backUp, hasNameLeft, loseData, ready, start, stop } from './validators.ts';
 
 const MEMBERS = { fewest: 4, most: 5 };
 const SEGMENT_COMMITS = 5000;
+/** By default, a network keeps its records for 30 days. */
+const MONTH_MS = 31 * 86_400_000;
 
 export interface Event {
   /** How often it is drawn, compared with the other events that are allowed. */
@@ -39,11 +45,26 @@ function mayRotate(model: Model, member: Member): boolean {
   return mayChangeCommittee(model) && model.decidesWithout(member) && (isUpgraded(member) || model.epoch === 0);
 }
 
+/** Earlier releases are known to lose a member's own data in the events that ask this. */
+function keepsOwnData({ isStrict }: Model, member: Member): boolean {
+  return isAtLeast(member, isStrict ? '6a719d6f' : THIS_RELEASE);
+}
+
+function allKeepOwnData(model: Model): boolean {
+  return model.members.every((member) => keepsOwnData(model, member));
+}
+
+function unusualRotation(rotation: Rotation): Event {
+  return {
+    weight: 3,
+    allows: (model, member) => signs(member) && keepsOwnData(model, member) && mayRotate(model, member),
+    run: (network, member) => rotate(network, member, rotation),
+  };
+}
+
 /** A validator with `retain: all` takes no snapshot, so its copy could not follow peers that began with one. */
 function mayLoseData(model: Model, member: Member): boolean {
-  return (
-    model.outdated.length === 0 && model.decidesWithout(member) && !member.retainsAll && member.condition !== 'lost'
-  );
+  return allKeepOwnData(model) && model.decidesWithout(member) && !member.retainsAll && member.condition !== 'lost';
 }
 
 export const EVENTS: Readonly<Record<string, Event>> = {
@@ -71,15 +92,52 @@ export const EVENTS: Readonly<Record<string, Event>> = {
     run: (network, member) => changeMembers(network, true, member),
   },
   'new-keys': { weight: 5, allows: mayRotate, run: (network, member) => rotate(network, member) },
+  'new-keys-renamed': unusualRotation({ move: renameBoth }),
+  'new-keys-in-place': unusualRotation({ move: takeOldPlace }),
+  'new-keys-elsewhere': unusualRotation({ move: goToOtherMachine }),
+  'early-start': unusualRotation({ startsEarly: true }),
+  'move-home': {
+    weight: 2,
+    allows: (model, member) => keepsOwnData(model, member) && mayStop(model, member),
+    async run(network, member) {
+      await stop(network, member, 'SIGTERM');
+      member.home = moveAway(network.machine, member.home);
+      await start(network, member);
+    },
+  },
+  backup: {
+    weight: 3,
+    allows: (model, member) => signs(member) && keepsOwnData(model, member),
+    async run(network, member) {
+      await replaceGuest(network, member);
+      await giveData(network, member);
+      await backUp(network, member);
+      if (isUpgraded(member)) await network.machine.pq(THIS_RELEASE, `doctor --home ${member.backup!.folder}`);
+    },
+  },
+  'restore-with-new-keys': {
+    weight: 4,
+    allows: (model, member) => mayLoseData(model, member) && mayRotate(model, member),
+    async run(network, member) {
+      await loseData(network, member);
+      await rotate(network, member);
+    },
+  },
+  'pass-month': {
+    weight: 4,
+    isForAll: true,
+    allows: (model) => model.month === 0 && allKeepOwnData(model) && model.members.every(signs),
+    run: passMonth,
+  },
   'socket-signer': {
     weight: 2,
     allows: (model, member) => isUpgraded(member) && mayRotate(model, member),
-    run: (network, member) => rotate(network, member, 'socket'),
+    run: (network, member) => rotate(network, member, { transport: 'socket' }),
   },
   'tls-signer': {
     weight: 3,
     allows: (model, member) => isUpgraded(member) && mayRotate(model, member),
-    run: (network, member) => rotate(network, member, 'tls'),
+    run: (network, member) => rotate(network, member, { transport: 'tls' }),
   },
   'signer-outage': {
     weight: 2,
@@ -196,6 +254,28 @@ async function restartAll(network: Network, signal: 'SIGTERM' | 'SIGKILL'): Prom
   await checkMonitoring(network);
   await Promise.all(model.running.map((member) => stop(network, member, signal)));
   for (const member of running) await start(network, member);
+}
+
+/** All members are down for a month. They then delete the records, and the open cases pass their deadline. */
+async function passMonth(network: Network): Promise<void> {
+  const { machine, model } = network;
+  await Promise.all(model.members.map((member) => stop(network, member, 'SIGTERM')));
+  machine.passTime(MONTH_MS);
+  model.month++;
+  model.deletedSamples = model.samples.length;
+  for (const member of model.members) await start(network, member);
+  const confirmed = model.members.filter(isUpgraded).map(async (member) => {
+    await eventually(`${member.name} answers`, () => call(member, 'Status'));
+    await machine.pq(THIS_RELEASE, `clock confirm --home ${member.home} --now ${machine.now()}`);
+  });
+  await Promise.all(confirmed);
+  await checkDeciding(network);
+  const { id } = model.samples[model.deletedSamples - 1]!;
+  for (const member of model.members) {
+    await eventually(`${member.name} deletes old records`, async () => {
+      assert.equal((await call(member, 'Get', { id, votes: true })).record, undefined);
+    });
+  }
 }
 
 /** All members lower `retain` and `snapshotEvery`, so that new homes begin with a snapshot, as in an old network. */

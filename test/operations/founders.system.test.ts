@@ -18,6 +18,8 @@ test('after all four founders get new keys and restart, they decide without a se
   vi.stubEnv('PQ_PASSWORD', 'correct horse');
   onTestFinished(() => void vi.unstubAllEnvs());
   const done: string[] = [];
-  await runSequence({ release: THIS_RELEASE, hasLoad: false, steps: STEPS }, mainFile, (step) => done.push(step));
+  await runSequence({ release: THIS_RELEASE, hasLoad: false, onlyOwner: 'bob', steps: STEPS }, mainFile, (step) =>
+    done.push(step),
+  );
   expect(done).toEqual(STEPS);
 }, 900_000);

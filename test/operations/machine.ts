@@ -3,13 +3,14 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { runPq } from '../cli/members.ts';
 import { Running } from '../cli/running.ts';
 import type { Model, Release } from './model.ts';
 
 /** These ports are below those that the system gives to connections, so the port of a stopped validator stays free. */
 const PORTS = { first: 24_000, last: 25_999, perMachine: 100 };
+const SHIFTED_CLOCK = new URL('../compatibility/shifted-clock.ts', import.meta.url);
 
 export interface Ended {
   readonly code: number;
@@ -28,6 +29,8 @@ export class Machine {
   readonly #reservation: Server;
   #port: number;
   #names = 0;
+  #shiftMs = 0;
+  #environment = {};
   #isClosed = false;
 
   private constructor(folder: string, programOf: (release: Release) => string, reservation: Server, port: number) {
@@ -60,6 +63,17 @@ export class Machine {
     return join(this.folder, ...names);
   }
 
+  /** The time of this machine's processes, in ISO 8601. */
+  now(): string {
+    return new Date(Date.now() + this.#shiftMs).toISOString();
+  }
+
+  /** Moves the clock on for all processes that start from now on. */
+  passTime(ms: number): void {
+    this.#shiftMs += ms;
+    this.#environment = { NODE_OPTIONS: `--import=${SHIFTED_CLOCK}`, CLOCK_SHIFT_MS: String(this.#shiftMs) };
+  }
+
   /** Adds a text to the log of all commands. */
   note(text: string): void {
     appendFileSync(this.path('logs', 'commands.log'), `${new Date().toISOString()} ${text}\n`);
@@ -67,7 +81,7 @@ export class Machine {
 
   /** Runs `pq` of a release, whatever its exit code. No word of `line` has a space. */
   async attempt(release: Release, line: string): Promise<Ended> {
-    const ended = await runPq(this.folder, line, this.#programOf(release));
+    const ended = await runPq(this.folder, line, this.#programOf(release), this.#environment);
     this.note(`$ pq ${line}  (${release}, exit code ${ended.code})\n${ended.stdout}${ended.stderr}`);
     return ended;
   }
@@ -82,9 +96,9 @@ export class Machine {
   start(home: string, release: Release, line: string): Running {
     assert.ok(!this.#isClosed && !this.processes.has(home), `${home} must not start now`);
     this.note(`$ pq ${line} &  (${release})`);
-    const process = new Running(line.split(' '), this.folder, this.#programOf(release));
+    const process = new Running(line.split(' '), this.folder, this.#programOf(release), this.#environment);
     for (const stream of [process.child.stdout!, process.child.stderr!]) {
-      stream.on('data', (chunk: Buffer) => appendFileSync(this.path('logs', `${home}.log`), chunk));
+      stream.on('data', (chunk: Buffer) => appendFileSync(this.path('logs', `${basename(home)}.log`), chunk));
     }
     this.processes.set(home, process);
     this.started.push({ home, process });

@@ -1,6 +1,7 @@
 /** The facts that must be true of the network. Events change them, and checks compare the validators with them. */
 
 export const THIS_RELEASE = 'this';
+/** The newest comes first. */
 export const RELEASES = [THIS_RELEASE, '6a719d6f', '4606d6c0', '5bab973'] as const;
 export type Release = (typeof RELEASES)[number];
 
@@ -14,11 +15,33 @@ export interface Signer {
   readonly tls?: { readonly signer: string; readonly validator: string };
 }
 
+/** The data that a member was given, and that its peers cannot supply. */
+export class OwnData {
+  findings: { readonly id: string; readonly answer: string; readonly note: string | undefined }[] = [];
+  imports: { readonly customer: string; readonly count: number; readonly month: number }[] = [];
+  labels: { readonly id: string; readonly label: string }[] = [];
+  /** The ids of the reported records that its forest must learn from. */
+  forestRows: string[] = [];
+  /** Also counts the rows that an earlier release may have lost. */
+  mostForestRows = 0;
+  reasons: { readonly id: string; readonly reasons: object; readonly month: number }[] = [];
+  clients: { readonly name: string; readonly token: string; isRemoved: boolean }[] = [];
+  /** The ids of the scoped client's records. */
+  owned: string[] = [];
+  /** The subject, the action and the main detail of each entry. */
+  audit: string[] = [];
+}
+
 export interface Member {
   readonly name: string;
   readonly port: number;
   readonly apiPort: number;
+  /** The folder at which the path `home` begins. */
+  readonly folder: string;
   home: string;
+  own: OwnData;
+  /** True if it was given data since its last start. */
+  hasNewData?: boolean;
   release: Release;
   condition: Condition;
   /** The first epoch with its present keys. */
@@ -29,7 +52,11 @@ export interface Member {
   isRestored?: boolean;
   signer?: Signer | undefined;
   /** The result of `pq backup` with its present keys. */
-  backup?: { readonly folder: string; readonly epoch: number };
+  backup?: { readonly folder: string; readonly epoch: number; readonly own: OwnData };
+}
+
+export function isAtLeast({ release }: Member, oldest: Release): boolean {
+  return RELEASES.indexOf(release) <= RELEASES.indexOf(oldest);
 }
 
 export interface LoanRecord {
@@ -52,6 +79,16 @@ export class Model {
   /** The number of members that there have been. */
   everJoined = 0;
   epoch = 0;
+  /** True if release 6a719d6f must keep a member's own data as this one does. */
+  isStrict = false;
+  /** If present, only this member has windows and forests, and is given data of its own. */
+  onlyOwner: string | undefined;
+  /** True once all members have run with the setting `review`. */
+  hasReviews = false;
+  /** The number of months that have passed. The records of earlier months are deleted. */
+  month = 0;
+  /** The number of {@link samples} whose records are deleted. */
+  deletedSamples = 0;
   /** True once the members keep only a few commits in their block logs. */
   hasShortLogs = false;
   /** True once the network has passed commit 5 000, where the first segment ends. */
@@ -79,6 +116,10 @@ export class Model {
 
   get hasQuorum(): boolean {
     return this.signing.length >= quorumOf(this.members.length);
+  }
+
+  hasOwnData({ name }: Member): boolean {
+    return (this.onlyOwner ?? name) === name;
   }
 
   /** True if the others that sign are a quorum in a committee of `size` members. */

@@ -1,7 +1,8 @@
 /**
  * Runs a sequence of operators' events on real homes and processes, and checks the network after each. The files of this folder use only
- * what users have: the commands, the API and the verifier.
+ * what users have: the commands, the API and the verifier. Only keystores are rewritten, to save time.
  */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,11 +10,13 @@ import { fileURLToPath } from 'node:url';
 import { type Random, seeded } from '../support/random.ts';
 import { checkDeciding, checkKept } from './checks/decisions.ts';
 import { checkMonitoring } from './checks/monitoring.ts';
+import { checkOwnData } from './checks/own-data.ts';
 import { checkProcesses, checkStores } from './checks/safety.ts';
 import { underLoad } from './client.ts';
 import { EVENTS } from './events.ts';
 import { Machine, type Network } from './machine.ts';
 import { Model, type Release } from './model.ts';
+import { giveAfterStart } from './own-data.ts';
 import { found } from './validators.ts';
 
 /** The temporary folder of the tests does not outlive them, and a failed run keeps its homes. */
@@ -26,6 +29,10 @@ export interface Sequence {
   readonly release: Release;
   /** True if records arrive during the events. Otherwise the network is idle then. */
   readonly hasLoad: boolean;
+  /** See {@link Model.isStrict}. Such a sequence shows that the checks find known faults. */
+  readonly isStrict?: boolean;
+  /** See {@link Model.onlyOwner}. It saves time. */
+  readonly onlyOwner?: string;
   /** Steps such as `new-keys:alice` and `restart-all`, or a seed and the number of steps to draw. */
   readonly steps: readonly string[] | { readonly seed: number; readonly count: number };
 }
@@ -39,6 +46,8 @@ export async function runSequence(
   mkdirSync(RUNS, { recursive: true });
   const machine = await Machine.open(mkdtempSync(join(RUNS, 'run-')), programOf);
   const network = { machine, model: new Model() };
+  network.model.isStrict = sequence.isStrict === true;
+  network.model.onlyOwner = sequence.onlyOwner;
   const begun: string[] = [];
   try {
     await found(network, sequence.release);
@@ -102,17 +111,18 @@ async function check(network: Network): Promise<void> {
   // The first check has no decision to ask for yet. Later ones ask at once, while members may still be catching up.
   if (network.model.samples.length > 0) await checkKept(network);
   await checkDeciding(network);
-  await checkMonitoring(network);
+  await Promise.all(network.model.signing.map((member) => giveAfterStart(network, member)));
+  await Promise.all([checkOwnData(network), checkMonitoring(network)]);
   checkProcesses(network);
 }
 
 function failureText(
   { machine }: Network,
-  { release, hasLoad, steps }: Sequence,
+  { release, hasLoad, isStrict, steps }: Sequence,
   begun: string[],
   cause: Error,
 ): string {
-  const options = `--release ${release}${hasLoad ? ' --load' : ''} --steps=${begun.join(',')}`;
+  const options = `--release ${release}${hasLoad ? ' --load' : ''}${isStrict ? ' --strict' : ''} --steps=${begun.join(',')}`;
   const lastLines = [...machine.processes].map(
     ([home, { output }]) => `${home}: ${output.trimEnd().split('\n').at(-1)}`,
   );

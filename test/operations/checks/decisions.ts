@@ -8,6 +8,8 @@ import { eventually, Violation } from '../eventually.ts';
 import type { Network } from '../machine.ts';
 import { type Decided, type Member, type Model, THIS_RELEASE } from '../model.ts';
 
+type Sample = Decided & { readonly isDeleted: boolean };
+
 /** Each member that signs gets a record decided. One approval and one rejection become samples. */
 export async function checkDeciding({ model }: Network): Promise<void> {
   const proposed = model.signing.map((member, i) => decide(model, member, i === 1 ? 'REJECTED' : 'APPROVED'));
@@ -22,7 +24,8 @@ export async function checkKept(network: Network): Promise<void> {
   const checkMember = async (member: Member): Promise<void> => {
     // These calls come first, so that they can meet a member that is still fetching its archive.
     if (member.condition === 'signs') await checkKeys(model, member);
-    for (const sample of model.samples) {
+    for (const [i, decided] of model.samples.entries()) {
+      const sample = { ...decided, isDeleted: i < model.deletedSamples };
       await checkProof(member, sample, plain, { proof: true });
       if (strict) await checkProof(member, sample, strict, { checkpoint: checkpoint.range });
     }
@@ -40,7 +43,7 @@ async function verifierOf({ machine, model }: Network, checkpoint?: object): Pro
 }
 
 /** A member may be behind, or answer 503 for a while. But it must never deny or change a decision of a commit that it has. */
-function checkProof(member: Member, decided: Decided, verifier: AnswerVerifier, request: object): Promise<void> {
+function checkProof(member: Member, decided: Sample, verifier: AnswerVerifier, request: object): Promise<void> {
   const { id, record, decision, commit } = decided;
   return eventually(`${member.name} proves ${id} of commit ${commit} for ${JSON.stringify(request)}`, async () => {
     const hasCommit = Number((await call(member, 'Status')).certified) >= commit;
@@ -53,16 +56,20 @@ function checkProof(member: Member, decided: Decided, verifier: AnswerVerifier, 
       throw new Violation(`it was ${decision}, and is now ${answer.decision} in commit ${answer.commit}`);
     }
     assert.ok(answer.proof !== undefined, 'the answer has no proof');
-    const { verified } = await verifier.verifyAnswer(answer, { id, record }).catch((error: Error) => {
+    // A deleted record has lost its salt and its key. The client's copy of the key still proves the kind.
+    const verifying = decided.isDeleted
+      ? verifier.verifyAnswer({ ...answer, key: record.key }, { id })
+      : verifier.verifyAnswer(answer, { id, record });
+    const { verified } = await verifying.catch((error: Error) => {
       throw new Violation(`the verifier refuses the answer: ${error.message}`);
     });
     assert.ok(verified, 'the proof leaves a part of the answer open');
   });
 }
 
-/** Another record under the first approved key is refused, and the first two records get their first answers again. */
-async function checkKeys({ samples }: Model, member: Member): Promise<void> {
-  const [approved, rejected] = samples as [Decided, Decided];
+/** Another record under the first approved key is refused, and the two oldest kept records get their first answers again. */
+async function checkKeys({ samples, deletedSamples }: Model, member: Member): Promise<void> {
+  const approved = samples[0]!;
   const rival = { ...approved.record, data: { ...approved.record.data, amount: 4000 } };
   await eventually(`${member.name} refuses an approved key`, async () => {
     const { status, text } = await ask(member, '/pq.v1.Decisions/Propose', { record: rival, wait: '20s' });
@@ -71,7 +78,7 @@ async function checkKeys({ samples }: Model, member: Member): Promise<void> {
     assert.ok(status === 409 || winner === approved.id, text);
   });
   if (member.release !== THIS_RELEASE) return;
-  for (const { id, record } of [approved, rejected]) {
+  for (const { id, record } of samples.slice(deletedSamples, deletedSamples + 2)) {
     const repeat = () => call(member, 'Propose', { record, wait: '20s' });
     const answer = await eventually(`${member.name} answers a repeated record`, repeat);
     assert.ok(answer.id === id, `${member.name} judges the record of ${id} again: ${JSON.stringify(answer)}`);

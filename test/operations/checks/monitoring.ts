@@ -66,11 +66,11 @@ async function checkMetrics(model: Model, member: Member): Promise<void> {
   assert.ok(problems.length === 0 ? named.length === 0 : problems.includes(named[0]!), `pq_problem has [${named}]`);
 }
 
-/** Below its first line, the status names exactly the other members that do not sign. */
+/** Apart from its first line, forests and labels, the status names exactly the other members that do not sign. */
 async function checkStatus({ machine, model }: Network, member: Member): Promise<void> {
   const isReady = problemsOf(model, member).length === 0;
   const { code, stdout, stderr } = await machine.attempt(THIS_RELEASE, `status --home ${member.home}`);
-  const [first, ...rest] = stdout.split('\n');
+  const [first, ...rest] = stdout.split('\n').filter((line) => !/^forest of |^\w+: .* bad records/.test(line));
   const others = model.members.filter((other) => other !== member);
   const namesOf = (members: Member[]): string[] => members.map(({ name }) => name);
   const shown = {
