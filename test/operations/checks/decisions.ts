@@ -56,11 +56,10 @@ function checkProof(member: Member, decided: Sample, verifier: AnswerVerifier, r
       throw new Violation(`it was ${decision}, and is now ${answer.decision} in commit ${answer.commit}`);
     }
     assert.ok(answer.proof !== undefined, 'the answer has no proof');
-    // A deleted record has lost its salt and its key. The client's copy of the key still proves the kind.
-    const verifying = decided.isDeleted
-      ? verifier.verifyAnswer({ ...answer, key: record.key }, { id })
-      : verifier.verifyAnswer(answer, { id, record });
-    const { verified } = await verifying.catch((error: Error) => {
+    // An answer by id cannot prove the content or the kind of a deleted record.
+    if (decided.isDeleted) delete answer.kind;
+    const expected = decided.isDeleted ? { id } : { id, record };
+    const { verified } = await verifier.verifyAnswer(answer, expected).catch((error: Error) => {
       throw new Violation(`the verifier refuses the answer: ${error.message}`);
     });
     assert.ok(verified, 'the proof leaves a part of the answer open');
