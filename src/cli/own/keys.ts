@@ -186,6 +186,10 @@ async function rotate(options: RotateOptions): Promise<void> {
   if (options.endpoint === undefined)
     terminal.line('In a recovery, send it to the survivor who makes the plan, and go on with docs/recovery.md.');
   for (const warning of warnings) terminal.line(terminal.paint('yellow', harmless(warning)));
+  if (committee.size === 1)
+    terminal.line(
+      'This validator is alone, so only its old home has the history. Before you stop it, run the new home beside it with other ports and --peers, until pq status shows that it signs and wants nothing.',
+    );
   terminal.line('After the decision, stop the old validator, and start the new one:');
   terminal.command(`pq start --home ${shellWord(to)}`);
 }

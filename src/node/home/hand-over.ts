@@ -3,12 +3,14 @@
  * The hand-over is complete when that validator has stopped for good: it has made its last backup, or the members have agreed to the new
  * keys and it has not run since it was read. It is then retired, and no longer starts.
  */
+
 import { existsSync, rmSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { checksumOf } from '../../disk/folders.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Store } from '../../store/store.ts';
+import { notedMembers } from '../known-network.ts';
 import type { Log } from '../log.ts';
 import { backupListOf, isBackup, requireWhole } from './backup-list.ts';
 import { areClientsLinked, tokensOf } from './carried-clients.ts';
@@ -239,7 +241,9 @@ export class HandOver {
     const { home, log } = this.#parts;
     if (this.#previous.length === 0) return;
     for (const { previous, folder, taken } of [...this.#readings]) {
-      if (!isMember && !isRetired(folder) && !knowsAsMember(folder, memberIn(home)?.key)) break;
+      // A member that is alone can get the network's history only from its previous home, which must still start for that.
+      const isAgreed = knowsAsMember(folder, memberIn(home)?.key) && notedMembers(folder)!.length > 1;
+      if (!isMember && !isRetired(folder) && !isAgreed) break;
       try {
         for (const each of findPrevious(home, previous)) if (!isRetired(each)) retire(each);
       } catch (error) {

@@ -10,7 +10,13 @@ import { FindingLog } from '../../../src/node/features/review/finding-log.ts';
 import { checkBackup, requireWhole } from '../../../src/node/home/backup-list.ts';
 import { HOME_PARTS } from '../../../src/node/home/manifest.ts';
 import { carriersOf } from '../../../src/node/home/part.ts';
-import { notePreviousHomes, previousHomesOf, refuseRetired } from '../../../src/node/home/previous-home.ts';
+import {
+  knowsAsMember,
+  memberIn,
+  notePreviousHomes,
+  previousHomesOf,
+  refuseRetired,
+} from '../../../src/node/home/previous-home.ts';
 import { backUp } from '../../../src/node/home/transfer.ts';
 import { temporaryDirectory } from '../temporary.ts';
 import {
@@ -233,4 +239,14 @@ test("if the old home's windows are damaged and given up, the new ones know that
   notePreviousHomes(a2, [{ ...previousHomesOf(a2)[0], isLost: true }]);
   expect((await start(a2)).missing).toEqual([]);
   expect(await withWindows(a2, (book) => book.head.imports)).toMatchObject([{ nextSeries: 0 }]);
+});
+
+test('the old home of a member that is alone still starts until the new one has its history', async () => {
+  const { folder, a } = await oldHome(['findings']);
+  const a2 = await rotate(a, folder, 'a2');
+  const key = idOf('a2');
+  writeFileSync(homePaths(a).members, JSON.stringify([{ name: 'a', publicKey: key, ed25519Key: key, gateKey: key }]));
+  expect(knowsAsMember(a, memberIn(a2).key)).toBe(true);
+  await start(a2, false);
+  expect(() => refuseRetired(a)).not.toThrow();
 });
