@@ -18,7 +18,7 @@ import { readToken } from './files.ts';
 import { type Network, networkOf } from './network.ts';
 import { endpoint, integer } from './options.ts';
 import { entryOfHome } from './own/entry.ts';
-import { addressFile, ownTokenFile, runningAddress, runsAt } from './own/running.ts';
+import { mayRun, ownTokenFile, runningAddress, runsAt } from './own/running.ts';
 import { shellWord } from './ui/format.ts';
 
 export interface NodeChoice {
@@ -64,9 +64,8 @@ export function addNodeChoice(
       if (home !== undefined && genesis === undefined && existsSync(homePaths(home).genesis))
         command.setOptionValue('genesis', homePaths(home).genesis);
       if (withApi && command.getOptionValue('api') !== undefined) return;
-      const hasNode = endpoint !== undefined || (home !== undefined && existsSync(addressFile(home)));
-      if (worksOffline && !hasNode && more.epochs !== undefined && command.getOptionValue('genesis') !== undefined)
-        return;
+      const hasFiles = more.epochs !== undefined && command.getOptionValue('genesis') !== undefined;
+      if (worksOffline && hasFiles && endpoint === undefined && (home === undefined || !mayRun(home))) return;
       // Another validator may have keys that only the home's chain of epochs proves.
       if (home !== undefined && endpoint !== undefined && more.epochs === undefined)
         command.setOptionValue('epochs', chainFile(home));

@@ -13,6 +13,7 @@ export const HOME_LAYOUT = {
   approvals: 'approvals.txt',
   clients: 'clients.json',
   previousHome: 'previous-home.json',
+  losses: 'lost-parts.json',
   labels: 'labels',
   audit: 'audit',
 
@@ -23,6 +24,7 @@ export const HOME_LAYOUT = {
   givenBudgets: 'privacy.jsonl',
   givenPolicies: 'policies',
   givenForests: 'given-forests',
+  givenImports: 'window-imports.json',
   backupList: 'backup.json',
   givenArchive: 'archive',
 

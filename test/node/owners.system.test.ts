@@ -189,6 +189,11 @@ describe('an accepted record that expires outside any commit', () => {
     await net.run(30_000);
     for (const id of ids) expect(await net.seen(NORTH, id)).toMatchObject(LAPSED);
     expect(idsOf((await lapsedAt(net, NORTH)).outcomes)).toEqual(ids);
+    const assign = (force) => net.wait(net.service().assign(SOUTH, { records: [ids[0]], kind: '', force }));
+    expect(await assign(false)).toMatchObject([{ code: 'RECORD_OWNED' }]);
+    expect(await assign(true)).toEqual([{ id: ids[0] }]);
+    expect(await net.seen(SOUTH, ids[0])).toMatchObject(LAPSED);
+    expect(idsOf((await lapsedAt(net, SOUTH)).outcomes)).toEqual([ids[0]]);
   });
 });
 

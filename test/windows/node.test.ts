@@ -8,6 +8,7 @@ import { importTable } from '../../src/cli/windows/import.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { Agent, SimpleModel, startNode } from '../../src/index.ts';
 import { ArchiveFollower } from '../../src/node/features/windows/archive-follower.ts';
+import { giveUpImports } from '../../src/node/features/windows/carried-windows.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const SOON = { timeout: 30_000 };
@@ -240,3 +241,38 @@ test('the operator is told while the newest records have no usable time', async 
   await node.propose(card({ at: new Date().toISOString() }));
   await expect.poll(problems, SOON).toBe('0');
 });
+
+test.each([true, false])(
+  'rebuilt windows are unknown until each import is repeated or given up (keys: %s)',
+  async (hasKeys) => {
+    const [home, nowMs] = [temporaryDirectory(), Date.now()];
+    const open = (isFilled) => start(home, { n: COUNT }, { time: 'at' }, isFilled);
+    let running = await open(true);
+    const bring = async (customer, ...minutes) => {
+      const rows = minutes.map((ago) =>
+        card({ customer, at: new Date(nowMs - ago * 60_000).toISOString() }, hasKeys && `${customer}${ago}`),
+      );
+      await running.call('ImportWindows', { kind: 'card', rows: rows.map((record) => ({ record })) });
+      return (await running.show()).n;
+    };
+    const rebuild = async () => {
+      await running.node.stop();
+      rmSync(join(home, 'data/windows'), { recursive: true });
+      running = await open(false);
+      await running.node.propose(card({}));
+    };
+    await bring('Bob', 30, 10);
+    await bring('Ada-4711', 30, 10);
+    await bring('Ada-4711', 20);
+    await rebuild();
+    expect([await bring('Bob', 30, 10), await bring('Bob', 30, 10), await bring('Ada-4711', 20)]).toEqual(
+      Array(3).fill('NOT_FILLED'),
+    );
+    expect(await bring('Ada-4711', 10, 20, 30)).toBe(3);
+    await rebuild();
+    expect(await bring('Ada-4711', 10, 30)).toBe('NOT_FILLED');
+    await running.node.stop();
+    await giveUpImports(home);
+    expect(await (await open(true)).show()).toEqual({ n: 2 });
+  },
+);

@@ -64,9 +64,11 @@ async function backup({ home, out, archive, last: isLast = false }: BackupOption
     warnings.line(harmless(`${out} lacks the part ${part}, so keep the previous backup. ${cause}`));
     process.exitCode = EXIT.NEGATIVE;
   }
-  for (const { level, code, message } of await checkHome(home)) {
+  const problems = await checkHome(home);
+  const copied = problems.length > 0 ? await checkHome(out) : [];
+  for (const { part, level, code, message } of problems) {
     warnings.line(harmless(`The home has damage, so keep the previous backup. ${code}: ${message}`));
-    if (level === 'error') process.exitCode = EXIT.NEGATIVE;
+    if (level === 'error' || copied.some((problem) => problem.part === part)) process.exitCode = EXIT.NEGATIVE;
   }
 }
 

@@ -1,10 +1,13 @@
 /** The checks of `pq doctor` on a backup, and on the hand-over to a home with new keys. */
+
 import { existsSync } from 'node:fs';
 import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import type { Settings } from '../../library/settings.ts';
 import { checkBackup, doubtsAbout, isBackup, requireWhole } from '../../node/home/backup-list.ts';
+import { checkHome } from '../../node/home/check-home.ts';
 import { awaitedParts, HAND_OVER_ADVICE } from '../../node/home/hand-over.ts';
+import { lossesOf, lossWarnings } from '../../node/home/losses.ts';
 import { findPrevious, previousHomesOf, refuseRetired } from '../../node/home/previous-home.ts';
 import type { Finding } from './doctor.ts';
 
@@ -13,26 +16,44 @@ export function isListedBackup(folder: string): boolean {
   return isBackup(folder) && existsSync(homePaths(folder).backupList);
 }
 
-export function examineTransfer(home: string, settings: Settings): Finding[] {
+export async function examineTransfer(home: string, settings: Settings): Promise<Finding[]> {
   const about = isBackup(home) ? 'backup' : 'hand-over';
   try {
-    return isBackup(home) ? examineBackup(home) : examineHandOver(home, settings);
+    if (isBackup(home)) return await examineBackup(home);
+    const losses = lossWarnings(lossesOf(home), settings).map(
+      (mend): Finding => ({ about: 'lost data', mend, isWarning: true }),
+    );
+    return [...examineHandOver(home, settings), ...losses];
   } catch (error) {
     if (!isPqError(error)) throw error;
     return [{ about, mend: error.message }];
   }
 }
 
-function examineBackup(folder: string): Finding[] {
+async function examineBackup(folder: string): Promise<Finding[]> {
   const checked = checkBackup(folder);
   requireWhole(folder, checked);
   const { parts = {}, unread = {}, leftOut = [] } = checked.list ?? {};
   const doubts = [...doubtsAbout(checked), ...leftOut.map((part) => `It was made without the ${part}.`)];
   if (awaitedParts(folder, {}).length > 0)
     doubts.push('It was made during a hand-over, so it needs the previous home too.');
+  const lost = new Set(
+    lossesOf(folder).flatMap(({ part, unreadKey }) => (part in unread || unreadKey === undefined ? [] : part)),
+  );
+  for (const part of lost) doubts.push(`Its home had lost data of the part ${part}.`);
+  // A file that was damaged before the copy has a valid checksum.
+  const problems = checked.list === undefined ? [] : await checkHome(folder);
+  const isDoubted = (part: string): boolean =>
+    lost.has(part) ||
+    problems.some((problem) => problem.part === part) ||
+    checked.edited.some((file) => file in parts[part]!);
   return [
+    ...problems.map(({ part, message }) => ({
+      about: `backup of ${part}`,
+      mend: `keep an earlier backup, and repair the home. ${message}`,
+    })),
     ...Object.keys(parts)
-      .filter((part) => !(part in unread))
+      .filter((part) => !(part in unread) && !isDoubted(part))
       .map((part) => ({ about: `backup of ${part}`, mend: null })),
     ...Object.entries(unread).map(([part, cause]) => ({ about: `backup of ${part}`, mend: `it is missing. ${cause}` })),
     ...doubts.map((mend): Finding => ({ about: 'backup', mend, isWarning: true })),

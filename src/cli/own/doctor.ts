@@ -108,7 +108,7 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
     return null;
   });
   const hasSettings = findings.at(-1)!.mend === null;
-  findings.push(...examineTransfer(home, settings));
+  findings.push(...(await examineTransfer(home, settings)));
   const { passwordFile, models = [], signer = 'openssl', signerTls } = settings;
   const open = (keys: StoredKeys): Identity => openIdentity(keys, signer, () => undefined, signerTls);
   const expiries: Expiry[] = [];

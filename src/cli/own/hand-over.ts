@@ -1,12 +1,15 @@
 /** `pq keys hand-over`: tells a home with new keys where its previous home is, or that it is lost. */
+
 import { relative } from 'node:path';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { readClients } from '../../api/access/clients-file.ts';
 import { checksumOf } from '../../disk/folders.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { isBackup, requireWhole } from '../../node/home/backup-list.ts';
 import { HandOver } from '../../node/home/hand-over.ts';
+import { lossesOf } from '../../node/home/losses.ts';
+import { HANDED_PARTS } from '../../node/home/manifest.ts';
 import {
   findPrevious,
   holdStopped,
@@ -26,6 +29,7 @@ interface HandOverOptions {
   readonly home: string;
   readonly from?: string;
   readonly lost?: boolean;
+  readonly acceptLoss?: readonly string[];
 }
 
 export function addHandOverCommand(keys: Command): void {
@@ -35,6 +39,12 @@ export function addHandOverCommand(keys: Command): void {
     .requiredOption('--home <folder>', 'home that pq keys rotate made')
     .option('--from <folder>', 'the old home, or its backup from pq backup --last')
     .option('--lost', 'go on without the data that cannot be read; --from may name the newest backup')
+    .addOption(
+      new Option(
+        '--accept-loss <parts...>',
+        'end the warning about lost data; windows then count without the imports that they lack',
+      ).choices(HANDED_PARTS.map(({ name }) => name)),
+    )
     .action(handOver);
 }
 
@@ -53,32 +63,48 @@ export function restoredLines(home: string): string[] {
 }
 
 async function handOver(options: HandOverOptions): Promise<void> {
-  const { home, lost } = options;
+  const { home, from, lost, acceptLoss = [] } = options;
   await entryOfHome(home);
   if (isBackup(home)) throw new UsageError('HAND_OVER_SOURCE', `${home} is a backup: name the new home with --home.`);
   const terminal = new Terminal(process.stdout, process.env);
   const say = (line: string): void => terminal.line(harmless(line));
   const all = awaitedBy(options);
-  if (all.length === 0 && options.from !== undefined)
+  const isFilling = fillsIn(all, options);
+  if (all.length === 0 && from !== undefined && !isFilling)
     throw new UsageError(
       'HAND_OVER_SOURCE',
       `${home} waits for no previous home, so nothing was taken from ${options.from}.`,
     );
-  if (all.length === 0) return say(`${home} waits for no previous home.`);
+  if (all.length + acceptLoss.length === 0 && !isFilling) return say(`${home} waits for no previous home.`);
   const settings = settingsOfHome(home);
   const store = await openStore(homePaths(home).data);
   try {
-    choose(all, options);
+    choose(all, isFilling ? { home, lost: true } : options);
     notePreviousHomes(home, all);
     const handing = new HandOver({ home, store, settings, nowMs: Date.now(), log: ({ message }) => say(message) });
     await handing.takeOver();
+    if (isFilling && (await handing.fill(from!))) say(`${from} has filled in the parts that could not be read.`);
+    else if (isFilling) process.exitCode = EXIT.NEGATIVE;
+    for (const part of HANDED_PARTS.filter(({ name }) => acceptLoss.includes(name))) {
+      await handing.acceptLoss(part);
+      say(`${home} goes on with the data that it has of the part ${part.name}.`);
+    }
+    for (const warning of handing.warnings) say(warning);
     if (handing.missing.length > 0) process.exitCode = EXIT.NEGATIVE;
     else if (handing.isWatching)
       say('The data is taken. Keep the old home stopped and in its place until the new validator is a member.');
-    if (lost) for (const line of restoredLines(home)) say(line);
+    if (lost || isFilling) for (const line of restoredLines(home)) say(line);
   } finally {
     await store.close();
   }
+}
+
+/** True if `from` is a backup that is good only for the parts that could not be read. */
+function fillsIn(all: readonly Previous[], { home, from, lost }: HandOverOptions): boolean {
+  if (from === undefined || !isBackup(from) || (!lost && all.length > 0)) return false;
+  const key = memberIn(from)?.key;
+  const isNewer = all.some((previous) => unfitnessOf(from, { ...previous, isLost: true }) === undefined);
+  return key !== undefined && !isNewer && lossesOf(home).some(({ unreadKey }) => unreadKey === key);
 }
 
 /** If the file that names them is damaged, any other home of the same member counts as the previous one. */
@@ -111,6 +137,6 @@ function choose(all: readonly Previous[], { home, from, lost = false }: HandOver
   Object.assign(previous, { home: relative(home, from), isLost: lost });
   const unfitness = unfitnessOf(from, previous);
   if (unfitness === undefined) return holdStopped(from)();
-  const message = `${from} ${unfitness}. Name the old home of ${home}, or a backup of it from pq backup --last. If it is lost, give --lost.`;
+  const message = `${from} ${unfitness}. Name the old home of ${home}, or a backup of it from pq backup --last. If it is lost, give --lost${lost ? ' without --from' : ''}.`;
   throw new UsageError('HAND_OVER_SOURCE', message, { from });
 }

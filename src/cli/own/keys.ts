@@ -12,6 +12,7 @@ import { loadKernels } from '../../kernels/load.ts';
 import { picked } from '../../library/settings.ts';
 import { consentTo, shortKey } from '../../node/drive/upgrades.ts';
 import { checkBackup, doubtsAbout, isBackup, requireWhole } from '../../node/home/backup-list.ts';
+import { lossesOf, lossWarnings } from '../../node/home/losses.ts';
 import { isRetired, memberIn, signsIn } from '../../node/home/previous-home.ts';
 import { prepareNewHome } from '../../node/home/transfer.ts';
 import { giveNetwork } from '../../node/known-network.ts';
@@ -74,7 +75,7 @@ export function addKeysCommand(program: Command): void {
     .description('make a home with new keys for the place of a validator. The members must agree to them')
     .requiredOption('--to <folder>', 'home to make')
     .option(...PASSWORD)
-    .option('--skip-damaged', 'use a damaged backup, without the parts that are damaged')
+    .option('--skip-damaged', 'use a damaged backup, without the files that are damaged')
     .action(rotate);
   addHandOverCommand(keys);
 }
@@ -161,12 +162,12 @@ async function rotate(options: RotateOptions): Promise<void> {
       warnings.push(`The settings name these files, which are not in the new home: ${leftOut.join(', ')}`);
     for (const [file, part] of backup?.damaged ?? [])
       if (part === 'settings') warnings.push(`Replace ${file} in ${to}: it is damaged.`);
-    const skipped = backup?.damaged.map(([, part]) => part) ?? [];
+    const skipped = backup?.damaged.map(([file]) => file) ?? [];
     const unread = await prepareNewHome(home, draft, { to, skipped, named, isOutdated, nowMs: Date.now() });
     for (const [part, cause] of Object.entries(unread)) warnings.push(`${to} lacks the part ${part}. ${cause}`);
     if (Object.keys(unread).length > 0)
       warnings.push(
-        `Make the new home from a whole backup instead, or accept the loss: pq keys hand-over --lost --home ${shellWord(to)}`,
+        `Fill these parts in from your newest whole backup: pq keys hand-over --lost --home ${shellWord(to)} --from BACKUP. If there is none, leave out --from.`,
       );
     const signed = await consentTo(loadKernels(), committee, identity, { author });
     replaceFile(homePaths(draft).consent, `${JSON.stringify(signed, null, 2)}\n`);
@@ -174,6 +175,7 @@ async function rotate(options: RotateOptions): Promise<void> {
   await makeFolder(to, fill, HOME_LAYOUT.keystore);
   const { consent, givenBudgets } = homePaths(to);
   if (backup !== undefined || isOutdated || !signsIn(home)) warnings.push(...restoredLines(to));
+  warnings.push(...lossWarnings(lossesOf(to), settings));
   if (settings.privacy !== undefined && !existsSync(givenBudgets)) warnings.push(BUDGETS_UNKNOWN);
   const terminal = new Terminal(process.stdout, process.env);
   terminal.line(

@@ -9,6 +9,7 @@ import { parseJson } from '../../json.ts';
 import type { Settings } from '../../library/settings.ts';
 import type { Node } from '../../node/node.ts';
 import { formatEndpoint, isWildcard, requireEndpoint } from '../../qzmq/endpoint.ts';
+import { DirectoryLock } from '../../store/directory-lock.ts';
 import { UsageError } from '../exit.ts';
 
 type ApiSettings = Pick<Settings, 'api' | 'apiTokenFile' | 'apiCert' | 'models'> & { readonly hasScopes?: true };
@@ -24,6 +25,18 @@ export function runningAddress(home: string, otherwise = ''): string {
   if (existsSync(file)) return readFileSync(file, 'utf8').trim();
   const message = `No validator runs in ${home}: start it with pq start --home ${home}${otherwise}.`;
   throw new UsageError('NODE_NOT_RUNNING', message, { home });
+}
+
+/** False if the validator has stopped, also by a crash that has left its address behind. */
+export function mayRun(home: string): boolean {
+  if (!existsSync(addressFile(home))) return false;
+  try {
+    DirectoryLock.acquire(homePaths(home).data).release();
+    return false;
+  } catch (error) {
+    // A failing disk often becomes read-only, and no validator runs on it then.
+    return (error as NodeJS.ErrnoException).code !== 'EROFS';
+  }
 }
 
 /** True if the validator of this home answers at `endpoint`, or did when it was killed. */

@@ -1,4 +1,5 @@
 /** The file `backup.json` lists the parts of a backup, with the checksum of each file. */
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { checksumOf } from '../../disk/folders.ts';
@@ -6,6 +7,7 @@ import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { isDraft, replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
 import { contentOf, jsonFileOf } from '../features/policies/json-files.ts';
+import { isReadable } from './file-checks.ts';
 
 /** An operator may edit these in the copy of a backup. */
 const EDITABLE: readonly string[] = [HOME_LAYOUT.config, HOME_LAYOUT.approvals, HOME_LAYOUT.clients, HOME_LAYOUT.entry];
@@ -66,9 +68,7 @@ export function checkBackup(folder: string): CheckedBackup {
       checksumOf(join(folder, file)) === sum ? [] : [[file, part] as const],
     ),
   );
-  const edited = changed
-    .map(([file]) => file)
-    .filter((file) => EDITABLE.includes(file) && existsSync(join(folder, file)));
+  const edited = changed.map(([file]) => file).filter((file) => EDITABLE.includes(file) && isReadable(folder, file));
   return { list, damaged: changed.filter(([file]) => !edited.includes(file)), edited };
 }
 
@@ -77,7 +77,7 @@ export function requireWhole(folder: string, { damaged }: CheckedBackup = checkB
   if (damaged.length === 0) return;
   const files = damaged.slice(0, MAX_NAMED_FILES).map(([file]) => file);
   const named = `${files.join(', ')}${damaged.length > files.length ? ' and more' : ''}`;
-  const message = `The backup ${folder} is incomplete or damaged, or a later release made it. Missing or changed: ${named}. Use another backup. If there is none, pq keys rotate --skip-damaged takes the other parts.`;
+  const message = `The backup ${folder} is incomplete or damaged, or a later release made it. Missing or changed: ${named}. Use another backup. If there is none, pq keys rotate --skip-damaged takes the other files.`;
   throw new PqError('BACKUP_DAMAGED', message, { folder, files });
 }
 

@@ -7,10 +7,15 @@ import { PqError } from '../../errors.ts';
 import type { Carrier, Taking } from './part.ts';
 
 export const CLIENTS_CARRIER: Carrier = {
-  copy: (from, to) => copyFile(clientsFile(from), clientsFile(to)),
+  /** Throws `CLIENTS_FILE`. */
+  copy(from: string, to: string): void {
+    readClients(from);
+    copyFile(clientsFile(from), clientsFile(to));
+  },
 
   /** Throws `CLIENTS_DIFFER` if both homes have changes, and `CLIENTS_FILE`. */
-  takeOver({ from, home, previous }: Taking): void {
+  takeOver({ from, home, previous, isFilling }: Taking): void {
+    if (isFilling) return fillClients(from, home);
     if (previous?.clients === undefined || areClientsLinked(home)) return;
     const [theirs, own] = [checksumOf(clientsFile(from)), checksumOf(clientsFile(home))];
     if (theirs === previous.clients) return;
@@ -19,12 +24,22 @@ export const CLIENTS_CARRIER: Carrier = {
       const message = `Both ${clientsFile(from)} and ${clientsFile(home)} have changed since pq keys rotate. Make the second a copy of the first, start, and repeat your changes of the new home.`;
       throw new PqError('CLIENTS_DIFFER', message, { path: clientsFile(home) });
     }
-    // Without any file, the ports could be open to everybody.
-    if (theirs === '') replaceFile(clientsFile(home), '{"version": 1, "clients": []}\n');
+    if (theirs === '') admitNobody(home);
     else copyFile(clientsFile(from), clientsFile(home));
     Object.assign(previous, { clients: theirs, tokens });
   },
 };
+
+/** Without any file, the ports could be open to everybody. */
+export function admitNobody(home: string): void {
+  replaceFile(clientsFile(home), '{"version": 1, "clients": []}\n');
+}
+
+function fillClients(from: string, home: string): void {
+  if (!areClientsLinked(home) && tokensOf(home).length === 0) return void CLIENTS_CARRIER.copy(from, home);
+  const message = `${clientsFile(home)} has clients of its own. Add those of ${clientsFile(from)} that you still need.`;
+  throw new PqError('CLIENTS_FILE', message, { path: clientsFile(home) });
+}
 
 /** The hashes of the tokens. Throws `CLIENTS_FILE`. */
 export function tokensOf(home: string): string[] {

@@ -1,5 +1,7 @@
 /** The checks of the small files of a home, and of its audit log. */
+
 import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { parse } from 'yaml';
 import { isHomeToken } from '../../api/access/access.ts';
 import { readClients } from '../../api/access/clients-file.ts';
@@ -7,7 +9,7 @@ import { equalBytes, fromHex, toHex } from '../../bytes.ts';
 import { nodeIdOf } from '../../crypto/identity.ts';
 import { parseKeystore } from '../../crypto/keystore-format.ts';
 import { verify } from '../../crypto/verify.ts';
-import { homePaths } from '../../disk/home-layout.ts';
+import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { parseUserJson } from '../../json.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -27,6 +29,23 @@ const CONTROL = /[^\P{Cc}\t\r\n]/u;
 
 const jsonIn = (bytes: Buffer, path: string): unknown => parseUserJson(decodeText(bytes, path));
 const isText = (bytes: Buffer, path: string): boolean => !CONTROL.test(decodeText(bytes, path));
+
+function isYaml(bytes: Buffer, path: string): boolean {
+  return (
+    bytes.length > 0 && isText(bytes, path) && typeof parse(decodeText(bytes, path), { logLevel: 'error' }) === 'object'
+  );
+}
+
+/** True if a file that operators edit exists, and has the right form. */
+export function isReadable(home: string, file: string): boolean {
+  const forms: Readonly<Record<string, typeof jsonIn>> = {
+    [HOME_LAYOUT.config]: isYaml,
+    [HOME_LAYOUT.entry]: jsonIn,
+    [HOME_LAYOUT.clients]: () => readClients(home),
+  };
+  const path = join(home, file);
+  return existsSync(path) && damagedAmong([path], forms[file] ?? isText, '').length === 0;
+}
 
 /** Only the password can show whether the encrypted seed is whole. */
 export async function checkKeys(home: string): Promise<string[]> {
@@ -53,10 +72,6 @@ export async function checkKeys(home: string): Promise<string[]> {
 
 export async function checkSettings(home: string): Promise<string[]> {
   const { config, approvals } = homePaths(home);
-  const isYaml = (bytes: Buffer): boolean =>
-    bytes.length > 0 &&
-    isText(bytes, config) &&
-    typeof parse(decodeText(bytes, config), { logLevel: 'error' }) === 'object';
   return [
     ...damagedAmong([config], isYaml, `It is empty, or no YAML with settings. ${FROM_BACKUP} Or correct it.`),
     ...damagedAmong([approvals], isText, 'Delete it, and approve open changes again with pq committee approve.'),

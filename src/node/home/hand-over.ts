@@ -12,9 +12,10 @@ import { isPqError, PqError } from '../../errors.ts';
 import type { Store } from '../../store/store.ts';
 import { notedMembers } from '../known-network.ts';
 import type { Log } from '../log.ts';
-import { backupListOf, isBackup, requireWhole } from './backup-list.ts';
+import { backupListOf, checkBackup, isBackup, requireWhole } from './backup-list.ts';
 import { areClientsLinked, tokensOf } from './carried-clients.ts';
-import { HOME_PARTS } from './manifest.ts';
+import { type Loss, lossesOf, lossWarnings, noteLosses } from './losses.ts';
+import { HANDED_PARTS, usedParts } from './manifest.ts';
 import { type Carrier, carriersOf, type HomePart, type PartSettings, type Taking } from './part.ts';
 import {
   findPrevious,
@@ -28,8 +29,8 @@ import {
   retire,
   signsIn,
 } from './previous-home.ts';
+import { storeCheckOf } from './stored-values.ts';
 
-const HANDED_PARTS = HOME_PARTS.filter((part) => carriersOf(part).some(({ takeOver }) => takeOver));
 /** Going on would let a removed client in, or reveal records. */
 const STOPPING = ['CLIENTS_DIFFER', 'PRIVACY_FILE'];
 
@@ -58,10 +59,6 @@ export function awaitedParts(home: string, settings: PartSettings): string[] {
   return usedParts(settings).flatMap(({ name }) => (all.some((previous) => awaits(previous, name)) ? name : []));
 }
 
-function usedParts(settings: PartSettings): HomePart[] {
-  return HANDED_PARTS.filter(({ setting }) => setting === undefined || Object.keys(settings[setting] ?? {}).length > 0);
-}
-
 function awaits({ isLost, done }: Previous, part: string): boolean {
   return !isLost && !done?.includes(part);
 }
@@ -75,6 +72,7 @@ function stampOf(folder: string): string {
 export class HandOver {
   readonly #parts: HandOverParts;
   #previous: Previous[];
+  #losses: readonly Loss[];
   #readings: Reading[] = [];
   /** The parts whose copy in this home could not be taken. */
   readonly #damaged = new Set<string>();
@@ -85,10 +83,12 @@ export class HandOver {
   constructor(parts: HandOverParts) {
     this.#parts = parts;
     this.#previous = previousHomesOf(parts.home);
+    this.#losses = lossesOf(parts.home);
   }
 
   /** True if this home may lack data of a part. */
   lacks(part: string): boolean {
+    if (this.#losses.some((loss) => loss.part === part && loss.isBlind)) return true;
     const isRead = (previous: Previous): boolean =>
       this.#readings.some((each) => each.previous === previous && each.taken.includes(part));
     return this.#damaged.has(part) || this.#previous.some((previous) => awaits(previous, part) && !isRead(previous));
@@ -102,6 +102,11 @@ export class HandOver {
   /** The parts in use of which this home may lack data. */
   get missing(): string[] {
     return usedParts(this.#parts.settings).flatMap(({ name }) => (this.lacks(name) ? name : []));
+  }
+
+  /** Lasting warnings about lost data. */
+  get warnings(): string[] {
+    return lossWarnings(this.#losses, this.#parts.settings);
   }
 
   /** The hashes of the tokens that the previous home may have removed. */
@@ -134,8 +139,45 @@ export class HandOver {
       for (const carrier of lost) carrier.lose?.(this.#parts, copiedMs);
       await store.sync();
     }
+    if (this.#previous.some((previous) => previous.isLost || previous.signs === false))
+      this.#note([
+        ...this.#losses,
+        // The flags of a later start may turn a part on.
+        ...HANDED_PARTS.flatMap(({ name, warnsOfLaterLoss }) => (warnsOfLaterLoss ? { part: name } : [])),
+      ]);
     this.#settle(isMember);
     this.#warn(obstacle);
+  }
+
+  /** Takes the parts that could not be read from a backup of any age. Returns false if the backup cannot supply some of them. */
+  async fill(backup: string): Promise<boolean> {
+    const { list, damaged } = checkBackup(backup);
+    const due = this.#losses.filter(({ unreadKey }) => unreadKey === memberIn(backup)!.key);
+    for (const part of HANDED_PARTS.filter(({ name }) => due.some((loss) => loss.part === name))) {
+      if (damaged.some(([, name]) => name === part.name || name === ''))
+        this.#warnOf(part, `It is damaged in ${backup}.`);
+      else if (await this.#take(part, carriersOf(part), { from: backup, isFilling: true })) {
+        for (const carrier of carriersOf(part)) carrier.lose?.(this.#parts, list?.madeMs ?? 0);
+        await this.#parts.store.sync();
+        // A backup of release 0.2.0 lacks some parts, and does not say so.
+        if (list !== undefined)
+          this.#note(this.#losses.filter((loss) => loss.part !== part.name || !due.includes(loss)));
+      }
+    }
+    return !due.some((loss) => this.#losses.includes(loss));
+  }
+
+  /** Goes on without the lost data of a part, and ends its warning. Throws `HAND_OVER_OPEN`. */
+  async acceptLoss(part: HomePart): Promise<void> {
+    if (this.isOpen(part.name))
+      throw new PqError('HAND_OVER_OPEN', `This home still waits for the part ${part.name}. ${HAND_OVER_ADVICE}`);
+    await part.giveUp?.(this.#parts.home);
+    this.#note(this.#losses.filter((loss) => loss.part !== part.name));
+  }
+
+  #note(losses: readonly Loss[]): void {
+    noteLosses(this.#parts.home, losses);
+    this.#losses = losses;
   }
 
   /** Call it from time to time while the validator runs. Throws the errors of the disk. */
@@ -190,11 +232,16 @@ export class HandOver {
         [] as string[],
       ];
       const itsOwn = previousHomesOf(folder);
+      const checkStore = storeCheckOf(folder);
       for (const part of due) {
-        if (!(await this.#take(part, carriersOf(part), { from: folder, finalKey, previous }))) continue;
+        if (!(await this.#take(part, carriersOf(part), { from: folder, finalKey, previous }, checkStore))) continue;
         taken.push(part.name);
         this.#removeCopies(part);
       }
+      const isTaken = ({ part }: Loss): boolean => taken.includes(part);
+      // A backup of release 0.2.0 lacks some parts, and does not say so.
+      if (!isBackup(folder) || backupListOf(folder))
+        this.#note([...this.#losses.filter((loss) => !isTaken(loss)), ...lossesOf(folder).filter(isTaken)]);
       // That home may have gone on with its own hand-over.
       for (const earlier of this.#previous.slice(this.#previous.indexOf(previous) + 1)) {
         const there = itsOwn.find(({ key }) => key === earlier.key);
@@ -220,20 +267,24 @@ export class HandOver {
   async #take(
     part: HomePart,
     carriers: readonly Carrier[],
-    source: Pick<Taking, 'from' | 'finalKey' | 'previous'>,
+    source: Pick<Taking, 'from' | 'finalKey' | 'previous' | 'isFilling'>,
+    checkStore?: (carrier: Carrier) => Promise<void>,
   ): Promise<boolean> {
     const { home, store, nowMs, log } = this.#parts;
-    try {
-      const unread = backupListOf(source.from)?.unread[part.name];
-      if (unread !== undefined) throw new PqError('BACKUP_DAMAGED', `The backup was made without this part. ${unread}`);
-      for (const carrier of carriers) await carrier.takeOver?.({ ...source, home, store, nowMs, log });
-      await store.sync();
-      return true;
-    } catch (error) {
-      if (isPqError(error) && STOPPING.includes(error.code)) throw error;
-      this.#warnOf(part, `It cannot be taken from ${source.from}. ${(error as Error).message}`);
-      return false;
+    const unread = backupListOf(source.from)?.unread[part.name];
+    let cause = unread && `The backup was made without this part. ${unread}`;
+    for (const carrier of carriers) {
+      try {
+        await checkStore?.(carrier);
+        await carrier.takeOver?.({ ...source, home, store, nowMs, log });
+      } catch (error) {
+        if (isPqError(error) && STOPPING.includes(error.code)) throw error;
+        cause ??= (error as Error).message;
+      }
     }
+    await store.sync();
+    if (cause !== undefined) this.#warnOf(part, `It cannot be taken from ${source.from}. ${cause}`);
+    return cause === undefined;
   }
 
   /** Notes the parts that are taken for good. An earlier home waits for the later ones, because they must be read first. */

@@ -25,7 +25,7 @@ import {
   checkSettings,
 } from './file-checks.ts';
 import { checkArchiveFiles, checkStoreFiles } from './history-checks.ts';
-import { carriersOf, type HomePart } from './part.ts';
+import { carriersOf, type HomePart, type PartSettings } from './part.ts';
 import { storedValues } from './stored-values.ts';
 
 export const HOME_PARTS: readonly HomePart[] = [
@@ -34,7 +34,7 @@ export const HOME_PARTS: readonly HomePart[] = [
     what: 'the encrypted keys',
     check: checkKeys,
     travel: [{ ...plainFiles(AT.keystore, AT.entry), isBackupOnly: true }],
-    paths: [AT.keystore, AT.entry, AT.consent, AT.previousHome, AT.backupList, AT.retired],
+    paths: [AT.keystore, AT.entry, AT.consent, AT.previousHome, AT.losses, AT.backupList, AT.retired],
   },
   {
     name: 'settings',
@@ -127,6 +127,15 @@ export const HOME_PARTS: readonly HomePart[] = [
     ],
   },
 ];
+
+/** The parts that a home with new keys takes over. */
+export const HANDED_PARTS: readonly HomePart[] = HOME_PARTS.filter((part) =>
+  carriersOf(part).some(({ takeOver }) => takeOver),
+);
+
+export function usedParts(settings: PartSettings): HomePart[] {
+  return HANDED_PARTS.filter(({ setting }) => setting === undefined || Object.keys(settings[setting] ?? {}).length > 0);
+}
 
 /** `file`: relative to the home, with forward slashes. Undefined for a file of the operator. */
 export function partOfFile(file: string): HomePart | undefined {

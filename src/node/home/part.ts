@@ -21,6 +21,14 @@ export interface HomePart {
   readonly setting?: keyof PartSettings;
   /** Logged if a start cannot take the part over. */
   readonly warning?: { readonly code: string; readonly message: string };
+  /** Tells the operator of a home that has lost data of the part what to do. */
+  readonly loss?: string;
+  /** True if the loss of the data that came after a copy needs a lasting warning too. */
+  readonly warnsOfLaterLoss?: true;
+  /** True if a copy that lacks data of the part cannot tell which. The part is then not used until the operator acts. */
+  isBlindIn?(copy: string): boolean;
+  /** Called when the operator accepts a loss. */
+  giveUp?(home: string): Promise<void>;
   /** Reads only, also while the validator runs. Returns warnings, and throws if the part cannot be used. */
   check?(home: string, depth: Depth): Promise<string[]>;
 }
@@ -29,6 +37,9 @@ export interface Carrier {
   /** Copies from a home or a backup into a new folder, outside its `data/`. The validator of `from` may run. */
   copy(from: string, to: string): Promise<unknown> | unknown;
   readonly isBackupOnly?: true;
+  readonly readsStore?: true;
+  /** True if a validator makes these files again, so that their damage is no loss. */
+  readonly isRebuilt?: true;
   /** The copy, relative to the home, if a start must move it into `data/`. It is deleted then. */
   readonly given?: string;
   /** Adds the data of `from` to a home that is about to start. Doing it twice, or again after a kill, changes nothing. */
@@ -46,6 +57,8 @@ export interface Taking {
   readonly finalKey?: string | undefined;
   /** The notes on `from`, which are stored afterwards. */
   readonly previous?: Previous;
+  /** True if `from` is a backup that stands in for unread data. It may be older than the rest of the home. */
+  readonly isFilling?: boolean;
   /** The system time. */
   readonly nowMs: number;
   readonly log: Log;

@@ -1,10 +1,12 @@
 /** Carries named values of the store. In a backup or a new home, they are the file `NAME.values`, with each value in base64. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { parseJson } from '../../json.ts';
 import { metaKey } from '../../store/keys.ts';
+import { checkLmdb } from '../../store/lmdb-check.ts';
 import { openStoreToRead, type StoreOnDisk } from '../../store/read-only.ts';
 import type { Store } from '../../store/store.ts';
 import { type Entry, readEntries, writeEntries } from './entries-file.ts';
@@ -62,6 +64,7 @@ export function storedValues(file: string, names: readonly string[], merge: Merg
   };
   return {
     given,
+    readsStore: true,
     async copy(from: string, to: string): Promise<void> {
       const values = await valuesOf(from);
       const entries = values.entries().map(([name, value]): Entry => [name, Buffer.from(value).toString('base64')]);
@@ -83,6 +86,16 @@ export function storedValues(file: string, names: readonly string[], merge: Merg
         if ((i + 1) % WRITES_PER_SYNC === 0) await store.sync();
       }
     },
+  };
+}
+
+/** Only the checksum of a whole store shows a changed value. The result checks it once, for all carriers that read it. It throws `STORE_CORRUPT`. */
+export function storeCheckOf(home: string): (carrier: Carrier) => Promise<void> {
+  let checking: Promise<void> | undefined;
+  return async ({ readsStore }) => {
+    if (!readsStore) return;
+    checking ??= checkLmdb(homePaths(home).index);
+    await checking;
   };
 }
 

@@ -1,12 +1,14 @@
 /** Copies the parts of a home into a backup, or into a home with new keys. `hand-over.ts` later adds what came after the copy. */
+
 import { rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { checksumOf, filesIn, makeFolder } from '../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { type BackupList, backupListOf, isBackup, requireWhole, writeBackupList } from './backup-list.ts';
-import { tokensOf } from './carried-clients.ts';
-import { HOME_PARTS, partOfFile } from './manifest.ts';
+import { admitNobody, tokensOf } from './carried-clients.ts';
+import { lossesOf, noteLosses } from './losses.ts';
+import { HANDED_PARTS, HOME_PARTS, partOfFile } from './manifest.ts';
 import { carriersOf } from './part.ts';
 import {
   holdStopped,
@@ -17,6 +19,7 @@ import {
   retire,
   signsIn,
 } from './previous-home.ts';
+import { storeCheckOf } from './stored-values.ts';
 
 /** The parts that could not be read, each with the cause. */
 type Unread = BackupList['unread'];
@@ -42,7 +45,7 @@ export async function backUp(
   const release = isRetiring ? holdStopped(home) : undefined;
   try {
     return await makeFolder(out, async (draft) => {
-      const unread = { ...earlier?.unread, ...(await copyParts(home, draft, 'backup', leftOut)) };
+      const unread = await copyParts(home, draft, 'backup', leftOut);
       notePreviousHomes(draft, previousHomesFor(home, out));
       await complete?.(draft);
       const parts: Record<string, Record<string, string>> = {};
@@ -71,7 +74,7 @@ export async function backUp(
 export interface Preparing {
   /** The folder that the draft will become. */
   readonly to: string;
-  /** The damaged parts of a backup. */
+  /** The damaged files of a backup. */
   readonly skipped?: readonly string[];
   /** The files in the old home that its settings name. */
   readonly named?: readonly string[];
@@ -89,12 +92,8 @@ export async function prepareNewHome(
   const list = backupListOf(from);
   // These come first: the hand-over of `from` may end during the copy.
   const earlier = previousHomesFor(from, to);
-  const failed = {
-    ...list?.unread,
-    ...Object.fromEntries(skipped.map((name) => [name, 'Its files are damaged.'])),
-    ...(await copyParts(from, draft, 'home', skipped)),
-  };
-  const handed = HOME_PARTS.filter((part) => carriersOf(part).some(({ takeOver }) => takeOver)).map(({ name }) => name);
+  const failed = await copyParts(from, draft, 'home', [], skipped);
+  const handed = HANDED_PARTS.map(({ name }) => name);
   const unread = Object.entries(failed).filter(([name]) => handed.includes(name));
   const copied = { key: memberIn(from)!.key, clients: checksumOf(homePaths(draft).clients), tokens: tokensOf(draft) };
   const files = Object.fromEntries([HOME_LAYOUT.config, ...named].map((file) => [file, checksumOf(join(from, file))]));
@@ -112,18 +111,36 @@ async function copyParts(
   to: string,
   into: 'backup' | 'home',
   leftOut: readonly string[],
+  damaged: readonly string[] = [],
 ): Promise<Unread> {
-  const unread: Record<string, string> = {};
+  const unread: Record<string, string> = { ...backupListOf(from)?.unread };
+  const checkStore = storeCheckOf(from);
   for (const part of HOME_PARTS.filter(({ name }) => !leftOut.includes(name))) {
     for (const carrier of carriersOf(part).filter(({ isBackupOnly }) => into === 'backup' || !isBackupOnly)) {
+      if (damaged.includes(carrier.given ?? '')) continue;
       try {
+        await checkStore(carrier);
         await carrier.copy(from, to);
       } catch (error) {
-        if (!isPqError(error) || String(error.data.path).startsWith(to)) throw error;
+        if (!isPqError(error) || String(error.data.path).startsWith(join(to, '/'))) throw error;
         if (carrier.given !== undefined) rmSync(join(to, carrier.given), { recursive: true, force: true });
         unread[part.name] = error.message;
       }
     }
   }
+  for (const file of damaged) {
+    const part = partOfFile(file);
+    if (part === undefined || !HANDED_PARTS.includes(part)) continue;
+    rmSync(join(to, file), { force: true });
+    if (!carriersOf(part).some(({ given, isRebuilt }) => isRebuilt && given === file.split('/')[0]))
+      unread[part.name] = `${join(from, file)} is damaged.`;
+  }
+  if ('clients' in unread) admitNobody(to);
+  const losses = HANDED_PARTS.filter(({ name }) => name in unread).map(({ name, isBlindIn }) => ({
+    part: name,
+    unreadKey: memberIn(from)?.key,
+    isBlind: isBlindIn?.(to) === true,
+  }));
+  noteLosses(to, [...lossesOf(from), ...losses]);
   return unread;
 }

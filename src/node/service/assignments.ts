@@ -3,8 +3,10 @@
 import { hasKind, type Submitter } from '../../api/access/scope.ts';
 import { MAX_BATCH } from '../../api/limits.ts';
 import { recordKey, recordText } from '../../app/record-format.ts';
+import { toHex } from '../../bytes.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
+import type { Store } from '../../store/store.ts';
 import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Audit } from '../audit-log.ts';
 import { idOf } from '../features/review/rulings.ts';
@@ -17,6 +19,7 @@ const AUDITED_AT_ONCE = 20;
 
 export interface AssignmentParts extends OwnRecordParts {
   readonly kernels: Kernels;
+  readonly store: Pick<Store, 'owners'>;
   readonly lookup: Lookup;
   readonly freshness: Freshness;
   readonly audit?: Audit | undefined;
@@ -41,6 +44,13 @@ export async function assignRecords(parts: AssignmentParts, client: Submitter, a
   const ids = new Set<string>();
   const results = records.map((name): Assigned => {
     try {
+      const lapsed = kind === '' ? parts.store.owners.lapsed.get(parseId(name)) : undefined;
+      if (lapsed !== undefined && parts.archive.byId(parseId(name)) === undefined) {
+        if (!force && !lapsed.owners.includes(client.owner!)) throw ownedBy('client');
+        const id = toHex(parseId(name));
+        ids.add(id);
+        return { id };
+      }
       const decision = find(parts, kind, name);
       if (!hasKind(client, decision.kind))
         throw new PqError('CLIENT_DENIED', 'The client lacks the kind of this record: add it with pq clients change.');
@@ -79,6 +89,10 @@ function find(parts: AssignmentParts, kind: string, name: string): ArchivedDecis
 function requireUnowned(parts: AssignmentParts, decision: ArchivedDecision, { owner }: Submitter): void {
   const owners = parts.owners.at(decision.cursor, decision.decided.id);
   if (owners.includes(owner!) || (owners.length === 0 && isOwnRecord(parts, decision))) return;
-  const message = `Another ${owners.length > 0 ? 'client' : 'member'} has sent this record. Use --force only if this client may see it and act on it.`;
-  throw new PqError('RECORD_OWNED', message);
+  throw ownedBy(owners.length > 0 ? 'client' : 'member');
+}
+
+function ownedBy(sender: 'client' | 'member'): PqError {
+  const message = `Another ${sender} has sent this record. Use --force only if this client may see it and act on it.`;
+  return new PqError('RECORD_OWNED', message);
 }

@@ -23,7 +23,7 @@ import { openStore } from '../../../src/store/store.ts';
 export const NOW = Date.parse('2025-01-01');
 const NUMBERS = [1, 2, 3];
 const SET = parseWindowSet({ kind: 'card', windows: { n: { by: 'card', over: '1d', value: 'count' } } });
-const SETTINGS = { review: { loan: {} }, windows: [SET], forests: { card: {} } };
+export const SETTINGS = { review: { loan: {} }, windows: [SET], forests: { card: {} } };
 
 export const idOf = (n) => hash('sha256', String(n));
 const bytesOf = (n) => Buffer.from(idOf(n), 'hex');
@@ -166,9 +166,9 @@ export function homeIn(folder, name) {
   return home;
 }
 
-export async function rotate(from, folder, name) {
+export async function rotate(from, folder, name, more = {}) {
   const to = homeIn(folder, name);
-  await prepareNewHome(from, to, { to, nowMs: NOW });
+  await prepareNewHome(from, to, { to, nowMs: NOW, ...more });
   return to;
 }
 

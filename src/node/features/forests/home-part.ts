@@ -11,8 +11,13 @@ export const FORESTS_PART: HomePart = {
   check: checkForestFiles,
   travel: [
     storedValues('forests', ['forest-reports'], (theirs, own) => mergeReports(theirs, own, 'forest-reports')),
-    dataFolder(HOME_LAYOUT.forests, HOME_LAYOUT.givenForests, (theirs, own) => theirs.mtime > own.mtime),
+    {
+      ...dataFolder(HOME_LAYOUT.forests, HOME_LAYOUT.givenForests, (theirs, own) => theirs.mtime > own.mtime),
+      isRebuilt: true,
+    },
   ],
+  loss: 'Its forests may approve frauds that were reported: report these again.',
+  warnsOfLaterLoss: true,
   setting: 'forests',
   paths: [HOME_LAYOUT.forests],
   storeNames: ['forest-reports'],

@@ -25,6 +25,7 @@ export const PRIVACY_PART: HomePart = {
   travel: [BUDGETS_CARRIER],
   setting: 'privacy',
   warning: BUDGETS_UNKNOWN,
+  loss: BUDGETS_UNKNOWN.message,
   paths: [HOME_LAYOUT.givenBudgets],
   storeNames: ['privacy'],
 };

@@ -25,6 +25,7 @@ const ROWS_PER_SYNC = 500;
 
 export const OWNERS_CARRIER: Carrier = {
   given: HOME_LAYOUT.givenOwners,
+  readsStore: true,
 
   copy: (from, to) =>
     readStoreOf(from, (disk) => {

@@ -11,7 +11,11 @@ const ADVICE =
   'Some earlier votes may lack their reasons. Copy it back from the folder policies of a backup, or go on without these reasons.';
 
 export async function checkPolicyFiles(home: string, depth: Depth): Promise<string[]> {
-  const { policies } = homePaths(home);
+  const { policies, givenPolicies } = homePaths(home);
+  return [policies, givenPolicies].flatMap((folder) => problemsIn(folder, depth));
+}
+
+function problemsIn(policies: string, depth: Depth): string[] {
   const hashes = new Map<string, string>();
   const manifests = pathsIn(join(policies, 'models'), /^[0-9a-f]{32}$/).map((folder) => join(folder, 'model.json'));
   for (const path of newestOf(manifests, depth)) {

@@ -2,11 +2,12 @@
  * Carries a home's windows, because the archive does not have imported history. Counted rows cannot be told apart, so the database travels
  * whole, and then reads the archive from where it was. A home takes no imports of its own until its hand-over is complete.
  */
-import { existsSync, renameSync, rmSync } from 'node:fs';
+
+import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { utf8 } from '../../../bytes.ts';
 import { copyFile } from '../../../disk/folders.ts';
-import { homePaths } from '../../../disk/home-layout.ts';
+import { HOME_LAYOUT, homePaths } from '../../../disk/home-layout.ts';
 import { syncFolder } from '../../../disk/replace-file.ts';
 import { isPqError, PqError } from '../../../errors.ts';
 import { Database } from '../../../store/database.ts';
@@ -14,6 +15,7 @@ import type { Operation } from '../../../store/operation.ts';
 import { openStoreToRead } from '../../../store/read-only.ts';
 import { type Entry, readEntries, writeEntries } from '../../home/entries-file.ts';
 import type { Carrier, Taking } from '../../home/part.ts';
+import { contentOf } from '../policies/json-files.ts';
 import { requireWholeWindows } from './check.ts';
 import { openWindows } from './database.ts';
 import { WindowBook } from './window-book.ts';
@@ -29,10 +31,16 @@ const ENTRIES_PER_WRITE = 20_000;
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
 const bookOf = (database: Database): WindowBook => new WindowBook(database, () => new Uint8Array(0));
 
-const GIVEN_NOTE = 'window-imports.json';
+const GIVEN_NOTE = HOME_LAYOUT.givenImports;
+
+/** The path of the note of the imports in a home or a copy, if it can be read. */
+export function noteIn(folder: string): string | undefined {
+  const { givenImports, windowImports } = homePaths(folder);
+  return [givenImports, windowImports].find((path) => existsSync(path) && contentOf(readFileSync(path)));
+}
 
 function copyNote(from: string, to: string): void {
-  const note = [join(from, GIVEN_NOTE), homePaths(from).windowImports].find((path) => existsSync(path));
+  const note = noteIn(from);
   if (note !== undefined) copyFile(note, to);
 }
 
@@ -40,28 +48,49 @@ function copyNote(from: string, to: string): void {
 export const IMPORTS_NOTE_CARRIER: Carrier = {
   given: GIVEN_NOTE,
   copy: (from, to) => copyNote(from, join(to, GIVEN_NOTE)),
-  takeOver: ({ from, home }) => copyNote(from, homePaths(home).windowImports),
+  isRebuilt: true,
+  takeOver({ from, home, isFilling }: Taking): void {
+    if (!isFilling || noteIn(home) === undefined) copyNote(from, homePaths(home).windowImports);
+  },
 };
 
 export const WINDOWS_CARRIER: Carrier = {
   given: GIVEN,
 
   async copy(from: string, to: string): Promise<void> {
-    if (existsSync(join(from, GIVEN))) return copyFile(join(from, GIVEN), join(to, GIVEN));
-    await withEntriesOf(from, (entries) => writeEntries(join(to, GIVEN), HEADER, entries));
+    if (!existsSync(join(from, GIVEN)))
+      return withEntriesOf(from, (entries) => writeEntries(join(to, GIVEN), HEADER, entries));
+    // The whole file is checked before its first entry.
+    for await (const _ of givenEntriesOf(from)) break;
+    copyFile(join(from, GIVEN), join(to, GIVEN));
   },
 
-  async takeOver({ from, home }: Taking): Promise<void> {
-    const path = join(from, GIVEN);
-    const message = `${path} is damaged, or a later release wrote it. Copy it from a backup again, or delete it and import your history again.`;
-    if (existsSync(path))
-      await install(
-        home,
-        readEntries(path, HEADER, () => new PqError('BACKUP_DAMAGED', message, { path })),
-      );
-    else await withEntriesOf(from, (entries) => install(home, entries));
+  async takeOver(taking: Taking): Promise<void> {
+    const { from } = taking;
+    if (existsSync(join(from, GIVEN))) await install(taking, givenEntriesOf(from));
+    else await withEntriesOf(from, (entries) => install(taking, entries));
   },
 };
+
+function givenEntriesOf(folder: string): AsyncIterable<Entry> {
+  const path = join(folder, GIVEN);
+  const message = `${path} is damaged, or a later release wrote it. Copy it from a backup again, or delete it and import your history again.`;
+  return readEntries(path, HEADER, () => new PqError('BACKUP_DAMAGED', message, { path }));
+}
+
+/** Lets the windows of a stopped validator count without the imported rows that they lack. Throws `WINDOWS_DAMAGED`. */
+export async function giveUpImports(home: string): Promise<void> {
+  const database = await openWindows(home);
+  try {
+    rmSync(homePaths(home).windowImports, { force: true });
+    const book = bookOf(database);
+    book.giveUpImports();
+    // A new database gets its secret at the first start.
+    if (book.head.secret !== '') await book.flush();
+  } finally {
+    await database.close();
+  }
+}
 
 /** One pass through the database sees one state of it, also while the validator writes. Throws `WINDOWS_DAMAGED`. */
 async function withEntriesOf(home: string, use: (entries: Iterable<Entry>) => Promise<void> | void): Promise<void> {
@@ -81,7 +110,10 @@ async function withEntriesOf(home: string, use: (entries: Iterable<Entry>) => Pr
   }
 }
 
-async function install(home: string, entries: Iterable<Entry> | AsyncIterable<Entry>): Promise<void> {
+async function install(
+  { home, isFilling = false }: Taking,
+  entries: Iterable<Entry> | AsyncIterable<Entry>,
+): Promise<void> {
   const { windows } = homePaths(home);
   const draft = `${windows}.new`;
   rmSync(draft, { recursive: true, force: true });
@@ -90,7 +122,7 @@ async function install(home: string, entries: Iterable<Entry> | AsyncIterable<En
     if (!existsSync(windows)) {
       renameSync(draft, windows);
       syncFolder(homePaths(home).data);
-    } else if (theirs.imports.length > 0 && (await givesWay(home, theirs))) {
+    } else if (theirs.imports.length > 0 && (await givesWay(home, theirs, isFilling))) {
       // This one file has all entries, so a kill leaves either database whole.
       renameSync(join(draft, 'lmdb', 'data.mdb'), join(windows, 'lmdb', 'data.mdb'));
       syncFolder(join(windows, 'lmdb'));
@@ -118,7 +150,7 @@ async function fill(folder: string, entries: Iterable<Entry> | AsyncIterable<Ent
 }
 
 /** False if this home has imports that the other may lack. Its windows of the other's kinds are then unknown until these are imported here. */
-async function givesWay(home: string, theirs: WindowBook['head']): Promise<boolean> {
+async function givesWay(home: string, theirs: WindowBook['head'], isFilling: boolean): Promise<boolean> {
   const database = await openWindows(home);
   try {
     // The note is already that of the other home.
@@ -126,7 +158,8 @@ async function givesWay(home: string, theirs: WindowBook['head']): Promise<boole
     const { imports, secret } = book.head;
     const isCopy =
       secret === theirs.secret && Buffer.from(database.get(TAKEN_KEY) ?? []).toString() === JSON.stringify(imports);
-    if (imports.length === 0 || isCopy) return true;
+    const hasNoRows = isFilling && book.head.progress.every(({ received }) => received === undefined);
+    if (imports.length === 0 || isCopy || hasNoRows) return true;
     for (const periods of theirs.imports) {
       if (!imports.some((own) => JSON.stringify(own) === JSON.stringify(periods))) book.markLacking(periods);
     }

@@ -1,6 +1,6 @@
 import { HOME_LAYOUT } from '../../../disk/home-layout.ts';
 import type { HomePart } from '../../home/part.ts';
-import { IMPORTS_NOTE_CARRIER, WINDOWS_CARRIER } from './carried-windows.ts';
+import { giveUpImports, IMPORTS_NOTE_CARRIER, noteIn, WINDOWS_CARRIER } from './carried-windows.ts';
 import { checkWindows } from './check.ts';
 
 export const WINDOWS_PART: HomePart = {
@@ -8,6 +8,9 @@ export const WINDOWS_PART: HomePart = {
   what: 'windows with imported history',
   check: checkWindows,
   travel: [IMPORTS_NOTE_CARRIER, WINDOWS_CARRIER],
+  isBlindIn: (copy) => noteIn(copy) === undefined,
+  giveUp: giveUpImports,
+  loss: 'Repeat all imports, also the early ones. Windows that may lack rows are unknown.',
   setting: 'windows',
   warning: { code: 'WINDOWS_NOT_MOVED', message: 'All windows are unknown, because they may lack imported history.' },
   paths: [HOME_LAYOUT.windows, HOME_LAYOUT.windowImports],

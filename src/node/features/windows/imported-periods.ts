@@ -1,5 +1,7 @@
 /** A row with a key and the same row without one cannot be matched. So each period of a kind is imported in one way. */
+
 import { PqError } from '../../../errors.ts';
+import { type ImportTally, joinTallies } from './import-tally.ts';
 
 interface Period {
   /** The last run that has brought such rows. One table may have rows of both sorts. */
@@ -15,6 +17,8 @@ export interface ImportedPeriods {
   readonly nextSeries: number;
   keyed?: Period;
   keyless?: Period;
+  /** Release 0.2.0 kept none. */
+  tally?: ImportTally;
 }
 
 export interface TimedRow {
@@ -50,5 +54,6 @@ export function joinPeriods(one: ImportedPeriods, other: ImportedPeriods | undef
     const [a, b] = [one[sort], other?.[sort]];
     if (a && b) joined[sort] = { run: b.run, fromMs: Math.min(a.fromMs, b.fromMs), toMs: Math.max(a.toMs, b.toMs) };
   }
+  if (one.tally && other?.tally) joined.tally = joinTallies(one.tally, other.tally);
   return joined;
 }

@@ -17,11 +17,7 @@ export class ImportsNote {
   /** The noted periods that a database lacks, because it is new or an older copy. `own` is undefined for a new one. Throws `WINDOWS_DAMAGED`. */
   missingIn(own: readonly ImportedPeriods[] | undefined): ImportedPeriods[] {
     const noted = existsSync(this.#path) ? contentOf<ImportedPeriods[]>(readFileSync(this.#path)) : [];
-    if (noted !== undefined)
-      return noted.filter(
-        (periods) =>
-          !own?.some((each) => each.kind === periods.kind && isDeepStrictEqual(joinPeriods(periods, each), each)),
-      );
+    if (noted !== undefined) return noted.filter((periods) => !own?.some((each) => covers(each, periods)));
     if (own !== undefined) return [];
     const message = `${this.#path} is damaged. Delete it, restart the validator, and run each pq windows import again at once: until then, the windows count too little.`;
     throw new PqError('WINDOWS_DAMAGED', message, { path: this.#path });
@@ -33,4 +29,12 @@ export class ImportsNote {
     if (text !== this.#written) replaceFile(this.#path, jsonFileOf(periods), { mode: 0o600 });
     this.#written = text;
   }
+}
+
+function covers(own: ImportedPeriods, { tally, ...noted }: ImportedPeriods): boolean {
+  return (
+    own.kind === noted.kind &&
+    (own.tally?.changes ?? 0) >= (tally?.changes ?? 0) &&
+    isDeepStrictEqual(joinPeriods(noted, own), own)
+  );
 }

@@ -13,6 +13,8 @@ export interface Copy {
   readonly places: readonly number[];
   /** False if all of them had counted it. */
   readonly isNew: boolean;
+  /** The places of those that had not got it from an import. */
+  readonly firstAt: readonly number[];
 }
 
 export interface Pass {
@@ -35,7 +37,7 @@ export function importKeyless(counter: Counter, pages: PageCache, record: Placed
   return Array.from(readings, ([key, places]) => {
     const [run, before = 0, ...counts] = pages.readMark(key);
     const copies = run === pass.run ? before + 1 : 1;
-    let isNew = false;
+    const firstAt: number[] = [];
     for (const place of places) {
       const { id } = counter.series[place]!;
       const found = counts.findIndex((each, i) => i % 2 === 0 && each === id);
@@ -43,9 +45,9 @@ export function importKeyless(counter: Counter, pages: PageCache, record: Placed
       if (counts[at]! >= copies) continue;
       counts[at] = copies;
       counter.count(record, place, pass.nowMs);
-      isNew = true;
+      firstAt.push(place);
     }
     pages.writeMark(key, [pass.run, copies, ...counts], pass.untilMs);
-    return { identity: `${key}${copies}`, places, isNew };
+    return { identity: `${key}${copies}`, places, isNew: firstAt.length > 0, firstAt };
   });
 }

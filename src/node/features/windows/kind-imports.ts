@@ -1,9 +1,11 @@
 /** Counts history from before the network in the windows of one kind. A second import counts no row again. */
+
 import type { Counter, Placed } from '../../../agent/windows/counter.ts';
 import { bucketMsOf, reachMsOf } from '../../../agent/windows/series.ts';
 import { type JsonRecord, recordKey } from '../../../app/record-format.ts';
 import { PqError } from '../../../errors.ts';
 import { type CountedRecords, countedValuesOf, mayBeSameTime, textOf } from './counted-records.ts';
+import { addToTally, type ImportTally, newestLackOf, settleTally } from './import-tally.ts';
 import { addToPeriods } from './imported-periods.ts';
 import { type Copy, importKeyless } from './keyless-imports.ts';
 import { IMPORTED, type KindLabels } from './kind-labels.ts';
@@ -29,6 +31,8 @@ interface Kind {
 export class KindImports {
   readonly #parts: KindParts;
   readonly #kind: Kind;
+  /** The results of `newestLackOf` since the last import. Every vote needs them. */
+  readonly #lacksMs = new Map<Progress, number>();
 
   constructor(parts: KindParts, kind: Kind) {
     this.#parts = parts;
@@ -56,7 +60,8 @@ export class KindImports {
   }
 
   /** True if a series has begun after the first import, and has not got the imported rows of its whole time since. */
-  areLacking({ series, importedMs }: Progress): boolean {
+  areLacking(progress: Progress): boolean {
+    const { series, importedMs } = progress;
     const periods = this.#parts.book.head.imports.find(({ kind }) => kind === series.kind);
     if (periods === undefined || series.id < periods.nextSeries) return false;
     const both = [periods.keyed, periods.keyless].flatMap((period) => period ?? []);
@@ -68,7 +73,22 @@ export class KindImports {
     if (newestMs + reachMsOf(series) < nowMs) return false;
     if (importedMs === undefined) return true;
     // An export of exactly the window's time begins a little later than the window.
-    return importedMs[1] < newestMs || importedMs[0] > Math.max(oldestMs, nowMs - series.overMs + bucketMsOf(series));
+    const fromMs = nowMs - series.overMs + bucketMsOf(series);
+    if (importedMs[1] < newestMs || importedMs[0] > Math.max(oldestMs, fromMs)) return true;
+    if (!this.#lacksMs.has(progress)) this.#lacksMs.set(progress, newestLackOf(periods.tally, progress));
+    return this.#lacksMs.get(progress)! >= fromMs;
+  }
+
+  /** Call it after {@link add} has got the rows of a call. */
+  settle(): void {
+    settleTally(this.#tally, this.#kind.progress, this.#parts.time.passedMs());
+    this.#lacksMs.clear();
+  }
+
+  get #tally(): ImportTally {
+    const periods = this.#parts.book.head.imports.find(({ kind }) => kind === this.#kind.counter.set.kind)!;
+    periods.tally ??= { changes: 0, ends: [], counts: {} };
+    return periods.tally;
   }
 
   /** Counts a row in all series that lack it, and takes its label. Returns `no time`, or whether any series lacked it. */
@@ -86,6 +106,8 @@ export class KindImports {
             untilMs: nowMs + this.#kind.counted.keepMs,
           })
         : [this.#importKeyed(record.kind, record.key, placed)];
+    const firstAt = copies.flatMap((copy) => copy.firstAt);
+    addToTally(this.#tally, this.#kind.progress, { timeMs: placed.timeMs, firstAt }, run, nowMs);
     if (reject !== undefined)
       for (const { identity, places } of copies)
         this.#kind.labels.apply(identity, placed, places, { member: name() ?? '', order: IMPORTED, reject });
@@ -122,15 +144,27 @@ export class KindImports {
     const ofKey = this.#identityOf(textOf(keyHash), placed);
     const facts = { timeMs: placed.timeMs, values: countedValuesOf(placed) };
     const first = this.#kind.counted.decisionOfRow(keyHash, facts);
-    const isImported = this.#parts.book.pages.readMark(`${ofKey}m`).length > 0;
+    const { pages } = this.#parts.book;
+    const mark = pages.readMark(`${ofKey}m`);
+    const isImported = mark.length > 0;
     const decided = isImported ? undefined : first?.proposal()?.proposal;
     const identity = decided === undefined ? ofKey : this.#kind.counted.identityOf(decided);
     if (decided === undefined) this.#kind.counted.keepFacts(ofKey, facts);
     const places = [...this.#kind.progress.keys()];
     // The series that began before its decision get the record from the archive.
     const lacking = places.filter((place) => !(first && first.entry.timeMs >= this.#kind.progress[place]!.fromMs));
+    // A row that the network has decided may be counted without that mark, so it gets one of its own.
+    const got = [...mark.slice(1), ...(first ? pages.readMark(`${ofKey}i`) : [])];
+    const ids = this.#kind.counter.series.map(({ id }) => id);
+    if (first)
+      pages.writeMark(
+        `${ofKey}i`,
+        [...new Set([...got, ...ids])],
+        this.#parts.clock.systemMs() + this.#kind.counted.keepMs,
+      );
     return {
       identity,
+      firstAt: places.filter((place) => !got.includes(ids[place]!)),
       places,
       isNew: this.#kind.counted.countOnce(identity, placed, lacking, { isMarked: true, mayHaveMark: true }),
     };

@@ -2,6 +2,7 @@
  * The durable state of a node's windows: the pages, and how far each series has read the archive. Both are written together, so after a
  * crash each series goes on from a point that fits its pages.
  */
+
 import { deletionTimeOf, PAGE_TABLE, PageCache } from '../../../agent/windows/page-cache.ts';
 import { reachMsOf, type Series, seriesFor } from '../../../agent/windows/series.ts';
 import type { WindowSet } from '../../../agent/windows/window-set.ts';
@@ -10,6 +11,7 @@ import { PqError } from '../../../errors.ts';
 import { parseJson } from '../../../json.ts';
 import type { Database } from '../../../store/database.ts';
 import type { Cursor } from '../../archive/segment.ts';
+import type { Received } from './import-tally.ts';
 import { type ImportedPeriods, joinPeriods } from './imported-periods.ts';
 import type { ImportsNote } from './imports-note.ts';
 
@@ -31,6 +33,7 @@ export interface Progress {
   lackingMs?: number;
   /** The oldest and the newest time of the rows that it has got from imports, if it began after the first one. */
   importedMs?: readonly [oldest: number, newest: number];
+  received?: Received;
   /** Absent while a window uses it. */
   unusedSinceMs?: number | undefined;
 }
@@ -73,6 +76,13 @@ export class WindowBook {
     const at = imports.findIndex(({ kind }) => kind === periods.kind);
     imports[at < 0 ? imports.length : at] = { ...joinPeriods(periods, imports[at]), nextSeries: 0 };
     for (const each of progress) if (each.series.kind === periods.kind) delete each.importedMs;
+  }
+
+  /** From now on, the present series count as whole with the imported rows that they have. */
+  giveUpImports(): void {
+    const { imports, progress, nextId } = this.head;
+    for (const periods of imports.splice(0))
+      if (progress.some(({ series }) => series.kind === periods.kind)) imports.push({ ...periods, nextSeries: nextId });
   }
 
   /** The progress of each window. */

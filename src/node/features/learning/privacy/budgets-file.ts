@@ -20,6 +20,7 @@ export const BUDGETS_UNKNOWN = {
 
 export const BUDGETS_CARRIER: Carrier = {
   given: HOME_LAYOUT.givenBudgets,
+  readsStore: true,
 
   async copy(from: string, to: string): Promise<void> {
     const copied = await Array.fromAsync(entriesInFile(from));

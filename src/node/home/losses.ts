@@ -1,0 +1,45 @@
+/** The file `lost-parts.json` names the parts of which a home has lost data. It travels with each copy, until the operator accepts the loss. */
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { homePaths } from '../../disk/home-layout.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
+import { contentOf, jsonFileOf } from '../features/policies/json-files.ts';
+import { HANDED_PARTS, usedParts } from './manifest.ts';
+import type { PartSettings } from './part.ts';
+
+export interface Loss {
+  readonly part: string;
+  /** The key of the home whose part could not be read. Absent if only the data after a copy is lost. */
+  readonly unreadKey?: string | undefined;
+  /** See `HomePart.isBlindIn`. */
+  readonly isBlind?: boolean;
+}
+
+/** If the file is damaged, every part may have a loss. */
+export function lossesOf(home: string): Loss[] {
+  const path = homePaths(home).losses;
+  if (!existsSync(path)) return [];
+  return (
+    contentOf<Loss[]>(readFileSync(path)) ??
+    HANDED_PARTS.map(({ name, isBlindIn }) => ({ part: name, unreadKey: '', isBlind: isBlindIn !== undefined }))
+  );
+}
+
+export function noteLosses(home: string, losses: readonly Loss[]): void {
+  const path = homePaths(home).losses;
+  const distinct = new Map(losses.map((loss) => [JSON.stringify(loss), loss]));
+  if (distinct.size > 0) replaceFile(path, jsonFileOf([...distinct.values()]));
+  else if (existsSync(path)) rmSync(path);
+}
+
+/** One warning for each part in use. */
+export function lossWarnings(losses: readonly Loss[], settings: PartSettings): string[] {
+  return usedParts(settings).flatMap(({ name, loss }) => {
+    const own = losses.filter(({ part }) => part === name);
+    if (own.length === 0) return [];
+    const lack = own.some(({ unreadKey }) => unreadKey !== undefined)
+      ? `The part ${name} could not be read, so data of any age may be missing. A backup can fill it in: pq keys hand-over --lost --from BACKUP.`
+      : `The part ${name} lacks the data that came after its copy was made.`;
+    const end = `When nothing more can be restored, stop the validator, and run pq keys hand-over --accept-loss ${name}.`;
+    return [lack, loss ?? [], end].flat().join(' ');
+  });
+}

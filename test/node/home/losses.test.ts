@@ -1,0 +1,142 @@
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { expect, test } from 'vitest';
+import { examineTransfer } from '../../../src/cli/own/doctor-transfer.ts';
+import { addHandOverCommand } from '../../../src/cli/own/hand-over.ts';
+import { addNodeChoice } from '../../../src/cli/reach.ts';
+import { homePaths } from '../../../src/disk/home-layout.ts';
+import { validatorEntry } from '../../../src/index.ts';
+import { checkBackup } from '../../../src/node/home/backup-list.ts';
+import { lossesOf } from '../../../src/node/home/losses.ts';
+import { backUp } from '../../../src/node/home/transfer.ts';
+import { temporaryDirectory } from '../temporary.ts';
+import {
+  everywhere,
+  give,
+  held,
+  homeIn,
+  idOf,
+  NOW,
+  rotate,
+  SETTINGS,
+  start,
+  withStore,
+  withWindows,
+} from './own-data.ts';
+
+const ENTRY = JSON.stringify(validatorEntry(new Uint8Array(32), { name: 'a', endpoint: 'localhost:22001' }));
+const spoil = (folder, file) => writeFileSync(join(folder, file), 'noise\0\n');
+const doubts = async (home) => (await examineTransfer(home, SETTINGS)).flatMap(({ mend }) => mend ?? []).join();
+
+async function backupOf(home, nowMs = NOW - 1) {
+  const out = join(temporaryDirectory(), 'backup');
+  await backUp(home, out, { nowMs });
+  return out;
+}
+
+async function oldHome() {
+  const folder = temporaryDirectory();
+  const a = homeIn(folder, 'a');
+  await start(a);
+  await give(a, 1);
+  return { folder, a, backup: await backupOf(a) };
+}
+
+async function handOver(home, ...words) {
+  writeFileSync(homePaths(home).entry, ENTRY);
+  const keys = new Command();
+  addHandOverCommand(keys);
+  await keys.parseAsync(['hand-over', '--home', home, ...words], { from: 'user' });
+}
+
+async function fromDamaged(home, folder, files) {
+  const backup = await backupOf(home, NOW);
+  rmSync(home, { recursive: true });
+  for (const file of files) spoil(backup, file);
+  const a2 = await rotate(backup, folder, 'a2', { skipped: checkBackup(backup).damaged.map(([file]) => file) });
+  await handOver(a2, '--lost');
+  return a2;
+}
+
+test('a damaged file of a backup costs only its own data, and an older backup fills that in', async () => {
+  const { folder, a, backup } = await oldHome();
+  await give(a, 2);
+  mkdirSync(homePaths(a).forests);
+  writeFileSync(join(homePaths(a).forests, 'card.json'), '{}');
+  const a2 = await fromDamaged(a, folder, ['windows.values', 'clients.json', 'given-forests/card.json']);
+  expect(await held(a2)).toEqual({ ...everywhere(1, 2), windows: [], clients: [] });
+  expect(await withWindows(a2, (book) => book.flush().then(() => book.head.imports))).toMatchObject([
+    { nextSeries: 0 },
+  ]);
+  expect(await doubts(a2)).toContain('Repeat all imports');
+  await handOver(a2, '--from', backup);
+  expect(await held(a2)).toEqual({ ...everywhere(1, 2), windows: [1], clients: [1] });
+});
+
+test('windows that have lost the note of their imports too are missing until the operator accepts the loss', async () => {
+  const { folder, a } = await oldHome();
+  const a2 = await fromDamaged(a, folder, ['windows.values', 'window-imports.json']);
+  expect((await start(a2)).missing).toEqual(['windows']);
+  await handOver(a2, '--accept-loss', 'windows');
+  expect((await start(a2)).missing).toEqual([]);
+});
+
+test('a changed value in the store does not travel, and a backup fills in only the unread parts', async () => {
+  const { folder, a, backup } = await oldHome();
+  await give(a, 2);
+  const file = join(homePaths(a).index, 'data.mdb');
+  writeFileSync(file, readFileSync(file, 'latin1').replaceAll(`${idOf(2)}","n":2`, `${idOf(2)}","n":3`), 'latin1');
+  const a2 = await rotate(a, folder, 'a2');
+  expect((await start(a2)).missing).toContain('forests');
+  await handOver(a2, '--lost', '--from', backup);
+  expect(await held(a2)).toMatchObject({
+    forests: [1],
+    findings: [1],
+    windows: [1, 2],
+    labels: [1, 2],
+    clients: [1, 2],
+  });
+  expect(lossesOf(a2)).toEqual([{ part: 'forests' }]);
+});
+
+test('the warning about lost reports of frauds outlasts starts and new keys, until it is accepted', async () => {
+  const { folder, backup } = await oldHome();
+  const a2 = await rotate(backup, folder, 'a2');
+  await start(a2);
+  const a3 = await rotate(a2, folder, 'a3');
+  expect((await start(a3)).warnings).toEqual([expect.stringContaining('frauds')]);
+  expect(await doubts(a3)).toContain('frauds');
+  await handOver(a3, '--accept-loss', 'forests');
+  expect([(await start(a3)).warnings, await doubts(a3)]).toEqual([[], '']);
+});
+
+test('doctor names damage that a backup has got from its home, and noise in a file that may be edited', async () => {
+  const { a, backup } = await oldHome();
+  expect(await doubts(backup)).toBe('');
+  spoil(backup, 'clients.json');
+  expect(await doubts(backup)).toMatch(/damaged.*clients.json/);
+  spoil(a, 'labels/labels.jsonl');
+  const findings = await examineTransfer(await backupOf(a), {});
+  expect(findings.filter(({ about }) => about === 'backup of labels')).toEqual([
+    { about: 'backup of labels', mend: expect.stringContaining('labels.jsonl') },
+  ]);
+});
+
+test('with --epochs, a command ignores the address that a crashed validator has left', async () => {
+  const home = homeIn(temporaryDirectory(), 'a');
+  writeFileSync(homePaths(home).address, 'localhost:22001');
+  const endpoint = async () => {
+    const command = addNodeChoice(new Command(), { worksOffline: true }).action(() => {});
+    return (await command.parseAsync(['--home', home, '--epochs', 'e', '--genesis', 'g'], { from: 'user' })).opts()
+      .endpoint;
+  };
+  expect([await endpoint(), await withStore(home, endpoint)]).toEqual([undefined, 'localhost:22001']);
+});
+
+test('a list of losses of format 1 is read', () => {
+  expect(lossesOf(join(import.meta.dirname, '../../compatibility/fixtures/losses-1'))).toEqual([
+    { part: 'windows', unreadKey: 'ab', isBlind: true },
+    { part: 'forests' },
+  ]);
+});
