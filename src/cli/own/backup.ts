@@ -44,10 +44,12 @@ async function backup({ home, out, archive, last: isLast = false }: BackupOption
   const complete = async (draft: string): Promise<void> => {
     files = (await carryNamedFiles(home, draft, false)).leftOut;
   };
+  const problems = await checkHome(home);
   const { parts, leftOut, unread } = await backUp(home, out, {
     leftOut: archive ? [] : ['archive'],
     isLast,
     nowMs: Date.now(),
+    archiveDamage: problems.flatMap(({ part, message }) => (part === 'archive' ? message : [])),
     complete,
   });
   const [terminal, warnings] = [new Terminal(process.stdout, process.env), new Terminal(process.stderr, process.env)];
@@ -64,7 +66,6 @@ async function backup({ home, out, archive, last: isLast = false }: BackupOption
     warnings.line(harmless(`${out} lacks the part ${part}, so keep the previous backup. ${cause}`));
     process.exitCode = EXIT.NEGATIVE;
   }
-  const problems = await checkHome(home);
   const copied = problems.length > 0 ? await checkHome(out) : [];
   for (const { part, level, code, message } of problems) {
     warnings.line(harmless(`The home has damage, so keep the previous backup. ${code}: ${message}`));

@@ -33,7 +33,7 @@ export async function examineTransfer(home: string, settings: Settings): Promise
 async function examineBackup(folder: string): Promise<Finding[]> {
   const checked = checkBackup(folder);
   requireWhole(folder, checked);
-  const { parts = {}, unread = {}, leftOut = [] } = checked.list ?? {};
+  const { parts = {}, unread = {}, leftOut = [], archiveDamage = [] } = checked.list ?? {};
   const doubts = [...doubtsAbout(checked), ...leftOut.map((part) => `It was made without the ${part}.`)];
   if (awaitedParts(folder, {}).length > 0)
     doubts.push('It was made during a hand-over, so it needs the previous home too.');
@@ -42,7 +42,10 @@ async function examineBackup(folder: string): Promise<Finding[]> {
   );
   for (const part of lost) doubts.push(`Its home had lost data of the part ${part}.`);
   // A file that was damaged before the copy has a valid checksum.
-  const problems = checked.list === undefined ? [] : await checkHome(folder);
+  const problems = [
+    ...(checked.list === undefined ? [] : await checkHome(folder)),
+    ...archiveDamage.map((message) => ({ part: 'archive', message })),
+  ];
   const isDoubted = (part: string): boolean =>
     lost.has(part) ||
     problems.some((problem) => problem.part === part) ||

@@ -28,6 +28,8 @@ export interface BackupList {
   readonly leftOut: readonly string[];
   /** The parts that could not be read, each with the cause. */
   readonly unread: Readonly<Record<string, string>>;
+  /** Messages about damage that the archive had when it was copied. */
+  readonly archiveDamage?: readonly string[];
 }
 
 export interface CheckedBackup {

@@ -29,6 +29,7 @@ export interface Backing {
   /** True: the validator must have stopped, and never starts again. */
   readonly isLast?: boolean;
   readonly nowMs: number;
+  readonly archiveDamage?: readonly string[];
   /** Adds the operator's files. */
   readonly complete?: (draft: string) => Promise<void>;
 }
@@ -37,7 +38,7 @@ export interface Backing {
 export async function backUp(
   home: string,
   out: string,
-  { leftOut = [], isLast = false, nowMs, complete }: Backing,
+  { leftOut = [], isLast = false, nowMs, archiveDamage = [], complete }: Backing,
 ): Promise<BackupList> {
   if (isBackup(home)) requireWhole(home);
   const earlier = backupListOf(home);
@@ -61,6 +62,7 @@ export async function backUp(
         parts,
         leftOut,
         unread,
+        archiveDamage: leftOut.includes('archive') ? [] : (earlier?.archiveDamage ?? archiveDamage),
       };
       writeBackupList(draft, list);
       if (isRetiring) retire(home);

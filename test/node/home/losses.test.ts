@@ -116,6 +116,8 @@ test('doctor names damage that a backup has got from its home, and noise in a fi
   expect(await doubts(backup)).toBe('');
   spoil(backup, 'clients.json');
   expect(await doubts(backup)).toMatch(/damaged.*clients.json/);
+  await backUp(a, `${backup}2`, { nowMs: NOW, archiveDamage: ['A segment is damaged.'] });
+  expect(await doubts(`${backup}2`)).toContain('A segment is damaged.');
   spoil(a, 'labels/labels.jsonl');
   const findings = await examineTransfer(await backupOf(a), {});
   expect(findings.filter(({ about }) => about === 'backup of labels')).toEqual([
