@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { NodeEvent } from '../client/events.ts';
 import { type NodeProblem, TOPICS, type Topic } from '../client/messages.ts';
+import { isInConsensus } from '../client/node-problems.ts';
 import { PqError } from '../errors.ts';
 import type { Visibility } from '../node/features/owners/visibility.ts';
 import type { NodeService } from '../node/service/service.ts';
@@ -138,5 +139,7 @@ export async function* eventFeed(
 
 function problemOf(service: NodeService, cursor: string | undefined): NodeProblem | null {
   const isBehind = cursor !== undefined && service.finder.isAhead(cursor);
-  return service.status().problem ?? (isBehind ? 'NODE_BEHIND' : null);
+  const { problem } = service.status();
+  if (!isInConsensus(problem)) return problem;
+  return isBehind ? 'NODE_BEHIND' : null;
 }

@@ -2,6 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { NodeProblem, NodeStatus } from '../client/messages.ts';
+import { isInConsensus } from '../client/node-problems.ts';
 import { signersOf } from '../client/signers.ts';
 import type { NodeService } from '../node/service/service.ts';
 import type { Caller } from './access/access.ts';
@@ -50,14 +51,6 @@ const PROBLEMS: Readonly<Record<NodeProblem, (status?: NodeStatus) => string>> =
   HISTORY_WANTED: () => 'the node lacks old decisions, so it takes no record with a key: see pq status',
 };
 
-/** With these problems, a node still signs with a quorum and answers reads. All members may have them at once, and no restart helps. */
-const BESIDE_CONSENSUS: readonly NodeProblem[] = [
-  'COMMIT_TIME_AHEAD',
-  'HISTORY_WANTED',
-  'WINDOWS_UNKNOWN',
-  'NODE_FEW_VOTERS',
-];
-
 /** Health checks for process managers. They need no token, so they reveal little. Undefined for other paths. */
 export function probe(
   url: string,
@@ -69,7 +62,7 @@ export function probe(
   const status = statusNow();
   const problem = status === undefined ? 'NODE_STARTING' : status.problem;
   if (problem === null) return { code: 200, text: 'ok\n' };
-  const code = query === 'for=consensus' && BESIDE_CONSENSUS.includes(problem) ? 200 : 503;
+  const code = query === 'for=consensus' && isInConsensus(problem) ? 200 : 503;
   return { code, text: `${problem}: ${PROBLEMS[problem](status)}\n` };
 }
 

@@ -31,7 +31,7 @@ const CODES: Readonly<Record<string, Code>> = {
   NODE_NOT_SIGNING: Code.Unavailable,
   CLOCK_SKEW: Code.Unavailable,
   HAND_OVER_OPEN: Code.Unavailable,
-  COMMIT_TIME_AHEAD: Code.Unavailable,
+  COMMIT_TIME_AHEAD: Code.FailedPrecondition,
   NODE_STARTING: Code.Unavailable,
   NODE_STOPPED: Code.Unavailable,
   ARCHIVE_DAMAGED: Code.Unavailable,

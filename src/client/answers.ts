@@ -23,6 +23,7 @@ import {
   type Submitted,
   TOPICS,
 } from './messages.ts';
+import { receivedStatusOf, sentStatusOf } from './node-problems.ts';
 import { decodeJson, encodeParts, PartAssembler } from './parts.ts';
 
 /** Encodes a message for a client. A long answer becomes several messages: send them in order. */
@@ -39,7 +40,7 @@ export function encodeNodeMessage(message: NodeMessage): Uint8Array[] {
     case 'stats':
       return encodeParts(KIND.STATS, message.requestId, json(message.stats));
     case 'status':
-      return encodeParts(KIND.STATUS, message.requestId, json(message.status));
+      return encodeParts(KIND.STATUS, message.requestId, json(sentStatusOf(message.status)));
     case 'hallucinations':
       return encodeParts(KIND.HALLUCINATIONS, message.requestId, json({ states: message.states }));
     case 'votes':
@@ -165,7 +166,8 @@ function toLongMessage(kind: number, requestId: number, bytes: Uint8Array): Node
   if (kind === KIND.EVIDENCE) return { kind: 'evidence', requestId, evidence: unpacked(bytes) };
   const value = decodeJson(bytes);
   if (kind === KIND.STATS) return { kind: 'stats', requestId, stats: value as unknown as NodeStats };
-  if (kind === KIND.STATUS) return { kind: 'status', requestId, status: value as unknown as NodeStatus };
+  if (kind === KIND.STATUS)
+    return { kind: 'status', requestId, status: receivedStatusOf(value as unknown as NodeStatus) };
   if (kind === KIND.VOTES) return { kind: 'votes', requestId, votes: value.votes as unknown as CountedVote[] };
   if (kind === KIND.HALLUCINATIONS) {
     return { kind: 'hallucinations', requestId, states: value.states as unknown as LearnedState[] };

@@ -219,6 +219,8 @@ export interface ClockStatus {
   readonly leapMs: number;
   /** The time that the node puts into blocks, since 1970. Expiries count from it. */
   readonly blockMs: number;
+  /** True while the node doubts a stop that was longer than one of its windows. */
+  readonly hasOutlastedWindow?: boolean;
   /** The time of the newest commit, since 1970. */
   readonly commitMs: number;
   /** The time by which that is ahead of the node's clock; 0 up to 20 seconds. */

@@ -6,7 +6,7 @@ import { parseCursor } from '../protocol/cursor.ts';
 
 /** Codes after which the same node may deliver later. `API_ANSWER` is the error page of a proxy whose node is down. */
 const TEMPORARY =
-  /^(?:API_UNREACHABLE|API_ANSWER|NODE_|RATE_LIMITED|CLOCK_SKEW|COMMIT_TIME_AHEAD|HISTORY_|WINDOWS_UNKNOWN|SIGNER_|OWN_|ARCHIVE_DAMAGED|PROOF_NONE)/;
+  /^(?:API_UNREACHABLE|API_ANSWER|NODE_|RATE_LIMITED|CLOCK_SKEW|HISTORY_|SIGNER_|OWN_|ARCHIVE_DAMAGED|PROOF_NONE)/;
 
 /** A decision as a node has sent it. Nothing in it is checked yet. */
 export interface Row {

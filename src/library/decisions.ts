@@ -164,7 +164,7 @@ export interface OwnNode extends Decisions, Reviewing {
   /** Resolves when the node is down: with 0 after {@link stop}, with 1 after a fatal error, which the log names. */
   readonly exited: Promise<0 | 1>;
   /**
-   * Resolves when records can be decided: enough validators are connected, and this one has caught up. `timeout`: milliseconds,
+   * Resolves when enough validators are connected, and this one has caught up. `timeout`: milliseconds,
    * default 30 000. After that it throws the reason, a {@link NodeProblem} such as `NODE_NO_QUORUM`.
    */
   ready(options?: { readonly timeout?: number }): Promise<void>;

@@ -8,6 +8,7 @@ import type { JsonRecord } from '../app/record-format.ts';
 import type { NodeEvent } from '../client/events.ts';
 import type { LearnedState } from '../client/learning.ts';
 import type { Topic } from '../client/messages.ts';
+import { isInConsensus } from '../client/node-problems.ts';
 import { PqError } from '../errors.ts';
 import { loadKernels } from '../kernels/load.ts';
 import type { Reported } from '../node/features/learning/private-labels.ts';
@@ -139,7 +140,7 @@ export class LocalNode implements OwnNode {
     const untilMs = performance.now() + timeout;
     for (;;) {
       const { problem, connected, validators } = await this.status();
-      if (problem === null) return;
+      if (problem === null || isInConsensus(problem)) return;
       if (problem === 'NODE_STOPPED' || performance.now() > untilMs) {
         const message = `This node cannot decide yet (${problem}): ${connected} of ${validators} validators are connected.`;
         throw new PqError(problem, message, { connected, validators });

@@ -130,6 +130,8 @@ export class NodeCore<Features extends FeatureHooks> {
     this.#quorum = new QuorumWatch(log, this.reporter);
     const { makeRounds } = this;
     this.timeWatch = new TimeWatch({
+      shortestWindowMs: () =>
+        Math.min(...(this.parts.windows?.sets() ?? []).flatMap(({ windows }) => windows.map(({ overMs }) => overMs))),
       clock,
       log,
       store,

@@ -65,7 +65,7 @@ test('wrong clocks cost no window, no reasons and no case, and pq clock confirm 
   expect((await confirm('a')).stderr).toContain('CLOCK_DIFFERS');
   setClock(common, 0);
   await allSay('/readyz', /^COMMIT_TIME_AHEAD: .* until 2/);
-  await expect(call('a', 'Propose', { record: loan('refused') })).rejects.toMatchObject({ code: 'COMMIT_TIME_AHEAD' });
+  await expect(call('a', 'Propose', { record: loan('refused') })).rejects.toMatchObject({ code: 'CLOCK_SKEW' });
   const codes = ['', '?for=consensus'].map(async (query) => (await fetch(`${apiOf('a')}/readyz${query}`)).status);
   expect(await Promise.all(codes)).toEqual([503, 200]);
   expect(await pq('status --home a')).toMatchObject({ code: 1, stdout: expect.stringContaining('pq clock confirm') });

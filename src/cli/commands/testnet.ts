@@ -1,4 +1,5 @@
 /** `pq testnet`: a development network of several processes on this machine. Their homes are under ./.pq/testnet. */
+
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -11,6 +12,7 @@ import { readWindowSets } from '../../agent/windows/window-set.ts';
 import { Client } from '../../client/client.ts';
 import { HttpNode } from '../../client/http-node.ts';
 import type { NodeStatus } from '../../client/messages.ts';
+import { isInConsensus } from '../../client/node-problems.ts';
 import { linkTo } from '../../client/qzmq-link.ts';
 import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { isPqError, PqError } from '../../errors.ts';
@@ -381,7 +383,7 @@ function requireSame(options: InitOptions): void {
 /** True if the node is ready, or has a problem that waiting does not solve. */
 function hasStarted(status: MemberStatus['status']): boolean {
   if (status === null) return false;
-  return status.ready || status.problem === 'NODE_NOT_SIGNING' || status.problem === 'HISTORY_PRUNED';
+  return isInConsensus(status.problem) || status.problem === 'NODE_NOT_SIGNING' || status.problem === 'HISTORY_PRUNED';
 }
 
 /** Throws `NODE_EXITED`, `TESTNET_TIMEOUT`, and an `AbortError` once `signal` is aborted. */

@@ -61,7 +61,8 @@ async function ask(home: string): Promise<NodeStatus> {
 export async function troubleOf(home: string): Promise<string | null> {
   const status = await ask(home);
   const lines = [...(status.problem === null ? [] : [PROBLEMS[status.problem]]), ...notSigningLines(status)];
-  if (status.clock && (status.clock.leapMs !== 0 || status.problem !== null)) lines.push(...status.clock.notes);
+  if (status.clock && (status.clock.leapMs !== 0 || status.clock.hasOutlastedWindow || status.problem !== null))
+    lines.push(...status.clock.notes);
   return lines.length === 0 ? null : harmless(lines.join('; '));
 }
 
@@ -90,7 +91,7 @@ const PROBLEMS: Readonly<Record<NodeProblem, string>> = {
     'it cannot catch up, because its peers have deleted the history, and it gets no snapshot: its log says why',
   SIGNER_UNREACHABLE: 'its signer does not answer: check pq signer',
   OWN_EQUIVOCATION: 'its key signed two blocks of one round: stop any copy of it, and give it new keys',
-  CLOCK_SKEW: 'the clock of this machine differs from those of the others: set it right',
+  CLOCK_SKEW: 'the clock of this machine differs from those of the others: set it right if it is wrong',
   COMMIT_TIME_AHEAD: 'it takes no records, because commit time is ahead of its clock',
   WINDOWS_UNKNOWN: 'records of some kind need windows that it does not know',
   NODE_FEW_VOTERS: 'too few validators sign for the votes that an approval needs',

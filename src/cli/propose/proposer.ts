@@ -29,8 +29,7 @@ const MAX_QUEUE_WAIT_MS = 5000;
 /** Questions about the rows of one batch that are open at once. */
 const QUESTIONS_AT_ONCE = 4;
 /** Codes of a node or a proxy that is out of order, perhaps only for a moment. */
-const OUT_OF_ORDER =
-  /^(?:API_ANSWER|NODE_FAILED|NODE_BEHIND|NODE_NO_QUORUM|NODE_FEW_VOTERS|HISTORY_WANTED|WINDOWS_UNKNOWN|STORE_.*)$/;
+const OUT_OF_ORDER = /^(?:API_ANSWER|NODE_FAILED|NODE_BEHIND|NODE_NO_QUORUM|STORE_.*)$/;
 
 /** One result of `ProposeMany`. */
 interface JsonResult extends Pick<JsonProposal, 'id' | 'salt' | 'expireTime' | 'winner'> {

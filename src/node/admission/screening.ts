@@ -22,6 +22,8 @@ const TURN_MS = 5;
 export interface ScreeningParts {
   readonly readers: () => KindReaders;
   readonly windows: {
+    readonly isLeapHeld: boolean;
+    leapRefusalOf(record: ReadRecord): Refusal | undefined;
     setOf(kind: string): SeenWindows['set'] | undefined;
     untilKnown(items: readonly { readonly kind: string }[], windowMs: number): Promise<void> | undefined;
     peek(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined;
@@ -62,11 +64,13 @@ export class Screening {
     refusals: Map<number, Refusal>,
   ): Promise<void> | undefined {
     const { schemas, rulebook } = this.#parts.readers().policy;
+    const { windows } = this.#parts;
+    const { isLeapHeld } = windows;
     // A review proposes only records that the members have decided on already.
-    if (schemas.size + rulebook.vetoes.size === 0 || client === REVIEW_CLIENT) return undefined;
+    if ((schemas.size + rulebook.vetoes.size === 0 && !isLeapHeld) || client === REVIEW_CLIENT) return undefined;
     const guarded = places.filter((i) => {
       const kind = kindAt(payload, i);
-      return schemas.has(kind) || rulebook.vetoes.has(kind);
+      return schemas.has(kind) || rulebook.vetoes.has(kind) || (isLeapHeld && windows.setOf(kind) !== undefined);
     });
     if (guarded.length === 0) return undefined;
     const work = (): Promise<void> => this.#screenEach(payload, guarded, refusals);
@@ -134,7 +138,7 @@ export class Screening {
       }
       const proposal = payload.at(i);
       const record = this.#read(proposal);
-      const refusal = this.refusalOf(proposal, record);
+      const refusal = windows.leapRefusalOf(record) ?? this.refusalOf(proposal, record);
       if (refusal !== undefined) refusals.set(i, refusal);
       // Otherwise each record of one call would find the whole limit unused.
       else if (this.#needsWindows(record.kind)) windows.hold(proposal, record);

@@ -29,7 +29,7 @@ interface Bounds {
 }
 
 export interface ClockWatchParts {
-  readonly clock: Clock;
+  readonly clock: Clock & { readonly isCommitAhead?: boolean };
   readonly log: Log;
   readonly consensus: { readonly committee: Committee; readonly self: AuthorIndex | null };
   /** Starts a few rounds, because an idle network sends no blocks. */
@@ -166,10 +166,13 @@ export class ClockWatch {
   #report(side: string | null): void {
     if ((side !== null) === this.#wasWrong) return;
     this.#wasWrong = side !== null;
-    const { log } = this.#parts;
+    const { log, clock } = this.#parts;
     // Logged as a warning too, so that everybody who saw the problem also sees its end.
     if (side === null) return log({ level: 'warn', code: 'CLOCK_RIGHT', message: 'The clocks agree again.' });
-    const message = `The clock of this machine is more than ${MAX_SKEW_MS / 1000} s ${side} the other validators. This node takes no proposals until the clock is set right. It needs no restart.`;
+    const advice = clock.isCommitAhead
+      ? 'If the clock is wrong, set it right. If it is right, the others follow a commit time that is ahead: run pq clock confirm.'
+      : 'Set the clock right.';
+    const message = `The clock of this machine is more than ${MAX_SKEW_MS / 1000} s ${side} the other validators, so this node takes no proposals. ${advice} It needs no restart.`;
     log({ level: 'warn', code: 'CLOCK_SKEW', message });
   }
 }

@@ -6,6 +6,7 @@ import { RECEIPT, receiptName } from '../../app/application.ts';
 import { RULING_KIND, readRecord, saltIn } from '../../app/record-format.ts';
 import { toHex } from '../../bytes.ts';
 import type { NodeProblem } from '../../client/messages.ts';
+import { commonCodeOf } from '../../client/node-problems.ts';
 import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { cursorText } from '../../protocol/cursor.ts';
 import { decisionCommitOf } from '../../protocol/proofs/proof.ts';
@@ -48,7 +49,13 @@ export class Outcomes {
   of(found: Found, details: OutcomeDetails = {}): Outcome {
     if (found.state !== 'decided') {
       const problem = this.#parts.problem();
-      return { id: toHex(found.id), state: 'PENDING', act: 'NOT_YET', accepted: false, ...(problem && { problem }) };
+      return {
+        id: toHex(found.id),
+        state: 'PENDING',
+        act: 'NOT_YET',
+        accepted: false,
+        ...(problem && { problem: commonCodeOf(problem) }),
+      };
     }
     const { standings, archivist } = this.#parts;
     const { decided, commit, isFinal, archived } = found;

@@ -105,12 +105,12 @@ export class ProposalService {
     if (timeWatch.peers.comparison) await timeWatch.peers.comparison;
     if (!isServing()) throw new PqError('NODE_STOPPED', 'This node is stopping: ask another.');
     if (!isSigning()) return refuseAll(payload, NOT_SIGNING);
-    const untimely = timeWatch.look();
+    const untimely = timeWatch.refusal();
     if (untimely !== undefined) return refuseAll(payload, untimely);
     const { ids, refusals } = await admission.submit(payload, caller);
     if (!refusals.values().some(isForExpiry)) return { ids, refusals };
     await timeWatch.peers.recheck();
-    const cause = timeWatch.look();
+    const cause = timeWatch.refusal();
     if (cause === undefined) return checkExpired({ freshness, archive: archivist.reader }, payload, { ids, refusals });
     return { ids, refusals: new Map(refusals.entries().map(([i, why]) => [i, isForExpiry(why) ? cause : why])) };
   }

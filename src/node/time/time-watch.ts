@@ -1,5 +1,6 @@
 /** Tells the operator and the clients what is wrong with the time, and takes the confirmations of a leap. */
 import type { ClockStatus, Refusal } from '../../client/messages.ts';
+import { commonCodeOf } from '../../client/node-problems.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import { PqError } from '../../errors.ts';
 import { ClockWatch, type ClockWatchParts } from '../monitor/clock-watch.ts';
@@ -10,9 +11,11 @@ import { MAX_SKEW_MS, type Timekeeper } from './timekeeper.ts';
 const STATED_WITHIN_MS = 300_000;
 /** The least time between two requests for blocks that show the members' times. Milliseconds. */
 const ASK_AGAIN_MS = 2_000;
+/** After a smaller leap back, an expiry by the system clock may belong to a record that has just expired. Milliseconds. */
+export const SMALL_LEAP_MS = 600_000;
 const CONFIRM = 'pq clock confirm';
 
-const CLOCK_SKEW = {
+export const CLOCK_SKEW = {
   code: 'CLOCK_SKEW',
   message:
     'The clock of this validator differs from those of the others: submit to another one, and tell its operator.',
@@ -21,6 +24,8 @@ const CLOCK_SKEW = {
 interface TimeWatchParts extends ClockWatchParts {
   readonly clock: Timekeeper;
   readonly store: TimeStore;
+  /** The length of the shortest window in milliseconds; infinite if there is none. */
+  readonly shortestWindowMs: () => number;
   readonly onFailed: (error: unknown) => void;
 }
 
@@ -33,6 +38,8 @@ export class TimeWatch {
   /** The state that is on disk and in the log. */
   #noted: string | undefined;
   #askedMs = Number.NEGATIVE_INFINITY;
+  /** True if commit time is ahead, and peers have shown this node's time since. If they show commit time later, they only follow it. */
+  #isClockBacked = false;
   #hasWarned = false;
   #isStopped = false;
 
@@ -56,7 +63,7 @@ export class TimeWatch {
   look(): (Refusal & { readonly code: 'CLOCK_SKEW' | 'COMMIT_TIME_AHEAD' }) | undefined {
     const { clock } = this.#parts;
     this.#note();
-    if ((!clock.followsCommits && this.peers.look()) || this.#mayCommitsLeap) return CLOCK_SKEW;
+    if ((!clock.followsCommits && this.peers.look() && !this.#isClockBacked) || this.#mayCommitsLeap) return CLOCK_SKEW;
     if (!clock.isCommitAhead || (clock.followsCommits && this.#doesQuorumFollow)) return undefined;
     // After a start and in a new epoch, only new blocks show who follows.
     if (clock.followsCommits && clock.now() >= this.#askedMs + ASK_AGAIN_MS) {
@@ -69,14 +76,26 @@ export class TimeWatch {
     };
   }
 
+  /** The result of {@link look} for a client. */
+  refusal(): Refusal | undefined {
+    const found = this.look();
+    return found && { ...found, code: commonCodeOf(found.code) };
+  }
+
   /** The refusal of a proposal whose expiry is right by the system clock, but not by the time of blocks. Undefined for all others. */
   refusalOf(expiryMs: number): Refusal | undefined {
     const { clock } = this.#parts;
-    const ownMs = clock.ownMs();
-    if (expiryMs <= ownMs || expiryMs > Math.max(clock.commitMs, clock.systemMs())) return undefined;
+    const lifetimeMs = expiryMs - clock.ownMs();
+    if (lifetimeMs > 0 && clock.followsCommits)
+      return {
+        code: 'COMMIT_TIME_AHEAD',
+        message: `The network's time is ahead of this expiry until ${this.#until} or later. Send the record over HTTP: without an expiry, or with a key and an expiry within ${this.#maxLifetimeMs / 1000} s. With connect() or pq propose, give it a key.`,
+      };
+    if (lifetimeMs <= 0 && !this.#fits(lifetimeMs - clock.leapMs)) return undefined;
     return {
-      code: 'COMMIT_TIME_AHEAD',
-      message: `The network's time is ahead of this expiry until ${this.#until} or later. Give the record a key, and leave its expiry to the node.`,
+      ...CLOCK_SKEW,
+      message:
+        "This expiry has passed by the network's time, but not by the clock of this validator's machine. Check your clock, and tell the operator.",
     };
   }
 
@@ -85,15 +104,13 @@ export class TimeWatch {
    * only for a record with a key.
    */
   inBlockTime(expiryMs: number): number {
-    const { clock, consensus } = this.#parts;
+    const { clock } = this.#parts;
     const { leapMs, followsCommits } = clock;
-    if (leapMs === 0 && !followsCommits) return expiryMs;
-    const fits = (lifetimeMs: number): boolean =>
-      lifetimeMs > 0 && lifetimeMs <= consensus.committee.parameters.maxExpiryMs / 2;
+    if (leapMs <= 0 && leapMs >= -SMALL_LEAP_MS && !followsCommits) return expiryMs;
     const blockMs = clock.systemMs();
-    if (!followsCommits && fits(expiryMs - blockMs)) return expiryMs;
+    if (!followsCommits && this.#fits(expiryMs - blockMs)) return expiryMs;
     const lifetimeMs = expiryMs - clock.ownMs() - (followsCommits ? 0 : leapMs);
-    return fits(lifetimeMs) ? blockMs + lifetimeMs : expiryMs;
+    return this.#fits(lifetimeMs) ? blockMs + lifetimeMs : expiryMs;
   }
 
   /** Undefined while there is nothing to say. */
@@ -108,6 +125,7 @@ export class TimeWatch {
       commitAheadMs: isCommitAhead ? commitAheadMs : 0,
       followsCommits,
       notes,
+      ...(this.#hasOutlastedWindow && { hasOutlastedWindow: true }),
     };
   }
 
@@ -132,6 +150,30 @@ export class TimeWatch {
     return this.#noted === undefined
       ? Promise.resolve()
       : keepTime(this.#parts.clock, this.#parts.store).catch(() => undefined);
+  }
+
+  get #maxLifetimeMs(): number {
+    return this.#parts.consensus.committee.parameters.maxExpiryMs / 2;
+  }
+
+  #fits(lifetimeMs: number): boolean {
+    return lifetimeMs > 0 && lifetimeMs <= this.#maxLifetimeMs;
+  }
+
+  get #hasOutlastedWindow(): boolean {
+    const { downtime } = this.#parts.clock.kept;
+    return downtime !== undefined && downtime.forMs > this.#parts.shortestWindowMs();
+  }
+
+  /** True if the newest blocks of more than f of the stake have this node's time, and are far behind commit time. */
+  get #doPeersBackClock(): boolean {
+    const { clock, consensus } = this.#parts;
+    let stake = 0;
+    for (const [author, timeMs] of this.#blockTimes) {
+      const isBacking = Math.abs(timeMs - clock.ownMs()) <= MAX_SKEW_MS && timeMs < clock.commitMs - MAX_SKEW_MS;
+      if (isBacking && author !== consensus.self) stake += consensus.committee.stakes[author] ?? 0;
+    }
+    return stake >= consensus.committee.validity;
   }
 
   get #until(): string {
@@ -168,6 +210,7 @@ export class TimeWatch {
     const { clock, store, log, makeRounds, onFailed } = this.#parts;
     if (this.#isStopped) return;
     if (this.#isLeapShared) clock.confirmLeap();
+    this.#isClockBacked = clock.isCommitAhead && (this.#isClockBacked || this.#doPeersBackClock);
     const { leap, downtime, followsCommits } = clock.kept;
     const state = `${leap?.sinceMs} ${downtime?.countsAtMs} ${followsCommits} ${clock.isCommitAhead}`;
     if (state === this.#noted) return;
@@ -175,7 +218,7 @@ export class TimeWatch {
     keepTime(clock, store).catch(onFailed);
     const notes = this.#notes();
     for (const note of notes) log(note);
-    const hasWarning = notes.some(({ level }) => level === 'warn');
+    const hasWarning = notes.some(({ level, code }) => level === 'warn' && code !== 'CLOCK_LIMITS');
     if (this.#hasWarned && !hasWarning)
       log({ level: 'warn', code: 'CLOCK_RIGHT', message: 'This validator goes by the clock of its machine again.' });
     this.#hasWarned = hasWarning;
@@ -207,6 +250,11 @@ export class TimeWatch {
     if (downtime !== undefined) {
       const message = `By its clock, this validator was down or paused for ${spanText(downtime.forMs)}. That time counts for deletions and deadlines from ${new Date(downtime.countsAtMs).toISOString()}, or after ${CONFIRM}. If the clock is wrong, set it right now.`;
       notes.push({ level: 'info', code: 'CLOCK_DOWNTIME', message } as const);
+    }
+    if (this.#hasOutlastedWindow) {
+      const message =
+        'By its clock, this validator was down for longer than one of its windows, so limits have started again. Check the clock now.';
+      notes.push({ level: 'warn', code: 'CLOCK_LIMITS', message } as const);
     }
     return notes;
   }

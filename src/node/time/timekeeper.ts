@@ -32,7 +32,10 @@ export interface KeptTime {
 }
 
 /** The times that the parts of a node ask for, beside that of its blocks. */
-export type NodeTime = Pick<Timekeeper, 'passedMs' | 'earliestMs' | 'latestMs' | 'commitAheadMs' | 'followsCommits'>;
+export type NodeTime = Pick<
+  Timekeeper,
+  'passedMs' | 'earliestMs' | 'latestMs' | 'commitAheadMs' | 'followsCommits' | 'leapMs'
+>;
 
 /**
  * The clock of a node. It follows the system clock through small steps. After a leap it goes on by the monotonic clock, until the leap is

@@ -6,6 +6,7 @@ import { Agent } from '../../agent/agent.ts';
 import { parseWindowSet } from '../../agent/windows/window-set.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
 import type { NodeParts } from '../../node/node-parts.ts';
+import { SMALL_LEAP_MS } from '../../node/time/time-watch.ts';
 import type { PlayParts } from '../reviews/play.ts';
 import type { ClockScene } from '../settings.ts';
 import type { SimValidator } from '../validator.ts';
@@ -153,7 +154,10 @@ export class ClockPlay {
   async #send({ index, node, clockStepMs }: SimValidator): Promise<void> {
     const { callers, stage } = this.#parts;
     const card = { kind: 'card', key: `card ${++this.#serial}`, data: CARD };
-    const expiryMs = stage.random.chance(0.5) ? undefined : callers.nextExpiryMs() + clockStepMs;
+    const leapMs = node!.status().clock?.leapMs ?? 0;
+    // The node cannot tell such a client from one whose record has expired.
+    const looksExpired = leapMs < 0 && leapMs >= -SMALL_LEAP_MS;
+    const expiryMs = stage.random.chance(0.5) || looksExpired ? undefined : callers.nextExpiryMs() + clockStepMs;
     const answer = await node!.service.records.propose(card, { expiryMs, timeout: ANSWER_MS }).catch(String);
     this.#rules.answered(index, answer);
   }

@@ -85,7 +85,7 @@ export class ArchiveFollower {
 
   /** `limit`: the cursor of the next group ahead, which this one joins there. */
   #advance(group: Group, limit: Cursor | undefined): boolean {
-    const { archive, book, clock } = this.#parts;
+    const { archive, book, clock, time } = this.#parts;
     const moveTo = (cursor: Cursor): void => {
       for (const progress of group.progress) progress.cursor = cursor;
     };
@@ -96,7 +96,7 @@ export class ArchiveFollower {
     for (const decision of archive.after(group.cursor, last.commit)) {
       if (compareCursors(decision.cursor, last) > 0) break;
       if (work >= WORK_PER_TURN || book.pages.isFlushDue) {
-        if (decision.entry.timeMs < clock.systemMs() - MAX_LAG_MS)
+        if (decision.entry.timeMs < clock.systemMs() + (time.followsCommits ? time.commitAheadMs : 0) - MAX_LAG_MS)
           for (const progress of group.progress) this.#current.delete(progress);
         return true;
       }

@@ -130,16 +130,16 @@ export class CountedRecords {
     );
   }
 
-  /** The places of the series that have left a decided record out, because it broke the schema. A later attempt may fit. */
+  /** The places of the series that have left a decided record out, because it broke the schema or came too early. A later attempt may fit. */
   skippedBy(identity: string): number[] {
     const ids = this.#parts.book.pages.readMark(`${identity}s`);
     return this.#counter.series.flatMap(({ id }, place) => (ids.includes(id) ? place : []));
   }
 
-  keepSkipped(identity: string, places: readonly number[]): void {
+  keepSkipped(identity: string, places: readonly number[], decidedMs: number): void {
     const { book, clock } = this.#parts;
     const ids = [...new Set(places)].map((place) => this.#counter.series[place]!.id);
-    book.pages.writeMark(`${identity}s`, ids, clock.systemMs() + this.keepMs);
+    book.pages.writeMark(`${identity}s`, ids, Math.max(decidedMs, clock.systemMs()) + this.keepMs);
   }
 
   attemptsUnder(keyHash: Uint8Array | undefined): ArchivedDecision[] {

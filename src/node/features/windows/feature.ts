@@ -50,7 +50,7 @@ export function windowsFeature({ parts }: FeatureHost, windows: Windows): Featur
             )
           : policy.rulebook.vetoes.get(kind)?.has(name) === true;
       const isBlocked = windows.sets.some((set) => windows.unknownIn(set).some((name) => isNeeded(set.kind, name)));
-      return isBlocked ? 'WINDOWS_UNKNOWN' : undefined;
+      return isBlocked || windows.leapGuard.isRefusing ? 'WINDOWS_UNKNOWN' : undefined;
     },
     closesBefore: 'archive',
     close: () => windows.close(),

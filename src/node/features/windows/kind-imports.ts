@@ -151,8 +151,11 @@ export class KindImports {
     const identity = decided === undefined ? ofKey : this.#kind.counted.identityOf(decided);
     if (decided === undefined) this.#kind.counted.keepFacts(ofKey, facts);
     const places = [...this.#kind.progress.keys()];
+    const skipped = this.#kind.counted.skippedBy(identity);
     // The series that began before its decision get the record from the archive.
-    const lacking = places.filter((place) => !(first && first.entry.timeMs >= this.#kind.progress[place]!.fromMs));
+    const lacking = places.filter(
+      (place) => skipped.includes(place) || !(first && first.entry.timeMs >= this.#kind.progress[place]!.fromMs),
+    );
     // A row that the network has decided may be counted without that mark, so it gets one of its own.
     const got = [...mark.slice(1), ...(first ? pages.readMark(`${ofKey}i`) : [])];
     const ids = this.#kind.counter.series.map(({ id }) => id);

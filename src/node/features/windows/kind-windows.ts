@@ -28,7 +28,7 @@ export class KindWindows {
   /** `former`: the windows that these replace. */
   constructor(parts: KindParts, set: WindowSet, former?: KindWindows) {
     const { book, clock } = parts;
-    const ofWindows = book.progressFor(set, parts.time.earliestMs());
+    const ofWindows = book.progressFor(set, parts.time.earliestMs(), parts.time.commitAheadMs);
     const series = ofWindows.map((each) => each.series);
     this.#parts = parts;
     this.counter = new Counter(set, series, book.pages, book.head.secret);
@@ -121,14 +121,20 @@ export class KindWindows {
     const isRepeat = !seen?.isFirst && this.#counted.attemptsUnder(entry.keyHash).some(isEarlier);
     inFlight.delete(identity);
     const isBreach = item?.breach !== undefined;
-    const skipped = isRepeat || isBreach ? this.#counted.skippedBy(identity) : [];
+    // While commit time is ahead, the archive does not show that a record came too early.
+    const isEarly = Number.isNaN(record.timeMs) && !wasAhead(record, decision) && timeMs < entry.timeMs;
+    const maySkip = isRepeat || isBreach || isEarly;
+    const skipped = maySkip ? this.#counted.skippedBy(identity) : [];
     const due = isRepeat ? places.filter((place) => skipped.includes(place)) : places;
     if (due.length === 0) return true;
-    const counting = isBreach ? due.filter((place) => this.#isHistory(decision, place)) : due;
-    if (entry.keyHash !== undefined && (isRepeat || isBreach))
+    const counting = due.filter(
+      (place) => !Number.isNaN(record.timeMs) && (!isBreach || this.#isHistory(decision, place)),
+    );
+    if (entry.keyHash !== undefined && maySkip)
       this.#counted.keepSkipped(
         identity,
         [...skipped, ...due].filter((place) => !counting.includes(place)),
+        entry.timeMs,
       );
     const hasKey = entry.keyHash !== undefined;
     this.#counted.countOnce(this.#counted.importOf(entry.keyHash, record, decision) ?? identity, record, counting, {
@@ -140,7 +146,7 @@ export class KindWindows {
 
   /** True for a record that was approved before a series began. The schema may be newer than such a record, so it counts even if it does not fit. */
   #isHistory({ entry }: ArchivedDecision, place: number): boolean {
-    const { fromMs, series } = this.progress[place]!;
-    return entry.decided.decision === 'APPROVED' && entry.timeMs < fromMs + reachMsOf(series);
+    const { fromMs, series, aheadMs = 0 } = this.progress[place]!;
+    return entry.decided.decision === 'APPROVED' && entry.timeMs < fromMs + reachMsOf(series) + aheadMs;
   }
 }

@@ -13,6 +13,7 @@ import { requireKeptFor, type WindowSet } from '../../../agent/windows/window-se
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
 import { unusableIn } from '../../../agent/windows/window-values.ts';
 import type { JsonRecord } from '../../../app/record-format.ts';
+import type { Refusal } from '../../../client/messages.ts';
 import { PqError } from '../../../errors.ts';
 import type { IdentifiedProposal } from '../../../protocol/types.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
@@ -24,6 +25,7 @@ import { textOf } from './counted-records.ts';
 import type { ImportedRecord } from './kind-imports.ts';
 import type { KindParts } from './kind-parts.ts';
 import { KindWindows } from './kind-windows.ts';
+import { LeapGuard } from './leap-guard.ts';
 import { type Gap, RecordGaps } from './record-gaps.ts';
 import { type Progress, WindowBook, type WindowDatabase } from './window-book.ts';
 
@@ -60,6 +62,7 @@ export interface Imported {
 
 export class Windows {
   readonly gaps: RecordGaps;
+  readonly leapGuard: LeapGuard;
   readonly #parts: WindowParts;
   #sets = new Map<string, WindowSet>();
   #kinds = new Map<string, KindWindows>();
@@ -81,6 +84,7 @@ export class Windows {
   constructor(parts: WindowParts) {
     this.#parts = parts;
     this.gaps = new RecordGaps(parts.log);
+    this.leapGuard = new LeapGuard(parts.time);
   }
 
   get sets(): WindowSet[] {
@@ -173,6 +177,17 @@ export class Windows {
   /** The values that a client's record would get. It counts for no other record. Never throws. */
   peek(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined {
     return this.#valuesOf(proposal, record, true, false);
+  }
+
+  /** True while a leap of the clock may keep records out of the windows. */
+  get isLeapHeld(): boolean {
+    return this.#kinds.size > 0 && this.#parts.time.leapMs !== 0;
+  }
+
+  leapRefusalOf(record: ReadRecord): Refusal | undefined {
+    const counter = this.isLeapHeld ? this.#kinds.get(record.kind)?.counter : undefined;
+    const statedMs = counter?.read(record).statedMs;
+    return statedMs === undefined ? undefined : this.leapGuard.refusalOf(counter!.set, statedMs);
   }
 
   /** Lets a client's record count before it is in a block. Never throws. */

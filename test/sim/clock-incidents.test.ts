@@ -1,0 +1,130 @@
+import { expect, test } from 'vitest';
+import { Agent } from '../../src/agent/agent.ts';
+import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
+import { eventFeed } from '../../src/api/event-feed.ts';
+import { receivedStatusOf, sentStatusOf } from '../../src/client/node-problems.ts';
+import { CALM } from '../../src/sim/settings.ts';
+import { simulate } from './run.ts';
+
+const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
+const WINDOWS = { kind: 'card', time: 'at', late: '10min', windows: { n: { by: 'card', over: '1d', value: 'count' } } };
+
+/** Runs `steps` in a network that approves three cards a day. */
+async function play(validators, steps) {
+  let outcome: unknown = 'unfinished';
+  const script = (stage) =>
+    stage.at(3000, async () => {
+      outcome = await steps(actionsOf(stage, run.world.clock)).catch((error) => error);
+    });
+  const run = simulate(1, {
+    ...CALM,
+    validators,
+    hostileMs: 10 * MINUTE,
+    clients: { ...CALM.clients, proposals: 0 },
+    script,
+  });
+  for (const validator of run.validators) {
+    const agent = new Agent();
+    const verdictOf = ({ n }) => (n <= 3 ? 'approve' : n > 3 ? 'reject' : 'abstain');
+    agent.addModule('limit', ({ data }) => ({ verdict: verdictOf(data), weight: 1 }), ['card']);
+    Object.assign(validator, { windows: [parseWindowSet(WINDOWS)], partsOf: () => ({ agent }) });
+  }
+  await run.measure();
+  if (outcome !== undefined) throw outcome;
+}
+
+function actionsOf(stage, clock) {
+  const all = stage.validators;
+  const it = {
+    all,
+    now: () => Math.floor(clock.nowMs),
+    status: () => all[0].node.status(),
+    sleep: (ms) => new Promise((resolve) => clock.after(ms, resolve)),
+    send: (key, atMs = clock.nowMs, expiryMs?) =>
+      all[0].node.service.records
+        .propose(
+          { kind: 'card', key, data: { card: 7, at: new Date(atMs).toISOString() } },
+          { expiryMs, timeout: 20_000 },
+        )
+        .then(
+          ({ act }) => act,
+          ({ code }) => code,
+        ),
+    async setClocks(errorMs) {
+      for (const each of all) stage.setClock(each, errorMs);
+      await it.sleep(3000);
+      for (const each of all) each.node.status();
+      await it.sleep(5000);
+    },
+    async startAhead() {
+      for (const each of all) stage.restart(each, 2000);
+      await it.sleep(1000);
+      await it.setClocks(3 * DAY);
+    },
+    async moveCommitTime() {
+      await it.startAhead();
+      await it.send('ahead', clock.nowMs + 3 * DAY);
+      await it.setClocks(0);
+    },
+    async confirm(some = all) {
+      for (const { node } of some) await node.service.time.confirm(clock.nowMs);
+      await it.sleep(5000);
+    },
+  };
+  return it;
+}
+
+test('while commit time is followed, records that came too early count when they are sent again', () =>
+  play(1, async (it) => {
+    await it.moveCommitTime();
+    await it.confirm();
+    const [atMs, acts] = [it.now() + 6 * MINUTE, []];
+    for (const key of 'abcd') acts.push(await it.send(key, atMs));
+    await it.sleep(2 * MINUTE);
+    for (const key of 'abcd') acts.push(await it.send(key, atMs));
+    expect(acts.join(' ')).toBe('NO NO NO NO YES YES YES NO');
+    expect(await it.send(undefined, it.now(), it.now() + 20_000)).toBe('COMMIT_TIME_AHEAD');
+  }));
+
+test('while commit time is ahead, clients get only codes that release 0.2.0 knows', () =>
+  play(1, async (it) => {
+    await it.moveCommitTime();
+    const sent = sentStatusOf(it.status());
+    expect([sent.problem, receivedStatusOf(sent).problem]).toEqual(['CLOCK_SKEW', 'COMMIT_TIME_AHEAD']);
+    expect(await it.send('a')).toBe('CLOCK_SKEW');
+    const feed = eventFeed(it.all[0].node.service, [], new AbortController().signal);
+    expect((await feed.next()).value).toEqual({ type: 'heartbeat', atMs: expect.any(Number) });
+    await feed.return(undefined);
+  }));
+
+test.each([2 * HOUR, -2 * HOUR])('a record with the time of a held leap of %i ms is refused', (ms) =>
+  play(1, async (it) => {
+    await it.setClocks(ms);
+    expect([await it.send('a'), it.status().ready]).toEqual(['YES', true]);
+    expect([await it.send('b', it.now() + ms), it.status().ready]).toEqual(['CLOCK_SKEW', false]);
+    expect(await it.send('c')).toBe('YES');
+    await it.setClocks(0);
+    expect(it.status().ready).toBe(true);
+  }),
+);
+
+test('a small leap back does not revive an expired record', () =>
+  play(1, async (it) => {
+    await it.setClocks(-MINUTE);
+    expect(await it.send('a', it.now(), it.now() - 40_000)).toBe('CLOCK_SKEW');
+  }));
+
+test('a validator warns after a stop that was longer than a window', () =>
+  play(1, async (it) => {
+    await it.send('a');
+    await it.startAhead();
+    expect(await it.send('b', it.now() + 3 * DAY)).toBe('YES');
+    expect(it.status()).toMatchObject({ problem: null, clock: { hasOutlastedWindow: true } });
+  }));
+
+test('the last validator to confirm does not call its right clock wrong', () =>
+  play(4, async (it) => {
+    await it.moveCommitTime();
+    await it.confirm(it.all.slice(1));
+    expect(it.status().problem).toBe('COMMIT_TIME_AHEAD');
+  }));
