@@ -1,15 +1,14 @@
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { replaceFile } from '../../src/disk/replace-file.ts';
 import { initKeys } from '../../src/node/home/home.ts';
 import { temporaryDirectory } from '../store/temporary.ts';
 
 const SRC = join(import.meta.dirname, '../../src');
 
-function earlierFile() {
-  const folder = temporaryDirectory();
+function earlierFile(folder = temporaryDirectory()) {
   const file = join(folder, 'file');
   fs.writeFileSync(file, 'earlier', { mode: 0o640 });
   return { folder, file, text: () => fs.readFileSync(file, 'utf8') };
@@ -54,7 +53,9 @@ test('a failed write leaves the earlier file and no draft', () => {
 });
 
 test('a file in a folder that takes no new name is overwritten, and restored after a failure', () => {
-  const { folder, file, text } = earlierFile();
+  // Another user cannot enter the temporary folder of the tests.
+  const { folder, file, text } = earlierFile(fs.mkdtempSync('/tmp/pq-fixed-'));
+  onTestFinished(() => fs.rmSync(folder, { recursive: true }));
   fs.chmodSync(folder, 0o555);
   fs.chmodSync(file, 0o666);
   const failed = [shell('ulimit -f 1; "$@"', ...writing(file, 5000)).stderr, text()];
