@@ -81,8 +81,10 @@ describe('pq', () => {
       'Verify decisions:': expect.arrayContaining(['verify', 'proof']),
       'Other commands:': ['completion', 'version', 'help'],
     });
-    // `wholeProgram` also has `pq store give-up` at its top.
-    const names = (await wholeProgram()).commands.map((command) => command.name()).filter((name) => name !== 'give-up');
+    // `wholeProgram` also has `pq store give-up` and `pq keys hand-over` at its top.
+    const names = (await wholeProgram()).commands
+      .map((command) => command.name())
+      .filter((name) => name !== 'give-up' && name !== 'hand-over');
     expect(Object.values(groups).flat().sort()).toEqual([...names, 'help'].sort());
   });
 

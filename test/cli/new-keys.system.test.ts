@@ -1,4 +1,4 @@
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { addApproval } from '../../src/cli/commands/committee-approve.ts';
@@ -76,8 +76,10 @@ test(
     start('d');
     await members.ready('d');
 
-    // Nobody knows the first keys of b any more.
     const [port, api] = await freePorts(2);
+    expect((await pq(`start --home b --listen 127.0.0.1:${port} --api ${api}`)).stderr).toContain('HOME_RETIRED');
+    rmSync(join(folder, 'b/data/retired'));
+    // Nobody knows the first keys of b any more.
     const forgotten = start('former', `start --home b --listen 127.0.0.1:${port} --api ${api}`);
     await forgotten.says(/"QZMQ_NO_ANSWER".*this validator may have left/);
     await forgotten.stop();

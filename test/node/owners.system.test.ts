@@ -163,6 +163,8 @@ describe('an accepted record that expires outside any commit', () => {
       for (const each of net.validators) each.crash('power');
       await net.run(days * 86_400_000);
       for (const each of net.validators) await net.wait(each.start());
+      // A long stop counts for deletions only after ten minutes.
+      await net.run(600_000);
       await net.propose(1, loan(undefined, 'aaaa'), 10_000);
     };
     await pause(6.9);

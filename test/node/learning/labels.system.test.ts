@@ -21,7 +21,8 @@ async function network(options = {}) {
 
 test('the label of a deleted record is kept, measures the members once, and cannot be published', async () => {
   const { net, approve, report, labelled } = await network({ settings: { keepBodiesMs: DAY_MS } });
-  await approve('old');
+  const { votes } = await net.get(await approve('old'), 0, { votes: true });
+  expect(votes.length).toBeGreaterThanOrEqual(3);
   await net.run(2 * DAY_MS);
   await approve('new');
   expect(await report(0, ['old', 'none'])).toMatchObject([{ change: 'NEW' }, { code: 'PROPOSAL_UNKNOWN' }]);
@@ -29,7 +30,7 @@ test('the label of a deleted record is kept, measures the members once, and cann
   await net.wait(net.validators[0].start());
   await approve('later');
   expect(await report(0, ['old'], true)).toMatchObject([{ change: 'SAME', problem: { code: 'REPORT_PRIVATE' } }]);
-  expect(labelled(0)).toBe(3);
+  expect(labelled(0)).toBe(votes.length);
 });
 
 test("a key names the member's own record, and another member's record only on request", async () => {
