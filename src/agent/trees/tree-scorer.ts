@@ -57,7 +57,7 @@ export class TreeScorer {
   readonly #rivalCodes: ReturnType<typeof rivalCodes> | undefined;
   /** The entries of a card that would settle the rival readings. */
   readonly #unsettled: readonly string[];
-  /** By the roots of their trees. Made on first use, because the validator's own process mostly reads fields. */
+  /** One scorer for each list of roots. Each is made on first use, because the validator's own process mostly reads fields. */
   readonly #margins = new Map<Int32Array, (values: Float64Array) => Float64Array>();
 
   /** Throws `MODEL_FEATURE`. */

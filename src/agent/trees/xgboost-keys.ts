@@ -24,7 +24,7 @@ const TREE: Shape = {
   right_children: isList,
   split_indices: isList,
   split_conditions: isList,
-  // By a number, or by a category.
+  // A split compares a number (0) or a category (1).
   split_type: [oneOf(0, 1)],
   default_left: [oneOf(0, 1, false, true)],
   categories: isList,

@@ -18,7 +18,7 @@ const MODELS: readonly unknown[] = ['models', 'shadowModels', 'review'];
 export interface NamedFiles {
   /** Relative to the home. */
   readonly copied: readonly string[];
-  /** As the settings name them. */
+  /** The paths are spelt as in the settings. */
   readonly leftOut: readonly string[];
 }
 

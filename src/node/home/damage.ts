@@ -5,7 +5,7 @@ import { join } from 'node:path';
 /** A start leaves out the checks that it makes anyway when it opens a part, and reads less. */
 export type Depth = 'start' | 'full';
 
-/** Of history that grows without a bound, a check reads about so many of the newest bytes. */
+/** History grows without a bound, so a check reads only about this many of its newest bytes. */
 export const CHECKED_BYTES: Readonly<Record<Depth, number>> = { start: 16 * 1024 ** 2, full: 512 * 1024 ** 2 };
 
 /** The paths of the entries of a folder that match. The folder may be missing. */

@@ -9,7 +9,7 @@ const MAX_CHANGES = 1000;
 
 /** `withinMs` holds for the cases that end after the commit time `afterMs`. */
 type Change = readonly [afterMs: number, withinMs: number];
-/** By kind, the oldest first. */
+/** Each kind has a list, with the oldest entry first. */
 type Changes = Map<string, readonly Change[]>;
 
 export class WithinLog {

@@ -1,7 +1,7 @@
 /** Tells whether a series has got all rows of the earlier imports again. The rows may come in other files, and in any order. */
 import { bucketMsOf, reachMsOf, type Series } from '../../../agent/windows/series.ts';
 
-/** Of more imports, those with the newest rows are noted. */
+/** At most this many imports are noted. Those with the newest rows are kept. */
 const MAX_ENDS = 256;
 
 /** The number of different rows in each bucket. */
