@@ -75,7 +75,7 @@ function slowestOf(files: readonly TestModule[]): string[] {
 
 function lineOf(name: string, error: SerializedError | undefined): string {
   if (error === undefined) return name;
-  const place = /^\s+(at .*)$/m.exec(error.stack ?? '')?.[1];
+  const place = /^\s+(at (?!.*(?:node_modules|\(node:|<anonymous>\))).*)$/m.exec(error.stack ?? '')?.[1];
   return `${name}: ${String(error.message).slice(0, MAX_MESSAGE)}${place ? ` ${place}` : ''}`.replace(/\s+/g, ' ');
 }
 

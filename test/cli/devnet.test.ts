@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/launch.ts';
 import { devnetGenesis } from '../../src/node/devnet.ts';
-import { holdTestnetPorts } from '../support/testnet-ports.ts';
 import { PATIENCE, Running } from './running.ts';
 
 describe('pq', PATIENCE, () => {
@@ -214,7 +213,6 @@ describe('pq', PATIENCE, () => {
   });
 
   it('testnet starts, says who stands where, crashes, pauses and stops', async () => {
-    await holdTestnetPorts();
     const run = async (...args: string[]): Promise<string> => {
       const ended = pq('testnet', ...args);
       expect([await ended.code(), ended.output]).toEqual([0, expect.any(String)]);
@@ -237,7 +235,7 @@ describe('pq', PATIENCE, () => {
       await run('resume', '2');
       const statuses: { node: number; state: string; api: number }[] = JSON.parse(await run('status', '--json'));
       expect(new Set(statuses.map(({ api }) => api)).size).toBe(4);
-      expect(statuses[0]!.api).not.toBe(8101);
+      if (other.listening) expect(statuses[0]!.api).not.toBe(8101);
       expect(line).toContain(`localhost:${statuses[0]!.api}/`);
       expect(statuses.map(({ state }) => state)).toEqual(['running', 'running', 'stopped', 'running']);
       expect(await run('start')).toMatch(/node 3 starts/);

@@ -60,6 +60,17 @@ test('a test network takes its APIs and validators from --first-port on, and nev
   expect(await pq('testnet', 'start')).toEqual(refusal(`USAGE_PORT: Port ${first + 1} `));
 });
 
+test('test networks that start at the same moment get different ports', PATIENCE, async () => {
+  const apis = [1, 2, 3].map(async () => {
+    const pq = pqIn(temporaryDirectory());
+    onTestFinished(async () => void (await pq('testnet', 'stop')), PATIENCE.timeout);
+    const { code, output } = await pq('testnet', 'start', '--validators', 1);
+    expect(code, output).toBe(0);
+    return /http:\/\/localhost:(\d+)/.exec(output)[1];
+  });
+  expect(new Set(await Promise.all(apis)).size).toBe(3);
+});
+
 test('a first port that cannot be used is refused, and --force then keeps the old network', PATIENCE, async () => {
   const folder = temporaryDirectory();
   const pq = pqIn(folder);

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/launch.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
-import { holdTestnetPorts } from '../support/testnet-ports.ts';
 import { PATIENCE, Running } from './running.ts';
 
 const RULES = `lists: {blocked: blocked.csv}
@@ -114,7 +113,6 @@ test('pq testnet decides by rules over windows as the rehearsal does', PATIENCE,
   const options = '--rules rules.yaml --windows windows.json';
   expect(await pq(`rehearse cards.csv ${options} --out rehearsed.csv`)).toMatchObject({ code: 0 });
   expect(decisionsIn('rehearsed.csv')).toBe('REJECTED APPROVED APPROVED REJECTED APPROVED');
-  await holdTestnetPorts();
   onTestFinished(async () => void (await pq('testnet stop')));
   expect(await pq(`testnet start --validators 1 ${options}`)).toMatchObject({ code: 0 });
   await pq('propose cards.csv --kind card --out decided.csv');

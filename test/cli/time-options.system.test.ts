@@ -3,14 +3,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { temporaryDirectory } from '../node/temporary.ts';
-import { holdTestnetPorts } from '../support/testnet-ports.ts';
 import { PATIENCE, Running } from './running.ts';
 
 test(
   'a test network takes --timeout-phase and --pooled into its genesis, its client finds it, and --review leads to a ruling',
   PATIENCE,
   async () => {
-    await holdTestnetPorts();
     const folder = temporaryDirectory();
     const pq = async (...args: string[]) => {
       const running = new Running(args, folder);

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { runPq, SOON } from '../cli/members.ts';
 import { PATIENCE } from '../cli/running.ts';
-import { holdTestnetPorts } from '../support/testnet-ports.ts';
 import { freshClone, openShell, stepsOf, wholePatternOf } from './transcript.ts';
 
 const read = (name) => readFileSync(new URL(`../../docs/${name}`, import.meta.url), 'utf8');
@@ -22,7 +21,6 @@ test.for([
   const steps = stepsOf(page);
   expect(steps.length).toBeGreaterThan(0);
   if (steps[0].command.startsWith('pq testnet start')) {
-    await holdTestnetPorts();
     onTestFinished(async () => void (await runPq(clone, 'testnet stop')));
   }
   const enter = openShell(clone);

@@ -13,7 +13,6 @@ import { openKernels } from '../../src/wasm.ts';
 import { patternOf, stepsOf } from '../docs/transcript.ts';
 import { seeded } from '../support/random.ts';
 import { signedGenesis, signedProof } from '../support/signed.ts';
-import { holdTestnetPorts } from '../support/testnet-ports.ts';
 import { type Packed, packPackage } from './packed.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -162,7 +161,6 @@ describe('the README, in an empty project', () => {
     [...readme.matchAll(new RegExp(`\`\`\`${language}\\n([^]*?)\`\`\``, 'g'))].map(([, text]) => text);
 
   it('has commands that run and print what it shows', { timeout: 180_000 }, async () => {
-    await holdTestnetPorts();
     onTestFinished(() => void spawnSync('npx', ['pq', 'testnet', 'stop'], { cwd: packed.project }));
     const steps = stepsOf(readme);
     expect(steps.length).toBeGreaterThan(2);

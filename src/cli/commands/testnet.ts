@@ -204,25 +204,11 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   await chooseFiles('schemas', schemaFilesOf(options.schema), readSchemas);
   if (options.review !== undefined) chooseReview(options.review === true ? SAMPLE_KIND : options.review);
   if (options.rules !== undefined) await chooseRules(terminal, options.rules);
-  await chooseApiPorts();
-  const all = members();
-  const started: string[] = [];
-  for (const { launch, process: running } of all) {
-    if (running.state !== 'stopped') continue;
-    const child = launchNode(launch, { detached: true });
-    if (child.pid === undefined)
-      throw new PqError('TESTNET_START', `Node ${launch.node} could not be started.`, { node: launch.node });
-    running.record(child.pid);
-    child.unref();
-    started.push(`node ${launch.node} starts: pid ${child.pid}, log ${launch.log}`);
-  }
-  // Printed after all nodes have started, because this process ends if the reader of its output goes away.
-  for (const line of started) terminal.line(line);
   const abort = new AbortController();
   const interrupt = (): void => abort.abort();
   process.once('SIGINT', interrupt);
   try {
-    await waitUntilReady(all, abort.signal);
+    await startNodes(terminal, abort.signal);
   } catch (error) {
     if (!abort.signal.aborted) throw error;
     terminal.line('Interrupted. The nodes go on in the background:');
@@ -234,6 +220,7 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
     process.removeListener('SIGINT', interrupt);
   }
   await printStatus(terminal, false);
+  const all = members();
   const wait = readLayout().openMs === undefined ? '10s' : '30s';
   const record = `{"record":{"kind":"order","data":{"origin":"app.uniswap.org","amount":50}},"wait":"${wait}"}`;
   const url = `localhost:${all[0]!.launch.api}/pq.v1.Decisions/Propose`;
@@ -249,6 +236,36 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   terminal.command(`curl -s ${url} -H 'Content-Type: application/json' -d '${record}'`);
   terminal.command(`npx pq client --endpoint ${all[0]!.endpoint}`);
   terminal.command('npx pq testnet stop');
+}
+
+/**
+ * Starts the nodes that do not run, and waits for all. Another program, such as a test network in another folder, may take the port of
+ * an API before the node has it. That node then starts again at a free port. Throws as {@link waitUntilReady} does.
+ */
+async function startNodes(terminal: Terminal, signal: AbortSignal): Promise<void> {
+  for (let retries = members().length; ; retries--) {
+    await chooseApiPorts();
+    const all = members();
+    const started = all.filter(({ process: running }) => running.state === 'stopped').map(launchMember);
+    // Printed after all nodes have started, because this process ends if the reader of its output goes away.
+    for (const line of started) terminal.line(line);
+    try {
+      return await waitUntilReady(all, signal);
+    } catch (error) {
+      const hasLostPort = isPqError(error, 'NODE_EXITED') && error.message.includes('API_PORT');
+      if (!hasLostPort || retries === 0) throw error;
+    }
+  }
+}
+
+/** Returns the line to print. Throws `TESTNET_START`. */
+function launchMember({ launch, process: running }: Member): string {
+  const child = launchNode(launch, { detached: true });
+  if (child.pid === undefined)
+    throw new PqError('TESTNET_START', `Node ${launch.node} could not be started.`, { node: launch.node });
+  running.record(child.pid);
+  child.unref();
+  return `node ${launch.node} starts: pid ${child.pid}, log ${launch.log}`;
 }
 
 /** Waits until the reviews have begun, so that the first undecided record gets its case. */
