@@ -19,6 +19,7 @@ import { numberOr, sameScalars } from './comparisons.ts';
 import type { Evaluation } from './evaluation.ts';
 import { isInterval, withIntervals } from './intervals.ts';
 import { stepsFor } from './meter.ts';
+import { constantSearch } from './searches.ts';
 
 const { BOOL, DOUBLE, DYN, INT, STRING, UINT } = CelScalar;
 const [LIST, MAP] = [listType(DYN), mapType(DYN, DYN)];
@@ -42,8 +43,10 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
     ...[STRING, DOUBLE, INT, UINT, BOOL, DYN].map((type) =>
       celFunc('@in', [type, MAP], BOOL, (key, map) => {
         if (entryOf(run, map, key) !== undefined) return true;
-        if (run.inputs?.objectOf(map) && isLikeList(map) && [...map.values()].some((each) => same(run, key, each)))
-          throw new Error(NO_LIST);
+        const wanted = numberOr(key);
+        if (!run.inputs?.objectOf(map) || (typeof wanted !== 'string' && typeof wanted !== 'number')) return false;
+        const finds = constantSearch('@in', wanted);
+        if ([...map.values()].some((each) => finds(each, run.meter))) throw new Error(NO_LIST);
         return false;
       }),
     ),
@@ -59,15 +62,13 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
     }),
     celFunc('@range', [DYN, INT], DYN, (range, number) => {
       if (isInterval(range)) throw new Error(range.problem);
-      const { steps, readsKeys, lists } = run.loops[Number(number)]!;
+      const { steps, readsKeys, searches } = run.loops[Number(number)]!;
       if (isCelList(range) || isCelMap(range)) run.meter.spend(1 + stepsFor(range) + range.size * steps);
       if (readsKeys || !isCelMap(range) || run.inputs?.objectOf(range) === undefined) return range;
-      const isListed = (value: CelValue): boolean => {
-        run.meter.spend(lists.length * stepsFor(value));
-        return lists.some((list) => list.has(value) === true);
-      };
-      if ((isLikeList(range) || [...range.values()].some(isListed)) && ![...range.keys()].some(isListed))
-        throw new Error(NO_LIST);
+      const [keys, values] = [[...range.keys()], [...range.values()]];
+      const findsNoKey = searches.filter((finds) => !keys.some((key) => finds(key, run.meter)));
+      const findsValue = findsNoKey.some((finds) => values.some((value) => finds(value, run.meter)));
+      if (findsValue || (isLikeList(range) && findsNoKey.length === searches.length)) throw new Error(NO_LIST);
       return range;
     }),
     celFunc('@append', [LIST, DYN], LIST, (list, element) => {

@@ -5,14 +5,23 @@ import { plainText } from '../records/values.ts';
 import type { EntryList } from './entry-list.ts';
 import type { Inputs } from './inputs.ts';
 import { Meter } from './meter.ts';
+import type { Search } from './searches.ts';
+
+interface Loop {
+  /** The steps of one turn. */
+  readonly steps: number;
+  /** True if the loop uses its variable as a key. */
+  readonly readsKeys: boolean;
+  /** One test for each list, pattern and constant with which the loop compares. */
+  readonly searches: readonly Search[];
+}
 
 /** A rewritten condition names its lists, loops, patterns and inner columns by their places here. */
 export class Evaluation {
   readonly meter = new Meter();
   /** `subject` names the value in an error. */
   readonly lookups: { readonly list: EntryList; readonly subject: string; readonly isField: boolean }[] = [];
-  /** `steps`: those of one turn. `readsKeys`: the loop uses its variable as a key. `lists`: those that it looks into. */
-  readonly loops: { readonly steps: number; readonly readsKeys: boolean; readonly lists: readonly EntryList[] }[] = [];
+  readonly loops: Loop[] = [];
   readonly patterns: RE2JS[] = [];
   /** Fields of objects that have no fixed path, such as `price` in `items.exists(x, x.price > 1)`. */
   readonly innerColumns: Column<'value'>[] = [];

@@ -9,6 +9,7 @@ import { plainText } from '../records/values.ts';
 import type { EntryList } from './entry-list.ts';
 import type { Evaluation } from './evaluation.ts';
 import { type Comparison, constantOf, keysOf, type Role, Roles } from './roles.ts';
+import { constantSearch, listSearch, patternSearch, type Search } from './searches.ts';
 import { type Call, type Expr, literalOf, nameOf, numberedCall, partsOf, stepOf } from './syntax.ts';
 
 /** The name of the whole record, for fields whose names are no identifiers. */
@@ -16,6 +17,7 @@ const RECORD = 'data';
 const TYPE_NAMES = ['int', 'uint', 'double', 'bool', 'string', 'bytes', 'list', 'map'];
 /** Operators that the library evaluates without a function. */
 const BUILT_IN = ['_&&_', '_||_', '_?_:_', '_[_]', '@not_strictly_false'];
+const SEARCHING = /^(?:_[!=]=_|@in|contains|startsWith|endsWith)$/;
 /** The parser's name for the result that a loop builds. */
 const ACCUMULATOR = '@result';
 
@@ -54,6 +56,7 @@ export class Rewriter {
   readonly #roles: Roles;
   /** Accesses such as `prices[k]`, with the path of the holder and the name of the key. */
   readonly #keys: (readonly [path: string | undefined, key: string | undefined])[] = [];
+  readonly #searches: Search[] = [];
   #nodes = 0;
 
   /** `numbers`: the fields that are known to be numbers. */
@@ -85,14 +88,14 @@ export class Rewriter {
     } else if (form === 'comprehensionExpr') {
       const path = this.#pathOf(value.iterRange!, bound);
       this.rewrite(value.iterRange!, bound);
-      const { loops, lookups } = this.#run;
-      const before = { nodes: this.#nodes, keys: this.#keys.length, lookups: lookups.length };
+      const { loops } = this.#run;
+      const before = { nodes: this.#nodes, keys: this.#keys.length, searches: this.#searches.length };
 
       this.rewrite(value.loopStep!, [...bound, value.iterVar]);
       loops.push({
         steps: this.#nodes - before.nodes,
         readsKeys: this.#keys.slice(before.keys).some(([holder, key]) => holder === path && key === value.iterVar),
-        lists: lookups.slice(before.lookups).map(({ list }) => list),
+        searches: this.#searches.slice(before.searches),
       });
       value.iterRange = numberedCall(expr, '@range', value.iterRange!, loops.length - 1);
     }
@@ -109,8 +112,10 @@ export class Rewriter {
       else throw new Mistake('uses has() without a field: write has(amount)');
     } else if (name === '@in' && this.#isFree(second, bound)) this.#membership(expr, first, nameOf(second)!, bound);
     else if (name === 'matches' && parts.length === 2) {
+      const pattern = patternOf(literalOf(second));
+      if (this.#pathOf(first, bound) === undefined) this.#searches.push(patternSearch(pattern));
       this.rewrite(first, bound, 'text');
-      const number = this.#run.patterns.push(patternOf(literalOf(second))) - 1;
+      const number = this.#run.patterns.push(pattern) - 1;
       const negated = String(literalOf(second)).match(/\[\^[^\]]*/g);
       if (negated?.some((each) => each !== each.normalize('NFKC'))) this.asWritten.add(expr);
       expr.exprKind = numberedCall(expr, '@matches', first, number).exprKind;
@@ -137,6 +142,11 @@ export class Rewriter {
     }
     if (name === '@in') for (const key of keysOf(parts[1]!)) this.#noteComparison([parts[0]!, key], false, bound);
     if (name === '_[_]') this.#keys.push([this.#pathOf(parts[0]!, bound), nameOf(parts[1]!)]);
+    if (SEARCHING.test(name) && parts.every((part) => this.#pathOf(part, bound) === undefined)) {
+      for (const constant of name === '@in' ? keysOf(parts[1]!).map(literalOf) : literals)
+        if (typeof constant === 'string' || typeof constant === 'number')
+          this.#searches.push(constantSearch(name, constant));
+    }
     const roles = this.#roles.ofParts(call, role);
     const comparesType = parts.some(
       ({ exprKind }) => exprKind.case === 'callExpr' && exprKind.value.function === 'type',
@@ -176,6 +186,7 @@ export class Rewriter {
     if (list !== undefined) {
       const path = this.#pathOf(value, bound);
       const subject = path ?? `the value for ${name}`;
+      if (path === undefined) this.#searches.push(listSearch(list));
       this.rewrite(value, bound, 'id');
       const number = this.#run.lookups.push({ list, subject, isField: path !== undefined }) - 1;
       expr.exprKind = numberedCall(expr, '@listed', value, number).exprKind;

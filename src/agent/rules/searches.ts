@@ -1,0 +1,38 @@
+/**
+ * The values that a loop looks for. A loop over an object reads its keys, so a client could hide `["7995"]` as `{"mcc": "7995"}`. These
+ * tests find such a value. They are generous, because a match only makes the rule uncomputable.
+ */
+import type { CelValue } from '@bufbuild/cel';
+import type { RE2JS } from '@bufbuild/re2';
+import { plainText } from '../records/values.ts';
+import type { EntryList } from './entry-list.ts';
+import { type Meter, stepsFor } from './meter.ts';
+
+export type Search = (value: CelValue, meter: Meter) => boolean;
+
+export function listSearch(list: EntryList): Search {
+  return (value, meter) => {
+    meter.spend(stepsFor(value));
+    return list.has(value) === true;
+  };
+}
+
+export function patternSearch(pattern: RE2JS): Search {
+  return textSearch((text) => pattern.test(text) || pattern.test(text.toLowerCase()), pattern.re2().prog.numInst());
+}
+
+/** `call`: the function or operator that compares with the constant. */
+export function constantSearch(call: string, constant: string | number): Search {
+  const wanted = plainText(String(constant)).toLowerCase();
+  if (call === 'contains' || call === 'startsWith' || call === 'endsWith')
+    return textSearch((text) => text.toLowerCase()[call === 'contains' ? 'includes' : call](wanted));
+  return textSearch((text) => text.toLowerCase() === wanted || (text !== '' && Number(text) === Number(wanted)));
+}
+
+/** `cost`: how many times the test goes through a text. */
+function textSearch(test: (text: string) => boolean, cost = 1): Search {
+  return (value, meter) => {
+    meter.spend(1 + cost * stepsFor(value));
+    return (typeof value === 'string' || typeof value === 'number') && test(plainText(String(value)));
+  };
+}
