@@ -68,8 +68,8 @@ export interface ConnectOptions extends OpenOptions {
   /** The parsed file of `pq checkpoint`; it needs `genesis`. A decision up to its end is then reported only if it covers the proof. */
   readonly checkpoint?: unknown;
   /**
-   * With false, records go only to the first URL, so that they never pass its member's vetoes. By default, this holds only for the kinds for
-   * which that node has reported a veto.
+   * With false, records go only to the first URL, so that they never pass its member's vetoes. Otherwise this holds only for the kinds for
+   * which that node has reported a veto. Without this option, the first record that goes to another URL causes a warning on the console.
    */
   readonly failover?: boolean;
 }

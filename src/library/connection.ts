@@ -91,6 +91,8 @@ export class Connection implements Decisions, Reviewing {
   #current = 0;
   readonly #vetoes: VetoKinds;
   readonly #hasFailover: boolean;
+  /** True until the first failover, unless the program has chosen one. */
+  #mustWarn: boolean;
 
   /** `genesis`: the document that `verifier` has. */
   constructor(
@@ -98,10 +100,11 @@ export class Connection implements Decisions, Reviewing {
     kernels: Kernels,
     verifier: AnswerVerifier | null,
     genesis?: Genesis,
-    hasFailover = true,
+    hasFailover?: boolean,
   ) {
     this.#vetoes = new VetoKinds(nodes[0]!);
-    this.#hasFailover = hasFailover;
+    this.#hasFailover = hasFailover ?? true;
+    this.#mustWarn = hasFailover === undefined;
     this.#nodes = nodes;
     this.#kernels = kernels;
     this.#rules = genesis?.application.decide ?? {};
@@ -290,6 +293,7 @@ export class Connection implements Decisions, Reviewing {
     try {
       return await this.#ask(timeout, signal, async (next, waitMs) => {
         const node = only ?? next;
+        if (node !== this.#nodes[0]) this.#warnOfFailover();
         // While no node has taken the record, the time that it waits for room is not taken from its lifetime.
         if (calls > 0 && calls === refusals && options.expiryMs === undefined) {
           expiryMs = Date.now() + EXPIRY_MS;
@@ -323,6 +327,16 @@ export class Connection implements Decisions, Reviewing {
       const isRepeated = isPqError(error, 'PROPOSAL_EXPIRED') && !wasLate && Date.now() > expiryMs;
       throw isRepeated || isPqError(error, 'API_UNREACHABLE') ? lost(error, id) : error;
     }
+  }
+
+  /** The first node may have a veto that it never told: it was down at the start, or it has loaded new rules since. */
+  #warnOfFailover(): void {
+    if (!this.#mustWarn) return;
+    this.#mustWarn = false;
+    console.warn(
+      'CLIENT_FAILOVER: A record goes to another URL than the first. Another member does not apply the vetoes of your node. ' +
+        'If you have vetoes, give connect() the option failover: false. If you have none, failover: true ends this warning.',
+    );
   }
 
   /** Asks until the outcome is final or the time is over. */

@@ -1,7 +1,7 @@
 /** Only the first of four members has a veto or a schema. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { schemaOf } from '../../src/agent/records/schema.ts';
 import { Rulebook } from '../../src/agent/rules/rulebook.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
@@ -77,6 +77,15 @@ test("neither a review, a repeated call nor a failover gets past a member's veto
   );
   expect(await Promise.all(ends)).toEqual(['unsent', 'unsent', 'unsent']);
   await expect(other.get({ kind: 'card', key: 'down' })).rejects.toMatchObject({ code: 'PROPOSAL_UNKNOWN' });
+
+  // These connections cannot know of the veto.
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  await (await connect(network.urls, { failover: true })).submit(card('chosen'));
+  expect(warn).not.toHaveBeenCalled();
+  const late = await connect(network.urls);
+  for (const key of ['one', 'two']) await late.submit(card(key));
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('CLIENT_FAILOVER')]]);
 });
 
 test('a record that broke the schema is reported, and counts once when a later attempt fits', async () => {
