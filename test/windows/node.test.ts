@@ -242,6 +242,56 @@ test('the operator is told while the newest records have no usable time', async 
   await expect.poll(problems, SOON).toBe('0');
 });
 
+const rowsAt = (timeMs, hasKeys, ...customers) =>
+  customers.map((customer) => ({
+    record: card({ customer, at: new Date(timeMs).toISOString() }, hasKeys && customer),
+  }));
+
+test.each([true, false])(
+  'a window that has missed several files with equal times needs each of them (keys: %s)',
+  async (hasKeys) => {
+    const { agent, node, call, show } = await start(temporaryDirectory(), { n: COUNT }, { time: 'at' });
+    const timeMs = Date.now() - 60_000;
+    const bring = async (...customers) => {
+      await call('ImportWindows', { kind: 'card', rows: rowsAt(timeMs, hasKeys, ...customers) });
+      return show();
+    };
+    const use = async (windows) => {
+      agent.setWindows([parseWindowSet({ kind: 'card', time: 'at', windows })]);
+      await node.propose(card({}));
+    };
+    await bring('Bob');
+    await bring('Ada-4711');
+    await use({ n: COUNT, sum: SUM });
+    expect(await bring('Bob')).toEqual({ n: 1, sum: 'NOT_FILLED' });
+    await bring('Ada-4711');
+    await expect.poll(() => show(), SOON).toEqual({ n: 1, sum: 10 });
+    await use({ sum: SUM });
+    await bring('Cem');
+    await use({ n: COUNT, sum: SUM });
+    expect(await bring('Bob')).toEqual({ n: 'NOT_FILLED', sum: 10 });
+    await bring('Ada-4711', 'Bob', 'Cem', 'Dan');
+    await expect.poll(() => show(), SOON).toEqual({ n: 1, sum: 10 });
+  },
+);
+
+test.each([true, false])(
+  'in rebuilt windows, other rows with the same times replace no lost ones (keys: %s)',
+  async (hasKeys) => {
+    const [home, timeMs] = [temporaryDirectory(), Date.now() - 60_000];
+    const first = await start(home, { n: COUNT }, { time: 'at' });
+    await first.call('ImportWindows', { kind: 'card', rows: rowsAt(timeMs, hasKeys, 'Ada-4711', 'Bob') });
+    await first.node.stop();
+    rmSync(join(home, 'data/windows'), { recursive: true });
+    const { node, call, show } = await start(home, { n: COUNT }, { time: 'at' }, false);
+    await node.propose(card({}));
+    await call('ImportWindows', { kind: 'card', rows: rowsAt(timeMs, hasKeys, 'Cem', 'Dan', 'Bob') });
+    expect(await show()).toEqual({ n: 'NOT_FILLED' });
+    await call('ImportWindows', { kind: 'card', rows: rowsAt(timeMs, hasKeys, 'Bob', 'Ada-4711') });
+    expect(await show()).toEqual({ n: 1 });
+  },
+);
+
 test.each([true, false])(
   'rebuilt windows are unknown until each import is repeated or given up (keys: %s)',
   async (hasKeys) => {

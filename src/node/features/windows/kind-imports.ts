@@ -5,11 +5,12 @@ import { bucketMsOf, reachMsOf } from '../../../agent/windows/series.ts';
 import { type JsonRecord, recordKey } from '../../../app/record-format.ts';
 import { PqError } from '../../../errors.ts';
 import { type CountedRecords, countedValuesOf, mayBeSameTime, textOf } from './counted-records.ts';
-import { addToTally, type ImportTally, newestLackOf, settleTally } from './import-tally.ts';
+import { type ImportTally, newestLackOf, Tallier } from './import-tally.ts';
 import { addToPeriods } from './imported-periods.ts';
 import { type Copy, importKeyless } from './keyless-imports.ts';
 import { IMPORTED, type KindLabels } from './kind-labels.ts';
 import type { KindParts } from './kind-parts.ts';
+import { rowFieldsOf } from './row-digest.ts';
 import type { Progress } from './window-book.ts';
 
 /** A row of history from before the network. */
@@ -31,12 +32,14 @@ interface Kind {
 export class KindImports {
   readonly #parts: KindParts;
   readonly #kind: Kind;
+  readonly #tallier: Tallier;
   /** The results of `newestLackOf` since the last import. Every vote needs them. */
   readonly #lacksMs = new Map<Progress, number>();
 
   constructor(parts: KindParts, kind: Kind) {
     this.#parts = parts;
     this.#kind = kind;
+    this.#tallier = new Tallier(kind.progress, rowFieldsOf(kind.counter.series));
   }
 
   /** Checks rows before {@link add} gets them. Throws `WINDOWS_IMPORTED`, `RECORD_VALUE`. */
@@ -59,35 +62,37 @@ export class KindImports {
     }
   }
 
-  /** True if a series has begun after the first import, and has not got the imported rows of its whole time since. */
+  /** True if a series has missed an import with rows of its time, and has not got them since. */
   areLacking(progress: Progress): boolean {
     const { series, importedMs } = progress;
     const periods = this.#parts.book.head.imports.find(({ kind }) => kind === series.kind);
-    if (periods === undefined || series.id < periods.nextSeries) return false;
+    if (periods === undefined) return false;
+    const nowMs = this.#parts.clock.systemMs();
+    if (!this.#lacksMs.has(progress)) this.#lacksMs.set(progress, newestLackOf(periods.tally, progress));
+    if (this.#lacksMs.get(progress)! + reachMsOf(series) >= nowMs) return true;
+    if (series.id < periods.nextSeries) return false;
+    // Of the imports of release 0.2.0, only the periods are known.
     const both = [periods.keyed, periods.keyless].flatMap((period) => period ?? []);
     const [oldestMs, newestMs] = [
       Math.min(...both.map(({ fromMs }) => fromMs)),
       Math.max(...both.map(({ toMs }) => toMs)),
     ];
-    const nowMs = this.#parts.clock.systemMs();
     if (newestMs + reachMsOf(series) < nowMs) return false;
     if (importedMs === undefined) return true;
     // An export of exactly the window's time begins a little later than the window.
     const fromMs = nowMs - series.overMs + bucketMsOf(series);
-    if (importedMs[1] < newestMs || importedMs[0] > Math.max(oldestMs, fromMs)) return true;
-    if (!this.#lacksMs.has(progress)) this.#lacksMs.set(progress, newestLackOf(periods.tally, progress));
-    return this.#lacksMs.get(progress)! >= fromMs;
+    return importedMs[1] < newestMs || importedMs[0] > Math.max(oldestMs, fromMs);
   }
 
   /** Call it after {@link add} has got the rows of a call. */
   settle(): void {
-    settleTally(this.#tally, this.#kind.progress, this.#parts.time.passedMs());
+    this.#tallier.settle(this.#tally, this.#parts.time.passedMs());
     this.#lacksMs.clear();
   }
 
   get #tally(): ImportTally {
     const periods = this.#parts.book.head.imports.find(({ kind }) => kind === this.#kind.counter.set.kind)!;
-    periods.tally ??= { changes: 0, ends: [], counts: {} };
+    periods.tally ??= { changes: 0, days: {} };
     return periods.tally;
   }
 
@@ -107,7 +112,9 @@ export class KindImports {
           })
         : [this.#importKeyed(record.kind, record.key, placed)];
     const firstAt = copies.flatMap((copy) => copy.firstAt);
-    addToTally(this.#tally, this.#kind.progress, { timeMs: placed.timeMs, firstAt }, run, nowMs);
+    const knownAt = copies.flatMap(({ places }) => places).filter((place) => !firstAt.includes(place));
+    this.#tallier.add(this.#tally, { timeMs: placed.timeMs, record, firstAt, knownAt }, run, nowMs);
+    this.#lacksMs.clear();
     if (reject !== undefined)
       for (const { identity, places } of copies)
         this.#kind.labels.apply(identity, placed, places, { member: name() ?? '', order: IMPORTED, reject });

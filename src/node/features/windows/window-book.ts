@@ -11,7 +11,7 @@ import { PqError } from '../../../errors.ts';
 import { parseJson } from '../../../json.ts';
 import type { Database } from '../../../store/database.ts';
 import type { Cursor } from '../../archive/segment.ts';
-import type { Received } from './import-tally.ts';
+import { type Received, waiveLacks } from './import-tally.ts';
 import { type ImportedPeriods, joinPeriods } from './imported-periods.ts';
 import type { ImportsNote } from './imports-note.ts';
 
@@ -83,8 +83,11 @@ export class WindowBook {
   /** From now on, the present series count as whole with the imported rows that they have. */
   giveUpImports(): void {
     const { imports, progress, nextId } = this.head;
-    for (const periods of imports.splice(0))
-      if (progress.some(({ series }) => series.kind === periods.kind)) imports.push({ ...periods, nextSeries: nextId });
+    for (const periods of imports.splice(0)) {
+      const own = progress.filter(({ series }) => series.kind === periods.kind);
+      for (const each of own) waiveLacks(periods.tally, each);
+      if (own.length > 0) imports.push({ ...periods, nextSeries: nextId });
+    }
   }
 
   /** The progress of each window. */

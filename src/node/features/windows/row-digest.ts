@@ -1,0 +1,33 @@
+/** Digests of imported rows. They do not depend on a database's secret, and their sum does not depend on the order of the rows. */
+import { hash } from 'node:crypto';
+import { Column } from '../../../agent/records/column.ts';
+import type { Series } from '../../../agent/windows/series.ts';
+import type { JsonRecord } from '../../../app/record-format.ts';
+
+/** The sum of two digests must be a safe integer. */
+const DIGEST_BYTES = 6;
+const MODULUS = 256 ** DIGEST_BYTES;
+
+/** The fields that tell rows without a key apart. Plain data. */
+export type RowFields = readonly (readonly [path: string, type: 'id' | 'number'])[];
+
+const columns = new WeakMap<RowFields, readonly Column[]>();
+
+export function rowFieldsOf(all: readonly Series[]): RowFields {
+  const fields = all.flatMap(({ by, type, fields }): RowFields[number][] => [
+    ...by.map((path) => [path, 'id'] as const),
+    ...fields.map((path) => [path, type === 'sums' ? 'number' : 'id'] as const),
+  ]);
+  return [...new Map(fields.map((field) => [field.join(), field])).values()];
+}
+
+export function digestOf({ key, data }: JsonRecord, timeMs: number, fields: RowFields): number {
+  const read = columns.get(fields) ?? fields.map(([path, type]) => new Column(path, type));
+  columns.set(fields, read);
+  const content = key ?? read.map((column) => column.cellOf(column.find(data)));
+  return hash('sha256', JSON.stringify([timeMs, content]), 'buffer').readUIntLE(0, DIGEST_BYTES);
+}
+
+export function addDigests(one: number, other: number): number {
+  return (one + other) % MODULUS;
+}
