@@ -8,7 +8,7 @@ import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { isBackup, requireWhole } from '../../node/home/backup-list.ts';
 import { HandOver } from '../../node/home/hand-over.ts';
-import { lossesOf } from '../../node/home/losses.ts';
+import { lossesOf, lossesOfOldCopy, noteLosses } from '../../node/home/losses.ts';
 import { HANDED_PARTS } from '../../node/home/manifest.ts';
 import {
   findPrevious,
@@ -53,8 +53,9 @@ export function restoredLines(home: string): string[] {
   const names = readClients(home).map(({ name }) => name);
   const hasScopes = readClients(home).some(({ scope }) => scope !== 'all');
   const clients = `These clients work in ${home}. Remove those that you have removed since the copy was made: ${names.join(', ')}.`;
+  const isOldLost = lossesOf(home).some(({ unreadKey }) => unreadKey !== undefined);
   return [
-    'Repeat the imports, reports and answers that came after the copy was made.',
+    `Repeat the imports, reports and answers that came after the copy was made.${isOldLost ? ' For a part that was not copied, repeat the earlier ones too.' : ''}`,
     ...(names.length > 0 ? [clients] : []),
     ...(hasScopes
       ? ['Clients with a scope no longer see their later records: give them back with pq clients assign.']
@@ -80,6 +81,9 @@ async function handOver(options: HandOverOptions): Promise<void> {
   const store = await openStore(homePaths(home).data);
   try {
     choose(all, isFilling ? { home, lost: true } : options);
+    // Release 0.2.0 noted no time, and left these parts to the first start. If the old home can be read, that ends the loss.
+    const uncopied = all.filter(({ isLost, madeMs, done }) => isLost && madeMs === undefined && done === undefined);
+    if (lost) noteLosses(home, [...lossesOf(home), ...uncopied.flatMap(({ key }) => lossesOfOldCopy(home, key))]);
     notePreviousHomes(home, all);
     const handing = new HandOver({ home, store, settings, nowMs: Date.now(), log: ({ message }) => say(message) });
     await handing.takeOver();

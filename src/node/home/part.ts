@@ -25,6 +25,8 @@ export interface HomePart {
   readonly loss?: string;
   /** True if the loss of the data that came after a copy needs a lasting warning too. */
   readonly warnsOfLaterLoss?: true;
+  /** True if the copies of release 0.2.0 lack the part, and that needs a lasting warning. */
+  readonly needsListedBackup?: true;
   /** True if a copy that lacks data of the part cannot tell which. The part is then not used until the operator acts. */
   isBlindIn?(copy: string): boolean;
   /** Called when the operator accepts a loss. */

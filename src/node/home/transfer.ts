@@ -1,13 +1,13 @@
 /** Copies the parts of a home into a backup, or into a home with new keys. `hand-over.ts` later adds what came after the copy. */
 
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { checksumOf, filesIn, makeFolder } from '../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { type BackupList, backupListOf, isBackup, requireWhole, writeBackupList } from './backup-list.ts';
 import { admitNobody, tokensOf } from './carried-clients.ts';
-import { lossesOf, noteLosses } from './losses.ts';
+import { lossesOf, noteLosses, unnotedLossesOf, wholeLoss } from './losses.ts';
 import { HANDED_PARTS, HOME_PARTS, partOfFile } from './manifest.ts';
 import { carriersOf } from './part.ts';
 import {
@@ -71,6 +71,13 @@ export async function backUp(
   } finally {
     release?.();
   }
+}
+
+/** Call it before a start makes `data/`, because the folder may be the copy of a backup. Throws `BACKUP_DAMAGED`. */
+export function checkRestored(home: string): void {
+  if (isBackup(home) && existsSync(homePaths(home).backupList)) requireWhole(home);
+  const losses = unnotedLossesOf(home);
+  if (losses.length > 0) noteLosses(home, [...lossesOf(home), ...losses]);
 }
 
 export interface Preparing {
@@ -138,11 +145,9 @@ async function copyParts(
       unread[part.name] = `${join(from, file)} is damaged.`;
   }
   if ('clients' in unread) admitNobody(to);
-  const losses = HANDED_PARTS.filter(({ name }) => name in unread).map(({ name, isBlindIn }) => ({
-    part: name,
-    unreadKey: memberIn(from)?.key,
-    isBlind: isBlindIn?.(to) === true,
-  }));
-  noteLosses(to, [...lossesOf(from), ...losses]);
+  const losses = HANDED_PARTS.filter(({ name }) => name in unread).map((part) =>
+    wholeLoss(part, to, memberIn(from)?.key),
+  );
+  noteLosses(to, [...lossesOf(from), ...unnotedLossesOf(from), ...losses]);
   return unread;
 }

@@ -18,6 +18,7 @@ export const FORESTS_PART: HomePart = {
   ],
   loss: 'Its forests may approve frauds that were reported: report these again.',
   warnsOfLaterLoss: true,
+  needsListedBackup: true,
   setting: 'forests',
   paths: [HOME_LAYOUT.forests],
   storeNames: ['forest-reports'],

@@ -9,6 +9,7 @@ export const WINDOWS_PART: HomePart = {
   check: checkWindows,
   travel: [IMPORTS_NOTE_CARRIER, WINDOWS_CARRIER],
   isBlindIn: (copy) => noteIn(copy) === undefined,
+  needsListedBackup: true,
   giveUp: giveUpImports,
   loss: 'Repeat all imports, also the early ones. Windows that may lack rows are unknown.',
   setting: 'windows',

@@ -286,7 +286,7 @@ export class Windows {
     if (this.#failure !== undefined) return [this.#failure];
     if (this.#parts.handOver?.lacks('windows'))
       return [
-        'All windows are unknown until the hand-over is complete: see pq doctor. Models and rules that read them cannot approve.',
+        'All windows are unknown, because this home may lack imported history: see pq doctor. Models and rules that read them cannot approve.',
       ];
     const unfilled = [...this.#kinds].flatMap(([kind, windows]) => {
       const untilOf = (_: unknown, i: number): number => this.#unknownUntil(windows.progressOf(i));
@@ -308,7 +308,7 @@ export class Windows {
       const lacking = windows.counter.set.windows.filter((_, i) => windows.imports.areLacking(windows.progressOf(i)));
       if (lacking.length === 0) return [];
       const names = lacking.map(({ name }) => name).join(', ');
-      return `These windows of ${kind} are unknown while they lack your imported history: ${names}. Run pq windows import again, with all rows of their time. If some are gone for good, stop the validator, and run pq keys hand-over --accept-loss windows.`;
+      return `These windows of ${kind} are unknown while they lack your imported history: ${names}. Run pq windows import again, with each file that has rows of their time. If some are gone for good, stop the validator, and run pq keys hand-over --accept-loss windows.`;
     });
   }
 
