@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { PqError } from '../errors.ts';
 import { draftOf, isDraft, replaceFile, syncFolder } from './replace-file.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
@@ -40,20 +41,32 @@ export function checksumOf(path: string): string {
   return sum.digest('hex');
 }
 
-/** Copies a file with its permissions and its time, whole or not at all. Does nothing if it is missing. */
-export function copyFile(from: string, to: string): void {
-  for (let tries = 1; tries <= COPY_TRIES; tries++) {
+/**
+ * Copies a file with its permissions and its time, whole or not at all. Does nothing if it is missing. `isLog`: the file only grows, so
+ * each beginning of it is a valid copy. Throws `FILE_CHANGING` if another file changes during each try.
+ */
+export function copyFile(from: string, to: string, { isLog = false } = {}): void {
+  for (let tries = 1; ; tries++) {
     try {
       const { mode, atime, mtime, mtimeMs } = fs.statSync(from);
       fs.mkdirSync(dirname(to), { recursive: true, mode: 0o700 });
-      replaceFile(to, chunksOf(from), { mode: (mode & 0o777) | 0o600 });
+      const chunks = isLog && tries === COPY_TRIES ? chunksOf(from) : unchangedChunksOf(from, mtimeMs);
+      replaceFile(to, chunks, { mode: (mode & 0o777) | 0o600 });
       fs.utimesSync(to, atime, mtime);
-      if (fs.statSync(from).mtimeMs === mtimeMs) return;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || fs.existsSync(from)) throw error;
       return;
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      if (code === 'ENOENT' && !fs.existsSync(from)) return;
+      if (code !== 'FILE_CHANGING' || tries === COPY_TRIES) throw error;
     }
   }
+}
+
+function* unchangedChunksOf(path: string, mtimeMs: number): Generator<Buffer> {
+  yield* chunksOf(path);
+  if (fs.statSync(path).mtimeMs === mtimeMs) return;
+  const message = `${path} kept changing while it was copied. Try again when nothing writes to it.`;
+  throw new PqError('FILE_CHANGING', message, { path });
 }
 
 /**

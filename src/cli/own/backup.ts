@@ -12,7 +12,7 @@ import { EXIT } from '../exit.ts';
 import { requireNewFolder } from '../files.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { entryOfHome } from './entry.ts';
-import { carryNamedFiles } from './named-files.ts';
+import { carryNamedFiles, type NamedFiles } from './named-files.ts';
 
 interface BackupOptions {
   readonly home: string;
@@ -40,9 +40,9 @@ async function backup({ home, out, archive, last: isLast = false }: BackupOption
   await entryOfHome(home);
   parseKeystore(readFileSync(keystore, 'utf8'), keystore);
   readClients(home);
-  let files: readonly string[] = [];
+  let named: NamedFiles = { copied: [], leftOut: [], doubts: [] };
   const complete = async (draft: string): Promise<void> => {
-    files = (await carryNamedFiles(home, draft, false)).leftOut;
+    named = await carryNamedFiles(home, draft, false);
   };
   const problems = await checkHome(home);
   const { parts, leftOut, unread } = await backUp(home, out, {
@@ -57,7 +57,9 @@ async function backup({ home, out, archive, last: isLast = false }: BackupOption
   const never = HOME_PARTS.filter(({ travel }) => 'never' in travel).map(({ name }) => name);
   terminal.line(`${out} has ${names.join(', ')}.`);
   terminal.line(`It leaves out ${[...leftOut, ...never].join(', ')}. Keep the password elsewhere.`);
-  if (files.length > 0) terminal.line(harmless(`Back up these files of the settings yourself: ${files.join(', ')}`));
+  if (named.leftOut.length > 0)
+    terminal.line(harmless(`Back up these files of the settings yourself: ${named.leftOut.join(', ')}`));
+  for (const doubt of named.doubts) warnings.line(harmless(doubt));
   if (isLast) terminal.line(`${home} no longer starts. Give the backup to the new home with pq keys hand-over --from.`);
   if ('archive' in parts) warnOfGaps(homePaths(out).givenArchive);
   if (awaitedParts(out, {}).length > 0)

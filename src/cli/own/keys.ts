@@ -155,7 +155,8 @@ async function rotate(options: RotateOptions): Promise<void> {
     const identity = await makeHome(draft, { name, stake, endpoint }, { ...signer, passwordFile, config, usedKeys });
     copyFile(genesis, homePaths(draft).genesis);
     giveNetwork(draft, { chain, addresses });
-    const { copied: named, leftOut } = await carryNamedFiles(home, draft, true);
+    const { copied: named, leftOut, doubts } = await carryNamedFiles(home, draft, true);
+    warnings.push(...doubts);
     // The operator may have put files there already, such as a new password.
     for (const file of named) if (existsSync(join(to, file))) rmSync(join(draft, file));
     if (leftOut.length > 0)

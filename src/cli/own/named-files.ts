@@ -2,7 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, extname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { parseDocument } from 'yaml';
-import { copyFile, filesIn } from '../../disk/folders.ts';
+import { checksumOf, copyFile, filesIn } from '../../disk/folders.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { isPqError } from '../../errors.ts';
@@ -20,20 +20,25 @@ export interface NamedFiles {
   readonly copied: readonly string[];
   /** The paths are spelt as in the settings. */
   readonly leftOut: readonly string[];
+  /** Warnings about relative paths whose folder is not certain. */
+  readonly doubts: readonly string[];
 }
 
 /** Copies the named files that lie inside a home, and lets the config.yaml of `to` name the copies. Throws `CONFIG_…`. */
 export async function carryNamedFiles(home: string, to: string, withSecrets: boolean): Promise<NamedFiles> {
-  const given = givenSettings(home, {}, process.env);
+  const given = givenSettings(resolve(home), {}, process.env);
   const operators = given.find(({ name }) => name === 'allowOperator')?.values.map(String) ?? [];
-  const [copied, leftOut] = [new Set<string>(), new Set<string>()];
+  const [copied, leftOut, doubts] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const named = given.flatMap(({ name, values }) => values.flatMap((value) => filesNamedIn({ [name]: value })));
   for (const {
     keys: [setting],
     path,
   } of named) {
     const inside = placeIn(home, path);
-    if (inside === undefined || (!withSecrets && SECRETS.includes(setting))) {
+    const staysBehind = !withSecrets && SECRETS.includes(setting);
+    const doubt = staysBehind ? undefined : doubtAbout(home, path, inside);
+    if (doubt !== undefined) doubts.add(doubt);
+    if (inside === undefined || staysBehind) {
       leftOut.add(path);
       continue;
     }
@@ -48,7 +53,7 @@ export async function carryNamedFiles(home: string, to: string, withSecrets: boo
     }
   }
   nameCopies(home, to);
-  return { copied: [...copied], leftOut: [...leftOut] };
+  return { copied: [...copied], leftOut: [...leftOut], doubts: [...doubts] };
 }
 
 function nameCopies(home: string, to: string): void {
@@ -64,13 +69,29 @@ function nameCopies(home: string, to: string): void {
 
 const withSlashes = (path: string): string => path.replaceAll(sep, '/');
 
-/** The place of a file in a home; undefined if it is outside. The validator may run in another folder than this command. */
+/** The place of a file in a home; undefined if it is outside, or if the path fits different files. */
 function placeIn(home: string, path: string): string | undefined {
-  const inside = ['.', home, dirname(resolve(home))]
-    .map((folder) => resolve(folder, path))
-    .filter((file) => existsSync(file));
-  const place = inside.length === 0 ? '' : withSlashes(relative(home, inside[0]!));
+  const [file, ...others] = filesAt(home, path);
+  const differs = (other: string): boolean => checksumOf(other) === '' || checksumOf(other) !== checksumOf(file!);
+  const place = file === undefined || others.some(differs) ? '' : withSlashes(relative(home, file));
   return place === '' || /^\.\.(?:\/|$)/.test(place) || isAbsolute(place) ? undefined : place;
+}
+
+/** The files that a path may mean. The validator may run in another folder than this command. */
+function filesAt(home: string, path: string): string[] {
+  const all = ['.', home, dirname(resolve(home))].map((folder) => resolve(folder, path));
+  return [...new Set(all)].filter((file) => existsSync(file));
+}
+
+/** A warning if a path is taken to begin at another folder than that of this command, or fits different files. */
+function doubtAbout(home: string, path: string, inside: string | undefined): string | undefined {
+  const files = filesAt(home, path);
+  const advice = `Write its whole path, or ${IN_HOME}FILE for a file in the home.`;
+  if (inside !== undefined && files[0] !== resolve(path))
+    return `The settings name ${path}, and ${files[0]} was copied for it. If the validator reads another file, do not use this copy. ${advice}`;
+  if (inside === undefined && files.length > 1)
+    return `The settings name ${path}, which may be ${files.join(' or ')}, so none was copied. ${advice}`;
+  return undefined;
 }
 
 /** A model's card, external data and tokenizer. */

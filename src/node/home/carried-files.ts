@@ -13,16 +13,18 @@ export function plainFiles(...names: readonly string[]): Carrier {
   };
 }
 
-/** A folder of `data/`, which a copy has at `given`. `isNewer` decides about a file that both homes have. */
+/** A folder of `data/`, which a copy has at `given`. `isNewer` decides about a file that both homes have. `isLog`: see `copyFile`. */
 export function dataFolder(
   kept: string,
   given: string,
   isNewer: (theirs: Stats, own: Stats, name: string) => boolean,
+  isLog = (_name: string): boolean => false,
 ): Carrier {
   const add = (from: string, to: string): void => {
     for (const name of filesIn(from).filter((each) => !each.includes('unfinished/'))) {
       const [theirs, own] = [from, to].map((folder) => statSync(join(folder, name), { throwIfNoEntry: false }));
-      if (theirs && (!own?.size || isNewer(theirs, own, name))) copyFile(join(from, name), join(to, name));
+      if (theirs && (!own?.size || isNewer(theirs, own, name)))
+        copyFile(join(from, name), join(to, name), { isLog: isLog(name) });
     }
   };
   return {

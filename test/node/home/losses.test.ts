@@ -1,15 +1,18 @@
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { examineTransfer } from '../../../src/cli/own/doctor-transfer.ts';
-import { addHandOverCommand } from '../../../src/cli/own/hand-over.ts';
+import { addHandOverCommand, restoredLines } from '../../../src/cli/own/hand-over.ts';
 import { addNodeChoice } from '../../../src/cli/reach.ts';
 import { homePaths } from '../../../src/disk/home-layout.ts';
 import { validatorEntry } from '../../../src/index.ts';
+import { checkForestFiles } from '../../../src/node/features/forests/check.ts';
+import { peerFile, writeKind } from '../../../src/node/features/forests/stored.ts';
 import { checkBackup } from '../../../src/node/home/backup-list.ts';
 import { lossesOf } from '../../../src/node/home/losses.ts';
-import { backUp } from '../../../src/node/home/transfer.ts';
+import { backUp, checkRestored } from '../../../src/node/home/transfer.ts';
+import { ArchiveDirectory } from '../../../src/store/archive-disk.ts';
 import { temporaryDirectory } from '../temporary.ts';
 import {
   everywhere,
@@ -80,6 +83,69 @@ test('windows that have lost the note of their imports too are missing until the
   expect((await start(a2)).missing).toEqual(['windows']);
   await handOver(a2, '--accept-loss', 'windows');
   expect((await start(a2)).missing).toEqual([]);
+});
+
+/** Release 0.2.0 wrote no list, and copied neither windows nor reported rows. */
+async function unlistedBackup() {
+  const { folder, backup } = await oldHome();
+  for (const name of readdirSync(backup))
+    if (/^(?:backup|window-imports)\.json$|\.values$/.test(name)) rmSync(join(backup, name));
+  return { folder, backup };
+}
+
+test.each([
+  ['new keys', ({ folder, backup }) => rotate(backup, folder, 'a2')],
+  ['a backup of it and new keys', async ({ folder, backup }) => rotate(await backupOf(backup), folder, 'a2')],
+  [
+    'a start of its copy and new keys',
+    async ({ folder, backup }) => {
+      checkRestored(backup);
+      expect((await start(backup)).missing).toEqual(['windows']);
+      return rotate(backup, folder, 'a2');
+    },
+  ],
+  [
+    'new keys from that release, and a lost home',
+    async ({ folder }) => {
+      const a2 = homeIn(folder, 'a2');
+      writeFileSync(homePaths(a2).previousHome, JSON.stringify({ format: 1, home: '../gone', key: 'ab', clients: '' }));
+      await handOver(a2, '--lost');
+      return a2;
+    },
+  ],
+])('after a backup of release 0.2.0 and %s, windows are unknown until the loss is accepted', async (_, restore) => {
+  const a2 = await restore(await unlistedBackup());
+  await start(a2);
+  const { missing, warnings } = await start(a2);
+  expect([missing, warnings.join()]).toEqual([
+    ['windows'],
+    expect.stringMatching(/Repeat all imports.*any age.*frauds/),
+  ]);
+  expect(restoredLines(a2)[0]).toContain('the earlier ones too');
+  await handOver(a2, '--accept-loss', 'windows', 'forests');
+  expect(await start(a2)).toMatchObject({ missing: [], warnings: [] });
+});
+
+test('a damaged label of the previous home arrives once, also in a home with labels of its own', async () => {
+  const { folder, a } = await oldHome();
+  const a2 = await rotate(a, folder, 'a2');
+  await give(a2, 2, ['labels']);
+  appendFileSync(join(a, 'labels/labels.jsonl'), 'noise\n');
+  await start(a2, false);
+  await start(a2);
+  expect(readFileSync(join(a2, 'labels/labels.jsonl'), 'utf8').match(/noise/g)).toHaveLength(1);
+});
+
+test("a deleted file of a kind's forests is named", async () => {
+  const home = homeIn(temporaryDirectory(), 'a');
+  const disk = new ArchiveDirectory(homePaths(home).forests);
+  writeKind(disk, 'card', { own: { seat: { published: '{}' } }, peers: [{ member: 'b' }] });
+  disk.close();
+  expect(await checkForestFiles(home)).toEqual([]);
+  for (const name of [peerFile('card', 'b'), 'card.own']) {
+    rmSync(join(homePaths(home).forests, name));
+    expect(await checkForestFiles(home)).toEqual([expect.stringContaining(`${name} is missing`)]);
+  }
 });
 
 test('a changed value in the store does not travel, and a backup fills in only the unread parts', async () => {

@@ -29,10 +29,10 @@ export interface StoredKind {
   readonly peers: readonly StoredSeat[];
 }
 
-type Head = Omit<StoredKind, 'peers'> & { readonly peers: readonly string[] };
+export type Head = Omit<StoredKind, 'peers'> & { readonly peers: readonly string[] };
 
 /** A member's name may have any character. */
-const peerFile = (kind: string, member: string): string => `${kind}.${hash('sha256', member).slice(0, 16)}.peer`;
+export const peerFile = (kind: string, member: string): string => `${kind}.${hash('sha256', member).slice(0, 16)}.peer`;
 
 export function readKind(disk: ArchiveDisk, kind: string): StoredKind | undefined {
   const head = readJson<Head>(disk, `${kind}.own`);

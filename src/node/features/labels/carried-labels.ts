@@ -1,4 +1,5 @@
 /** Adds the labels of another home to the file of this one. The file only grows, so its index stays valid. */
+import { hash } from 'node:crypto';
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { chunksOf, copyFile } from '../../../disk/folders.ts';
@@ -14,7 +15,7 @@ const fileOf = (home: string): string => join(homePaths(home).labels, LABELS_FIL
 const nameOf = ({ bodyHash, id }: Label): string => bodyHash ?? id;
 
 export function copyLabels(from: string, to: string): void {
-  copyFile(fileOf(from), fileOf(to));
+  copyFile(fileOf(from), fileOf(to), { isLog: true });
 }
 
 /** Throws `LABELS_FORMAT`, and the errors of the disk. */
@@ -28,19 +29,24 @@ function* merged(theirFile: string, ownFile: string): Generator<Uint8Array> {
   const theirs = linesOf(theirFile);
   /** The newest labels of each home since the two files differ. */
   const [own, rivals] = [new Map<string, Label>(), new Map<string, Label>()];
+  const damaged = new Set<string>();
   let [next, isShared] = [theirs.next(), true];
   for (const line of linesOf(ownFile)) {
     yield line;
     isShared &&= !next.done && next.value.equals(line);
-    if (isShared) next = theirs.next();
-    const label = isShared ? undefined : labelIn(line);
-    if (label !== undefined) own.set(nameOf(label), label);
+    if (isShared) {
+      next = theirs.next();
+      continue;
+    }
+    const label = labelIn(line);
+    if (label === undefined) damaged.add(hash('sha256', line));
+    else own.set(nameOf(label), label);
   }
   for (; !next.done; next = theirs.next()) {
     const label = labelIn(next.value);
     if (label !== undefined && own.has(nameOf(label))) rivals.set(nameOf(label), label);
-    // A damaged line is kept in a plain copy, so that the start names it.
-    else if (label !== undefined || isShared) yield next.value;
+    // A damaged line is kept, so that the start names it.
+    else if (label !== undefined || !damaged.has(hash('sha256', next.value))) yield next.value;
   }
   for (const [name, rival] of rivals) {
     const label = own.get(name)!;

@@ -3,6 +3,8 @@ import { dataFolder } from '../../home/carried-files.ts';
 import type { HomePart } from '../../home/part.ts';
 import { checkPolicyFiles } from './check.ts';
 
+const isLog = (name: string): boolean => name.endsWith('.votes');
+
 export const POLICIES_PART: HomePart = {
   name: 'reasons',
   what: 'the reasons of votes',
@@ -12,7 +14,8 @@ export const POLICIES_PART: HomePart = {
     dataFolder(
       HOME_LAYOUT.policies,
       HOME_LAYOUT.givenPolicies,
-      (theirs, own, name) => name.endsWith('.votes') && theirs.size > own.size,
+      (theirs, own, name) => isLog(name) && theirs.size > own.size,
+      isLog,
     ),
   ],
   warning: { code: 'REASONS_NOT_KEPT', message: 'This home may lack the reasons of earlier votes.' },

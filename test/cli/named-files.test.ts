@@ -1,0 +1,26 @@
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { carryNamedFiles } from '../../src/cli/own/named-files.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+
+test('a relative path that fits two files gets neither, and a guessed folder is named', async () => {
+  const folder = temporaryDirectory();
+  const [home, to] = [join(folder, 'home'), join(folder, 'copy')];
+  for (const each of [home, to]) {
+    mkdirSync(each);
+    writeFileSync(join(each, 'config.yaml'), 'windows: [cards.json, home:loans.json]\n');
+  }
+  for (const each of [folder, home])
+    for (const name of ['cards.json', 'loans.json']) writeFileSync(join(each, name), each);
+  expect(await carryNamedFiles(home, to, false)).toEqual({
+    copied: ['loans.json'],
+    leftOut: ['cards.json'],
+    doubts: [expect.stringContaining('none was copied')],
+  });
+  expect(existsSync(join(to, 'cards.json'))).toBe(false);
+  expect(readFileSync(join(to, 'config.yaml'), 'utf8')).not.toContain('home:cards.json');
+  rmSync(join(folder, 'cards.json'));
+  const { doubts } = await carryNamedFiles(home, to, false);
+  expect(doubts).toEqual([expect.stringContaining(`${join(home, 'cards.json')} was copied`)]);
+});
