@@ -15,7 +15,7 @@ import {
   holdStopped,
   memberIn,
   notePreviousHomes,
-  type Previous,
+  type PreviousHome,
   previousHomesOf,
   unfitnessOf,
 } from '../../node/home/previous-home.ts';
@@ -104,7 +104,7 @@ async function handOver(options: HandOverOptions): Promise<void> {
 }
 
 /** True if `from` is a backup that is good only for the parts that could not be read. */
-function fillsIn(all: readonly Previous[], { home, from, lost }: HandOverOptions): boolean {
+function fillsIn(all: readonly PreviousHome[], { home, from, lost }: HandOverOptions): boolean {
   if (from === undefined || !isBackup(from) || (!lost && all.length > 0)) return false;
   const key = memberIn(from)?.key;
   const isNewer = all.some((previous) => unfitnessOf(from, { ...previous, isLost: true }) === undefined);
@@ -112,7 +112,7 @@ function fillsIn(all: readonly Previous[], { home, from, lost }: HandOverOptions
 }
 
 /** If the file that names them is damaged, any other home of the same member counts as the previous one. */
-function awaitedBy({ home, from, lost }: HandOverOptions): Previous[] {
+function awaitedBy({ home, from, lost }: HandOverOptions): PreviousHome[] {
   try {
     return previousHomesOf(home);
   } catch (error) {
@@ -125,7 +125,7 @@ function awaitedBy({ home, from, lost }: HandOverOptions): Previous[] {
 }
 
 /** Notes the operator's word. Throws `HAND_OVER_SOURCE`, `BACKUP_DAMAGED`, and `STORE_LOCKED` if the old validator runs. */
-function choose(all: readonly Previous[], { home, from, lost = false }: HandOverOptions): void {
+function choose(all: readonly PreviousHome[], { home, from, lost = false }: HandOverOptions): void {
   if (from === undefined) {
     const open = lost ? all.filter(({ isLost }) => !isLost) : [];
     const gone = open.filter((previous) => findPrevious(home, previous).length === 0);

@@ -4,7 +4,7 @@ import { clientsFile, readClients } from '../../api/access/clients-file.ts';
 import { checksumOf, copyFile } from '../../disk/folders.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
-import type { Carrier, Taking } from './part.ts';
+import type { Carrier, TakeOverContext } from './part.ts';
 
 export const CLIENTS_CARRIER: Carrier = {
   /** Throws `CLIENTS_FILE`. */
@@ -14,7 +14,7 @@ export const CLIENTS_CARRIER: Carrier = {
   },
 
   /** Throws `CLIENTS_DIFFER` if both homes have changes, and `CLIENTS_FILE`. */
-  takeOver({ from, home, previous, isFilling }: Taking): void {
+  takeOver({ from, home, previous, isFilling }: TakeOverContext): void {
     if (isFilling) return fillClients(from, home);
     if (previous?.clients === undefined || areClientsLinked(home)) return;
     const [theirs, own] = [checksumOf(clientsFile(from)), checksumOf(clientsFile(home))];

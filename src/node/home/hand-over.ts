@@ -16,7 +16,7 @@ import { backupListOf, checkBackup, isBackup, requireWhole } from './backup-list
 import { areClientsLinked, tokensOf } from './carried-clients.ts';
 import { type Loss, lossesOf, lossWarnings, noteLosses } from './losses.ts';
 import { HANDED_PARTS, usedParts } from './manifest.ts';
-import { type Carrier, carriersOf, type HomePart, type PartSettings, type Taking } from './part.ts';
+import { type Carrier, carriersOf, type HomePart, type PartSettings, type TakeOverContext } from './part.ts';
 import {
   findPrevious,
   holdStopped,
@@ -24,7 +24,7 @@ import {
   knowsAsMember,
   memberIn,
   notePreviousHomes,
-  type Previous,
+  type PreviousHome,
   previousHomesOf,
   retire,
   signsIn,
@@ -47,7 +47,7 @@ export interface HandOverParts {
 
 /** A previous home that this start has read. */
 interface Reading {
-  readonly previous: Previous;
+  readonly previous: PreviousHome;
   readonly folder: string;
   readonly stamp: string;
   readonly taken: readonly string[];
@@ -59,7 +59,7 @@ export function awaitedParts(home: string, settings: PartSettings): string[] {
   return usedParts(settings).flatMap(({ name }) => (all.some((previous) => awaits(previous, name)) ? name : []));
 }
 
-function awaits({ isLost, done }: Previous, part: string): boolean {
+function awaits({ isLost, done }: PreviousHome, part: string): boolean {
   return !isLost && !done?.includes(part);
 }
 
@@ -71,7 +71,7 @@ function stampOf(folder: string): string {
 
 export class HandOver {
   readonly #parts: HandOverParts;
-  #previous: Previous[];
+  #previous: PreviousHome[];
   #losses: readonly Loss[];
   #readings: Reading[] = [];
   /** The parts whose copy in this home could not be taken. */
@@ -89,7 +89,7 @@ export class HandOver {
   /** True if this home may lack data of a part. */
   lacks(part: string): boolean {
     if (this.#losses.some((loss) => loss.part === part && loss.isBlind)) return true;
-    const isRead = (previous: Previous): boolean =>
+    const isRead = (previous: PreviousHome): boolean =>
       this.#readings.some((each) => each.previous === previous && each.taken.includes(part));
     return this.#damaged.has(part) || this.#previous.some((previous) => awaits(previous, part) && !isRead(previous));
   }
@@ -215,7 +215,7 @@ export class HandOver {
   }
 
   /** Returns the obstacle, if there is one. */
-  async #read(previous: Previous): Promise<string | undefined> {
+  async #read(previous: PreviousHome): Promise<string | undefined> {
     const { home } = this.#parts;
     const due = HANDED_PARTS.filter(({ name }) => !previous.done?.includes(name));
     if (due.length === 0) return undefined;
@@ -267,7 +267,7 @@ export class HandOver {
   async #take(
     part: HomePart,
     carriers: readonly Carrier[],
-    source: Pick<Taking, 'from' | 'finalKey' | 'previous' | 'isFilling'>,
+    source: Pick<TakeOverContext, 'from' | 'finalKey' | 'previous' | 'isFilling'>,
     checkStore?: (carrier: Carrier) => Promise<void>,
   ): Promise<boolean> {
     const { home, store, nowMs, log } = this.#parts;
@@ -334,7 +334,7 @@ export class HandOver {
   }
 
   /** The operator owns these files, so no start replaces them. */
-  #warnOfSettings({ files = {} }: Previous, folder: string): void {
+  #warnOfSettings({ files = {} }: PreviousHome, folder: string): void {
     const { home, log } = this.#parts;
     const isChanged = (file: string): boolean =>
       !['', files[file], checksumOf(join(home, file))].includes(checksumOf(join(folder, file)));

@@ -2,7 +2,7 @@
 import type { Store } from '../../store/store.ts';
 import type { Log } from '../log.ts';
 import type { Depth } from './damage.ts';
-import type { Previous } from './previous-home.ts';
+import type { PreviousHome } from './previous-home.ts';
 
 /** A part with one of these settings is in use only if the setting has an entry. */
 export type PartSettings = { readonly [Name in 'review' | 'windows' | 'forests' | 'privacy']?: object | undefined };
@@ -45,12 +45,12 @@ export interface Carrier {
   /** The copy, relative to the home, if a start must move it into `data/`. It is deleted then. */
   readonly given?: string;
   /** Adds the data of `from` to a home that is about to start. Doing it twice, or again after a kill, changes nothing. */
-  takeOver?(taking: Taking): Promise<unknown> | unknown;
+  takeOver?(context: TakeOverContext): Promise<unknown> | unknown;
   /** Called if the data that came after the copy is lost. `copiedMs`: the system time of the copy, or 0 if it is unknown. */
-  lose?(taking: Pick<Taking, 'store' | 'log' | 'nowMs'>, copiedMs: number): void;
+  lose?(context: Pick<TakeOverContext, 'store' | 'log' | 'nowMs'>, copiedMs: number): void;
 }
 
-export interface Taking {
+export interface TakeOverContext {
   /** The previous home or a backup of it. If it is `home` itself, only {@link Carrier.given} is to be taken. */
   readonly from: string;
   readonly home: string;
@@ -58,7 +58,7 @@ export interface Taking {
   /** The previous key, if `from` has all that the validator with this key ever got. */
   readonly finalKey?: string | undefined;
   /** The notes on `from`, which are stored afterwards. */
-  readonly previous?: Previous;
+  readonly previous?: PreviousHome;
   /** True if `from` is a backup that stands in for unread data. It may be older than the rest of the home. */
   readonly isFilling?: boolean;
   /** The system time. */

@@ -17,7 +17,7 @@ const FORMAT = 1;
 const MAX_SIBLINGS = 1000;
 
 /** Release 0.2.0 wrote only the first three fields. */
-export interface Previous {
+export interface PreviousHome {
   /** The folder where it was seen last, relative to the new home. */
   home: string;
   /** See `keyName`. */
@@ -39,23 +39,23 @@ export interface Previous {
 }
 
 /** Newest first. There are several if a home got new keys during its own hand-over. Throws `HAND_OVER_FILE`. */
-export function previousHomesOf(home: string): Previous[] {
+export function previousHomesOf(home: string): PreviousHome[] {
   const path = homePaths(home).previousHome;
   if (!existsSync(path)) return [];
   const { format, earlier = [], ...newest } = jsonIn(path) ?? {};
-  const all = [newest, earlier].flat() as (Previous | null)[];
-  if (format === FORMAT && all.every(isPrevious)) return all;
+  const all = [newest, earlier].flat() as (PreviousHome | null)[];
+  if (format === FORMAT && all.every(isPreviousHome)) return all;
   const message = `${path} is damaged, so this home may lack data of the previous one. Name that with pq keys hand-over --from FOLDER, or give --lost.`;
   throw new PqError('HAND_OVER_FILE', message, { path });
 }
 
-function isPrevious(value: Previous | null): value is Previous {
+function isPreviousHome(value: PreviousHome | null): value is PreviousHome {
   const { home, key, done = [], tokens = [] } = value ?? {};
   return typeof home === 'string' && typeof key === 'string' && Array.isArray(done) && Array.isArray(tokens);
 }
 
 /** An empty list deletes the file. */
-export function notePreviousHomes(home: string, [newest, ...earlier]: readonly Previous[]): void {
+export function notePreviousHomes(home: string, [newest, ...earlier]: readonly PreviousHome[]): void {
   const path = homePaths(home).previousHome;
   if (newest !== undefined)
     return replaceFile(path, `${JSON.stringify({ format: FORMAT, ...newest, earlier }, null, 2)}\n`);
@@ -65,7 +65,7 @@ export function notePreviousHomes(home: string, [newest, ...earlier]: readonly P
 }
 
 /** The previous homes of `from`, as a copy at `to` must name them. */
-export function previousHomesFor(from: string, to: string): Previous[] {
+export function previousHomesFor(from: string, to: string): PreviousHome[] {
   return previousHomesOf(from).map((each) => ({ ...each, home: relative(to, resolve(from, each.home)) }));
 }
 
@@ -90,7 +90,7 @@ export function signsIn(folder: string): boolean {
 }
 
 /** Says why a folder cannot hand over the data of a previous home. Undefined if it can. */
-export function unfitnessOf(folder: string, { key, signs, isLost, madeMs = 0 }: Previous): string | undefined {
+export function unfitnessOf(folder: string, { key, signs, isLost, madeMs = 0 }: PreviousHome): string | undefined {
   if (memberIn(folder)?.key !== key) return 'does not have the previous keys';
   if (isBackup(folder) && (backupListOf(folder)?.madeMs ?? 0) < madeMs && !isRetired(folder))
     return 'has nothing newer than the new home';
@@ -99,7 +99,7 @@ export function unfitnessOf(folder: string, { key, signs, isLost, madeMs = 0 }: 
 }
 
 /** The noted folder if it fits, or else those beside the home. A home counts before its last backup. */
-export function findPrevious(home: string, previous: Previous): string[] {
+export function findPrevious(home: string, previous: PreviousHome): string[] {
   const fits = (folder: string): boolean =>
     unfitnessOf(folder, previous) === undefined && realpathSync(folder) !== realpathSync(home);
   const noted = resolve(home, previous.home);

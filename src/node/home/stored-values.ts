@@ -10,7 +10,7 @@ import { checkLmdb } from '../../store/lmdb-check.ts';
 import { openStoreToRead, type StoreOnDisk } from '../../store/read-only.ts';
 import type { Store } from '../../store/store.ts';
 import { type Entry, readEntries, writeEntries } from './entries-file.ts';
-import type { Carrier, Taking } from './part.ts';
+import type { Carrier, TakeOverContext } from './part.ts';
 
 const HEADER = '{"values":1}';
 /** A running validator may reuse a segment of its log while it is read. */
@@ -35,7 +35,7 @@ export class Values extends Map<string, Uint8Array> implements NamedValues {
  * Adds another home's values to those of this one. Doing it twice must change nothing. A kill may keep only the first writes, so write a
  * count after the values that it counts.
  */
-export type Merge = (theirs: Values, own: NamedValues, taking: Pick<Taking, 'finalKey' | 'nowMs'>) => void;
+export type Merge = (theirs: Values, own: NamedValues, context: Pick<TakeOverContext, 'finalKey' | 'nowMs'>) => void;
 
 const addMissing: Merge = (theirs, own) => {
   for (const [name, value] of theirs) if (own.getMeta(name) === undefined) own.setMeta(name, value);
@@ -70,8 +70,8 @@ export function storedValues(file: string, names: readonly string[], merge: Merg
       const entries = values.entries().map(([name, value]): Entry => [name, Buffer.from(value).toString('base64')]);
       if (values.size > 0) writeEntries(join(to, given), HEADER, entries);
     },
-    async takeOver(taking: Taking): Promise<void> {
-      const { from, home, store } = taking;
+    async takeOver(context: TakeOverContext): Promise<void> {
+      const { from, home, store } = context;
       const [writes, written] = [[] as [string, Uint8Array][], new Values()];
       const own: NamedValues = {
         getMeta: (name) => written.get(name) ?? store.getMeta(name),
@@ -80,7 +80,7 @@ export function storedValues(file: string, names: readonly string[], merge: Merg
           writes.push([name, value]);
         },
       };
-      merge(await (from === home ? valuesInFile(join(home, given)) : valuesOf(from)), own, taking);
+      merge(await (from === home ? valuesInFile(join(home, given)) : valuesOf(from)), own, context);
       for (const [i, [name, value]] of writes.entries()) {
         store.setMeta(name, value);
         if ((i + 1) % WRITES_PER_SYNC === 0) await store.sync();

@@ -14,7 +14,7 @@ import {
   holdStopped,
   memberIn,
   notePreviousHomes,
-  type Previous,
+  type PreviousHome,
   previousHomesFor,
   retire,
   signsIn,
@@ -107,7 +107,7 @@ export async function prepareNewHome(
   const copied = { key: memberIn(from)!.key, clients: checksumOf(homePaths(draft).clients), tokens: tokensOf(draft) };
   const files = Object.fromEntries([HOME_LAYOUT.config, ...named].map((file) => [file, checksumOf(join(from, file))]));
   const done = unread.length === 0 ? [] : handed.filter((name) => !(name in failed));
-  const previous: Previous = isBackup(from)
+  const previous: PreviousHome = isBackup(from)
     ? { home: '.', ...copied, madeMs: list?.madeMs ?? 0, isLost: unread.length === 0, done }
     : { home: relative(to, from), ...copied, madeMs: nowMs, signs: signsIn(from), files, isLost: isOutdated };
   notePreviousHomes(draft, [previous, ...earlier]);

@@ -14,7 +14,7 @@ import { replaceFile } from '../../../disk/replace-file.ts';
 import { PqError } from '../../../errors.ts';
 import type { OwnerRow } from '../../../store/owners.ts';
 import type { StoreOnDisk } from '../../../store/read-only.ts';
-import type { Carrier, Taking } from '../../home/part.ts';
+import type { Carrier, TakeOverContext } from '../../home/part.ts';
 import { readStoreOf } from '../../home/stored-values.ts';
 
 const HEADER = Buffer.from('pq owners 1\n');
@@ -33,7 +33,7 @@ export const OWNERS_CARRIER: Carrier = {
         replaceFile(homePaths(to).givenOwners, framesOf(rowsOf(from, disk)), { mode: 0o600 });
     }),
 
-  takeOver({ from, home, store }: Taking): Promise<void> {
+  takeOver({ from, home, store }: TakeOverContext): Promise<void> {
     const take = async (disk?: StoreOnDisk): Promise<void> => {
       let count = 0;
       for (const row of rowsOf(from, disk)) {

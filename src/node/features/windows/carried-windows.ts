@@ -14,7 +14,7 @@ import { Database } from '../../../store/database.ts';
 import type { Operation } from '../../../store/operation.ts';
 import { openStoreToRead } from '../../../store/read-only.ts';
 import { type Entry, readEntries, writeEntries } from '../../home/entries-file.ts';
-import type { Carrier, Taking } from '../../home/part.ts';
+import type { Carrier, TakeOverContext } from '../../home/part.ts';
 import { contentOf } from '../policies/json-files.ts';
 import { requireWholeWindows } from './check.ts';
 import { openWindows } from './database.ts';
@@ -49,7 +49,7 @@ export const IMPORTS_NOTE_CARRIER: Carrier = {
   given: GIVEN_NOTE,
   copy: (from, to) => copyNote(from, join(to, GIVEN_NOTE)),
   isRebuilt: true,
-  takeOver({ from, home, isFilling }: Taking): void {
+  takeOver({ from, home, isFilling }: TakeOverContext): void {
     if (!isFilling || noteIn(home) === undefined) copyNote(from, homePaths(home).windowImports);
   },
 };
@@ -65,10 +65,10 @@ export const WINDOWS_CARRIER: Carrier = {
     copyFile(join(from, GIVEN), join(to, GIVEN));
   },
 
-  async takeOver(taking: Taking): Promise<void> {
-    const { from } = taking;
-    if (existsSync(join(from, GIVEN))) await install(taking, givenEntriesOf(from));
-    else await withEntriesOf(from, (entries) => install(taking, entries));
+  async takeOver(context: TakeOverContext): Promise<void> {
+    const { from } = context;
+    if (existsSync(join(from, GIVEN))) await install(context, givenEntriesOf(from));
+    else await withEntriesOf(from, (entries) => install(context, entries));
   },
 };
 
@@ -111,7 +111,7 @@ async function withEntriesOf(home: string, use: (entries: Iterable<Entry>) => Pr
 }
 
 async function install(
-  { home, isFilling = false }: Taking,
+  { home, isFilling = false }: TakeOverContext,
   entries: Iterable<Entry> | AsyncIterable<Entry>,
 ): Promise<void> {
   const { windows } = homePaths(home);

@@ -5,7 +5,7 @@ import { PqError } from '../../../../errors.ts';
 import { parseJson } from '../../../../json.ts';
 import type { StoreOnDisk } from '../../../../store/read-only.ts';
 import { type Entry, readEntries, writeEntries } from '../../../home/entries-file.ts';
-import type { Carrier, Taking } from '../../../home/part.ts';
+import type { Carrier, TakeOverContext } from '../../../home/part.ts';
 import { readStoreOf, valuesIn } from '../../../home/stored-values.ts';
 import { Accounts, PREFIX } from './accounts.ts';
 
@@ -33,7 +33,7 @@ export const BUDGETS_CARRIER: Carrier = {
     });
   },
 
-  async takeOver({ from, home, store }: Taking): Promise<void> {
+  async takeOver({ from, home, store }: TakeOverContext): Promise<void> {
     const take = async (entries: Iterable<Entry> | AsyncIterable<Entry>): Promise<void> => {
       let count = 0;
       for await (const [name, value] of entries) {
