@@ -8,6 +8,7 @@ import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { isBackup, requireWhole } from '../../node/home/backup-list.ts';
 import { HandOver } from '../../node/home/hand-over.ts';
+import { acceptLoss, fillIn } from '../../node/home/loss-remedies.ts';
 import { lossesOf, lossesOfOldCopy, noteLosses } from '../../node/home/losses.ts';
 import { HANDED_PARTS } from '../../node/home/manifest.ts';
 import {
@@ -19,6 +20,7 @@ import {
   previousHomesOf,
   unfitnessOf,
 } from '../../node/home/previous-home.ts';
+import type { HandOverParts } from '../../node/home/take-part.ts';
 import { openStore } from '../../store/store.ts';
 import { EXIT, UsageError } from '../exit.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
@@ -64,7 +66,7 @@ export function restoredLines(home: string): string[] {
 }
 
 async function handOver(options: HandOverOptions): Promise<void> {
-  const { home, from, lost, acceptLoss = [] } = options;
+  const { home, from, lost, acceptLoss: accepted = [] } = options;
   await entryOfHome(home);
   if (isBackup(home)) throw new UsageError('HAND_OVER_SOURCE', `${home} is a backup: name the new home with --home.`);
   const terminal = new Terminal(process.stdout, process.env);
@@ -76,7 +78,7 @@ async function handOver(options: HandOverOptions): Promise<void> {
       'HAND_OVER_SOURCE',
       `${home} waits for no previous home, so nothing was taken from ${options.from}.`,
     );
-  if (all.length + acceptLoss.length === 0 && !isFilling) return say(`${home} waits for no previous home.`);
+  if (all.length + accepted.length === 0 && !isFilling) return say(`${home} waits for no previous home.`);
   const settings = settingsOfHome(home);
   const store = await openStore(homePaths(home).data);
   try {
@@ -85,12 +87,14 @@ async function handOver(options: HandOverOptions): Promise<void> {
     const uncopied = all.filter(({ isLost, madeMs, done }) => isLost && madeMs === undefined && done === undefined);
     if (lost) noteLosses(home, [...lossesOf(home), ...uncopied.flatMap(({ key }) => lossesOfOldCopy(home, key))]);
     notePreviousHomes(home, all);
-    const handing = new HandOver({ home, store, settings, nowMs: Date.now(), log: ({ message }) => say(message) });
+    const parts: HandOverParts = { home, store, settings, nowMs: Date.now(), log: ({ message }) => say(message) };
+    const handing = new HandOver(parts);
     await handing.takeOver();
-    if (isFilling && (await handing.fill(from!))) say(`${from} has filled in the parts that could not be read.`);
+    if (isFilling && (await fillIn(parts, handing.losses, from!)))
+      say(`${from} has filled in the parts that could not be read.`);
     else if (isFilling) process.exitCode = EXIT.NEGATIVE;
-    for (const part of HANDED_PARTS.filter(({ name }) => acceptLoss.includes(name))) {
-      await handing.acceptLoss(part);
+    for (const part of HANDED_PARTS.filter(({ name }) => accepted.includes(name))) {
+      await acceptLoss(home, handing, part);
       say(`${home} goes on with the data that it has of the part ${part.name}.`);
     }
     for (const warning of handing.warnings) say(warning);

@@ -8,15 +8,13 @@ import { existsSync, rmSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { checksumOf } from '../../disk/folders.ts';
 import { homePaths } from '../../disk/home-layout.ts';
-import { isPqError, PqError } from '../../errors.ts';
-import type { Store } from '../../store/store.ts';
+import { isPqError } from '../../errors.ts';
 import { notedMembers } from '../known-network.ts';
-import type { Log } from '../log.ts';
-import { backupListOf, checkBackup, isBackup, requireWhole } from './backup-list.ts';
+import { backupListOf, isBackup, requireWhole } from './backup-list.ts';
 import { areClientsLinked, tokensOf } from './carried-clients.ts';
-import { type Loss, lossesOf, lossWarnings, noteLosses } from './losses.ts';
+import { type Loss, LossList, lossesOf, lossWarnings } from './losses.ts';
 import { HANDED_PARTS, usedParts } from './manifest.ts';
-import { type Carrier, carriersOf, type HomePart, type PartSettings, type TakeOverContext } from './part.ts';
+import { type Carrier, carriersOf, type HomePart, type PartSettings } from './part.ts';
 import {
   findPrevious,
   holdStopped,
@@ -30,20 +28,10 @@ import {
   signsIn,
 } from './previous-home.ts';
 import { storeCheckOf } from './stored-values.ts';
-
-/** Going on would let a removed client in, or reveal records. */
-const STOPPING = ['CLIENTS_DIFFER', 'PRIVACY_FILE'];
+import { type HandOverParts, stopsStart, takePart, warnOfPart } from './take-part.ts';
 
 export const HAND_OVER_ADVICE =
   'Stop the previous validator, and restart this one. If its home is elsewhere, run pq keys hand-over --from FOLDER. If it is lost or damaged, run pq keys hand-over --lost.';
-
-export interface HandOverParts {
-  readonly home: string;
-  readonly store: Store;
-  readonly settings: PartSettings;
-  readonly nowMs: number;
-  readonly log: Log;
-}
 
 /** A previous home that this start has read. */
 interface Reading {
@@ -70,9 +58,9 @@ function stampOf(folder: string): string {
 }
 
 export class HandOver {
+  readonly losses: LossList;
   readonly #parts: HandOverParts;
   #previous: PreviousHome[];
-  #losses: readonly Loss[];
   #readings: Reading[] = [];
   /** The parts whose copy in this home could not be taken. */
   readonly #damaged = new Set<string>();
@@ -83,12 +71,12 @@ export class HandOver {
   constructor(parts: HandOverParts) {
     this.#parts = parts;
     this.#previous = previousHomesOf(parts.home);
-    this.#losses = lossesOf(parts.home);
+    this.losses = new LossList(parts.home);
   }
 
   /** True if this home may lack data of a part. */
   lacks(part: string): boolean {
-    if (this.#losses.some((loss) => loss.part === part && loss.isBlind)) return true;
+    if (this.losses.all.some((loss) => loss.part === part && loss.isBlind)) return true;
     const isRead = (previous: PreviousHome): boolean =>
       this.#readings.some((each) => each.previous === previous && each.taken.includes(part));
     return this.#damaged.has(part) || this.#previous.some((previous) => awaits(previous, part) && !isRead(previous));
@@ -106,7 +94,7 @@ export class HandOver {
 
   /** Lasting warnings about lost data. */
   get warnings(): string[] {
-    return lossWarnings(this.#losses, this.#parts.settings);
+    return lossWarnings(this.losses.all, this.#parts.settings);
   }
 
   /** The hashes of the tokens that the previous home may have removed. */
@@ -140,44 +128,13 @@ export class HandOver {
       await store.sync();
     }
     if (this.#previous.some((previous) => previous.isLost || previous.signs === false))
-      this.#note([
-        ...this.#losses,
+      this.losses.replace([
+        ...this.losses.all,
         // The flags of a later start may turn a part on.
         ...HANDED_PARTS.flatMap(({ name, warnsOfLaterLoss }) => (warnsOfLaterLoss ? { part: name } : [])),
       ]);
     this.#settle(isMember);
     this.#warn(obstacle);
-  }
-
-  /** Takes the parts that could not be read from a backup of any age. Returns false if the backup cannot supply some of them. */
-  async fill(backup: string): Promise<boolean> {
-    const { list, damaged } = checkBackup(backup);
-    const due = this.#losses.filter(({ unreadKey }) => unreadKey === memberIn(backup)!.key);
-    for (const part of HANDED_PARTS.filter(({ name }) => due.some((loss) => loss.part === name))) {
-      if (damaged.some(([, name]) => name === part.name || name === ''))
-        this.#warnOf(part, `It is damaged in ${backup}.`);
-      else if (await this.#take(part, carriersOf(part), { from: backup, isFilling: true })) {
-        for (const carrier of carriersOf(part)) carrier.lose?.(this.#parts, list?.madeMs ?? 0);
-        await this.#parts.store.sync();
-        // A backup of release 0.2.0 lacks some parts, and does not say so.
-        if (list !== undefined)
-          this.#note(this.#losses.filter((loss) => loss.part !== part.name || !due.includes(loss)));
-      }
-    }
-    return !due.some((loss) => this.#losses.includes(loss));
-  }
-
-  /** Goes on without the lost data of a part, and ends its warning. Throws `HAND_OVER_OPEN`. */
-  async acceptLoss(part: HomePart): Promise<void> {
-    if (this.isOpen(part.name))
-      throw new PqError('HAND_OVER_OPEN', `This home still waits for the part ${part.name}. ${HAND_OVER_ADVICE}`);
-    await part.giveUp?.(this.#parts.home);
-    this.#note(this.#losses.filter((loss) => loss.part !== part.name));
-  }
-
-  #note(losses: readonly Loss[]): void {
-    noteLosses(this.#parts.home, losses);
-    this.#losses = losses;
   }
 
   /** Call it from time to time while the validator runs. Throws the errors of the disk. */
@@ -199,7 +156,7 @@ export class HandOver {
       const carriers = carriersOf(part).filter(({ given }) => given !== undefined && existsSync(join(home, given)));
       if (carriers.length === 0) continue;
       for (const carrier of carriers) this.#given.add(carrier);
-      if (await this.#take(part, carriers, { from: home })) this.#removeCopies(part);
+      if (await takePart(this.#parts, part, carriers, { from: home })) this.#removeCopies(part);
       else this.#damaged.add(part.name);
     }
   }
@@ -234,14 +191,15 @@ export class HandOver {
       const itsOwn = previousHomesOf(folder);
       const checkStore = storeCheckOf(folder);
       for (const part of due) {
-        if (!(await this.#take(part, carriersOf(part), { from: folder, finalKey, previous }, checkStore))) continue;
+        if (!(await takePart(this.#parts, part, carriersOf(part), { from: folder, finalKey, previous }, checkStore)))
+          continue;
         taken.push(part.name);
         this.#removeCopies(part);
       }
       const isTaken = ({ part }: Loss): boolean => taken.includes(part);
       // A backup of release 0.2.0 lacks some parts, and does not say so.
       if (!isBackup(folder) || backupListOf(folder))
-        this.#note([...this.#losses.filter((loss) => !isTaken(loss)), ...lossesOf(folder).filter(isTaken)]);
+        this.losses.replace([...this.losses.all.filter((loss) => !isTaken(loss)), ...lossesOf(folder).filter(isTaken)]);
       // That home may have gone on with its own hand-over.
       for (const earlier of this.#previous.slice(this.#previous.indexOf(previous) + 1)) {
         const there = itsOwn.find(({ key }) => key === earlier.key);
@@ -256,35 +214,11 @@ export class HandOver {
       if (!previous.isLost) this.#readings.push({ previous, folder, stamp, taken });
       return taken.length === due.length ? undefined : `${folder} cannot be read in full.`;
     } catch (error) {
-      if (isPqError(error) && STOPPING.includes(error.code)) throw error;
+      if (stopsStart(error)) throw error;
       return isPqError(error, 'STORE_LOCKED') ? `The validator of ${folder} still runs.` : (error as Error).message;
     } finally {
       release?.();
     }
-  }
-
-  /** Returns true when the data is durable here. */
-  async #take(
-    part: HomePart,
-    carriers: readonly Carrier[],
-    source: Pick<TakeOverContext, 'from' | 'finalKey' | 'previous' | 'isFilling'>,
-    checkStore?: (carrier: Carrier) => Promise<void>,
-  ): Promise<boolean> {
-    const { home, store, nowMs, log } = this.#parts;
-    const unread = backupListOf(source.from)?.unread[part.name];
-    let cause = unread && `The backup was made without this part. ${unread}`;
-    for (const carrier of carriers) {
-      try {
-        await checkStore?.(carrier);
-        await carrier.takeOver?.({ ...source, home, store, nowMs, log });
-      } catch (error) {
-        if (isPqError(error) && STOPPING.includes(error.code)) throw error;
-        cause ??= (error as Error).message;
-      }
-    }
-    await store.sync();
-    if (cause !== undefined) this.#warnOf(part, `It cannot be taken from ${source.from}. ${cause}`);
-    return cause === undefined;
   }
 
   /** Notes the parts that are taken for good. An earlier home waits for the later ones, because they must be read first. */
@@ -322,15 +256,7 @@ export class HandOver {
     const message = `This home may lack the newest data of its previous one: ${parts.join(', ')}. ${obstacle} ${HAND_OVER_ADVICE}`;
     log({ level: 'warn', code: 'HAND_OVER_OPEN', message, data: { parts } });
     for (const part of usedParts(settings))
-      if (part.setting && part.warning && this.lacks(part.name)) this.#warnOf(part, obstacle);
-  }
-
-  #warnOf({ name, warning }: HomePart, cause: string): void {
-    const { code, message } = warning ?? {
-      code: 'PART_NOT_MOVED',
-      message: `This home may lack data of the part ${name}.`,
-    };
-    this.#parts.log({ level: 'warn', code, message: `${message} ${cause}`, data: { part: name } });
+      if (part.setting && part.warning && this.lacks(part.name)) warnOfPart(log, part, obstacle);
   }
 
   /** The operator owns these files, so no start replaces them. */

@@ -34,6 +34,27 @@ export function noteLosses(home: string, losses: readonly Loss[]): void {
   else if (existsSync(path)) rmSync(path);
 }
 
+/** The losses of a home whose store this process has opened. */
+export class LossList {
+  readonly #home: string;
+  #all: readonly Loss[];
+
+  constructor(home: string) {
+    this.#home = home;
+    this.#all = lossesOf(home);
+  }
+
+  get all(): readonly Loss[] {
+    return this.#all;
+  }
+
+  /** Throws the errors of the disk. */
+  replace(losses: readonly Loss[]): void {
+    noteLosses(this.#home, losses);
+    this.#all = losses;
+  }
+}
+
 /** The loss of all data of a part. `copy` has what is left of the home with this key. */
 export function wholeLoss({ name, isBlindIn }: HomePart, copy: string, unreadKey = ''): Loss {
   return { part: name, unreadKey, isBlind: isBlindIn?.(copy) === true };
