@@ -173,11 +173,16 @@ test('export takes a range, some kinds, and a file', async () => {
 
 test('give-up names a lost segment, and makes it count as deleted only when it is asked to', async () => {
   const copy = copyOf(home);
+  const settings = { retain: 1, snapshotEvery: 5, segmentCommits: 10 };
+  // While the block log has these commits, a start would copy them into the archive again.
+  const pruning = await startHome(copy, settings);
+  for (let i = 0; pruning.status().history!.blocksFrom <= 10; i++) await work(pruning, 1, `later ${i}`);
+  await pruning.stop();
   const { archive } = homePaths(copy);
   rmSync(join(archive, readdirSync(archive).find((name) => /^0+1-10-/.test(name))!));
   const wanted = { what: 'decisions', first: 1, last: 10 };
   const history = async () => {
-    const node = await startHome(copy, { retain: 1, snapshotEvery: 5, segmentCommits: 10 });
+    const node = await startHome(copy, settings);
     const status = node.status();
     await node.stop();
     return status.history!;
