@@ -1,25 +1,35 @@
 /**
  * Each folder here is a feature: something that a member does beside the consensus. Its `feature.ts` connects it with the core, and its
  * `home-part.ts` declares its stored data. Features may import the core and each other, but the core imports no feature.
+ * `pq backup` loads this list too, so a feature imports the readers of models only when it needs them.
  */
 import { Screening } from '../admission/screening.ts';
 import type { FeatureHost } from '../core.ts';
-import type { FeatureHooks } from '../feature.ts';
+import type { Feature, FeatureHooks } from '../feature.ts';
+import type { HomePart } from '../home/part.ts';
 import { createForests, forestsFeature } from './forests/feature.ts';
 import type { Forests } from './forests/forests.ts';
+import { FORESTS_PART } from './forests/home-part.ts';
 import { createPublisher, labelsFeature } from './labels/feature.ts';
+import { LABELS_PART } from './labels/home-part.ts';
 import { createLearning, learningFeature } from './learning/feature.ts';
+import { LEARNING_PART, PRIVACY_PART } from './learning/home-part.ts';
 import type { NodeLearning } from './learning/node-learning.ts';
 import { createOwners, ownersFeature } from './owners/feature.ts';
+import { OWNERS_PART } from './owners/home-part.ts';
 import type { Owners } from './owners/owners.ts';
 import { createPolicies, policiesFeature } from './policies/feature.ts';
+import { POLICIES_PART } from './policies/home-part.ts';
 import type { Policies } from './policies/policies.ts';
 import { createReviews, createReviewVoter, reviewsFeature } from './review/feature.ts';
+import { REVIEW_PART } from './review/home-part.ts';
 import type { Reviews } from './review/reviews.ts';
 import { asJudgedBy, createWindows, windowsFeature } from './windows/feature.ts';
+import { WINDOWS_PART } from './windows/home-part.ts';
 import type { AsJudged, Windows } from './windows/windows.ts';
 
-export interface Features extends FeatureHooks {
+/** The objects that other features or the API call. */
+interface Shared {
   readonly owners: Owners;
   readonly policies: Policies | undefined;
   readonly windows: Windows;
@@ -28,6 +38,28 @@ export interface Features extends FeatureHooks {
   readonly reviews: Reviews;
   readonly asJudged: AsJudged;
 }
+
+export type Features = Shared & FeatureHooks;
+
+interface ListedFeature {
+  /** Its stored data. */
+  readonly parts: readonly HomePart[];
+  /** Undefined if this node runs without it. */
+  connect(core: FeatureHost, shared: Shared): Feature | undefined;
+}
+
+/** The one list of features, in the order in which the core calls them. */
+const FEATURES: readonly ListedFeature[] = [
+  { parts: [OWNERS_PART], connect: (_, { owners }) => ownersFeature(owners) },
+  { parts: [LEARNING_PART, PRIVACY_PART], connect: (core, { learning }) => learningFeature(core, learning) },
+  { parts: [LABELS_PART], connect: (_, { learning }) => labelsFeature(learning.labeller) },
+  { parts: [POLICIES_PART], connect: (_, { policies }) => policies && policiesFeature(policies) },
+  { parts: [WINDOWS_PART], connect: (core, { windows }) => windowsFeature(core, windows) },
+  { parts: [FORESTS_PART], connect: (core, { forests }) => forests && forestsFeature(core, forests) },
+  { parts: [REVIEW_PART], connect: (_, { reviews }) => reviewsFeature(reviews) },
+];
+
+export const FEATURE_PARTS: readonly HomePart[] = FEATURES.flatMap(({ parts }) => parts);
 
 export function createFeatures(core: FeatureHost): Features {
   const policies = createPolicies(core);
@@ -47,25 +79,11 @@ export function createFeatures(core: FeatureHost): Features {
   });
   const reviews = createReviews(core, { owners, policies, screening, asJudged });
   const voter = createReviewVoter(core, reviews, publisher);
-  const all = [
-    ownersFeature(owners),
-    learningFeature(core, learning),
-    labelsFeature(learning.labeller),
-    policies && policiesFeature(policies),
-    windowsFeature(core, windows),
-    forests && forestsFeature(core, forests),
-    reviewsFeature(reviews),
-  ].filter((feature) => feature !== undefined);
+  const shared = { owners, policies, windows, learning, forests, reviews, asJudged };
   return {
-    all,
-    owners,
-    policies,
-    windows,
-    learning,
-    forests,
-    reviews,
+    ...shared,
+    all: FEATURES.flatMap(({ connect }) => connect(core, shared) ?? []),
     screening,
-    asJudged,
     problemOf: (proposal) => voter.problemOf(proposal),
     ruleOn: (proposal) => voter.ruleOn(proposal) ?? learning.ruleOn(proposal),
   };

@@ -4,13 +4,7 @@ import { existsSync } from 'node:fs';
 import { HOME_LAYOUT as AT, homePaths } from '../../disk/home-layout.ts';
 import { copyArchive } from '../archive/stored-archive.ts';
 import { carryAudit } from '../audit-log.ts';
-import { FORESTS_PART } from '../features/forests/home-part.ts';
-import { LABELS_PART } from '../features/labels/home-part.ts';
-import { LEARNING_PART, PRIVACY_PART } from '../features/learning/home-part.ts';
-import { OWNERS_PART } from '../features/owners/home-part.ts';
-import { POLICIES_PART } from '../features/policies/home-part.ts';
-import { REVIEW_PART } from '../features/review/home-part.ts';
-import { WINDOWS_PART } from '../features/windows/home-part.ts';
+import { FEATURE_PARTS } from '../features/features.ts';
 import { mergeEvidence } from '../history/evidence-book.ts';
 import { giveNetwork, knownNetwork } from '../known-network.ts';
 import { CLIENTS_CARRIER } from './carried-clients.ts';
@@ -67,14 +61,7 @@ export const HOME_PARTS: readonly HomePart[] = [
     travel: [{ copy: carryAudit, takeOver: ({ from, home }) => carryAudit(from, home) }],
     paths: [AT.audit],
   },
-  REVIEW_PART,
-  WINDOWS_PART,
-  LABELS_PART,
-  LEARNING_PART,
-  PRIVACY_PART,
-  FORESTS_PART,
-  POLICIES_PART,
-  OWNERS_PART,
+  ...FEATURE_PARTS,
   {
     name: 'evidence',
     what: 'proofs that a member signed twice',

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -14,6 +15,14 @@ import { unlistedIn } from './unlisted.ts';
 test('the manual has the table of the manifest, and the manifest has every path of a home', () => {
   expect(readFileSync(PAGE, 'utf8')).toContain(homeTable());
   expect(Object.values(HOME_LAYOUT).filter((path) => partOfFile(path) === undefined)).toEqual(['data']);
+});
+
+test('the manifest loads the list of features, but no reader of models, rules or schemas', () => {
+  const manifest = new URL('../../../src/node/home/manifest.ts', import.meta.url);
+  const script = `require('node:module').registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) }); import('${manifest}')`;
+  const loaded = execFileSync(process.execPath, ['-e', script], { encoding: 'utf8' });
+  expect(loaded).toContain('features/features.ts');
+  expect(loaded.match(/node_modules\/(?:onnx|@bufbuild|@huggingface|ajv|zeromq)/g)).toBeNull();
 });
 
 test('a file or a stored name outside the manifest is found', async () => {

@@ -1,10 +1,10 @@
+import { hash } from 'node:crypto';
 import type { FieldReader } from '../../../agent/features/fields.ts';
 import { MAX_CARD_BYTES } from '../../../agent/limits.ts';
 import type { Model } from '../../../agent/model.ts';
-import { type FileModel, type OpenModelOptions, openModel } from '../../../agent/model-file.ts';
+import type { FileModel, OpenModelOptions } from '../../../agent/model-file.ts';
 import type { ModelSource } from '../../../agent/model-source.ts';
 import { parseJson } from '../../../agent/onnx/card.ts';
-import { sha256 } from '../../../agent/onnx/parse.ts';
 import { readBounded } from '../../../agent/onnx/read-bounded.ts';
 import type { ProposalData } from '../../../agent/proposals.ts';
 import { parseThresholds, type Thresholds } from '../../../agent/thresholds.ts';
@@ -51,7 +51,7 @@ export class LearnedModel implements Model {
   private constructor(name: string, bytes: Uint8Array, { spec, thresholds }: ModelFile) {
     this.name = name;
     this.thresholds = thresholds;
-    this.sha256 = sha256(bytes);
+    this.sha256 = hash('sha256', bytes);
     this.source = { file: () => bytes };
     this.#scorer = new SharedScorer(loadKernels(), spec);
     this.reader = this.#scorer.reader;
@@ -82,6 +82,7 @@ export class LearnedModel implements Model {
 
 /** Opens the file of a learned model, or of any model that `openModel` knows. */
 export async function openModelFile(file: string, options: OpenModelOptions): Promise<FileModel | LearnedModel> {
+  const { openModel } = await import('../../../agent/model-file.ts');
   return (await openLearned(file)) ?? openModel(file, options);
 }
 

@@ -1,11 +1,10 @@
 /** Copies of the models that this node has voted by. Each has a folder named by its key, with `model.json` and `files/`. */
+import { hash } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { MAX_MODEL_BYTES, MAX_MODELS_PER_KIND } from '../../../agent/limits.ts';
 import type { Model } from '../../../agent/model.ts';
 import { type ModelSource, modelKeyOf } from '../../../agent/model-source.ts';
-import { hashOfFiles } from '../../../agent/onnx/folder.ts';
-import { sha256 } from '../../../agent/onnx/parse.ts';
 import { readBounded } from '../../../agent/onnx/read-bounded.ts';
 import { OwnPools } from '../../../agent/processes/own-pools.ts';
 import { syncFolderAsync } from '../../../disk/replace-file.ts';
@@ -72,7 +71,7 @@ export class KeptModels {
       readFile(join(this.#folder, key, ...names)).catch(() => Buffer.alloc(0));
     const manifest = contentOf<Manifest>(await read('model.json'));
     for (const file of manifest?.files ?? [])
-      if (sha256(await read('files', file.name)) !== file.sha256) return undefined;
+      if (hash('sha256', await read('files', file.name)) !== file.sha256) return undefined;
     return manifest;
   }
 
@@ -101,11 +100,12 @@ async function filesOf(
   { file, besides = [] }: ModelSource,
   expected: string,
 ): Promise<{ readonly name: string; readonly bytes: Uint8Array; readonly sha256: string }[]> {
-  const named = (name: string, bytes: Uint8Array) => ({ name, bytes, sha256: sha256(bytes) });
+  const named = (name: string, bytes: Uint8Array) => ({ name, bytes, sha256: hash('sha256', bytes) });
   if (typeof file === 'function') return [named('model.json', file())];
   const files = [];
   for (const name of [basename(file), ...besides])
     files.push(named(name, await readBounded(join(dirname(file), name), MAX_MODEL_BYTES)));
+  const { hashOfFiles } = await import('../../../agent/onnx/folder.ts');
   if (hashOfFiles(files.map((each) => each.sha256)) === expected) return files;
   throw new PqError('MODEL_HASH', `${file} has changed since it was loaded.`, { file, expected });
 }
