@@ -42,6 +42,11 @@ export class Jury {
     return this.#models.length === 0 && !this.#shared.values().some(({ isShared }) => isShared);
   }
 
+  /** The kinds on which a model votes. */
+  get kinds(): string[] {
+    return [...this.#own.keys(), ...[...this.#shared].flatMap(([kind, { isShared }]) => (isShared ? kind : []))];
+  }
+
   /** Throws the errors of {@link EnsembleModel}. */
   add(model: Model): void {
     const ensemble = this.#own.get(model.kind);

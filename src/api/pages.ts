@@ -46,7 +46,10 @@ const PROBLEMS: Readonly<Record<NodeProblem, (status?: NodeStatus) => string>> =
   CLOCK_SKEW: () => 'the clock of this machine differs from those of the other validators',
   COMMIT_TIME_AHEAD: (status) =>
     `commit time is ahead of this machine's clock until ${new Date(status?.clock?.commitMs ?? 0).toISOString()}`,
-  WINDOWS_UNKNOWN: () => 'records of some kind need windows that the node does not know: see pq status',
+  WINDOWS_UNKNOWN: () =>
+    'records of some kind need windows that are unknown here or at too many members: see pq status',
+  NODE_NO_MODELS: () => 'this node or too many members have no model or rule: see pq status',
+  MODEL_UNREACHABLE: () => 'too many members get no answer from a language model: see pq status',
   NODE_FEW_VOTERS: () => 'too few validators sign for the votes that an approval needs',
   HISTORY_WANTED: () => 'the node lacks old decisions, so it takes no record with a key: see pq status',
 };

@@ -211,7 +211,9 @@ export type NodeProblem =
   | 'COMMIT_TIME_AHEAD'
   | 'HISTORY_WANTED'
   | 'WINDOWS_UNKNOWN'
-  | 'NODE_FEW_VOTERS';
+  | 'NODE_FEW_VOTERS'
+  | 'NODE_NO_MODELS'
+  | 'MODEL_UNREACHABLE';
 
 /** The doubts of a node about the time. All numbers are milliseconds. */
 export interface ClockStatus {

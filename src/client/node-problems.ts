@@ -7,6 +7,8 @@ const BESIDE_CONSENSUS: Readonly<Partial<Record<NodeProblem, NodeProblem>>> = {
   HISTORY_WANTED: 'NODE_BEHIND',
   WINDOWS_UNKNOWN: 'NODE_BEHIND',
   NODE_FEW_VOTERS: 'NODE_NO_QUORUM',
+  NODE_NO_MODELS: 'NODE_NO_QUORUM',
+  MODEL_UNREACHABLE: 'NODE_NO_QUORUM',
 };
 
 /** True if a node has no problem, or one of these. */

@@ -38,9 +38,11 @@ import type { Figures } from './metrics/definitions.ts';
 import { NodeMetrics } from './metrics/metrics.ts';
 import { DiskWatch } from './monitor/disk-watch.ts';
 import { EventHub } from './monitor/event-hub.ts';
+import type { MemberNote } from './monitor/member-notes.ts';
 import { connectedStake, QuorumWatch } from './monitor/quorum-watch.ts';
 import { Reporter } from './monitor/reporter.ts';
 import { type OwnReason, SignerWatch } from './monitor/signer-watch.ts';
+import { ownKindsOf, type Shortage, shortageOf } from './monitor/voters.ts';
 import type { NodeParts } from './node-parts.ts';
 import { Decisions } from './notifications/decisions.ts';
 import { Sessions, type SessionsParts } from './sessions/sessions.ts';
@@ -164,6 +166,7 @@ export class NodeCore<Features extends FeatureHooks> {
       consensus: this.consensus,
       channel: this.sessions.channel,
       ownReason: () => this.#reasonNotToSign,
+      ownNote: () => this.#ownNote,
       takeHeard: () => this.sessions.takeHeard(),
       checksWhileIdle: parts.checkDisk !== undefined,
       onLooked: () => {
@@ -212,6 +215,14 @@ export class NodeCore<Features extends FeatureHooks> {
   get connectedStake(): number {
     const { committee, self } = this.consensus;
     return connectedStake(committee, self, this.consensus.authorsOf(this.sessions.peers));
+  }
+
+  /** The reason why the signers cannot approve ordinary records. Undefined if none is known. */
+  get shortage(): Shortage | undefined {
+    const { committee, self } = this.consensus;
+    const { signers, notes, stake } = this.signerWatch;
+    if (self === null || stake < committee.requiredVotes) return undefined;
+    return shortageOf({ committee, signers, notes: notes.set(self, this.#ownNote), agent: this.parts.agent });
   }
 
   post(input: Parameters<Driver['post']>[0]): void {
@@ -278,6 +289,10 @@ export class NodeCore<Features extends FeatureHooks> {
     return author === undefined ? undefined : this.consensus.committee.validators[author];
   }
 
+  get #ownNote(): MemberNote {
+    return { kinds: ownKindsOf(this.parts, this.features.all), followsCommits: this.parts.clock.followsCommits };
+  }
+
   get #reasonNotToSign(): OwnReason {
     const { behind, stranded, starting, halted } = this.consensus.status();
     if (halted) return 'OTHER';
@@ -327,6 +342,7 @@ export class NodeCore<Features extends FeatureHooks> {
     agent.onPolicy?.(() => {
       if (this.driver.stopped) return;
       for (const feature of this.features.all) feature.onPolicy?.();
+      this.signerWatch.wake();
       const modelId = agent.modelId();
       this.post({ type: 'models', modelId });
       const details = { policy: toHex(modelId) };

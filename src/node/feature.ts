@@ -23,8 +23,10 @@ export interface Feature {
   onPolicy?(): void;
   /** Sentences for the operator. */
   problems?(): readonly string[];
-  /** The reason why ordinary records cannot be approved here. `isVoteNeeded`: the other signers are too few for an approval. */
-  obstacle?(isVoteNeeded: boolean): NodeProblem | undefined;
+  /** The reason why this node refuses ordinary records. */
+  obstacle?(): NodeProblem | undefined;
+  /** The kinds of which this node approves no record, because a window that it reads is unknown. */
+  kindsWithoutWindows?(): readonly string[];
   /** Ends timers at once. */
   stop?(): void;
   /** The first part of the core that {@link close} needs. They close in this order, with the sessions after the archive. Default: the store. */

@@ -46,7 +46,7 @@ export interface NodeParts {
     | ('opine' | 'ruleFor' | 'unjudged' | 'modelId' | 'config' | 'stats' | 'onProblem' | 'close')
     | ('isIdle' | 'shareModel' | 'noteLabel' | 'readers')
   > &
-    Partial<Pick<Agent, 'onPolicy' | 'models' | 'canScore' | 'forestReaders'>>;
+    Partial<Pick<Agent, 'onPolicy' | 'models' | 'canScore' | 'forestReaders' | 'judgedKinds'>>;
   readonly application: NodeApplication;
   readonly local: Partial<LocalParameters>;
   readonly snapshots: SnapshotStore;

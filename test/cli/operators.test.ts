@@ -57,8 +57,9 @@ test(
     const folder = temporaryDirectory();
     const pq = commandsIn(folder);
     const ports = { alice: 21981, bob: 21982, carol: 21983, dave: 21984, erin: 21985 } as const;
+    const model = join(import.meta.dirname, '../../examples/loan.json');
     const start = (home: string, ...more: string[]): void => {
-      running.set(home, new Running(['start', '--home', home, ...more], folder));
+      running.set(home, new Running(['start', '--home', home, '--models', model, ...more], folder));
     };
     const stop = async (home: string, signal: NodeJS.Signals): Promise<void> => {
       await running.get(home)!.stop(signal);

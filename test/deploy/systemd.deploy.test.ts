@@ -59,6 +59,7 @@ test('the commands of the two units make a validator that is ready', PATIENCE, a
   // This machine lacks the address, as it does before a VPN is up.
   const early = pq(`${commandOf('pq.service')} --listen 192.0.2.1:${port}`);
   expect([await early.code(), early.output]).toEqual([1, expect.stringContaining('QZMQ_BAD_ADDRESS')]);
+  writeFileSync(join(folder, 'pq/config.yaml'), 'rules: {loan: [{otherwise: approve}]}\n', { flag: 'a' });
   pq(`${commandOf('pq.service')} --listen 127.0.0.1:${port} --metrics-listen ${metrics}`);
   await expect.poll(async () => (await fetch(`http://127.0.0.1:${metrics}/readyz`)).status, POLL).toBe(200);
 });

@@ -17,6 +17,7 @@ import { type LabelledRecord, labelledItem } from '../training/labelled-records.
 import { checkConfig, DEFAULT_CALLS, type LLMModelConfig, unknownFieldsText } from './config.ts';
 import { askYesOrNo } from './endpoint.ts';
 import { promptOf } from './prompt.ts';
+import { ServerWatch } from './server-watch.ts';
 
 /** Minimum number of labelled records for each label. */
 const MIN_LABELLED = 20;
@@ -46,6 +47,7 @@ export class LLMModel implements Model {
   readonly thresholds: Thresholds | undefined;
   readonly #reader = new FieldReader([RECORD_FIELD], tooLong);
   readonly #calls: CallQueue;
+  readonly #server = new ServerWatch((signal) => this.#probe(signal));
   /** The record that each task asks about. */
   readonly #records = new WeakMap<Task<unknown>, string>();
   #config: LLMModelConfig;
@@ -108,6 +110,11 @@ export class LLMModel implements Model {
     return this.#failure !== null;
   }
 
+  /** @internal */
+  isServerOut(signal: AbortSignal): boolean {
+    return this.#server.isOut(signal);
+  }
+
   problem(): string | null {
     const problems = [this.#failure ?? this.#reader.problem(), unknownFieldsText(this.#config)];
     return problems.filter((text) => text !== null).join('. It ') || null;
@@ -150,14 +157,20 @@ export class LLMModel implements Model {
     return this.#warmingUp;
   }
 
-  async #askPatiently(signal: AbortSignal): Promise<void> {
+  #probe(signal: AbortSignal): Promise<number> {
     const context = { signal: AbortSignal.any([signal, AbortSignal.timeout(WARM_UP_MS)]), attempt: 0 };
+    return askYesOrNo(this.#config, promptOf(this.#config.question, '{}'), context);
+  }
+
+  async #askPatiently(signal: AbortSignal): Promise<void> {
     const startedMs = performance.now();
     this.#hasAskedSince = false;
     try {
-      await askYesOrNo(this.#config, promptOf(this.#config.question, '{}'), context);
+      await this.#probe(signal);
+      this.#server.answered();
       this.#calls.noteAnswer(performance.now() - startedMs);
     } catch (thrown) {
+      this.#server.missed();
       this.#calls.noteAnswer(Number.POSITIVE_INFINITY);
       const error = thrown instanceof Retry ? thrown.cause : thrown;
       if (isPqError(error, 'MODEL_ENDPOINT')) this.#failure = failureText({ cause: 'error', error }, WARM_UP_MS);
@@ -232,6 +245,8 @@ export class LLMModel implements Model {
     const outcomes = await this.#calls.each(tasks, budget);
     const missed = outcomes.find(({ answer }) => answer === undefined);
     this.#failure = missed === undefined ? null : missedText(missed, budget);
+    if (outcomes.some(({ answer }) => answer !== undefined)) this.#server.answered();
+    else if (missed !== undefined) this.#server.missed();
     return outcomes;
   }
 

@@ -190,6 +190,11 @@ export class EnsembleModel implements Model {
     await Promise.all(this.#members.map(({ model }) => model.wakeServer?.(signal)));
   }
 
+  /** While one voting model fails, the others cannot approve. @internal */
+  isServerOut(signal: AbortSignal): boolean {
+    return this.#members.filter(({ model, record }) => !record.hasDrifted && model.isServerOut?.(signal)).length > 0;
+  }
+
   /** The expected time of its fastest model. @internal */
   expectedMs(waiting: ReadonlyMap<number, number>, owner: number): number {
     return Math.min(...this.#members.map(({ model }) => model.expectedMs?.(waiting, owner) ?? 0));

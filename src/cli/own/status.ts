@@ -93,7 +93,9 @@ const PROBLEMS: Readonly<Record<NodeProblem, string>> = {
   OWN_EQUIVOCATION: 'its key signed two blocks of one round: stop any copy of it, and give it new keys',
   CLOCK_SKEW: 'the clock of this machine differs from those of the others: set it right if it is wrong',
   COMMIT_TIME_AHEAD: 'it takes no records, because commit time is ahead of its clock',
-  WINDOWS_UNKNOWN: 'records of some kind need windows that it does not know',
+  WINDOWS_UNKNOWN: 'records of some kind need windows that are unknown here or at too many members',
+  NODE_NO_MODELS: 'it has no model or rule, or too many members have none',
+  MODEL_UNREACHABLE: 'too many members get no answer from a language model',
   NODE_FEW_VOTERS: 'too few validators sign for the votes that an approval needs',
   HISTORY_WANTED: 'it lacks old decisions, and takes no record with a key until a peer has supplied them',
 };

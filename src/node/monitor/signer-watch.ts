@@ -4,13 +4,15 @@
  * Each validator tells its peers why it cannot sign. Earlier releases tell nothing, and a member may be wrong or lie. So a member also
  * counts as absent while it makes no block in a round that others have reached. None of this is an input of the consensus.
  */
+import { equalBytes } from '../../bytes.ts';
 import type { NotSigning, NotSigningReason } from '../../client/messages.ts';
 import type { Consensus } from '../../consensus/consensus.ts';
 import type { AuthorIndex, PeerNumber } from '../../protocol/types.ts';
 import type { Clock } from '../clock.ts';
 import type { PeerChannel } from '../peer-channel.ts';
+import { decodeNote, encodeNote, type MemberNote } from './member-notes.ts';
 
-/** A request is `sequence u48 ‖ reason u8`, and its answer is empty. The highest sequence counts. It is a time, so it outlasts a restart. */
+/** A request is `sequence u48 ‖ reason u8 ‖ note`, and its answer is empty. The highest sequence counts. It is a time, so it outlasts a restart. */
 const FEATURE = 'signing/1';
 const SEQUENCE_BYTES = 6;
 const REPORT_BYTES = SEQUENCE_BYTES + 1;
@@ -41,6 +43,7 @@ export interface SignerWatchParts {
   readonly consensus: Pick<Consensus, 'committee' | 'self' | 'authorsOf' | 'newestRoundOf' | 'status'>;
   /** Why this node cannot sign at this moment. */
   readonly ownReason: () => OwnReason;
+  readonly ownNote: () => MemberNote;
   /** The peers that have sent a message since the last call. */
   readonly takeHeard: () => ReadonlySet<number>;
   /** False in the simulator, which checks that an idle network sends nothing. */
@@ -56,7 +59,7 @@ interface Session {
   /** The peer's newest report; undefined before the first. */
   heard: { readonly sequence: number; readonly reason: OwnReason } | undefined;
   /** The last report that the peer has confirmed. */
-  told: { readonly reason: OwnReason; readonly atMs: number } | undefined;
+  told: { readonly reason: OwnReason; readonly note: Uint8Array; readonly atMs: number } | undefined;
   isTelling: boolean;
   ageMs: number;
   silentMs: number;
@@ -84,6 +87,11 @@ export class SignerWatch {
   /** The reason that this node reports, and for how long it has had a reason that it does not report yet. */
   #own: OwnReason = null;
   #passingMs = 0;
+  /** This node's encoded note, and whether it names a hindrance. */
+  #note: Uint8Array = new Uint8Array(0);
+  #isHindered = false;
+  /** The newest note of each peer. It outlasts the session, so the kinds of an absent member are known. */
+  readonly #notes = new Map<PeerNumber, MemberNote>();
   #sequence = 0;
   #lookedMs: number;
   /** The round that the network has reached, and when this node last saw it grow or asked for rounds. */
@@ -119,6 +127,12 @@ export class SignerWatch {
     return this.#current.notSigning;
   }
 
+  /** The newest notes of the other members. */
+  get notes(): Map<AuthorIndex, MemberNote> {
+    const { consensus } = this.#parts;
+    return new Map([...this.#notes].flatMap(([peer, note]) => consensus.authorsOf([peer]).map((at) => [at, note])));
+  }
+
   /** A caller may ask before the next look, when the signer has just come back, or a new epoch has changed the places of members. */
   get #current(): Count {
     if (this.#epoch !== this.#parts.consensus.committee.epoch) {
@@ -139,6 +153,7 @@ export class SignerWatch {
     const reports = this.#parts.channel.peersWith(FEATURE).includes(peer) ? 'yes' : 'unknown';
     if (isUp) this.#sessions.set(peer, { reports, ...fresh });
     else this.#sessions.delete(peer);
+    if (isUp) this.#notes.delete(peer);
     this.look();
   }
 
@@ -153,6 +168,7 @@ export class SignerWatch {
   look(): void {
     if (this.#isStopped) return;
     this.#advance();
+    this.#renewNote();
     for (const [peer, session] of this.#sessions) this.#tell(peer, session);
     this.#count();
     this.#probe();
@@ -165,6 +181,13 @@ export class SignerWatch {
     this.#cancelLook?.();
   }
 
+  #renewNote(): void {
+    const note = this.#parts.ownNote();
+    const bytes = encodeNote(note);
+    if (!equalBytes(bytes, this.#note)) this.#note = bytes;
+    this.#isHindered = note.kinds.values().some((hindrance) => hindrance !== null);
+  }
+
   #lookIn(delayMs: number | undefined): void {
     this.#cancelLook?.();
     const isWanted = delayMs !== undefined && !this.#isStopped;
@@ -175,6 +198,7 @@ export class SignerWatch {
     const sessions = [...this.#sessions.values()];
     if (sessions.some(isUnknown)) return LOOK_SOON_MS;
     if (this.#parts.checksWhileIdle) return this.#own === 'STARTING' || this.#own === 'BEHIND' ? LOOK_SOON_MS : LOOK_MS;
+    if (this.#isHindered) return LOOK_MS;
     const isOwing = (author: AuthorIndex): boolean => this.#progress[author]!.round < this.#round;
     const isUnsettled = (this.#parts.ownReason() ?? this.#own) !== null && this.#own !== 'NO_RECORD';
     return isUnsettled || this.signers.some((author) => author !== this.#parts.consensus.self && isOwing(author))
@@ -240,7 +264,12 @@ export class SignerWatch {
     const sequence = Buffer.from(body.subarray(0, SEQUENCE_BYTES)).readUIntLE(0, SEQUENCE_BYTES);
     const reason = REASONS[Math.min(body[SEQUENCE_BYTES]!, REASONS.length - 1)] as OwnReason;
     const isFirst = session.heard === undefined;
-    if (sequence > (session.heard?.sequence ?? -1)) session.heard = { sequence, reason };
+    if (sequence > (session.heard?.sequence ?? -1)) {
+      session.heard = { sequence, reason };
+      const note = decodeNote(body.subarray(REPORT_BYTES));
+      if (note === undefined) this.#notes.delete(peer);
+      else this.#notes.set(peer, note);
+    }
     // Later reports wait for the next look, so that a peer cannot cause many looks.
     if (isFirst) this.look();
     else this.wake();
@@ -249,20 +278,23 @@ export class SignerWatch {
 
   #tell(peer: PeerNumber, session: Session): void {
     const { clock, channel, checksWhileIdle } = this.#parts;
-    const { told } = session;
-    const isDue = told?.reason !== this.#own || (checksWhileIdle && clock.now() >= told.atMs + REPEAT_MS);
+    const isDue = !this.#isTold(session) || (checksWhileIdle && clock.now() >= session.told!.atMs + REPEAT_MS);
     if (session.reports !== 'yes' || session.isTelling || !isDue) return;
-    const reason = this.#own;
-    const body = Buffer.alloc(REPORT_BYTES);
+    const [reason, note] = [this.#own, this.#note];
+    const body = Buffer.concat([Buffer.alloc(REPORT_BYTES), note]);
     this.#sequence = Math.max(this.#sequence + 1, clock.now());
     body.writeUIntLE(this.#sequence, 0, SEQUENCE_BYTES);
     body[SEQUENCE_BYTES] = REASONS.indexOf(reason);
     session.isTelling = true;
     void channel.request(peer, FEATURE, body, REPEAT_MS).then((answer) => {
       session.isTelling = false;
-      session.told = answer && { reason, atMs: clock.now() };
-      if (session.told?.reason !== this.#own) this.wake();
+      session.told = answer && { reason, note, atMs: clock.now() };
+      if (!this.#isTold(session)) this.wake();
     });
+  }
+
+  #isTold({ told }: Session): boolean {
+    return told?.reason === this.#own && told.note === this.#note;
   }
 
   #count(): void {

@@ -14,6 +14,7 @@ import { packageVersion } from '../version.ts';
 import { connectedStake } from './quorum-watch.ts';
 import type { Counters } from './reporter.ts';
 import type { SignerWatch } from './signer-watch.ts';
+import type { Shortage } from './voters.ts';
 
 /** The sources of a node's figures. */
 export interface StatsSources {
@@ -42,6 +43,7 @@ export interface StatsSources {
   /** The reason why a record with a key would be refused. It is asked only if the node signs with a quorum. */
   readonly keyProblem: () => NodeProblem | undefined;
   readonly features: readonly Pick<Feature, 'obstacle'>[];
+  readonly shortage: () => Shortage | undefined;
   /** CPU time of the process before the node started, which is not the node's. */
   readonly cpuAtStart: NodeJS.CpuUsage;
 }
@@ -88,11 +90,14 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
   const snapshot = sources.snapshotSync.progress;
   const models = sources.agent.models.map(({ name }) => name);
   const isWorking = isRunning && !consensus.halted;
-  const problem = isWorking ? problemOf(sources) : 'NODE_STOPPED';
+  const ownProblem = isWorking ? problemOf(sources) : 'NODE_STOPPED';
+  const shortage = ownProblem === null ? sources.shortage() : undefined;
+  const problem = shortage?.code ?? ownProblem;
+  const modelProblems = sources.agent.problems.map((text) => withoutFolders(text, { models }));
   return {
     chainId: toHex(committee.chainId),
     version: packageVersion(),
-    modelProblems: sources.agent.problems.map((text) => withoutFolders(text, { models })),
+    modelProblems: shortage === undefined ? modelProblems : [...modelProblems, shortage.message],
     ...(sources.agent.doubts && { modelDoubts: sources.agent.doubts.map((text) => withoutFolders(text, { models })) }),
     ...(sources.agent.shadows && { shadows: shadowsOf(sources.agent) }),
     ...(sources.forests && { forests: sources.forests }),
@@ -135,9 +140,7 @@ function problemOf(sources: StatsSources): NodeProblem | null {
   return sources.timeProblem ?? keyProblem ?? voteProblemOf(sources) ?? null;
 }
 
-function voteProblemOf({ committee, consensus, signerWatch, features }: StatsSources): NodeProblem | undefined {
-  const spareStake = signerWatch.stake - committee.requiredVotes;
-  if (spareStake < 0) return 'NODE_FEW_VOTERS';
-  const isVoteNeeded = spareStake < (committee.stakes[consensus.self ?? -1] ?? 0);
-  return features.map((feature) => feature.obstacle?.(isVoteNeeded)).find((problem) => problem !== undefined);
+function voteProblemOf({ committee, signerWatch, features }: StatsSources): NodeProblem | undefined {
+  if (signerWatch.stake < committee.requiredVotes) return 'NODE_FEW_VOTERS';
+  return features.map((feature) => feature.obstacle?.()).find((problem) => problem !== undefined);
 }

@@ -254,3 +254,38 @@ test('a calibration counts only the records that got an answer', async () => {
   const reason = expect.stringContaining('429: slow down');
   expect(await modelAt(url).calibrate(labelled)).toEqual({ fitted: 40, unanswered: 2, reason });
 });
+
+test('a server that fails on probes is out, and is back without a record', async () => {
+  let isDown = true;
+  const { url } = await startEndpoint((response, request) =>
+    isDown ? response.writeHead(401).end() : answer(response, request),
+  );
+  const { agent, vote } = agentOf(modelAt(url));
+  const now = performance.now.bind(performance);
+  let skippedMs = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + skippedMs);
+  onTestFinished(() => clock.mockRestore());
+  const isOut = () => {
+    skippedMs += 1000;
+    return agent.judgedKinds().get('note');
+  };
+  expect([await vote(['hello']), isOut()]).toEqual([[ABSTAIN], false]);
+  await expect.poll(isOut, { timeout: PATIENT_MS }).toBe(true);
+  isDown = false;
+  await expect.poll(isOut, { timeout: PATIENT_MS }).toBe(false);
+});
+
+test.each([
+  ['answers', answer],
+  ['limits', (response: ServerResponse) => response.writeHead(429).end()],
+])('a server that refuses every record, and %s probes, is never out', async (_, onProbe) => {
+  const { url, requests } = await startEndpoint((response, request) =>
+    isWarmUp(request) ? onProbe(response, request) : response.writeHead(400).end(),
+  );
+  const { agent, vote } = agentOf(modelAt(url));
+  const now = performance.now.bind(performance);
+  const probes = () => requests.filter(isWarmUp).length;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + 1000 * requests.length);
+  onTestFinished(() => clock.mockRestore());
+  while (probes() < 5) expect([await vote(['bad']), agent.judgedKinds().get('note')]).toEqual([[ABSTAIN], false]);
+});

@@ -37,6 +37,7 @@ async function network(release?: '4606d6c0' | '5bab973') {
       ...{ clock, channel: member.channel, checksWhileIdle: true, makeRounds },
       consensus: { committee, self, status, authorsOf: (peers) => peers, newestRoundOf: (author) => rounds[author] },
       ownReason: () => member.reason,
+      ownNote: () => ({ kinds: new Map(), followsCommits: false }),
       takeHeard: () => new Set([...member.heard].filter((peer) => member.heard.delete(peer))),
       onLooked: () => self === 0 && seen.add(member.watch.notSigning.map(({ validator }) => validator).join()),
     });

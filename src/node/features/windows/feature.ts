@@ -36,22 +36,24 @@ export function asJudgedBy({ parts }: FeatureHost, windows: Windows, policies: P
 
 export function windowsFeature({ parts }: FeatureHost, windows: Windows): Feature {
   const sets = (): readonly WindowSet[] => parts.windows?.sets() ?? [];
+  const kindsLacking = (isRead: (kind: string, name: string) => boolean): string[] =>
+    windows.sets.flatMap((set) => (windows.unknownIn(set).some((name) => isRead(set.kind, name)) ? set.kind : []));
   return {
     check: () => windows.check(sets()),
     open: () => windows.configure(sets()),
     onPolicy: () => void windows.configure(sets()),
     problems: () => windows.problems(),
-    obstacle(isVoteNeeded) {
-      const { policy } = parts.agent.readers;
-      const isNeeded = (kind: string, name: string): boolean =>
-        isVoteNeeded
-          ? fieldUsersOf({ ...policy, windows: [] }, kind).some(({ fields }) =>
-              fields.some(({ path }) => path === name),
-            )
-          : policy.rulebook.vetoes.get(kind)?.has(name) === true;
-      const isBlocked = windows.sets.some((set) => windows.unknownIn(set).some((name) => isNeeded(set.kind, name)));
+    obstacle() {
+      const { vetoes } = parts.agent.readers.policy.rulebook;
+      const isBlocked = kindsLacking((kind, name) => vetoes.get(kind)?.has(name) === true).length > 0;
       return isBlocked || windows.leapGuard.isRefusing ? 'WINDOWS_UNKNOWN' : undefined;
     },
+    kindsWithoutWindows: () =>
+      kindsLacking((kind, name) =>
+        fieldUsersOf({ ...parts.agent.readers.policy, windows: [] }, kind).some(({ fields }) =>
+          fields.some(({ path }) => path === name),
+        ),
+      ),
     closesBefore: 'archive',
     close: () => windows.close(),
   };

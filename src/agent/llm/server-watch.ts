@@ -1,0 +1,57 @@
+/**
+ * Finds out whether the server of a language model is out of service. A record without an answer only raises a doubt, because the record may
+ * be to blame. Probes settle it. They have no record, and go on until one is answered.
+ */
+import { isPqError } from '../../errors.ts';
+import { Retry } from '../call-queue.ts';
+
+/** The server is out after so many failed probes in a row. */
+const FAILED_PROBES = 3;
+/** The least time from the end of a probe to the next one, while the server is in doubt and while it is out. Milliseconds. */
+const [DOUBT_PAUSE_MS, OUT_PAUSE_MS] = [1_000, 5_000];
+/** The server is also out while it has answered nothing for this long since a probe began. Milliseconds. */
+const SILENT_MS = 30_000;
+
+export class ServerWatch {
+  readonly #probe: (signal: AbortSignal) => Promise<unknown>;
+  /** Undefined while there is no doubt. */
+  #doubt: { failures: number; sinceMs?: number } | undefined;
+  /** Infinite while a probe runs. */
+  #nextProbeMs = 0;
+
+  /** `probe` makes one call without a record, and has a time limit. */
+  constructor(probe: (signal: AbortSignal) => Promise<unknown>) {
+    this.#probe = probe;
+  }
+
+  answered(): void {
+    this.#doubt = undefined;
+  }
+
+  missed(): void {
+    this.#doubt ??= { failures: 0 };
+  }
+
+  /** Starts a probe if one is due. So a model that nobody asks about makes no calls. */
+  isOut(signal: AbortSignal): boolean {
+    const [doubt, nowMs] = [this.#doubt, performance.now()];
+    if (doubt === undefined) return false;
+    if (nowMs >= this.#nextProbeMs) {
+      doubt.sinceMs ??= nowMs;
+      this.#nextProbeMs = Number.POSITIVE_INFINITY;
+      void this.#probe(signal)
+        .then(() => true, showsLife)
+        .then((isAlive) => {
+          if (isAlive) this.answered();
+          else doubt.failures += 1;
+          this.#nextProbeMs = performance.now() + (doubt.failures < FAILED_PROBES ? DOUBT_PAUSE_MS : OUT_PAUSE_MS);
+        });
+    }
+    return doubt.failures >= FAILED_PROBES || nowMs - (doubt.sinceMs ?? nowMs) >= SILENT_MS;
+  }
+}
+
+/** One client can use up a rate limit, and a model may say neither yes nor no to a probe. */
+function showsLife(error: unknown): boolean {
+  return error instanceof Retry ? error.reason === 'load' : isPqError(error, 'MODEL_NO_ANSWER');
+}

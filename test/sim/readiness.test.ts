@@ -1,0 +1,124 @@
+/** Readiness in an idle network of four, whose members differ in their models, rules and windows. */
+import { expect, test } from 'vitest';
+import { Agent } from '../../src/agent/agent.ts';
+import { Rulebook } from '../../src/agent/rules/rulebook.ts';
+import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
+import { utf8 } from '../../src/bytes.ts';
+import { isInConsensus, sentStatusOf } from '../../src/client/node-problems.ts';
+import { decodeNote, encodeNote } from '../../src/node/monitor/member-notes.ts';
+import { CALM } from '../../src/sim/settings.ts';
+import { simulate } from './run.ts';
+
+const IDLE = { ...CALM, hostileMs: 6000, clients: { ...CALM.clients, proposals: 0 } };
+const SETS = [parseWindowSet({ kind: 'card', windows: { n: { by: 'card', over: '1d', value: 'count' } } })];
+const [NONE, OUT, UNKNOWN] = ['NODE_NO_MODELS', 'MODEL_UNREACHABLE', 'WINDOWS_UNKNOWN'];
+
+function judging(kinds) {
+  const agent = new Agent();
+  agent.addModule('good', { verdict: 'approve', weight: 1 }, kinds);
+  return { agent };
+}
+
+function asking(isServerOut) {
+  const agent = new Agent();
+  agent.addModel({ name: 'remote', kind: 'card', sha256: '0'.repeat(64), score: async () => null, isServerOut });
+  return { agent };
+}
+
+/** Its windows never open. */
+async function blind(verdict, when) {
+  const agent = new Agent();
+  agent.useRules(await Rulebook.of([{ kind: 'card', name: 'limit', when, verdict }], new Map()));
+  return { agent, windows: { sets: () => [], open: () => new Promise(() => {}) } };
+}
+
+const MEMBERS = {
+  good: () => judging(['card']),
+  away: () => judging(['card']),
+  two: () => judging(['card', 'loan']),
+  general: () => judging(undefined),
+  payments: () => judging(['transaction']),
+  idle: () => ({ agent: new Agent() }),
+  // As pq start makes it without models.
+  bare: () => judging([]),
+  reviewer: () => ({ ...judging([]), review: { card: { withinMs: 60_000, limit: 10 } } }),
+  out: () => asking(() => true),
+  blind: () => blind('reject', 'n > 5'),
+  vetoing: () => blind('veto', 'n > 5'),
+  unread: () => blind('veto', 'amount > 5'),
+};
+
+/** The status of each member that is not away. */
+async function statusesOf(names, settings = {}, later = () => {}) {
+  const parts = await Promise.all(names.map((name) => MEMBERS[name]?.() ?? name));
+  const script = (stage) => {
+    stage.at(1000, () => {
+      for (const each of stage.validators) {
+        if (names[each.index] === 'away') stage.crash(each, 'kill', 60_000);
+        if (!parts[each.index].windows) continue;
+        parts[each.index].windows.sets = () => SETS;
+        parts[each.index].agent.setWindows(SETS);
+      }
+    });
+    stage.at(3000, later);
+  };
+  const run = simulate(1, { ...IDLE, ...settings, partsOf: (index) => parts[index], script });
+  await run.measure();
+  return run.validators.flatMap(({ index, node }) => (names[index] === 'away' ? [] : node.status()));
+}
+
+test.each([
+  ['idle idle idle idle', [NONE, NONE, NONE, NONE]],
+  ['good good idle idle', [NONE, NONE, NONE, NONE]],
+  ['good good good idle', [null, null, null, null]],
+  ['good good good bare', [null, null, null, NONE]],
+  ['payments payments payments bare', [null, null, null, null]],
+  ['good good idle away', [NONE, NONE, NONE]],
+  ['good reviewer reviewer reviewer', [null, NONE, NONE, NONE]],
+  ['two two good good', [null, null, null, null]],
+  ['two two good away', [null, null, null]],
+  ['general general good away', [null, null, null]],
+  ['good good good out', [null, null, null, null]],
+  ['good good out out', [OUT, OUT, OUT, OUT]],
+  ['good good good blind', [null, null, null, null]],
+  ['good good good vetoing', [null, null, null, UNKNOWN]],
+  ['good good blind away', [UNKNOWN, UNKNOWN, UNKNOWN]],
+  ['good good unread away', [null, null, null]],
+  ['blind blind blind blind', [UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN]],
+  ['good good blind out', [UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN]],
+])('the members "%s" have the problems %j, and none stops a rollout', async (names, expected) => {
+  const problems = (await statusesOf(names.split(' '))).map(({ problem }) => problem);
+  expect([problems, problems.every(isInConsensus)]).toEqual([expected, true]);
+});
+
+test('a validator names the members that cannot approve, and gives released clients a code that they know', async () => {
+  const [status] = await statusesOf(['good', 'good', 'idle', 'out']);
+  expect(status.modelProblems).toEqual([
+    expect.stringMatching(/kind card: \S+ has no model or rule for them; \S+ gets no answer from its language model/),
+  ]);
+  expect(sentStatusOf(status).problem).toBe('NODE_NO_QUORUM');
+});
+
+test('validators become ready without traffic when the language models are back', async () => {
+  let isOut = true;
+  const members = ['good', 'good', asking(() => isOut), asking(() => isOut)];
+  const statuses = await statusesOf(members, {}, () => {
+    isOut = false;
+  });
+  expect(statuses.map(({ ready }) => ready)).toEqual([true, true, true, true]);
+});
+
+test('a validator is not ready while fewer members sign than an approval needs', async () => {
+  const problemWith = async (last) =>
+    (await statusesOf(['good', 'good', 'good', last], { requiredVotesPerMille: 1000 }))[0].problem;
+  expect([await problemWith('good'), await problemWith('away')]).toEqual([null, 'NODE_FEW_VOTERS']);
+});
+
+test.each(['', '{', 'null', '{"kinds":[1]}', '{"kinds":[["no kind\\n",null]]}'])('the note %j is ignored', (text) => {
+  expect(decodeNote(utf8(text))).toBeUndefined();
+});
+
+test('a note with too many kinds claims to judge the others', () => {
+  const kinds = new Map(Array.from({ length: 500 }, (_, i) => [`k${i}`.padEnd(32, 'x'), OUT]));
+  expect(decodeNote(encodeNote({ kinds, followsCommits: false })).kinds.get('*')).toBeNull();
+});
