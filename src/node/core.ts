@@ -138,6 +138,8 @@ export class NodeCore<Features extends FeatureHooks> {
       log,
       store,
       onFailed: this.#onStorageFailed,
+      onConfirmed: () => this.signerWatch.look(),
+      followers: () => this.signerWatch.followers,
       consensus: this.consensus,
       makeRounds,
     });

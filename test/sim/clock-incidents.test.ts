@@ -56,6 +56,12 @@ function actionsOf(stage, clock) {
       for (const each of all) each.node.status();
       await it.sleep(5000);
     },
+    async restart(validator) {
+      stage.restart(validator, 2000);
+      await it.sleep(4000);
+      validator.node.status();
+      await it.sleep(5000);
+    },
     async startAhead() {
       for (const each of all) stage.restart(each, 2000);
       await it.sleep(1000);
@@ -122,9 +128,14 @@ test('a validator warns after a stop that was longer than a window', () =>
     expect(it.status()).toMatchObject({ problem: null, clock: { hasOutlastedWindow: true } });
   }));
 
-test('the last validator to confirm does not call its right clock wrong', () =>
+test('the last validator to confirm does not call its right clock wrong, also after a restart', () =>
   play(4, async (it) => {
     await it.moveCommitTime();
     await it.confirm(it.all.slice(1));
-    expect(it.status().problem).toBe('COMMIT_TIME_AHEAD');
+    const problems = [it.status().problem];
+    await it.restart(it.all[0]);
+    problems.push(it.status().problem, await it.send('a'), it.status().problem);
+    expect(problems).toEqual(['COMMIT_TIME_AHEAD', 'COMMIT_TIME_AHEAD', 'CLOCK_SKEW', 'COMMIT_TIME_AHEAD']);
+    await it.confirm(it.all.slice(0, 1));
+    expect(await it.send('a')).toBe('YES');
   }));

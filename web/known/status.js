@@ -15,7 +15,7 @@ const PROBLEMS = {
     'Its proposals wait until the signer is back.',
   ],
   OWN_EQUIVOCATION: (name) => [`${name} signed two blocks of one round.`, 'Stop any copy of it, and give it new keys.'],
-  CLOCK_SKEW: (name) => [`The clock of ${name} is wrong.`, 'It takes no proposals until the clock is set right.'],
+  CLOCK_SKEW: (name) => [`The clock of ${name} differs from the others.`, 'It takes no proposals until they agree.'],
   COMMIT_TIME_AHEAD: (name) => [
     `The network's time is ahead of the clock of ${name}.`,
     'It takes no proposals: see pq status.',

@@ -29,9 +29,11 @@ interface Bounds {
 }
 
 export interface ClockWatchParts {
-  readonly clock: Clock & { readonly isCommitAhead?: boolean };
+  readonly clock: Clock;
   readonly log: Log;
   readonly consensus: { readonly committee: Committee; readonly self: AuthorIndex | null };
+  /** The members that say that their blocks follow commit time. Such blocks say nothing about clocks. */
+  readonly followers: () => readonly AuthorIndex[];
   /** Starts a few rounds, because an idle network sends no blocks. */
   readonly makeRounds: () => void;
 }
@@ -87,6 +89,7 @@ export class ClockWatch {
    * bounds are out of date after the machine was suspended, and after the others have corrected their clocks.
    */
   look(): boolean {
+    for (const author of this.#parts.followers()) this.#bounds.delete(author);
     const offsetMs = this.#offsetNow();
     const side = this.#wrongSide(offsetMs);
     const isDue = side !== null && this.#parts.clock.now() >= this.#comparedMs + COMPARE_AGAIN_MS;
@@ -166,13 +169,10 @@ export class ClockWatch {
   #report(side: string | null): void {
     if ((side !== null) === this.#wasWrong) return;
     this.#wasWrong = side !== null;
-    const { log, clock } = this.#parts;
+    const { log } = this.#parts;
     // Logged as a warning too, so that everybody who saw the problem also sees its end.
     if (side === null) return log({ level: 'warn', code: 'CLOCK_RIGHT', message: 'The clocks agree again.' });
-    const advice = clock.isCommitAhead
-      ? 'If the clock is wrong, set it right. If it is right, the others follow a commit time that is ahead: run pq clock confirm.'
-      : 'Set the clock right.';
-    const message = `The clock of this machine is more than ${MAX_SKEW_MS / 1000} s ${side} the other validators, so this node takes no proposals. ${advice} It needs no restart.`;
+    const message = `The clock of this machine is more than ${MAX_SKEW_MS / 1000} s ${side} the other validators, so this node takes no proposals. Compare it with an independent clock. If it is wrong, set it right, which needs no restart. If it is right, leave it and tell the other operators.`;
     log({ level: 'warn', code: 'CLOCK_SKEW', message });
   }
 }

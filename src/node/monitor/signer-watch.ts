@@ -133,6 +133,12 @@ export class SignerWatch {
     return new Map([...this.#notes].flatMap(([peer, note]) => consensus.authorsOf([peer]).map((at) => [at, note])));
   }
 
+  /** The other members whose notes say that they follow commit time. */
+  get followers(): readonly AuthorIndex[] {
+    const peers = [...this.#notes].flatMap(([peer, { followsCommits }]) => (followsCommits ? peer : []));
+    return this.#parts.consensus.authorsOf(peers);
+  }
+
   /** A caller may ask before the next look, when the signer has just come back, or a new epoch has changed the places of members. */
   get #current(): Count {
     if (this.#epoch !== this.#parts.consensus.committee.epoch) {

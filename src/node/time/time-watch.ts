@@ -26,6 +26,8 @@ interface TimeWatchParts extends ClockWatchParts {
   readonly store: TimeStore;
   /** The length of the shortest window in milliseconds; infinite if there is none. */
   readonly shortestWindowMs: () => number;
+  /** Must tell the peers whether this node follows commit time, before its blocks do. */
+  readonly onConfirmed: () => void;
   readonly onFailed: (error: unknown) => void;
 }
 
@@ -38,8 +40,6 @@ export class TimeWatch {
   /** The state that is on disk and in the log. */
   #noted: string | undefined;
   #askedMs = Number.NEGATIVE_INFINITY;
-  /** True if commit time is ahead, and peers have shown this node's time since. If they show commit time later, they only follow it. */
-  #isClockBacked = false;
   #hasWarned = false;
   #isStopped = false;
 
@@ -63,7 +63,7 @@ export class TimeWatch {
   look(): (Refusal & { readonly code: 'CLOCK_SKEW' | 'COMMIT_TIME_AHEAD' }) | undefined {
     const { clock } = this.#parts;
     this.#note();
-    if ((!clock.followsCommits && this.peers.look() && !this.#isClockBacked) || this.#mayCommitsLeap) return CLOCK_SKEW;
+    if ((!clock.followsCommits && this.peers.look()) || this.#mayCommitsLeap) return CLOCK_SKEW;
     if (!clock.isCommitAhead || (clock.followsCommits && this.#doesQuorumFollow)) return undefined;
     // After a start and in a new epoch, only new blocks show who follows.
     if (clock.followsCommits && clock.now() >= this.#askedMs + ASK_AGAIN_MS) {
@@ -131,7 +131,7 @@ export class TimeWatch {
 
   /** Takes the operator's word that the time is `statedMs`. Resolves when that is on disk. Throws `CLOCK_DIFFERS` if the system clock disagrees. */
   async confirm(statedMs: number): Promise<void> {
-    const { clock, store, makeRounds } = this.#parts;
+    const { clock, store, makeRounds, onConfirmed } = this.#parts;
     const systemMs = clock.ownMs() + clock.leapMs;
     // A small leap must not be confirmed by a time that is nearer to the clock before it.
     if (!(Math.abs(statedMs - systemMs) <= Math.min(STATED_WITHIN_MS, Math.abs(statedMs - systemMs + clock.leapMs)))) {
@@ -139,6 +139,7 @@ export class TimeWatch {
       throw new PqError('CLOCK_DIFFERS', message, { systemMs });
     }
     clock.confirm();
+    onConfirmed();
     makeRounds();
     await keepTime(clock, store);
   }
@@ -163,17 +164,6 @@ export class TimeWatch {
   get #hasOutlastedWindow(): boolean {
     const { downtime } = this.#parts.clock.kept;
     return downtime !== undefined && downtime.forMs > this.#parts.shortestWindowMs();
-  }
-
-  /** True if the newest blocks of more than f of the stake have this node's time, and are far behind commit time. */
-  get #doPeersBackClock(): boolean {
-    const { clock, consensus } = this.#parts;
-    let stake = 0;
-    for (const [author, timeMs] of this.#blockTimes) {
-      const isBacking = Math.abs(timeMs - clock.ownMs()) <= MAX_SKEW_MS && timeMs < clock.commitMs - MAX_SKEW_MS;
-      if (isBacking && author !== consensus.self) stake += consensus.committee.stakes[author] ?? 0;
-    }
-    return stake >= consensus.committee.validity;
   }
 
   get #until(): string {
@@ -210,7 +200,6 @@ export class TimeWatch {
     const { clock, store, log, makeRounds, onFailed } = this.#parts;
     if (this.#isStopped) return;
     if (this.#isLeapShared) clock.confirmLeap();
-    this.#isClockBacked = clock.isCommitAhead && (this.#isClockBacked || this.#doPeersBackClock);
     const { leap, downtime, followsCommits } = clock.kept;
     const state = `${leap?.sinceMs} ${downtime?.countsAtMs} ${followsCommits} ${clock.isCommitAhead}`;
     if (state === this.#noted) return;
@@ -237,7 +226,7 @@ export class TimeWatch {
       const byItself = Number.isFinite(leapCountsInMs)
         ? ` Otherwise the leap counts in ${spanText(leapCountsInMs)}.`
         : '';
-      const message = `The clock of this machine has leapt ${spanText(leap.byMs)} ${leap.byMs > 0 ? 'ahead' : 'back'}, and this validator goes on with the time from before. Set the clock right. If it is right, run ${CONFIRM}.${byItself}`;
+      const message = `The clock of this machine has leapt ${spanText(leap.byMs)} ${leap.byMs > 0 ? 'ahead' : 'back'}, and this validator goes on with the time from before. If the clock is wrong, set it right. If it is right, run ${CONFIRM}.${byItself}`;
       notes.push({ level: 'warn', code: 'CLOCK_LEAP', message } as const);
     }
     if (clock.isCommitAhead && followsCommits) {
