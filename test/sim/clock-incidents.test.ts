@@ -19,7 +19,7 @@ async function play(validators, steps) {
   const run = simulate(1, {
     ...CALM,
     validators,
-    hostileMs: 10 * MINUTE,
+    hostileMs: 15 * MINUTE,
     clients: { ...CALM.clients, proposals: 0 },
     script,
   });
@@ -120,13 +120,17 @@ test('a small leap back does not revive an expired record', () =>
     expect(await it.send('a', it.now(), it.now() - 40_000)).toBe('CLOCK_SKEW');
   }));
 
-test('a validator warns after a stop that was longer than a window', () =>
-  play(1, async (it) => {
-    await it.send('a');
+test.each([1, 4])('after a start of %i validators with clocks that are ahead, limits hold for ten minutes', (size) =>
+  play(size, async (it) => {
+    const acts = [await it.send('a'), await it.send('b')];
     await it.startAhead();
-    expect(await it.send('b', it.now() + 3 * DAY)).toBe('YES');
+    for (const key of 'cd') acts.push(await it.send(key, it.now() + 3 * DAY));
     expect(it.status()).toMatchObject({ problem: null, clock: { hasOutlastedWindow: true } });
-  }));
+    await it.sleep(10 * MINUTE);
+    acts.push(await it.send('e', it.now() + 3 * DAY));
+    expect(acts.join(' ')).toBe('YES YES YES NO YES');
+  }),
+);
 
 test('the last validator to confirm does not call its right clock wrong, also after a restart', () =>
   play(4, async (it) => {

@@ -62,6 +62,8 @@ export interface Viewpoint {
   /** True to leave out the record itself, and the buckets after it. */
   readonly isQuery?: boolean;
   readonly more?: FurtherRecords;
+  /** A stop of the node that a wrong clock may have made up. Windows leave its time out, so they keep the records from before it. */
+  readonly stop?: { readonly fromMs: number; readonly toMs: number } | undefined;
 }
 
 /** `own`: the judged record was added to the span, or is counted in its pages already. Undefined if the span does not have it. */
@@ -69,6 +71,8 @@ interface SeenSpan extends Span {
   readonly own: 'added' | 'counted' | undefined;
   /** For each later bucket that has records of the group: the window that ends there, if it has the judged record too. */
   readonly later: readonly Span[];
+  /** The time of {@link Viewpoint.stop} that the span leaves out, milliseconds. */
+  readonly skippedMs: number;
 }
 
 export class Counter {
@@ -190,7 +194,8 @@ export class Counter {
         if (span.later.length > 0) return 0;
         const ownMs = span.own && (span.own === 'added' ? record.timeMs : viewpoint.countedMs);
         const newestMs = newestOver(span, series.fields.length, ownMs);
-        return newestMs < 0 ? null : Math.max(0, record.timeMs - newestMs) / 1000;
+        const skippedMs = span.skippedMs > 0 && newestMs < viewpoint.stop!.toMs - MAX_AHEAD_MS ? span.skippedMs : 0;
+        return newestMs < 0 ? null : Math.max(0, record.timeMs - newestMs - skippedMs) / 1000;
       }
       const value = valueOver(
         span.later.length === 0 ? span : fullestOf([span, ...span.later], series, measure, column),
@@ -208,16 +213,19 @@ export class Counter {
     const series = this.series[place]!;
     const bucketMs = bucketMsOf(series);
     const last = Math.floor(record.timeMs / bucketMs);
-    const first = last - BUCKETS;
+    let first = last - BUCKETS;
     const furthest = isQuery ? last : Math.min(last + BUCKETS, Math.floor((nowMs + MAX_AHEAD_MS) / bucketMs));
-    const [group, former = group] = [record.groups[place]!, record.former?.groups[place]];
-    let pages: Span['pages'] = NONE;
-    for (let at = Math.floor(first / BUCKETS); at * BUCKETS <= furthest; at++) {
-      const stored = this.#pages.read(group, series.id, at);
-      if (stored.length > 0) pages = [...pages, stored];
-      if (former !== group) pages = [...pages, this.#pages.read(former, series.id, at)];
-      const unstored = further?.pagesOf?.(place).get(at);
-      if (unstored !== undefined) pages = [...pages, unstored];
+    let pages = this.#pagesOver(record, place, first, furthest, further);
+    let skippedMs = 0;
+    const { stop } = viewpoint;
+    if (stop !== undefined && record.timeMs >= stop.toMs - MAX_AHEAD_MS) {
+      const stopMs = stop.toMs - stop.fromMs;
+      const earlier = Math.floor((record.timeMs - stopMs) / bucketMs) - BUCKETS;
+      const end = Math.min(earlier + BUCKETS, Math.floor(first / BUCKETS) * BUCKETS - 1);
+      const all = end < earlier ? pages : [...this.#pagesOver(record, place, earlier, end, further), ...pages];
+      const [from, to] = [stop.fromMs + MAX_AHEAD_MS, stop.toMs - MAX_AHEAD_MS].map((ms) => Math.floor(ms / bucketMs));
+      // A record within the stop shows that its time has passed: the other members went on.
+      if (bucketsAfter(all, series, from!, to! - 1) === undefined) [first, pages, skippedMs] = [earlier, all, stopMs];
     }
     // The page that has counted a repeated record may be deleted by now.
     const isCounted =
@@ -234,12 +242,28 @@ export class Counter {
       singles.push(other);
       if (bucket > last) ends = (ends ?? new Set<number>()).add(bucket);
     }
-    if (ends === undefined) return { first, last, pages, singles, place, own, later: NONE };
+    if (ends === undefined) return { first, last, pages, singles, place, own, later: NONE, skippedMs };
     const endingAt = (end: number): Span => {
-      const within = singles.filter(({ timeMs }) => isBetween(timeMs / bucketMs, end - BUCKETS, end));
-      return { first: end - BUCKETS, last: end, pages, singles: within, place };
+      const begin = first + end - last;
+      const within = singles.filter(({ timeMs }) => isBetween(timeMs / bucketMs, begin, end));
+      return { first: begin, last: end, pages, singles: within, place };
     };
-    return { ...endingAt(last), own, later: [...ends].sort((a, b) => a - b).map(endingAt) };
+    return { ...endingAt(last), own, later: [...ends].sort((a, b) => a - b).map(endingAt), skippedMs };
+  }
+
+  /** The pages that may have the buckets `first` … `last` of a record's group, in the series at `place`. */
+  #pagesOver(record: Placed, place: number, first: number, last: number, further?: FurtherGroup): Span['pages'] {
+    const { id } = this.series[place]!;
+    const [group, former = group] = [record.groups[place]!, record.former?.groups[place]];
+    let pages: Span['pages'] = NONE;
+    for (let at = Math.floor(first / BUCKETS); at * BUCKETS <= last; at++) {
+      const stored = this.#pages.read(group, id, at);
+      if (stored.length > 0) pages = [...pages, stored];
+      if (former !== group) pages = [...pages, this.#pages.read(former, id, at)];
+      const unstored = further?.pagesOf?.(place).get(at);
+      if (unstored !== undefined) pages = [...pages, unstored];
+    }
+    return pages;
   }
 
   #change(record: Placed, place: number, nowMs: number): Page {

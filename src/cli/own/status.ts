@@ -91,7 +91,8 @@ const PROBLEMS: Readonly<Record<NodeProblem, string>> = {
     'it cannot catch up, because its peers have deleted the history, and it gets no snapshot: its log says why',
   SIGNER_UNREACHABLE: 'its signer does not answer: check pq signer',
   OWN_EQUIVOCATION: 'its key signed two blocks of one round: stop any copy of it, and give it new keys',
-  CLOCK_SKEW: 'the clock of this machine differs from those of the others: set it only if an independent clock shows that it is wrong',
+  CLOCK_SKEW:
+    'the clock of this machine differs from those of the others: set it only if an independent clock shows that it is wrong',
   COMMIT_TIME_AHEAD: 'it takes no records, because commit time is ahead of its clock',
   WINDOWS_UNKNOWN: 'records of some kind need windows that are unknown here or at too many members',
   NODE_NO_MODELS: 'it has no model or rule, or too many members have none',

@@ -135,7 +135,7 @@ export class TimeWatch {
     const systemMs = clock.ownMs() + clock.leapMs;
     // A small leap must not be confirmed by a time that is nearer to the clock before it.
     if (!(Math.abs(statedMs - systemMs) <= Math.min(STATED_WITHIN_MS, Math.abs(statedMs - systemMs + clock.leapMs)))) {
-      const message = `The clock of this machine says ${new Date(systemMs).toISOString()}, so nothing was confirmed. Set the clock right, or check the time that you gave.`;
+      const message = `The clock of this machine says ${new Date(systemMs).toISOString()}, so nothing was confirmed. Check the time that you gave. If that is right, set the clock to it.`;
       throw new PqError('CLOCK_DIFFERS', message, { systemMs });
     }
     clock.confirm();
@@ -240,9 +240,8 @@ export class TimeWatch {
       const message = `By its clock, this validator was down or paused for ${spanText(downtime.forMs)}. That time counts for deletions and deadlines from ${new Date(downtime.countsAtMs).toISOString()}, or after ${CONFIRM}. If the clock is wrong, set it right now.`;
       notes.push({ level: 'info', code: 'CLOCK_DOWNTIME', message } as const);
     }
-    if (this.#hasOutlastedWindow) {
-      const message =
-        'By its clock, this validator was down for longer than one of its windows, so limits have started again. Check the clock now.';
+    if (downtime !== undefined && this.#hasOutlastedWindow) {
+      const message = `By its clock, this validator was down for longer than one of its windows. They still count the records from before that until ${new Date(downtime.countsAtMs).toISOString()}, and then limits start again. Check the clock now.`;
       notes.push({ level: 'warn', code: 'CLOCK_LIMITS', message } as const);
     }
     return notes;

@@ -34,7 +34,7 @@ export interface KeptTime {
 /** The times that the parts of a node ask for, beside that of its blocks. */
 export type NodeTime = Pick<
   Timekeeper,
-  'passedMs' | 'earliestMs' | 'latestMs' | 'commitAheadMs' | 'followsCommits' | 'leapMs'
+  'passedMs' | 'earliestMs' | 'latestMs' | 'commitAheadMs' | 'followsCommits' | 'leapMs' | 'doubtedStop'
 >;
 
 /**
@@ -115,6 +115,14 @@ export class Timekeeper implements Clock {
   latestMs(): number {
     const ownMs = this.ownMs();
     return this.#following === undefined ? Math.max(ownMs, this.#commitMs) : ownMs;
+  }
+
+  /** The time for which the node was down or paused, while a wrong clock may have made it up. */
+  get doubtedStop(): { readonly fromMs: number; readonly toMs: number } | undefined {
+    this.ownMs();
+    if (this.#downtime === undefined) return undefined;
+    const toMs = this.#downtime.countsAtMs - DOWNTIME_HOLD_MS;
+    return { fromMs: toMs - this.#downtime.forMs, toMs };
   }
 
   get commitMs(): number {

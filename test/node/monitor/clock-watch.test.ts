@@ -22,7 +22,13 @@ function watched(offsets: number[]) {
     }
   };
   const consensus = { committee: makeCommittee(kernels, { validators: offsets.length }), self: 0 as AuthorIndex };
-  const watch = new ClockWatch({ clock, consensus, makeRounds, followers: () => [], log: ({ code }) => void codes.push(code) });
+  const watch = new ClockWatch({
+    clock,
+    consensus,
+    makeRounds,
+    followers: () => [],
+    log: ({ code }) => void codes.push(code),
+  });
   return { watch, time, codes, makeRounds, accept };
 }
 

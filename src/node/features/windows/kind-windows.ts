@@ -85,7 +85,8 @@ export class KindWindows {
     const countedMs = isRead
       ? (record.statedMs ?? first.entry.timeMs)
       : this.#counted.markOf(this.#counted.importOf(keyHashOf(proposal), record, first) ?? identity, proposal)?.[0];
-    const values = known(counter.valuesOf(record, { countedMs, nowMs, more: inFlight }));
+    const stop = this.#parts.time.doubtedStop;
+    const values = known(counter.valuesOf(record, { countedMs, nowMs, more: inFlight, stop }));
     if (countedMs === undefined && isKept)
       inFlight.add({
         identity,

@@ -237,7 +237,7 @@ export class Windows {
     const windows = this.#require(kind);
     const { counter, inFlight } = windows;
     const record = { ...counter.read(data), timeMs, isOwn: false };
-    const values = counter.valuesOf(record, { isQuery: true, more: inFlight });
+    const values = counter.valuesOf(record, { isQuery: true, more: inFlight, stop: this.#parts.time.doubtedStop });
     return { set: counter.set, values: this.#known(windows, values) };
   }
 
