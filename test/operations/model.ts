@@ -20,6 +20,12 @@ export class OwnData {
   findings: { readonly id: string; readonly answer: string; readonly note: string | undefined }[] = [];
   imports: { readonly customer: string; readonly count: number; readonly month: number }[] = [];
   labels: { readonly id: string; readonly label: string }[] = [];
+  /** Cards that it has reported as frauds to all members, each with its record of labels. */
+  published: { readonly id: string; readonly customer: string; readonly record: string; readonly month: number }[] = [];
+  /** The ids of the reported records that the shared model must learn from. */
+  modelRows: string[] = [];
+  /** True after a backup of an earlier release, until the operator accepts that it has no windows. */
+  lacksWindows = false;
   /** The ids of the reported records that its forest must learn from. */
   forestRows: string[] = [];
   /** Also counts the rows that an earlier release may have lost. */
@@ -83,6 +89,10 @@ export class Model {
   isStrict = false;
   /** If present, only this member has windows and forests, and is given data of its own. */
   onlyOwner: string | undefined;
+  /** True if the genesis document has a shared model. */
+  hasSharedModel = false;
+  /** The ids of the cards whose published report was taken back. */
+  readonly withdrawn = new Set<string>();
   /** True once all members have run with the setting `review`. */
   hasReviews = false;
   /** The number of months that have passed. The records of earlier months are deleted. */

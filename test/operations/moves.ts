@@ -4,6 +4,7 @@ import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { call } from './client.ts';
 import { eventually } from './eventually.ts';
+import { UNKNOWN_WINDOWS } from './features.ts';
 import type { Machine, Network } from './machine.ts';
 import { type Member, THIS_RELEASE } from './model.ts';
 import { start, stop } from './validators.ts';
@@ -57,7 +58,7 @@ export async function startEarly(network: Network, member: Member, home: string)
       assert.ok(missingParts.includes(part), `${home} does not say that it lacks its ${part}`);
     const request = { kind: 'card', data: { customer: member.own.imports.at(-1)!.customer } };
     const { windows } = await eventually(`${home} shows its windows`, () => call(early, 'ShowWindows', request));
-    assert.deepEqual(windows, [{ name: 'n_1d', unknown: 'NOT_FILLED' }]);
+    assert.deepEqual(windows, UNKNOWN_WINDOWS);
   }
   await stop(network, early, 'SIGTERM');
 }

@@ -4,20 +4,21 @@ import { randomUUID } from 'node:crypto';
 import { call } from './client.ts';
 import { eventually } from './eventually.ts';
 import type { Network } from './machine.ts';
-import { isAtLeast, type Member, type Model, type OwnData, type Release } from './model.ts';
+import { isAtLeast, type Member, type Model, type OwnData, type Release, THIS_RELEASE } from './model.ts';
 
-type Losses = Partial<Record<Release, readonly Exclude<keyof OwnData, 'mostForestRows'>[]>>;
+type Losses = Partial<Record<Release, readonly Exclude<keyof OwnData, 'mostForestRows' | 'lacksWindows'>[]>>;
 
 /** Earlier releases are known to leave these parts behind. */
 const KNOWN_LOSSES: Readonly<Record<'keys' | 'backup', Losses>> = {
-  keys: { '6a719d6f': ['forestRows'], '4606d6c0': ['findings'] },
-  backup: { '6a719d6f': ['forestRows', 'findings', 'imports'], '4606d6c0': ['findings'] },
+  keys: { '6a719d6f': ['forestRows', 'modelRows'], '4606d6c0': ['findings'] },
+  backup: { '6a719d6f': ['forestRows', 'modelRows', 'findings', 'imports'], '4606d6c0': ['findings'] },
 };
 
 /** A copy of the data that must be in the member's next home or backup. */
 export function carriedBy(way: keyof typeof KNOWN_LOSSES, { isStrict }: Model, { own, release }: Member): OwnData {
   const copy = structuredClone(own);
   if (!isStrict) for (const part of KNOWN_LOSSES[way][release] ?? []) copy[part] = [];
+  copy.lacksWindows ||= way === 'backup' && release !== THIS_RELEASE;
   return copy;
 }
 
@@ -34,7 +35,9 @@ export async function giveData(network: Network, member: Member): Promise<void> 
     await addClient(network, member, 'desk', '--role read,review,report');
     await replaceGuest(network, member);
   }
-  const givers = isAtLeast(member, '6a719d6f') ? [answerCase, importRows, sendCard, reportOrder] : [answerCase];
+  const givers = isAtLeast(member, '6a719d6f')
+    ? [answerCase, importRows, sendCard, reportOrder, reportRefund, publishFraud]
+    : [answerCase];
   await Promise.all(givers.map((give) => give(network, member)));
 }
 
@@ -129,6 +132,45 @@ async function reportOrder(_: Network, member: Member): Promise<void> {
   const id = await send(member, 'order', { amount: 50 + member.own.mostForestRows++, hour: 2 }, 'REJECTED');
   await report(member, id, 'REJECT');
   member.own.forestRows.push(id);
+}
+
+async function reportRefund({ model }: Network, member: Member): Promise<void> {
+  if (!model.hasSharedModel) return;
+  const id = await send(member, 'refund', { amount: 50 }, 'REJECTED');
+  await report(member, id, 'REJECT');
+  member.own.modelRows.push(id);
+}
+
+/** Also takes the previous report back, which a home with earlier keys may have published. */
+async function publishFraud({ machine, model }: Network, member: Member): Promise<void> {
+  if (!model.members.every((each) => each.condition === 'signs' && isAtLeast(each, '6a719d6f'))) return;
+  const previous = member.own.published.at(-1);
+  if (previous?.month === model.month && !model.withdrawn.has(previous.id)) {
+    await publish(member, previous.id, 'APPROVE');
+    model.withdrawn.add(previous.id);
+  }
+  const customer = machine.newName('thief');
+  const id = await send(member, 'card', { customer, amount: 20 }, 'APPROVED');
+  member.own.published.push({ id, customer, record: await publish(member, id, 'REJECT'), month: model.month });
+}
+
+/** Returns the id of the approved record of labels. */
+async function publish(member: Member, id: string, label: string): Promise<string> {
+  const records = new Set<string>();
+  await eventually(`${member.name} publishes a label`, async () => {
+    const { results } = await call(
+      member,
+      'ReportMany',
+      { labels: [{ id, label }], publish: true },
+      tokenOf(member, 'desk'),
+    );
+    assert.ok(results[0].published?.length === 1, JSON.stringify(results));
+    records.add(results[0].published[0]);
+    assert.equal((await call(member, 'Get', { id: results[0].published[0] })).decision, 'APPROVED');
+  });
+  noteAudit(member, `labels reported ${id}`);
+  for (const _ of records) noteAudit(member, `labels published ${id}`);
+  return [...records].at(-1)!;
 }
 
 async function report(member: Member, id: string, label: string): Promise<void> {

@@ -1,6 +1,7 @@
 /**
  * Runs a sequence of operators' events on real homes and processes, and checks the network after each. The files of this folder use only
- * what users have: the commands, the API and the verifier. Only keystores are rewritten, to save time.
+ * what users have: the commands, the API and the verifier. Only keystores are rewritten, to save time. Only the rows of shared
+ * models are read from the store, because no call shows them.
  */
 
 import assert from 'node:assert/strict';
@@ -17,7 +18,7 @@ import { EVENTS } from './events.ts';
 import { Machine, type Network } from './machine.ts';
 import { Model, type Release } from './model.ts';
 import { giveAfterStart } from './own-data.ts';
-import { found } from './validators.ts';
+import { acceptLostWindows, found } from './validators.ts';
 
 /** The temporary folder of the tests does not outlive them, and a failed run keeps its homes. */
 const RUNS = fileURLToPath(new URL('../../.pq/operations', import.meta.url));
@@ -108,6 +109,7 @@ function runStep(network: Network, step: string): Promise<void> {
 }
 
 async function check(network: Network): Promise<void> {
+  for (const member of network.model.running) await acceptLostWindows(network, member);
   // The first check has no decision to ask for yet. Later ones ask at once, while members may still be catching up.
   if (network.model.samples.length > 0) await checkKept(network);
   await checkDeciding(network);

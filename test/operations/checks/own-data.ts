@@ -1,11 +1,13 @@
 /** Compares each member's own data with the data that it was given. A member may refuse a call for a while, but never answer wrongly. */
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
+import { Reports } from '../../../src/node/features/learning/reports.ts';
+import { readStoreOf } from '../../../src/node/home/stored-values.ts';
 import { ask, call } from '../client.ts';
 import { eventually, Violation } from '../eventually.ts';
 import { TABLE } from '../features.ts';
 import type { Network } from '../machine.ts';
-import { isAtLeast, type Member } from '../model.ts';
+import { isAtLeast, type Member, THIS_RELEASE } from '../model.ts';
 import { reasonsOf, tokenOf } from '../own-data.ts';
 
 type Checks = Readonly<Record<string, (network: Network, member: Member) => Promise<void>>>;
@@ -19,9 +21,10 @@ const STAGES: readonly Checks[] = [
     clients: checkClients,
     owners: checkOwners,
     'audit log': checkAudit,
+    'rows for the shared model': checkModelRows,
   },
   { 'reported rows': checkForest },
-  { labels: checkLabels },
+  { labels: checkLabels, 'published labels': checkPublished },
 ];
 
 export async function checkOwnData(network: Network): Promise<void> {
@@ -110,6 +113,33 @@ async function checkForest({ machine }: Network, member: Member): Promise<void> 
   const rows = Number(bad) - TABLE.bad;
   const isRight = rows >= forestRows.length && rows <= mostForestRows;
   assert.ok(isRight, `its forest has learned ${rows} of ${forestRows.length} reported rows`);
+}
+
+/** A running validator writes its index a little later than its log. */
+async function checkModelRows({ machine }: Network, { own, home, release }: Member): Promise<void> {
+  if (own.modelRows.length === 0 || release !== THIS_RELEASE) return;
+  const rows = await readStoreOf(machine.path(home), (disk) => [...new Reports(disk!.store).all()]);
+  for (const id of own.modelRows) {
+    const kept = rows.filter((row) => row.id === id).map(({ reject, sources }) => ({ reject, sources }));
+    assert.deepEqual(
+      kept,
+      [{ reject: true, sources: { refunds: [50] } }],
+      `the row of ${id} is ${JSON.stringify(kept)}`,
+    );
+  }
+}
+
+/** Its windows count each report that stands, and it does not publish such a report again. */
+async function checkPublished({ model }: Network, member: Member): Promise<void> {
+  for (const { id, customer, record } of member.own.published.filter(({ month }) => month === model.month)) {
+    const stands = !model.withdrawn.has(id);
+    const [, { value }] = (await call(member, 'ShowWindows', { kind: 'card', data: { customer } })).windows;
+    assert.ok(value === Number(stands), `${customer} has ${value} reports`);
+    if (!stands || member.condition !== 'signs') continue;
+    const { results } = await call(member, 'ReportMany', { labels: [{ id, label: 'REJECT' }], publish: true });
+    assert.ok(!results[0].code, results[0].message);
+    requireSame(`the published label of ${id}`, [results[0].change, results[0].published], ['SAME', [record]]);
+  }
 }
 
 async function checkLabels(_: Network, member: Member): Promise<void> {
