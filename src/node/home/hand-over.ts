@@ -133,7 +133,8 @@ export class HandOver {
         // The flags of a later start may turn a part on.
         ...HANDED_PARTS.flatMap(({ name, warnsOfLaterLoss }) => (warnsOfLaterLoss ? { part: name } : [])),
       ]);
-    this.#settle(isMember);
+    // A member that is alone may know of its keys before it has the history. Only the running node can tell.
+    this.#settle(isMember && notedMembers(home)!.length > 1);
     this.#warn(obstacle);
   }
 

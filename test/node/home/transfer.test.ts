@@ -248,5 +248,8 @@ test('the old home of a member that is alone still starts until the new one has 
   writeFileSync(homePaths(a).members, JSON.stringify([{ name: 'a', publicKey: key, ed25519Key: key, gateKey: key }]));
   expect(knowsAsMember(a, memberIn(a2).key)).toBe(true);
   await start(a2, false);
+  cpSync(homePaths(a).members, homePaths(a2).members);
+  await start(a2, false);
   expect(() => refuseRetired(a)).not.toThrow();
+  expect((await start(a2)).codes).toEqual(['HANDED_OVER']);
 });
