@@ -1,6 +1,6 @@
 /** The trees of LightGBM or XGBoost, or a member's forest, as a judge of proposals. Those of a file run in the pool. */
 import { createHash } from 'node:crypto';
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isPqError, PqError } from '../errors.ts';
 import { decodeText } from '../text.ts';
@@ -26,7 +26,7 @@ import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import { formOf } from './trees/forms.ts';
 import type { TrainedTrees } from './trees/trained.ts';
 import { readTrees } from './trees/tree-file.ts';
-import { assumesNaN, treePlanOf, useTreesOf } from './trees/tree-plan.ts';
+import { treePlanOf, useTreesOf } from './trees/tree-plan.ts';
 import { type TreePlan, TreeScorer } from './trees/tree-scorer.ts';
 
 /** Options of {@link TreeModel.open}. */
@@ -66,6 +66,8 @@ export class TreeModel implements Model {
   readonly card: FoundCard | null;
   /** @internal */
   readonly plan: TreePlan;
+  /** The columns that seem to have been float32 in training. @internal */
+  readonly roundedColumns: readonly number[];
   /** Undefined if it runs in this process. @internal */
   readonly pool: ModelPool | undefined;
   readonly #key: string;
@@ -89,17 +91,19 @@ export class TreeModel implements Model {
     this.library = trained.library;
     this.trees = trained.ensemble.roots.length;
     this.card = found;
+    this.roundedColumns = trained.rivals?.singlePrecision ?? [];
     const warnings = [...(trained.warnings ?? [])];
     this.plan = treePlanOf(trained, card, warnings);
-    this.warnings = warnings;
+    const where =
+      found === null && typeof file === 'string'
+        ? ` The card is a JSON object in ${basename(file)}.json, beside the model.`
+        : '';
+    this.warnings = warnings.map((warning) => (warning.includes('into the card') ? warning + where : warning));
     this.input = this.plan.columns.map((column) => column.name);
     this.inferred = [
       ...(card.output?.rejectClasses === undefined ? ['class 1 means "reject"'] : []),
       'an absent field is a missing value',
       ...trained.notes,
-      ...(assumesNaN(trained, card)
-        ? ['it was trained without the option missing; otherwise write "missingValue" into the card']
-        : []),
     ];
     this.pool = pool;
     const { ensemble: _, ...settings } = this.plan;
@@ -148,6 +152,14 @@ export class TreeModel implements Model {
   /** A forest that has no file. Its size is bounded, so it runs in this process. `bytes`: the content of its copy. @internal */
   static ofForest(name: string, bytes: Uint8Array, trained: TrainedTrees): TreeModel {
     return new TreeModel({ name, file: () => bytes, hash: sha256(bytes) }, trained, null);
+  }
+
+  /** This model with other entries in its card. It reads the file again, and runs in this process. @internal */
+  async withFacts(facts: Card['facts']): Promise<TreeModel> {
+    const file = this.source.file as string;
+    const card = { ...this.card?.card, facts: { ...this.card?.card.facts, ...facts } };
+    const trained = readTrees(await readBounded(file, MAX_TREE_FILE_BYTES), file, useTreesOf(card));
+    return new TreeModel({ name: this.name, file, hash: this.sha256 }, trained, { card, source: 'given' });
   }
 
   /** @internal */

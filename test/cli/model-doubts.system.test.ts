@@ -27,9 +27,9 @@ test('the status, the doctor, a reload and a metric show a doubt until the card 
     return ['doubts', 'problems'].map((name) => new RegExp(`^pq_model_${name}\\S* (\\d+)`, 'm').exec(text)[1]);
   };
   for (const command of ['status', 'doctor', 'model reload'])
-    expect(await pq(`${command} --home alice`)).toMatch(/MODEL_DOUBT: .*"useTrees"/);
-  expect(await gauges()).toEqual(['1', '0']);
-  writeFileSync(join(folder, 'model.json.json'), '{"useTrees": "all"}');
+    expect(await pq(`${command} --home alice`)).toMatch(/MODEL_DOUBT: .*"useTrees".*"missingValue":\s+null/s);
+  expect(await gauges()).toEqual(['2', '0']);
+  writeFileSync(join(folder, 'model.json.json'), '{"useTrees": "all", "missingValue": null}');
   expect(await pq('model reload --home alice')).not.toContain('MODEL_DOUBT');
   await expect.poll(gauges, { timeout: 20_000 }).toEqual(['0', '0']);
 });

@@ -5,7 +5,8 @@
 import { parseUserJson } from '../../json.ts';
 import { MAX_TREE_COLUMNS, MAX_TREE_NODES } from '../limits.ts';
 import { scalarOf } from '../records/values.ts';
-import { damaged } from './ensemble.ts';
+import { damaged, type Ensemble } from './ensemble.ts';
+import { roundedColumns } from './float32.ts';
 import type { Section } from './lightgbm-lines.ts';
 import {
   type Category,
@@ -25,13 +26,14 @@ interface Assignment {
   readonly owners?: ListOwners | undefined;
 }
 
-/** `tail`: the text after the trees. `used`: the columns that some split reads. Throws `MODEL_TREES_DAMAGED`. */
+/** `tail`: the text after the trees. Throws `MODEL_TREES_DAMAGED`. */
 export function columnsOf(
   names: readonly string[],
   header: Section,
   tail: string,
-  used: ReadonlySet<number>,
+  ensemble: Ensemble,
 ): Pick<TrainedTrees, 'columns' | 'rivals'> {
+  const used = new Set(ensemble.inputColumns);
   const isNamed = names.some((name, i) => name !== `Column_${i}`);
   const infos = header.get('feature_infos')?.split(' ', MAX_TREE_COLUMNS) ?? [];
   if (infos.length !== names.length) throw damaged('it does not describe each column');
@@ -42,7 +44,8 @@ export function columnsOf(
     ? assign(lists, infos.map(highestCode), isCategorical, used)
     : { found: isCategorical.map((is) => (is ? { doubt: NO_LISTS } : {})) };
   const columns = names.map((name, i) => ({ name: isNamed ? name : undefined, ...(used.has(i) && found[i]) }));
-  return { columns, rivals: { categories: owners } };
+  const rounded = roundedColumns(ensemble, infos);
+  return { columns, rivals: { categories: owners, singlePrecision: rounded.length > 0 ? rounded : undefined } };
 }
 
 /** The categories of each column that pandas held as a category, without the columns' names. Undefined if the file does not say. */
@@ -94,18 +97,25 @@ function assign(
         possible.length === 1 ? { categories: lists[possible[0]!] } : { doubt: NO_OWNERS },
       ),
     };
-  // A flag or a small count fits into every long list, so that alone is no sign.
+  // A flag or a small count fits into every long list. That alone gets a warning, but changes no score.
   const rivals = ownersIf((list, column) => {
     const [own, other] = [highest[usual[list]!]!, highest[column]!];
     if (!isSilent[list] || isFull(list, column)) return true;
     return (own >= 0 && other >= own) || (other > 1 && 2 * (other + 1) > lists[list]!.length);
   });
   const columns = rivals.map((possible, column) => ({ own: usual.indexOf(column), possible }));
-  const found = columns.map(({ own, possible }, column) => ({
-    categories: lists[own],
-    mayBeCodes: owners[column]!.length > 1,
-    warning: possible.length > 1 && possible.some((list) => isSilent[list]) ? NO_OWNERS : undefined,
-  }));
+  // In a column of numbers, an empty text passes as an absent field.
+  const isOpen = lists.map((list, i) => isSilent[i] || list.some((each) => String(each).trim() === ''));
+  const found = columns.map(({ own }, column) => {
+    const possible = owners[column]!;
+    const isUncertain = possible.length > 1 && possible.some((list) => isOpen[list]);
+    return {
+      categories: lists[own],
+      mayBeCodes: possible.length > 1,
+      warning: isUncertain ? NO_OWNERS : undefined,
+      owners: possible.flatMap((list) => (list < 0 ? [] : { column: usual[list]!, list: lists[list]! })),
+    };
+  });
   return { found, owners: rivals.some((possible) => possible.length > 1) ? { lists, columns } : undefined };
 }
 

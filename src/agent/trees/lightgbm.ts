@@ -41,12 +41,11 @@ export function readLightGbm(text: string): TrainedTrees {
   const builder = new EnsembleBuilder(names.length);
   for (const tree of sections) addTree(builder, tree, scale);
   const ensemble = builder.finish(0, false);
-  const used = new Set(ensemble.inputColumns);
   const tail = text.slice(end);
   const [option] = checkTail(tail);
   const sign = format > FORMATS.NEWEST ? `the format v${format}` : option && `the option ${option}`;
   const warnings = sign ? [untested('LightGBM', `has ${sign}, so a newer version has written it`)] : [];
-  return { library: 'LightGBM', ensemble, ...columnsOf(names, header, tail, used), notes: [], warnings };
+  return { library: 'LightGBM', ensemble, ...columnsOf(names, header, tail, ensemble), notes: [], warnings };
 }
 
 /** The log-odds for a sum of 1. */

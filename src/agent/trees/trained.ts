@@ -15,6 +15,8 @@ export interface TrainedColumn {
   readonly doubt?: string | undefined;
   /** Why `categories` is only the most likely reading. The operator is warned until a card lists them. */
   readonly warning?: string | undefined;
+  /** The likely owners of the lists that it might have. A card that confirms them all ends the warning too. */
+  readonly owners?: readonly { readonly column: number; readonly list: readonly Category[] }[];
   /** True if the list might belong to another column. Records would then have plain codes in this one. */
   readonly mayBeCodes?: boolean;
   /** True if a value might stand for any code. The model abstains on it until a card lists the categories. */
@@ -25,6 +27,8 @@ export interface TrainedColumn {
 export interface ListOwners {
   readonly lists: readonly (readonly Category[])[];
   readonly columns: readonly { readonly own: number; readonly possible: readonly number[] }[];
+  /** True if no warning names these readings. The model then abstains on a record that allows several. */
+  readonly isQuiet?: boolean;
 }
 
 /** Readings that the file allows beside the usual one. Each is named by the entry of a card that settles it. */
@@ -32,7 +36,10 @@ export interface Rivals {
   readonly categories?: ListOwners | undefined;
   /** The roots of all trees, also of those after the best iteration. */
   readonly useTrees?: Int32Array | undefined;
-  readonly missingValue?: number | undefined;
+  /** If a record has 0 in one of these columns, all its zeros may be missing values. */
+  readonly missingValue?: readonly number[] | undefined;
+  /** The columns that Python may round to float32. */
+  readonly singlePrecision?: readonly number[] | undefined;
 }
 
 export interface TrainedTrees {

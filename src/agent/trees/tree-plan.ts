@@ -5,13 +5,13 @@ import { type Card, isRecord } from '../onnx/card.ts';
 import { findMistakes, isTypoOf } from '../onnx/card-mistakes.ts';
 import { withoutSpaces } from '../records/spellings.ts';
 import { thresholdsOfFile } from '../thresholds.ts';
-import { categoriesIn, type ListOwners, type TrainedTrees, type UseTrees } from './trained.ts';
+import { type Category, categoriesIn, type ListOwners, type TrainedTrees, type UseTrees } from './trained.ts';
 import type { TreeColumn, TreePlan } from './tree-scorer.ts';
 
 const LIST_THEM =
   'Write them into the card as "categories": {"COLUMN": […]}, with the list of frame["COLUMN"].cat.categories. Give null for a column that was no category in pandas.';
 const STATE_MISSING =
-  'If XGBoost was trained on a sparse matrix, write "missingValue": 0 into the card. Otherwise write "missingValue": null.';
+  'XGBoost does not save which values were missing in training. For the default, NaN, write "missingValue": null into the card. After training on a sparse matrix, write "missingValue": 0. If you set the option missing, write its number, such as "missingValue": -999, or [0, -999] for both.';
 
 /** Throws `MODEL_CARD`. */
 export function useTreesOf(card: Card | undefined): UseTrees | undefined {
@@ -27,14 +27,12 @@ export function useTreesOf(card: Card | undefined): UseTrees | undefined {
 export function treePlanOf(trained: TrainedTrees, card: Card, warnings: string[] = []): TreePlan {
   const mistakes = [...findMistakes(card).mistakes, ...misspeltFacts(card)];
   if (mistakes.length > 0) throw new PqError('MODEL_CARD', mistakes.join(' '), { mistakes });
-  const columns = withEmptyTexts(columnsOf(trained, card, warnings), card, warnings);
-  const { categories, useTrees, missingValue } = trained.rivals ?? {};
-  const maySkipZeros = missingValue !== undefined && card.facts.missingValue === undefined;
-  if (maySkipZeros) warnings.push(`A column seems to have had only ones and missing values. ${STATE_MISSING}`);
-  else if (assumesNaN(trained, card) && trained.columns.every(({ name }) => name === undefined))
-    warnings.push(
-      `The columns have no names, and the file does not say whether zeros were missing values. ${STATE_MISSING}`,
-    );
+  const { categories, useTrees, missingValue, singlePrecision } = trained.rivals ?? {};
+  const named = withEmptyTexts(columnsOf(trained, card, warnings), card, warnings);
+  const columns = withRounding(named, singlePrecision, card, warnings);
+  const isMissingOpen = trained.library === 'XGBoost' && card.facts.missingValue === undefined;
+  if (isMissingOpen)
+    warnings.push(`${missingValue ? 'A column seems to have had only ones and missing values. ' : ''}${STATE_MISSING}`);
   return {
     ensemble: trained.ensemble,
     columns,
@@ -42,7 +40,8 @@ export function treePlanOf(trained: TrainedTrees, card: Card, warnings: string[]
     rivals: {
       categories: categories && narrowed(categories, columns),
       useTrees,
-      missingValue: maySkipZeros ? missingValue : undefined,
+      missingValue: isMissingOpen ? missingValue : undefined,
+      singlePrecision: card.facts.singlePrecision === undefined ? singlePrecision : undefined,
     },
     thresholds: thresholdsOfFile(card.facts),
     takesUnknown: trained.library !== 'XGBoost',
@@ -51,15 +50,11 @@ export function treePlanOf(trained: TrainedTrees, card: Card, warnings: string[]
   };
 }
 
-/** True if neither the file nor the card says which value was missing in training. */
-export function assumesNaN({ library, missing }: TrainedTrees, card: Card): boolean {
-  return library === 'XGBoost' && missing === undefined && card.facts.missingValue === undefined;
-}
-
-function missingOf({ library, missing }: TrainedTrees, { facts: { missingValue } }: Card): number | undefined {
-  if (missingValue === undefined || missingValue === null) return missing;
-  if (library === 'XGBoost' && typeof missingValue === 'number') return Math.fround(missingValue);
-  const message = 'The card\'s "missingValue" must be a number or null, and is only for XGBoost.';
+function missingOf({ library, missing }: TrainedTrees, { facts: { missingValue } }: Card): number[] {
+  const stated: unknown[] = [missingValue ?? []].flat();
+  if (stated.every((value) => typeof value === 'number') && (library === 'XGBoost' || stated.length === 0))
+    return [missing ?? [], stated].flat().map(Math.fround);
+  const message = 'The card\'s "missingValue" must be a number, a list of numbers or null, and is only for XGBoost.';
   throw new PqError('MODEL_CARD', message, { field: 'missingValue' });
 }
 
@@ -71,7 +66,7 @@ function narrowed({ lists, columns }: ListOwners, stated: readonly TreeColumn[])
     const agreeing = stated[i]!.isStated ? possible.filter((list) => texts[list] === text) : [];
     return { own, possible: agreeing.length > 0 ? agreeing : possible };
   });
-  return { lists, columns: left };
+  return { lists, columns: left, isQuiet: !stated.some(({ isWarned }) => isWarned) };
 }
 
 /** A card may have fields for people, so only a name that is nearly one of these is a mistake. */
@@ -87,6 +82,7 @@ function misspeltFacts({ facts }: Card): string[] {
       'useTrees',
       'absentAsEmpty',
       'missingValue',
+      'singlePrecision',
     ].find(
       (name) =>
         (isPair && name === 'thresholds') || letters === name.toLowerCase() || isTypoOf(letters, name.toLowerCase()),
@@ -130,11 +126,19 @@ function columnsOf({ columns, library }: TrainedTrees, card: Card, warnings: str
     const message = `The categories of ${fields.join(', ')} are not known: ${columns[doubtful[0]!]!.doubt}. ${LIST_THEM}`;
     throw new PqError('MODEL_NO_CARD', message, { fields });
   }
-  const likely = [...columns.keys()].filter((i) => columns[i]!.warning !== undefined && keyOf(i) === undefined);
-  if (likely.length > 0)
+  const isConfirmed = ({ column, list }: { readonly column: number; readonly list: readonly Category[] }): boolean =>
+    categoriesIn(given.get(keyOf(column) ?? ''))?.join() === list.join();
+  const likely = [...columns.keys()].filter(
+    (i) => columns[i]!.warning !== undefined && keyOf(i) === undefined && !columns[i]!.owners?.every(isConfirmed),
+  );
+  if (likely.length > 0) {
+    const owners = [...new Set(likely.flatMap((i) => columns[i]!.owners ?? []).map(({ column }) => names[column]))];
+    const enough =
+      owners.length > 0 ? ` If the lists are those of ${owners.join(', ')}, it is enough to give these.` : '';
     warnings.push(
-      `The categories of ${likely.map((i) => names[i]).join(', ')} are not certain: ${columns[likely[0]!]!.warning}. ${LIST_THEM}`,
+      `The categories of ${likely.map((i) => names[i]).join(', ')} are not certain: ${columns[likely[0]!]!.warning}. ${LIST_THEM}${enough}`,
     );
+  }
   return names.map((name, i) => {
     const key = keyOf(i);
     const categories = key === undefined ? columns[i]!.categories : categoriesIn(given.get(key));
@@ -148,6 +152,7 @@ function columnsOf({ columns, library }: TrainedTrees, card: Card, warnings: str
       mayBeCodes,
       lacksCodes,
       isStated: key !== undefined,
+      isWarned: likely.includes(i),
     };
   });
 }
@@ -164,15 +169,42 @@ function withEmptyTexts(columns: TreeColumn[], { facts }: Card, warnings: string
       );
     return columns;
   }
-  const columnOf = (given: unknown): TreeColumn | undefined =>
-    columns.find(({ name }) => typeof given === 'string' && (name === given || name === withoutSpaces(given)));
-  const named = Array.isArray(written) ? written.map(columnOf) : [undefined];
+  const named = listedIn(written, columns);
   // A column that no split uses has no categories.
   if (named.some((column) => column === undefined || (column.categories && !knowing.includes(column)))) {
     const message = 'The card\'s "absentAsEmpty" must list columns that have the category "".';
     throw new PqError('MODEL_CARD', message, { field: 'absentAsEmpty' });
   }
   return columns.map((column) => ({ ...column, isAbsentEmpty: named.includes(column) }));
+}
+
+/** `likely`: the columns that seem to have been float32 in training. */
+function withRounding(
+  columns: TreeColumn[],
+  likely: readonly number[] | undefined,
+  { facts: { singlePrecision: written } }: Card,
+  warnings: string[],
+): TreeColumn[] {
+  if (written === undefined) {
+    if (likely !== undefined)
+      warnings.push(
+        `Some columns seem to have been rounded to float32 in training. LightGBM 3 does that itself to a frame that has booleans, or only integers. If they are also rounded when Python scores, write "singlePrecision": ${JSON.stringify(likely.map((i) => columns[i]!.name))} into the card. Otherwise write "singlePrecision": [].`,
+      );
+    return columns;
+  }
+  const named = listedIn(written, columns);
+  if (named.includes(undefined)) {
+    const message = 'The card\'s "singlePrecision" must list columns of the model.';
+    throw new PqError('MODEL_CARD', message, { field: 'singlePrecision' });
+  }
+  return columns.map((column) => ({ ...column, isRounded: named.includes(column) }));
+}
+
+/** The columns that an entry of a card lists. Undefined stands for anything else. */
+function listedIn(written: unknown, columns: readonly TreeColumn[]): (TreeColumn | undefined)[] {
+  const columnOf = (given: unknown): TreeColumn | undefined =>
+    columns.find(({ name }) => typeof given === 'string' && (name === given || name === withoutSpaces(given)));
+  return Array.isArray(written) ? written.map(columnOf) : [undefined];
 }
 
 function namesOf(written: readonly (string | undefined)[], input: Card['input'], advice: string): readonly string[] {

@@ -6,6 +6,7 @@ import { type Feature, numberFeature } from '../features/transformations.ts';
 import { Unusable } from '../records/values.ts';
 import { SYMMETRIC, type Thresholds, verdictBy } from '../thresholds.ts';
 import type { Ensemble } from './ensemble.ts';
+import { thresholdsByColumn } from './float32.ts';
 import { marginScorer } from './margins.ts';
 import { rivalCodes } from './rivals.ts';
 import { contributionsOf } from './shap.ts';
@@ -29,8 +30,12 @@ export interface TreeColumn {
   readonly lacksCodes?: boolean;
   /** True if the card gives its categories. */
   readonly isStated?: boolean;
+  /** True if a warning asks for its categories. */
+  readonly isWarned?: boolean;
   /** True if an absent field stands for the category "". */
   readonly isAbsentEmpty?: boolean;
+  /** True if Python rounds its values to float32. */
+  readonly isRounded?: boolean;
 }
 
 /** Plain data, because it is sent to the child process. */
@@ -39,8 +44,8 @@ export interface TreePlan {
   readonly columns: readonly TreeColumn[];
   /** LightGBM and forests take an unknown category as missing. XGBoost refuses it. */
   readonly takesUnknown: boolean;
-  /** A number that stands for a missing value, as float32. */
-  readonly missing?: number | undefined;
+  /** The numbers that stand for a missing value, as float32. */
+  readonly missing?: readonly number[];
   readonly rivals?: Rivals;
   /** The card's thresholds, by which the verdicts of rival readings are compared. */
   readonly thresholds?: Thresholds | undefined;
@@ -55,6 +60,8 @@ export class TreeScorer {
   readonly #plan: TreePlan;
   readonly #usual: TreeExtractor;
   readonly #rivalCodes: ReturnType<typeof rivalCodes> | undefined;
+  /** For each column that may be rounded, its thresholds as float32. Rounding matters only to a value that becomes one of them. */
+  readonly #edges: ReadonlyMap<number, ReadonlySet<number>>;
   /** The entries of a card that would settle the rival readings. */
   readonly #unsettled: readonly string[];
   /** One scorer for each list of roots. Each is made on first use, because the validator's own process mostly reads fields. */
@@ -65,6 +72,9 @@ export class TreeScorer {
     this.#plan = plan;
     this.#usual = treeExtractor(plan);
     this.#rivalCodes = plan.rivals?.categories && rivalCodes(plan.rivals.categories);
+    const rounded = plan.rivals?.singlePrecision ?? [];
+    const thresholds = rounded.length > 0 ? thresholdsByColumn(plan.ensemble) : [];
+    this.#edges = new Map(rounded.map((column) => [column, new Set(thresholds[column]!.map(Math.fround))]));
     this.#unsettled = Object.entries(plan.rivals ?? {}).flatMap(([name, rival]) =>
       rival === undefined ? [] : `"${name}"`,
     );
@@ -99,15 +109,20 @@ export class TreeScorer {
    */
   #amongRivals(row: Row): number | undefined {
     if (this.#unsettled.length === 0) return undefined;
-    const { rivals: { useTrees, missingValue } = {}, thresholds = SYMMETRIC } = this.#plan;
+    const { rivals: { categories, useTrees, missingValue } = {}, thresholds = SYMMETRIC } = this.#plan;
     const { values } = this.#read([row]);
     const recoded = this.#rivalCodes ? this.#rivalCodes(this.#usual.openCells(row), values) : [];
-    if (recoded === null) return Number.NaN;
+    if (recoded === null || (recoded.length > 0 && categories?.isQuiet)) return Number.NaN;
     const readings = [
       values,
       ...recoded.map((changes) => changes.reduce((all, change) => all.with(...change), values)),
     ];
-    if (missingValue !== undefined) readings.push(values.map((value) => (value === missingValue ? Number.NaN : value)));
+    if (missingValue?.some((column) => values[column] === 0))
+      readings.push(values.map((value) => (value === 0 ? Number.NaN : value)));
+    const round = (value: number, column: number): number =>
+      this.#edges.get(column)?.has(Math.fround(value)) ? Math.fround(value) : value;
+    if (values.some((value, column) => !Object.is(round(value, column), value)))
+      readings.push(...readings.map((each) => each.map(round)));
     if (readings.length === 1 && useTrees === undefined) return undefined;
     const margins = readings.flatMap((each) => [
       ...this.#marginsOf(each),
@@ -160,20 +175,23 @@ function treeExtractor(plan: TreePlan): TreeExtractor {
     .map((column) => {
       const feature = featureOf(plan.columns[column]!, plan.takesUnknown);
       const from = fields.push(...feature.fields) - feature.fields.length;
-      const { name, isFeature, isStated } = plan.columns[column]!;
+      const { name, isFeature, isStated, isRounded } = plan.columns[column]!;
       const plain = isStated ? undefined : featureOf({ name, isFeature }, true);
-      return { column, feature, plain, from, to: fields.length };
+      return { column, feature, plain, isRounded, from, to: fields.length };
     });
   /** Returns the first problem. */
   const write = (values: Row, out: Float64Array, at: number): Unread | null => {
-    for (const { column, feature, from, to } of used) {
+    for (const { column, feature, isRounded, from, to } of used) {
       const value = feature.valueOf(values.slice(from, to)) as number | Unusable;
-      const isTooLarge = typeof value === 'number' && Math.abs(value) > (isFloat32 ? FLOAT32_MAX : Number.MAX_VALUE);
+      const isTooLarge =
+        typeof value === 'number' && Math.abs(value) > (isFloat32 || isRounded ? FLOAT32_MAX : Number.MAX_VALUE);
       if (typeof value !== 'number' || isTooLarge) {
         const problem = typeof value === 'number' ? 'is too large for the model' : value.problem;
         return { path: plan.columns[column]!.name, wants: 'number', isOptional: false, problem };
       }
-      out[at + column] = Math.fround(value) === plan.missing ? Number.NaN : value;
+      const single = Math.fround(value);
+      if (plan.missing?.includes(single)) out[at + column] = Number.NaN;
+      else out[at + column] = isRounded ? single : value;
     }
     // Every field may be missing, but a record without any is not what the model was trained on.
     if (fields.length === 0 || values.some((value) => value !== undefined)) return null;

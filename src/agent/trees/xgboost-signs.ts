@@ -37,10 +37,10 @@ function figuresOf(tree: TreeLists): Record<keyof typeof LEAPS, number> {
 }
 
 /**
- * True if some column had only ones and gaps, as a sparse one-hot column has. To part these, XGBoost puts the condition just
+ * The columns that had only ones and gaps, as a sparse one-hot column has. To part these, XGBoost puts the condition just
  * above 2 or below 0.
  */
-export function seemsSparse(trees: readonly TreeLists[]): boolean {
+export function sparseColumns(trees: readonly TreeLists[]): number[] {
   const columns = new Map<number, boolean>();
   for (const tree of trees) {
     const [indices, conditions] = [tree('split_indices'), tree('split_conditions')];
@@ -50,5 +50,5 @@ export function seemsSparse(trees: readonly TreeLists[]): boolean {
         columns.set(indices[node]!, beyond > 5e-7 && beyond < 2e-5);
     }
   }
-  return [...columns.values()].includes(true);
+  return [...columns.keys()].filter((column) => columns.get(column));
 }

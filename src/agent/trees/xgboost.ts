@@ -17,7 +17,7 @@ import {
 import type { Category, TrainedColumn, TrainedTrees, UseTrees } from './trained.ts';
 import { parseUbjson } from './ubjson.ts';
 import { isList, requireKnownKeys } from './xgboost-keys.ts';
-import { seemsContinued, seemsSparse } from './xgboost-signs.ts';
+import { seemsContinued, sparseColumns } from './xgboost-signs.ts';
 
 /** A tree has fewer than 32 lists and objects. Each one costs memory, however short its text is. */
 const MAX_CONTAINERS = 32 * MAX_TREES + 4 * MAX_TREE_COLUMNS;
@@ -73,9 +73,9 @@ export function readXgboost(bytes: Uint8Array, file: string, isBinary: boolean, 
   const weight = weightsOf(booster, model, trees.length);
   const wrapper = at(learner, 'attributes', 'scikit_learn');
   const lists = trees.map((tree) => (key: string) => numbersIn(tree, key));
+  const isOpen = count < trees.length && useTrees === undefined;
   // Further training inherits both the best iteration and the wrapper's attribute.
-  const mayUseAll =
-    count < trees.length && useTrees === undefined && (wrapper === undefined || seemsContinued(lists, count));
+  const mayUseAll = isOpen && (wrapper === undefined || seemsContinued(lists, count));
   const builder = new EnsembleBuilder(width);
   for (const [i, tree] of (mayUseAll ? trees : trees.slice(0, count)).entries()) addTree(builder, tree, weight(i));
   const whole = builder.finish(baseOf(parameters, objective, isBefore), true);
@@ -93,17 +93,20 @@ export function readXgboost(bytes: Uint8Array, file: string, isBinary: boolean, 
   });
   const notes = count < trees.length ? [`early stopping: the first ${count} of ${trees.length} trees count`] : [];
   const warnings: string[] = [];
-  if (mayUseAll)
+  if (isOpen)
     warnings.push(
-      `Only the first ${count} of ${trees.length} trees count, because the file names a best iteration. Booster.predict uses all of them. Write "useTrees": "all" or "useTrees": "best" into the card.`,
+      `Only the first ${count} of ${trees.length} trees count, because the file names a best iteration. If you score with predict_proba and did not train further after early stopping, write "useTrees": "best" into the card. Otherwise write "useTrees": "all", which is what Booster.predict uses.`,
     );
   // Before 1.7.3, XGBoost took some categories as missing.
   if (!isBefore(TESTED.XGBoost[0], TESTED.XGBoost[1] + 1) || isBefore(1) || (isBefore(1, 7, 3) && categorical.size > 0))
     warnings.push(untested('XGBoost', `is of version ${version.join('.') || 'unknown'}, which may score differently`));
   const missing = missingOf(wrapper);
+  const sparse = sparseColumns(lists);
+  // A model with names mostly comes from a dense frame. Only a 0 in a column that never had one speaks against that.
+  const telling = isNamed ? sparse : [...columns.keys()];
   const rivals = {
     useTrees: mayUseAll ? whole.roots : undefined,
-    missingValue: !isNamed && missing === undefined && seemsSparse(lists) ? 0 : undefined,
+    missingValue: sparse.length > 0 && missing !== 0 ? telling : undefined,
   };
   return { library: 'XGBoost', ensemble, columns, notes, warnings, missing, rivals };
 }

@@ -49,7 +49,9 @@ export class ExpectedScores {
     this.#column = column;
   }
 
-  add({ row, line }: RowRecord, p: number): void {
+  /** True if the score agrees. */
+  add({ row, line }: RowRecord, p: number): boolean {
+    const before = this.#faults;
     const expected = valueIn(row, this.#column);
     if (Number.isNaN(p)) this.#unscored.add(line);
     else if (typeof expected !== 'number') this.#unexpected.add(line);
@@ -59,11 +61,16 @@ export class ExpectedScores {
       else if (differsInOdds(p, expected)) this.#otherOdds.add(line);
       if (difference > (this.#largest?.difference ?? -1)) this.#largest = { difference, line, p, expected };
     }
+    return this.#faults === before;
+  }
+
+  get #faults(): number {
+    return this.#unscored.count + this.#unexpected.count + this.#differing.count + this.#otherOdds.count;
   }
 
   /** True if every record was compared, and none differs. */
   get isMet(): boolean {
-    return this.#unscored.count + this.#unexpected.count + this.#differing.count + this.#otherOdds.count === 0;
+    return this.#faults === 0;
   }
 
   lines(): string[] {

@@ -3,6 +3,7 @@
 import { DEFAULT_AGENT_CONFIG } from '../../agent/config.ts';
 import { FieldTally } from '../../agent/features/field-tally.ts';
 import type { Model } from '../../agent/model.ts';
+import { TreeModel } from '../../agent/tree-model.ts';
 import { openModelFile } from '../../node/features/learning/learned-model.ts';
 import { ProblemSummary } from '../../tables/problem.ts';
 import type { Table } from '../../tables/table.ts';
@@ -11,6 +12,7 @@ import type { TableFlags } from '../table-options.ts';
 import { plural } from '../ui/format.ts';
 import type { WindowFlags } from '../windows/options.ts';
 import { openWindowed } from '../windows/windowed-table.ts';
+import { CardSearch } from './card-search.ts';
 import { checkCells } from './cells.ts';
 import { columnNotes } from './columns.ts';
 import { contributionColumns } from './contributions.ts';
@@ -51,6 +53,8 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
   const fields = new FieldTally(reader);
   const unexplained = new Occurrences();
   const expected = options.expect === undefined ? null : new ExpectedScores(options.expect);
+  const search =
+    options.expect !== undefined && model instanceof TreeModel ? new CardSearch(model, options.expect) : null;
   let lines = [['line,p,verdict', ...(contributions?.header ?? [])].join()];
   for await (const batch of batchesOf(records)) {
     const items = batch.flatMap((record) => (record.problems.length === 0 ? [record.item] : []));
@@ -63,7 +67,8 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
       const cells = contributions?.cellsOf(Number.isNaN(p) ? null : item) ?? [];
       lines.push([line, Number.isNaN(p) ? '' : p.toFixed(6), verdict, ...cells].join());
       verdicts.add(verdict, label);
-      expected?.add(record, p);
+      const agrees = expected?.add(record, p) ?? true;
+      search?.add(record, agrees);
       for (const problem of record.problems) problems.add(problem);
       if (labelProblem !== null) problems.add(labelProblem);
       fields.add(item, line, !isRead || !Number.isNaN(p));
@@ -81,6 +86,7 @@ export async function scoreRecords(file: string, path: string, options: ScoreOpt
     ...unexplained.lines('for which the model gave no number'),
     ...verdicts.byLabel(),
     ...(expected?.lines() ?? []),
+    ...((await search?.lines()) ?? []),
   ]);
   if (problems.hasBrokenRow) return EXIT.USAGE;
   return expected?.isMet === false ? EXIT.NEGATIVE : EXIT.OK;

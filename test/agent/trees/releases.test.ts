@@ -20,19 +20,21 @@ function fileOf(name: string, content: string | Uint8Array): string {
   writeFileSync(file, content);
   return file;
 }
+/** XGBoost warns without this entry. */
+const DENSE = { missingValue: null };
 const opened = (content: string | Uint8Array, facts = {}) => openModel(fileOf('saved', content), { card: { facts } });
 const scoreOf = async (model, data) => (await model.score([recordData({ kind: 'loan', data })], 60_000))[0];
 const refusal = (code: string, text: string) =>
   expect.objectContaining({ code, message: expect.stringContaining(text) });
 
 test.each([
-  [XGBOOST, {}],
+  [XGBOOST, DENSE],
   [LIGHTGBM, {}],
-  ['xgboost-1.7.ubj', {}],
-  ['unsigned.ubj', {}],
+  ['xgboost-1.7.ubj', DENSE],
+  ['unsigned.ubj', DENSE],
   ['empty.txt', { absentAsEmpty: [] }],
   ['empty.txt', { absentAsEmpty: ['employer'] }],
-  ['continued.json', { useTrees: 'all' }],
+  ['continued.json', { ...DENSE, useTrees: 'all' }],
   ['ordered.txt', { categories: { rating: [1, 2, 3, 4, 5], channel: null } }],
 ])('%s with the card %j scores as in Python, without a warning', async (name, facts) => {
   const model = await opened(bytesOf(name), facts);
@@ -75,13 +77,15 @@ test.each([
   ['continued.json', '', '', '"useTrees"'],
   ['empty.txt', '', '', '"absentAsEmpty": ["employer"]'],
 ])('%s with %j as %j loads with a warning', async (name, from, to, advice) => {
-  expect((await opened(changed(name, from, to))).warnings).toEqual([expect.stringContaining(advice)]);
+  expect((await opened(changed(name, from, to), DENSE)).warnings).toEqual([expect.stringContaining(advice)]);
 });
 
 test.each([
   { useTrees: 3 },
   { missingValue: 0 },
   { missing_value: 0 },
+  { singlePrecision: true },
+  { singlePrecision: ['none'] },
   { use_trees: 'all' },
   { absentAsEmpty: 'job' },
   { absentAsEmpty: ['job'] },
@@ -114,9 +118,10 @@ test.each([
 ])('%s never scores too low, and abstains with advice until its card has %j', async (name, facts, doubts) => {
   const { input, rows } = RIVALS[name];
   const file = fileOf(name, bytesOf(name));
+  const others = 'missingValue' in facts ? {} : DENSE;
   const [open, settled] = [
-    await openModel(file, { card: { input, facts: {} } }),
-    await openModel(file, { card: { input, facts } }),
+    await openModel(file, { card: { input, facts: others } }),
+    await openModel(file, { card: { input, facts: { ...others, ...facts } } }),
   ];
   expect([open.warnings.length, settled.warnings.length]).toEqual([doubts, 0]);
   const advice = new Set();
@@ -130,14 +135,63 @@ test.each([
   expect([...advice]).toEqual(Object.keys(facts));
 });
 
-test.each(['stopped.json', 'rare-word.txt', 'months.txt'])(
-  'the default model %s keeps its scores, without a warning',
-  async (name) => {
-    const model = await opened(bytesOf(name));
-    expect(model.warnings).toEqual([]);
-    for (const { data, p } of RIVALS[name].rows) expect(await scoreOf(model, data)).toBeCloseTo(p, 5);
-  },
-);
+test.each([
+  ['stopped.json', { missingValue: null, useTrees: 'best' }],
+  ['rare-word.txt', {}],
+  ['months.txt', { categories: { month: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12] } }],
+])('the default model %s keeps its scores, and warns until its card has %j', async (name, facts) => {
+  const [open, settled] = [await opened(bytesOf(name)), await opened(bytesOf(name), facts)];
+  const asked = open.warnings.map((warning) => /"(\w+)":/.exec(warning)[1]);
+  expect([asked.sort(), settled.warnings]).toEqual([Object.keys(facts), []]);
+  for (const { data, p } of RIVALS[name].rows)
+    for (const model of [open, settled]) expect(await scoreOf(model, data)).toBeCloseTo(p, 5);
+});
+
+const UNSTATED = JSON.parse(String(bytesOf('unstated.json')));
+const WORDS = ['NA', 'None', '', 'a "b"', ' padded ', 'shop', 'bank', 'c,d'];
+
+test.each([
+  ['missing.json', { missingValue: -999 }, '"missingValue": -999'],
+  ['missing.json', { missingValue: [7, -999] }, 'saved.json, beside the model'],
+  ['codes.json', { ...DENSE, categories: { sex: null } }, 'Give null'],
+  ['two-classes.txt', { categories: { sex: [1, 2] } }, 'those of sex, it is enough'],
+  ['like-flag.txt', { categories: { rating: [1, 2, 3], channel: null } }, 'rating, channel are not certain'],
+  ['empty-owner.txt', { categories: { 'rate (%)': WORDS, 'k=v': null }, absentAsEmpty: [] }, '"categories"'],
+])('%s differs from Python and warns, until its card has %j', async (name, facts, advice) => {
+  const [open, settled] = [await openModel(fileOf('saved', bytesOf(name))), await opened(bytesOf(name), facts)];
+  const agreement = (model) =>
+    Promise.all(UNSTATED[name].map(async ({ data, p }) => Math.abs((await scoreOf(model, data)) - p) < 1e-6));
+  expect([open.warnings.join(), settled.warnings]).toEqual([expect.stringContaining(advice), []]);
+  expect(await agreement(open)).toContain(false);
+  expect(await agreement(settled)).not.toContain(false);
+});
+
+test('a value that float32 moves across a threshold gets the higher score, until the card settles it', async () => {
+  const { data, p } = UNSTATED['float32.txt'].at(-1);
+  const [open, rounded, exact] = await Promise.all(
+    [undefined, ['k=v'], []].map((singlePrecision) => opened(bytesOf('float32.txt'), { singlePrecision })),
+  );
+  expect(open.warnings).toEqual([expect.stringContaining('"singlePrecision": ["k=v"]')]);
+  expect([...rounded.warnings, ...exact.warnings]).toEqual([]);
+  for (const model of [open, rounded]) expect(await scoreOf(model, data)).toBeCloseTo(p, 6);
+  expect(await scoreOf(exact, data)).toBeLessThan(p - 0.1);
+});
+
+test('a model without a warning abstains on a category in a column of numbers', async () => {
+  const model = await opened(bytesOf('absent-owner.txt'), { singlePrecision: ['größe'] });
+  const { data } = UNSTATED['absent-owner.txt'].at(-1);
+  expect([model.warnings, await scoreOf(model, data)]).toEqual([[], Number.NaN]);
+  expect(model.reader.missing(recordData({ kind: 'loan', data }))[0].problem).toContain('"categories"');
+});
+
+test('a sparse model with names abstains on some zeros, and never scores them too low', async () => {
+  const [document, { input, rows }] = [JSON.parse(String(bytesOf('one-hot.json'))), RIVALS['one-hot.json']];
+  document.learner.feature_names = input;
+  const model = await opened(JSON.stringify(document));
+  const scores = await Promise.all(rows.map(({ data }) => scoreOf(model, data)));
+  expect(scores.some(Number.isNaN)).toBe(true);
+  expect(rows.filter(({ p }, i) => scores[i] < p - 1e-6)).toEqual([]);
+});
 
 test('the refusal of XGBoost without names also asks about a sparse matrix', () =>
   expect(opened(bytesOf('one-hot.json'))).rejects.toEqual(refusal('MODEL_NO_CARD', '"missingValue": 0')));
@@ -190,12 +244,3 @@ test('a list of UBJSON is refused by its count, before its values are read', asy
 test.each([deflateSync, gzipSync])('a compressed pickle gets the advice to use save_model (%#)', (pack) =>
   expect(opened(pack(Buffer.from([0x80, 4, 0x95])))).rejects.toEqual(refusal('MODEL_TREES_UNSUPPORTED', 'save_model')),
 );
-
-test('XGBoost without names warns until its card says which value was missing', async () => {
-  const document = JSON.parse(String(bytesOf(XGBOOST)));
-  const input = document.learner.feature_names.splice(0);
-  const open = (facts) => openModel(fileOf('saved', JSON.stringify(document)), { card: { input, facts } });
-  expect((await open({})).warnings).toEqual([expect.stringContaining('"missingValue": 0')]);
-  expect((await open({ missingValue: null })).warnings).toEqual([]);
-  expect((await opened(bytesOf(XGBOOST))).inferred).toContainEqual(expect.stringContaining('"missingValue"'));
-});

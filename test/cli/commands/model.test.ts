@@ -32,6 +32,24 @@ test("a column's name cannot control the terminal or add a line", () => {
   expect(stdout).not.toContain('\u001b');
 });
 
+test.each([
+  ['missing.json', 'unstated.json', '"missingValue": -999', {}],
+  ['resumed.json', 'rivals.json', '"useTrees": "all"', {}],
+  ['float32.txt', 'unstated.json', '"singlePrecision": ["k=v"]', { singlePrecision: [] }],
+])('--expect names the card with which %s agrees', (name, scores, entry, card) => {
+  const folder = join(import.meta.dirname, '../../agent/fixtures/tree-releases');
+  const stored = JSON.parse(readFileSync(join(folder, scores), 'utf8'))[name];
+  const lines = (stored.rows ?? stored).map(({ data, p }) => JSON.stringify({ ...data, p }));
+  const file = fileOf(name, readFileSync(join(folder, name), 'utf8'));
+  const compare = () => model('score', file, fileOf('rows.jsonl', lines.join('\n')), '--expect', 'p');
+  writeFileSync(`${file}.json`, JSON.stringify(card));
+  const { status, stderr } = compare();
+  const advised = /^With (.*) in the card/m.exec(stderr)?.[1];
+  expect([status, advised]).toEqual([1, expect.stringContaining(entry)]);
+  writeFileSync(`${file}.json`, `{${advised}}`);
+  expect(compare().status).toBe(0);
+});
+
 describe('a file of LightGBM', () => {
   const folder = fileURLToPath(new URL('../../agent/fixtures/trees/000-lightgbm-plain', import.meta.url));
   const { rows } = JSON.parse(readFileSync(join(folder, 'python.json'), 'utf8'));
