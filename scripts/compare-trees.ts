@@ -1,5 +1,6 @@
 /**
- * Compares randomly drawn models of LightGBM and XGBoost with Python. It follows the advice of each refusal, and then compares again.
+ * Compares randomly drawn models of LightGBM and XGBoost with Python. It follows the advice of each refusal and warning, and then compares again.
+ * A model fails unless it ends up equal to Python and without a warning.
  *
  *     python3 -m venv env && env/bin/pip install lightgbm xgboost pandas scikit-learn
  *     node scripts/compare-trees.ts env/bin/python [COUNT] [FIRST_SEED]
@@ -41,13 +42,15 @@ interface Drawn {
   readonly file: string;
   readonly input: readonly string[];
   readonly categories: JsonObject;
-  /** Entries of a card that the manual asks for, because the file may have no sign of them. */
+  /** Entries of a card of which the file may have no sign. */
   readonly untold: JsonObject;
+  /** The columns that Python holds as float32. */
+  readonly rounded: readonly string[];
   readonly rows: readonly { readonly data: JsonObject; readonly p: number }[];
 }
 
 interface Obstacle {
-  readonly kind: 'refused' | 'warned' | 'abstains' | 'wrong';
+  readonly kind: 'refused' | 'agrees but warns' | 'warned' | 'warned and too low' | 'abstains' | 'wrong';
   readonly text: string;
 }
 
@@ -74,8 +77,8 @@ async function draw(seed: number, folder: string, changes: object): Promise<Draw
   return JSON.parse(value);
 }
 
-/** Null if the model agrees with Python. */
-async function obstacleOf({ file, rows }: Drawn): Promise<Obstacle | null> {
+/** Null if the model agrees with Python, and does not warn. */
+async function obstacleOf({ file, rows, untold }: Drawn): Promise<Obstacle | null> {
   let model: TreeModel;
   try {
     model = (await openModel(file)) as TreeModel;
@@ -89,14 +92,23 @@ async function obstacleOf({ file, rows }: Drawn): Promise<Obstacle | null> {
     .map(({ p }, i) => ({ i, gap: Math.abs(p - scores[i]!), problem: model.reader.missing(items[i]!)[0]?.problem }))
     // By design, a model abstains on a record without any of its fields.
     .filter(({ problem }) => !problem?.includes('so is every other field'));
-  // A warning does not excuse a risk that is too low.
+  const warnings = model.warnings.join(' ');
   const low = compared.find(({ i }) => scores[i]! < rows[i]!.p - TOLERANCE);
-  if (low !== undefined) return { kind: 'wrong', text: `Row ${low.i} is too low by ${low.gap}.` };
-  const wrong = compared.find(({ gap }) => !(gap <= TOLERANCE));
-  if (wrong !== undefined) {
-    const text = `Row ${wrong.i} ${wrong.problem ?? `differs by ${wrong.gap}`}. ${model.warnings.join(' ')}`;
-    return { kind: model.warnings.length > 0 ? 'warned' : wrong.problem ? 'abstains' : 'wrong', text };
+  if (low !== undefined) {
+    // Only a warning about an entry of which the file may have no sign excuses a risk that is too low.
+    const isAsked = [...Object.keys(untold), 'categories'].some((name) => warnings.includes(`"${name}"`));
+    return {
+      kind: isAsked ? 'warned and too low' : 'wrong',
+      text: `Row ${low.i} is too low by ${low.gap}. ${warnings}`,
+    };
   }
+  const differing = compared.filter(({ gap }) => !(gap <= TOLERANCE));
+  const wrong = differing.find(({ problem }) => problem === undefined) ?? differing[0];
+  if (wrong !== undefined) {
+    const text = `Row ${wrong.i} ${wrong.problem ?? `differs by ${wrong.gap}`}. ${warnings}`;
+    return { kind: warnings ? 'warned' : wrong.problem ? 'abstains' : 'wrong', text };
+  }
+  if (warnings) return { kind: 'agrees but warns', text: warnings };
   largest = Math.max(largest, ...compared.map(({ gap }) => gap));
   add('rows that agree', compared.length);
   add('rows without any field of their model', rows.length - compared.length);
@@ -104,7 +116,13 @@ async function obstacleOf({ file, rows }: Drawn): Promise<Obstacle | null> {
 }
 
 /** Adds the entries that a message asks for to a card, and no others. */
-function advisedCard(card: JsonObject, text: string, { input, categories, untold, options }: Drawn): JsonObject {
+function advisedCard(
+  card: JsonObject,
+  text: string,
+  { input, categories, untold, rounded, options }: Drawn,
+): JsonObject {
+  const offered: string[] | null = JSON.parse(/"singlePrecision": (\[.+?\]) into/.exec(text)?.[1] ?? 'null');
+  const isRounded = (name: string): boolean => rounded.map(withoutSpaces).includes(withoutSpaces(name));
   const named = /The categories of (.*?) are not/.exec(text)?.[1]?.split(', ').map(withoutSpaces);
   const lists = Object.entries(categories).filter(([name]) => named?.includes(withoutSpaces(name)));
   return {
@@ -112,6 +130,9 @@ function advisedCard(card: JsonObject, text: string, { input, categories, untold
     ...(text.includes('as "input"') && { input }),
     ...(text.includes('"useTrees": "all"') && { useTrees: options.way === 'wrapper' ? 'best' : 'all' }),
     ...(text.includes('"missingValue"') && { missingValue: untold.missingValue ?? null }),
+    ...(offered && { singlePrecision: offered.filter(isRounded) }),
+    // An absent field of a drawn row is a missing value.
+    ...(text.includes('"absentAsEmpty": []') && { absentAsEmpty: [] }),
     ...(text.includes('write "categories"') && { categories }),
     ...(named &&
       !text.includes('write "categories"') && {
@@ -125,19 +146,18 @@ async function compare(seed: number, folder: string, first: Drawn): Promise<stri
   const changes = {};
   let card: JsonObject = {};
   const obstacles: Obstacle[] = [];
-  for (let drawn = first; obstacles.length <= MAX_REMEDIES && drawn.untrainable === undefined; ) {
+  for (let drawn = first; obstacles.length <= MAX_REMEDIES; ) {
     const obstacle = await obstacleOf(drawn);
-    if (obstacle === null && obstacles.some(({ kind }) => kind === 'wrong'))
-      return 'WRONG until the card has the entry that the manual asks for';
     if (obstacle === null) return obstacles[0] ? `${obstacles[0].kind}, and the advice works` : 'agree';
     obstacles.push(obstacle);
+    if (obstacle.kind === 'wrong') break;
     const change = Object.entries(RETRAINING).find(([advice]) => obstacle.text.includes(advice))?.[1];
     if (change) drawn = await draw(seed, folder, Object.assign(changes, change));
-    else if (obstacle.kind === 'wrong') card = { ...card, ...drawn.untold };
     else card = advisedCard(card, obstacle.text, drawn);
+    if (drawn.untrainable !== undefined) return 'refused, and Python cannot train the advised model on these columns';
     writeFileSync(`${drawn.file}.json`, JSON.stringify(card));
   }
-  console.log(`Seed ${seed} fails, see ${folder}: ${obstacles.at(-1)!.text}`);
+  console.log(`Seed ${seed} fails (${obstacles.at(-1)!.kind}), see ${folder}: ${obstacles.at(-1)!.text}`);
   return null;
 }
 

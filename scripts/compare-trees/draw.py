@@ -147,7 +147,7 @@ def with_xgboost(draw, x, y, kinds, changes):
         reading["feature_types"] = ["c" if kind in ("codes", "category", "ordered") else "q" for kind in kinds]
     is_sparse = scipy.sparse.issparse(x)
     missing = draw.choice([numpy.nan] * 4 + [0, 1]) if way == "wrapper" and not is_sparse else numpy.nan
-    # The manual asks for these entries of a card, because the file may have no sign of them.
+    # The file may have no sign of these entries of a card.
     untold = {"missingValue": 0} if is_sparse else {}
     if missing in (0, 1) and not xgboost.__version__.startswith("1."):
         untold["missingValue"] = missing
@@ -173,8 +173,18 @@ def with_xgboost(draw, x, y, kinds, changes):
             # A file of a version before 3.1 has no categories.
             older = re.sub(rb'"cats":.*?(?="gbtree_model_param")', b"", bytes(model.save_raw("json")))
             model = xgboost.Booster(model_file=bytearray(older))
+    if is_sparse and draw.random() < 0.5:
+        booster = model.get_booster() if way == "wrapper" else model
+        booster.feature_names = [f"c{i}" for i in range(x.shape[1])]
     is_raw = options["objective"] == "binary:logitraw"
     return model, file, 1 / (1 + numpy.exp(-p.astype(float))) if is_raw else p, {**options, "way": way, "untold": untold}
+
+
+def rounded_of(frame, x):
+    """The columns that are float32, or that LightGBM 3 rounds as the product's warning describes."""
+    kinds = {dtype.kind for dtype in frame.dtypes if dtype != "category"}
+    is_rounded = x is frame and lightgbm.__version__.startswith("3.") and ("b" in kinds or "f" not in kinds)
+    return [name for name in frame if is_rounded or frame[name].dtype == "float32"]
 
 
 def answer(seed, folder, changes):
@@ -190,11 +200,16 @@ def answer(seed, folder, changes):
         return {"untrainable": repr(error)[:200]}
     if compress is not None:
         joblib.dump(model, file, compress=compress)
-    records = [{name: value for name, value in row.items() if pandas.notna(value)} for row in frame[TRAINED:].to_dict("records")]
+    scored = frame[TRAINED:].copy()
+    # A table has the shortest digits of a float32, such as 0.1.
+    for name in scored.select_dtypes("float32"):
+        scored[name] = [float(str(value)) for value in scored[name].to_numpy()]
+    records = [{name: value for name, value in row.items() if pandas.notna(value)} for row in scored.to_dict("records")]
     return {
         "library": f"{library.__name__} {library.__version__}",
         "file": file,
         "untold": options.pop("untold", {}),
+        "rounded": rounded_of(frame, x),
         "options": options,
         "input": list(frame),
         "categories": {name: frame[name].cat.categories.tolist() if frame[name].dtype == "category" else None for name in frame},
