@@ -55,11 +55,6 @@ test.each(Object.keys(SCENARIOS).filter((name) => name !== 'harm'))(
   },
 );
 
-test('a case that ended by the ruling on a copy stays ended when its record gets a new case', async () => {
-  const { decisions } = await scenario('reviews-full', 2);
-  expect(decisions.APPROVED).toBeGreaterThan(0);
-});
-
 describe('what a scenario is for happens in it', () => {
   test.each([
     ['hostile', ['lost', 'duplicated', 'reordered', 'partitions', 'crashes', 'restarts', 'freezes', 'lateOpinions']],

@@ -215,6 +215,23 @@ test('the first ruling freezes all findings, and an opposite one never counts', 
   expect(codes(net)).toEqual([]);
 });
 
+test('a case that ended by the ruling on a copy stays ended when its record gets a new case', async () => {
+  const net = await reviewNetwork({ terms: () => ({ limit: 4 }) });
+  await net.propose(0, loan('fills the share'));
+  const copy = await net.propose(0, loan('k'));
+  const id = await net.propose(1, loan('k'));
+  expect(await net.review(copy)).toMatchObject({ state: 'OPEN', case: id });
+  // Only the ruling on the older copy passes. The one on the case's own id stays outstanding.
+  Object.assign(net, { doAllLie: true, lie: 'a' });
+  await net.submit(LIAR, [net.proposalOf(ruling(copy, 'reject'), net.saltFor(copy))]);
+  while (net.rulings().length === 0) await net.run(5);
+  net.lie = '-';
+  const next = await net.propose(2, loan('k'));
+  expect(net.rulings().map(({ of }) => of)).toEqual([copy]);
+  expect(await net.review(next)).toMatchObject({ state: 'OPEN', case: next });
+  expect(await net.review(id)).toMatchObject({ case: id, answer: 'REJECT' });
+});
+
 test('a missed deadline ends in a ruling and an alarm, and a fast clock does not bring it forward', async () => {
   const net = await reviewNetwork({ terms: () => ({ withinMs: 40_000 }) });
   net.lie = 'a';
