@@ -190,20 +190,20 @@ export const STRANGER_MUTANTS: readonly Mutant[] = [
   {
     name: 'runs of models cost nothing',
     file: 'agent/processes/pool.ts',
-    from: 'if (!isDoubtful) this.#queue.charge(job.account, share * wallMs);',
+    from: 'if (!isDoubtful) this.#queue.charge(job, share * wallMs);',
     to: '',
     tests: ['agent/onnx-model'],
   },
   {
     name: 'authors go on sharing runs after one has failed',
     file: 'agent/processes/pool.ts',
-    from: 'if (isDoubtful) this.#apartUntilMs = performance.now() + APART_MS;',
+    from: 'if (isDoubtful) this.#queue.keepOwnersApart();',
     to: '',
     tests: ['agent/onnx-failures.system'],
   },
   {
     name: 'any number of lists share a run of the models',
-    file: 'agent/processes/pool.ts',
+    file: 'agent/processes/job-queue.ts',
     from: '&&\n      next.question.rows.length <= room',
     to: '',
     tests: ['agent/onnx-model'],
