@@ -120,12 +120,9 @@ async function checkModelRows({ machine }: Network, { own, home, release }: Memb
   if (own.modelRows.length === 0 || release !== THIS_RELEASE) return;
   const rows = await readStoreOf(machine.path(home), (disk) => [...new Reports(disk!.store).all()]);
   for (const id of own.modelRows) {
-    const kept = rows.filter((row) => row.id === id).map(({ reject, sources }) => ({ reject, sources }));
-    assert.deepEqual(
-      kept,
-      [{ reject: true, sources: { refunds: [50] } }],
-      `the row of ${id} is ${JSON.stringify(kept)}`,
-    );
+    // The newest row of a record replaces the others.
+    const { reject, sources } = rows.findLast((row) => row.id === id) ?? {};
+    assert.deepEqual({ id, reject, sources }, { id, reject: true, sources: { refunds: [50] } });
   }
 }
 
