@@ -17,6 +17,9 @@ import { recordJson } from './workload.ts';
 /** Time between two calls to one validator, and the rate below which each record has a call of its own. */
 const CALL_MS = 40;
 const SINGLE_CALLS_BELOW = 100;
+/** Records that wait at the same time in a closed loop, and those of one call. */
+const [IN_FLIGHT, SATURATING_BATCH] = [2000, 250];
+const [MAX_REFUSED_CALLS, REFUSED_PAUSE_MS] = [2000, 500];
 
 export interface RecordsLoad extends Outcome {
   readonly perSecond: number;
@@ -100,6 +103,35 @@ export class RecordsClient {
       anonymousMb: this.#network.anonymousMb(),
       others: shareOfOthers(before, after),
     };
+  }
+
+  /** A closed loop: keeps {@link IN_FLIGHT} records waiting until `count` are decided. Returns how many were approved. */
+  async saturate(count: number, hasKeys = true): Promise<number> {
+    const { ports } = this.#network;
+    let [sent, approved, refusedCalls] = [0, 0, 0];
+    const callers = Array.from({ length: IN_FLIGHT / SATURATING_BATCH }, async (_, caller) => {
+      while (sent < count) {
+        sent += SATURATING_BATCH;
+        const tally = new Tally(SATURATING_BATCH);
+        await this.#send(ports[caller % ports.length]!, new Array(SATURATING_BATCH).fill(0), hasKeys, tally);
+        await Promise.race([tally.done, delay(DEFAULT_EXPIRY_MS + 2000, undefined, { ref: false })]);
+        const { decisions, failed } = tally.result(0);
+        approved += decisions.APPROVED ?? 0;
+        const refused = Object.values(failed).reduce((sum, each) => sum + each, 0);
+        if (refused === 0) continue;
+        sent -= refused;
+        if (++refusedCalls > MAX_REFUSED_CALLS) throw new Error(`The network refuses records: ${Object.keys(failed)}.`);
+        await delay(REFUSED_PAUSE_MS);
+      }
+    });
+    await Promise.all(callers);
+    return approved;
+  }
+
+  /** The mean processor time of the validators since their start, with all threads and child processes. Milliseconds. */
+  async cpuMs(): Promise<number> {
+    const stats = await Promise.all(this.#network.meters.map((meter) => meter.stats()));
+    return stats.reduce((sum, { cpuMs, aiCpuMs }) => sum + cpuMs + aiCpuMs, 0) / stats.length;
   }
 
   async #send(port: number, dueMs: readonly number[], hasKeys: boolean, tally: Tally): Promise<void> {

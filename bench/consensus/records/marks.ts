@@ -4,6 +4,8 @@ import { BenchNetwork } from '../network.ts';
 import { highestRates, type Subject } from './highest-rate.ts';
 import { RecordsClient, type RecordsLoad } from './load.ts';
 import { type NetworkOptions, RecordsNetwork } from './network.ts';
+import { costsInTurns } from './record-cost.ts';
+import { POLICY_SETTINGS } from './workload.ts';
 
 const P99_LIMIT_MS = 1000;
 /** The rate at which the searches begin. The search for opaque proposals begins some steps higher. */
@@ -116,10 +118,34 @@ export class RecordsBench {
       const native = { ...four, isNative: true, hasWindows: true };
       await this.#with(native, (own) => this.#with(four, (plain) => this.#windows(own, plain)), 'windows');
     }
+    if (wants('policy')) await this.#policy(four);
     if (!wants('keys')) return;
     // Without a delay, rounds take all free processor time, whatever a record costs.
     const paced = { ...four, settings: ['--round-delay', '100'] };
     await this.#with(paced, (full) => this.#with(paced, (fresh) => this.#keys(full, fresh, highest), 'fresh'), 'full');
+  }
+
+  /** The setup that catches fraud. The other build runs without a schema, because release 0.2.0 has none. */
+  async #policy(four: NetworkOptions): Promise<void> {
+    const { against, quick } = this.#options;
+    const setup = { ...four, isNative: true, hasWindows: true, settings: POLICY_SETTINGS };
+    const names = ['a policy', 'a policy with a schema'];
+    await this.#withBuilds(setup, against, ([plain, ...others]) =>
+      this.#with(
+        { ...setup, hasSchema: true },
+        async (checked) => {
+          const costs = await costsInTurns([plain!, checked, ...others], quick);
+          for (const [i, name] of names.entries()) {
+            const what = `CPU time of a record in each validator under ${name}`;
+            if (others.length > 0)
+              this.#mark(`${what}, against the other build (µs)`, costs[i]!, costs[2]!, { most: 0.5 });
+          }
+          const what = 'CPU time of a record in each validator with a schema, against none (µs)';
+          this.#mark(what, costs[1]!, costs[0]!, { most: 1.1 });
+        },
+        'schema',
+      ),
+    );
   }
 
   async #windows(windowed: RecordsClient, plain: RecordsClient): Promise<void> {

@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { ChildProcesses } from '../../../src/cli/devnet/child-processes.ts';
 import { freePorts } from '../../../src/cli/devnet/launch.ts';
 import { anonymousMbOf, FLAGS_GIVEN } from '../processes.ts';
-import { writeNativeTrees, writeTrees, writeWindows } from './workload.ts';
+import { writeNativeTrees, writeSchema, writeTrees, writeWindows } from './workload.ts';
 
 const ENVIRONMENT = { ...process.env, PQ_PASSWORD: 'only for the benchmark' };
 const START_MS = 180_000;
@@ -25,6 +25,8 @@ export interface NetworkOptions {
   readonly hasWindows?: boolean;
   /** True for native trees in place of ONNX. They read the windows too. */
   readonly isNative?: boolean;
+  /** True for a schema of the records. */
+  readonly hasSchema?: boolean;
   /** Further options of `pq genesis create`. */
   readonly genesis?: readonly string[];
   /** Further options of `pq start`, and of Node.js. */
@@ -93,6 +95,7 @@ export class RecordsNetwork {
     const model = options.model ?? (isNative ? 'model.txt' : 'model.onnx');
     const windows = hasWindows ? writeWindows(join(cwd, 'windows.json')) : [];
     const settings = [...(options.settings ?? []), ...(hasWindows ? ['--windows', 'windows.json'] : [])];
+    if (options.hasSchema) settings.push(...writeSchema(join(cwd, 'schema.json')));
     if (trees !== undefined) (isNative ? writeNativeTrees : writeTrees)(join(cwd, model), trees, windows);
     await Promise.all(
       homes.map((home, i) => run('init', '--home', home, '--name', home, '--address', `127.0.0.1:${peerPorts[i]}`)),

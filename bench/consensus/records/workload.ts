@@ -105,3 +105,36 @@ export function writeNativeTrees(file: string, trees: number, windows: readonly 
   writeFileSync(file, `${text}\nend of trees\n`);
   writeFileSync(`${file}.json`, JSON.stringify({ kind: KIND }));
 }
+
+/** Options of `pq start` for three rules and for reviews. No rule fires on the records of {@link recordJson}. */
+export const POLICY_SETTINGS = Object.entries({
+  '--lists': { blocked: ['Customer A', 'Customer B'] },
+  '--rules': {
+    [KIND]: [
+      { when: 'applicant.name in blocked', verdict: 'reject' },
+      { when: 'customer_count_1h > 20 && amount > 500', verdict: 'review' },
+      { when: 'has(debt) && debt > 5 * income + 5000', verdict: 'reject' },
+    ],
+  },
+  '--review': { [KIND]: {} },
+}).flatMap(([option, value]) => [option, JSON.stringify(value)]);
+
+/** Writes a schema of the records, as `pq schema` would. Returns the options of `pq start` that name it. */
+export function writeSchema(file: string): string[] {
+  const objectOf = (properties: Record<string, object>): object => ({
+    type: 'object',
+    required: Object.keys(properties),
+    additionalProperties: false,
+    properties,
+  });
+  const text = { type: 'string' };
+  const schema = objectOf({
+    ...Object.fromEntries(FIELDS.map((name) => [name, { type: 'number', minimum: 0 }])),
+    applicant: objectOf({ name: text, city: text, country: text, employer: text }),
+    purpose: text,
+    channel: text,
+    secured: { type: 'boolean' },
+  });
+  writeFileSync(file, JSON.stringify(schema));
+  return ['--schemas', JSON.stringify({ [KIND]: file })];
+}
