@@ -92,7 +92,7 @@ async function besideExport(trees: number): Promise<Row[]> {
   const files = writeBothForms(folder, trees);
   const both = [await TreeModel.open(files[0]), await OnnxModel.open(files[1])];
   rmSync(folder, { recursive: true });
-  pools.add(both[0]!.pool!);
+  pools.add(both[1]!.pool!);
   const data = treeRecords(BATCHES.at(-1)!);
   const [own, exported] = await Promise.all(both.map((model) => model.score(data, DEADLINE_MS)));
   if (!own!.every((p, i) => Math.abs(p - exported![i]!) < 1e-4)) throw new Error('the two forms give different scores');

@@ -30,6 +30,7 @@ export interface OpenModelOptions extends Omit<OnnxModelOptions, 'pool'> {
 export async function openModel(path: string, { pool, ...options }: OpenModelOptions = {}): Promise<FileModel> {
   const file = exampleOr(path);
   const isTrees = (await treeFormOf(file)) !== undefined;
+  if (isTrees && typeof pool === 'function') return TreeModel.openWith(file, options, pool);
   if (isTrees || !file.endsWith('.json')) {
     const own = typeof pool === 'function' ? await pool() : pool;
     return (isTrees ? TreeModel : OnnxModel).open(file, { ...options, ...(own && { pool: own }) });

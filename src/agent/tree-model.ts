@@ -1,4 +1,4 @@
-/** The trees of LightGBM or XGBoost, or a member's forest, as a judge of proposals. Those of a file run in the pool. */
+/** The trees of LightGBM or XGBoost, or a member's forest, as a judge of proposals. Large ones run in a pool. */
 import { createHash } from 'node:crypto';
 import { basename, resolve } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -40,6 +40,8 @@ interface TreeFile {
 
 /** Nodes whose contributions are computed in one turn of the event loop. That takes about a millisecond. */
 const NODES_PER_TURN = 2048;
+/** Trees with at most so many steps for a row run in this process, unless a pool is given. 128 rows then take about a millisecond. */
+const MAX_OWN_STEPS = 8192;
 const IF_CATEGORY = ' (if it was a category in training, write "categories" into the card)';
 
 /** A binary classifier of LightGBM (`model.txt`) or XGBoost (`model.json`, `model.ubj`), or a forest. It needs no card. */
@@ -70,6 +72,8 @@ export class TreeModel implements Model {
   readonly roundedColumns: readonly number[];
   /** Undefined if it runs in this process. @internal */
   readonly pool: ModelPool | undefined;
+  /** @internal */
+  readonly reportsWork = true;
   readonly #key: string;
   readonly #scorer: TreeScorer;
   readonly #reader: FieldReader;
@@ -127,7 +131,16 @@ export class TreeModel implements Model {
    * Reads a file, and its card if it has one. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`, `MODEL_TREES_DAMAGED`, `MODEL_TREES_UNSUPPORTED`,
    * `MODEL_NO_CARD`, `MODEL_CARD`, `MODEL_FEATURE`, `MODEL_HASH`, `FOREST_INVALID`.
    */
-  static async open(path: string, options: TreeModelOptions = {}): Promise<TreeModel> {
+  static open(path: string, options: TreeModelOptions = {}): Promise<TreeModel> {
+    return TreeModel.openWith(path, options, startSharedPool);
+  }
+
+  /** As {@link open}. `startPool` is called only for large trees. @internal */
+  static async openWith(
+    path: string,
+    options: TreeModelOptions,
+    startPool: () => Promise<ModelPool>,
+  ): Promise<TreeModel> {
     const file = exampleOr(path);
     const bytes = await readBounded(file, MAX_TREE_FILE_BYTES);
     const found = options.card ? { card: options.card, source: 'given' } : await cardBeside(file);
@@ -137,10 +150,11 @@ export class TreeModel implements Model {
         : readTrees(bytes, file, useTreesOf(found?.card));
     const hash = sha256(bytes);
     requireHash(found?.card, hash, file);
-    const pool = options.pool ?? (await startSharedPool());
+    const isSmall = trained.ensemble.roots.length * trained.ensemble.depth <= MAX_OWN_STEPS;
+    const pool = options.pool ?? (isSmall ? undefined : await startPool());
     try {
       const model = new TreeModel({ name: options.name ?? path, file: resolve(file), hash }, trained, found, pool);
-      await pool.load(model.#key, new Uint8Array(0), model.plan);
+      await pool?.load(model.#key, new Uint8Array(0), model.plan);
       printDoubts(path, model.warnings);
       return model;
     } catch (error) {
@@ -189,10 +203,13 @@ export class TreeModel implements Model {
 
   /** @internal */
   scoreInBudget(items: readonly ProposalData[], budget: Budget): Promise<Float64Array | null> {
-    return this.#reader.score(
-      items,
-      async (rows) => this.pool?.scoreEach(this.#key, rows, budget) ?? this.#scorer.score(rows),
-    );
+    return this.#reader.score(items, async (rows) => {
+      if (this.pool !== undefined) return this.pool.scoreEach(this.#key, rows, budget);
+      const beganMs = performance.now();
+      const p = this.#scorer.score(rows);
+      budget.onWork?.(performance.now() - beganMs);
+      return p;
+    });
   }
 
   /** The log-odds of each item before the calibration, or NaN. It runs in this process. @internal */

@@ -1,4 +1,4 @@
-/** Computes probabilities and contributions from the values of proposals with trees. It runs in the child process. */
+/** Computes probabilities and contributions from the values of proposals with trees. It runs in the validator's process or in a child process. */
 import { type Calibration, calibrate, sigmoid } from '../calibration.ts';
 import type { Extractor } from '../features/extractor.ts';
 import type { Field, Row, Unread } from '../features/fields.ts';
@@ -169,6 +169,7 @@ interface TreeExtractor extends Extractor {
 
 function treeExtractor(plan: TreePlan): TreeExtractor {
   const { columns, inputColumns, isFloat32 } = plan.ensemble;
+  const { missing = [] } = plan;
   const fields: Field[] = [];
   const used = [...new Set(inputColumns)]
     .sort((a, b) => a - b)
@@ -177,12 +178,16 @@ function treeExtractor(plan: TreePlan): TreeExtractor {
       const from = fields.push(...feature.fields) - feature.fields.length;
       const { name, isFeature, isStated, isRounded } = plan.columns[column]!;
       const plain = isStated ? undefined : featureOf({ name, isFeature }, true);
-      return { column, feature, plain, isRounded, from, to: fields.length };
+      const { categories, lacksCodes } = plan.columns[column]!;
+      const isNumber = !isFeature && !lacksCodes && categories === undefined;
+      return { column, feature, plain, isRounded, isNumber, from, to: fields.length };
     });
   /** Returns the first problem. */
   const write = (values: Row, out: Float64Array, at: number): Unread | null => {
-    for (const { column, feature, isRounded, from, to } of used) {
-      const value = feature.valueOf(values.slice(from, to)) as number | Unusable;
+    for (const { column, feature, isRounded, isNumber, from, to } of used) {
+      const value = (isNumber ? (values[from] ?? Number.NaN) : feature.valueOf(values.slice(from, to))) as
+        | number
+        | Unusable;
       const isTooLarge =
         typeof value === 'number' && Math.abs(value) > (isFloat32 || isRounded ? FLOAT32_MAX : Number.MAX_VALUE);
       if (typeof value !== 'number' || isTooLarge) {
@@ -190,7 +195,7 @@ function treeExtractor(plan: TreePlan): TreeExtractor {
         return { path: plan.columns[column]!.name, wants: 'number', isOptional: false, problem };
       }
       const single = Math.fround(value);
-      if (plan.missing?.includes(single)) out[at + column] = Number.NaN;
+      if (missing.length > 0 && missing.includes(single)) out[at + column] = Number.NaN;
       else out[at + column] = isRounded ? single : value;
     }
     // Every field may be missing, but a record without any is not what the model was trained on.
