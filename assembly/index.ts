@@ -35,3 +35,4 @@ export {
   networkLogitsAddress, networkLossAddress, networkTargetsAddress, networkWeightsAddress, networkWidthsAddress,
 } from './network';
 export { leafSums } from './leaf-sums';
+export { scanRecord } from './record-scan';

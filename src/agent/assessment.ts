@@ -4,6 +4,7 @@ import { type Budget, batchLimitMs } from './budget.ts';
 import { CallQueue, type Outcome } from './call-queue.ts';
 import type { Model } from './model.ts';
 import { ANY_KIND, type ProposalData } from './proposals.ts';
+import { withOwnData } from './records/reader.ts';
 import type { Thresholds } from './thresholds.ts';
 
 /** Why the opinion of a model on a proposal is missing. When several models judge it, the highest value counts. */
@@ -60,8 +61,8 @@ export async function assess(model: Model, items: readonly ProposalData[], budge
   try {
     const direct = keepsBudget(model) ? model : undefined;
     if (direct?.assessInBudget !== undefined) return await direct.assessInBudget(items, own);
-    // Only a pool knows how long its models were at work.
-    if (direct?.pool === undefined) budget.onWork?.(Number.POSITIVE_INFINITY);
+    // Nobody knows how long other models are at work.
+    if (direct?.pool === undefined && direct?.reportsWork !== true) budget.onWork?.(Number.POSITIVE_INFINITY);
     const p = await (direct?.scoreInBudget?.(items, own) ?? scoreInQueue(model, items, own));
     if (p === null) return null;
     if (p.every(isProbability)) return { p };
@@ -119,7 +120,7 @@ async function scoreInQueue(
   const queue = queues.get(model) ?? new CallQueue();
   queues.set(model, queue);
   const ask = async (some: readonly ProposalData[], limitMs: number): Promise<Float64Array | null> => {
-    const p: unknown = await model.score(some, limitMs, budget.owner);
+    const p: unknown = await model.score(some.map(withOwnData), limitMs, budget.owner);
     return p === null ? null : checked(p, some.length);
   };
   if (items.length > 1) {

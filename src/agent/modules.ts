@@ -6,7 +6,7 @@ import { type Budget, failureText } from './budget.ts';
 import { CallQueue } from './call-queue.ts';
 import { MAX_MODULE_WEIGHT, MAX_MODULES } from './limits.ts';
 import { PROTOCOL_DATA, type ProposalData } from './proposals.ts';
-import { ReadRecord } from './records/reader.ts';
+import { ReadRecord, withOwnData } from './records/reader.ts';
 import { Rulebook, type RuleOutcome } from './rules/rulebook.ts';
 
 /** The time that a {@link Module} has. */
@@ -233,7 +233,7 @@ export class ModuleSet {
       throw new PqError('MODULE_INVALID', `It returned no verdict: ${FORM}.`, { name });
     };
     const tasks = items.map((item) => () => {
-      const given = module(item, context);
+      const given = module(withOwnData(item), context);
       return isVerdict(given) ? given : Promise.resolve(given).then(checked);
     });
     const outcomes = await calls.each(tasks, budget);

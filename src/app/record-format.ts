@@ -17,6 +17,12 @@ export const SALT_BYTES = 16;
 export const MAX_RECORD_BYTES = MAX_BODY_BYTES - SALT_BYTES;
 export const MAX_RECORD_DEPTH = 16;
 export const MAX_RECORD_KEY_BYTES = 128;
+/** The places of the canonical text and of its data in a body, and how deep that data may be. */
+export const RECORD_ENCODING = {
+  textAt: SALT_BYTES,
+  dataAt: SALT_BYTES + '{"data":'.length,
+  levels: MAX_RECORD_DEPTH,
+} as const;
 const KEY_PREFIX = utf8('pq/record/key/1');
 /** The kind of the records that end reviews: see `ruling-format.ts`. */
 export const RULING_KIND = 'pq.ruling';
@@ -241,26 +247,35 @@ function hasRecordHead({ version, kind, body, signature }: Proposal): boolean {
 }
 
 /** The kind of a record whose bytes show that it is valid. Undefined for all invalid records, and for a few valid ones. */
-function quickKindOf(kernels: Kernels, { sender, body }: Proposal): string | undefined {
-  const kind = statedKind(body);
-  if (kind === RULING_KIND) return undefined;
-  const dataStart = wordEnd(body, SALT_BYTES, '{"data":{');
-  if (kind === undefined || dataStart === UNKNOWN || body.length > MAX_BODY_BYTES) return undefined;
-  const dataEnd = valueEnd(body, dataStart - 1, MAX_RECORD_DEPTH);
-  if (dataEnd === UNKNOWN) return undefined;
+function quickKindOf(kernels: Kernels, proposal: Proposal): string | undefined {
+  const kind = quickKindIn(proposal);
+  const dataEnd = kind === undefined ? UNKNOWN : valueEnd(proposal.body, RECORD_ENCODING.dataAt, MAX_RECORD_DEPTH);
+  return dataEnd !== UNKNOWN && hasRecordTail(kernels, proposal, kind!, dataEnd) ? kind : undefined;
+}
+
+/** The kind that a proposal states, if it begins as a record does. Undefined for a ruling, whose key has a hash of its own. */
+export function quickKindIn(proposal: Proposal): string | undefined {
+  const { body } = proposal;
+  if (!hasRecordHead(proposal) || body.length > MAX_BODY_BYTES) return undefined;
+  const kind = wordEnd(body, SALT_BYTES, '{"data":{') === UNKNOWN ? undefined : statedKind(body);
+  return kind === RULING_KIND ? undefined : kind;
+}
+
+/** True if the bytes behind a record's data are surely its key and `kind`, and if the `sender` field fits them. */
+export function hasRecordTail(kernels: Kernels, { sender, body }: Proposal, kind: string, dataEnd: number): boolean {
   const keyStart = wordEnd(body, dataEnd, ',"key":');
   const keyEnd = keyStart === UNKNOWN ? dataEnd : textEnd(body, keyStart, false);
   const kindStart = keyEnd === UNKNOWN ? UNKNOWN : wordEnd(body, keyEnd, ',"kind":"');
-  if (kindStart === UNKNOWN || kindStart + kind.length + 2 !== body.length) return undefined;
-  if (wordEnd(body, body.length - 2, '"}') === UNKNOWN) return undefined;
-  if (keyStart === UNKNOWN) return sender.length === 0 ? kind : undefined;
+  if (kindStart === UNKNOWN || kindStart + kind.length + 2 !== body.length) return false;
+  if (wordEnd(body, body.length - 2, '"}') === UNKNOWN) return false;
+  if (keyStart === UNKNOWN) return sender.length === 0;
   const keyBytes = keyEnd - keyStart - 2;
-  if (keyBytes === 0 || keyBytes > MAX_RECORD_KEY_BYTES) return undefined;
+  if (keyBytes === 0 || keyBytes > MAX_RECORD_KEY_BYTES) return false;
   let at = KEY_PREFIX.length;
   for (let i = 0; i < kind.length; i++) KEY_INPUT[at++] = kind.charCodeAt(i);
   KEY_INPUT[at++] = 0;
   for (let i = 1; i <= keyBytes; i++) KEY_INPUT[at++] = body[keyStart + i]!;
-  return equalBytes(sender, kernels.sha3_256(bytesIn(KEY_INPUT, 0, at))) ? kind : undefined;
+  return equalBytes(sender, kernels.sha3_256(bytesIn(KEY_INPUT, 0, at)));
 }
 
 function parsedAndCompared(kernels: Kernels, { sender, body }: Proposal): JsonRecord | null {

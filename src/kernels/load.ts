@@ -5,6 +5,7 @@ import { PqError } from '../errors.ts';
 import { compose, FASTEST } from './fastest.ts';
 import type { Kernels } from './kernels.ts';
 import type { FlatTrees, LeafSumKernel } from './leaf-sums.ts';
+import type { RecordScanKernel } from './record-scan.ts';
 import { CoreSigner, type SigningKernel } from './signer.ts';
 import { createTwinKernels } from './twin/kernels.ts';
 import { twinLeafSums } from './twin/leaf-sums.ts';
@@ -12,6 +13,7 @@ import { TwinSigner } from './twin/mldsa-signer.ts';
 import { createWasmKernels } from './wasm/create.ts';
 import { WasmInstance } from './wasm/instance.ts';
 import { wasmLeafSums } from './wasm/leaf-sums.ts';
+import { wasmRecordScan } from './wasm/record-scan.ts';
 import { hasWebAssembly, type WasmModule, wasm } from './wasm/webassembly.ts';
 
 const FILES = { wasm: 'core.wasm', 'wasm-scalar': 'core.scalar.wasm', 'wasm-debug': 'core.debug.wasm' } as const;
@@ -60,6 +62,13 @@ export function loadLeafSums(trees: FlatTrees, options: LoadOptions = {}): LeafS
   const kind = options.kind ?? kindOf(process.env.PQ_KERNELS ?? '');
   if (kind === 'twin' || !hasWebAssembly) return twinLeafSums(trees);
   return wasmLeafSums(new WasmInstance(compiled(kind ?? defaultKind())), trees);
+}
+
+/** Loads the scan of records, on an instance of the core that does nothing else. Undefined without WebAssembly, and for the twin. */
+export function loadRecordScan(options: LoadOptions = {}): RecordScanKernel | undefined {
+  const kind = options.kind ?? kindOf(process.env.PQ_KERNELS ?? '');
+  if (kind === 'twin' || !hasWebAssembly) return undefined;
+  return wasmRecordScan(new WasmInstance(compiled(kind ?? defaultKind())));
 }
 
 /** The implementation that `PQ_KERNELS` names, or undefined if it is not set. */

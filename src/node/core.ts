@@ -21,6 +21,7 @@ import { Checks } from './drive/checks.ts';
 import { ownData } from './drive/described.ts';
 import { Driver } from './drive/driver.ts';
 import { Judge } from './drive/judge.ts';
+import { RecordReading } from './drive/record-reading.ts';
 import { Sealer } from './drive/sealer.ts';
 import { timeLimitOf } from './drive/time-limit.ts';
 import { withUpgrades } from './drive/upgrades.ts';
@@ -65,7 +66,7 @@ interface CoreOwner {
 /** The parts of the core that exist when the features are built. Call its methods only afterwards. */
 export type FeatureHost = Pick<
   NodeCore<FeatureHooks>,
-  | ('parts' | 'application' | 'consensus' | 'hub' | 'certificates' | 'epochs' | 'sessions' | 'archivist')
+  | ('parts' | 'application' | 'reading' | 'consensus' | 'hub' | 'certificates' | 'epochs' | 'sessions' | 'archivist')
   | ('post' | 'submit' | 'isPending' | 'committeeOf' | 'alarm' | 'warn')
 >;
 
@@ -73,6 +74,7 @@ export type FeatureHost = Pick<
 export class NodeCore<Features extends FeatureHooks> {
   readonly parts: Omit<NodeParts, 'clock'> & { readonly clock: Timekeeper };
   readonly application: NodeApplication;
+  readonly reading: RecordReading;
   readonly hub: EventHub;
   readonly metrics: NodeMetrics;
   readonly reporter: Reporter;
@@ -107,6 +109,7 @@ export class NodeCore<Features extends FeatureHooks> {
     this.parts = parts;
     const application = withUpgrades(kernels, parts.application, () => this.consensus.committee);
     this.application = application;
+    this.reading = new RecordReading({ kernels, readers: () => agent.readers, rules: application.rules ?? {} });
     this.#owner = owner;
     this.submit = owner.submit;
     this.metrics = new NodeMetrics({ clock, figures: owner.figures });
@@ -355,6 +358,7 @@ export class NodeCore<Features extends FeatureHooks> {
       clock,
       agent,
       application: this.application,
+      reading: this.reading,
       problemOf: (proposal, author) => this.#checks.proposal(proposal, author),
       keyProblemOf: (proposal) => this.archivist.keys.problemOf(proposal),
       ruleOn: (proposal) => this.features.ruleOn(proposal),

@@ -1,7 +1,7 @@
 /** A validator that runs alone, with a policy that a test gives as plain data. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
+import { onTestFinished, vi } from 'vitest';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { Agent, SimpleModel, startNode } from '../../src/index.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -14,8 +14,10 @@ export function jsonFile(content) {
   return file;
 }
 
-/** `seen` gets the data of each judged record, with its windows. */
-export async function policyNode({ models = [], windows = [], schemas, ...settings }) {
+/** `seen` gets the data of each judged record, with its windows. `kernels`: the value of `PQ_KERNELS`. */
+export async function policyNode({ models = [], windows = [], schemas, kernels = '', ...settings }) {
+  vi.stubEnv('PQ_KERNELS', kernels);
+  onTestFinished(() => void vi.unstubAllEnvs());
   const [agent, seen, logs] = [new Agent(), [], []];
   for (const model of models) agent.addModel(SimpleModel.of(model));
   agent.addModule(
@@ -34,5 +36,8 @@ export async function policyNode({ models = [], windows = [], schemas, ...settin
       (answer) => answer.act,
       ({ code }) => code,
     );
-  return { agent, node, seen, logs, call, act };
+  /** The number of records that the kernel has read. */
+  const scanned = async () =>
+    Number(/^pq_records_scanned_total (\d+)/m.exec(await (await fetch(`${node.api}/metrics`)).text())[1]);
+  return { agent, node, seen, logs, call, act, scanned };
 }

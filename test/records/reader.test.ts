@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { Column } from '../../src/agent/records/column.ts';
 import { RecordReader } from '../../src/agent/records/reader.ts';
 import { Unusable } from '../../src/agent/records/values.ts';
+import { withWindows } from '../../src/agent/windows/window-values.ts';
 
 const UNUSABLE = expect.any(Unusable);
 
@@ -88,6 +89,6 @@ test.each(['exported', 'withoutSpaces'])(
 test("a client cannot fill a missing window under a library's other spelling of its name", () => {
   const facts = { path: 'count_1h', wants: 'number', spelling: 'withoutSpaces' };
   const item = { data: { 'count 1h': 0 } };
-  const record = new RecordReader([facts]).of(item).with(item, new Set(['count_1h']));
+  const record = withWindows(new RecordReader([facts]).of(item), { windows: [{ name: 'count_1h' }] }, [null]);
   expect(record.value(new Column('count_1h', 'number', facts))).toBeUndefined();
 });

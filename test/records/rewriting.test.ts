@@ -125,15 +125,18 @@ const ROUTES = [
 test.each([
   ['without a schema', false],
   ['with a schema, even if it leaves a field out', true],
-])('no rewriting of a stopped record gets a YES %s', async (_, hasSchema) => {
+  ['without a schema, on the scalar kernels', false, 'scalar'],
+  ['with a schema, on the scalar kernels', true, 'scalar'],
+])('no rewriting of a stopped record gets a YES %s', async (_, hasSchema, kernels) => {
   const policies = Array.from({ length: POLICIES }, (_, i) => policyOf(FIRST_SEED + i));
   const byKind = (part) => Object.fromEntries(policies.map((policy) => [policy.kind, policy[part]]));
-  const { node } = await policyNode({
+  const { node, scanned } = await policyNode({
     models: policies.map(({ model }) => model),
     windows: policies.map(({ set }) => set),
     rules: byKind('rules'),
     lists: { blocked: ['X 1'] },
     schemas: hasSchema ? byKind('schema') : undefined,
+    kernels,
   });
   const send = async (kind, members, route = ROUTES[0]) => {
     const [method, body, more] = route(`{"kind":"${kind}","data":{${members.flat()}}}`);
@@ -170,4 +173,5 @@ test.each([
   };
   await Promise.all(policies.map(tryAll));
   expect(passed).toEqual([]);
+  expect(await scanned()).toBeGreaterThan((POLICIES * TRIALS) / 2);
 });

@@ -53,10 +53,11 @@ function seededRows(random) {
   return { rows, sums };
 }
 
-async function ways() {
+async function ways(kernels?) {
   const folder = temporaryDirectory();
   const windows = KINDS.map((kind) => ({ kind, time: 'time', windows: WINDOWS }));
-  const { node, call } = await policyNode({ windows, rules: Object.fromEntries(KINDS.map((kind) => [kind, RULES])) });
+  const rules = Object.fromEntries(KINDS.map((kind) => [kind, RULES]));
+  const { node, call, scanned } = await policyNode({ windows, rules, kernels });
   const policy = `--rules ${jsonFile({ rules: { table: RULES } })} --windows ${jsonFile(windows[1])}`;
   const write = (name, rows) => {
     const lines = name.endsWith('.csv')
@@ -67,6 +68,7 @@ async function ways() {
   };
   return {
     call,
+    scanned,
     api: async (rows) => {
       const { results } = await call('ProposeMany', {
         records: rows.map((data) => ({ kind: 'api', data })),
@@ -87,30 +89,37 @@ async function ways() {
   };
 }
 
-test('the API, a table, an import and a rehearsal give the same windows for untidy rows', async () => {
-  const random = seeded(SEED);
-  const { rows, sums } = seededRows(random);
-  const { call, api, table, imported, rehearsal } = await ways();
-  const approved = rows.map(() => 'APPROVED');
-  expect.soft(await api(rows)).toEqual(approved);
-  expect
-    .soft(rowsOf((await table('a.csv', random.shuffled(rows))).stdout).map(({ decision }) => decision))
-    .toEqual(approved);
-  expect.soft((await rehearsal('b.csv', rows)).lines).toEqual(approved.map((word) => expect.stringContaining(word)));
-  expect((await imported('c.csv', random.shuffled(rows))).code).toBe(0);
-  for (const kind of KINDS) {
-    for (const [place, by] of COLUMNS.entries()) {
-      for (const spellings of IDS[by]) {
-        const { windows } = await call('ShowWindows', {
-          kind,
-          data: { [by]: spellings.at(-1) },
-          time: '2026-03-01T20:00:00Z',
-        });
-        expect(windows[place].value, `${kind} ${spellings}`).toBe(sums.get(spellings));
+test.each([
+  ['SIMD', ''],
+  ['scalar', 'scalar'],
+])(
+  'the API, a table, an import and a rehearsal give the same windows for untidy rows, on the %s kernels',
+  async (_, kernels) => {
+    const random = seeded(SEED);
+    const { rows, sums } = seededRows(random);
+    const { call, scanned, api, table, imported, rehearsal } = await ways(kernels);
+    const approved = rows.map(() => 'APPROVED');
+    expect.soft(await api(rows)).toEqual(approved);
+    expect
+      .soft(rowsOf((await table('a.csv', random.shuffled(rows))).stdout).map(({ decision }) => decision))
+      .toEqual(approved);
+    expect.soft((await rehearsal('b.csv', rows)).lines).toEqual(approved.map((word) => expect.stringContaining(word)));
+    expect(await scanned()).toBeGreaterThanOrEqual(2 * rows.length);
+    expect((await imported('c.csv', random.shuffled(rows))).code).toBe(0);
+    for (const kind of KINDS) {
+      for (const [place, by] of COLUMNS.entries()) {
+        for (const spellings of IDS[by]) {
+          const { windows } = await call('ShowWindows', {
+            kind,
+            data: { [by]: spellings.at(-1) },
+            time: '2026-03-01T20:00:00Z',
+          });
+          expect(windows[place].value, `${kind} ${spellings}`).toBe(sums.get(spellings));
+        }
       }
     }
-  }
-});
+  },
+);
 
 test('no way takes an unusable value as absent', async () => {
   const { rows } = seededRows(seeded(SEED));

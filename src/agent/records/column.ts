@@ -29,10 +29,10 @@ export class Column<Type extends ValueType = ValueType> {
   readonly steps: readonly string[];
   /** Columns with the same key have the same cells. */
   readonly key: unknown;
+  readonly spelling: Spelling | undefined;
+  readonly knowsEmptyText: boolean;
   readonly #type: Type;
   readonly #categories: readonly string[] | undefined;
-  readonly #spelling: Spelling | undefined;
-  readonly #knowsEmptyText: boolean;
 
   constructor(path: string, type: Type, { categories, spelling }: ModelFacts = {}) {
     this.path = path;
@@ -40,18 +40,18 @@ export class Column<Type extends ValueType = ValueType> {
     this.key = categories === undefined ? JSON.stringify([path, type, spelling]) : this;
     this.#type = type;
     this.#categories = categories;
-    this.#spelling = spelling;
-    this.#knowsEmptyText = categories?.includes('') === true;
+    this.spelling = spelling;
+    this.knowsEmptyText = categories?.includes('') === true;
   }
 
   /** The value before it is converted; undefined if it is absent. A field with exactly the column's name comes first. */
   find(data: Data): unknown {
     const exact = valueAt(data, this.steps);
     if (exact !== undefined) return exact;
-    if (this.#knowsEmptyText && (data[this.path] ?? namedValue(data, this.steps)) === '') return '';
-    if (this.#spelling === undefined) return undefined;
-    const values = valuesNamed(data, this.path, this.#spelling);
-    const [first, second] = values.filter((value) => !isAbsent(value) || (value === '' && this.#knowsEmptyText));
+    if (this.knowsEmptyText && (data[this.path] ?? namedValue(data, this.steps)) === '') return '';
+    if (this.spelling === undefined) return undefined;
+    const values = valuesNamed(data, this.path, this.spelling);
+    const [first, second] = values.filter((value) => !isAbsent(value) || (value === '' && this.knowsEmptyText));
     return second === undefined ? first : SEVERAL;
   }
 

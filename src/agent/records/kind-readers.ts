@@ -1,16 +1,20 @@
 /** The reader of each kind under one policy. It knows every field that the policy wants, and the kind's schema. */
 import { BoundedMap } from '../../bounded-map.ts';
+import type { RecordScanKernel } from '../../kernels/record-scan.ts';
 import { type Field, WHOLE_RECORD } from '../features/fields.ts';
 import type { Model } from '../model.ts';
-import { judgesOf, KIND_NAME, type ProposalData } from '../proposals.ts';
+import { ANY_KIND, judgesOf, KIND_NAME, type ProposalData } from '../proposals.ts';
 import type { Rulebook } from '../rules/rulebook.ts';
 import { sourcesOf, type WindowSet } from '../windows/window-set.ts';
 import { Column } from './column.ts';
 import { ReadRecord, RecordReader, type SchemaCheck } from './reader.ts';
+import { type ReadCounts, type RecordEncoding, RecordScanner } from './scanner.ts';
 import type { RecordSchema, Schemas } from './schema.ts';
 
 /** The readers of so many kinds are kept. Clients choose the kinds. */
 const MAX_KINDS = 256;
+/** Kinds that only a model for every kind judges get a scanner while there are fewer than so many. */
+const MAX_UNNAMED_SCANNERS = 16;
 
 export type ReadingModel = Pick<Model, 'name' | 'kind' | 'reader'>;
 
@@ -51,8 +55,17 @@ export class KindReaders {
   readonly policy: PolicyReaders;
   readonly #readers = new BoundedMap<string, RecordReader>(MAX_KINDS);
 
+  readonly #scanners = new Map<string, RecordScanner>();
+  readonly #namedKinds: ReadonlySet<string>;
+
   constructor(policy: PolicyReaders) {
+    const { models, forests = [], rulebook, windows, schemas } = policy;
     this.policy = policy;
+    this.#namedKinds = new Set([
+      ...[...models, ...forests, ...windows].map(({ kind }) => kind),
+      ...rulebook.kinds,
+      ...schemas.keys(),
+    ]);
   }
 
   /** Reads the records of each kind together. Records that are read already, and other proposals, stay as they are. */
@@ -74,11 +87,32 @@ export class KindReaders {
   of(kind: string): RecordReader {
     let reader = this.#readers.get(kind);
     if (reader === undefined) {
-      const wanted = fieldUsersOf(this.policy, kind).flatMap(({ fields }) => fields);
-      reader = kindReaderOf(wanted, this.policy.schemas.get(kind));
+      reader = kindReaderOf(this.#wantedOf(kind), this.policy.schemas.get(kind));
       this.#readers.set(kind, reader);
     }
     return reader;
+  }
+
+  /** The quick path of a kind's reader. The first call for a kind decides on its kernel, encoding and counts. */
+  scannerOf(
+    kind: string,
+    kernel: RecordScanKernel,
+    encoding: RecordEncoding,
+    counts: ReadCounts,
+  ): RecordScanner | undefined {
+    let scanner = this.#scanners.get(kind);
+    const hasRoom = this.#namedKinds.has(ANY_KIND) && this.#scanners.size < MAX_UNNAMED_SCANNERS;
+    if (scanner === undefined && (hasRoom || this.#namedKinds.has(kind))) {
+      const schema = this.policy.schemas.get(kind);
+      const requiredIds = schema === undefined ? [] : requiredIdsOf(schema, this.#wantedOf(kind));
+      scanner = new RecordScanner({ kind, reader: this.of(kind), schema, requiredIds, kernel, encoding, counts });
+      this.#scanners.set(kind, scanner);
+    }
+    return scanner;
+  }
+
+  #wantedOf(kind: string): Field[] {
+    return fieldUsersOf(this.policy, kind).flatMap(({ fields }) => fields);
   }
 }
 
@@ -91,16 +125,20 @@ export function kindReaderOf(wanted: readonly Field[], schema: RecordSchema | un
 }
 
 /** JSON Schema takes an empty text for a value, and the reader does not. So a required id must not be empty, or it could be left out after all. */
-function checkOf({ breachOf, fields }: RecordSchema, wanted: readonly Field[]): SchemaCheck {
+function requiredIdsOf({ fields }: RecordSchema, wanted: readonly Field[]): Column[] {
   const ids = new Set(wanted.flatMap(({ path, use }) => (use === 'id' ? path : [])));
-  const required = [...ids]
+  return [...ids]
     .filter((path) => fields.get(path)?.isRequired && !fields.get(path)!.types.includes('null'))
     .map((path) => new Column(path, 'id', { categories: [''] }));
+}
+
+function checkOf(schema: RecordSchema, wanted: readonly Field[]): SchemaCheck {
+  const required = requiredIdsOf(schema, wanted);
   return (data) => {
     const empty = required.find((column) => {
       const value = column.find(data);
       return value !== undefined && column.cellOf(value) === undefined;
     });
-    return breachOf(data) ?? (empty && `${empty.path} must not be empty`);
+    return schema.breachOf(data) ?? (empty && `${empty.path} must not be empty`);
   };
 }

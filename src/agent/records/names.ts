@@ -43,10 +43,12 @@ export class FieldNames {
   }[];
   /** Paths that are wanted as a number or a text. A table may have both `amount` and `amount.net`. */
   readonly #scalars: ReadonlySet<string>;
+  readonly #fields: readonly NamedField[];
   readonly #meanings = new BoundedMap<string, Meaning | null>(MAX_NAMES);
 
   /** A name among `fields` is never taken for a misspelling, so a policy may read both `Time` and `time`. */
   constructor(fields: readonly NamedField[]) {
+    this.#fields = fields;
     this.#scalars = new Set(fields.flatMap(({ path, wants }) => (wants === 'value' ? [] : path)));
     this.#spellings = Array.from(
       Map.groupBy(fields, ({ spelling }) => spelling),
@@ -85,6 +87,24 @@ export class FieldNames {
       }
     }
     return problems;
+  }
+
+  /** True if a field with this path may make a wanted one unusable. */
+  isDoubtful(path: string): boolean {
+    const meaning = this.#meaningOf(path);
+    return meaning !== null && meaning.misspells.length + meaning.splits.length > 0;
+  }
+
+  /** True if wanted fields, or misspellings of them, may lie inside of a field with this path. */
+  mayHold(path: string): boolean {
+    const holds = (field: NamedField): boolean =>
+      isInside(field.path, path, undefined) || isInside(field.path, spelt(path, field.spelling), field.spelling);
+    return (this.#meaningOf(path)?.holds.length ?? 0) > 0 || this.#fields.some(holds);
+  }
+
+  /** True if {@link mayHold} knows all places of a column's value. */
+  isWanted({ path, spelling }: Column): boolean {
+    return this.#fields.some((field) => field.path === path && (spelling === undefined || field.spelling === spelling));
   }
 
   *#problemsAt(data: Data, path: string, value: unknown, meaning: Meaning): Generator<[Wanted, Unusable]> {

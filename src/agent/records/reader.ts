@@ -2,10 +2,10 @@
  * The one reader of records. Models, forests, rules, windows and tables get their values from this folder, and convert nothing themselves.
  * A field is a value, absent, or unusable. The folder has no clock and no state of the network. docs/records.md states its rules.
  */
-import { LazyData, type ProposalData } from '../proposals.ts';
+import type { ProposalData } from '../proposals.ts';
 import type { Cell, Column } from './column.ts';
 import { FieldNames, type NamedField } from './names.ts';
-import { type Data, type Unusable, type ValueType, valueAt } from './values.ts';
+import type { Data, Unusable, ValueType } from './values.ts';
 
 /** A record as the reader needs it. Only some models need its text. */
 export type RecordData = Pick<ProposalData, 'data'> & Partial<ProposalData>;
@@ -40,38 +40,67 @@ class Batch {
   }
 }
 
-/** A record with its row in the reader's columns. */
-export class ReadRecord extends LazyData {
-  readonly #batch: Batch;
-  readonly #row: number;
-  readonly #added: ReadonlySet<string> | undefined;
+/** A record whose fields can be read as columns. Prefer {@link value} to `data`, which may have to be parsed first. */
+export abstract class ReadRecord implements ProposalData {
+  readonly kind: string;
+  readonly #reader: RecordReader;
 
-  constructor(item: RecordData, batch: Batch, row: number, added?: ReadonlySet<string>) {
-    super(item.kind ?? '', item.data, () => item.text ?? '');
-    this.#batch = batch;
-    this.#row = row;
-    this.#added = added;
+  constructor(kind: string, reader: RecordReader) {
+    this.kind = kind;
+    this.#reader = reader;
   }
 
   get reader(): RecordReader {
-    return this.#batch.reader;
+    return this.#reader;
   }
 
   /** Says how the record breaks the schema of its kind; undefined if it does not. It never quotes a value. */
+  abstract get breach(): string | undefined;
+  abstract get data(): Data;
+  abstract get text(): string;
+  abstract value<Type extends ValueType>(column: Column<Type>): Cell<Type>;
+
+  /** The problem that another name of the record makes for a column. */
+  problemOf(_column: Column): Unusable | undefined {
+    return undefined;
+  }
+}
+
+/** Call it before users' code gets an item. That code may copy the item or write it as JSON, which leaves getters out. */
+export function withOwnData(item: ProposalData): ProposalData {
+  if (!(item instanceof ReadRecord) || Object.hasOwn(item, 'data')) return item;
+  return Object.defineProperty(item, 'data', { value: item.data, enumerable: true });
+}
+
+/** A record with its row in a batch. */
+class ParsedRecord extends ReadRecord {
+  readonly data: Data;
+  readonly #item: RecordData;
+  readonly #batch: Batch;
+  readonly #row: number;
+
+  constructor(item: RecordData, batch: Batch, row: number) {
+    super(item.kind ?? '', batch.reader);
+    this.data = item.data;
+    this.#item = item;
+    this.#batch = batch;
+    this.#row = row;
+  }
+
+  get text(): string {
+    return this.#item.text ?? '';
+  }
+
   get breach(): string | undefined {
     return this.#batch.breaches?.[this.#row];
   }
 
-  value<Type extends ValueType>(column: Column<Type>): Cell<Type> {
-    const problem = this.#batch.problems[this.#row]?.get(column.path);
-    if (problem !== undefined) return problem;
-    if (this.#added?.has(column.steps[0]!)) return column.cellOf(valueAt(this.data, column.steps));
-    return this.#batch.cellOf(column, this.#row) as Cell<Type>;
+  override problemOf({ path }: Column): Unusable | undefined {
+    return this.#batch.problems[this.#row]?.get(path);
   }
 
-  /** The same row, but the fields `names` come from `item`. A node adds its windows in this way. */
-  with(item: ProposalData, names: ReadonlySet<string>): ReadRecord {
-    return new ReadRecord(item, this.#batch, this.#row, names);
+  value<Type extends ValueType>(column: Column<Type>): Cell<Type> {
+    return this.problemOf(column) ?? (this.#batch.cellOf(column, this.#row) as Cell<Type>);
   }
 }
 
@@ -88,12 +117,16 @@ export class RecordReader {
     this.#check = check;
   }
 
+  get names(): FieldNames {
+    this.#names ??= new FieldNames(this.#fields);
+    return this.#names;
+  }
+
   /** Reads records of one kind together. */
   read(items: readonly RecordData[]): ReadRecord[] {
-    this.#names ??= new FieldNames(this.#fields);
     const records = items.map(({ data }) => data);
-    const batch = new Batch(this, records, this.#names, this.#check);
-    return items.map((item, row) => new ReadRecord(item, batch, row));
+    const batch = new Batch(this, records, this.names, this.#check);
+    return items.map((item, row) => new ParsedRecord(item, batch, row));
   }
 
   /** Reads one record, unless a reader with all of this one's fields has read it already. */

@@ -7,11 +7,13 @@ import { fullFormats } from 'ajv-formats/dist/formats.js';
 import { isPqError, PqError } from '../../errors.ts';
 import { isRecord } from '../onnx/card.ts';
 import { type JsonType, stepsOfPointer, typesText } from './declared-fields.ts';
-import type { SchemaCheck } from './reader.ts';
+import type { RecordSchema } from './schema.ts';
 import { linearPattern } from './schema-patterns.ts';
 import { timeOf } from './time.ts';
 import type { Data } from './values.ts';
 
+/** The name under which the library keeps the schema. */
+const ROOT = 'pq-record';
 const DRAFTS = { 'draft/2020-12': Ajv2020, 'draft/2019-09': Ajv2019, 'draft-07': Ajv };
 /** Notes of OpenAPI, which restrict no record. So are all keywords that begin with `x-`. */
 const NOTES = ['discriminator', 'example', 'externalDocs', 'xml'];
@@ -47,7 +49,10 @@ function refuse(message: string, cause?: unknown): never {
 }
 
 /** Throws `SCHEMA_INVALID`, also for a keyword or a format that would not be checked. */
-export function compileSchema({ $schema = 'draft/2020-12', ...document }: Data): SchemaCheck {
+export function compileSchema({
+  $schema = 'draft/2020-12',
+  ...document
+}: Data): Pick<RecordSchema, 'breachOf' | 'checkOfPart'> {
   const [, Validator] = Object.entries(DRAFTS).find(([name]) => String($schema).includes(name)) ?? [];
   if (Validator === undefined) refuse('"$schema" must name JSON Schema 2020-12, 2019-09 or draft 7, or be left out.');
   const ajv = new Validator({
@@ -62,22 +67,42 @@ export function compileSchema({ $schema = 'draft/2020-12', ...document }: Data):
     logger: false,
   });
   try {
-    const validate = ajv.compile(withoutNotes(document));
+    const validate = ajv.addSchema(withoutNotes(document), ROOT).getSchema(ROOT)!;
     // A schema that only refers to itself fails here.
     validate({});
-    return (data) => {
-      try {
-        return validate(data) ? undefined : breachText(validate.errors!);
-      } catch {
-        // A record must cost only itself, even if a name such as `valueOf` makes the library fail.
-        return 'the record cannot be checked';
-      }
+    return {
+      breachOf: (data) => {
+        try {
+          return validate(data) ? undefined : breachText(validate.errors!);
+        } catch {
+          // A record must cost only itself, even if a name such as `valueOf` makes the library fail.
+          return 'the record cannot be checked';
+        }
+      },
+      checkOfPart: (steps) => partCheck(ajv, steps),
     };
   } catch (cause) {
     if (isPqError(cause)) throw cause;
     const what = (cause as Error).message.replace(/^strict mode: /, '').slice(0, MAX_DETAIL_LENGTH);
     return refuse(`It cannot be checked (${what}): correct or remove that part.`, cause);
   }
+}
+
+/** Compiles the part at its first use. If the library fails, the value does not pass, and the check of the whole record says why. */
+function partCheck(ajv: Ajv, steps: readonly string[]): (value: unknown) => boolean {
+  let validate: ((value: unknown) => unknown) | undefined;
+  return (value) => {
+    try {
+      if (validate === undefined) {
+        validate = () => false;
+        const pointer = steps.map((step) => encodeURIComponent(step.replaceAll('~', '~0').replaceAll('/', '~1')));
+        validate = ajv.getSchema(`${ROOT}#/${pointer.join('/')}`) ?? validate;
+      }
+      return validate(value) === true;
+    } catch {
+      return false;
+    }
+  };
 }
 
 /** A copy that has only keywords which Ajv checks, or refuses. Throws `SCHEMA_INVALID`. */

@@ -17,6 +17,8 @@ export interface RecordSchema {
   readonly fields: ReadonlyMap<string, DeclaredField>;
   /** Such as `amount must be a number`. It never quotes a value. */
   readonly breachOf: SchemaCheck;
+  /** The check of a single value against the part of the document at these steps. */
+  readonly checkOfPart: (steps: readonly string[]) => (value: unknown) => boolean;
 }
 
 /** By kind. */
@@ -28,10 +30,10 @@ export async function schemaOf(document: unknown): Promise<RecordSchema> {
     'It must describe the data of a record, such as {"type": "object", "properties": {"amount": {"type": "number"}}}. pq schema writes one from a table.';
   if (!isRecord(document)) throw new PqError('SCHEMA_INVALID', form);
   const { compileSchema } = await import('./schema-check.ts');
-  const breachOf = compileSchema(document);
+  const checks = compileSchema(document);
   const fields = declaredFields(document);
   if (fields.size < 2 || !fields.get('')!.types.includes('object')) throw new PqError('SCHEMA_INVALID', form);
-  return { document, sha256: hashOfJson('sha256', document), fields, breachOf };
+  return { document, sha256: hashOfJson('sha256', document), fields, ...checks };
 }
 
 /** Throws `SCHEMA_INVALID`, `MODEL_FILE_MISSING`, `FILE_TEXT`. */

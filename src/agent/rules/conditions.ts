@@ -2,7 +2,7 @@
 import { isCelError, parse, plan, unparse } from '@bufbuild/cel';
 import { PqError } from '../../errors.ts';
 import type { Field } from '../features/fields.ts';
-import { type RecordData, RecordReader } from '../records/reader.ts';
+import { type ReadRecord, type RecordData, RecordReader } from '../records/reader.ts';
 import type { Window } from '../windows/window-set.ts';
 import { type Ceiling, ceilingOf, isBeyond } from './ceilings.ts';
 import type { EntryList } from './entry-list.ts';
@@ -55,14 +55,19 @@ export class Compiler {
   }
 
   /** Reads a record once for all conditions. Call it after the last one is compiled. */
-  inputsOf(item: RecordData): Inputs {
+  read(item: RecordData): ReadRecord {
     this.#readers ??= {
       outer: new RecordReader(this.#conditions.flatMap(({ fields }) => fields)),
       inner: new RecordReader(
         Array.from(new Set(this.#run.innerColumns.map(({ path }) => path)), (path) => ({ path, wants: 'value' })),
       ),
     };
-    return new Inputs(this.#readers.outer.of(item), this.#readers.inner);
+    return this.#readers.outer.of(item);
+  }
+
+  /** A result of {@link read}, as the library takes it. */
+  inputsOf(record: ReadRecord): Inputs {
+    return new Inputs(record, this.#readers!.inner);
   }
 
   /** Throws `CONFIG_RULE`. */
@@ -111,7 +116,7 @@ export class Compiler {
         return fields;
       },
       unreachable,
-      program: new Program(plans, rewriter, this.#run, this.#ceilings),
+      program: new Program(expr, plans, rewriter, this.#run, this.#ceilings),
     };
   }
 }

@@ -7,7 +7,9 @@ import type { Evaluation } from './evaluation.ts';
 import type { Input, Inputs } from './inputs.ts';
 import { Interval } from './intervals.ts';
 import { TOO_MANY_STEPS } from './meter.ts';
+import { type QuickCondition, quickConditionOf } from './quick-condition.ts';
 import type { FieldUse, Rewriter } from './rewrite.ts';
+import type { Expr } from './syntax.ts';
 
 /** A text says why the condition cannot be computed. It never quotes the record. */
 type Truth = boolean | string;
@@ -28,12 +30,16 @@ const TICK = 0.001;
 const PLAIN_COST = 4;
 
 export class Program {
+  /** Undefined if only the library can compute the condition. */
+  readonly quick: QuickCondition | undefined;
   readonly #plans: Plans;
   readonly #run: Evaluation;
   readonly #isUntidy: boolean;
   readonly #variables: readonly Variable[];
 
+  /** `condition`: the rewritten syntax tree of the plans. */
   constructor(
+    condition: Expr,
     plans: Plans,
     { uses, isUntidy }: Rewriter,
     run: Evaluation,
@@ -50,6 +56,7 @@ export class Program {
         `${use.path} is missing. If it is a window, name its file in the setting windows. If records may lack it, test has(${spelt(use.path)}) first`,
       ) as never,
     }));
+    this.quick = isUntidy ? undefined : quickConditionOf(condition, this.#variables, run);
   }
 
   /**

@@ -9,6 +9,7 @@ import type { ProposalData } from '../proposals.ts';
 import type { WindowSet } from '../windows/window-set.ts';
 import type { Compiler, Condition } from './conditions.ts';
 import type { EntryList } from './entry-list.ts';
+import type { Inputs } from './inputs.ts';
 import { MAX_RECORD_STEPS, MAX_RULE_STEPS } from './limits.ts';
 
 /** The strictest first. Of several rules that fire, the strictest counts. */
@@ -147,12 +148,20 @@ export class Rulebook {
   #outcomeOf(item: Pick<ProposalData, 'kind' | 'data'>, only?: readonly CompiledRule[]): RuleOutcome | undefined {
     const rules = this.#byKind.get(item.kind);
     if (rules === undefined) return undefined;
-    const inputs = this.#compilers.get(item.kind)!.inputsOf(item);
+    const compiler = this.#compilers.get(item.kind)!;
+    const record = compiler.read(item);
+    let inputs: Inputs | undefined;
     const steps = Math.min(MAX_RULE_STEPS, MAX_RECORD_STEPS / rules.length);
     const fired: CompiledRule[] = [];
     const failed: { name: string; problem: string }[] = [];
     for (const rule of only ?? rules) {
-      const result = rule.condition?.program.test(inputs, steps, rule.verdict !== 'approve');
+      if (rule.condition === undefined) continue;
+      const { program } = rule.condition;
+      let result: boolean | string | undefined = program.quick?.(record);
+      if (result === undefined) {
+        inputs ??= compiler.inputsOf(record);
+        result = program.test(inputs, steps, rule.verdict !== 'approve');
+      }
       if (result === true) fired.push(rule);
       else if (typeof result === 'string') failed.push({ name: rule.name, problem: result });
     }

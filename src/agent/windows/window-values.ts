@@ -1,8 +1,9 @@
 /** The values of a record's windows, and the record as models and modules see it. */
 import { parseJson } from '../../json.ts';
 import { LazyData, type ProposalData } from '../proposals.ts';
+import type { Cell, Column } from '../records/column.ts';
 import { ReadRecord } from '../records/reader.ts';
-import { Unusable } from '../records/values.ts';
+import { Unusable, type ValueType, valueAt } from '../records/values.ts';
 import type { WindowSet } from './window-set.ts';
 
 /**
@@ -33,7 +34,11 @@ const UNKNOWN: Readonly<Record<string, UnknownWindow>> = {
   late: new UnknownWindow('is unknown, because the time of the record is further behind than "late" allows'),
 };
 
-const windowNames = new WeakMap<WindowSet, ReadonlySet<string>>();
+/** The field that stands for a value; undefined for a missing one. */
+function fieldOf(value: WindowValue | undefined): number | UnknownWindow | undefined {
+  if (typeof value === 'number' || value === null) return value ?? undefined;
+  return UNKNOWN[value ?? 'unknown'] ?? new UnknownWindow(`is unknown, because ${unusableIn(value)}`);
+}
 
 /** The data of a record with one field for each window. A field of the same name is replaced, or removed. */
 export function dataWithWindows<Data extends ProposalData['data']>(
@@ -43,13 +48,63 @@ export function dataWithWindows<Data extends ProposalData['data']>(
 ): Data {
   const all: Record<string, unknown> = { ...data };
   for (let i = 0; i < windows.length; i++) {
-    const [{ name }, value] = [windows[i]!, values[i]];
-    if (typeof value === 'number') all[name] = value;
-    else if (value !== null)
-      all[name] = UNKNOWN[value ?? 'unknown'] ?? new UnknownWindow(`is unknown, because ${unusableIn(value)}`);
+    const [{ name }, field] = [windows[i]!, fieldOf(values[i])];
+    if (field !== undefined) all[name] = field;
     else if (name in all) delete all[name];
   }
   return all as Data;
+}
+
+function textWithWindows({ text }: ProposalData, set: WindowSet, values: readonly WindowValue[]): string {
+  const record = parseJson(text) as Pick<ProposalData, 'data'>;
+  const entries = Object.entries(dataWithWindows(record.data, set, values)).sort(([a], [b]) => (a < b ? -1 : 1));
+  return JSON.stringify({ ...record, data: Object.fromEntries(entries) });
+}
+
+/** For each set, the places of its windows by their names. */
+const windowPlaces = new WeakMap<WindowSet, ReadonlyMap<string, number>>();
+
+/** A record whose windows stand in place of its fields of the same names. */
+class WindowedRecord extends ReadRecord {
+  readonly #record: ReadRecord;
+  readonly #set: WindowSet;
+  readonly #values: readonly WindowValue[];
+  readonly #places: ReadonlyMap<string, number>;
+  #data: ProposalData['data'] | undefined;
+
+  constructor(record: ReadRecord, set: WindowSet, values: readonly WindowValue[]) {
+    super(record.kind, record.reader);
+    if (!windowPlaces.has(set)) windowPlaces.set(set, new Map(set.windows.map(({ name }, place) => [name, place])));
+    this.#record = record;
+    this.#set = set;
+    this.#values = values;
+    this.#places = windowPlaces.get(set)!;
+  }
+
+  get breach(): string | undefined {
+    return this.#record.breach;
+  }
+
+  get data(): ProposalData['data'] {
+    this.#data ??= dataWithWindows(this.#record.data, this.#set, this.#values);
+    return this.#data;
+  }
+
+  get text(): string {
+    return textWithWindows(this.#record, this.#set, this.#values);
+  }
+
+  override problemOf(column: Column): Unusable | undefined {
+    return this.#record.problemOf(column);
+  }
+
+  value<Type extends ValueType>(column: Column<Type>): Cell<Type> {
+    const { steps } = column;
+    const place = this.#places.get(steps[0]!);
+    if (place === undefined) return this.#record.value(column);
+    const found = steps.length === 1 ? fieldOf(this.#values[place]) : valueAt(this.data, steps);
+    return this.problemOf(column) ?? column.cellOf(found);
+  }
 }
 
 /** A value that `values` lacks is unknown. */
@@ -59,14 +114,8 @@ export function withWindows(
   values: readonly WindowValue[],
 ): ProposalData {
   if (set === undefined) return item;
-  const whole = new LazyData(item.kind, dataWithWindows(item.data, set, values), () => {
-    const record = parseJson(item.text) as Pick<ProposalData, 'data'>;
-    const entries = Object.entries(dataWithWindows(record.data, set, values)).sort(([a], [b]) => (a < b ? -1 : 1));
-    return JSON.stringify({ ...record, data: Object.fromEntries(entries) });
-  });
-  if (!(item instanceof ReadRecord)) return whole;
-  if (!windowNames.has(set)) windowNames.set(set, new Set(set.windows.map(({ name }) => name)));
-  return item.with(whole, windowNames.get(set)!);
+  if (item instanceof ReadRecord) return new WindowedRecord(item, set, values);
+  return new LazyData(item.kind, dataWithWindows(item.data, set, values), () => textWithWindows(item, set, values));
 }
 
 /** For a check of a record's own fields before its windows are counted. */

@@ -118,6 +118,16 @@ export interface WasmExports {
     rows: number,
     sums: number,
   ): void;
+  scanRecord(
+    bytes: number,
+    from: number,
+    levels: number,
+    plan: number,
+    slots: number,
+    tags: number,
+    values: number,
+    longNumbers: number,
+  ): number;
 }
 
 /** `WASM_MEMORY`: the process does not get the memory that the kernel needs. */

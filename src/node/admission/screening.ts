@@ -15,17 +15,19 @@ import type { ArchivedDecision } from '../archive/archived-decision.ts';
 import type { Clock } from '../clock.ts';
 import { recordData } from '../drive/described.ts';
 import type { SeenWindows } from '../drive/judge.ts';
+import type { RecordReading } from '../drive/record-reading.ts';
 
 /** Time after which the screening lets other work of the process run, milliseconds. */
 const TURN_MS = 5;
 
 export interface ScreeningParts {
   readonly readers: () => KindReaders;
+  readonly reading: Pick<RecordReading, 'scan'>;
   readonly windows: {
     readonly isLeapHeld: boolean;
     leapRefusalOf(record: ReadRecord): Refusal | undefined;
     setOf(kind: string): SeenWindows['set'] | undefined;
-    untilKnown(items: readonly { readonly kind: string }[], windowMs: number): Promise<void> | undefined;
+    untilKnown(kinds: readonly string[], windowMs: number): Promise<void> | undefined;
     peek(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined;
     hold(proposal: IdentifiedProposal, record: ReadRecord): void;
     release(kind: string, id: Uint8Array): void;
@@ -124,7 +126,7 @@ export class Screening {
     const { windows, windowMs, clock } = this.#parts;
     const kinds = [...new Set(places.map((i) => kindAt(payload, i)))];
     await windows.untilKnown(
-      kinds.flatMap((kind) => (this.#needsWindows(kind) ? { kind } : [])),
+      kinds.filter((kind) => this.#needsWindows(kind)),
       windowMs(),
     );
     const resumed = kinds.some((kind) => this.#needsWindows(kind)) ? this.#resumed.splice(0) : [];
@@ -146,7 +148,7 @@ export class Screening {
   }
 
   #read({ proposal }: IdentifiedProposal): ReadRecord {
-    return this.#parts.readers().one(recordData(recordIn(proposal)));
+    return this.#parts.reading.scan(proposal) ?? this.#parts.readers().one(recordData(recordIn(proposal)));
   }
 
   #needsWindows(kind: string): boolean {

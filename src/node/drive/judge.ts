@@ -9,6 +9,7 @@ import {
 } from '../../agent/opinion.ts';
 import { PROTOCOL_DATA, type ProposalData } from '../../agent/proposals.ts';
 import type { Basis } from '../../agent/reasons/grounds.ts';
+import { ScannedRecord } from '../../agent/records/scanned-record.ts';
 import type { WindowSet } from '../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../agent/windows/window-values.ts';
 import { withWindows } from '../../agent/windows/window-values.ts';
@@ -18,6 +19,7 @@ import type { PqError } from '../../errors.ts';
 import { OPINION } from '../../kernels/kernels.ts';
 import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
+import { statedKind } from '../../protocol/blocks/stated-kind.ts';
 import { PROTOCOL_KINDS } from '../../protocol/committee/upgrade.ts';
 import { isRecordKind } from '../../protocol/constants.ts';
 import type { IdentifiedProposal, PooledKinds, Proposal } from '../../protocol/types.ts';
@@ -29,6 +31,7 @@ import type { NodeApplication } from './application.ts';
 import { CheckedRecord } from './described.ts';
 import { type Expected, FormingOpinions, type Opinions, PIECE_PROPOSALS, type Piece } from './forming-opinions.ts';
 import { OpinionCache } from './opinion-cache.ts';
+import type { RecordReading } from './record-reading.ts';
 
 /** Proposals of one author that may wait for an opinion: eight full payloads. Further lists get no opinion. */
 const MAX_WAITING_PER_AUTHOR = 32_768;
@@ -95,6 +98,8 @@ export interface JudgeParts {
   } & Pick<Agent, 'ruleFor' | 'isIdle'> &
     Partial<Pick<Agent, 'readers'>>;
   readonly application: Pick<NodeApplication, 'areOpaque' | 'describe'>;
+  /** Without it, every record is parsed. */
+  readonly reading?: Pick<RecordReading, 'scan'>;
   /** Checks a proposal without looking at the state: format and signature. Returns the problem, or null if there is none. */
   readonly problemOf: (proposal: IdentifiedProposal, author: number) => PqError | null | Promise<PqError | null>;
   /** The reason why a record must not be approved because of its key, whatever the models say. */
@@ -112,8 +117,8 @@ export interface JudgeParts {
   readonly windows?: {
     /** Undefined for a kind without windows. Never throws. */
     see(proposal: IdentifiedProposal, item: ProposalData, isOwn: boolean): SeenWindows | undefined;
-    /** Returns a promise if these records should wait for their windows. */
-    untilKnown(items: readonly (ProposalData | null)[], windowMs: number): Promise<void> | undefined;
+    /** Returns a promise if records of these kinds should wait for their windows. */
+    untilKnown(kinds: readonly (string | undefined)[], windowMs: number): Promise<void> | undefined;
   };
   /** Keeps the facts of the opinions on records. */
   readonly policies?: { noteVotes(records: readonly JudgedRecord[], basis: Basis | undefined): void } | undefined;
@@ -268,7 +273,7 @@ export class Judge {
   /** Fills in the opinions of a piece. They stay as they are if load makes the models late. */
   async #form(piece: Waiting): Promise<void> {
     const { payload, positions, opinions, author, sinceMs, vote } = piece;
-    const { clock, agent, application, problemOf, ruleOn, windowMs, pooledKinds } = this.#parts;
+    const { clock, agent, application, reading, problemOf, ruleOn, windowMs, pooledKinds } = this.#parts;
     if (clock.now() >= sinceMs + windowMs() && vote?.isWanted() !== true) return;
     const proposals = positions.map((i) => payload.at(i));
     const keyProblems = proposals.map((proposal) => this.#parts.keyProblemOf?.(proposal));
@@ -276,16 +281,17 @@ export class Judge {
       const problem = keyProblems[place];
       return problem === undefined ? ruleOn?.(proposal) : KEY_RULES[problem];
     });
-    const items = proposals.map((proposal, place) =>
-      ruled[place] === undefined ? application.describe(proposal) : null,
+    const kinds = proposals.map(({ proposal }, place) =>
+      ruled[place] === undefined && isRecordKind(proposal.kind) ? statedKind(proposal.body) : undefined,
     );
-    const catchingUp = this.#parts.windows?.untilKnown(items, windowMs());
+    const catchingUp = this.#parts.windows?.untilKnown(kinds, windowMs());
     if (catchingUp !== undefined) await catchingUp;
+    const items = proposals.map((proposal, place) =>
+      ruled[place] === undefined ? (reading?.scan(proposal.proposal) ?? application.describe(proposal)) : null,
+    );
     const read = agent.readers?.read<null>(items) ?? items;
     const seen = items.map((item, place) =>
-      item instanceof CheckedRecord
-        ? this.#parts.windows?.see(proposals[place]!, read[place]!, author === OWN)
-        : undefined,
+      isChecked(item) ? this.#parts.windows?.see(proposals[place]!, read[place]!, author === OWN) : undefined,
     );
     const judged = read
       .map((item, place) => item && (seen[place] ? withWindows(item, seen[place].set, seen[place].values) : item))
@@ -294,7 +300,7 @@ export class Judge {
     // The models are asked first: signatures are checked while a child process runs them.
     const opining = judged.length === 0 ? NOTHING_JUDGED : this.#opine(judged, piece);
     const problems = settled(
-      proposals.map((proposal, place) => (items[place] instanceof CheckedRecord ? null : problemOf(proposal, author))),
+      proposals.map((proposal, place) => (isChecked(items[place]) ? null : problemOf(proposal, author))),
     );
     const [said, known] = await Promise.all([opining, problems]);
     endTimer?.();
@@ -343,6 +349,11 @@ export class Judge {
       if (!wasLate || windows === MAX_WINDOWS || vote?.isWanted() !== true) return said;
     }
   }
+}
+
+/** True for a record that has passed the application's check while it was read. */
+function isChecked(item: ProposalData | null | undefined): boolean {
+  return item instanceof ScannedRecord || item instanceof CheckedRecord;
 }
 
 function setOpinion({ verdicts, p }: Opinions, i: number, verdict: number, value: number): void {

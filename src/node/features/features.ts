@@ -72,6 +72,7 @@ export function createFeatures(core: FeatureHost): Features {
   const screening = new Screening({
     clock: core.parts.clock,
     readers: () => core.parts.agent.readers,
+    reading: core.reading,
     windows,
     asJudged,
     isPending: (id) => core.isPending(id),

@@ -26,6 +26,8 @@ export interface Figures {
   readonly stats: NodeStats;
   readonly status: NodeStatus;
   readonly models: AgentStats['models'];
+  /** By the way in which records were read. */
+  readonly readCounts?: Readonly<Record<string, number>>;
   readonly windowGaps?: readonly { readonly kind: string; readonly cause: string; readonly count: number }[];
   readonly waitingCalls: number;
   readonly oldestUndecidedMs: number;
@@ -196,6 +198,15 @@ export const METRICS = {
   home_parts_missing: gauge(
     'Parts of the home that may lack data of the home with the previous keys.',
     ({ status }) => status.missingParts?.length ?? 0,
+  ),
+  records_scanned_total: counter(
+    'Readings of a record by the quick path, which does not parse it.',
+    ({ readCounts }) => readCounts?.scanned ?? 0,
+  ),
+  records_parsed_total: counter(
+    'Readings of a record that left the quick path. The causes are name (new, or like a wanted one), bytes, shape, schema and whole (a module, a model or a rule needs more than single values).',
+    ({ readCounts = {} }) => Object.entries(readCounts).filter(([cause]) => cause !== 'scanned'),
+    ['cause'],
   ),
   window_gaps_total: counter(
     'Judged records that windows could not use in full. The causes are no_by, unusable, no_time, late and schema.',

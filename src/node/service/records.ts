@@ -321,6 +321,7 @@ export class RecordService {
 
   #requireJudged(record: JsonRecord): void {
     const { agent, windows } = this.#parts;
+    if (agent.readers.policy.rulebook.judges(record.kind)) return;
     const item = agent.readers.one(recordData(record));
     // The screening refuses it with a better reason, unless it repeats a call from before the schema.
     if (item.breach !== undefined) return;

@@ -150,9 +150,9 @@ export class Windows {
    * undecided. Returns a promise if one of these records should wait. The wait happens once after each start. It lasts at most
    * {@link RESUME_WINDOWS} times `windowMs`, or `windowMs` if a window is new.
    */
-  untilKnown(items: readonly (Pick<ProposalData, 'kind'> | null)[], windowMs: number): Promise<void> | undefined {
+  untilKnown(kinds: readonly (string | undefined)[], windowMs: number): Promise<void> | undefined {
     const first = this.#firstRead;
-    if (first === undefined || !items.some((item) => item !== null && this.#sets.has(item.kind))) return undefined;
+    if (first === undefined || !kinds.some((kind) => kind !== undefined && this.#sets.has(kind))) return undefined;
     first.cancel ??= this.#parts.clock.after((this.#isResumed ? RESUME_WINDOWS : 1) * windowMs, () =>
       this.#endFirstRead(),
     );

@@ -1,0 +1,54 @@
+/** The kernel that checks the data of a record and finds its values in one pass. Its twin is the reader of records, in `src/agent/records`. */
+
+/** The type of the value in a slot. A text with escapes is `ESCAPED`. */
+export const TAG = {
+  MISSING: 0,
+  NULL: 1,
+  NUMBER: 2,
+  FALSE: 3,
+  TRUE: 4,
+  TEXT: 5,
+  ESCAPED: 6,
+  OBJECT: 7,
+  LIST: 8,
+} as const;
+
+/** Results of a scan that has failed. `UNSURE`: the bytes may not be canonical JSON. `NEW_NAME`: the plan lacks a name. */
+export const SCAN = { UNSURE: -1, NEW_NAME: -2 } as const;
+
+/** The value of a text is its start times this, plus its length. So records must be shorter. */
+export const TEXT_START = 65_536;
+
+/** A name that an object may have. Without `members`, the names inside of its value are checked, and get no slots. */
+export interface PlannedName {
+  /** Well-formed text. */
+  readonly name: string;
+  readonly slot: number;
+  readonly members?: readonly PlannedName[] | undefined;
+}
+
+export interface ScanPlan {
+  /** The names of the record's data, in any order. */
+  readonly members: readonly PlannedName[];
+  readonly slots: number;
+  /** How many objects and lists may be open at once, the data itself included. */
+  readonly levels: number;
+}
+
+/** Rows of one plan, side by side. */
+export interface ScannedRows {
+  readonly tags: Uint8Array;
+  readonly values: Float64Array;
+}
+
+/**
+ * Scans the object that begins at `from`, and writes its slots into `rows` from `at` on. Returns the position behind the object, or one of
+ * {@link SCAN}. A plan must not change after its first use.
+ */
+export type RecordScanKernel = (
+  plan: ScanPlan,
+  bytes: Uint8Array,
+  from: number,
+  rows: ScannedRows,
+  at: number,
+) => number;
