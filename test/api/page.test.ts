@@ -207,7 +207,7 @@ it("the view neither counts nor shows the validators' rulings and failed claims"
   const rows = new ViewRows(
     () => 0,
     4,
-    (id) => id === '1/2',
+    ({ id }) => id === '1/2',
   );
   rows.add(dagEvent(1, ['pq.ruling 0a', 'loan 0b', 'loan 0c']));
   const decisions = ['APPROVED', 'REJECTED', 'CONFLICT'].map((decision, i) => ({

@@ -69,7 +69,7 @@ test('an import through the API is checked against the schema', async () => {
 test('a deleted record is no imported row of a later time', () => {
   const decision = { proposer: 'alice', entry: { timeMs: 1e9 }, record: () => undefined };
   const counted = new CountedRecords(
-    { archive: { byKey: () => [decision].values() }, name: () => 'alice' },
+    { archive: { mayHaveKey: () => true, byKey: () => [decision].values() }, name: () => 'alice' },
     { series: [] },
   );
   const found = [1e9, 2e9].map((timeMs) => counted.decisionOfRow(Uint8Array.of(1), { timeMs, values: [] }));

@@ -67,6 +67,11 @@ export class WindowSources {
     this.#written = this.#columns.map(({ path }) => new Column(path, 'value'));
   }
 
+  /** The places of the first series with each `by`. */
+  get groupPlaces(): number[] {
+    return this.#readings.flatMap(({ groupAs }, place) => (groupAs === place ? place : []));
+  }
+
   of(record: ReadRecord): Counted {
     const cells = this.#columns.map((column) => record.value(column));
     let unusable: Map<string, string> | undefined;

@@ -35,6 +35,8 @@ export interface Rows {
   alarms?: { ms: number; fatal: boolean; code: string; message: string }[];
 }
 
+/** True for a decided ruling, and for a failed claim of a key. */
+type IsAttempt = (report: DecisionReport, commit: number) => boolean;
 type List = Exclude<keyof Rows, 'decided'>;
 type Row<Name extends List> = NonNullable<Rows[Name]>[number];
 
@@ -58,7 +60,7 @@ export class ViewRows {
   isRead = true;
   readonly #nowMs: () => number;
   readonly #validators: number;
-  readonly #isAttempt: (id: string) => boolean;
+  readonly #isAttempt: IsAttempt;
   #rows: Rows = {};
   /** The commits since the last message. Their decisions are sorted late, when the archive has them. */
   #commits: { ms: number; index: number; decisions: readonly DecisionReport[] }[] = [];
@@ -69,8 +71,8 @@ export class ViewRows {
   readonly #proposals = new BoundedMap<string, number>(MAX_FOLLOWED);
   readonly #blocks = new BoundedMap<string, true>(MAX_FOLLOWED);
 
-  /** `nowMs`: since the view began. `isAttempt`: true for a decided ruling, and for a failed claim of a key. */
-  constructor(nowMs: () => number, validators: number, isAttempt: (id: string) => boolean = () => false) {
+  /** `nowMs`: since the view began. */
+  constructor(nowMs: () => number, validators: number, isAttempt: IsAttempt = () => false) {
     this.#nowMs = nowMs;
     this.#isAttempt = isAttempt;
     this.#validators = validators;
@@ -151,9 +153,10 @@ export class ViewRows {
   }
 
   #decide(ms: number, index: number, decisions: readonly DecisionReport[]): void {
-    for (const { id, decision, reason } of decisions) {
+    for (const report of decisions) {
+      const { id, decision, reason } = report;
       const number = this.#proposals.get(id);
-      if (number === OWN || this.#isAttempt(id)) {
+      if (number === OWN || this.#isAttempt(report, index)) {
         this.#leftOut += 1;
         continue;
       }

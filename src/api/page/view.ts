@@ -177,7 +177,7 @@ export class View {
     this.#rows = new ViewRows(
       () => this.#nowMs(),
       members.length,
-      (id) => this.#service.isAttempt(id),
+      (report, commit) => this.#service.isAttempt(report, commit),
     );
     // No reader has read up to here: all of them get the new hello.
     this.#next += 1;

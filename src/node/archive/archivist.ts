@@ -150,6 +150,8 @@ export class Archivist {
         for (const what of lacking) archive.report({ what, file: undefined, ...only(commit.index) });
       });
     });
+    const members = archive.lastCommit === commit.index ? this.#committeeOf(commit.epoch)?.validators : undefined;
+    if (members !== undefined) this.reader.recent.add(rows, members);
     if (isEnd) this.#uncertified = commit.index;
     if (!this.#isStarted) return;
     if (isEnd || decisions.length > 0) this.#wake.sync(SYNC_AFTER_MS);

@@ -6,6 +6,7 @@ import type { Archive } from './archive.ts';
 import { ArchivedDecision, type DecisionSources } from './archived-decision.ts';
 import { type Place, placesOf } from './indexes.ts';
 import { only, type Range } from './ranges.ts';
+import { RecentCommits, RecentDecision } from './recent-commits.ts';
 import { type Cursor, compareCursors, cursorIn, type Segment } from './segment.ts';
 import { commitsText, wantedText } from './wanted.ts';
 
@@ -25,6 +26,7 @@ export function cursorBehind(commit: number): Cursor {
  * throw `ARCHIVE_DAMAGED`.
  */
 export class ArchiveReader {
+  readonly recent = new RecentCommits();
   readonly #archive: Archive;
   readonly #sources: DecisionSources;
   readonly #certifiedIndex: () => number;
@@ -144,7 +146,7 @@ export class ArchiveReader {
   /** The decisions on the records with a key, final or not, the newest first. `keyHash`: see `recordKey`. */
   byKey(keyHash: Uint8Array): IteratorObject<ArchivedDecision, undefined> {
     const { keys } = this.#archive.indexes;
-    return keys.mayHave(prefixOf(keyHash)) ? this.#withKey(this.#places(keys, keyHash), keyHash) : NO_DECISIONS;
+    return this.mayHaveKey(keyHash) ? this.#withKey(this.#places(keys, keyHash), keyHash) : NO_DECISIONS;
   }
 
   /** The id of the first record that was approved and carried out under a key. It is known even if its entry is deleted. */
@@ -181,6 +183,32 @@ export class ArchiveReader {
       }
       next = { commit: end + 1, position: 0 };
     }
+  }
+
+  /** As {@link after}, but the decisions of the newest commits come from memory. {@link whole} gives the rest of such a decision. */
+  *follow(cursor: Cursor, upTo = this.finalCommit): Generator<ArchivedDecision | RecentDecision> {
+    const last = Math.min(upTo, this.finalCommit);
+    let [behind, { commit, position }] = [cursor, this.#next(cursor)];
+    for (; commit <= last; commit++, position = 0) {
+      const recent = this.recent.get(commit);
+      if (recent === undefined) return yield* this.after(behind, last);
+      for (; position < recent.decisions.length; position++) yield new RecentDecision(recent, position);
+      behind = cursorBehind(commit);
+    }
+  }
+
+  /** Throws as {@link after} does at that decision. */
+  whole(decision: ArchivedDecision | RecentDecision): ArchivedDecision {
+    if (decision instanceof ArchivedDecision) return decision;
+    const { commit } = decision.cursor;
+    const found = this.#segmentAt(commit) && this.at(decision.cursor);
+    if (found !== undefined) return found;
+    throw this.#deletedAt(commit) === undefined ? this.wanting() : this.#pruned(commit);
+  }
+
+  /** False if no record has been decided under a key. */
+  mayHaveKey(keyHash: Uint8Array): boolean {
+    return this.#archive.indexes.keys.mayHave(prefixOf(keyHash));
   }
 
   /**

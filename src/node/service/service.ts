@@ -10,9 +10,10 @@ import type { RecordSchema } from '../../agent/records/schema.ts';
 import { lateMsOf, sourcesOf, withSources } from '../../agent/windows/window-set.ts';
 import { isLimited, type Submitter } from '../../api/access/scope.ts';
 import type { DecisionQuery, FinalOutcome, NetworkStatus } from '../../api/outcome.ts';
+import { RECEIPT } from '../../app/application.ts';
 import { recordText } from '../../app/record-format.ts';
 import { fromHex } from '../../bytes.ts';
-import type { NodeEvent, NodeStats } from '../../client/events.ts';
+import type { DecisionReport, NodeEvent, NodeStats } from '../../client/events.ts';
 import type { NodeStatus, Topic } from '../../client/messages.ts';
 import { PqError } from '../../errors.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
@@ -233,9 +234,11 @@ export class NodeService {
   }
 
   /** True for a decided ruling, and for a failed claim of a key: lists leave both out. False too if the archive cannot tell. */
-  isAttempt(id: string): boolean {
+  isAttempt({ id, decision: name, receipt }: DecisionReport, commit: number): boolean {
     const { reviews } = this.#parts;
     if (!reviews.isOn) return false;
+    const isCarriedOut = name === 'APPROVED' && receipt === RECEIPT.OK;
+    if (isCarriedOut && this.archive.recent.get(commit)?.hasRuling === false) return false;
     try {
       const decision = this.archive.byId(fromHex(id));
       if (decision === undefined) return false;

@@ -9,10 +9,14 @@ import { isPqError } from '../../../errors.ts';
 import type { DecisionName, Proposal } from '../../../protocol/types.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import { cursorBehind } from '../../archive/reader.ts';
+import { RecentDecision } from '../../archive/recent-commits.ts';
 import { type Cursor, compareCursors } from '../../archive/segment.ts';
 import { awaitsRuling, type Case, type CaseBook, type Terms } from './case-book.ts';
 import { DECISIONS_PER_TURN, MAX_COPIES, MAX_SEARCHED_COPIES, STORE_CURSOR_COMMITS } from './limits.ts';
 import { idOf, isUndecided, type Rulings, type RulingsParts } from './rulings.ts';
+
+/** A decision that needs no file takes this share of the work of another one. */
+const SKIPPED_SHARE = 1 / 16;
 
 export interface CaseListener {
   opened(opened: Case): void;
@@ -71,11 +75,15 @@ export class CaseTracker {
     let count = 0;
     try {
       archive.requireSettled();
-      for (const decision of archive.after(head.cursor)) {
-        this.#requireKind(decision, commitMs);
-        this.#take(decision);
-        head.cursor = decision.cursor;
-        if (++count === DECISIONS_PER_TURN) return false;
+      for (const next of archive.follow(head.cursor)) {
+        const decision = next instanceof RecentDecision && this.#changesNothing(next) ? undefined : archive.whole(next);
+        if (decision !== undefined) {
+          this.#requireKind(decision, commitMs);
+          this.#take(decision);
+        }
+        head.cursor = next.cursor;
+        count += decision === undefined ? SKIPPED_SHARE : 1;
+        if (count >= DECISIONS_PER_TURN) return false;
       }
       if (archive.finalCommit >= head.cursor.commit) head.cursor = cursorBehind(archive.finalCommit);
       return true;
@@ -161,6 +169,12 @@ export class CaseTracker {
 
   #hasCase(decision: ArchivedDecision): boolean {
     return this.#book.get(idOf(decision)) !== undefined || this.#rulings.on(decision) !== undefined;
+  }
+
+  /** True for an approved record under whose key there is no case. */
+  #changesNothing(decision: RecentDecision): boolean {
+    if (decision.kind === '' || decision.kind === RULING_KIND || !decision.isCarriedOut) return false;
+    return !decision.hasKey || this.#book.size === 0 || this.#book.underKey(decision.keyHash!).size === 0;
   }
 
   #take(decision: ArchivedDecision): void {

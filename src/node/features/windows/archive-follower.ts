@@ -3,6 +3,7 @@ import { reachMsOf } from '../../../agent/windows/series.ts';
 import { isPqError } from '../../../errors.ts';
 import { type ArchivedDecision, isRecordEntry } from '../../archive/archived-decision.ts';
 import { cursorBehind } from '../../archive/reader.ts';
+import { RecentDecision } from '../../archive/recent-commits.ts';
 import { type Cursor, compareCursors } from '../../archive/segment.ts';
 import { LABELS_KIND, labelsIn } from '../labels/published.ts';
 import type { KindParts } from './kind-parts.ts';
@@ -11,6 +12,8 @@ import type { Progress } from './window-book.ts';
 
 /** Decisions and labels that are read for each group of series in one turn of the event loop. */
 const WORK_PER_TURN = 256;
+/** The work of a decision that needs no file. */
+const RECENT_WORK = 0.25;
 /** A series whose next decision is older than this has fallen behind. Milliseconds. */
 const MAX_LAG_MS = 30_000;
 
@@ -93,14 +96,16 @@ export class ArchiveFollower {
     const end = cursorBehind(archive.finalCommit);
     const last = limit !== undefined && compareCursors(limit, end) < 0 ? limit : end;
     let work = 0;
-    for (const decision of archive.after(group.cursor, last.commit)) {
+    for (const decision of archive.follow(group.cursor, last.commit)) {
       if (compareCursors(decision.cursor, last) > 0) break;
       if (work >= WORK_PER_TURN || book.pages.isFlushDue) {
-        if (decision.entry.timeMs < clock.systemMs() + (time.followsCommits ? time.commitAheadMs : 0) - MAX_LAG_MS)
+        const { timeMs } = decision instanceof RecentDecision ? decision : decision.entry;
+        if (timeMs < clock.systemMs() + (time.followsCommits ? time.commitAheadMs : 0) - MAX_LAG_MS)
           for (const progress of group.progress) this.#current.delete(progress);
         return true;
       }
-      work += this.#take(group, decision, oldestMs);
+      const isTaken = decision instanceof RecentDecision && this.#takeRecent(group, decision);
+      work += isTaken ? RECENT_WORK : this.#take(group, archive.whole(decision), oldestMs);
       moveTo(decision.cursor);
     }
     // After a restart, the archive may be behind the pages for a moment.
@@ -111,6 +116,14 @@ export class ArchiveFollower {
       else if (isAhead) this.#current.delete(progress);
     }
     return last !== end && compareCursors(group.cursor, last) < 0;
+  }
+
+  /** Returns false if the decision must be read from the archive. */
+  #takeRecent({ kinds }: Group, decision: RecentDecision): boolean {
+    const { kind } = decision;
+    if (kind === '' || kind === LABELS_KIND) return false;
+    const own = kinds.get(kind);
+    return own === undefined || own.windows.countSeen(decision, own.places);
   }
 
   /** Returns the work that it took. */

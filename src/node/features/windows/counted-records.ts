@@ -38,8 +38,14 @@ export class CountedRecords {
     return this.#parts.readers().of(this.#counter.set.kind).of({ data });
   }
 
-  isOwn({ proposer }: ArchivedDecision): boolean {
+  isOwn({ proposer }: Pick<ArchivedDecision, 'proposer'>): boolean {
     return proposer !== '' && proposer === this.#parts.name();
+  }
+
+  /** False if {@link importOf} finds nothing under this key, whatever the record is. */
+  mayBeImported(keyHash: Uint8Array | undefined): boolean {
+    if (keyHash === undefined || !this.hasKeyedImports) return false;
+    return this.markedMsOf(this.#counter.hashOf(textOf(keyHash))) !== undefined;
   }
 
   /**
@@ -94,15 +100,10 @@ export class CountedRecords {
    * The archive finds the earlier attempts of a record with a key. Other records, and imported ones, get a mark: a page with their time and
    * the ids of the series that have counted them. Returns false if all of them had.
    */
-  countOnce(
-    identity: string,
-    record: Placed,
-    places: readonly number[],
-    marks: { isMarked: boolean; mayHaveMark: boolean },
-  ): boolean {
+  countOnce(identity: string, record: Placed, places: readonly number[], marks: { isMarked: boolean }): boolean {
     const { book, clock } = this.#parts;
     const [nowMs, key] = [clock.systemMs(), `${identity}m`];
-    const mark = marks.mayHaveMark ? book.pages.readMark(key) : [];
+    const mark = book.pages.readMark(key);
     const lacking = places.filter((place) => !mark.includes(this.#counter.series[place]!.id, 1));
     if (lacking.length === 0 || Number.isNaN(record.timeMs)) return false;
     const placed = mark.length === 0 ? record : { ...record, timeMs: mark[0]! };
@@ -113,9 +114,15 @@ export class CountedRecords {
     return true;
   }
 
-  markOf(identity: string, { sender }: Proposal): readonly number[] | undefined {
-    const { book } = this.#parts;
-    return sender.length === 0 || this.hasKeyedImports ? book.pages.readMark(`${identity}m`) : undefined;
+  /** Counts a record that needs no mark. */
+  count(record: Placed, places: readonly number[]): void {
+    const nowMs = this.#parts.clock.systemMs();
+    for (const place of places) this.#counter.count(record, place, nowMs);
+  }
+
+  /** The time in the mark of a record; undefined if it has none. */
+  markedMsOf(identity: string): number | undefined {
+    return this.#parts.book.pages.readMark(`${identity}m`)[0];
   }
 
   /** Under a key, the same content is the same record. Without a key, a repeated record keeps its salt. */
@@ -143,7 +150,10 @@ export class CountedRecords {
   }
 
   attemptsUnder(keyHash: Uint8Array | undefined): ArchivedDecision[] {
-    return keyHash === undefined ? [] : this.#parts.archive.byKey(keyHash).take(MAX_ATTEMPTS).toArray();
+    const { archive } = this.#parts;
+    return keyHash !== undefined && archive.mayHaveKey(keyHash)
+      ? archive.byKey(keyHash).take(MAX_ATTEMPTS).toArray()
+      : [];
   }
 }
 

@@ -1,8 +1,12 @@
 /** Records that this node has seen in a block, and not yet read from the archive. They count at once, but only in memory. */
-import type { ProposalData } from '../../../agent/proposals.ts';
+import type { ReadRecord } from '../../../agent/records/reader.ts';
 import type { Page } from '../../../agent/windows/buckets.ts';
 import type { Counter, FurtherGroup, FurtherRecords, Placed } from '../../../agent/windows/counter.ts';
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
+import { textIn } from '../../../app/record-format.ts';
+import { equalBytes } from '../../../bytes.ts';
+import type { Proposal } from '../../../protocol/types.ts';
+import { textOf } from './counted-records.ts';
 
 /** With more, the oldest ones count only from their decision on. */
 const MAX_RECORDS = 20_000;
@@ -12,12 +16,11 @@ const MAX_AGE_MS = 60_000;
 const FEW_RECORDS = 8;
 
 export interface Sighting {
-  /** See `identityOf`. */
-  readonly identity: string;
   /** The id of its first proposal, as a text. */
   readonly id: string;
+  readonly proposal: Proposal;
   /** Other windows need it after a reload. */
-  readonly data: ProposalData['data'];
+  readonly item: ReadRecord;
   readonly record: Placed;
   /** The values of its windows when it was first seen. */
   readonly values: readonly WindowValue[];
@@ -26,67 +29,89 @@ export interface Sighting {
   readonly isFirst: boolean;
 }
 
+/** A sighting with its name: the hash of its key, or its identity if it has no key or another record has that name. */
+export interface Held {
+  readonly name: string;
+  readonly seen: Sighting;
+  hasLeft: boolean;
+}
+
 /** The records with one value of `by`. */
 interface Group {
-  /** It may still have some that have left, while `hasLeft` is true. */
-  sightings: Sighting[];
+  /** It may still have some that have left. */
+  held: Held[];
   count: number;
-  hasLeft: boolean;
   /** For the place of a series, their pages by span. A sum cannot be taken back exactly, so they are made again after a record has left. */
   pages: Map<number, Page>[] | undefined;
 }
 
 export class InFlight implements FurtherRecords {
   readonly #counter: Counter;
-  readonly #byIdentity = new Map<string, Sighting>();
-  readonly #byId = new Map<string, Sighting>();
+  readonly #identityOf: (proposal: Proposal) => string;
+  /** The places of the first series with each `by`. Series with the same `by` share a group. */
+  readonly #groupPlaces: readonly number[];
+  readonly #byName = new Map<string, Held>();
+  readonly #byId = new Map<string, Held>();
   readonly #groups = new Map<string, Group>();
+  /** The records with a key that are named by their identity. */
+  #rivals = 0;
 
-  constructor(counter: Counter) {
+  constructor(counter: Counter, identityOf: (proposal: Proposal) => string) {
     this.#counter = counter;
+    this.#identityOf = identityOf;
+    this.#groupPlaces = counter.sources.groupPlaces;
   }
 
-  withIdentity(identity: string): Sighting | undefined {
-    return this.#byIdentity.get(identity);
+  /** The name that the record of a proposal has here, or would get. Most records with a key need no hash of their text for it. */
+  nameOf(proposal: Proposal): string {
+    if (proposal.sender.length === 0) return this.#identityOf(proposal);
+    const key = textOf(proposal.sender);
+    const holder = this.#byName.get(key)?.seen.proposal;
+    if (holder === undefined ? this.#rivals === 0 : equalBytes(textIn(holder), textIn(proposal))) return key;
+    const identity = this.#identityOf(proposal);
+    return holder !== undefined || this.#byName.has(identity) ? identity : key;
   }
 
-  /** The oldest first. */
-  all(): Iterable<Sighting> {
-    return this.#byIdentity.values();
+  withName(name: string): Held | undefined {
+    return this.#byName.get(name);
   }
 
-  withId(id: string): Sighting | undefined {
+  withId(id: string): Held | undefined {
     return this.#byId.get(id);
   }
 
-  add(seen: Sighting): void {
-    this.#byIdentity.set(seen.identity, seen);
-    this.#byId.set(seen.id, seen);
-    for (const name of groupsOf(seen)) {
-      const group = this.#groups.get(name);
-      if (group === undefined)
-        this.#groups.set(name, { sightings: [seen], count: 1, hasLeft: false, pages: undefined });
-      else {
-        group.sightings.push(seen);
-        group.count++;
-        group.pages?.forEach((pages, place) => {
-          this.#addTo(pages, seen.record, place);
-        });
-      }
-    }
-    if (this.#byIdentity.size > MAX_RECORDS) this.#deleteOldest(MAX_RECORDS / 10, Number.POSITIVE_INFINITY);
+  /** The oldest first. */
+  all(): Iterable<Held> {
+    return this.#byName.values();
   }
 
-  delete(identity: string): void {
-    const seen = this.#byIdentity.get(identity);
-    if (seen === undefined) return;
-    this.#byIdentity.delete(identity);
-    this.#byId.delete(seen.id);
-    for (const name of groupsOf(seen)) {
-      const group = this.#groups.get(name)!;
-      group.hasLeft = true;
+  add(name: string, seen: Sighting): void {
+    const held = { name, seen, hasLeft: false };
+    this.#byName.set(name, held);
+    this.#byId.set(seen.id, held);
+    if (isRival(held)) this.#rivals++;
+    for (const place of this.#groupPlaces) {
+      const groupName = seen.record.groups[place];
+      if (groupName === undefined) continue;
+      const group = this.#groups.get(groupName);
+      if (group === undefined) this.#groups.set(groupName, { held: [held], count: 1, pages: undefined });
+      else this.#join(group, held);
+    }
+    if (this.#byName.size > MAX_RECORDS) this.#deleteOldest(MAX_RECORDS / 10, Number.POSITIVE_INFINITY);
+  }
+
+  delete(held: Held | undefined): void {
+    if (held === undefined) return;
+    held.hasLeft = true;
+    this.#byName.delete(held.name);
+    this.#byId.delete(held.seen.id);
+    if (isRival(held)) this.#rivals--;
+    for (const place of this.#groupPlaces) {
+      const groupName = held.seen.record.groups[place];
+      if (groupName === undefined) continue;
+      const group = this.#groups.get(groupName)!;
       group.pages = undefined;
-      if (--group.count === 0) this.#groups.delete(name);
+      if (--group.count === 0) this.#groups.delete(groupName);
     }
   }
 
@@ -98,10 +123,17 @@ export class InFlight implements FurtherRecords {
   of(name: string): FurtherGroup | undefined {
     const group = this.#groups.get(name);
     if (group === undefined) return undefined;
-    if (group.hasLeft) group.sightings = group.sightings.filter((seen) => this.#byId.get(seen.id) === seen);
-    group.hasLeft = false;
-    if (group.count <= FEW_RECORDS) return { records: group.sightings.map(({ record }) => record) };
-    return { pagesOf: (place) => this.#pagesOf(group, place) };
+    if (group.held.length > group.count) group.held = group.held.filter(({ hasLeft }) => !hasLeft);
+    if (group.count > FEW_RECORDS) return { pagesOf: (place) => this.#pagesOf(group, place) };
+    return { records: group.held.map(({ seen }) => seen.record) };
+  }
+
+  #join(group: Group, held: Held): void {
+    group.held.push(held);
+    group.count++;
+    group.pages?.forEach((pages, place) => {
+      this.#addTo(pages, held.seen.record, place);
+    });
   }
 
   #pagesOf(group: Group, place: number): Map<number, Page> {
@@ -110,7 +142,7 @@ export class InFlight implements FurtherRecords {
     if (bySpan === undefined) {
       bySpan = new Map();
       group.pages[place] = bySpan;
-      for (const { record } of group.sightings) this.#addTo(bySpan, record, place);
+      for (const { seen } of group.held) this.#addTo(bySpan, seen.record, place);
     }
     return bySpan;
   }
@@ -124,14 +156,13 @@ export class InFlight implements FurtherRecords {
   }
 
   #deleteOldest(count: number, beforeMs: number, isPending?: (id: Uint8Array) => boolean): void {
-    for (const { identity, id, seenMs } of this.#byIdentity.values().take(count)) {
-      if (seenMs >= beforeMs) return;
-      if (!isPending?.(Buffer.from(id, 'latin1'))) this.delete(identity);
+    for (const held of this.#byName.values().take(count)) {
+      if (held.seen.seenMs >= beforeMs) return;
+      if (!isPending?.(Buffer.from(held.seen.id, 'latin1'))) this.delete(held);
     }
   }
 }
 
-/** Series with the same `by` share a group. */
-function groupsOf({ record: { groups } }: Sighting): string[] {
-  return groups.filter((name, place): name is string => name !== undefined && groups.indexOf(name) === place);
+function isRival({ name, seen: { proposal } }: Held): boolean {
+  return proposal.sender.length > 0 && name.length !== proposal.sender.length;
 }

@@ -176,7 +176,7 @@ export class KindImports {
       identity,
       firstAt: places.filter((place) => !got.includes(ids[place]!)),
       places,
-      isNew: this.#kind.counted.countOnce(identity, placed, lacking, { isMarked: true, mayHaveMark: true }),
+      isNew: this.#kind.counted.countOnce(identity, placed, lacking, { isMarked: true }),
     };
   }
 }

@@ -1,11 +1,12 @@
 import type { ReadRecord } from '../../../agent/records/reader.ts';
-import { Counter } from '../../../agent/windows/counter.ts';
+import { Counter, type Placed } from '../../../agent/windows/counter.ts';
 import { reachMsOf } from '../../../agent/windows/series.ts';
 import type { WindowSet } from '../../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
-import type { IdentifiedProposal } from '../../../protocol/types.ts';
+import type { IdentifiedProposal, Proposal } from '../../../protocol/types.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
-import { type Cursor, compareCursors } from '../../archive/segment.ts';
+import type { RecentDecision } from '../../archive/recent-commits.ts';
+import { compareCursors } from '../../archive/segment.ts';
 import { CountedRecords, keyHashOf, textOf, wasAhead } from './counted-records.ts';
 import { InFlight } from './in-flight.ts';
 import { KindImports } from './kind-imports.ts';
@@ -32,7 +33,7 @@ export class KindWindows {
     const series = ofWindows.map((each) => each.series);
     this.#parts = parts;
     this.counter = new Counter(set, series, book.pages, book.head.secret);
-    this.inFlight = new InFlight(this.counter);
+    this.inFlight = new InFlight(this.counter, (proposal) => this.#counted.identityOf(proposal));
     this.progress = [...new Set(ofWindows)];
     this.#ofWindows = ofWindows;
     const { counter, progress } = this;
@@ -40,9 +41,9 @@ export class KindWindows {
     this.#counted = counted;
     this.labels = new KindLabels(parts, counter, counted);
     this.imports = new KindImports(parts, { counter, counted, labels: this.labels, progress });
-    for (const seen of former?.inFlight.all() ?? []) {
+    for (const { name, seen } of former?.inFlight.all() ?? []) {
       const record = this.counter.place(
-        this.counter.read(counted.read(seen.data)),
+        this.counter.read(counted.read(seen.item.data)),
         seen.record.timeMs,
         seen.record.isOwn,
       );
@@ -50,7 +51,7 @@ export class KindWindows {
         more: this.inFlight,
         nowMs: Math.max(record.timeMs, clock.systemMs()),
       });
-      this.inFlight.add({ ...seen, record, values });
+      this.inFlight.add(name, { ...seen, record, values });
     }
   }
 
@@ -69,47 +70,62 @@ export class KindWindows {
     known: (values: readonly WindowValue[]) => readonly WindowValue[],
   ): readonly WindowValue[] {
     const { counter, inFlight } = this;
-    const identity = this.#counted.identityOf(proposal);
-    const earlier = inFlight.withIdentity(identity);
-    if (earlier !== undefined) return known(earlier.values);
+    const name = inFlight.nameOf(proposal);
+    const earlier = inFlight.withName(name);
+    if (earlier !== undefined) return known(earlier.seen.values);
     const record = counter.place(counter.read(item), nowMs, isOwn);
-    const readUpTo = this.progress.reduce<Cursor>(
-      (last, { cursor = last }) => (compareCursors(cursor, last) > 0 ? cursor : last),
-      { commit: 0, position: 0 },
-    );
     const first = this.#counted.firstAttemptOf(proposal, record);
-    const isRead =
-      first !== undefined &&
-      compareCursors(first.cursor, readUpTo) <= 0 &&
-      this.#counted.skippedBy(identity).length === 0;
-    const countedMs = isRead
-      ? (record.statedMs ?? first.entry.timeMs)
-      : this.#counted.markOf(this.#counted.importOf(keyHashOf(proposal), record, first) ?? identity, proposal)?.[0];
+    const countedMs = this.#countedMsOf(proposal, name, record, first);
     const stop = this.#parts.time.doubtedStop;
     const values = known(counter.valuesOf(record, { countedMs, nowMs, more: inFlight, stop }));
-    if (countedMs === undefined && isKept)
-      inFlight.add({
-        identity,
-        id: textOf(id),
-        data: item.data,
-        record,
-        values,
-        seenMs: this.#parts.clock.now(),
-        isFirst: first === undefined,
-      });
+    if (countedMs !== undefined || !isKept) return values;
+    const seenMs = this.#parts.clock.now();
+    inFlight.add(name, { id: textOf(id), proposal, item, record, values, seenMs, isFirst: first === undefined });
     return values;
+  }
+
+  /** The time at which the series have counted a record already. `name`: see {@link InFlight.nameOf}. `first`: its first decision. */
+  #countedMsOf(proposal: Proposal, name: string, record: Placed, first?: ArchivedDecision): number | undefined {
+    const counted = this.#counted;
+    if (proposal.sender.length === 0) return counted.markedMsOf(name);
+    const isRead =
+      first !== undefined &&
+      this.progress.some(({ cursor }) => cursor !== undefined && compareCursors(first.cursor, cursor) <= 0) &&
+      counted.skippedBy(counted.identityOf(proposal)).length === 0;
+    if (isRead) return record.statedMs ?? first.entry.timeMs;
+    const imported = counted.importOf(proposal.sender, record, first);
+    return imported === undefined ? undefined : counted.markedMsOf(imported);
+  }
+
+  /** As {@link count}, for the first decision on a record that is in flight. Returns false, and changes nothing, for all others. */
+  countSeen(decision: RecentDecision, places: readonly number[]): boolean {
+    const [{ counter, inFlight }, counted] = [this, this.#counted];
+    const held = inFlight.withId(decision.idText);
+    if (held?.seen.isFirst !== true) return false;
+    const { proposal } = held.seen;
+    const record = counter.place(
+      held.seen.record,
+      countedTimeOf(this.#parts, decision.timeMs),
+      counted.isOwn(decision),
+    );
+    if (Number.isNaN(record.timeMs) || counted.mayBeImported(keyHashOf(proposal))) return false;
+    this.#parts.book.reach(record.timeMs);
+    inFlight.delete(held);
+    if (proposal.sender.length === 0) counted.countOnce(held.name, record, places, { isMarked: true });
+    else counted.count(record, places);
+    return true;
   }
 
   /** Counts a decided record in the series at `places`. Returns false if its content is deleted. Throws the codes of the archive. */
   count(decision: ArchivedDecision, places: readonly number[]): boolean {
     const { counter, inFlight } = this;
     const { entry } = decision;
-    const seen = inFlight.withId(textOf(entry.decided.id));
-    const proposal = seen === undefined ? decision.proposal()?.proposal : undefined;
-    if (seen === undefined && proposal === undefined) return false;
+    const seen = inFlight.withId(textOf(entry.decided.id))?.seen;
+    const proposal = seen?.proposal ?? decision.proposal()?.proposal;
+    if (proposal === undefined) return false;
     const data = seen === undefined ? decision.record()?.data : undefined;
     if (seen === undefined && data === undefined) return true;
-    const identity = seen?.identity ?? this.#counted.identityOf(proposal!);
+    const identity = this.#counted.identityOf(proposal);
     const item = data && this.#counted.read(data);
     const timeMs = countedTimeOf(this.#parts, entry.timeMs);
     const record = counter.place(seen?.record ?? counter.read(item!), timeMs, this.#counted.isOwn(decision));
@@ -120,7 +136,7 @@ export class KindWindows {
       other.hasRecordOf(decision) === true;
     // An attempt that was decided after the sighting would have ended it.
     const isRepeat = !seen?.isFirst && this.#counted.attemptsUnder(entry.keyHash).some(isEarlier);
-    inFlight.delete(identity);
+    inFlight.delete(inFlight.withName(inFlight.nameOf(proposal)));
     const isBreach = item?.breach !== undefined;
     // While commit time is ahead, the archive does not show that a record came too early.
     const isEarly = Number.isNaN(record.timeMs) && !wasAhead(record, decision) && timeMs < entry.timeMs;
@@ -140,7 +156,6 @@ export class KindWindows {
     const hasKey = entry.keyHash !== undefined;
     this.#counted.countOnce(this.#counted.importOf(entry.keyHash, record, decision) ?? identity, record, counting, {
       isMarked: !hasKey,
-      mayHaveMark: !hasKey || this.#counted.hasKeyedImports,
     });
     return true;
   }

@@ -198,8 +198,7 @@ export class Windows {
   /** Undoes {@link hold} for a record that the node has not taken. */
   release(kind: string, id: Uint8Array): void {
     const inFlight = this.#kinds.get(kind)?.inFlight;
-    const held = inFlight?.withId(textOf(id));
-    if (held !== undefined) inFlight!.delete(held.identity);
+    inFlight?.delete(inFlight.withId(textOf(id)));
   }
 
   #gapOf(record: ReadRecord, values: readonly WindowValue[]): Gap | undefined {

@@ -1,0 +1,116 @@
+/** The newest commits in memory, so that those who follow the archive need not read each row back from its files. */
+import { RECEIPT } from '../../app/application.ts';
+import { RULING_KIND } from '../../app/record-format.ts';
+import type { DecisionList } from '../../protocol/blocks/decisions.ts';
+import { DIGEST_BYTES } from '../../protocol/blocks/header.ts';
+import { statedKind } from '../../protocol/blocks/stated-kind.ts';
+import { isRecordKind } from '../../protocol/constants.ts';
+import type { DecidedRows } from './commit-rows.ts';
+import type { Cursor } from './segment.ts';
+
+const [MAX_COMMITS, MAX_DECISIONS] = [1024, 32_768];
+
+export interface RecentCommit {
+  readonly index: number;
+  readonly timeMs: number;
+  readonly decisions: DecisionList;
+  /** The leaves of the decisions. */
+  readonly leaves: Buffer;
+  /** See {@link RecentDecision.kind}. */
+  readonly kinds: readonly string[];
+  readonly hasRuling: boolean;
+  readonly hasKeys: Uint8Array;
+  readonly keyHashes: Uint8Array;
+  readonly proposers: ArrayLike<number>;
+  readonly members: readonly { readonly name: string }[];
+}
+
+/** The facts of a decision that need no file. */
+export class RecentDecision {
+  readonly cursor: Cursor;
+  readonly #commit: RecentCommit;
+
+  constructor(commit: RecentCommit, position: number) {
+    this.cursor = { commit: commit.index, position };
+    this.#commit = commit;
+  }
+
+  /** The kind of a well-formed record whose body this node had. Empty for all other proposals. */
+  get kind(): string {
+    return this.#commit.kinds[this.cursor.position]!;
+  }
+
+  get timeMs(): number {
+    return this.#commit.timeMs;
+  }
+
+  /** The proposal's id, with one character for each byte. */
+  get idText(): string {
+    const at = this.#commit.decisions.idAt(this.cursor.position);
+    return this.#commit.leaves.toString('latin1', at, at + DIGEST_BYTES);
+  }
+
+  get hasKey(): boolean {
+    return this.#commit.hasKeys[this.cursor.position] === 1;
+  }
+
+  get keyHash(): Uint8Array | undefined {
+    const at = DIGEST_BYTES * this.cursor.position;
+    return this.hasKey ? this.#commit.keyHashes.subarray(at, at + DIGEST_BYTES) : undefined;
+  }
+
+  /** The name of the member whose block carried the proposal; empty where it is unknown. */
+  get proposer(): string {
+    return this.#commit.members[this.#commit.proposers[this.cursor.position]!]?.name ?? '';
+  }
+
+  get isCarriedOut(): boolean {
+    const [{ decisions }, { position }] = [this.#commit, this.cursor];
+    return decisions.decisionOf(position) === 'APPROVED' && decisions.receiptOf(position) === RECEIPT.OK;
+  }
+}
+
+export class RecentCommits {
+  /** The oldest first. */
+  readonly #commits = new Map<number, RecentCommit>();
+  #decisions = 0;
+  #isFollowed = false;
+
+  /** Commits are kept only from the first call on. */
+  get(index: number): RecentCommit | undefined {
+    this.#isFollowed = true;
+    return this.#commits.get(index);
+  }
+
+  /** Call it when the archive has got the rows. */
+  add({ commit, decisions, proposals, votes }: DecidedRows, members: RecentCommit['members']): void {
+    if (!this.#isFollowed) return;
+    const { index, timestampMs: timeMs } = commit;
+    const [hasKeys, keyHashes] = [new Uint8Array(decisions.length), new Uint8Array(DIGEST_BYTES * decisions.length)];
+    const kinds = proposals.map(({ proposal: { kind, sender, body } }, i) => {
+      if (!isRecordKind(kind) || body.length === 0 || decisions.reasonOf(i) === 'MALFORMED') return '';
+      if (sender.length === DIGEST_BYTES) keyHashes.set(sender, DIGEST_BYTES * i);
+      hasKeys[i] = Number(sender.length === DIGEST_BYTES);
+      return statedKind(body) ?? '';
+    });
+    const leaves = Buffer.from(decisions.leaves.buffer, decisions.leaves.byteOffset, decisions.leaves.length);
+    this.#commits.set(index, {
+      index,
+      timeMs,
+      decisions,
+      leaves,
+      kinds,
+      hasRuling: kinds.includes(RULING_KIND),
+      hasKeys,
+      keyHashes,
+      proposers: votes.proposers,
+      members,
+    });
+    this.#decisions += decisions.length;
+    for (const oldest of this.#commits.values()) {
+      if (this.#commits.size <= MAX_COMMITS && this.#decisions <= MAX_DECISIONS) break;
+      this.#commits.delete(oldest.index);
+      this.#decisions -= oldest.decisions.length;
+    }
+  }
+}
