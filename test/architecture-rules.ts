@@ -144,6 +144,7 @@ const OWN_WRITERS: Readonly<Record<string, string>> = {
   'node/archive/stored-archive.ts': 'copies into the draft of a backup',
   'node/features/policies/kept-models.ts': 'copies large models without blocking votes',
   'node/features/windows/carried-windows.ts': 'moves a whole database',
+  'node/features/windows/database.ts': 'replaces a whole database',
   'signer/pkcs11/pin.ts': 'prepares its note before a login',
   'store/archive-disk.ts': 'syncs many files together',
   'store/directory-lock.ts': 'takes a lock',

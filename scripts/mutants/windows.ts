@@ -26,8 +26,8 @@ export const SIMULATED_WINDOW_MUTANTS: readonly SimulatedMutant[] = [
   {
     name: 'windows: the pages are written without the place in the archive',
     file: 'node/features/windows/window-book.ts',
-    from: 'this.pages.flush([{ key: HEAD_KEY, value: utf8(head) }]);',
-    to: 'this.pages.flush([{ key: HEAD_KEY, value: utf8(this.#written || head) }]);',
+    from: 'return { key: HEAD_KEY, value: utf8(head) };',
+    to: 'return { key: HEAD_KEY, value: utf8(this.#written || head) };',
     scenario: 'windows',
   },
   {

@@ -36,6 +36,7 @@ export const HOME_LAYOUT = {
   /** The policies that the validator has voted by, and the log of its opinions. */
   policies: 'data/policies',
   windows: 'data/windows',
+  windowPages: 'data/windows/pages',
   /** The periods of imported history. It outlasts the folder of the windows. */
   windowImports: 'data/window-imports.json',
   forests: 'data/forests',

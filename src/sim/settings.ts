@@ -50,7 +50,7 @@ export interface Settings {
   /** Undecided loans are reviewed. It needs four validators. */
   readonly review?: ReviewSettings;
   /** Validators keep windows, and clients send so many cards. It needs `review`. */
-  readonly windows?: { readonly cards: number };
+  readonly windows?: { readonly cards: number; readonly isDamaged?: boolean };
   /** Members exchange forests, and judge orders by them. It needs four validators. */
   readonly forests?: ForestScene;
   /** Clocks go wrong, while validators keep windows, reasons and a case. */

@@ -6,12 +6,12 @@ import { CALM } from './settings.ts';
 export const WINDOW_SCENARIOS: Readonly<Record<string, Scenario>> = {
   windows: {
     about:
-      'validators count repeated and ruled records, and corrected labels, while the power fails, windows are added, and one member lies',
+      'validators count repeated and ruled records, and corrected labels, while the power fails, windows are added, a file of windows may be damaged, and one member lies',
     settings: (random) => {
       const cutMs = random.between(5_200, 7_000);
       return {
         ...REVIEW_SCENARIOS.reviews!.settings(random),
-        ...{ windows: { cards: 30 }, keepBodiesMs: null, hostileMs: 8_000 },
+        ...{ windows: { cards: 30, isDamaged: random.chance(0.5) }, keepBodiesMs: null, hostileMs: 8_000 },
         script: (stage) => stage.at(cutMs, () => stage.cutPower(() => stage.random.between(50, 600))),
       };
     },

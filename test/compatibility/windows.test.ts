@@ -5,6 +5,8 @@ import { brotliDecompressSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { Agent, startNode } from '../../src/index.ts';
+import { openWindows } from '../../src/node/features/windows/database.ts';
+import { WindowBook } from '../../src/node/features/windows/window-book.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { filesOf } from './release.ts';
 
@@ -25,4 +27,19 @@ test('windows of format 1 keep their imported history, and know its records agai
   expect(await call('ImportWindows', { rows: [{ record: keyless }] })).toEqual({ known: 1 });
   const { windows } = await call('ShowWindows', { data: { customer: 7 }, time: '2020-01-05T00:00:00Z' });
   expect(windows.map(({ value }) => value)).toEqual([4, 25, 2, 86_400, 1]);
+});
+
+test('windows of format 2 keep their groups, their marks, and their pages that stand alone', async () => {
+  const home = temporaryDirectory();
+  const input = brotliDecompressSync(readFileSync(filesOf('windows-2').path('home.tar.br')));
+  execFileSync('tar', ['-x', '-C', home], { input });
+  const book = new WindowBook(await openWindows(home), () => expect.unreachable());
+  onTestFinished(() => book.close());
+  const name = (i) => String(i).padStart(12, 'é');
+  for (let i = 0; i < 200; i++) expect(book.pages.read(name(i), 1, 5)).toEqual(i === 7 ? [7, 0.5, -1] : [i, 0.5]);
+  for (let span = 0; span < 70; span++) expect(book.pages.read(name(0), 2, span)).toEqual([span]);
+  expect(book.pages.readMark(`${name(1)}m`)).toEqual([1, 2, 3]);
+  book.store.expire();
+  while (book.tidy(1100));
+  expect([99, 100].map((i) => book.pages.read(name(i), 1, 5))).toEqual([[], [100, 0.5]]);
 });

@@ -177,11 +177,11 @@ test('after noise in any file, a start gives a coded error, a warning, or the ri
 
 test('damaged windows are named, and the advice brings back every count', async () => {
   restore();
-  const file = join(home, 'data/windows/lmdb/data.mdb');
   const [before, after] = [10.25, 11.25].map((amount) =>
     Buffer.from(Float64Array.of(amount).buffer).toString('latin1'),
   );
-  fs.writeFileSync(file, fs.readFileSync(file, 'latin1').replaceAll(before!, after!), 'latin1');
+  for (const file of fs.globSync(join(home, 'data/windows/pages/*')))
+    fs.writeFileSync(file, fs.readFileSync(file, 'latin1').replaceAll(before!, after!), 'latin1');
   const named = {
     code: 1,
     output: expect.stringMatching(/WINDOWS_DAMAGED: .*delete only that folder.*pq windows import/),

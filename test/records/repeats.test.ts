@@ -1,9 +1,9 @@
 /** A record that comes again, or that shares a key with an imported row, must not pass as counted when no window has it. */
 import { expect, test } from 'vitest';
 import { Counter } from '../../src/agent/windows/counter.ts';
-import { PageCache } from '../../src/agent/windows/page-cache.ts';
 import { seriesFor } from '../../src/agent/windows/series.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
+import { TablePages } from '../../src/cli/windows/table-pages.ts';
 import { CountedRecords } from '../../src/node/features/windows/counted-records.ts';
 import { minutesAgo, policyNode } from './policy-node.ts';
 
@@ -30,7 +30,7 @@ test('a repeated record whose page is deleted still counts itself', () => {
   const counter = new Counter(
     set,
     seriesFor(set, [], () => 1),
-    new PageCache(new Map()),
+    new TablePages(new Map()),
     'secret',
   );
   const record = counter.place(counter.read(payment(5000)), Date.now(), true);

@@ -1,8 +1,12 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { Counter } from '../../src/agent/windows/counter.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { openWindows } from '../../src/node/features/windows/database.ts';
+import { singlePagesOf } from '../../src/node/features/windows/pages/single-pages.ts';
+import { withStoredWindows } from '../../src/node/features/windows/stored-windows.ts';
 import { WindowBook } from '../../src/node/features/windows/window-book.ts';
 import { Windows } from '../../src/node/features/windows/windows.ts';
 import { HandOver } from '../../src/node/home/hand-over.ts';
@@ -20,7 +24,7 @@ async function bookIn(home) {
   const counter = new Counter(SET, series, book.pages, book.head.secret);
   const placed = (card) => counter.place(counter.read({ card, at: '2001-01-01' }), NOW, true);
   const count = (card, nowMs) => counter.count(placed(card), 0, nowMs);
-  return { book, database, count, countOf: (card) => counter.valuesOf(placed(card), { isQuery: true })[0] };
+  return { book, count, countOf: (card) => counter.valuesOf(placed(card), { isQuery: true })[0] };
 }
 
 test('buckets are deleted by the time of their last change, and not by the time of their records', async () => {
@@ -29,25 +33,49 @@ test('buckets are deleted by the time of their last change, and not by the time 
   count(0, NOW + HOUR);
   await book.flush();
   const sweep = (nowMs) => {
-    while (!book.sweep(nowMs, 7));
+    book.store.expire();
+    while (book.tidy(nowMs));
     return Array.from({ length: 50 }, (_, card) => countOf(card));
   };
   expect(sweep(NOW + HOUR)).toEqual([2, ...Array(49).fill(1)]);
   expect(sweep(NOW + 2 * HOUR)).toEqual([2, ...Array(49).fill(0)]);
 });
 
-test('after a pass over all pages, new values are hardly looked for on the disk, and stored ones are found', async () => {
+test('pages of format 1 count while they are migrated, and the next start frees their room', async () => {
   const home = temporaryDirectory();
-  const first = await bookIn(home);
-  for (let card = 0; card < 500; card++) first.count(card, NOW);
-  await first.book.flush();
-  await first.book.close();
-  const { book, countOf, database } = await bookIn(home);
-  while (!book.sweep(NOW, 7));
-  const get = vi.spyOn(database, 'get');
-  expect(Array.from({ length: 500 }, (_, card) => countOf(500 + card))).toEqual(Array(500).fill(0));
-  expect(get.mock.calls.length).toBeLessThan(10);
-  expect(Array.from({ length: 500 }, (_, card) => countOf(card))).toEqual(Array(500).fill(1));
+  const database = await openWindows(home);
+  const name = (i) => String(i).padStart(12);
+  const page = (i) => Buffer.from(Float64Array.of(NOW, ...Array(200).fill(i)).buffer);
+  const cards = Array.from({ length: 3000 }, (_, i) => i);
+  await database.writeThrough(cards.map((i) => ({ key: Buffer.from(`w${name(i)}1.0`), value: page(i) })));
+  await database.close();
+  const fileBytes = () => statSync(join(home, 'data/windows/lmdb/data.mdb')).size;
+  const before = fileBytes();
+  const firstsIn = (book) => cards.map((i) => book.pages.read(name(i), 1, 0)[0]);
+  const { book } = await bookIn(home);
+  for (let hasMore = true; hasMore; hasMore = book.tidy(0) || book.store.isChanged) {
+    expect(firstsIn(book)).toEqual(cards);
+    await book.flush();
+  }
+  await book.close();
+  const again = await bookIn(home);
+  expect([firstsIn(again.book), again.book.head.secret]).toEqual([cards, book.head.secret]);
+  expect(fileBytes()).toBeLessThan(before / 10);
+});
+
+test('a copy has one state of the windows, even if a merge deletes their files meanwhile', async () => {
+  const home = temporaryDirectory();
+  const { book, count } = await bookIn(home);
+  for (let card = 0; card < 5; card++) {
+    count(card, NOW);
+    await book.flush();
+  }
+  await withStoredWindows(home, async ({ runs }) => {
+    while (book.tidy(0));
+    await book.flush();
+    expect([runs.length, readdirSync(join(home, 'data/windows/pages')).length]).toEqual([5, 1]);
+    expect([...singlePagesOf(runs)]).toHaveLength(5);
+  });
 });
 
 test('a window that is longer than records are kept is refused', () => {

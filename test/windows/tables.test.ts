@@ -4,12 +4,14 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { recordTimeOf } from '../../src/agent/records/time.ts';
 import { generator } from '../../src/agent/training/random.ts';
 import { Counter } from '../../src/agent/windows/counter.ts';
-import { PageCache } from '../../src/agent/windows/page-cache.ts';
 import { seriesFor } from '../../src/agent/windows/series.ts';
 import { parseWindowSet, readWindowSets } from '../../src/agent/windows/window-set.ts';
 import { TablePages } from '../../src/cli/windows/table-pages.ts';
 import { TemporaryPages } from '../../src/cli/windows/temporary-pages.ts';
 import { openWindowed } from '../../src/cli/windows/windowed-table.ts';
+import { PageTable } from '../../src/node/features/windows/pages/page-table.ts';
+import { RunLog } from '../../src/node/features/windows/pages/run-log.ts';
+import { SimArchiveDisk } from '../../src/sim/edges/archive-disk.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const VALUES = ['count', 'since', 'reported', 'reporters', 'sum(x)', 'mean(x)', 'min(x)', 'max(y)', 'distinct(y)'];
@@ -101,17 +103,14 @@ test.each(Array.from({ length: 12 }, (_, seed) => seed))(
 );
 
 test.each([
-  [
-    'a node',
-    (disk) => new PageCache(disk, { generation: 100, changedGroups: 7, changedPages: 7, changedNumbers: 1e6 }),
-  ],
+  ['a node', () => new PageTable(new RunLog(new SimArchiveDisk(), []), { generation: 100, changedEntries: 7 })],
   ['a table with room for few numbers', (disk) => new TablePages(disk, { numbers: 300, pages: 1e6 })],
   ['a table with room for few pages', (disk) => new TablePages(disk, { numbers: 1e6, pages: 100 })],
 ])('the pages of %s give the same values as a cache that holds all', async (_, pagesOn) => {
   const { windows, rows } = seededTable(3);
   const set = parseWindowSet({ kind: 'card', windows });
   const disk = new TemporaryPages();
-  const [small, large] = [pagesOn(disk), new PageCache(new Map())].map((pages) => {
+  const [small, large] = [pagesOn(disk), new TablePages(disk)].map((pages) => {
     let id = 0;
     const counter = new Counter(
       set,
@@ -123,7 +122,7 @@ test.each([
       const record = counter.place(counter.read(row), row.ms, true);
       const values = counter.valuesOf(record);
       for (const place of counter.series.keys()) counter.count(record, place, 0);
-      if (pages.isFlushDue) void pages.flush();
+      if (pages.isFlushDue) pages.flush({ passedMs: 0 });
       return values;
     });
   });

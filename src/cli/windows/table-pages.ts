@@ -4,7 +4,11 @@
  */
 import type { Page } from '../../agent/windows/buckets.ts';
 import type { Pages } from '../../agent/windows/counter.ts';
-import type { PageDisk } from '../../agent/windows/page-cache.ts';
+
+export interface PageDisk {
+  get(key: Uint8Array): Uint8Array | undefined;
+  writeThrough(writes: readonly { readonly key: Uint8Array; readonly value: Uint8Array }[]): void;
+}
 
 export interface TableLimits {
   /** Each takes 8 bytes outside the heap. */

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { open, type RootDatabase } from 'lmdb';
-import type { PageDisk, PageWrite } from '../../agent/windows/page-cache.ts';
+import type { PageDisk } from './table-pages.ts';
 
 export class TemporaryPages implements PageDisk {
   #root: RootDatabase<Uint8Array, Uint8Array> | undefined;
@@ -12,14 +12,11 @@ export class TemporaryPages implements PageDisk {
     return this.#root?.getBinaryFast(key);
   }
 
-  writeThrough(writes: readonly PageWrite[]): void {
+  writeThrough(writes: Parameters<PageDisk['writeThrough']>[0]): void {
     const root = this.#root ?? openUnlinked();
     this.#root = root;
     root.transactionSync(() => {
-      for (const { key, value } of writes) {
-        if (value === undefined) root.removeSync(key);
-        else root.putSync(key, value);
-      }
+      for (const { key, value } of writes) root.putSync(key, value);
     });
   }
 

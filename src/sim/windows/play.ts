@@ -13,6 +13,7 @@ import { encodeProposal } from '../../protocol/blocks/proposal.ts';
 import type { Proposal } from '../../protocol/types.ts';
 import { cheapSignature } from '../edges/signatures.ts';
 import type { PlayParts } from '../reviews/play.ts';
+import type { Settings } from '../settings.ts';
 import type { SimValidator } from '../validator.ts';
 import { START_MS } from '../world.ts';
 import { windowSets } from './files.ts';
@@ -25,6 +26,8 @@ const TURN_MS = 400;
 const READ_MS = 5;
 /** A client gives up on a process that does not answer for so long. */
 const PATIENCE_MS = 8_000;
+/** Damaged windows are deleted so long before the faults end. */
+const REPAIR_MS = 200;
 const HOUR_MS = 3_600_000;
 /** The votes of all processes on a card: it is approved, is rejected, or expires. */
 const VOTES = ['aaaaa', 'aaaaa', 'rrrrr', '-----'];
@@ -46,7 +49,7 @@ export class WindowPlay {
   }
 
   /** Call it before the validators start. */
-  schedule(cards: number): void {
+  schedule({ cards, isDamaged }: NonNullable<Settings['windows']>): void {
     const { world, stage } = this.#parts;
     const random = world.streams.callers;
     const { hostileMs } = world.settings;
@@ -61,6 +64,7 @@ export class WindowPlay {
         validator.life.do(() => void validator.node?.service.windows.configure(validator.windows));
       });
     }
+    if (isDamaged) this.#damage(random.pick(this.#members.slice(0, -1)), random.between(0.3, 0.8) * hostileMs);
     for (const member of this.#members.keys()) void this.#publish(member);
     stage.every(TURN_MS, () => {
       this.#lie();
@@ -81,6 +85,25 @@ export class WindowPlay {
   /** See {@link WindowRules.checkAll}. */
   checkAll(): void {
     this.#eachHonest((validator, name) => this.#rules.checkAll(validator, name));
+  }
+
+  /** Changes one bit in a file of a validator's windows. Its operator deletes their folder later, as the error advises. */
+  #damage(victim: SimValidator, atMs: number): void {
+    const { world, stage } = this.#parts;
+    const random = world.streams.callers;
+    stage.at(atMs, () => {
+      const files = victim.windowFiles;
+      const names = files?.names().filter((name) => files.size(name) > 0) ?? [];
+      if (files === undefined || names.length === 0) return;
+      const name = random.pick(names);
+      files.flip(name, random.below(8 * files.size(name)));
+      victim.hasDamagedWindows = true;
+      world.counters.damagedFiles += 1;
+    });
+    stage.at(world.settings.hostileMs - REPAIR_MS, () => {
+      stage.crash(victim, 'kill', REPAIR_MS / 2);
+      victim.deleteWindows();
+    });
   }
 
   #eachHonest(work: (validator: SimValidator, name: string) => void): void {

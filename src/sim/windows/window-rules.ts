@@ -32,11 +32,16 @@ export class WindowRules {
     const count = service && countOf(service);
     if (count === undefined) return;
     const open = [...this.sent].flatMap(([name, { data }]) => (count.records.has(name) ? [] : [data]));
-    this.#compare(validator, member, count, CARDS, (value, asked, name) => {
-      const { by, value: measure } = CARDS.windows[name]!;
-      const isOpen = open.some((data) => by.every((field) => data[field] === asked[field]));
-      return value === 'unknown' || (isOpen && !measure.startsWith('report'));
-    });
+    try {
+      this.#compare(validator, member, count, CARDS, (value, asked, name) => {
+        const { by, value: measure } = CARDS.windows[name]!;
+        const isOpen = open.some((data) => by.every((field) => data[field] === asked[field]));
+        return value === 'unknown' || (isOpen && !measure.startsWith('report'));
+      });
+    } catch (error) {
+      const isRefusal = isPqError(error, 'WINDOWS_DAMAGED') || isPqError(error, 'WINDOWS_UNKNOWN');
+      if (!validator.hasDamagedWindows || !isRefusal) throw error;
+    }
   }
 
   /** Call it when the network has been quiet for a minute. No record is deleted, so no value may be unknown. */

@@ -12,24 +12,23 @@ import { syncFolder } from '../../../disk/replace-file.ts';
 import { isPqError, PqError } from '../../../errors.ts';
 import { Database } from '../../../store/database.ts';
 import type { Operation } from '../../../store/operation.ts';
-import { openStoreToRead } from '../../../store/read-only.ts';
 import { type Entry, readEntries, writeEntries } from '../../home/entries-file.ts';
 import type { Carrier, TakeOverContext } from '../../home/part.ts';
 import { contentOf } from '../policies/json-files.ts';
 import { requireWholeWindows } from './check.ts';
-import { openWindows } from './database.ts';
-import { WindowBook } from './window-book.ts';
+import { draftOf, openWindows, replaceByDraft } from './database.ts';
+import { singlePagesOf } from './pages/single-pages.ts';
+import { type StoredWindows, withStoredWindows } from './stored-windows.ts';
+import { HEAD_KEY, headIn, headOfFormat1, WindowBook, type WindowDatabase } from './window-book.ts';
 
-/** Each entry is a key and its value, in base64. */
+/** Each entry is a key and its value in a database of format 1, in base64. A later entry replaces an earlier one. */
 const [GIVEN, HEADER] = ['windows.values', '{"windows":1}'];
-/** The keys of windows begin with a letter. */
-const [FIRST_KEY, BEHIND_KEYS] = [utf8('a'), utf8('{')];
 /** Has the imported periods as they were when the database came from another home. */
 const TAKEN_KEY = utf8('Taken');
 const ENTRIES_PER_WRITE = 20_000;
 
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
-const bookOf = (database: Database): WindowBook => new WindowBook(database, () => new Uint8Array(0));
+const bookOf = (database: WindowDatabase): WindowBook => new WindowBook(database, () => new Uint8Array(0));
 
 const GIVEN_NOTE = HOME_LAYOUT.givenImports;
 
@@ -88,6 +87,7 @@ export async function giveUpImports(home: string): Promise<void> {
     // A new database gets its secret at the first start.
     if (book.head.secret !== '') await book.flush();
   } finally {
+    database.files.close();
     await database.close();
   }
 }
@@ -97,12 +97,7 @@ async function withEntriesOf(home: string, use: (entries: Iterable<Entry>) => Pr
   const path = homePaths(home).windows;
   try {
     await requireWholeWindows(home);
-    const { bytes, close } = await openStoreToRead(path, { isShared: true });
-    try {
-      await use(bytes.range(FIRST_KEY, BEHIND_KEYS).map(([key, value]): Entry => [base64(key), base64(value)]));
-    } finally {
-      await close();
-    }
+    await withStoredWindows(home, (stored) => use(entriesOf(stored)));
   } catch (error) {
     if (isPqError(error, 'STORE_MISSING')) return;
     if (!isPqError(error, 'STORE_CORRUPT')) throw error;
@@ -110,12 +105,17 @@ async function withEntriesOf(home: string, use: (entries: Iterable<Entry>) => Pr
   }
 }
 
+function* entriesOf({ entries, runs }: StoredWindows): Generator<Entry> {
+  for (const [key, value] of entries) yield [base64(key), base64(key.equals(HEAD_KEY) ? headOfFormat1(value) : value)];
+  for (const [key, value] of singlePagesOf(runs)) yield [base64(key), base64(value)];
+}
+
 async function install(
   { home, isFilling = false }: TakeOverContext,
   entries: Iterable<Entry> | AsyncIterable<Entry>,
 ): Promise<void> {
   const { windows } = homePaths(home);
-  const draft = `${windows}.new`;
+  const draft = draftOf(windows);
   rmSync(draft, { recursive: true, force: true });
   try {
     const theirs = await fill(draft, entries);
@@ -123,9 +123,7 @@ async function install(
       renameSync(draft, windows);
       syncFolder(homePaths(home).data);
     } else if (theirs.imports.length > 0 && (await givesWay(home, theirs, isFilling))) {
-      // This one file has all entries, so a kill leaves either database whole.
-      renameSync(join(draft, 'lmdb', 'data.mdb'), join(windows, 'lmdb', 'data.mdb'));
-      syncFolder(join(windows, 'lmdb'));
+      replaceByDraft(windows);
     }
   } finally {
     rmSync(draft, { recursive: true, force: true });
@@ -141,7 +139,7 @@ async function fill(folder: string, entries: Iterable<Entry> | AsyncIterable<Ent
       if (writes.length === ENTRIES_PER_WRITE) await database.writeThrough(writes.splice(0));
     }
     await database.writeThrough(writes);
-    const { head } = bookOf(database);
+    const head = headIn(database, () => new Uint8Array(0));
     await database.writeThrough([{ key: TAKEN_KEY, value: utf8(JSON.stringify(head.imports)) }]);
     return head;
   } finally {
@@ -154,7 +152,7 @@ async function givesWay(home: string, theirs: WindowBook['head'], isFilling: boo
   const database = await openWindows(home);
   try {
     // The note is already that of the other home.
-    const book = bookOf(Object.assign(database as Database, { note: undefined }));
+    const book = bookOf(Object.assign(database as WindowDatabase, { note: undefined }));
     const { imports, secret } = book.head;
     const isCopy =
       secret === theirs.secret && Buffer.from(database.get(TAKEN_KEY) ?? []).toString() === JSON.stringify(imports);
@@ -166,6 +164,7 @@ async function givesWay(home: string, theirs: WindowBook['head'], isFilling: boo
     await book.flush();
     return false;
   } finally {
+    database.files.close();
     await database.close();
   }
 }

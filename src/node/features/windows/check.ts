@@ -6,16 +6,9 @@ import { checkLmdb } from '../../../store/lmdb-check.ts';
 import { readLog } from '../../../store/log-reader.ts';
 import { type Depth, damagedAmong } from '../../home/damage.ts';
 import { contentOf } from '../policies/json-files.ts';
-
-const REBUILT =
-  'A start fills the windows from the archive, which lacks imported history: run each pq windows import again.';
-
-/** Throws the error again. Damage becomes `WINDOWS_DAMAGED`, because windows need no new keys. */
-export function refuseWindows(folder: string, error: unknown): never {
-  if (!isPqError(error, 'STORE_CORRUPT')) throw error;
-  const message = `${folder} is damaged. Stop the validator, and delete only that folder. ${REBUILT}`;
-  throw new PqError('WINDOWS_DAMAGED', message, { path: folder }, error);
-}
+import { REBUILT, refuseWindows } from './damage.ts';
+import { RunCursor } from './pages/run.ts';
+import { withStoredWindows } from './stored-windows.ts';
 
 /** Throws `WINDOWS_DAMAGED`. Call it before a copy, which would give changed values a valid checksum. */
 export async function requireWholeWindows(home: string): Promise<void> {
@@ -36,8 +29,11 @@ export async function checkWindows(home: string, depth: Depth): Promise<string[]
   await requireWholeWindows(home);
   try {
     readLog(join(windows, 'log'), 0, () => undefined);
+    await withStoredWindows(home, ({ runs }) => {
+      for (const run of runs) for (const cursor = new RunCursor(run); !cursor.isDone; ) cursor.skipChunk();
+    });
   } catch (error) {
-    refuseWindows(windows, error);
+    if (!isPqError(error, 'STORE_MISSING')) refuseWindows(windows, error);
   }
   return problems;
 }

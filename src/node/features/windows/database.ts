@@ -1,16 +1,75 @@
-/** The database of a home's windows. It is apart from the store, so that its writes never delay a block. */
+/** The files of a home's windows. They are apart from the store, so that their writes never delay a block. */
 
+import { renameSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { utf8 } from '../../../bytes.ts';
 import { homePaths } from '../../../disk/home-layout.ts';
+import { syncFolder } from '../../../disk/replace-file.ts';
+import { isPqError } from '../../../errors.ts';
+import { ArchiveDirectory } from '../../../store/archive-disk.ts';
 import { Database } from '../../../store/database.ts';
-import { refuseWindows } from './check.ts';
+import { refuseWindows } from './damage.ts';
 import { ImportsNote } from './imports-note.ts';
+import { BEHIND_PAGES, FIRST_PAGE } from './pages/single-pages.ts';
+
+/** The file of the database never shrinks. Once its pages have moved to the log, a larger one is written anew. */
+const MAX_HEAD_FILE_BYTES = 4 * 1024 * 1024;
+/** The keys of the head and of the lists beside it begin with a letter. */
+const FIRST_KEY = utf8('A');
+
+export type OpenWindows = Database & { readonly note: ImportsNote; readonly files: ArchiveDirectory };
 
 /** Throws `WINDOWS_DAMAGED`, and the codes of the disk. */
-export async function openWindows(home: string): Promise<Database & { readonly note: ImportsNote }> {
-  const { windows, windowImports } = homePaths(home);
+export async function openWindows(home: string): Promise<OpenWindows> {
+  const { windows, windowPages, windowImports } = homePaths(home);
   // Only the whole checksum shows a changed count, so no vote may come before it.
-  const database = await Database.open(windows, { checkFirstBytes: Number.POSITIVE_INFINITY }).catch((error: unknown) =>
-    refuseWindows(windows, error),
-  );
-  return Object.assign(database, { note: new ImportsNote(windowImports) });
+  const open = (): Promise<Database> =>
+    Database.open(windows, { checkFirstBytes: Number.POSITIVE_INFINITY }).catch((error: unknown) =>
+      refuseWindows(windows, error),
+    );
+  let database = await open();
+  if (
+    statSync(fileIn(windows)).size > MAX_HEAD_FILE_BYTES &&
+    database.lastKey(FIRST_PAGE, BEHIND_PAGES) === undefined
+  ) {
+    await shrink(windows, database);
+    database = await open();
+  }
+  return Object.assign(database, { note: new ImportsNote(windowImports), files: new ArchiveDirectory(windowPages) });
+}
+
+function fileIn(folder: string): string {
+  return join(folder, 'lmdb', 'data.mdb');
+}
+
+/** A folder in which a new database is written. */
+export function draftOf(folder: string): string {
+  return `${folder}.new`;
+}
+
+/** Puts the database of the draft in place of a closed one. One file has all entries, so a kill leaves either database whole. */
+export function replaceByDraft(folder: string): void {
+  // The lock file of a running reader describes the old database.
+  rmSync(join(folder, 'lmdb', 'lock.mdb'), { force: true });
+  renameSync(fileIn(draftOf(folder)), fileIn(folder));
+  syncFolder(join(folder, 'lmdb'));
+}
+
+/** Closes the database. If the disk has no room for the draft, the large file stays until the next start. */
+async function shrink(folder: string, database: Database): Promise<void> {
+  const writes = Array.from(database.range(FIRST_KEY, FIRST_PAGE), ([key, value]) => ({
+    key,
+    value: Buffer.from(value),
+  }));
+  await database.close();
+  rmSync(draftOf(folder), { recursive: true, force: true });
+  try {
+    const draft = await Database.open(draftOf(folder));
+    await draft.writeThrough(writes).finally(() => draft.close());
+    replaceByDraft(folder);
+  } catch (error) {
+    if (!isPqError(error, 'STORE_DISK_FULL')) throw error;
+  } finally {
+    rmSync(draftOf(folder), { recursive: true, force: true });
+  }
 }

@@ -3,7 +3,7 @@
  * other columns, a column of labels and a further window change nothing about a second run.
  */
 import type { Counter, Placed } from '../../../agent/windows/counter.ts';
-import type { PageCache } from '../../../agent/windows/page-cache.ts';
+import type { PageTable } from './pages/page-table.ts';
 
 /** Equal rows as some series read them. */
 export interface Copy {
@@ -26,7 +26,7 @@ export interface Pass {
 }
 
 /** A mark is a page: the last run, the equal rows that it has brought, and for each series its id and the equal rows that it has counted. */
-export function importKeyless(counter: Counter, pages: PageCache, record: Placed, pass: Pass): Copy[] {
+export function importKeyless(counter: Counter, pages: PageTable, record: Placed, pass: Pass): Copy[] {
   const keyOf = ({ groups, numbers }: Pick<Placed, 'groups' | 'numbers'>, place: number): string =>
     `${groups[place]}@${counter.hashOf(`${record.timeMs} ${numbers[place]!.join()}`)}`;
   const { former } = record;

@@ -3,24 +3,29 @@
  * crash each series goes on from a point that fits its pages.
  */
 
-import { deletionTimeOf, PAGE_TABLE, PageCache } from '../../../agent/windows/page-cache.ts';
 import { reachMsOf, type Series, seriesFor } from '../../../agent/windows/series.ts';
 import type { WindowSet } from '../../../agent/windows/window-set.ts';
 import { toHex, utf8 } from '../../../bytes.ts';
 import { PqError } from '../../../errors.ts';
 import { parseJson } from '../../../json.ts';
-import type { Database } from '../../../store/database.ts';
 import type { Cursor } from '../../archive/segment.ts';
 import { type Received, waiveLacks } from './import-tally.ts';
 import { type ImportedPeriods, joinPeriods } from './imported-periods.ts';
 import type { ImportsNote } from './imports-note.ts';
+import type { Expiry } from './pages/entry.ts';
+import { type PageDatabase, PageStore } from './pages/page-store.ts';
+import type { PageTable } from './pages/page-table.ts';
 
-const FORMAT = 1;
-const HEAD_KEY = utf8('head');
-const [FIRST_PAGE, BEHIND_PAGES] = [0, 1].map((step) => Buffer.of(PAGE_TABLE.charCodeAt(0) + step)) as [Buffer, Buffer];
+/** Format 1 has all pages in the database. Format 2 has them in a log, and in the database until they are migrated. */
+const FORMAT = 2;
+/** Changes are written after this time at the latest. The archive has them too, so a crash loses none. Milliseconds. */
+const FLUSH_MS = 5000;
+export const HEAD_KEY = utf8('head');
 
-export type WindowDatabase = Pick<Database, 'get' | 'range' | 'writeThrough' | 'close'> & {
-  readonly note?: Pick<ImportsNote, 'missingIn' | 'keep'>;
+export type WindowDatabase = PageDatabase & {
+  readonly note?: Pick<ImportsNote, 'missingIn' | 'keep'> | undefined;
+  /** Takes the place of {@link FLUSH_MS}. Only simulations set it. */
+  readonly flushMs?: number;
 };
 
 export interface Progress {
@@ -51,24 +56,41 @@ interface Head {
   reachedMs?: number;
 }
 
+/** The stored head, or a new one. Throws `WINDOWS_FORMAT`. */
+export function headIn(database: Pick<WindowDatabase, 'get'>, randomBytes: () => Uint8Array): Head {
+  const stored = database.get(HEAD_KEY);
+  if (stored === undefined)
+    return { format: FORMAT, secret: toHex(randomBytes()), nextId: 1, imports: [], progress: [], reachedMs: 0 };
+  return { ...parsedHead(stored), format: FORMAT };
+}
+
+/** A stored head for a database that has all pages. Throws `WINDOWS_FORMAT`. */
+export function headOfFormat1(stored: Uint8Array): Uint8Array {
+  return utf8(JSON.stringify({ ...parsedHead(stored), format: 1 }));
+}
+
+function parsedHead(stored: Uint8Array): Head {
+  const head = parseJson(Buffer.from(stored).toString()) as Head;
+  if (head.format === 1 || head.format === FORMAT) return head;
+  throw new PqError('WINDOWS_FORMAT', 'A later release has written data/windows: start that release.');
+}
+
 export class WindowBook {
-  readonly pages: PageCache;
   readonly head: Head;
+  readonly store: PageStore;
+  readonly pages: PageTable;
+  readonly flushMs: number;
   readonly #database: WindowDatabase;
   #written = '';
-  /** The next key of a pass that deletes old pages. */
-  #sweptTo: Buffer = FIRST_PAGE;
 
   /** Throws `WINDOWS_FORMAT`, `WINDOWS_DAMAGED`. */
   constructor(database: WindowDatabase, randomBytes: () => Uint8Array) {
     const stored = database.get(HEAD_KEY);
     this.#database = database;
-    this.pages = new PageCache(database);
-    this.head = stored
-      ? (parseJson(Buffer.from(stored).toString()) as Head)
-      : { format: FORMAT, secret: toHex(randomBytes()), nextId: 1, imports: [], progress: [], reachedMs: 0 };
-    if (this.head.format !== FORMAT)
-      throw new PqError('WINDOWS_FORMAT', 'A later release has written data/windows: start that release.');
+    this.head = headIn(database, randomBytes);
+    this.store = new PageStore(database);
+    this.pages = this.store.table;
+    this.flushMs = database.flushMs ?? FLUSH_MS;
     for (const periods of database.note?.missingIn(stored && this.head.imports) ?? []) this.markLacking(periods);
   }
 
@@ -129,34 +151,33 @@ export class WindowBook {
     return true;
   }
 
-  /** Writes the changes. They are durable when the promise resolves. Rejects with the errors of the disk. */
-  async flush(): Promise<void> {
-    const head = JSON.stringify(this.head);
-    if (!this.pages.isChanged && head === this.#written) return;
+  /**
+   * Writes the changes, without the pages whose time lies before `passedMs`. They are durable when the promise resolves. Rejects with the errors
+   * of the disk.
+   */
+  async flush(passedMs = 0): Promise<void> {
+    let head = JSON.stringify(this.head);
+    if (!this.store.isChanged && head === this.#written) return;
     const imports = structuredClone(this.head.imports);
-    await this.pages.flush([{ key: HEAD_KEY, value: utf8(head) }]);
+    await this.store.commit(this.#expiryAt(passedMs), () => {
+      // The commit may have deleted pages.
+      head = JSON.stringify(this.head);
+      return { key: HEAD_KEY, value: utf8(head) };
+    });
     this.#database.note?.keep(imports);
     this.#written = head;
   }
 
-  /** Looks at `count` pages, deletes those whose time has passed, and tells the cache where none are. Returns true at the end of a pass over all pages. */
-  sweep(nowMs: number, count: number): boolean {
-    const entries = this.#database.range(this.#sweptTo, BEHIND_PAGES).take(count).toArray();
-    let previous = this.#sweptTo;
-    for (const [key, value] of entries) {
-      if (deletionTimeOf(value) < nowMs) {
-        this.pages.delete(key);
-        this.reach(deletionTimeOf(value));
-      }
-      this.pages.noteGap(previous, key);
-      previous = key;
-    }
-    if (entries.length < count) this.pages.noteGap(previous, undefined);
-    this.#sweptTo = entries.length < count ? FIRST_PAGE : Buffer.concat([entries.at(-1)![0], Buffer.of(0)]);
-    return entries.length < count;
+  /** See {@link PageStore.tidy}. It deletes only pages whose time lies before `passedMs`. */
+  tidy(passedMs: number): boolean {
+    return this.store.tidy(this.#expiryAt(passedMs));
   }
 
   close(): Promise<void> {
-    return this.#database.close();
+    return this.store.close();
+  }
+
+  #expiryAt(passedMs: number): Expiry {
+    return { passedMs, onDeleted: (untilMs) => this.reach(untilMs) };
   }
 }

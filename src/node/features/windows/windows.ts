@@ -27,15 +27,10 @@ import type { KindParts } from './kind-parts.ts';
 import { KindWindows } from './kind-windows.ts';
 import { LeapGuard } from './leap-guard.ts';
 import { type Gap, RecordGaps } from './record-gaps.ts';
+import { Upkeep } from './upkeep.ts';
 import { type Progress, WindowBook, type WindowDatabase } from './window-book.ts';
 
 const TICK_MS = 1000;
-/** Changes are written after this time at the latest. The archive has them too, so a crash loses none. Milliseconds. */
-const FLUSH_MS = 5000;
-/** A pass that deletes old pages looks at so many of them at once, with this pause in milliseconds. */
-const [SWEEP_PAGES, SWEEP_PAUSE_MS] = [1024, 50];
-/** The time between two passes is half the shortest window, or ten times that of a pass, within these bounds. Milliseconds. */
-const [MIN_SWEEP_MS, MAX_SWEEP_MS] = [60_000, 3_600_000];
 /** After a restart, votes wait for at most this many voting windows. Clients repeat a record that times out, but not one that ends as SPLIT. */
 const RESUME_WINDOWS = 15;
 
@@ -67,13 +62,13 @@ export class Windows {
   #sets = new Map<string, WindowSet>();
   #kinds = new Map<string, KindWindows>();
   #opening: Promise<void> | undefined;
-  #state: (KindParts & { readonly follower: ArchiveFollower }) | undefined;
+  #state: (KindParts & { readonly follower: ArchiveFollower; readonly upkeep: Upkeep }) | undefined;
   #failure: string | undefined;
   #flushing: Promise<void> | undefined;
   #flushedMs = 0;
   /** The last failure that was logged. */
   #logged: string | undefined;
-  readonly #cancel: Partial<Record<'read' | 'sweep' | 'listen', () => void>> = {};
+  readonly #cancel: Partial<Record<'read' | 'listen', () => void>> = {};
   /** Undefined once the windows have caught up after the start, or nobody waits for that any longer. */
   #firstRead: (PromiseWithResolvers<void> & { cancel?: () => void }) | undefined = Promise.withResolvers();
   /** True if all windows were filled before this start. */
@@ -118,15 +113,17 @@ export class Windows {
     try {
       const parts = { ...this.#parts, book: new WindowBook(database, this.#parts.randomBytes) };
       parts.book.head.reachedMs ??= this.#nowMs;
-      this.#state = { ...parts, follower: new ArchiveFollower(parts) };
+      const upkeep = new Upkeep(parts, () => this.#failure === undefined && this.#readSoon());
+      this.#state = { ...parts, follower: new ArchiveFollower(parts), upkeep };
     } catch (error) {
+      database.files.close();
       await database.close();
       throw error;
     }
     if (this.#isClosed) return;
     this.#cancel.listen = this.#parts.archive.onFinal(() => this.#readSoon());
     this.#arrange();
-    this.#sweep(this.#parts.clock.now());
+    this.#state.upkeep.wake();
   }
 
   #arrange(isRewound = false): void {
@@ -147,7 +144,7 @@ export class Windows {
 
   /**
    * After a start, the windows need a moment to catch up with the archive. If all members restart, votes in that time would leave good records
-   * undecided. Returns a promise if one of these records should wait. The wait happens once after each start. It lasts at most
+   * undecided. Returns a promise if a record of one of these kinds should wait. The wait happens once after each start. It lasts at most
    * {@link RESUME_WINDOWS} times `windowMs`, or `windowMs` if a window is new.
    */
   untilKnown(kinds: readonly (string | undefined)[], windowMs: number): Promise<void> | undefined {
@@ -316,6 +313,7 @@ export class Windows {
     this.#endFirstRead();
     await this.#opening;
     for (const cancel of Object.values(this.#cancel)) cancel();
+    this.#state?.upkeep.stop();
     await this.#flushing?.catch(() => undefined);
     try {
       await this.#state?.book.flush();
@@ -383,8 +381,9 @@ export class Windows {
     if (this.#parts.time.followsCommits && book.rewindTo(this.#nowMs + MAX_AHEAD_MS)) return this.#arrange(true);
     let hasMore = false;
     try {
+      book.store.requireWhole();
       for (const { inFlight } of this.#kinds.values()) inFlight.expire(clock.now(), this.#parts.isPending);
-      const isDue = book.pages.isFlushDue || clock.now() >= this.#flushedMs + FLUSH_MS;
+      const isDue = book.pages.isFlushDue || clock.now() >= this.#flushedMs + book.flushMs;
       if (isDue && this.#flushing === undefined)
         this.#flush().then(
           () => this.#readSoon(),
@@ -408,29 +407,14 @@ export class Windows {
 
   async #flush(): Promise<void> {
     this.#flushedMs = this.#parts.clock.now();
-    const flushing = this.#state!.book.flush();
+    const flushing = this.#state!.book.flush(this.#parts.time.passedMs());
     this.#flushing = flushing;
     try {
       await flushing;
+      this.#state!.upkeep.wake();
     } finally {
       if (this.#flushing === flushing) this.#flushing = undefined;
     }
-  }
-
-  #sweep(beganMs: number): void {
-    const { book, clock } = this.#state!;
-    let isDone = true;
-    try {
-      isDone = !book.pages.isFlushDue && book.sweep(this.#parts.time.passedMs(), SWEEP_PAGES);
-      if (book.pages.isFlushDue && this.#failure === undefined) this.#readSoon();
-    } catch (error) {
-      this.#fail(error);
-    }
-    const shortestMs = Math.min(...book.head.progress.map(({ series }) => series.overMs));
-    const restMs = Math.min(MAX_SWEEP_MS, Math.max(MIN_SWEEP_MS, shortestMs / 2, 10 * (clock.now() - beganMs)));
-    this.#cancel.sweep = clock.after(isDone ? restMs : SWEEP_PAUSE_MS, () =>
-      this.#sweep(isDone ? clock.now() : beganMs),
-    );
   }
 
   #fail(error: unknown): void {

@@ -1,0 +1,46 @@
+/** A Bloom filter of keys. Each key sets four bits of one word, so a search reads one place in memory. */
+
+/** About one in sixty searches for a missing key then finds it. */
+const BITS_PER_KEY = 12;
+
+/** A hash of a key, which is given by the place of its length. Nobody can choose keys, because they begin with a keyed hash. */
+export function keyHashOf(bytes: Uint8Array, at: number): number {
+  let hash = 0x811c9dc5;
+  for (let i = at + 1, end = i + bytes[at]!; i < end; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193);
+  return Math.imul(hash ^ (hash >>> 15), 0x85ebca6b) >>> 0;
+}
+
+function bitsOf(hash: number): number {
+  const mixed = Math.imul(hash, 0x9e3779b1);
+  return (1 << (mixed >>> 27)) | (1 << (mixed >>> 22)) | (1 << (mixed >>> 17)) | (1 << (mixed >>> 12));
+}
+
+export class KeyFilter {
+  readonly bytes: Uint8Array;
+  readonly #view: DataView;
+  readonly #words: number;
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
+    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#words = bytes.length / 4;
+  }
+
+  static forKeys(count: number): KeyFilter {
+    return new KeyFilter(new Uint8Array(4 * (1 + Math.floor((count * BITS_PER_KEY) / 32))));
+  }
+
+  add(hash: number): void {
+    const at = this.#placeOf(hash);
+    this.#view.setInt32(at, this.#view.getInt32(at, true) | bitsOf(hash), true);
+  }
+
+  mayHave(hash: number): boolean {
+    const bits = bitsOf(hash);
+    return (this.#view.getInt32(this.#placeOf(hash), true) & bits) === bits;
+  }
+
+  #placeOf(hash: number): number {
+    return 4 * Math.floor((hash / 2 ** 32) * this.#words);
+  }
+}
