@@ -16,7 +16,7 @@ import {
 import { foldedName } from '../records/names.ts';
 import { Unusable } from '../records/values.ts';
 import { numberOr, sameScalars } from './comparisons.ts';
-import type { Evaluation } from './evaluation.ts';
+import { type Evaluation, NO_LIST } from './evaluation.ts';
 import { isInterval, withIntervals } from './intervals.ts';
 import { stepsFor } from './meter.ts';
 import { constantSearch } from './searches.ts';
@@ -27,7 +27,6 @@ const [LIST, MAP] = [listType(DYN), mapType(DYN, DYN)];
 const MIXED_STEPS = 3;
 /** The places of a sparse array, and the names in which serializers wrap a value or a list. */
 const LIST_KEY = /^(?:0|[1-9]\d{0,2}|\$?(?:values?|items?|id))$/i;
-const NO_LIST = 'an object seems to stand for a list: send a list';
 const STANDARD_EQUALS = celEnv().funcs.find('_==_')!;
 /** The elements of the lists that `filter` and `map` are building. */
 const growing = new WeakMap<CelList, CelValue[]>();
@@ -46,7 +45,7 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
         const wanted = numberOr(key);
         if (!run.inputs?.objectOf(map) || (typeof wanted !== 'string' && typeof wanted !== 'number')) return false;
         const finds = constantSearch('@in', wanted);
-        if ([...map.values()].some((each) => finds(each, run.meter))) throw new Error(NO_LIST);
+        if (textsIn(run, map).some((each) => finds(each, run.meter))) throw new Error(NO_LIST);
         return false;
       }),
     ),
@@ -65,11 +64,16 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
       const { steps, readsKeys, searches } = run.loops[Number(number)]!;
       if (isCelList(range) || isCelMap(range)) run.meter.spend(1 + stepsFor(range) + range.size * steps);
       if (readsKeys || !isCelMap(range) || run.inputs?.objectOf(range) === undefined) return range;
-      const [keys, values] = [[...range.keys()], [...range.values()]];
-      const findsNoKey = searches.filter((finds) => !keys.some((key) => finds(key, run.meter)));
-      const findsValue = findsNoKey.some((finds) => values.some((value) => finds(value, run.meter)));
-      if (findsValue || (isLikeList(range) && findsNoKey.length === searches.length)) throw new Error(NO_LIST);
-      return range;
+      const keys = [...range.keys()];
+      const sought = keys.filter((key) => searches.some((finds) => finds(key, run.meter)));
+      // A loop that names every key is about keys.
+      if (sought.length === keys.length) return range;
+      if (isLikeList(range) && sought.length === 0) throw new Error(NO_LIST);
+      run.hasLoopedOverKeys = true;
+      if (!run.loopsReadValues) return range;
+      const texts = textsIn(run, range);
+      run.meter.spend(texts.length * steps);
+      return celList([...keys, ...texts]);
     }),
     celFunc('@append', [LIST, DYN], LIST, (list, element) => {
       const elements = growing.get(list) ?? [];
@@ -79,6 +83,19 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
       return begun;
     }),
   ];
+}
+
+/** The texts and numbers at any depth of an object, all as texts. */
+function textsIn(run: Evaluation, map: CelMap): string[] {
+  const texts: string[] = [];
+  const open: CelValue[] = [map];
+  // The loop also visits the entries that are added while it runs.
+  for (const value of open) {
+    run.meter.spend(1);
+    if (typeof value === 'string' || typeof value === 'number') texts.push(String(value));
+    else if (isCelMap(value) || isCelList(value)) for (const inner of value.values()) open.push(inner);
+  }
+  return texts;
 }
 
 function isLikeList(map: CelMap): boolean {

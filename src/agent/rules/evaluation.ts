@@ -7,12 +7,14 @@ import type { Inputs } from './inputs.ts';
 import { Meter } from './meter.ts';
 import type { Search } from './searches.ts';
 
+export const NO_LIST = 'an object seems to stand for a list: send a list';
+
 interface Loop {
   /** The steps of one turn. */
   readonly steps: number;
   /** True if the loop uses its variable as a key. */
   readonly readsKeys: boolean;
-  /** One test for each list, pattern and constant with which the loop compares. */
+  /** One test for each list, pattern and constant with which the loop compares. None for a loop that makes a list. */
   readonly searches: readonly Search[];
 }
 
@@ -29,6 +31,10 @@ export class Evaluation {
   inputs: Inputs | undefined;
   /** True during the second reading of a condition, which is for untidy texts. */
   isPlain = false;
+  /** True once a loop has read the keys of an object that may stand for a list. */
+  hasLoopedOverKeys = false;
+  /** True during a further reading, in which such loops get the object's values too. */
+  loopsReadValues = false;
 
   /** The plain form of a text during the second reading. A text of blanks stays as it is. */
   plain<Value>(value: Value): Value | string {

@@ -3,7 +3,7 @@ import { type CelInput, type CelResult, celError, isCelError } from '@bufbuild/c
 import { Column } from '../records/column.ts';
 import { Unusable } from '../records/values.ts';
 import type { Ceiling } from './ceilings.ts';
-import type { Evaluation } from './evaluation.ts';
+import { type Evaluation, NO_LIST } from './evaluation.ts';
 import type { Input, Inputs } from './inputs.ts';
 import { Interval } from './intervals.ts';
 import { TOO_MANY_STEPS } from './meter.ts';
@@ -81,8 +81,11 @@ export class Program {
     this.#run.isPlain = isPlain;
     this.#run.inputs = inputs;
     this.#run.meter.left = steps;
+    this.#run.hasLoopedOverKeys = false;
     const result = this.#evaluate(inputs);
     if (result !== !strict) return result;
+    if (this.#run.hasLoopedOverKeys && this.#evaluateOnValues(inputs) !== result)
+      return this.#run.meter.left < 0 ? TOO_MANY_STEPS : NO_LIST;
     const absent = this.#variables.filter(
       ({ ceiling, column }) => ceiling?.isAbsentBeyond && inputs.field(column).value === undefined,
     );
@@ -92,6 +95,16 @@ export class Program {
       return this.#run.meter.left < 0 || absent.some(({ ceiling }) => ceiling!.problem === beyond) ? beyond : result;
     const isAtEnd = beyond === strict && this.#evaluate(inputs, ({ value }) => value - TICK) !== strict;
     return isAtEnd ? absent[0]!.ceiling!.problem : result;
+  }
+
+  /** A loop over an object reads its keys, so a client could hide the list `["7995"]` as `{"mcc": "7995"}`. */
+  #evaluateOnValues(inputs: Inputs): Truth {
+    this.#run.loopsReadValues = true;
+    try {
+      return this.#evaluate(inputs);
+    } finally {
+      this.#run.loopsReadValues = false;
+    }
   }
 
   /** `assumed` gives a value to each window that may be absent because of its ceiling. */

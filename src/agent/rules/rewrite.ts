@@ -95,7 +95,7 @@ export class Rewriter {
       loops.push({
         steps: this.#nodes - before.nodes,
         readsKeys: this.#keys.slice(before.keys).some(([holder, key]) => holder === path && key === value.iterVar),
-        searches: this.#searches.slice(before.searches),
+        searches: value.accuInit?.exprKind.case === 'listExpr' ? [] : this.#searches.slice(before.searches),
       });
       value.iterRange = numberedCall(expr, '@range', value.iterRange!, loops.length - 1);
     }

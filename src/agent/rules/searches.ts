@@ -1,7 +1,4 @@
-/**
- * The values that a loop looks for. A loop over an object reads its keys, so a client could hide `["7995"]` as `{"mcc": "7995"}`. These
- * tests find such a value. They are generous, because a match only makes the rule uncomputable.
- */
+/** Tests for the values that a condition looks for. They tell whether it is about the keys of an object. */
 import type { CelValue } from '@bufbuild/cel';
 import type { RE2JS } from '@bufbuild/re2';
 import { plainText } from '../records/values.ts';
