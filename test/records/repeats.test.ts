@@ -57,6 +57,19 @@ test('an imported row hides no other payment of the same member under its key', 
     expect(await imported('1', payment(5, { card: 'B', time }))).toEqual(answer);
 });
 
+test('imported rows with one key and time count if their values differ, and each only once', async () => {
+  const { call } = await policyNode({ windows: [SET] });
+  const time = minutesAgo(60);
+  const rows = [payment(100, { time }), payment(800, { time }), payment(50, { time, card: 'B' })];
+  const imported = (some) =>
+    call('ImportWindows', { kind: 'card', rows: some.map((data) => ({ record: { key: 'k5', data } })) });
+  expect(await imported(rows.slice(0, 1))).toEqual({ counted: 1 });
+  expect(await imported(rows.slice(1))).toEqual({ counted: 2 });
+  expect(await imported(rows.toReversed())).toEqual({ known: 3 });
+  const shown = await call('ShowWindows', { kind: 'card', data: { card: rows[0].card } });
+  expect(shown.windows[0].value).toBe(900);
+});
+
 test('an import through the API is checked against the schema', async () => {
   const schema = { required: ['memo'], properties: { card: {}, time: {}, memo: {}, amount: { minimum: 0 } } };
   const { call } = await policyNode({ ...POLICY, schemas: { card: schema } });

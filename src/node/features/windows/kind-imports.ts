@@ -13,6 +13,9 @@ import type { KindParts } from './kind-parts.ts';
 import { rowFieldsOf } from './row-digest.ts';
 import type { Progress } from './window-book.ts';
 
+/** So many different rows with one key and time count. Each further one is compared with all of them. */
+const MAX_VARIANTS = 64;
+
 /** A row of history from before the network. */
 export interface ImportedRecord {
   readonly record: JsonRecord;
@@ -134,15 +137,30 @@ export class KindImports {
   #identityOf(key: string, row: Placed): string {
     const [{ counter }, { pages }, { timeMs }] = [this.#kind, this.#parts.book, row];
     const identity = counter.hashOf(key);
-    const [firstMs = timeMs, ...counted] = pages.readMark(`${identity}m`);
-    if (firstMs === timeMs) return identity;
-    const [further, values] = [counter.hashOf(`${key}${timeMs}`), pages.readMark(`${identity}g`)];
-    // The values can be compared only if the first row was read for all of these windows.
-    const isComparable = values.length > 0 && counter.series.every(({ id }) => counted.includes(id));
-    const isOther =
-      pages.readMark(`${further}m`).length > 0 ||
-      (isComparable && countedValuesOf(row).some((value) => !values.includes(value)));
-    return !isOther && (mayBeSameTime(firstMs, timeMs) || mayBeSameTime(timeMs, firstMs)) ? identity : further;
+    const [firstMs = timeMs] = pages.readMark(`${identity}m`);
+    if (firstMs === timeMs) return this.#variantOf(identity, row);
+    const further = counter.hashOf(`${key}${timeMs}`);
+    const isOther = pages.readMark(`${further}m`).length > 0 || this.#hasOtherValues(identity, row);
+    const isSame = !isOther && (mayBeSameTime(firstMs, timeMs) || mayBeSameTime(timeMs, firstMs));
+    return isSame ? identity : this.#variantOf(further, row);
+  }
+
+  /** Rows with one key and time are different rows if their ids or numbers differ. */
+  #variantOf(first: string, row: Placed): string {
+    let identity = first;
+    for (let count = 1; count < MAX_VARIANTS && this.#hasOtherValues(identity, row); count++)
+      identity = this.#kind.counter.hashOf(identity);
+    return identity;
+  }
+
+  /** The values can be compared only if the imported row was read for all of these windows. */
+  #hasOtherValues(identity: string, row: Placed): boolean {
+    const { pages } = this.#parts.book;
+    const values = pages.readMark(`${identity}g`);
+    if (values.length === 0) return false;
+    const [, ...counted] = pages.readMark(`${identity}m`);
+    const isComparable = this.#kind.counter.series.every(({ id }) => counted.includes(id));
+    return isComparable && countedValuesOf(row).some((value) => !values.includes(value));
   }
 
   /** A table seldom has exactly the fields of a record. So a row is compared by the values that windows count. */
