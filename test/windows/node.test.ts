@@ -6,9 +6,12 @@ import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { Terminal } from '../../src/cli/ui/terminal.ts';
 import { importTable } from '../../src/cli/windows/import.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
+import { homePaths } from '../../src/disk/home-layout.ts';
 import { Agent, SimpleModel, startNode } from '../../src/index.ts';
 import { ArchiveFollower } from '../../src/node/features/windows/archive-follower.ts';
-import { giveUpImports } from '../../src/node/features/windows/carried-windows.ts';
+import { giveUpImports, giveUpImports } from '../../src/node/features/windows/carried-windows.ts';
+import { openWindows } from '../../src/node/features/windows/database.ts';
+import { WindowBook } from '../../src/node/features/windows/window-book.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const SOON = { timeout: 30_000 };
@@ -162,6 +165,29 @@ test('an import counts each row once, also one that the network decides too, and
     each.isFile(),
   );
   expect(files.filter(({ parentPath, name }) => readFileSync(join(parentPath, name)).includes('Ada-4711'))).toEqual([]);
+});
+
+test('a new window warns that it may lack rows which release 0.2.0 has imported', async () => {
+  const [home, at] = [temporaryDirectory(), new Date().toISOString()];
+  const send = ({ call }, key) => call('ImportWindows', { kind: 'card', rows: [{ record: card({ at }, key) }] });
+  const first = await start(home, { n: COUNT }, { time: 'at' });
+  for (const key of ['a', 'b']) await send(first, key);
+  await first.node.stop();
+  // That release kept no tally, and no note.
+  const book = new WindowBook(await openWindows(home), () => expect.unreachable());
+  delete book.head.imports[0].tally;
+  for (const progress of book.head.progress) delete progress.received;
+  await book.flush().finally(() => book.close());
+  rmSync(homePaths(home).windowImports);
+  const windows = { n: COUNT, longer: { ...COUNT, over: '2d' } };
+  const problemsOf = async ({ call }) => JSON.stringify(await call('Status', {}));
+  const second = await start(home, windows, { time: 'at' }, false);
+  await expect.poll(() => problemsOf(second), SOON).toContain('unknown while they lack your imported history: longer.');
+  await send(second, 'a');
+  expect(await problemsOf(second)).toContain('may count too little: longer.');
+  await second.node.stop();
+  await giveUpImports(home);
+  expect(await problemsOf(await start(home, windows, { time: 'at' }))).not.toContain('longer');
 });
 
 const AT = '2020-01-01T10:00:00Z';

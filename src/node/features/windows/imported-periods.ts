@@ -19,6 +19,8 @@ export interface ImportedPeriods {
   keyless?: Period;
   /** Release 0.2.0 kept none. */
   tally?: ImportTally;
+  /** The newest time of the rows that release 0.2.0 has imported. It is noted at the next import. */
+  untalliedMs?: number;
 }
 
 export interface TimedRow {

@@ -56,6 +56,8 @@ export class KindImports {
       throw new PqError('RECORD_VALUE', message, { row: i + 1 });
     });
     const periods = imports.find((each) => each.kind === kind) ?? imports[imports.push({ kind, nextSeries }) - 1]!;
+    const earlier = [periods.keyed, periods.keyless].flatMap((period) => period?.toMs ?? []);
+    if (periods.tally === undefined && earlier.length > 0) periods.untalliedMs ??= Math.max(...earlier);
     addToPeriods(periods, timed, run);
     const times = timed.map(({ timeMs }) => timeMs).filter((timeMs) => !Number.isNaN(timeMs));
     for (const progress of times.length === 0 ? [] : this.#kind.progress) {
@@ -85,6 +87,14 @@ export class KindImports {
     // An export of exactly the window's time begins a little later than the window.
     const fromMs = nowMs - series.overMs + bucketMsOf(series);
     return importedMs[1] < newestMs || importedMs[0] > Math.max(oldestMs, fromMs);
+  }
+
+  /** True if a series counts as whole only because it has got rows of the same times as an import of release 0.2.0. */
+  mayLack(progress: Progress): boolean {
+    const { series } = progress;
+    const periods = this.#parts.book.head.imports.find(({ kind }) => kind === series.kind);
+    if (periods?.untalliedMs === undefined || series.id < periods.nextSeries) return false;
+    return periods.untalliedMs + reachMsOf(series) >= this.#parts.clock.systemMs() && !this.areLacking(progress);
   }
 
   /** Call it after {@link add} has got the rows of a call. */

@@ -298,13 +298,19 @@ export class Windows {
     return [...unfilled, ...this.sets.flatMap((set) => this.gaps.problemsOf(set)), ...this.lackedImports()];
   }
 
-  /** Says which windows are unknown because they are newer than the imported history. */
+  /** Says which windows lack imported history, or may lack it. */
   lackedImports(): string[] {
     return [...this.#kinds].flatMap(([kind, windows]) => {
-      const lacking = windows.counter.set.windows.filter((_, i) => windows.imports.areLacking(windows.progressOf(i)));
-      if (lacking.length === 0) return [];
-      const names = lacking.map(({ name }) => name).join(', ');
-      return `These windows of ${kind} are unknown while they lack your imported history: ${names}. Run pq windows import again, with each file that has rows of their time. If some are gone for good, stop the validator, and run pq keys hand-over --accept-loss windows.`;
+      const namesWhere = (holds: (progress: Progress) => boolean): string =>
+        windows.counter.set.windows.flatMap(({ name }, i) => (holds(windows.progressOf(i)) ? name : [])).join(', ');
+      const names = namesWhere((progress) => windows.imports.areLacking(progress));
+      const unsure = namesWhere((progress) => windows.imports.mayLack(progress));
+      return [
+        names &&
+          `These windows of ${kind} are unknown while they lack your imported history: ${names}. Run pq windows import again, with each file that has rows of their time. If some are gone for good, stop the validator, and run pq keys hand-over --accept-loss windows.`,
+        unsure &&
+          `These windows of ${kind} may count too little: ${unsure}. Release 0.2.0 did not note which rows you imported, so nobody can tell whether they have all. Import every file of that time again. Then stop the validator, and run pq keys hand-over --accept-loss windows.`,
+      ].filter((problem) => problem !== '');
     });
   }
 
