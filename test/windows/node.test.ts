@@ -9,7 +9,7 @@ import { HttpNode } from '../../src/client/http-node.ts';
 import { homePaths } from '../../src/disk/home-layout.ts';
 import { Agent, SimpleModel, startNode } from '../../src/index.ts';
 import { ArchiveFollower } from '../../src/node/features/windows/archive-follower.ts';
-import { giveUpImports, giveUpImports } from '../../src/node/features/windows/carried-windows.ts';
+import { giveUpImports } from '../../src/node/features/windows/carried-windows.ts';
 import { openWindows } from '../../src/node/features/windows/database.ts';
 import { WindowBook } from '../../src/node/features/windows/window-book.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -180,14 +180,16 @@ test('a new window warns that it may lack rows which release 0.2.0 has imported'
   await book.flush().finally(() => book.close());
   rmSync(homePaths(home).windowImports);
   const windows = { n: COUNT, longer: { ...COUNT, over: '2d' } };
-  const problemsOf = async ({ call }) => JSON.stringify(await call('Status', {}));
+  const problemsOf = async ({ node }) =>
+    /model_problems\S* (\d+)$/m.exec(await (await fetch(`${node.api}/metrics`)).text())[1];
   const second = await start(home, windows, { time: 'at' }, false);
-  await expect.poll(() => problemsOf(second), SOON).toContain('unknown while they lack your imported history: longer.');
+  await expect.poll(second.show, SOON).toEqual({ n: 2, longer: 'NOT_FILLED' });
   await send(second, 'a');
-  expect(await problemsOf(second)).toContain('may count too little: longer.');
+  await expect.poll(second.show, SOON).toEqual({ n: 2, longer: 1 });
+  expect(await problemsOf(second)).toBe('1');
   await second.node.stop();
   await giveUpImports(home);
-  expect(await problemsOf(await start(home, windows, { time: 'at' }))).not.toContain('longer');
+  expect(await problemsOf(await start(home, windows, { time: 'at' }))).toBe('0');
 });
 
 const AT = '2020-01-01T10:00:00Z';
