@@ -183,9 +183,9 @@ test('a new window warns that it may lack rows which release 0.2.0 has imported'
   const problemsOf = async ({ node }) =>
     /model_problems\S* (\d+)$/m.exec(await (await fetch(`${node.api}/metrics`)).text())[1];
   const second = await start(home, windows, { time: 'at' }, false);
-  await expect.poll(second.show, SOON).toEqual({ n: 2, longer: 'NOT_FILLED' });
+  await expect.poll(() => second.show(), SOON).toEqual({ n: 2, longer: 'NOT_FILLED' });
   await send(second, 'a');
-  await expect.poll(second.show, SOON).toEqual({ n: 2, longer: 1 });
+  await expect.poll(() => second.show(), SOON).toEqual({ n: 2, longer: 1 });
   expect(await problemsOf(second)).toBe('1');
   await second.node.stop();
   await giveUpImports(home);
