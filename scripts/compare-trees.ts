@@ -124,7 +124,9 @@ function advisedCard(
   const offered: string[] | null = JSON.parse(/"singlePrecision": (\[.+?\]) into/.exec(text)?.[1] ?? 'null');
   const isRounded = (name: string): boolean => rounded.map(withoutSpaces).includes(withoutSpaces(name));
   const named = /The categories of (.*?) are not/.exec(text)?.[1]?.split(', ').map(withoutSpaces);
-  const lists = Object.entries(categories).filter(([name]) => named?.includes(withoutSpaces(name)));
+  const lists = Object.entries(categories).filter(([name, list]) =>
+    text.includes('shows as category') ? list !== null : named?.includes(withoutSpaces(name)),
+  );
   return {
     ...card,
     ...(text.includes('as "input"') && { input }),

@@ -106,6 +106,9 @@ function assign(
   const columns = rivals.map((possible, column) => ({ own: usual.indexOf(column), possible }));
   // In a column of numbers, an empty text passes as an absent field.
   const isOpen = lists.map((list, i) => isSilent[i] || list.some((each) => String(each).trim() === ''));
+  const texts = lists.map(String);
+  const alike = Map.groupBy(texts, (text) => text);
+  const candidates = lists.map((list, i) => ({ list, copies: alike.get(texts[i]!)!.length }));
   const found = columns.map(({ own }, column) => {
     const possible = owners[column]!;
     const isUncertain = possible.length > 1 && possible.some((list) => isOpen[list]);
@@ -113,7 +116,7 @@ function assign(
       categories: lists[own],
       mayBeCodes: possible.length > 1,
       warning: isUncertain ? NO_OWNERS : undefined,
-      owners: possible.flatMap((list) => (list < 0 ? [] : { column: usual[list]!, list: lists[list]! })),
+      candidates: possible.flatMap((list) => candidates[list] ?? []),
     };
   });
   return { found, owners: rivals.some((possible) => possible.length > 1) ? { lists, columns } : undefined };

@@ -15,8 +15,8 @@ export interface TrainedColumn {
   readonly doubt?: string | undefined;
   /** Why `categories` is only the most likely reading. The operator is warned until a card lists them. */
   readonly warning?: string | undefined;
-  /** The likely owners of the lists that it might have. A card that confirms them all ends the warning too. */
-  readonly owners?: readonly { readonly column: number; readonly list: readonly Category[] }[];
+  /** The lists that it might have, each with the number of columns that have such a list. */
+  readonly candidates?: readonly { readonly list: readonly Category[]; readonly copies: number }[];
   /** True if the list might belong to another column. Records would then have plain codes in this one. */
   readonly mayBeCodes?: boolean;
   /** True if a value might stand for any code. The model abstains on it until a card lists the categories. */

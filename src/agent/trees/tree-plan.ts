@@ -5,11 +5,20 @@ import { type Card, isRecord } from '../onnx/card.ts';
 import { findMistakes, isTypoOf } from '../onnx/card-mistakes.ts';
 import { withoutSpaces } from '../records/spellings.ts';
 import { thresholdsOfFile } from '../thresholds.ts';
-import { type Category, categoriesIn, type ListOwners, type TrainedTrees, type UseTrees } from './trained.ts';
+import {
+  type Category,
+  categoriesIn,
+  type ListOwners,
+  type TrainedColumn,
+  type TrainedTrees,
+  type UseTrees,
+} from './trained.ts';
 import type { TreeColumn, TreePlan } from './tree-scorer.ts';
 
 const LIST_THEM =
   'Write them into the card as "categories": {"COLUMN": […]}, with the list of frame["COLUMN"].cat.categories. Give null for a column that was no category in pandas.';
+const ASK_THE_FRAME =
+  ' It is enough to give all columns that frame.dtypes shows as category in your training frame. Do not guess: a wrong column gives wrong scores.';
 const STATE_MISSING =
   'XGBoost does not save which values were missing in training. For the default, NaN, write "missingValue": null into the card. After training on a sparse matrix, write "missingValue": 0. If you set the option missing, write its number, such as "missingValue": -999, or [0, -999] for both.';
 
@@ -126,19 +135,13 @@ function columnsOf({ columns, library }: TrainedTrees, card: Card, warnings: str
     const message = `The categories of ${fields.join(', ')} are not known: ${columns[doubtful[0]!]!.doubt}. ${LIST_THEM}`;
     throw new PqError('MODEL_NO_CARD', message, { fields });
   }
-  const isConfirmed = ({ column, list }: { readonly column: number; readonly list: readonly Category[] }): boolean =>
-    categoriesIn(given.get(keyOf(column) ?? ''))?.join() === list.join();
-  const likely = [...columns.keys()].filter(
-    (i) => columns[i]!.warning !== undefined && keyOf(i) === undefined && !columns[i]!.owners?.every(isConfirmed),
-  );
-  if (likely.length > 0) {
-    const owners = [...new Set(likely.flatMap((i) => columns[i]!.owners ?? []).map(({ column }) => names[column]))];
-    const enough =
-      owners.length > 0 ? ` If the lists are those of ${owners.join(', ')}, it is enough to give these.` : '';
+  const stated = columns.map((_, i) => categoriesIn(given.get(keyOf(i) ?? '')));
+  for (const i of withoutList(columns, stated)) if (keyOf(i) === undefined) given.set(names[i]!, null);
+  const likely = [...columns.keys()].filter((i) => columns[i]!.warning !== undefined && keyOf(i) === undefined);
+  if (likely.length > 0)
     warnings.push(
-      `The categories of ${likely.map((i) => names[i]).join(', ')} are not certain: ${columns[likely[0]!]!.warning}. ${LIST_THEM}${enough}`,
+      `The categories of ${likely.map((i) => names[i]).join(', ')} are not certain: ${columns[likely[0]!]!.warning}. ${LIST_THEM}${columns[likely[0]!]!.candidates ? ASK_THE_FRAME : ''}`,
     );
-  }
   return names.map((name, i) => {
     const key = keyOf(i);
     const categories = key === undefined ? columns[i]!.categories : categoriesIn(given.get(key));
@@ -155,6 +158,25 @@ function columnsOf({ columns, library }: TrainedTrees, card: Card, warnings: str
       isWarned: likely.includes(i),
     };
   });
+}
+
+/** The uncertain columns for which no list is left, because the card gives all that they might have to others. */
+function withoutList(
+  columns: readonly TrainedColumn[],
+  stated: readonly (readonly Category[] | undefined)[],
+): number[] {
+  const taken = stated.flatMap((list, i) => {
+    const text = list?.join();
+    // The file says nothing of a column that no split uses.
+    const fits = columns[i]!.candidates?.some((each) => each.list.join() === text) ?? true;
+    return text !== undefined && fits ? [text] : [];
+  });
+  const owners = Map.groupBy(taken, (text) => text);
+  return [...columns.keys()].filter(
+    (i) =>
+      columns[i]!.warning !== undefined &&
+      columns[i]!.candidates?.every(({ list, copies }) => (owners.get(list.join())?.length ?? 0) >= copies),
+  );
 }
 
 /** An empty cell of a table reaches the model as an absent field. Only the card can say whether that means the category "". */

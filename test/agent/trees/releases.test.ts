@@ -154,8 +154,9 @@ test.each([
   ['missing.json', { missingValue: -999 }, '"missingValue": -999'],
   ['missing.json', { missingValue: [7, -999] }, 'saved.json, beside the model'],
   ['codes.json', { ...DENSE, categories: { sex: null } }, 'Give null'],
-  ['two-classes.txt', { categories: { sex: [1, 2] } }, 'those of sex, it is enough'],
+  ['two-classes.txt', { categories: { sex: [1, 2] } }, 'in your training frame'],
   ['like-flag.txt', { categories: { rating: [1, 2, 3], channel: null } }, 'rating, channel are not certain'],
+  ['like-flag.txt', { categories: { rating: [1, 2, 3] } }, 'Do not guess'],
   ['empty-owner.txt', { categories: { 'rate (%)': WORDS, 'k=v': null }, absentAsEmpty: [] }, '"categories"'],
 ])('%s differs from Python and warns, until its card has %j', async (name, facts, advice) => {
   const [open, settled] = [await openModel(fileOf('saved', bytesOf(name))), await opened(bytesOf(name), facts)];
@@ -164,6 +165,22 @@ test.each([
   expect([open.warnings.join(), settled.warnings]).toEqual([expect.stringContaining(advice), []]);
   expect(await agreement(open)).toContain(false);
   expect(await agreement(settled)).not.toContain(false);
+});
+
+test('the warning on categories favours no column, and ends once each list has its owner', async () => {
+  const text = changed('like-flag.txt', '', '');
+  const [warning] = (await opened(text)).warnings;
+  expect(warning.replace('rating, channel', '')).not.toMatch(/rating|channel/);
+  expect((await opened(text, { categories: { channel: null } })).warnings).toHaveLength(1);
+  expect((await opened(text, { categories: { rating: [7, 8, 9] } })).warnings).toHaveLength(1);
+  // A third column might have the list too, and the card does not name it.
+  const wider = text
+    .replace('max_feature_idx=1', 'max_feature_idx=2')
+    .replace(/feature_names=.*/, '$& count')
+    .replace(/feature_infos=.*/, '$& [0:2]')
+    .replace(/split_feature=\d/, 'split_feature=2');
+  expect((await opened(wider)).warnings).toEqual([expect.stringContaining('count')]);
+  expect((await opened(wider, { categories: { rating: [1, 2, 3], channel: null } })).warnings).toEqual([]);
 });
 
 test('a value that float32 moves across a threshold gets the higher score, until the card settles it', async () => {
