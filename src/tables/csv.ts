@@ -1,5 +1,6 @@
 /** CSV with commas, semicolons, tabs or bars between its cells. */
 import { CsvError, Parser } from 'csv-parse';
+import { parse } from 'csv-parse/sync';
 import { lineEnds, type Text } from './encoding.ts';
 import {
   extentOf,
@@ -10,6 +11,7 @@ import {
   isBlank,
   isNames,
   lineAfter,
+  type PaddedTexts,
   SAMPLE_ROWS,
 } from './grid.ts';
 import { MAX_ROW_BYTES, refuseLongRow } from './limits.ts';
@@ -25,6 +27,13 @@ const DELIMITERS = new Map<string, DecimalMark | null>([
 ]);
 /** Excel's way to name the delimiter, in the first line. */
 const SEP_LINE = /^"?sep=([\t;,|])"?[\r\n]/i;
+
+const DIALECT = {
+  record_delimiter: ['\r\n', '\n', '\r'],
+  relax_quotes: true,
+  relax_column_count: true,
+  skip_empty_lines: true,
+};
 
 /** Says whether the first row of a file is a record already. It gets the first rows. */
 export type LacksHeader = (rows: readonly GridRow[]) => boolean;
@@ -42,12 +51,17 @@ export async function csvGrid(text: Text, notes: string[], lacksHeader?: LacksHe
   const usualMark = DELIMITERS.get(delimiter) ?? null;
   const written = rows[index];
   if (written === undefined || lacksHeader?.(rows) === true)
-    return { header: null, usualMark, rows: () => csvRows(text(), delimiter, firstLine) };
+    return { header: null, usualMark, rows: (padded) => csvRows(text(), delimiter, firstLine, padded) };
   notes.push(...headerNotes(rows, index));
   const body = rows.slice(index + 1);
   const firstRecord = lineAfter(written);
   const header = hasRowNames(head, written, body) ? { ...written, cells: ['', ...written.cells] } : written;
-  return { header, widths: widthsOf(header, body), usualMark, rows: () => csvRows(text(), delimiter, firstRecord) };
+  return {
+    header,
+    widths: widthsOf(header, body),
+    usualMark,
+    rows: (padded) => csvRows(text(), delimiter, firstRecord, padded),
+  };
 }
 
 /** A single column is read as if it had commas, unless these are all inside of numbers: spreadsheets do not quote a decimal comma. */
@@ -112,8 +126,13 @@ async function headOf(text: Text): Promise<string> {
   return head;
 }
 
-async function* csvRows(text: AsyncIterable<string>, delimiter: string, firstLine: number): AsyncGenerator<GridRow[]> {
-  const parser = new RowParser(delimiter, firstLine);
+async function* csvRows(
+  text: AsyncIterable<string>,
+  delimiter: string,
+  firstLine: number,
+  padded?: PaddedTexts,
+): AsyncGenerator<GridRow[]> {
+  const parser = new RowParser(delimiter, firstLine, padded);
   for await (const piece of afterLines(text, firstLine - 1)) {
     parser.check(await parser.feed(piece));
     yield parser.takeRows();
@@ -146,23 +165,24 @@ class RowParser extends Parser {
   #line: number;
   /** Characters that were fed since a row ended. */
   #pending = 0;
+  /** The bytes from the end of the last row on, if a column keeps blanks. csv-parse's own `raw` damages blanks beyond ASCII. */
+  #rest = Buffer.alloc(0);
+  #restStart = 0;
+  readonly #delimiter: string;
+  readonly #padded: PaddedTexts;
 
-  constructor(delimiter: string, firstLine: number) {
-    super({
-      delimiter,
-      record_delimiter: ['\r\n', '\n', '\r'],
-      trim: true,
-      relax_quotes: true,
-      relax_column_count: true,
-      skip_empty_lines: true,
-    });
+  constructor(delimiter: string, firstLine: number, padded: PaddedTexts = new Map()) {
+    super({ ...DIALECT, delimiter, trim: true });
+    this.#delimiter = delimiter;
+    this.#padded = padded;
     this.#line = firstLine;
     // `feed` returns the error.
     this.on('error', () => {});
   }
 
-  override push(cells: string[] | null): boolean {
-    if (cells === null) return super.push(null);
+  override push(trimmed: string[] | null): boolean {
+    if (trimmed === null) return super.push(null);
+    const cells = this.#padded.size === 0 ? trimmed : this.#withBlanks(trimmed);
     const row = { line: this.#line + this.info.empty_lines, cells };
     this.#line += 1;
     for (const cell of cells) if (cell.includes('\n') || cell.includes('\r')) this.#line += lineEnds(cell);
@@ -171,9 +191,21 @@ class RowParser extends Parser {
     return true;
   }
 
+  /** pandas writes a text with outer blanks without quotes. So the row is parsed again, with its blanks. */
+  #withBlanks(cells: string[]): string[] {
+    const raw = this.#rest.subarray(0, this.info.bytes - this.#restStart);
+    this.#rest = this.#rest.subarray(raw.length);
+    this.#restStart = this.info.bytes;
+    const options = { ...DIALECT, delimiter: this.#delimiter, skip_records_with_error: true };
+    const written: string[] | undefined = parse(raw, options).at(-1);
+    if (written?.length !== cells.length) return cells;
+    return cells.map((cell, i) => (this.#padded.get(i)?.has(written[i]!) ? written[i]! : cell));
+  }
+
   /** Parses a piece of text; null ends the text. Returns the error of csv-parse, if there is one. */
   feed(piece: string | null): Promise<unknown> {
     const emptyLines = this.info.empty_lines;
+    if (piece !== null && this.#padded.size > 0) this.#rest = Buffer.concat([this.#rest, Buffer.from(piece)]);
     this.#pending += piece?.length ?? 0;
     return new Promise((resolve) => {
       const done = (error?: unknown): void => {

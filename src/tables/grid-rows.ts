@@ -18,6 +18,7 @@ import {
   type TableOptions,
   type TableRow,
   typeNotes,
+  typeOfExpected,
 } from './row.ts';
 import { totalIn } from './total.ts';
 
@@ -68,11 +69,17 @@ export async function gridRows(grid: Grid, options: TableOptions, notes: string[
   if (firstMisfit !== null && misfits === count) throw errorOf(firstMisfit);
   const columns = typedColumns(grid, names, profiles, ids, options, notes);
   const total = last !== undefined && count > 2 ? await totalIn(last, grid, columns) : null;
+  const padded = new Map(
+    columns.flatMap(({ name, column }) => {
+      const expected = options.expects?.(name);
+      return typeof expected === 'object' ? [[column - 1, expected] as const] : [];
+    }),
+  );
   return {
     columns,
     count,
     async *batches() {
-      for await (const batch of grid.rows()) {
+      for await (const batch of grid.rows(padded)) {
         yield batch
           .filter((row) => !isHeaderAgain(row))
           .map((row) => {
@@ -133,7 +140,7 @@ function typedColumns(
     // In the first column, pandas and R write the numbers of the rows.
     if (name === null && i > 0 && profile.type !== 'other') notes.push(`Column ${i + 1} has no name and is skipped.`);
     if (name === null) return [];
-    const given = namedType(name, options) ?? options.expects?.(name);
+    const given = namedType(name, options) ?? typeOfExpected(options.expects?.(name));
     const type = given ?? profile.type;
     const isLiteral = isTyped || namedType(name, options) === 'text';
     const idReading =

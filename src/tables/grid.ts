@@ -13,6 +13,9 @@ export interface GridRow {
   readonly cells: readonly Json[];
 }
 
+/** For the index of a column, the texts that keep their outer blanks in a format that drops them. */
+export type PaddedTexts = ReadonlyMap<number, ReadonlySet<string>>;
+
 export interface Grid {
   /** Null if the file has none, or is empty. */
   readonly header: GridRow | null;
@@ -23,7 +26,7 @@ export interface Grid {
   /** True if the file states which cells are texts. */
   readonly isTyped?: boolean;
   /** The rows below the header, in batches. */
-  rows(): AsyncIterable<readonly GridRow[]> | Iterable<readonly GridRow[]>;
+  rows(padded?: PaddedTexts): AsyncIterable<readonly GridRow[]> | Iterable<readonly GridRow[]>;
 }
 
 /** Number of rows at the top of a file in which the header is looked for. */

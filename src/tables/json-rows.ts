@@ -19,6 +19,7 @@ import {
   type TableOptions,
   type TableRow,
   typeNotes,
+  typeOfExpected,
 } from './row.ts';
 
 /** Reads the objects once to find the columns. Throws `RECORD_MANY`, `RECORD_COLUMNS`, and `RECORD_JSON` if there is no object. */
@@ -107,7 +108,7 @@ function typedRow(
     if (refusal !== undefined) return refuse(refusal);
     if (named === 'text' && typeof value !== 'object') holder[key] = String(value);
     if (typeof value !== 'string' || !numeric.has(name)) return;
-    if (named === undefined && (!isMissing(value) || options.expects?.(name) === 'text')) return;
+    if (named === undefined && (!isMissing(value) || typeOfExpected(options.expects?.(name)) === 'text')) return;
     if (named === undefined && id?.read(value, { isNumeric: true, isLiteral: true }) !== undefined) return;
     const number = numberIn(value, { mark: decimal ?? 'point', isCertain: decimal !== undefined });
     if (number instanceof Unreadable) refuse(number);

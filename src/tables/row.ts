@@ -32,13 +32,20 @@ export interface Column {
   readonly repeats?: string;
 }
 
+/** A set stands for texts. It holds those with outer blanks that a cell of CSV or xlsx keeps. */
+export type Expected = 'number' | 'text' | ReadonlySet<string>;
+
+export function typeOfExpected(expected: Expected | undefined): 'number' | 'text' | undefined {
+  return typeof expected === 'object' ? 'text' : expected;
+}
+
 export interface TableOptions {
   /** Columns that are texts, whatever their cells look like. */
   readonly text?: readonly string[];
   /** Columns that are numbers, whatever their cells look like. */
   readonly number?: readonly string[];
   /** The type that the caller expects of a column. It does not change the values of JSON, which state their types. */
-  readonly expects?: (name: string) => 'number' | 'text' | undefined;
+  readonly expects?: (name: string) => Expected | undefined;
   /** Says whether a window or a rule reads a column as ids or as times. `kind`: the kind that a row of JSON states. */
   readonly uses?: (name: string, kind?: string) => 'id' | 'time' | undefined;
   /** True for a column that a window or a rule reads in any way. */

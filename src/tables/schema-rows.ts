@@ -29,8 +29,10 @@ export function withDeclaredTypes(options: ReadOptions): ReadOptions {
     expects(name) {
       const types = typesOf(name);
       const isNumeric = types.includes('integer') || types.includes('boolean');
-      if (isNumeric === types.includes('string')) return options.expects?.(name);
-      return isNumeric ? 'number' : 'text';
+      const expected = options.expects?.(name);
+      if (isNumeric === types.includes('string')) return expected;
+      if (isNumeric) return 'number';
+      return typeof expected === 'object' ? expected : 'text';
     },
     uses(name, kind) {
       const types = typesOf(name, kind);

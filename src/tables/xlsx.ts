@@ -13,6 +13,7 @@ import {
   headerNotes,
   isBlank,
   NOT_CALCULATED,
+  type PaddedTexts,
   SAMPLE_ROWS,
   timeText,
 } from './grid.ts';
@@ -51,15 +52,29 @@ export async function xlsxGrid(source: Source, options: TableOptions, notes: str
   return {
     header: rows[index] ?? null,
     usualMark: null,
-    *rows() {
-      for (let from = index + 1; from < rows.length; from += BATCH_ROWS) yield rows.slice(from, from + BATCH_ROWS);
+    *rows(padded) {
+      for (let from = index + 1; from < rows.length; from += BATCH_ROWS)
+        yield rows.slice(from, from + BATCH_ROWS).map((row) => withBlanks(row, padded));
     },
   };
 }
 
 interface Sheet {
   readonly name: string;
-  readonly rows: readonly GridRow[];
+  readonly rows: readonly SheetRow[];
+}
+
+interface SheetRow extends GridRow {
+  /** The cells before their texts lost their outer blanks. */
+  readonly written: readonly unknown[];
+}
+
+function withBlanks({ line, cells, written }: SheetRow, padded: PaddedTexts | undefined): GridRow {
+  if (!padded?.size) return { line, cells };
+  return {
+    line,
+    cells: written.map((text, i) => (typeof text === 'string' && padded.get(i)?.has(text) ? text : cells[i]!)),
+  };
 }
 
 /** Sheets with a single row are no tables. Beside a wider table, a single column is a cover or a note. */
@@ -73,15 +88,16 @@ function onlyTable(sheets: readonly Sheet[], file: string): Sheet | undefined {
 }
 
 async function sheetsOf(source: Source, maxBytes: number): Promise<Sheet[]> {
-  const sheets = await readWorkbook(await checkedWorkbook(source, maxBytes));
+  const sheets = await readWorkbook(await checkedWorkbook(source, maxBytes), { trim: false });
   // A sheet that holds only a chart has no data.
   return sheets.map(({ sheet, data = [] }) => {
-    const rows = data.map((cells, i) => ({ line: i + 1, cells: cells.map(cellOf) }));
+    const rows = data.map((cells, i) => ({ line: i + 1, cells: cells.map(cellOf), written: cells }));
     return { name: sheet, rows: rows.filter((row) => !isBlank(row)) };
   });
 }
 
 function cellOf(value: unknown): Json {
+  if (typeof value === 'string') return value.trim() || null;
   if (!(value instanceof Date)) return value as Json;
   // A workbook stores fractions of days, and the library rounds them down: 08:20 would be 08:19:59.999.
   const date = value.getUTCMilliseconds() === 999 ? new Date(value.getTime() + 1) : value;

@@ -1,7 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { strToU8, zipSync } from 'fflate';
 import { expect, test } from 'vitest';
 import { checkCells } from '../../src/cli/model/cells.ts';
+import { readingFor } from '../../src/cli/model/records.ts';
 import { openTable } from '../../src/tables/table.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
@@ -28,4 +30,54 @@ test.each([
   await expect(check(Array(10).fill(row))).rejects.toMatchObject({ code: 'RECORD_FIELD', data: { fields: [field] } });
   expect(await check(Array(10).fill(row), { allowMissing: [field] })).toEqual([]);
   expect(await check([row])).toHaveLength(1);
+});
+
+test.each([
+  ['plain', {}],
+  ['with --text', { text: ['city'] }],
+  ['with a schema', { schema: { type: 'object', properties: { note: { type: 'string' }, city: { type: 'string' } } } }],
+])('a cell of CSV keeps its outer blanks if a model knows that category: %s', async (_, { schema, ...options }) => {
+  const [file, schemaFile] = ['rows.csv', 'schema.json'].map((name) => join(temporaryDirectory(), name));
+  const rows = [
+    'a, Bern',
+    ' b ,Bern',
+    '"c,""d""\ne",Zürich ',
+    '',
+    'f,  Bern',
+    'g," Bern"',
+    ' "h,i",Bern',
+    'j,\u00a0Bern',
+  ];
+  writeFileSync(file, ['note,city', ...rows].join('\r\n'));
+  if (schema) writeFileSync(schemaFile, JSON.stringify(schema));
+  const categories = [' Bern', 'Bern', 'Zürich ', 'Zürich', '\u00a0Bern'];
+  const { expects } = readingFor([{ path: 'city', wants: 'text', isOptional: true, categories }]);
+  const table = await openTable(file, { ...options, expects, schema: schema && schemaFile });
+  expect((await Array.fromAsync(table.rows())).map(({ data }) => [data.note, data.city])).toEqual([
+    ['a', ' Bern'],
+    ['b', 'Bern'],
+    ['c,"d"\ne', 'Zürich '],
+    ['f', 'Bern'],
+    ['g', ' Bern'],
+    ['h,i', 'Bern'],
+    ['j', '\u00a0Bern'],
+  ]);
+});
+
+test('so does a cell of a workbook', async () => {
+  const rows = ['city', ' Bern', 'Bern '].map(
+    (text, i) =>
+      `<row r="${i + 1}"><c r="A${i + 1}" t="inlineStr"><is><t xml:space="preserve">${text}</t></is></c></row>`,
+  );
+  const type = 'http://schemas.openxmlformats.org/officeDocument/2006/relationships/worksheet';
+  const parts = Object.entries({
+    'xl/workbook.xml': '<workbook><sheets><sheet name="rows" sheetId="1" r:id="a"/></sheets></workbook>',
+    'xl/_rels/workbook.xml.rels': `<Relationships><Relationship Id="a" Type="${type}" Target="worksheets/sheet1.xml"/></Relationships>`,
+    'xl/worksheets/sheet1.xml': `<worksheet><sheetData>${rows.join('')}</sheetData></worksheet>`,
+  });
+  const file = join(temporaryDirectory(), 'rows.xlsx');
+  writeFileSync(file, zipSync(Object.fromEntries(parts.map(([path, xml]) => [path, strToU8(xml)]))));
+  const { expects } = readingFor([{ path: 'city', wants: 'text', isOptional: true, categories: [' Bern', 'Bern'] }]);
+  const table = await openTable(file, { expects });
+  expect((await Array.fromAsync(table.rows())).map(({ data }) => data.city)).toEqual([' Bern', 'Bern']);
 });

@@ -47,7 +47,11 @@ export function readingFor(
   fields: readonly Field[],
 ): Required<Pick<TableOptions, 'expects' | 'uses'> & Pick<RecordOptions, 'needs'>> {
   const types = new Map<string, 'number' | 'text'>();
+  // A model may tell " Bern" from "Bern".
+  const padded = new Map<string, string[]>();
   for (const { path, wants, use, categories = [] } of fields) {
+    const texts = wants === 'text' ? categories.filter((text) => text !== text.trim()) : [];
+    if (texts.length > 0) padded.set(path, [...(padded.get(path) ?? []), ...texts]);
     // A rule also takes seconds since 1970 as a time, so the cells decide.
     if (use === 'time') continue;
     // `equal(children, 'none')` looks for a word, which a column of numbers would lose.
@@ -58,10 +62,12 @@ export function readingFor(
   return {
     uses: (name) => uses.get(name),
     // A model without a card knows its fields by the names that the exporter gave them.
-    expects: (name) =>
-      namesOfColumn(name)
-        .map((each) => types.get(each))
-        .find((type) => type !== undefined),
+    expects: (name) => {
+      const names = namesOfColumn(name);
+      const type = names.map((each) => types.get(each)).find((each) => each !== undefined);
+      const texts = type === 'text' ? names.flatMap((each) => padded.get(each) ?? []) : [];
+      return texts.length > 0 ? new Set(texts) : type;
+    },
     needs: (name) => {
       const names = [WHOLE_RECORD, ...namesOfColumn(name)];
       return fields.some(({ path }) => names.includes(path) || name.startsWith(`${path}.`));
