@@ -6,9 +6,14 @@ export function doubtsOf(models: readonly Pick<Model, 'name' | 'warnings'>[]): s
   return models.flatMap(({ name, warnings = [] }) => warnings.map((warning) => `MODEL_DOUBT: ${name}: ${warning}`));
 }
 
+let print = (message: string): void => void process.stderr.write(`warn MODEL_DOUBT: ${message}\n`);
+
+/** For a process that has a log of its own. From now on, `log` gets the doubts of each model that is opened. */
+export function sendDoubtsTo(log: (message: string) => void): void {
+  print = log;
+}
+
 export function printDoubts(path: string, warnings: readonly string[]): void {
-  for (const doubt of doubtsOf([{ name: path, warnings }])) {
-    // A warning quotes names from the file, which must not control the terminal.
-    process.stderr.write(`${`warn ${doubt}`.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, ' ')}\n`);
-  }
+  // A warning quotes names from the file, which must not control the terminal.
+  for (const warning of warnings) print(`${path}: ${warning}`.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, ' '));
 }

@@ -22,6 +22,14 @@ test('the status, the doctor, a reload and a metric show a doubt until the card 
   const node = new Running(['start', '--home', 'alice', '--genesis', 'genesis.json'], folder);
   onTestFinished(async () => void (await node.stop('SIGINT')));
   await node.says(/"code":"STARTED"/);
+  const logged = node.output.split('\n').filter((line) => line.includes('MODEL_DOUBT'));
+  expect(logged.map((line) => JSON.parse(line))).toMatchObject(
+    ['"useTrees"', '"missingValue"'].map((entry) => ({
+      level: 'warn',
+      code: 'MODEL_DOUBT',
+      message: expect.stringContaining(entry),
+    })),
+  );
   const gauges = async () => {
     const text = await (await fetch(`http://127.0.0.1:${api}/metrics`)).text();
     return ['doubts', 'problems'].map((name) => new RegExp(`^pq_model_${name}\\S* (\\d+)`, 'm').exec(text)[1]);

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
+import { sendDoubtsTo } from '../../agent/model-doubt.ts';
 import { equalBytes } from '../../bytes.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -52,6 +53,7 @@ async function start(options: StartOptions): Promise<ExitCode> {
     home,
     operatorLog(new Terminal(process.stdout, process.env), process.stdout.isTTY === true),
   );
+  sendDoubtsTo((message) => log({ level: 'warn', code: 'MODEL_DOUBT', message }));
   const keys = await unlock(settings.passwordFile, (password) => readHomeKeys(home, password));
   const { name, endpoint } = await entryOfHome(home);
   const listen = formatEndpoint(await listenAddress(settings.listen, endpoint));
