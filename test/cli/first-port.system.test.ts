@@ -84,6 +84,17 @@ test('a first port that cannot be used is refused, and --force then keeps the ol
   expect(existsSync(join(folder, '.pq', 'testnet', 'genesis.json'))).toBe(true);
 });
 
+test('of two test networks that start at once with the same ports, one fails', PATIENCE, async () => {
+  const both = [pqIn(temporaryDirectory()), pqIn(temporaryDirectory())];
+  const first = await freeRange(2);
+  onTestFinished(async () => void (await Promise.all(both.map((pq) => pq('testnet', 'stop')))), PATIENCE.timeout);
+  const results = await Promise.all(both.map((pq) => pq('testnet', 'start', '--validators', 1, '--first-port', first)));
+  const failures = results.filter(({ code }) => code !== 0).map(({ output }) => output);
+  // A command that is late finds the port in use before it starts its node.
+  expect(failures).toEqual([expect.stringMatching(/NODE_EXITED.*API_PORT|USAGE_PORT/s)]);
+  expect(failures[0]).not.toContain('http://');
+});
+
 test('the members of pq learn listen from --first-port on', PATIENCE, async () => {
   const first = await freeRange(2);
   const options = ['--members', '2', '--rounds', '10000', '--first-port', String(first)];

@@ -1,7 +1,8 @@
 /** `pq testnet`: a development network of several processes on this machine. Their homes are under ./.pq/testnet. */
 
-import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { createReadStream, existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
@@ -240,17 +241,21 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
 
 /**
  * Starts the nodes that do not run, and waits for all. Another program, such as a test network in another folder, may take the port of
- * an API before the node has it. That node then starts again at a free port. Throws as {@link waitUntilReady} does.
+ * an API before the node has it. That node then starts again at a free port, unless the user chose the ports. Throws as {@link waitUntilReady} does.
  */
 async function startNodes(terminal: Terminal, signal: AbortSignal): Promise<void> {
-  for (let retries = members().length; ; retries--) {
+  const logStarts = new Map<number, number>();
+  for (let retries = readLayout().firstPort === undefined ? members().length : 0; ; retries--) {
     await chooseApiPorts();
     const all = members();
-    const started = all.filter(({ process: running }) => running.state === 'stopped').map(launchMember);
+    const stopped = all.filter(({ process: running }) => running.state === 'stopped');
+    for (const { launch } of stopped)
+      logStarts.set(launch.node, existsSync(launch.log) ? statSync(launch.log).size : 0);
+    const started = stopped.map(launchMember);
     // Printed after all nodes have started, because this process ends if the reader of its output goes away.
     for (const line of started) terminal.line(line);
     try {
-      return await waitUntilReady(all, signal);
+      return await waitUntilReady(all, logStarts, signal);
     } catch (error) {
       const hasLostPort = isPqError(error, 'NODE_EXITED') && error.message.includes('API_PORT');
       if (!hasLostPort || retries === 0) throw error;
@@ -403,11 +408,24 @@ function hasStarted(status: MemberStatus['status']): boolean {
   return isInConsensus(status.problem) || status.problem === 'NODE_NOT_SIGNING' || status.problem === 'HISTORY_PRUNED';
 }
 
-/** Throws `NODE_EXITED`, `TESTNET_TIMEOUT`, and an `AbortError` once `signal` is aborted. */
-async function waitUntilReady(all: readonly Member[], signal: AbortSignal): Promise<void> {
+/** All test networks have the same keys. So an answer at a node's port may come from another one, until the node says that it listens. */
+async function hasItsPorts({ launch }: Member, start: number | undefined): Promise<boolean> {
+  if (start === undefined) return true;
+  return (await text(createReadStream(launch.log, { start }))).includes(`node ${launch.node} listens at `);
+}
+
+/**
+ * `logStarts`: for each node that was just launched, the size of its log before that. Throws `NODE_EXITED`, `TESTNET_TIMEOUT`, and an
+ * `AbortError` once `signal` is aborted.
+ */
+async function waitUntilReady(
+  all: readonly Member[],
+  logStarts: ReadonlyMap<number, number>,
+  signal: AbortSignal,
+): Promise<void> {
   const deadlineMs = performance.now() + READY_TIMEOUT_MS;
   for (const member of all) {
-    while (!hasStarted(await askStatus(member))) {
+    while (!(await hasItsPorts(member, logStarts.get(member.launch.node))) || !hasStarted(await askStatus(member))) {
       const { launch, process: running } = member;
       if (running.state === 'paused') break;
       if (running.state === 'stopped')
