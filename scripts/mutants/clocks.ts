@@ -27,8 +27,8 @@ export const SIMULATED_CLOCK_MUTANTS: readonly SimulatedMutant[] = [
   {
     name: "windows are deleted by one machine's clock",
     file: 'node/features/windows/windows.ts',
-    from: 'book.sweep(this.#parts.time.passedMs(),',
-    to: 'book.sweep(clock.systemMs(),',
+    from: 'book.flush(this.#parts.time.passedMs())',
+    to: 'book.flush(this.#parts.clock.systemMs())',
   },
   {
     name: "reasons are deleted by one machine's clock",
