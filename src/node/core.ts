@@ -227,7 +227,8 @@ export class NodeCore<Features extends FeatureHooks> {
     const { committee, self } = this.consensus;
     const { signers, notes, stake } = this.signerWatch;
     if (self === null || stake < committee.requiredVotes) return undefined;
-    return shortageOf({ committee, signers, notes: notes.set(self, this.#ownNote), agent: this.parts.agent });
+    const { agent, review } = this.parts;
+    return shortageOf({ committee, signers, notes: notes.set(self, this.#ownNote), agent, review });
   }
 
   post(input: Parameters<Driver['post']>[0]): void {

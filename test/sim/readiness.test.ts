@@ -11,6 +11,7 @@ import { simulate } from './run.ts';
 
 const IDLE = { ...CALM, hostileMs: 6000, clients: { ...CALM.clients, proposals: 0 } };
 const SETS = [parseWindowSet({ kind: 'card', windows: { n: { by: 'card', over: '1d', value: 'count' } } })];
+const REVIEW = { card: { withinMs: 60_000, limit: 10 } };
 const [NONE, OUT, UNKNOWN] = ['NODE_NO_MODELS', 'MODEL_UNREACHABLE', 'WINDOWS_UNKNOWN'];
 
 function judging(kinds) {
@@ -41,7 +42,9 @@ const MEMBERS = {
   idle: () => ({ agent: new Agent() }),
   // As pq start makes it without models.
   bare: () => judging([]),
-  reviewer: () => ({ ...judging([]), review: { card: { withinMs: 60_000, limit: 10 } } }),
+  reviewer: () => ({ ...judging([]), review: REVIEW }),
+  reviewing: () => ({ ...judging(['card']), review: REVIEW }),
+  twoReviewing: () => ({ ...judging(['card', 'loan']), review: REVIEW }),
   out: () => asking(() => true),
   blind: () => blind('reject', 'n > 5'),
   vetoing: () => blind('veto', 'n > 5'),
@@ -74,7 +77,9 @@ test.each([
   ['good good good bare', [null, null, null, NONE]],
   ['payments payments payments bare', [null, null, null, null]],
   ['good good idle away', [NONE, NONE, NONE]],
-  ['good reviewer reviewer reviewer', [null, NONE, NONE, NONE]],
+  ['good good reviewer reviewer', [NONE, NONE, NONE, NONE]],
+  ['reviewing reviewer reviewer reviewer', [null, NONE, NONE, NONE]],
+  ['twoReviewing twoReviewing reviewer reviewer', [NONE, NONE, NONE, NONE]],
   ['two two good good', [null, null, null, null]],
   ['two two good away', [null, null, null]],
   ['general general good away', [null, null, null]],
@@ -97,6 +102,14 @@ test('a validator names the members that cannot approve, and gives released clie
     expect.stringMatching(/kind card: \S+ has no model or rule for them; \S+ gets no answer from its language model/),
   ]);
   expect(sentStatusOf(status).problem).toBe('NODE_NO_QUORUM');
+});
+
+test.each([
+  ['two two good good', 'loan'],
+  ['reviewing reviewing reviewer reviewer', 'card'],
+])('the first of "%s" stays ready, and warns that too few members judge %s', async (names, kind) => {
+  const [{ ready, modelProblems }] = await statusesOf(names.split(' '));
+  expect([ready, modelProblems]).toEqual([true, [expect.stringContaining(`can approve records of kind ${kind}:`)]]);
 });
 
 test('validators become ready without traffic when the language models are back', async () => {

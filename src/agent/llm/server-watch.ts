@@ -16,7 +16,6 @@ export class ServerWatch {
   readonly #probe: (signal: AbortSignal) => Promise<unknown>;
   /** Undefined while there is no doubt. */
   #doubt: { failures: number; sinceMs?: number } | undefined;
-  /** Infinite while a probe runs. */
   #nextProbeMs = 0;
 
   /** `probe` makes one call without a record, and has a time limit. */
@@ -38,7 +37,8 @@ export class ServerWatch {
     if (doubt === undefined) return false;
     if (nowMs >= this.#nextProbeMs) {
       doubt.sinceMs ??= nowMs;
-      this.#nextProbeMs = Number.POSITIVE_INFINITY;
+      // A call that hangs must not hide that the server answers new ones.
+      this.#nextProbeMs = nowMs + SILENT_MS;
       void this.#probe(signal)
         .then(() => true, showsLife)
         .then((isAlive) => {

@@ -63,6 +63,7 @@ export async function troubleOf(home: string): Promise<string | null> {
   const lines = [...(status.problem === null ? [] : [PROBLEMS[status.problem]]), ...notSigningLines(status)];
   if (status.clock && (status.clock.leapMs !== 0 || status.clock.hasOutlastedWindow || status.problem !== null))
     lines.push(...status.clock.notes);
+  lines.push(...status.modelProblems);
   return lines.length === 0 ? null : harmless(lines.join('; '));
 }
 

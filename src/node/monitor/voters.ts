@@ -12,7 +12,7 @@ import type { Feature } from '../feature.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { type Hindrance, isClientKind, type MemberNote } from './member-notes.ts';
 
-type Cause = Hindrance | 'NODE_NO_MODELS';
+type Cause = Exclude<Hindrance, 'REVIEW_ONLY'> | 'NODE_NO_MODELS';
 
 const CAUSES: Readonly<Record<Cause, string>> = {
   NODE_NO_MODELS: 'has no model or rule for them',
@@ -26,10 +26,12 @@ export interface Voters {
   /** The newest note of each member, this node included. */
   readonly notes: ReadonlyMap<AuthorIndex, MemberNote>;
   readonly agent: Pick<NodeParts['agent'], 'isIdle' | 'judgedKinds'>;
+  readonly review: NodeParts['review'];
 }
 
 export interface Shortage {
-  readonly code: NodeProblem;
+  /** Null if it only concerns a kind that too few members have yet. The node then stays ready for the other kinds. */
+  readonly code: NodeProblem | null;
   /** A sentence for the operator. */
   readonly message: string;
 }
@@ -41,23 +43,25 @@ export function ownKindsOf(
 ): MemberNote['kinds'] {
   const kinds = new Map<string, Hindrance | null>();
   for (const [kind, isOut] of judgedBy(agent)) kinds.set(kind, isOut ? 'MODEL_UNREACHABLE' : null);
-  // An abstention is enough to open a case for people.
   if (!agent.isIdle && !kinds.has(ANY_KIND))
-    for (const kind of Object.keys(review)) kinds.set(kind, kinds.get(kind) ?? null);
+    for (const kind of Object.keys(review)) if (!kinds.has(kind)) kinds.set(kind, 'REVIEW_ONLY');
   for (const feature of features)
     for (const kind of feature.kindsWithoutWindows?.() ?? []) kinds.set(kind, 'WINDOWS_UNKNOWN');
   return kinds;
 }
 
 /** Undefined if nothing is known that keeps the signers from approving. */
-export function shortageOf({ committee, signers, notes, agent }: Voters): Shortage | undefined {
+export function shortageOf({ committee, signers, notes, agent, review = {} }: Voters): Shortage | undefined {
   const { validators, requiredVotes, total } = committee;
   const causeOf = (member: AuthorIndex, kind: string): Cause | null => {
     const kinds = notes.get(member)?.kinds;
     if (kinds === undefined) return null;
     const cause = kinds.get(kinds.has(kind) ? kind : ANY_KIND);
-    return cause === undefined ? 'NODE_NO_MODELS' : cause;
+    return cause === undefined || cause === 'REVIEW_ONLY' ? 'NODE_NO_MODELS' : cause;
   };
+  // An abstention is enough to open a case for people, but only if this node opens one too.
+  const reviewsWith = (member: AuthorIndex, kind: string): boolean =>
+    Object.hasOwn(review, kind) && notes.get(member)?.kinds.get(kind) === 'REVIEW_ONLY';
   const stakeOf = (members: readonly AuthorIndex[]): number =>
     members.reduce((sum, member) => sum + validators[member]!.stake, 0);
   const lackingOf = (kind: string): AuthorIndex[] =>
@@ -75,18 +79,23 @@ export function shortageOf({ committee, signers, notes, agent }: Voters): Shorta
   const isShort = (kind: string): boolean => {
     // A model for every kind may only be meant for the kinds that other members name.
     const mayLack = kind === ANY_KIND && inUse.length > 1;
-    const isAble = (cause: Cause | null): boolean => cause === null || (mayLack && cause === 'NODE_NO_MODELS');
-    return stakeOf(signers.filter((member) => isAble(causeOf(member, kind)))) < requiredVotes;
+    const isAble = (member: AuthorIndex): boolean => {
+      const cause = causeOf(member, kind);
+      return cause === null || (mayLack && cause === 'NODE_NO_MODELS') || reviewsWith(member, kind);
+    };
+    return stakeOf(signers.filter(isAble)) < requiredVotes;
   };
-  const kind = inUse.length === 0 ? taken[0] : inUse.find(isShort);
+  const stopped = (inUse.length === 0 ? taken : inUse).find(isShort);
+  const kind = stopped ?? [...own.keys()].find((each) => each !== ANY_KIND && !inUse.includes(each));
   if (kind === undefined) return undefined;
   const hindered = signers.flatMap((member) => {
     const cause = causeOf(member, kind);
     return cause === null ? [] : { cause, text: `${validators[member]!.name} ${CAUSES[cause]}` };
   });
   const records = kind === ANY_KIND ? 'records' : `records of kind ${kind}`;
+  const code = hindered.find(({ cause }) => cause !== 'NODE_NO_MODELS')?.cause ?? 'NODE_NO_MODELS';
   return {
-    code: hindered.find(({ cause }) => cause !== 'NODE_NO_MODELS')?.cause ?? 'NODE_NO_MODELS',
+    code: stopped === undefined ? null : code,
     message: `Too few members can approve ${records}: ${hindered.map(({ text }) => text).join('; ')}.`,
   };
 }
