@@ -28,6 +28,7 @@ type Frame = readonly { readonly table: OrderedMap; readonly key: string; readon
 
 /** A sync in progress. All callers that wait for it share one promise. */
 interface Sync {
+  end?: () => void;
   readonly done: PromiseWithResolvers<void>;
 }
 
@@ -234,7 +235,7 @@ export class SimDisk {
     this.#syncing = sync;
     const frames = this.#unsynced.length;
     const random = this.#world.streams.disk;
-    this.#world.clock.after(random.between(...this.#world.settings.disk.syncMs), () => {
+    sync.end = () => {
       // Another process uses the disk now.
       if (this.#syncing !== sync) return;
       this.#syncing = null;
@@ -253,7 +254,13 @@ export class SimDisk {
       this.#unsynced.splice(0, frames);
       if (next) this.#start(life, next);
       life.do(() => sync.done.resolve());
-    });
+    };
+    this.#world.clock.after(random.between(...this.#world.settings.disk.syncMs), sync.end);
+  }
+
+  /** Ends the running sync now. */
+  hurry(): void {
+    this.#syncing?.end?.();
   }
 
   #archiveSync(): Promise<void> {
