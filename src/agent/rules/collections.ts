@@ -66,14 +66,16 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
       if (readsKeys || !isCelMap(range) || run.inputs?.objectOf(range) === undefined) return range;
       const keys = [...range.keys()];
       const sought = keys.filter((key) => searches.some((finds) => finds(key, run.meter)));
-      // A loop that names every key is about keys.
-      if (sought.length === keys.length) return range;
+      const forValues = searches.filter((finds) => !keys.some((key) => finds(key, run.meter)));
+      const seeksValue = forValues.some((finds) => textsIn(run, range).some((text) => finds(text, run.meter)));
+      // A loop that names every key and no value is about keys.
+      if (sought.length === keys.length && !seeksValue) return range;
       if (isLikeList(range) && sought.length === 0) throw new Error(NO_LIST);
       run.hasLoopedOverKeys = true;
       if (!run.loopsReadValues) return range;
       const texts = textsIn(run, range);
       run.meter.spend(texts.length * steps);
-      return celList([...keys, ...texts]);
+      return celList(seeksValue ? texts : [...texts, ...sought]);
     }),
     celFunc('@append', [LIST, DYN], LIST, (list, element) => {
       const elements = growing.get(list) ?? [];

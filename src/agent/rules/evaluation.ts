@@ -33,7 +33,7 @@ export class Evaluation {
   isPlain = false;
   /** True once a loop has read the keys of an object that may stand for a list. */
   hasLoopedOverKeys = false;
-  /** True during a further reading, in which such loops get the object's values too. */
+  /** True during a further reading, in which such loops get the object's values, and only the keys that they look for. */
   loopsReadValues = false;
 
   /** The plain form of a text during the second reading. A text of blanks stays as it is. */
