@@ -37,6 +37,7 @@ const MEMBERS = {
   good: () => judging(['card']),
   away: () => judging(['card']),
   two: () => judging(['card', 'loan']),
+  three: () => judging(['card', 'loan', 'wire']),
   general: () => judging(undefined),
   payments: () => judging(['transaction']),
   idle: () => ({ agent: new Agent() }),
@@ -105,11 +106,12 @@ test('a validator names the members that cannot approve, and gives released clie
 });
 
 test.each([
-  ['two two good good', 'loan'],
-  ['reviewing reviewing reviewer reviewer', 'card'],
+  ['two two good good', /kind loan:/],
+  ['three three good good', /kind loan:.* for: wire\./],
+  ['reviewing reviewing reviewer reviewer', /kind card:/],
 ])('the first of "%s" stays ready, and warns that too few members judge %s', async (names, kind) => {
   const [{ ready, modelProblems }] = await statusesOf(names.split(' '));
-  expect([ready, modelProblems]).toEqual([true, [expect.stringContaining(`can approve records of kind ${kind}:`)]]);
+  expect([ready, modelProblems]).toEqual([true, [expect.stringMatching(kind)]]);
 });
 
 test('validators become ready without traffic when the language models are back', async () => {

@@ -86,17 +86,20 @@ export function shortageOf({ committee, signers, notes, agent, review = {} }: Vo
     return stakeOf(signers.filter(isAble)) < requiredVotes;
   };
   const stopped = (inUse.length === 0 ? taken : inUse).find(isShort);
-  const kind = stopped ?? [...own.keys()].find((each) => each !== ANY_KIND && !inUse.includes(each));
+  const rare = [...own.keys()].filter((each) => each !== ANY_KIND && !inUse.includes(each));
+  const kind = stopped ?? rare[0];
   if (kind === undefined) return undefined;
   const hindered = signers.flatMap((member) => {
     const cause = causeOf(member, kind);
     return cause === null ? [] : { cause, text: `${validators[member]!.name} ${CAUSES[cause]}` };
   });
   const records = kind === ANY_KIND ? 'records' : `records of kind ${kind}`;
+  const further = rare.filter((each) => each !== kind);
+  const more = further.length === 0 ? '' : ` Too few also have a model or rule for: ${further.join(', ')}.`;
   const code = hindered.find(({ cause }) => cause !== 'NODE_NO_MODELS')?.cause ?? 'NODE_NO_MODELS';
   return {
     code: stopped === undefined ? null : code,
-    message: `Too few members can approve ${records}: ${hindered.map(({ text }) => text).join('; ')}.`,
+    message: `Too few members can approve ${records}: ${hindered.map(({ text }) => text).join('; ')}.${more}`,
   };
 }
 
