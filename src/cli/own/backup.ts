@@ -8,8 +8,10 @@ import { checkHome } from '../../node/home/check-home.ts';
 import { awaitedParts } from '../../node/home/hand-over.ts';
 import { HOME_PARTS } from '../../node/home/manifest.ts';
 import { backUp } from '../../node/home/transfer.ts';
+import { notedMembers } from '../../node/known-network.ts';
 import { EXIT } from '../exit.ts';
 import { requireNewFolder } from '../files.ts';
+import { shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
 import { entryOfHome } from './entry.ts';
 import { carryNamedFiles, type NamedFiles } from './named-files.ts';
@@ -60,6 +62,10 @@ async function backup({ home, out, archive, last: isLast = false }: BackupOption
   if (named.leftOut.length > 0)
     terminal.line(harmless(`Back up these files of the settings yourself: ${named.leftOut.join(', ')}`));
   for (const doubt of named.doubts) warnings.line(harmless(doubt));
+  if (isLast && notedMembers(home)?.length === 1)
+    warnings.line(
+      `This validator is alone, and the hand-over does not bring its history. If the new home has not fetched it yet, follow the advice of: pq doctor --home ${shellWord(home)}`,
+    );
   if (isLast) terminal.line(`${home} no longer starts. Give the backup to the new home with pq keys hand-over --from.`);
   if ('archive' in parts) warnOfGaps(homePaths(out).givenArchive);
   if (awaitedParts(out, {}).length > 0)

@@ -191,7 +191,7 @@ async function rotate(options: RotateOptions): Promise<void> {
   for (const warning of warnings) terminal.line(terminal.paint('yellow', harmless(warning)));
   if (committee.size === 1)
     terminal.line(
-      'This validator is alone, so only its old home has the history. After the decision, first start the new home beside it with other ports. Restart the old one with --peers NEW_ADDRESS. When pq status of the new home says "ready" and lacks no history, stop it, and go on below.',
+      'This validator is alone, so only its old home has the history. After the decision, first start the new home beside it with other ports. Restart the old one with --peers NEW_ADDRESS. When pq status of the new home says "ready", or only that windows are unknown, and lacks no history, stop it, and go on below.',
     );
   terminal.line('After the decision, stop the old validator, and start the new one:');
   terminal.command(`pq start --home ${shellWord(to)}`);

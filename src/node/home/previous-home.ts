@@ -151,7 +151,8 @@ export function refuseRetired(home: string): void {
   const path = homePaths(home).retired;
   if (!existsSync(path)) return;
   const message = `${home} has handed its data to a home with new keys: use that one. If the members never agreed to those keys, delete that home, the last backup and ${path}.`;
-  throw new PqError('HOME_RETIRED', message, { path });
+  const alone = ` If the new home lacks the history, which only this one has, delete ${path}. Run both, with --peers NEW_ADDRESS here and without clients, until it has caught up.`;
+  throw new PqError('HOME_RETIRED', notedMembers(home)?.length === 1 ? message + alone : message, { path });
 }
 
 /** Undefined if the file cannot be read. */

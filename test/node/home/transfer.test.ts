@@ -252,4 +252,5 @@ test('the old home of a member that is alone still starts until the new one has 
   await start(a2, false);
   expect(() => refuseRetired(a)).not.toThrow();
   expect((await start(a2)).codes).toEqual(['HANDED_OVER']);
+  expect(() => refuseRetired(a)).toThrow(/If the new home lacks the history, which only this one has/);
 });
