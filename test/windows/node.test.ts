@@ -211,6 +211,27 @@ test('rows without a key count once, whatever other columns, labels and windows 
   await expect(send(4, { record: card({ at: AT }, 'k') })).rejects.toMatchObject({ code: 'WINDOWS_IMPORTED' });
 });
 
+test.each([
+  ['from the start', true],
+  ['after the first import', false],
+])('rows of two files that only another window tells apart count in a window that exists %s', async (_, isEarly) => {
+  const byShop = { by: 'shop', over: COUNT.over, value: 'count' };
+  const all = { n: COUNT, atShop: byShop, reported: { ...byShop, value: 'reported' } };
+  const { agent, call } = await start(temporaryDirectory(), isEarly ? all : { n: COUNT }, { time: 'at' });
+  let run = 0;
+  const send = (...ids) => {
+    const rows = ids.map((id) => ({ record: card({ at: AT, shop: 's', customer: id }), label: 'REJECT' }));
+    return call('ImportWindows', { kind: 'card', run: ++run, rows });
+  };
+  for (const id of ['a', 'b']) expect(await send(id)).toEqual({ counted: 1 });
+  agent.setWindows([parseWindowSet({ kind: 'card', time: 'at', windows: all })]);
+  for (const ids of [['b'], ['a'], ['c', 'a', 'a'], ['d', 'b']]) await send(...ids);
+  expect(await send('d', 'a', 'c', 'b', 'a')).toEqual({ known: 5 });
+  expect(await send(undefined, undefined)).toEqual({ known: 2 });
+  const shown = () => call('ShowWindows', { kind: 'card', data: { shop: 's', customer: 'a' }, time: AFTER });
+  await expect.poll(async () => (await shown()).windows.map(({ value }) => value), SOON).toEqual([2, 5, 5]);
+});
+
 test('a row with a key is the first record under that key, whatever other fields each of them has', async () => {
   const windows = { n: COUNT, reported: { ...COUNT, value: 'reported' } };
   const { node, call, show, seen } = await start(temporaryDirectory(), windows, { time: 'at' });
@@ -224,6 +245,19 @@ test('a row with a key is the first record under that key, whatever other fields
   expect(seen.at(-1)).toMatchObject({ n: 2 });
   await call('Report', { id: after.id, label: 'APPROVE', publish: true });
   await expect.poll(() => show(AFTER), SOON).toEqual({ n: 2, reported: 1 });
+});
+
+test('different rows with one key and time count once each, also if the network decides them, up to a limit', async () => {
+  const windows = { n: COUNT, sum: SUM, fees: { ...SUM, value: 'sum(fee)' } };
+  const { node, call, show } = await start(temporaryDirectory(), windows, { time: 'at' });
+  const pay = (amount, fee, at = AT) => card({ at, amount, fee }, 'k');
+  const send = (...records) => call('ImportWindows', { kind: 'card', rows: records.map((record) => ({ record })) });
+  const rows = [pay(2, 900), pay(900, 2), pay(2, 2), pay(7, 1), pay(8, 1, '2020-01-01T10:07:07Z')];
+  expect([await send(...rows), await send(...rows.toReversed())]).toEqual([{ counted: 5 }, { known: 5 }]);
+  for (const record of [rows[3], rows[4], card({ at: AT, amount: 1, fee: 1 })]) await node.propose(record);
+  await expect.poll(() => show(AFTER), SOON).toEqual({ n: 6, sum: 920, fees: 907 });
+  const many = Array.from({ length: 70 }, (_, i) => pay(1000 + i, 0));
+  await expect(send(...many)).rejects.toMatchObject({ code: 'RECORD_VALUE', message: /More than 64 different rows/ });
 });
 
 test('further records under an imported key count', async () => {

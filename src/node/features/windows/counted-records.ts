@@ -58,15 +58,24 @@ export class CountedRecords {
     attempt?: ArchivedDecision,
   ): string | undefined {
     if (keyHash === undefined || !this.hasKeyedImports) return undefined;
-    const { pages } = this.#parts.book;
-    const identity = this.#counter.hashOf(textOf(keyHash));
-    const [timeMs] = pages.readMark(`${identity}m`);
-    if (timeMs === undefined || !mayBeSameTime(timeMs, record.statedMs ?? timeMs)) return undefined;
-    const row = { timeMs, values: pages.readMark(`${identity}g`) };
-    const first = this.decisionOfRow(keyHash, row);
-    if (first !== undefined)
-      return attempt && compareCursors(first.cursor, attempt.cursor) === 0 ? identity : undefined;
-    return attempt === undefined && isSameEvent(row, record, record.isOwn === true) ? identity : undefined;
+    const key = textOf(keyHash);
+    const rows = this.variantsOf(this.#counter.hashOf(key));
+    if (rows.length > 0) rows.push(...this.variantsOf(this.#counter.hashOf(`${key}${record.statedMs}`)));
+    return rows.find((identity) => {
+      const timeMs = this.markedMsOf(identity)!;
+      if (!mayBeSameTime(timeMs, record.statedMs ?? timeMs)) return false;
+      const row = { timeMs, values: this.#parts.book.pages.readMark(`${identity}g`) };
+      const first = this.decisionOfRow(keyHash, row);
+      if (first !== undefined) return attempt !== undefined && compareCursors(first.cursor, attempt.cursor) === 0;
+      return attempt === undefined && isSameEvent(row, record, record.isOwn === true);
+    });
+  }
+
+  /** The identities of the imported rows with one key and time. Each is the hash of the one before. */
+  variantsOf(first: string): string[] {
+    const all: string[] = [];
+    for (let each = first; this.markedMsOf(each) !== undefined; each = this.#counter.hashOf(each)) all.push(each);
+    return all;
   }
 
   /**

@@ -90,6 +90,11 @@ export class Tallier {
     this.#fields = fields;
   }
 
+  /** The fields that tell the rows of a time apart. */
+  fieldsAt(tally: ImportTally, timeMs: number): RowFields {
+    return tally.days[Math.floor(timeMs / DAY_MS)]?.fields ?? this.#fields;
+  }
+
   add(tally: ImportTally, { timeMs, record, firstAt, knownAt }: TalliedRow, run: number, nowMs: number): void {
     const number = Math.floor(timeMs / DAY_MS);
     tally.days[number] ??= { fields: this.#fields, lots: [] };

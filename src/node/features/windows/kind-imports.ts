@@ -2,6 +2,7 @@
 
 import type { Counter, Placed } from '../../../agent/windows/counter.ts';
 import { bucketMsOf, reachMsOf } from '../../../agent/windows/series.ts';
+import { numberOfHash } from '../../../agent/windows/sources.ts';
 import { type JsonRecord, recordKey } from '../../../app/record-format.ts';
 import { PqError } from '../../../errors.ts';
 import { type CountedRecords, countedValuesOf, mayBeSameTime, textOf } from './counted-records.ts';
@@ -10,10 +11,10 @@ import { addToPeriods } from './imported-periods.ts';
 import { type Copy, importKeyless } from './keyless-imports.ts';
 import { IMPORTED, type KindLabels } from './kind-labels.ts';
 import type { KindParts } from './kind-parts.ts';
-import { rowFieldsOf } from './row-digest.ts';
+import { digestOf, hasAllFields, rowFieldsOf } from './row-digest.ts';
 import type { Progress } from './window-book.ts';
 
-/** So many different rows with one key and time count. Each further one is compared with all of them. */
+/** So many different rows may have one key and time. Each further one is compared with all of them. */
 const MAX_VARIANTS = 64;
 
 /** A row of history from before the network. */
@@ -109,7 +110,7 @@ export class KindImports {
     return periods.tally;
   }
 
-  /** Counts a row in all series that lack it, and takes its label. Returns `no time`, or whether any series lacked it. */
+  /** Counts a row in all series that lack it, and takes its label. Returns `no time`, or whether any series lacked it. Throws `RECORD_VALUE`. */
   add(row: ImportedRecord, run: number): 'new' | 'known' | 'no time' {
     const { book, clock, name } = this.#parts;
     const { record, reject } = row;
@@ -122,6 +123,7 @@ export class KindImports {
             run,
             nowMs,
             untilMs: nowMs + this.#kind.counted.keepMs,
+            digest: this.#digestOf(record, placed.timeMs),
           })
         : [this.#importKeyed(record.kind, record.key, placed)];
     const firstAt = copies.flatMap((copy) => copy.firstAt);
@@ -132,6 +134,11 @@ export class KindImports {
       for (const { identity, places } of copies)
         this.#kind.labels.apply(identity, placed, places, { member: name() ?? '', order: IMPORTED, reject });
     return copies.some(({ isNew }) => isNew) ? 'new' : 'known';
+  }
+
+  #digestOf(record: JsonRecord, timeMs: number): number | undefined {
+    const fields = this.#tallier.fieldsAt(this.#tally, timeMs);
+    return hasAllFields(record, fields) ? digestOf(record, timeMs, fields) : undefined;
   }
 
   #placed({ record, timeMs }: ImportedRecord): Placed {
@@ -158,9 +165,25 @@ export class KindImports {
   /** Rows with one key and time are different rows if their ids or numbers differ. */
   #variantOf(first: string, row: Placed): string {
     let identity = first;
-    for (let count = 1; count < MAX_VARIANTS && this.#hasOtherValues(identity, row); count++)
+    for (let count = 1; this.#hasOtherValues(identity, row); count++) {
+      if (count === MAX_VARIANTS) {
+        const message = `More than ${MAX_VARIANTS} different rows have one key and the time ${new Date(row.timeMs).toISOString()}. The import stops here, so later rows are missing. Give the further ones keys of their own, and import the table again.`;
+        throw new PqError('RECORD_VALUE', message);
+      }
       identity = this.#kind.counter.hashOf(identity);
+    }
     return identity;
+  }
+
+  /** The values of a row, and a number for each series, which changes if two values swap their fields. */
+  #valuesOf(row: Placed): number[] {
+    const { counter } = this.#kind;
+    const ofSeries = counter.series.flatMap(({ id }, place) =>
+      row.groups[place] === undefined
+        ? []
+        : numberOfHash(counter.hashOf(`${id} ${row.groups[place]} ${row.numbers[place]!.join()}`)),
+    );
+    return [...countedValuesOf(row), ...ofSeries];
   }
 
   /** The values can be compared only if the imported row was read for all of these windows. */
@@ -170,14 +193,14 @@ export class KindImports {
     if (values.length === 0) return false;
     const [, ...counted] = pages.readMark(`${identity}m`);
     const isComparable = this.#kind.counter.series.every(({ id }) => counted.includes(id));
-    return isComparable && countedValuesOf(row).some((value) => !values.includes(value));
+    return isComparable && this.#valuesOf(row).some((value) => !values.includes(value));
   }
 
   /** A table seldom has exactly the fields of a record. So a row is compared by the values that windows count. */
   #importKeyed(kind: string, key: string, placed: Placed): Copy {
     const keyHash = recordKey(this.#parts.kernels, kind, key);
     const ofKey = this.#identityOf(textOf(keyHash), placed);
-    const facts = { timeMs: placed.timeMs, values: countedValuesOf(placed) };
+    const facts = { timeMs: placed.timeMs, values: this.#valuesOf(placed) };
     const first = this.#kind.counted.decisionOfRow(keyHash, facts);
     const { pages } = this.#parts.book;
     const mark = pages.readMark(`${ofKey}m`);

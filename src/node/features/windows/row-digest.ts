@@ -22,10 +22,18 @@ export function rowFieldsOf(all: readonly Series[]): RowFields {
 }
 
 export function digestOf({ key, data }: JsonRecord, timeMs: number, fields: RowFields): number {
+  const content = key ?? columnsOf(fields).map((column) => column.cellOf(column.find(data)));
+  return hash('sha256', JSON.stringify([timeMs, content]), 'buffer').readUIntLE(0, DIGEST_BYTES);
+}
+
+export function hasAllFields({ data }: JsonRecord, fields: RowFields): boolean {
+  return columnsOf(fields).every((column) => column.find(data) !== undefined);
+}
+
+function columnsOf(fields: RowFields): readonly Column[] {
   const read = columns.get(fields) ?? fields.map(([path, type]) => new Column(path, type));
   columns.set(fields, read);
-  const content = key ?? read.map((column) => column.cellOf(column.find(data)));
-  return hash('sha256', JSON.stringify([timeMs, content]), 'buffer').readUIntLE(0, DIGEST_BYTES);
+  return read;
 }
 
 export function addDigests(one: number, other: number): number {
