@@ -90,7 +90,7 @@ test(
     expect(await agree('committee propose --home a2 --join e.json --dry-run', ' --allow-pause')).toContain(
       'e joins with stake 2',
     );
-    start('e', 'start --home e --genesis genesis.json');
+    start('e', 'start --home e --genesis genesis.json --model a.json');
     await expect.poll(async () => (await pq('status --home e')).stdout, SOON).toMatch(/^e: ready\n.*5 of 5 /s);
     for (const home of ['e', 'd2']) {
       const examine = async () => JSON.parse((await pq(`doctor --home ${home} --json`)).stdout);

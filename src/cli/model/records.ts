@@ -47,7 +47,7 @@ export function readingFor(
   fields: readonly Field[],
 ): Required<Pick<TableOptions, 'expects' | 'uses'> & Pick<RecordOptions, 'needs'>> {
   const types = new Map<string, 'number' | 'text'>();
-  // A model may tell " Bern" from "Bern".
+  // Two categories of a model may differ only in their outer blanks.
   const padded = new Map<string, string[]>();
   for (const { path, wants, use, categories = [] } of fields) {
     const texts = wants === 'text' ? categories.filter((text) => text !== text.trim()) : [];
