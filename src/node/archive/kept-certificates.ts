@@ -21,6 +21,8 @@ interface Held extends Range {
 export class KeptCertificates {
   readonly #disk: ArchiveDisk;
   readonly #segmentCommits: number;
+  /** The file to which this process has last added a whole record. */
+  #lastWritten: string | undefined;
 
   constructor(disk: ArchiveDisk, segmentCommits: number) {
     this.#disk = disk;
@@ -53,7 +55,10 @@ export class KeptCertificates {
     head.writeUInt16LE(certificate.commits.length, 6);
     head.writeUInt32LE(bytes.length, 8);
     head.writeUInt32LE(crc32(bytes), 12);
+    if (this.#lastWritten !== file) this.#cutHalfRecord(file);
+    this.#lastWritten = undefined;
     this.#disk.write(file, this.#disk.size(file), Buffer.concat([head, bytes]));
+    this.#lastWritten = file;
     return Math.min(this.windowOf(first).last, first + certificate.commits.length - 1);
   }
 
@@ -90,6 +95,12 @@ export class KeptCertificates {
   /** Deletes the file that has this commit. */
   delete(commit: number): void {
     this.#disk.remove(this.#fileOf(commit));
+  }
+
+  /** A crash or a full disk may leave half a record. With a further one behind it, it would look like damage. */
+  #cutHalfRecord(file: string): void {
+    const end = this.#records(file).reduce((_, { start, length }) => start + length, 0);
+    if (end < this.#disk.size(file) && this.isWhole(file)) this.#disk.truncate(file, end);
   }
 
   /** The records of a file, unchecked. Behind bytes that a crash or damage has left, it searches for the next intact one. */
