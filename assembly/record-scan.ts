@@ -41,7 +41,7 @@ function nextSpecial(from: i32): i32 {
     let found = 0;
     do {
       const bytes = v128.load(at);
-      // As signed bytes, control characters and all bytes beyond ASCII are below a space.
+      // Bytes beyond ASCII are negative as signed bytes. So one comparison with 0x20 finds them and the control characters.
       const marks = v128.or(i8x16.eq(bytes, i8x16.splat(i8(QUOTE))), i8x16.eq(bytes, i8x16.splat(i8(BACKSLASH))));
       found = i8x16.bitmask(v128.or(marks, i8x16.lt_s(bytes, i8x16.splat(0x20))));
       at += ctz(found | 0x10000);

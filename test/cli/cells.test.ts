@@ -64,7 +64,7 @@ test.each([
   ]);
 });
 
-test('so does a cell of a workbook', async () => {
+test('a cell of a workbook keeps its outer blanks if a model knows that category', async () => {
   const rows = ['city', ' Bern', 'Bern '].map(
     (text, i) =>
       `<row r="${i + 1}"><c r="A${i + 1}" t="inlineStr"><is><t xml:space="preserve">${text}</t></is></c></row>`,

@@ -41,7 +41,7 @@ const MEMBERS = {
   general: () => judging(undefined),
   payments: () => judging(['transaction']),
   idle: () => ({ agent: new Agent() }),
-  // As pq start makes it without models.
+  // pq start makes such an agent if it has no models.
   bare: () => judging([]),
   reviewer: () => ({ ...judging([]), review: REVIEW }),
   reviewing: () => ({ ...judging(['card']), review: REVIEW }),

@@ -257,7 +257,10 @@ test('different rows with one key and time count once each, also if the network 
   for (const record of [rows[3], rows[4], card({ at: AT, amount: 1, fee: 1 })]) await node.propose(record);
   await expect.poll(() => show(AFTER), SOON).toEqual({ n: 6, sum: 920, fees: 907 });
   const many = Array.from({ length: 70 }, (_, i) => pay(1000 + i, 0));
-  await expect(send(...many)).rejects.toMatchObject({ code: 'RECORD_VALUE', message: /More than 64 different rows/ });
+  await expect(send(...many)).rejects.toMatchObject({
+    code: 'RECORD_VALUE',
+    message: expect.stringContaining('More than 64 different rows'),
+  });
 });
 
 test('further records under an imported key count', async () => {

@@ -27,7 +27,7 @@ function onlyField(steps: readonly string[]): Data {
 /** Collects the harmless names of parsed records. */
 export class KnownNames {
   readonly #names: FieldNames;
-  /** By slot. */
+  /** The index of a name in this list is its slot. */
   #all: LayoutName[] = [];
   #members: LayoutName[] = [];
   #bySteps = new Map<string, LayoutName>();

@@ -150,9 +150,12 @@ export function isRetired(folder: string): boolean {
 export function refuseRetired(home: string): void {
   const path = homePaths(home).retired;
   if (!existsSync(path)) return;
-  const message = `${home} has handed its data to a home with new keys: use that one. If the members never agreed to those keys, delete that home, the last backup and ${path}.`;
-  const alone = ` If the new home lacks the history, which only this one has, delete ${path}. Run both, with --peers NEW_ADDRESS here and without clients, until it has caught up.`;
-  throw new PqError('HOME_RETIRED', notedMembers(home)?.length === 1 ? message + alone : message, { path });
+  const ifAlone =
+    notedMembers(home)?.length === 1
+      ? ` If the new home lacks the history, which only this one has, delete ${path}. Then run both homes without clients until the new one has caught up. Give this one --peers NEW_ADDRESS.`
+      : '';
+  const message = `${home} has handed its data to a home with new keys: use that one. If the members never agreed to those keys, delete that home, the last backup and ${path}.${ifAlone}`;
+  throw new PqError('HOME_RETIRED', message, { path });
 }
 
 /** Undefined if the file cannot be read. */

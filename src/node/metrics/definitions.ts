@@ -26,7 +26,7 @@ export interface Figures {
   readonly stats: NodeStats;
   readonly status: NodeStatus;
   readonly models: AgentStats['models'];
-  /** By the way in which records were read. */
+  /** The number of scanned records, and of parsed records for each cause. */
   readonly readCounts?: Readonly<Record<string, number>>;
   readonly windowGaps?: readonly { readonly kind: string; readonly cause: string; readonly count: number }[];
   readonly waitingCalls: number;

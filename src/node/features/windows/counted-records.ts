@@ -59,8 +59,8 @@ export class CountedRecords {
   ): string | undefined {
     if (keyHash === undefined || !this.hasKeyedImports) return undefined;
     const key = textOf(keyHash);
-    const rows = this.variantsOf(this.#counter.hashOf(key));
-    if (rows.length > 0) rows.push(...this.variantsOf(this.#counter.hashOf(`${key}${record.statedMs}`)));
+    const rows = this.#variantsOf(this.#counter.hashOf(key));
+    if (rows.length > 0) rows.push(...this.#variantsOf(this.#counter.hashOf(`${key}${record.statedMs}`)));
     return rows.find((identity) => {
       const timeMs = this.markedMsOf(identity)!;
       if (!mayBeSameTime(timeMs, record.statedMs ?? timeMs)) return false;
@@ -72,7 +72,7 @@ export class CountedRecords {
   }
 
   /** The identities of the imported rows with one key and time. Each is the hash of the one before. */
-  variantsOf(first: string): string[] {
+  #variantsOf(first: string): string[] {
     const all: string[] = [];
     for (let each = first; this.markedMsOf(each) !== undefined; each = this.#counter.hashOf(each)) all.push(each);
     return all;

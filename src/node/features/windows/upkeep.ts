@@ -13,9 +13,11 @@ export class Upkeep {
   readonly #parts: Pick<KindParts, 'book' | 'clock' | 'time'> & { readonly log: Log };
   readonly #onFlushDue: () => void;
   #cancel: (() => void) | undefined;
-  /** By the monotonic clock: the next step after a failure, the beginning of the running deletion, and the next one. */
+  /** After a failure, no step runs before this time. All times here are of the monotonic clock. */
   #retryMs = 0;
+  /** The time at which the running deletion began. */
   #beganMs: number | undefined;
+  /** The time at which the next deletion is due. */
   #deletionMs = 0;
   #isStopped = false;
 
