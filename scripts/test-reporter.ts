@@ -5,7 +5,7 @@ import type { Reporter, SerializedError, TestCase, TestModule, TestSpecification
 /** Lines of progress in one run. */
 const STEPS = 10;
 /** Characters of an error's message in the list of failures. */
-const MAX_MESSAGE = 300;
+const MAX_MESSAGE = 600;
 /** Files in the list of the slowest. */
 const SLOWEST_FILES = 20;
 

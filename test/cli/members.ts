@@ -1,13 +1,13 @@
 /** A network whose members have a home and a process each, and the commands that their people run. */
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { parse } from 'csv-parse/sync';
 import { expect, onTestFinished, vi } from 'vitest';
 import { addApproval } from '../../src/cli/commands/committee-approve.ts';
 import { mainFile } from '../../src/cli/devnet/launch.ts';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { connect } from '../../src/connect.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { Running } from './running.ts';
@@ -24,12 +24,9 @@ export async function runPq(cwd, words, program = mainFile(), environment = {}) 
 
 export const rowsOf = (text) => parse(text, { columns: true });
 
-export async function freePorts(count) {
-  const servers = Array.from({ length: count }, () => createServer());
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.listen(0, '127.0.0.1', resolve))));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
+async function reviewedAt(url) {
+  const client = await connect(url);
+  return (await client.status()).ready && (await client.listReviews({ limit: 1 })).kinds.join();
 }
 
 /**
@@ -71,13 +68,12 @@ export async function startMembers(
       running.set(name, node);
     },
     async ready(name) {
-      const state = async () => {
-        const client = await connect(apiOf(name));
-        const kinds = (await client.status()).ready && (await client.listReviews({ limit: 1 })).kinds.join();
-        // Reviews wait for every member, so any log may have the cause.
-        return kinds === '' ? Array.from(running.values(), ({ output }) => output).join('\n') : kinds;
-      };
-      await expect.poll(() => state().catch(() => running.get(name).output), SOON).toBe('loan');
+      await vi.waitFor(async () => {
+        const kinds = await reviewedAt(apiOf(name)).catch((error) => error.code);
+        // Reviews wait for every member, so any of them may be the cause.
+        const states = Array.from(running, ([each, node]) => `${each}: ${node.state}`);
+        expect(kinds, `${name} is not ready. ${states.join('; ')}`).toBe('loan');
+      }, SOON);
     },
     /** Makes the home `to` with new keys, and lets all members agree to them. */
     async rotate(name, to) {

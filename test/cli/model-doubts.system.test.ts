@@ -1,8 +1,9 @@
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
-import { freePorts, runPq } from './members.ts';
+import { runPq } from './members.ts';
 import { PATIENCE, Running } from './running.ts';
 
 test('the status, the doctor, a reload and a metric show a doubt until the card settles it', PATIENCE, async () => {

@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { listenAddress } from '../../src/cli/own/listen-address.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { PATIENCE, Running } from './running.ts';
@@ -20,14 +20,6 @@ process.on('SIGUSR2', () => { stepMs = -90000 - stepMs; console.log('stepped to 
 async function run(cwd: string, args: string[], env = {}) {
   const running = promisify(execFile)(process.execPath, args, { cwd, env: { ...process.env, NO_COLOR: '1', ...env } });
   return running.catch((error: { stdout: string; stderr: string; code: number }) => error);
-}
-
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  await Promise.all(servers.map((server) => new Promise<void>((resolve) => server.listen(0, resolve))));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }
 
 test('as process 1, pq ends on a SIGTERM that comes before a command listens to it', async () => {

@@ -3,7 +3,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { freePorts, mainFile } from '../../src/cli/devnet/launch.ts';
+import { mainFile } from '../../src/cli/devnet/launch.ts';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
 import type { StoreReport } from '../../src/node/check/store-report.ts';
 import { PATIENCE, Running } from './running.ts';
 

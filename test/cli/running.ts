@@ -28,6 +28,13 @@ export class Running {
     }
   }
 
+  /** Short enough for a list of failures: the exit code, if any, and the end of the output. */
+  get state(): string {
+    const codes = [...new Set(this.output.match(/(?<="code":")\w+/g))].slice(-3).join();
+    const end = this.child.exitCode ?? this.child.signalCode;
+    return end === null ? codes : `ended with ${end} after ${this.output.slice(-120)}`;
+  }
+
   async says(pattern: RegExp): Promise<void> {
     await expect.poll(() => this.output, POLL).toMatch(pattern);
   }

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { connect } from '../../src/connect.ts';
 import { previousFindingsIn } from '../../src/node/features/review/finding-log.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { findTarget } from '../../src/cli/propose/target.ts';
 import { connect } from '../../src/connect.ts';
 import { readKeystore } from '../../src/store/keystore.ts';

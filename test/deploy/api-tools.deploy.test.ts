@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { addClient } from '../../src/api/access/clients-file.ts';
-import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { Agent, startNode } from '../../src/index.ts';
 import { SOON } from '../api/calls.ts';
 import { authority } from '../api/certificates.ts';

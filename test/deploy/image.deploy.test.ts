@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, expect, type TestContext, test } from 'vitest';
 import { addClient, clientsFile, removeClient } from '../../src/api/access/clients-file.ts';
-import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { createGenesis } from '../../src/node/new-genesis.ts';
 import { authority } from '../api/certificates.ts';
 import { temporaryDirectory } from '../node/temporary.ts';

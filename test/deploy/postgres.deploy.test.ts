@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { connect } from '../../src/connect.ts';
 import { Running } from '../cli/running.ts';

@@ -1,9 +1,9 @@
 import { execFileSync, execSync } from 'node:child_process';
 import { appendFileSync, cpSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { verifySync } from '../../src/crypto/verify.ts';
 import { enterNetwork, initHome, initKeys } from '../../src/node/home/home.ts';
 import type { LogLine } from '../../src/node/log.ts';
@@ -30,14 +30,6 @@ async function startSigner(folder: string) {
   const signer = start(folder, START);
   await signer.says(/"code":"STARTED"/);
   return signer;
-}
-
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  await Promise.all(servers.map((server) => new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }
 
 /** Homes of four validators. The key of the first is in the token, and its signer runs. */

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { PATIENCE, Running } from '../cli/running.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { POLL, ROOT, run } from './processes.ts';

@@ -1,7 +1,8 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts, SOON } from '../cli/members.ts';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
+import { SOON } from '../cli/members.ts';
 import { PATIENCE } from '../cli/running.ts';
 import { freshClone, openShell, stepsOf, wholePatternOf } from './transcript.ts';
 

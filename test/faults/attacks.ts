@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { encodeClientMessage, MAX_CLIENT_MESSAGE_BYTES, TOPICS } from '../../src/client/messages.ts';
 import { linkTo } from '../../src/client/qzmq-link.ts';
 import { encodePayload } from '../../src/protocol/blocks/payload.ts';

@@ -3,7 +3,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
-import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { flagOf } from '../../src/cli/own/settings.ts';
 import { connectQzmq } from '../../src/client.ts';
 import { Agent, connect, createGenesis, initHome, startNode, validatorEntry } from '../../src/index.ts';

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { freePorts } from '../../src/cli/devnet/launch.ts';
+import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { watchExpiry } from '../../src/crypto/tls-files.ts';
 import type { PqError } from '../../src/errors.ts';
 import { initSigner, openSigner } from '../../src/signer/home.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { ChildProcesses } from '../../../src/cli/devnet/child-processes.ts';
-import { freePorts } from '../../../src/cli/devnet/launch.ts';
+import { freePorts } from '../../../src/cli/devnet/ports.ts';
 import { anonymousMbOf, FLAGS_GIVEN } from '../processes.ts';
 import { writeNativeTrees, writeSchema, writeTrees, writeWindows } from './workload.ts';
 

@@ -28,7 +28,8 @@ import type { SignerName } from '../../node/signer.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import { DEFAULT_PARAMETERS } from '../../protocol/committee/genesis.ts';
 import { firstPortOption, portsFrom, requireFree } from '../devnet/first-port.ts';
-import { freePorts, isFree, launchNode } from '../devnet/launch.ts';
+import { launchNode } from '../devnet/launch.ts';
+import { freePorts, isFree } from '../devnet/ports.ts';
 import { SCHEMA_OPTION, schemaFilesOf } from '../devnet/schema-option.ts';
 import { lastWordOf } from '../devnet/testbed.ts';
 import {

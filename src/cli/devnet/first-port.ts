@@ -1,7 +1,7 @@
 /** The option `--first-port`: a development network takes consecutive ports of the loopback, in place of any free ones. */
 import { UsageError } from '../exit.ts';
 import { integer } from '../options.ts';
-import { isFree } from './launch.ts';
+import { isFree } from './ports.ts';
 
 /** Lower ports need privileges. */
 const MIN_PORT = 1024;

@@ -1,7 +1,6 @@
 /** Starts validators as processes of this machine: each runs `pq node`, with its output in a file. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { requireModelRuntime } from '../../agent/runtime.ts';
@@ -108,38 +107,4 @@ export function shippedModel(node: number): string {
   if (!existsSync(path))
     throw new UsageError('MODEL_MISSING', `${path} is missing; name a model with --model.`, { path });
   return path;
-}
-
-/** Different ports of the loopback that are free at the moment. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  try {
-    return await Promise.all(servers.map((server) => listen(server)));
-  } finally {
-    await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  }
-}
-
-/** True when nobody listens on this port of the loopback now. */
-export async function isFree(port: number): Promise<boolean> {
-  const server = createServer();
-  try {
-    await listen(server, port);
-    return true;
-  } catch {
-    return false;
-  } finally {
-    server.close();
-  }
-}
-
-function listen(server: ReturnType<typeof createServer>, port = 0): Promise<number> {
-  const { promise, resolve, reject } = Promise.withResolvers<number>();
-  server.once('error', reject);
-  server.listen(port, '127.0.0.1', () => {
-    const address = server.address();
-    if (address === null || typeof address === 'string') reject(new Error('The system gave no port.'));
-    else resolve(address.port);
-  });
-  return promise;
 }

@@ -9,7 +9,8 @@ import { isPqError, PqError } from '../../errors.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { MemberOptions } from '../learning/member.ts';
 import { ChildProcesses } from './child-processes.ts';
-import { freePorts, launchNode, type NodeLaunch, shippedModel } from './launch.ts';
+import { launchNode, type NodeLaunch, shippedModel } from './launch.ts';
+import { freePorts } from './ports.ts';
 
 /** Time in which all validators must be up and connected, even on a busy machine. A validator that ends is noticed at once. */
 const READY_TIMEOUT_MS = 120_000;

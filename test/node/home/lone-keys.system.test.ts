@@ -1,7 +1,8 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts, SOON, startMembers } from '../../cli/members.ts';
+import { freePorts } from '../../../src/cli/devnet/ports.ts';
+import { SOON, startMembers } from '../../cli/members.ts';
 import { PATIENCE, Running } from '../../cli/running.ts';
 
 test('a validator that is alone gets new keys by the printed steps, and keeps its decisions', PATIENCE, async () => {
