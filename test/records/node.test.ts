@@ -278,3 +278,12 @@ test("a member rejects another's record by its schema and its veto, and its impo
       [1800, 2],
     ]);
 });
+
+test('a loop reads only the keys of a field that the schema declares as an object, also in a veto', async () => {
+  const rules = { card: [{ when: '!prices.exists(k, k.size() == 3)', verdict: 'veto' }, { otherwise: 'approve' }] };
+  const declared = await policyNode({ rules, schemas: { card: { properties: { prices: { type: 'object' } } } } });
+  const undeclared = await policyNode({ rules });
+  const acts = ({ act }) => Promise.all([{ eur: 5 }, { euro: 'eur' }].map((prices) => act({ prices })));
+  expect(await acts(declared)).toEqual(['YES', 'RECORD_VETOED']);
+  expect(await acts(undeclared)).toEqual(['VETO_UNKNOWN', 'RECORD_VETOED']);
+});

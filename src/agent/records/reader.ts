@@ -105,6 +105,8 @@ class ParsedRecord extends ReadRecord {
 }
 
 export class RecordReader {
+  /** The fields that the schema declares as objects, and not also as lists. */
+  readonly objects: ReadonlySet<string>;
   readonly #fields: readonly NamedField[];
   readonly #check: SchemaCheck | undefined;
   #names: FieldNames | undefined;
@@ -112,7 +114,8 @@ export class RecordReader {
   readonly #joined = new WeakMap<RecordReader, RecordReader>();
 
   /** `fields`: all that anybody wants of these records. */
-  constructor(fields: readonly NamedField[], check?: SchemaCheck) {
+  constructor(fields: readonly NamedField[], check?: SchemaCheck, objects: ReadonlySet<string> = new Set()) {
+    this.objects = objects;
     this.#fields = fields;
     this.#check = check;
   }
@@ -138,13 +141,14 @@ export class RecordReader {
 
   /** A reader of the same fields, for records whose schema was checked before. */
   withoutSchema(): RecordReader {
-    return new RecordReader(this.#fields);
+    return new RecordReader(this.#fields, undefined, this.objects);
   }
 
   #join(other: RecordReader): RecordReader {
     const known = new Set(other.#fields.map(({ path, spelling }) => `${spelling} ${path}`));
     const lacking = this.#fields.filter(({ path, spelling }) => !known.has(`${spelling} ${path}`));
-    const joined = lacking.length === 0 ? other : new RecordReader([...other.#fields, ...lacking]);
+    const joined =
+      lacking.length === 0 ? other : new RecordReader([...other.#fields, ...lacking], undefined, other.objects);
     this.#joined.set(other, joined);
     return joined;
   }

@@ -61,9 +61,11 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
     }),
     celFunc('@range', [DYN, INT], DYN, (range, number) => {
       if (isInterval(range)) throw new Error(range.problem);
-      const { steps, readsKeys, searches } = run.loops[Number(number)]!;
+      const loop = run.loops[Number(number)]!;
+      const { path, steps, readsKeys, searches } = loop;
       if (isCelList(range) || isCelMap(range)) run.meter.spend(1 + stepsFor(range) + range.size * steps);
       if (readsKeys || !isCelMap(range) || run.inputs?.objectOf(range) === undefined) return range;
+      if (path !== undefined && run.inputs.isDeclaredObject(path)) return range;
       const keys = [...range.keys()];
       const sought = keys.filter((key) => searches.some((finds) => finds(key, run.meter)));
       const forValues = searches.filter((finds) => !keys.some((key) => finds(key, run.meter)));
@@ -71,8 +73,8 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
       // A loop that names every key and no value is about keys.
       if (sought.length === keys.length && !seeksValue) return range;
       if (isLikeList(range) && sought.length === 0) throw new Error(NO_LIST);
-      run.hasLoopedOverKeys = true;
-      if (!run.loopsReadValues) return range;
+      if (!run.loopsOverKeys.includes(loop)) run.loopsOverKeys.push(loop);
+      if (!run.loopsOverValues.includes(loop)) return range;
       const texts = textsIn(run, range);
       run.meter.spend(texts.length * steps);
       return celList(seeksValue ? texts : [...texts, ...sought]);

@@ -7,9 +7,12 @@ import type { Inputs } from './inputs.ts';
 import { Meter } from './meter.ts';
 import type { Search } from './searches.ts';
 
-export const NO_LIST = 'an object seems to stand for a list: send a list';
+export const NO_LIST =
+  'an object seems to stand for a list: send a list, or declare the field as an object in a schema';
 
 interface Loop {
+  /** The field that it goes through; undefined for another value. */
+  readonly path: string | undefined;
   /** The steps of one turn. */
   readonly steps: number;
   /** True if the loop uses its variable as a key. */
@@ -31,10 +34,10 @@ export class Evaluation {
   inputs: Inputs | undefined;
   /** True during the second reading of a condition, which is for untidy texts. */
   isPlain = false;
-  /** True once a loop has read the keys of an object that may stand for a list. */
-  hasLoopedOverKeys = false;
-  /** True during a further reading, in which such loops get the object's values, and only the keys that they look for. */
-  loopsReadValues = false;
+  /** The loops that have read the keys of an object that may stand for a list. */
+  loopsOverKeys: Loop[] = [];
+  /** During a further reading, these loops get the object's values, and only the keys that they look for. */
+  loopsOverValues: readonly Loop[] = [];
 
   /** The plain form of a text during the second reading. A text of blanks stays as it is. */
   plain<Value>(value: Value): Value | string {

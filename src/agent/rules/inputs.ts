@@ -34,6 +34,10 @@ export class Inputs {
     return input;
   }
 
+  isDeclaredObject(path: string): boolean {
+    return this.#record.reader.objects.has(path);
+  }
+
   /** Undefined for a map that the condition has made. */
   objectOf(map: CelMap): ReadRecord | undefined {
     const object = this.#objects?.get(map);

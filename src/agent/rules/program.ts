@@ -28,6 +28,8 @@ const TYPE_WORDS: Readonly<Record<string, string>> = { double: 'number', int: 'n
 const TICK = 0.001;
 /** The plain reading repeats its tests and converts their texts, so it gets this many times the steps. */
 const PLAIN_COST = 4;
+/** Each loop over an undeclared object doubles the readings of a condition. */
+const MAX_OBJECT_LOOPS = 6;
 
 export class Program {
   /** Undefined if only the library can compute the condition. */
@@ -81,11 +83,10 @@ export class Program {
     this.#run.isPlain = isPlain;
     this.#run.inputs = inputs;
     this.#run.meter.left = steps;
-    this.#run.hasLoopedOverKeys = false;
+    this.#run.loopsOverKeys = [];
     const result = this.#evaluate(inputs);
     if (result !== !strict) return result;
-    if (this.#run.hasLoopedOverKeys && this.#evaluateOnValues(inputs) !== result)
-      return this.#run.meter.left < 0 ? TOO_MANY_STEPS : NO_LIST;
+    if (!this.#holdsOnValues(inputs, result)) return this.#run.meter.left < 0 ? TOO_MANY_STEPS : NO_LIST;
     const absent = this.#variables.filter(
       ({ ceiling, column }) => ceiling?.isAbsentBeyond && inputs.field(column).value === undefined,
     );
@@ -97,13 +98,22 @@ export class Program {
     return isAtEnd ? absent[0]!.ceiling!.problem : result;
   }
 
-  /** A loop over an object reads its keys, so a client could hide the list `["7995"]` as `{"mcc": "7995"}`. */
-  #evaluateOnValues(inputs: Inputs): Truth {
-    this.#run.loopsReadValues = true;
+  /**
+   * A loop over an object reads its keys, so a client could hide the list `["7995"]` as `{"mcc": "7995"}`. Each loop may be about keys or
+   * about values, so every combination must give the result.
+   */
+  #holdsOnValues(inputs: Inputs, result: boolean): boolean {
+    const run = this.#run;
     try {
-      return this.#evaluate(inputs);
+      // A reading may reach further loops, which makes the list longer.
+      for (let choice = 1; choice < 2 ** run.loopsOverKeys.length; choice++) {
+        if (run.loopsOverKeys.length > MAX_OBJECT_LOOPS) return false;
+        run.loopsOverValues = run.loopsOverKeys.filter((_, i) => (choice >> i) & 1);
+        if (this.#evaluate(inputs) !== result) return false;
+      }
+      return true;
     } finally {
-      this.#run.loopsReadValues = false;
+      run.loopsOverValues = [];
     }
   }
 

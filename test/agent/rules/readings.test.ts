@@ -128,6 +128,18 @@ test.each<[string, Data, boolean | RegExp]>([
   ['a.exists(p, p.matches("^[0-9a-z]+$") && p in blocked)', { a: { mcc: '4711' } }, /send a list/],
   ['a.all(p, p.matches("^[0-9a-z]+$") && p in blocked)', { a: { mcc: '4711' } }, /send a list/],
   ['a.map(p, p)[0] == "7995"', { a: { mcc: '7995' } }, /send a list/],
+  [
+    'a.exists(c, c in blocked) && b.exists(k, k.size() == 5)',
+    { a: { mcc: '4711' }, b: { debug: 'on' } },
+    /send a list/,
+  ],
+  [
+    'b.exists(k, k.size() == 5) && a.exists(c, c in blocked)',
+    { a: { mcc: '4711' }, b: { debug: 'on' } },
+    /send a list/,
+  ],
+  ['a.exists(c, c in blocked) && b.exists(c, c in blocked)', { a: { mcc: '4711' }, b: { mcc: '4711' } }, /send a list/],
+  ['a.exists(c, c in blocked) && b.exists(k, k.size() == 5)', { a: { mcc: '5411' }, b: { debug: 'on' } }, false],
   ['!a.exists(k, k == "vip")', { a: { vip: 'yes', tip: 1 } }, false],
   ['!a.all(k, k == "tip" || k == "fee")', { a: { tip: 1, fee: 2 } }, false],
   ['!a.all(k, k in ["tip", "fee"])', { a: { tip: 1, fee: 2 } }, false],
