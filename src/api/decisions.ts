@@ -282,7 +282,7 @@ export class DecisionsService {
     { caller }: CallContext,
   ): Promise<MessageInitShape<typeof ImportWindowsResponseSchema>> {
     const service = this.#service();
-    if (kind === '') return { sets: setMessagesOf(service.windows.sets) };
+    if (kind === '' && rows.length === 0) return { sets: setMessagesOf(service.windows.sets) };
     if (rows.length > MAX_BATCH)
       throw new PqError('RECORD_MANY', `A call may have ${MAX_BATCH} records: split it.`, { limit: MAX_BATCH });
     const records = rows.map(({ record, time, label }) => ({
@@ -290,7 +290,8 @@ export class DecisionsService {
       ...{ timeMs: expiryOf(time) ?? Number.NaN, reject: label === 0 ? undefined : isReject(label) },
     }));
     const imported = await service.importWindows(kind, records, run || randomInt(1, 2 ** 32), caller.client ?? '');
-    return { counted: imported.new, known: imported.known, skipped: imported['no time'] };
+    const partlyKnown = imported['partly known'];
+    return { counted: imported.new + partlyKnown, partlyKnown, known: imported.known, skipped: imported['no time'] };
   }
 
   async listReviews(

@@ -70,6 +70,41 @@ test('imported rows with one key and time count if their values differ, and each
   expect(shown.windows[0].value).toBe(900);
 });
 
+test('a new window changes nothing about which imported rows of one key and time are the same', async () => {
+  const { agent, call } = await policyNode({ windows: [SET] });
+  const time = minutesAgo(60);
+  const [first, second] = [payment(600, { time, shop: 's' }), payment(900, { time, card: 'Z', shop: 's' })];
+  const imported = (...some) =>
+    call('ImportWindows', { kind: 'card', rows: some.map((data) => ({ record: { key: 'k2', data } })) });
+  const shown = async (card) =>
+    (await call('ShowWindows', { kind: 'card', data: { card, shop: 's' } })).windows.map(({ value }) => value);
+  await imported(first);
+  const atShop = { by: 'shop', over: '1d', value: 'count' };
+  agent.setWindows([parseWindowSet({ ...SET, windows: { ...SET.windows, atShop } })]);
+  await imported(second);
+  await imported(first, second);
+  expect(await imported(second, first)).toEqual({ known: 2 });
+  await expect
+    .poll(() => Promise.all(['A', 'Z'].map(shown)))
+    .toEqual([
+      [600, 2],
+      [900, 2],
+    ]);
+});
+
+test('an empty cell tells two imported rows without keys apart', async () => {
+  const atShop = { by: 'shop', over: '1d', value: 'count' };
+  const { call } = await policyNode({ windows: [{ ...SET, windows: { ...SET.windows, atShop } }] });
+  const time = minutesAgo(60);
+  for (const [run, more] of [{ shop: 's' }, {}, { shop: '' }, { shop: 's' }].entries())
+    await call('ImportWindows', {
+      kind: 'card',
+      run: run + 1,
+      rows: [{ record: { data: payment(600, { time, ...more }) } }],
+    });
+  expect((await call('ShowWindows', { kind: 'card', data: { card: 'A' } })).windows[0]).toMatchObject({ value: 1200 });
+});
+
 test('an import through the API is checked against the schema', async () => {
   const schema = { required: ['memo'], properties: { card: {}, time: {}, memo: {}, amount: { minimum: 0 } } };
   const { call } = await policyNode({ ...POLICY, schemas: { card: schema } });
@@ -87,4 +122,11 @@ test('a deleted record is no imported row of a later time', () => {
   );
   const found = [1e9, 2e9].map((timeMs) => counted.decisionOfRow(Uint8Array.of(1), { timeMs, values: [] }));
   expect(found).toEqual([decision, undefined]);
+});
+
+test('an import that names no kind is refused', async () => {
+  const { call } = await policyNode(POLICY);
+  await expect(call('ImportWindows', { rows: [{ record: { data: payment(5) } }] })).rejects.toMatchObject({
+    code: 'RECORD_KIND',
+  });
 });

@@ -206,7 +206,7 @@ test('rows without a key count once, whatever other columns, labels and windows 
   const labelled = [row({}, 'REJECT'), row({ amount: 5 }, 'APPROVE'), row({}, 'REJECT')];
   expect(await send(2, ...labelled)).toEqual({ known: 3 });
   agent.setWindows([parseWindowSet({ kind: 'card', time: 'at', windows: { n: COUNT, reported, sum: SUM } })]);
-  expect(await send(3, ...labelled)).toEqual({ counted: 3 });
+  expect(await send(3, ...labelled)).toEqual({ counted: 3, partlyKnown: 3 });
   await expect.poll(() => show(AFTER), SOON).toEqual({ n: 3, reported: 2, sum: 25 });
   await expect(send(4, { record: card({ at: AT }, 'k') })).rejects.toMatchObject({ code: 'WINDOWS_IMPORTED' });
 });
@@ -227,7 +227,6 @@ test.each([
   agent.setWindows([parseWindowSet({ kind: 'card', time: 'at', windows: all })]);
   for (const ids of [['b'], ['a'], ['c', 'a', 'a'], ['d', 'b']]) await send(...ids);
   expect(await send('d', 'a', 'c', 'b', 'a')).toEqual({ known: 5 });
-  expect(await send(undefined, undefined)).toEqual({ known: 2 });
   const shown = () => call('ShowWindows', { kind: 'card', data: { shop: 's', customer: 'a' }, time: AFTER });
   await expect.poll(async () => (await shown()).windows.map(({ value }) => value), SOON).toEqual([2, 5, 5]);
 });

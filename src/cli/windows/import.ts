@@ -72,15 +72,18 @@ export async function importTable(file: string, options: ImportOptions, around: 
     say('No labels are imported. If the table has some, name their column with --label.');
 
   around.onSending?.();
-  const sums = { counted: 0, known: 0, skipped: 0 };
+  const sums = { counted: 0, partlyKnown: 0, known: 0, skipped: 0 };
   // A node reports these rows as known, because it stores nothing for them.
   let ungrouped = 0;
+  let keyless = 0;
   const run = randomInt(1, 2 ** 32);
   const send = async (rows: readonly Row[]): Promise<void> => {
     const request = { kind: set.kind, run, rows: rows.map(({ json }) => json) };
     const answer = await node!.call<Partial<typeof sums>>('ImportWindows', request, CALL_MS, signal);
-    for (const name of ['counted', 'known', 'skipped'] as const) sums[name] += answer[name] ?? 0;
-    ungrouped += rows.filter(({ isUngrouped, json }) => isUngrouped && json.record.key === undefined).length;
+    for (const name of ['counted', 'partlyKnown', 'known', 'skipped'] as const) sums[name] += answer[name] ?? 0;
+    const withoutKeys = rows.filter(({ json }) => json.record.key === undefined);
+    keyless += withoutKeys.length;
+    ungrouped += withoutKeys.filter(({ isUngrouped }) => isUngrouped).length;
     const done = sums.counted + sums.known + sums.skipped;
     terminal.status(`  ${progressBar(done, table.count)}  ${done} of ${table.count} rows`, performance.now());
   };
@@ -99,7 +102,13 @@ export async function importTable(file: string, options: ImportOptions, around: 
     failure = { error };
   }
   terminal.clearStatus();
-  say(`Counted: ${plural(sums.counted, 'row')}. Known already: ${Math.max(0, sums.known - ungrouped)}.`);
+  const known = Math.max(0, sums.known - ungrouped);
+  say(`Counted: ${plural(sums.counted, 'row')}. Known already: ${known}.`);
+  const alike = Math.min(keyless - ungrouped, known + sums.partlyKnown);
+  if (alike > 0)
+    say(
+      `Warning: without keys, windows took ${plural(alike, 'row')} for rows of an earlier import with the same time and values. This is right for a repeated file. If they are further records, the windows now count too little: import one file with the rows of both imports.`,
+    );
   if (ungrouped > 0) say(`In no window: ${plural(ungrouped, 'row')} without a field of "by".`);
   if (sums.skipped > 0) say(`Left out: ${plural(sums.skipped, 'row')} ahead of the node's clock.`);
   if (failure === undefined) return sums.skipped === 0 ? EXIT.OK : EXIT.NEGATIVE;

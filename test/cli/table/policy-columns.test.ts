@@ -65,3 +65,10 @@ test('a first import with keys calls no row known', async () => {
   const { imported } = await commands();
   expect((await imported('ref,card,amount', ['a,A,1', 'b,,1'], '--key ref')).stderr).toContain('Known already: 0');
 });
+
+test('an import without keys warns of rows that it takes for earlier ones', async () => {
+  const { imported } = await commands();
+  const said = async (...rows) => (await imported('card,amount', rows)).stderr;
+  expect(await said('A,600')).not.toContain('Warning');
+  expect(await said('A,600', 'B,5')).toContain('windows took 1 row for rows of an earlier import');
+});

@@ -91,14 +91,12 @@ export class CountedRecords {
     });
   }
 
-  /** Keeps the ids and numbers of an imported row, for {@link importOf}. */
+  /** Keeps the ids and numbers of an imported row, for {@link importOf}. A new window adds its own. */
   keepFacts(identity: string, { values }: RowFacts): void {
     const { book, clock } = this.#parts;
-    const [, ...counted] = book.pages.readMark(`${identity}m`);
-    const isCounted = this.#counter.series.every(({ id }) => counted.includes(id));
-    // The facts must stay those that the windows have counted.
-    if (isCounted && book.pages.readMark(`${identity}g`).length > 0) return;
-    book.pages.writeMark(`${identity}g`, [...values], clock.systemMs() + this.keepMs);
+    const kept = book.pages.readMark(`${identity}g`);
+    const all = [...new Set([...kept, ...values])];
+    if (all.length > kept.length) book.pages.writeMark(`${identity}g`, all, clock.systemMs() + this.keepMs);
   }
 
   get hasKeyedImports(): boolean {

@@ -24,7 +24,7 @@ export interface Pass {
   readonly nowMs: number;
   /** The time at which the marks are deleted. */
   readonly untilMs: number;
-  /** The digest of the row. Undefined if it lacks a field, so that it may equal any row with that field. */
+  /** The digest of the row. Undefined if it lacks a field that no series reads any more, so that it may equal any row with that field. */
   readonly digest: number | undefined;
 }
 

@@ -11,7 +11,7 @@ import { addToPeriods } from './imported-periods.ts';
 import { type Copy, importKeyless } from './keyless-imports.ts';
 import { IMPORTED, type KindLabels } from './kind-labels.ts';
 import type { KindParts } from './kind-parts.ts';
-import { digestOf, hasAllFields, rowFieldsOf } from './row-digest.ts';
+import { absentFields, digestOf, type RowFields, rowFieldsOf } from './row-digest.ts';
 import type { Progress } from './window-book.ts';
 
 /** So many different rows may have one key and time. Each further one is compared with all of them. */
@@ -36,6 +36,7 @@ interface Kind {
 export class KindImports {
   readonly #parts: KindParts;
   readonly #kind: Kind;
+  readonly #fields: RowFields;
   readonly #tallier: Tallier;
   /** The results of `newestLackOf` since the last import. Every vote needs them. */
   readonly #lacksMs = new Map<Progress, number>();
@@ -43,7 +44,8 @@ export class KindImports {
   constructor(parts: KindParts, kind: Kind) {
     this.#parts = parts;
     this.#kind = kind;
-    this.#tallier = new Tallier(kind.progress, rowFieldsOf(kind.counter.series));
+    this.#fields = rowFieldsOf(kind.counter.series);
+    this.#tallier = new Tallier(kind.progress, this.#fields);
   }
 
   /** Checks rows before {@link add} gets them. Throws `WINDOWS_IMPORTED`, `RECORD_VALUE`. */
@@ -110,8 +112,11 @@ export class KindImports {
     return periods.tally;
   }
 
-  /** Counts a row in all series that lack it, and takes its label. Returns `no time`, or whether any series lacked it. Throws `RECORD_VALUE`. */
-  add(row: ImportedRecord, run: number): 'new' | 'known' | 'no time' {
+  /**
+   * Counts a row in all series that lack it, and takes its label. Returns `no time`, or whether any series lacked it. `partly known` is a row
+   * without a key that only some series lacked. Throws `RECORD_VALUE`.
+   */
+  add(row: ImportedRecord, run: number): 'new' | 'partly known' | 'known' | 'no time' {
     const { book, clock, name } = this.#parts;
     const { record, reject } = row;
     const placed = this.#placed(row);
@@ -133,12 +138,15 @@ export class KindImports {
     if (reject !== undefined)
       for (const { identity, places } of copies)
         this.#kind.labels.apply(identity, placed, places, { member: name() ?? '', order: IMPORTED, reject });
-    return copies.some(({ isNew }) => isNew) ? 'new' : 'known';
+    if (!copies.some(({ isNew }) => isNew)) return 'known';
+    return record.key === undefined && knownAt.length > 0 ? 'partly known' : 'new';
   }
 
+  /** A table may have lost a column that no window reads any more. In any other column, an empty cell is a value. */
   #digestOf(record: JsonRecord, timeMs: number): number | undefined {
     const fields = this.#tallier.fieldsAt(this.#tally, timeMs);
-    return hasAllFields(record, fields) ? digestOf(record, timeMs, fields) : undefined;
+    const isRead = (path: string): boolean => this.#fields.some(([each]) => each === path);
+    return absentFields(record, fields).every(isRead) ? digestOf(record, timeMs, fields) : undefined;
   }
 
   #placed({ record, timeMs }: ImportedRecord): Placed {
@@ -175,32 +183,37 @@ export class KindImports {
     return identity;
   }
 
-  /** The values of a row, and a number for each series, which changes if two values swap their fields. */
-  #valuesOf(row: Placed): number[] {
+  /** A number that stands for a series, and one for the row's values in it. Undefined if the row is in none of its groups. */
+  #readingOf(row: Placed, place: number): { readonly series: number; readonly values: number | undefined } {
     const { counter } = this.#kind;
-    const ofSeries = counter.series.flatMap(({ id }, place) =>
-      row.groups[place] === undefined
-        ? []
-        : numberOfHash(counter.hashOf(`${id} ${row.groups[place]} ${row.numbers[place]!.join()}`)),
-    );
-    return [...countedValuesOf(row), ...ofSeries];
+    const [{ id }, group] = [counter.series[place]!, row.groups[place]];
+    const numberOf = (text: string): number => numberOfHash(counter.hashOf(text));
+    return {
+      series: numberOf(`series ${id}`),
+      values: group === undefined ? undefined : numberOf(`${id} ${group} ${row.numbers[place]!.join()}`),
+    };
   }
 
-  /** The values can be compared only if the imported row was read for all of these windows. */
+  #factsOf(row: Placed): number[] {
+    const readings = row.groups.flatMap((_, place) => Object.values(this.#readingOf(row, place)));
+    return [...countedValuesOf(row), ...readings.filter((each) => each !== undefined)];
+  }
+
+  /** Only the series that have read the imported row can compare it. */
   #hasOtherValues(identity: string, row: Placed): boolean {
-    const { pages } = this.#parts.book;
-    const values = pages.readMark(`${identity}g`);
-    if (values.length === 0) return false;
-    const [, ...counted] = pages.readMark(`${identity}m`);
-    const isComparable = this.#kind.counter.series.every(({ id }) => counted.includes(id));
-    return isComparable && this.#valuesOf(row).some((value) => !values.includes(value));
+    const facts = this.#parts.book.pages.readMark(`${identity}g`);
+    if (facts.length === 0) return false;
+    return row.groups.some((_, place) => {
+      const { series, values } = this.#readingOf(row, place);
+      return facts.includes(series) && values !== undefined && !facts.includes(values);
+    });
   }
 
   /** A table seldom has exactly the fields of a record. So a row is compared by the values that windows count. */
   #importKeyed(kind: string, key: string, placed: Placed): Copy {
     const keyHash = recordKey(this.#parts.kernels, kind, key);
     const ofKey = this.#identityOf(textOf(keyHash), placed);
-    const facts = { timeMs: placed.timeMs, values: this.#valuesOf(placed) };
+    const facts = { timeMs: placed.timeMs, values: this.#factsOf(placed) };
     const first = this.#kind.counted.decisionOfRow(keyHash, facts);
     const { pages } = this.#parts.book;
     const mark = pages.readMark(`${ofKey}m`);

@@ -26,8 +26,8 @@ export function digestOf({ key, data }: JsonRecord, timeMs: number, fields: RowF
   return hash('sha256', JSON.stringify([timeMs, content]), 'buffer').readUIntLE(0, DIGEST_BYTES);
 }
 
-export function hasAllFields({ data }: JsonRecord, fields: RowFields): boolean {
-  return columnsOf(fields).every((column) => column.find(data) !== undefined);
+export function absentFields({ data }: JsonRecord, fields: RowFields): string[] {
+  return columnsOf(fields).flatMap((column) => (column.find(data) === undefined ? column.path : []));
 }
 
 function columnsOf(fields: RowFields): readonly Column[] {
