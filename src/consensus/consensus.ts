@@ -85,6 +85,8 @@ class EpochConsensus implements Consensus {
   readonly #up = new Set<PeerNumber>();
   #engine!: Engine;
   #out!: Outbox;
+  /** Numbers of the current committee by author. The engine and the outbox share this list. */
+  #numbers!: PeerNumber[];
   /** Authors of the current committee by number. */
   #authors!: ReadonlyMap<PeerNumber, AuthorIndex>;
   #previous: Committee | null = null;
@@ -92,6 +94,7 @@ class EpochConsensus implements Consensus {
   #next: Committee | null = null;
   /** A committee that this node has not reached yet, and whose members can send it a snapshot. */
   #expected: Committee | null = null;
+  #hasStandIn = false;
   /** The last-signed record. After the loss of a store, it may belong to a later epoch than the current one. Null: this node must not sign. */
   #record: SignedRecord | null = null;
   /** The ends of epochs that operators have signed offline, by epoch. */
@@ -227,8 +230,8 @@ class EpochConsensus implements Consensus {
         this.#recoveries.set(input.link.certificate.commits[0]!.epoch, input.link);
         return this.#expectRecovery(nowMs);
       case 'expect':
-        this.#expected = input.committee;
-        return;
+        [this.#expected, this.#hasStandIn] = [input.committee, input.standsIn === true];
+        return this.#meetStandIn(nowMs);
       case 'suspend':
         return this.#suspend();
       case 'reset':
@@ -421,10 +424,31 @@ class EpochConsensus implements Consensus {
   }
 
   #seat(committee: Committee, firstToken: number): void {
-    const numbers = this.#roster.learn(committee);
+    this.#numbers = this.#roster.learn(committee);
     this.#next = null;
-    this.#authors = authorsByNumber(numbers);
-    this.#out = new Outbox(numbers);
-    this.#engine = this.#newEngine(committee, numbers, firstToken);
+    this.#authors = authorsByNumber(this.#numbers);
+    this.#out = new Outbox(this.#numbers);
+    this.#engine = this.#newEngine(committee, this.#numbers, firstToken);
+    this.#seatStandIn();
+  }
+
+  #meetStandIn(nowMs: number): void {
+    const peer = this.#seatStandIn();
+    if (peer !== undefined && this.#up.has(peer)) this.#peer(nowMs, { type: 'peerUp', peer });
+  }
+
+  /**
+   * The engine fetches commits only from members of its epoch. So the stand-in gets the place of an absent one, and is returned then. That
+   * gives it no say: this node only follows here, and checks blocks and certificates against the keys of the committee.
+   */
+  #seatStandIn(): PeerNumber | undefined {
+    const later = this.#expected;
+    if (!this.#hasStandIn || later!.epoch <= this.committee.epoch || this.self !== null) return undefined;
+    const peer = this.#roster.learn(later!)[0]!;
+    const place = this.#numbers.findIndex((number) => !this.#up.has(number));
+    if (this.#authors.has(peer) || place < 0) return undefined;
+    this.#numbers[place] = peer;
+    this.#authors = authorsByNumber(this.#numbers);
+    return peer;
   }
 }

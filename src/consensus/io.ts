@@ -54,8 +54,11 @@ export interface CommitRecord {
 /** The inputs of a consensus. They name a peer by its number in the roster, which stays the same over epochs. */
 export type Input =
   | InputOf<PeerNumber>
-  /** Closing certificates prove this committee of a later epoch. Its members join the roster, so that this node can reach them. */
-  | { readonly type: 'expect'; readonly committee: Committee }
+  /**
+   * Closing certificates prove this committee of a later epoch. Its members join the roster, so that this node can reach them. `standsIn`: its
+   * only member is this node's last source of history, and is asked for the commits of the earlier epochs too.
+   */
+  | { readonly type: 'expect'; readonly committee: Committee; readonly standsIn?: boolean }
   /** A snapshot from peers is being installed. Until the next `start`, nothing is taken from peers or clients, and nothing is signed. */
   | { readonly type: 'suspend' }
   /** After `suspend`: forgets the state, but not the peers. Recovery follows as after a restart. */

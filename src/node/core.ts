@@ -428,8 +428,9 @@ export class NodeCore<Features extends FeatureHooks> {
       consensus: this.consensus,
       committeeOf: (epoch) => this.committeeOf(epoch),
       isLogNeeded: () => Number.isFinite(this.archivist.neededFrom),
-      expect: (later) => {
-        this.post({ type: 'expect', committee: later });
+      ownKey: this.parts.identity.signing.publicKey,
+      expect: (later, standsIn) => {
+        this.post({ type: 'expect', committee: later, standsIn });
         const recoveries = epochs.recoveriesFrom(this.consensus.committee.epoch);
         for (const link of recoveries) this.post({ type: 'recovery', link });
         this.sessions.setCommittee(committeeViewOf(this.consensus));

@@ -12,6 +12,7 @@ import { loadKernels } from '../../kernels/load.ts';
 import { picked } from '../../library/settings.ts';
 import { consentTo, shortKey } from '../../node/drive/upgrades.ts';
 import { checkBackup, doubtsAbout, isBackup, requireWhole } from '../../node/home/backup-list.ts';
+import { LONE_MOVE_STEPS, requireAllBlocks } from '../../node/home/lone-move.ts';
 import { lossesOf, lossWarnings } from '../../node/home/losses.ts';
 import { isRetired, memberIn, signsIn } from '../../node/home/previous-home.ts';
 import { prepareNewHome } from '../../node/home/transfer.ts';
@@ -136,7 +137,8 @@ async function rotate(options: RotateOptions): Promise<void> {
   const { committee, chain } = newest;
   const author = authorNamed(committee, name);
   const addresses = await addressesFor(home, options);
-  await requireHistory({ name, settings, addresses }, newest, options);
+  if (committee.size === 1) await requireAllBlocks(home);
+  else await requireHistory({ name, settings, addresses }, newest, options);
   const old = homePaths(home).config;
   // The new home has the same settings, so it finds its password in the same file.
   const passwordFile = options.passwordFile ?? settings.passwordFile;
@@ -189,10 +191,7 @@ async function rotate(options: RotateOptions): Promise<void> {
   if (options.endpoint === undefined)
     terminal.line('In a recovery, send it to the survivor who makes the plan, and go on with docs/recovery.md.');
   for (const warning of warnings) terminal.line(terminal.paint('yellow', harmless(warning)));
-  if (committee.size === 1)
-    terminal.line(
-      'This validator is alone, so only its old home has the history. After the decision, first start the new home beside it with other ports. Restart the old one with --peers NEW_ADDRESS. When pq status of the new home says "ready", or only that windows are unknown, and lacks no history, stop it, and go on below.',
-    );
+  if (committee.size === 1) terminal.line(`${LONE_MOVE_STEPS} Then go on below.`);
   terminal.line('After the decision, stop the old validator, and start the new one:');
   terminal.command(`pq start --home ${shellWord(to)}`);
 }

@@ -87,6 +87,10 @@ export class HandOver {
     return this.#damaged.has(part) || this.#previous.some((previous) => awaits(previous, part));
   }
 
+  get isUnfinished(): boolean {
+    return this.#previous.length > 0;
+  }
+
   /** The parts in use of which this home may lack data. */
   get missing(): string[] {
     return usedParts(this.#parts.settings).flatMap(({ name }) => (this.lacks(name) ? name : []));

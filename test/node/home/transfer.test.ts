@@ -8,6 +8,7 @@ import { homePaths } from '../../../src/disk/home-layout.ts';
 import { Reports } from '../../../src/node/features/learning/reports.ts';
 import { FindingLog } from '../../../src/node/features/review/finding-log.ts';
 import { checkBackup, requireWhole } from '../../../src/node/home/backup-list.ts';
+import { requireAllBlocks } from '../../../src/node/home/lone-move.ts';
 import { HOME_PARTS } from '../../../src/node/home/manifest.ts';
 import { carriersOf } from '../../../src/node/home/part.ts';
 import {
@@ -239,6 +240,15 @@ test("if the old home's windows are damaged and given up, the new ones know that
   notePreviousHomes(a2, [{ ...previousHomesOf(a2)[0], isLost: true }]);
   expect((await start(a2)).missing).toEqual([]);
   expect(await withWindows(a2, (book) => book.head.imports)).toMatchObject([{ nextSeries: 0 }]);
+});
+
+test('a member that is alone gets no new keys once it has deleted its oldest blocks', async () => {
+  const a = homeIn(temporaryDirectory(), 'a');
+  await give(a, 1, ['owners']);
+  await requireAllBlocks(a);
+  const entry = { index: 7, leaderRound: 9, commit: Buffer.of(1), refs: Buffer.of(), leaves: Buffer.of() };
+  await withStore(a, (store) => store.installCommit(entry, Buffer.of(1), { epoch: 0, round: 8 }));
+  await expect(requireAllBlocks(a)).rejects.toMatchObject({ code: 'CONFIG_RETENTION', data: { first: 7 } });
 });
 
 test('the old home of a member that is alone still starts until the new one has its history', async () => {

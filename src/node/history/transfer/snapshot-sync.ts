@@ -42,12 +42,14 @@ export interface SnapshotSyncParts extends InstallParts, Omit<DownloadParts, 've
   readonly channel: Pick<PeerChannel, 'request' | 'peersWith' | 'onAnnounced'>;
   readonly consensus: Pick<Consensus, 'status' | 'self' | 'committee' | 'roster' | 'authorsOf'>;
   readonly epochs: Pick<Epochs, 'close' | 'link'>;
+  readonly committeeOf: (epoch: number) => Committee | undefined;
   /** Offers of committees before it do not count. */
   readonly checkpoint?: TrustedCheckpoint | undefined;
   /** True while the archive copies decisions from the old commits, which an install would remove. */
   readonly isLogNeeded: () => boolean;
-  /** Makes the members of a later committee reachable. */
-  readonly expect: (committee: Committee) => void;
+  readonly ownKey: Uint8Array;
+  /** Makes the members of a later committee reachable. `standsIn`: see the input `expect` of the consensus. */
+  readonly expect: (committee: Committee, standsIn: boolean) => void;
   /** Suspends the consensus. Resolves when nothing writes history any more. */
   readonly suspend: () => Promise<void>;
   /** Recovers from the installed snapshot, whose commit begins this certificate. */
@@ -90,7 +92,7 @@ export class SnapshotSync {
       ...parts,
       current: () => parts.consensus.committee,
       verifySignature: this.#verifySignature,
-      onLater: parts.expect,
+      onLater: (committee) => this.#expect(committee),
     });
     parts.channel.onAnnounced(() => this.#wake());
   }
@@ -153,6 +155,14 @@ export class SnapshotSync {
     this.#check ??= kernelCheck(this.#parts.kernels, MAX_VALIDATORS) ?? verify;
     return this.#check(...check);
   };
+
+  /** If this node is the only member, its source is the member before it: usually its previous home. */
+  #expect(newest: Committee): void {
+    const { ownKey, committeeOf, expect } = this.#parts;
+    const isAlone = newest.size === 1 && equalBytes(newest.validators[0]!.publicKey, ownKey);
+    const before = isAlone ? committeeOf(newest.epoch - 1) : undefined;
+    expect(before?.size === 1 ? before : newest, before?.size === 1);
+  }
 
   get #isBehind(): boolean {
     const { behind, syncing, epoch } = this.#parts.consensus.status();

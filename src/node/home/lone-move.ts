@@ -1,0 +1,22 @@
+/** A validator that is alone has no peer with the history. So its home with new keys fetches all blocks from the previous home, which must run. */
+import { PqError } from '../../errors.ts';
+import { readStoreOf } from './stored-values.ts';
+
+export const LONE_MOVE_STEPS =
+  'This validator is alone, so only its old home has the history. After the decision, first start the new home beside it with other ports. Restart the old one with --peers NEW_ADDRESS. When pq status of the new home says "ready", or only that windows are unknown, and lacks no history, stop it.';
+
+/** Says why the new home of a validator that is alone gets no history. Undefined while it gets some. */
+export function loneMoveStop(isConnected: boolean, isStranded: boolean): string | undefined {
+  if (isStranded)
+    return 'The hand-over cannot finish: the old home has deleted its oldest blocks, and no other member can supply a snapshot. Nothing is decided. Keep both homes, because only the old one has the decisions, and report this.';
+  return isConnected ? undefined : `The hand-over cannot finish: the old home is not connected. ${LONE_MOVE_STEPS}`;
+}
+
+/** Call it before a validator that is alone gets new keys: after the decision, there is no way back. Throws `CONFIG_RETENTION`. */
+export async function requireAllBlocks(home: string): Promise<void> {
+  // A store that cannot be read is reported when its parts are copied.
+  const first = await readStoreOf(home, (disk) => disk?.store.firstCommitIndex ?? 1).catch(() => 1);
+  if (first === 1) return;
+  const message = `This validator is alone, and keeps blocks only from commit ${first}. New keys would need all of them, so the network would stop for good. First let a second validator join: it can supply a snapshot, and leave afterwards.`;
+  throw new PqError('CONFIG_RETENTION', message, { first });
+}
