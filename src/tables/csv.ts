@@ -10,6 +10,7 @@ import {
   headerNotes,
   isBlank,
   isNames,
+  keepsBlanks,
   lineAfter,
   type PaddedTexts,
   SAMPLE_ROWS,
@@ -56,12 +57,25 @@ export async function csvGrid(text: Text, notes: string[], lacksHeader?: LacksHe
   const body = rows.slice(index + 1);
   const firstRecord = lineAfter(written);
   const header = hasRowNames(head, written, body) ? { ...written, cells: ['', ...written.cells] } : written;
+  const pieces = head
+    .split(/\r\n|\r|\n/, written.line)
+    .at(-1)!
+    .split(delimiter);
+  const names = pieces.length === header.cells.length ? pieces : [];
   return {
     header,
     widths: widthsOf(header, body),
     usualMark,
-    rows: (padded) => csvRows(text(), delimiter, firstRecord, padded),
+    rows: (padded) => csvRows(text(), delimiter, firstRecord, padded && withoutAligned(padded, names)),
   };
+}
+
+/**
+ * If a column's name has outer blanks, as in `amount, city`, the blanks of its cells are layout. They count only for a model that has
+ * learned them.
+ */
+function withoutAligned(padded: PaddedTexts, names: readonly string[]): PaddedTexts {
+  return new Map([...padded].filter(([i, known]) => known.size > 0 || names[i] === names[i]?.trim()));
 }
 
 /** A single column is read as if it had commas, unless these are all inside of numbers: spreadsheets do not quote a decimal comma. */
@@ -170,11 +184,15 @@ class RowParser extends Parser {
   #restStart = 0;
   readonly #delimiter: string;
   readonly #padded: PaddedTexts;
+  /** Finds a blank at either end of a cell. */
+  readonly #outerBlank: RegExp;
 
   constructor(delimiter: string, firstLine: number, padded: PaddedTexts = new Map()) {
     super({ ...DIALECT, delimiter, trim: true });
     this.#delimiter = delimiter;
     this.#padded = padded;
+    const [blank, edge] = [`[^\\S\\r\\n${delimiter}]`, `[\\r\\n${delimiter}]`];
+    this.#outerBlank = new RegExp(`(?:^|${edge})${blank}|${blank}(?:${edge}|$)`);
     this.#line = firstLine;
     // `feed` returns the error.
     this.on('error', () => {});
@@ -196,10 +214,14 @@ class RowParser extends Parser {
     const raw = this.#rest.subarray(0, this.info.bytes - this.#restStart);
     this.#rest = this.#rest.subarray(raw.length);
     this.#restStart = this.info.bytes;
+    if (!this.#outerBlank.test(raw.toString())) return cells;
     const options = { ...DIALECT, delimiter: this.#delimiter, skip_records_with_error: true };
     const written: string[] | undefined = parse(raw, options).at(-1);
     if (written?.length !== cells.length) return cells;
-    return cells.map((cell, i) => (this.#padded.get(i)?.has(written[i]!) ? written[i]! : cell));
+    // Blanks around a quoted cell are no part of it.
+    return written.map((text, i) =>
+      text.trim() === cells[i] && keepsBlanks(text, this.#padded.get(i)) ? text : cells[i]!,
+    );
   }
 
   /** Parses a piece of text; null ends the text. Returns the error of csv-parse, if there is one. */

@@ -13,8 +13,13 @@ export interface GridRow {
   readonly cells: readonly Json[];
 }
 
-/** For the index of a column, the texts that keep their outer blanks in a format that drops them. */
+/** The columns whose cells keep their outer blanks, by index. Each has the categories with such blanks that a model knows. */
 export type PaddedTexts = ReadonlyMap<number, ReadonlySet<string>>;
+
+/** True if a cell stays as it is written. A cell of nothing but blanks is empty, unless a model knows it. */
+export function keepsBlanks(written: string, known: ReadonlySet<string> | undefined): boolean {
+  return known !== undefined && (written.trim() !== '' || known.has(written));
+}
 
 export interface Grid {
   /** Null if the file has none, or is empty. */

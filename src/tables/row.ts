@@ -32,7 +32,7 @@ export interface Column {
   readonly repeats?: string;
 }
 
-/** A set stands for texts. It holds those with outer blanks that a cell of CSV or xlsx keeps. */
+/** A set stands for a model's categories, whose cells keep their outer blanks. It holds the categories that have such blanks. */
 export type Expected = 'number' | 'text' | ReadonlySet<string>;
 
 export function typeOfExpected(expected: Expected | undefined): 'number' | 'text' | undefined {

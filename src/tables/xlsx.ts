@@ -12,6 +12,7 @@ import {
   headerIndex,
   headerNotes,
   isBlank,
+  keepsBlanks,
   NOT_CALCULATED,
   type PaddedTexts,
   SAMPLE_ROWS,
@@ -73,7 +74,7 @@ function withBlanks({ line, cells, written }: SheetRow, padded: PaddedTexts | un
   if (!padded?.size) return { line, cells };
   return {
     line,
-    cells: written.map((text, i) => (typeof text === 'string' && padded.get(i)?.has(text) ? text : cells[i]!)),
+    cells: written.map((text, i) => (typeof text === 'string' && keepsBlanks(text, padded.get(i)) ? text : cells[i]!)),
   };
 }
 

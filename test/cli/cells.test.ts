@@ -36,35 +36,51 @@ test.each([
   ['plain', {}],
   ['with --text', { text: ['city'] }],
   ['with a schema', { schema: { type: 'object', properties: { note: { type: 'string' }, city: { type: 'string' } } } }],
-])('a cell of CSV keeps its outer blanks if a model knows that category: %s', async (_, { schema, ...options }) => {
-  const [file, schemaFile] = ['rows.csv', 'schema.json'].map((name) => join(temporaryDirectory(), name));
-  const rows = [
-    'a, Bern',
-    ' b ,Bern',
-    '"c,""d""\ne",Zürich ',
-    '',
-    'f,  Bern',
-    'g," Bern"',
-    ' "h,i",Bern',
-    'j,\u00a0Bern',
-  ];
-  writeFileSync(file, ['note,city', ...rows].join('\r\n'));
-  if (schema) writeFileSync(schemaFile, JSON.stringify(schema));
-  const categories = [' Bern', 'Bern', 'Zürich ', 'Zürich', '\u00a0Bern'];
+])(
+  'a cell of CSV keeps its outer blanks if a model has categories for its column: %s',
+  async (_, { schema, ...options }) => {
+    const [file, schemaFile] = ['rows.csv', 'schema.json'].map((name) => join(temporaryDirectory(), name));
+    const rows = [
+      'a, Bern',
+      ' b ,Bern',
+      '"c,""d""\ne",Zürich ',
+      '',
+      'f,  Bern',
+      'g," Bern"',
+      ' "h,i",Bern',
+      'j,\u00a0Bern',
+    ];
+    writeFileSync(file, ['note,city', ...rows].join('\r\n'));
+    if (schema) writeFileSync(schemaFile, JSON.stringify(schema));
+    const categories = [' Bern', 'Bern', 'Zürich ', 'Zürich', '\u00a0Bern'];
+    const { expects } = readingFor([{ path: 'city', wants: 'text', isOptional: true, categories }]);
+    const table = await openTable(file, { ...options, expects, schema: schema && schemaFile });
+    expect((await Array.fromAsync(table.rows())).map(({ data }) => [data.note, data.city])).toEqual([
+      ['a', ' Bern'],
+      ['b', 'Bern'],
+      ['c,"d"\ne', 'Zürich '],
+      ['f', '  Bern'],
+      ['g', ' Bern'],
+      ['h,i', 'Bern'],
+      ['j', '\u00a0Bern'],
+    ]);
+  },
+);
+
+test.each([
+  ['note,city\na, Bern\nb,Bern \nc, \nd, "Bern"', ['Bern'], [' Bern', 'Bern ', undefined, 'Bern']],
+  ['note\tcity\n\t Bern\nb\tBern', ['Bern'], [' Bern', 'Bern']],
+  ['note, city\na, Bern', ['Bern'], ['Bern']],
+  ['note, city\na, Bern', [' Bern'], [' Bern']],
+])('%j has, for a model with the categories %j, the cells %j', async (csv, categories, cells) => {
+  const file = join(temporaryDirectory(), 'rows.csv');
+  writeFileSync(file, csv);
   const { expects } = readingFor([{ path: 'city', wants: 'text', isOptional: true, categories }]);
-  const table = await openTable(file, { ...options, expects, schema: schema && schemaFile });
-  expect((await Array.fromAsync(table.rows())).map(({ data }) => [data.note, data.city])).toEqual([
-    ['a', ' Bern'],
-    ['b', 'Bern'],
-    ['c,"d"\ne', 'Zürich '],
-    ['f', 'Bern'],
-    ['g', ' Bern'],
-    ['h,i', 'Bern'],
-    ['j', '\u00a0Bern'],
-  ]);
+  const table = await openTable(file, { expects });
+  expect((await Array.fromAsync(table.rows())).map(({ data }) => data.city)).toEqual(cells);
 });
 
-test('a cell of a workbook keeps its outer blanks if a model knows that category', async () => {
+test('a cell of a workbook keeps its outer blanks if a model has categories for its column', async () => {
   const rows = ['city', ' Bern', 'Bern '].map(
     (text, i) =>
       `<row r="${i + 1}"><c r="A${i + 1}" t="inlineStr"><is><t xml:space="preserve">${text}</t></is></c></row>`,
@@ -79,5 +95,5 @@ test('a cell of a workbook keeps its outer blanks if a model knows that category
   writeFileSync(file, zipSync(Object.fromEntries(parts.map(([path, xml]) => [path, strToU8(xml)]))));
   const { expects } = readingFor([{ path: 'city', wants: 'text', isOptional: true, categories: [' Bern', 'Bern'] }]);
   const table = await openTable(file, { expects });
-  expect((await Array.fromAsync(table.rows())).map(({ data }) => data.city)).toEqual([' Bern', 'Bern']);
+  expect((await Array.fromAsync(table.rows())).map(({ data }) => data.city)).toEqual([' Bern', 'Bern ']);
 });

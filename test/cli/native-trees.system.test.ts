@@ -38,6 +38,9 @@ test('a file of LightGBM decides a table in two commands, and a misspelt column 
   expect(rowsOf(unjudged.stdout).map(({ act }) => act === 'NOT_YET')).toEqual(
     rows.map(({ data }) => 'country' in data),
   );
+  writeFileSync(join(folder, 'blank.csv'), `${NAMES}\n1,C1,0,7995,b\n2, C1,0,7995,b\n`);
+  const blank = await runPq(folder, 'propose blank.csv');
+  expect(rowsOf(blank.stdout).map(({ act }) => act === 'NOT_YET')).toEqual([false, true]);
   writeFileSync(join(folder, 'other.csv'), [header.with(1, 'shop'), ...lines].join('\n'));
   expect(await runPq(folder, 'propose other.csv --allow-missing country')).toMatchObject({ code: 0 });
 });

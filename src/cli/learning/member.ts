@@ -11,6 +11,7 @@ import type { NodeService } from '../../node/service/service.ts';
 import { encodeState } from '../../protocol/proofs/model-state.ts';
 import { labelColumnOf } from '../../tables/labels.ts';
 import { KEPT } from '../../tables/limits.ts';
+import { typeOfExpected } from '../../tables/row.ts';
 import { openTable, type Table } from '../../tables/table.ts';
 import { UsageError } from '../exit.ts';
 import { columnNotes } from '../model/columns.ts';
@@ -72,7 +73,9 @@ async function teachTable(node: Learners, file: string, options: ReadingOptions)
   const { learnReject: reject = [], learnApprove: approve = [], learnDecimal: decimal, learnSheet: sheet } = options;
   const kinds = new Set(node.learning.models.map(({ spec }) => spec.kind));
   const fields = node.learning.models.flatMap(({ spec }) => fieldsOf(spec.features));
-  const { expects, needs } = readingFor(fields);
+  const { expects: ofModels, needs } = readingFor(fields);
+  // A shared model must not learn a label for the wrong category because of a stray blank.
+  const expects = (name: string): 'number' | 'text' | undefined => typeOfExpected(ofModels(name));
   const table = await openTable(file, { expects, limits: KEPT, ...(decimal && { decimal }), ...(sheet && { sheet }) });
   const reading = {
     label: labelColumnOf(table, options.learnLabel) ?? DEFAULT_LABEL,

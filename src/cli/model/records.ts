@@ -47,11 +47,11 @@ export function readingFor(
   fields: readonly Field[],
 ): Required<Pick<TableOptions, 'expects' | 'uses'> & Pick<RecordOptions, 'needs'>> {
   const types = new Map<string, 'number' | 'text'>();
-  // Two categories of a model may differ only in their outer blanks.
+  // To a model, a text with outer blanks is another category.
   const padded = new Map<string, string[]>();
   for (const { path, wants, use, categories = [] } of fields) {
-    const texts = wants === 'text' ? categories.filter((text) => text !== text.trim()) : [];
-    if (texts.length > 0) padded.set(path, [...(padded.get(path) ?? []), ...texts]);
+    if (wants === 'text' && categories.length > 0)
+      padded.set(path, [...(padded.get(path) ?? []), ...categories.filter((text) => text !== text.trim())]);
     // A rule also takes seconds since 1970 as a time, so the cells decide.
     if (use === 'time') continue;
     // `equal(children, 'none')` looks for a word, which a column of numbers would lose.
@@ -65,8 +65,8 @@ export function readingFor(
     expects: (name) => {
       const names = namesOfColumn(name);
       const type = names.map((each) => types.get(each)).find((each) => each !== undefined);
-      const texts = type === 'text' ? names.flatMap((each) => padded.get(each) ?? []) : [];
-      return texts.length > 0 ? new Set(texts) : type;
+      const hasCategories = type === 'text' && names.some((each) => padded.has(each));
+      return hasCategories ? new Set(names.flatMap((each) => padded.get(each) ?? [])) : type;
     },
     needs: (name) => {
       const names = [WHOLE_RECORD, ...namesOfColumn(name)];
