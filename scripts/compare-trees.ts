@@ -50,7 +50,15 @@ interface Drawn {
 }
 
 interface Obstacle {
-  readonly kind: 'refused' | 'agrees but warns' | 'warned' | 'warned and too low' | 'abstains' | 'wrong';
+  /** Only a model that is `warned and too low`, `warned and too high` or `wrong` gives a score that Python does not give. */
+  readonly kind:
+    | 'refused'
+    | 'agrees but warns'
+    | 'warned and abstains'
+    | 'warned and too low'
+    | 'warned and too high'
+    | 'abstains'
+    | 'wrong';
   readonly text: string;
 }
 
@@ -106,7 +114,9 @@ async function obstacleOf({ file, rows, untold }: Drawn): Promise<Obstacle | nul
   const wrong = differing.find(({ problem }) => problem === undefined) ?? differing[0];
   if (wrong !== undefined) {
     const text = `Row ${wrong.i} ${wrong.problem ?? `differs by ${wrong.gap}`}. ${warnings}`;
-    return { kind: warnings ? 'warned' : wrong.problem ? 'abstains' : 'wrong', text };
+    if (differing.every(({ i, problem }) => Number.isNaN(scores[i]) && problem !== undefined))
+      return { kind: warnings ? 'warned and abstains' : 'abstains', text };
+    return { kind: warnings ? 'warned and too high' : 'wrong', text };
   }
   if (warnings) return { kind: 'agrees but warns', text: warnings };
   largest = Math.max(largest, ...compared.map(({ gap }) => gap));

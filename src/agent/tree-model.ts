@@ -223,14 +223,14 @@ export class TreeModel implements Model {
    */
   contributions(item: ProposalData): Float64Array | null {
     const row = this.#reader.read(item);
-    const values = row && this.#scorer.contributions([row]);
+    const values = row === null || this.extractor.refusal?.(row) ? null : this.#scorer.contributions([row]);
     return values === null || values.some(Number.isNaN) ? null : values;
   }
 
   /** Like {@link contributions}, for a few trees at a time, so that no vote waits for it. @internal */
   async contributionsInBudget(item: ProposalData, { untilMs, signal }: Budget): Promise<FeatureEffect[] | null> {
     const row = this.#reader.read(item);
-    if (row === null) return [];
+    if (row === null || this.extractor.refusal?.(row)) return [];
     const { roots, lefts } = this.plan.ensemble;
     const treesPerTurn = Math.ceil((NODES_PER_TURN * roots.length) / lefts.length);
     const sums = new Float64Array(this.input.length);

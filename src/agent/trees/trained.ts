@@ -27,17 +27,21 @@ export interface TrainedColumn {
 export interface ListOwners {
   readonly lists: readonly (readonly Category[])[];
   readonly columns: readonly { readonly own: number; readonly possible: readonly number[] }[];
-  /** True if no warning names these readings. The model then abstains on a record that allows several. */
-  readonly isQuiet?: boolean;
+}
+
+/** A number that may stand for a missing value in all columns. */
+export interface Marker {
+  readonly value: number;
+  /** The question is open for a record that has the number in one of these columns. */
+  readonly columns: readonly number[];
 }
 
 /** Readings that the file allows beside the usual one. Each is named by the entry of a card that settles it. */
 export interface Rivals {
   readonly categories?: ListOwners | undefined;
-  /** The roots of all trees, also of those after the best iteration. */
-  readonly useTrees?: Int32Array | undefined;
-  /** If a record has 0 in one of these columns, all its zeros may be missing values. */
-  readonly missingValue?: readonly number[] | undefined;
+  /** `roots`: all trees, also those after the best iteration. `isRemote`: the file has no sign that Python uses them. */
+  readonly useTrees?: { readonly roots: Int32Array; readonly isRemote: boolean } | undefined;
+  readonly missingValue?: readonly Marker[] | undefined;
   /** The columns that Python may round to float32. */
   readonly singlePrecision?: readonly number[] | undefined;
 }

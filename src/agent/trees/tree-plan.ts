@@ -40,8 +40,7 @@ export function treePlanOf(trained: TrainedTrees, card: Card, warnings: string[]
   const named = withEmptyTexts(columnsOf(trained, card, warnings), card, warnings);
   const columns = withRounding(named, singlePrecision, card, warnings);
   const isMissingOpen = trained.library === 'XGBoost' && card.facts.missingValue === undefined;
-  if (isMissingOpen)
-    warnings.push(`${missingValue ? 'A column seems to have had only ones and missing values. ' : ''}${STATE_MISSING}`);
+  if (isMissingOpen) warnings.push(STATE_MISSING);
   return {
     ensemble: trained.ensemble,
     columns,
@@ -75,7 +74,7 @@ function narrowed({ lists, columns }: ListOwners, stated: readonly TreeColumn[])
     const agreeing = stated[i]!.isStated ? possible.filter((list) => texts[list] === text) : [];
     return { own, possible: agreeing.length > 0 ? agreeing : possible };
   });
-  return { lists, columns: left, isQuiet: !stated.some(({ isWarned }) => isWarned) };
+  return { lists, columns: left };
 }
 
 /** A card may have fields for people, so only a name that is nearly one of these is a mistake. */
@@ -155,7 +154,6 @@ function columnsOf({ columns, library }: TrainedTrees, card: Card, warnings: str
       mayBeCodes,
       lacksCodes,
       isStated: key !== undefined,
-      isWarned: likely.includes(i),
     };
   });
 }

@@ -1,10 +1,10 @@
 /** Computes probabilities and contributions from the values of proposals with trees. It runs in the validator's process or in a child process. */
-import { type Calibration, calibrate, sigmoid } from '../calibration.ts';
+import { type Calibration, calibrate, logit, sigmoid } from '../calibration.ts';
 import type { Extractor } from '../features/extractor.ts';
 import type { Field, Row, Unread } from '../features/fields.ts';
 import { type Feature, numberFeature } from '../features/transformations.ts';
 import { Unusable } from '../records/values.ts';
-import { SYMMETRIC, type Thresholds, verdictBy } from '../thresholds.ts';
+import { SYMMETRIC, type Thresholds } from '../thresholds.ts';
 import type { Ensemble } from './ensemble.ts';
 import { thresholdsByColumn } from './float32.ts';
 import { marginScorer } from './margins.ts';
@@ -13,11 +13,16 @@ import { contributionsOf } from './shap.ts';
 import { type Category, looksLikeCode, type Rivals } from './trained.ts';
 
 const FLOAT32_MAX = 3.4028234663852886e38;
+/** Readings whose risks are this close give the same score. */
+const SAME_RISK = 1e-7;
+/** The log-odds by which a remote reading may be riskier than the score. */
+const MAX_REMOTE_LOGITS = 1;
 const LIKE_CODE = new Unusable('is no known category, and may be a code: write "categories" into the card');
 const NO_CODE = new Unusable('has no known code: write "categories" into the card');
 const UNKNOWN = 'is a category that the model was not trained on';
 /** Saving such a model with a later version hides the damage. */
 const MAYBE_DAMAGED = `${UNKNOWN}, or XGBoost before 3.4 has damaged its name: write "categories" into the card`;
+const OTHER_BLANKS = new Unusable('differs from a category of the model only in outer blanks: write it as in training');
 const AMBIGUOUS = new Unusable('fits several categories of the model: train it with distinct texts');
 
 export interface TreeColumn {
@@ -30,8 +35,6 @@ export interface TreeColumn {
   readonly lacksCodes?: boolean;
   /** True if the card gives its categories. */
   readonly isStated?: boolean;
-  /** True if a warning asks for its categories. */
-  readonly isWarned?: boolean;
   /** True if an absent field stands for the category "". */
   readonly isAbsentEmpty?: boolean;
   /** True if Python rounds its values to float32. */
@@ -54,6 +57,21 @@ export interface TreePlan {
   readonly calibration: Calibration;
 }
 
+type Entry = keyof Rivals;
+
+/** One way in which Python might score a row. */
+interface Reading {
+  readonly values: Float64Array;
+  readonly roots: Int32Array;
+  /** The entries of a card in which it differs from the usual reading. */
+  readonly entries: readonly Entry[];
+  /**
+   * True for all trees of a file that has every sign of ordinary early stopping. Nearly all scores depend on this reading, so it stops
+   * only the rows that it endangers.
+   */
+  readonly isRemote: boolean;
+}
+
 export class TreeScorer {
   /** It reads only the columns that some split uses. */
   readonly extractor: Extractor;
@@ -62,8 +80,7 @@ export class TreeScorer {
   readonly #rivalCodes: ReturnType<typeof rivalCodes> | undefined;
   /** For each column that may be rounded, its thresholds as float32. Rounding matters only to a value that becomes one of them. */
   readonly #edges: ReadonlyMap<number, ReadonlySet<number>>;
-  /** The entries of a card that would settle the rival readings. */
-  readonly #unsettled: readonly string[];
+  readonly #hasRivals: boolean;
   /** One scorer for each list of roots. Each is made on first use, because the validator's own process mostly reads fields. */
   readonly #margins = new Map<Int32Array, (values: Float64Array) => Float64Array>();
 
@@ -75,9 +92,9 @@ export class TreeScorer {
     const rounded = plan.rivals?.singlePrecision ?? [];
     const thresholds = rounded.length > 0 ? thresholdsByColumn(plan.ensemble) : [];
     this.#edges = new Map(rounded.map((column) => [column, new Set(thresholds[column]!.map(Math.fround))]));
-    this.#unsettled = Object.entries(plan.rivals ?? {}).flatMap(([name, rival]) =>
-      rival === undefined ? [] : `"${name}"`,
-    );
+    this.#hasRivals = Object.values(plan.rivals ?? {})
+      .flat()
+      .some((rival) => rival !== undefined);
     this.extractor = { ...this.#usual, refusal: (row) => this.#usual.refusal?.(row) ?? this.#disagreement(row) };
   }
 
@@ -90,7 +107,7 @@ export class TreeScorer {
   logOdds(rows: readonly Row[]): Float64Array {
     const { values, isRead } = this.#read(rows);
     return this.#marginsOf(values).map((margin, row) =>
-      isRead[row] ? (this.#amongRivals(rows[row]!) ?? margin) : Number.NaN,
+      isRead[row] && this.#openEntries(rows[row]!).length === 0 ? margin : Number.NaN,
     );
   }
 
@@ -103,40 +120,62 @@ export class TreeScorer {
     return this.#margins.get(roots)!(values).map((margin) => this.#plan.sign * margin);
   }
 
-  /**
-   * Undefined for a row with one reading, and NaN if its readings give different verdicts. Otherwise the log-odds with the highest
-   * risk, so that other thresholds in the settings cannot approve on a guess either.
-   */
-  #amongRivals(row: Row): number | undefined {
-    if (this.#unsettled.length === 0) return undefined;
-    const { rivals: { categories, useTrees, missingValue } = {}, thresholds = SYMMETRIC } = this.#plan;
+  /** The entries of a card without which the row gets no score. */
+  #openEntries(row: Row): readonly Entry[] {
+    if (!this.#hasRivals) return [];
+    const readings = this.#readingsOf(row);
+    if (readings === null) return ['categories'];
+    if (readings.length === 1) return [];
+    const risks = readings.map(({ values, roots }) => this.#probability(this.#marginsOf(values, roots)[0]!));
+    const differing = readings.filter(({ isRemote }, i) =>
+      isRemote ? this.#endangers(risks[0]!, risks[i]!) : !(Math.abs(risks[i]! - risks[0]!) <= SAME_RISK),
+    );
+    const fewest = Math.min(...differing.map(({ entries }) => entries.length));
+    return [...new Set(differing.flatMap(({ entries }) => (entries.length === fewest ? entries : [])))];
+  }
+
+  /** True if the usual risk might approve a record that the rival risk does not. The settings may have other thresholds than the card. */
+  #endangers(usual: number, rival: number): boolean {
+    const { approveBelow, rejectAbove } = this.#plan.thresholds ?? SYMMETRIC;
+    if (usual < approveBelow && rival >= approveBelow) return true;
+    return usual <= rejectAbove && logit(rival) - logit(usual) > MAX_REMOTE_LOGITS;
+  }
+
+  /** The usual reading, and then all combinations of its rivals. Null if there are too many. */
+  #readingsOf(row: Row): Reading[] | null {
+    const { useTrees, missingValue = [] } = this.#plan.rivals ?? {};
     const { values } = this.#read([row]);
     const recoded = this.#rivalCodes ? this.#rivalCodes(this.#usual.openCells(row), values) : [];
-    if (recoded === null || (recoded.length > 0 && categories?.isQuiet)) return Number.NaN;
-    const readings = [
-      values,
-      ...recoded.map((changes) => changes.reduce((all, change) => all.with(...change), values)),
-    ];
-    if (missingValue?.some((column) => values[column] === 0))
-      readings.push(values.map((value) => (value === 0 ? Number.NaN : value)));
+    if (recoded === null) return null;
+    const readings: Reading[] = [{ values, roots: this.#plan.ensemble.roots, entries: [], isRemote: false }];
+    const vary = (entry: Entry, rivalsOf: (reading: Reading) => Partial<Reading>[]): void => {
+      for (const base of [...readings])
+        for (const rival of rivalsOf(base)) readings.push({ ...base, ...rival, entries: [...base.entries, entry] });
+    };
+    vary('categories', () =>
+      recoded.map((changes) => ({ values: changes.reduce((all, change) => all.with(...change), values) })),
+    );
+    vary('missingValue', (base) =>
+      missingValue
+        .filter(({ value, columns }) => columns.some((column) => base.values[column] === value))
+        .map(({ value }) => ({ values: base.values.map((each) => (each === value ? Number.NaN : each)) })),
+    );
     const round = (value: number, column: number): number =>
       this.#edges.get(column)?.has(Math.fround(value)) ? Math.fround(value) : value;
-    if (values.some((value, column) => !Object.is(round(value, column), value)))
-      readings.push(...readings.map((each) => each.map(round)));
-    if (readings.length === 1 && useTrees === undefined) return undefined;
-    const margins = readings.flatMap((each) => [
-      ...this.#marginsOf(each),
-      ...(useTrees ? this.#marginsOf(each, useTrees) : []),
-    ]);
-    const risks = margins.map((margin) => this.#probability(margin));
-    const [least, most] = [Math.min(...risks), Math.max(...risks)];
-    return verdictBy(least, thresholds) === verdictBy(most, thresholds) ? margins[risks.indexOf(most)] : Number.NaN;
+    vary('singlePrecision', (base) =>
+      base.values.some((value, column) => !Object.is(round(value, column), value))
+        ? [{ values: base.values.map(round) }]
+        : [],
+    );
+    vary('useTrees', () => (useTrees ? [useTrees] : []));
+    return readings;
   }
 
   #disagreement(row: Row): Unread | null {
-    if (!Number.isNaN(this.#amongRivals(row))) return null;
-    const problem = `depends on how the model was trained: write ${this.#unsettled.join(' and ')} into the card`;
-    return { path: 'the verdict', wants: 'value', isOptional: false, problem };
+    const entries = this.#openEntries(row).map((entry) => `"${entry}"`);
+    if (entries.length === 0) return null;
+    const problem = `depends on how the model was trained: write ${entries.join(' and ')} into the card`;
+    return { path: 'the score', wants: 'value', isOptional: false, problem };
   }
 
   /** One number for each column of each row, or NaN. `roots`: the trees that count. */
@@ -236,8 +275,9 @@ function featureOf(
   const codes = new Map<unknown, number | Unusable>();
   // 1 and "1" look the same here, and so do neighbours beyond 2^53.
   for (const [code, category] of known.entries()) codes.set(category, codes.has(category) ? AMBIGUOUS : code);
-  // The cells of a table lose their outer blanks, which a column of fixed width gives to its categories.
-  for (const [trimmed, alike] of areTexts ? Map.groupBy(known as string[], (text) => text.trim()) : [])
+  const byTrimmed = Map.groupBy(areTexts ? (known as string[]) : [], (text) => text.trim());
+  // The blanks that fill a column of fixed width tell nothing, and clients leave them out.
+  for (const [trimmed, alike] of areTexts && isFilled(known as string[]) ? byTrimmed : [])
     if (alike.length === 1) codes.set(trimmed, codes.get(alike[0])!);
   const unknown = takesUnknown ? Number.NaN : new Unusable(/\P{ASCII}/u.test(known.join()) ? MAYBE_DAMAGED : UNKNOWN);
   const absent = isAbsentEmpty ? (codes.get('') ?? AMBIGUOUS) : Number.NaN;
@@ -251,7 +291,16 @@ function featureOf(
       const value = feature.valueOf(values);
       if (value instanceof Unusable) return value;
       if (Number.isNaN(value)) return absent;
-      return codes.get(value) ?? (mayBeCodes && looksLikeCode(value, categories) ? LIKE_CODE : unknown);
+      const code = codes.get(value);
+      if (code !== undefined) return code;
+      // Python takes it as unknown, unless the training has trimmed its texts.
+      if (typeof value === 'string' && byTrimmed.has(value.trim())) return OTHER_BLANKS;
+      return mayBeCodes && looksLikeCode(value, categories) ? LIKE_CODE : unknown;
     },
   };
+}
+
+/** True if all texts have one length, or if all have outer blanks. */
+function isFilled(texts: readonly string[]): boolean {
+  return texts.every(({ length }) => length === texts[0]!.length) || texts.every((text) => text !== text.trim());
 }

@@ -1,7 +1,7 @@
-/** Finds traces of two kinds of training that a file of XGBoost does not state. A file without them proves nothing. */
+/** Finds traces of further training after early stopping, which a file of XGBoost does not state. A file without them proves nothing. */
 
 /** One of a tree's lists of numbers, by its key. */
-type TreeLists = (key: string) => readonly number[];
+export type TreeLists = (key: string) => readonly number[];
 
 /** A tree is compared with this many trees before it. */
 const RECENT_TREES = 10;
@@ -34,21 +34,4 @@ function figuresOf(tree: TreeLists): Record<keyof typeof LEAPS, number> {
     gain: Math.max(MIN_GAIN, gain / cover),
     rate: covers.length > 1 ? Math.sqrt(step / gain) : Number.NaN,
   };
-}
-
-/**
- * The columns that had only ones and gaps, as a sparse one-hot column has. To part these, XGBoost puts the condition just
- * above 2 or below 0.
- */
-export function sparseColumns(trees: readonly TreeLists[]): number[] {
-  const columns = new Map<number, boolean>();
-  for (const tree of trees) {
-    const [indices, conditions] = [tree('split_indices'), tree('split_conditions')];
-    for (const [node, left] of tree('left_children').entries()) {
-      const beyond = Math.abs(conditions[node]! - 1) - 1;
-      if (left !== -1 && columns.get(indices[node]!) !== false)
-        columns.set(indices[node]!, beyond > 5e-7 && beyond < 2e-5);
-    }
-  }
-  return [...columns.keys()].filter((column) => columns.get(column));
 }

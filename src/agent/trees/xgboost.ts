@@ -17,7 +17,8 @@ import {
 import type { Category, TrainedColumn, TrainedTrees, UseTrees } from './trained.ts';
 import { parseUbjson } from './ubjson.ts';
 import { isList, requireKnownKeys } from './xgboost-keys.ts';
-import { seemsContinued, sparseColumns } from './xgboost-signs.ts';
+import { openMarkers } from './xgboost-markers.ts';
+import { seemsContinued } from './xgboost-signs.ts';
 
 /** A tree has fewer than 32 lists and objects. Each one costs memory, however short its text is. */
 const MAX_CONTAINERS = 32 * MAX_TREES + 4 * MAX_TREE_COLUMNS;
@@ -74,10 +75,8 @@ export function readXgboost(bytes: Uint8Array, file: string, isBinary: boolean, 
   const wrapper = at(learner, 'attributes', 'scikit_learn');
   const lists = trees.map((tree) => (key: string) => numbersIn(tree, key));
   const isOpen = count < trees.length && useTrees === undefined;
-  // Further training inherits both the best iteration and the wrapper's attribute.
-  const mayUseAll = isOpen && (wrapper === undefined || seemsContinued(lists, count));
   const builder = new EnsembleBuilder(width);
-  for (const [i, tree] of (mayUseAll ? trees : trees.slice(0, count)).entries()) addTree(builder, tree, weight(i));
+  for (const [i, tree] of (isOpen ? trees : trees.slice(0, count)).entries()) addTree(builder, tree, weight(i));
   const whole = builder.finish(baseOf(parameters, objective, isBefore), true);
   const ensemble = { ...whole, roots: whole.roots.slice(0, count) };
   const isNamed = listAt(learner, 'feature_names').length > 0;
@@ -101,12 +100,11 @@ export function readXgboost(bytes: Uint8Array, file: string, isBinary: boolean, 
   if (!isBefore(TESTED.XGBoost[0], TESTED.XGBoost[1] + 1) || isBefore(1) || (isBefore(1, 7, 3) && categorical.size > 0))
     warnings.push(untested('XGBoost', `is of version ${version.join('.') || 'unknown'}, which may score differently`));
   const missing = missingOf(wrapper);
-  const sparse = sparseColumns(lists);
-  // A model with names mostly comes from a dense frame. Only a 0 in a column that never had one speaks against that.
-  const telling = isNamed ? sparse : [...columns.keys()];
+  // Further training inherits both the best iteration and the wrapper's attribute.
+  const isRemote = isOpen && wrapper !== undefined && !seemsContinued(lists, count);
   const rivals = {
-    useTrees: mayUseAll ? whole.roots : undefined,
-    missingValue: sparse.length > 0 && missing !== 0 ? telling : undefined,
+    useTrees: isOpen ? { roots: whole.roots, isRemote } : undefined,
+    missingValue: openMarkers(lists, isNamed).filter(({ value }) => value !== missing),
   };
   return { library: 'XGBoost', ensemble, columns, notes, warnings, missing, rivals };
 }
@@ -160,7 +158,9 @@ function listAt(holder: unknown, name: string): readonly unknown[] {
 }
 
 function numbersIn(holder: unknown, name: string): number[] {
-  return Array.from(listAt(holder, name), (value) => (typeof value === 'number' ? value : Number.NaN));
+  return Array.from(listAt(holder, name), (value) =>
+    typeof value === 'number' || typeof value === 'boolean' ? Number(value) : Number.NaN,
+  );
 }
 
 /** Older versions write `default_left` as booleans. */

@@ -118,6 +118,8 @@ describe('a model abstains and says why', () => {
   test.each([
     [LIGHTGBM, { 'Loan Amount': '5' }, /is text/],
     [LIGHTGBM, { country: ['C1'] }, /is a list/],
+    [LIGHTGBM, { country: ' C1' }, /outer blanks/],
+    [XGBOOST, { country: 'C1 ' }, /outer blanks/],
     [XGBOOST, { country: 'XX' }, /not trained on/],
     [XGBOOST, { 'Loan Amount': 1e39 }, /too large/],
   ])('%#: on %s with %j', async (file, change, problem) => {
@@ -125,6 +127,12 @@ describe('a model abstains and says why', () => {
     expect(await scoreOf(model, data)).toBeNaN();
     expect(model.reader.missing(item(data))[0].problem).toMatch(problem);
     expect(model.contributions(item(data))).toBeNull();
+  });
+
+  test('on a category without the stray blank that it had in training', async () => {
+    const model = await opened(LIGHTGBM, (text) => text.replace('"C34"', '" C34"'));
+    expect(await scoreOf(model)).toBeNaN();
+    expect(await scoreOf(model, { ...RECORD, country: ' C34' })).toBe(await scoreOf(await openModel(LIGHTGBM)));
   });
 
   test('on a record without any of its fields', async () => {

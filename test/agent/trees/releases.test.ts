@@ -5,6 +5,9 @@ import { expect, test } from 'vitest';
 import { MAX_TREE_LIST } from '../../../src/agent/limits.ts';
 import { openModel } from '../../../src/agent/model-file.ts';
 import { readTrees } from '../../../src/agent/trees/tree-file.ts';
+import { treePlanOf } from '../../../src/agent/trees/tree-plan.ts';
+import { TreeScorer } from '../../../src/agent/trees/tree-scorer.ts';
+import { openMarkers } from '../../../src/agent/trees/xgboost-markers.ts';
 import { checkCells } from '../../../src/cli/model/cells.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
 import { openTable } from '../../../src/tables/table.ts';
@@ -115,25 +118,28 @@ test.each([
   ['classes.txt', { categories: { pclass: [1, 2, 3], parch: null } }, 1],
   ['resaved.json', { categories: { pclass: [1, 2, 3] } }, 1],
   ['resaved-umlauts.json', { categories: { uni: ['Bern', 'Genève', 'Zürich'] } }, 0],
-])('%s never scores too low, and abstains with advice until its card has %j', async (name, facts, doubts) => {
-  const { input, rows } = RIVALS[name];
-  const file = fileOf(name, bytesOf(name));
-  const others = 'missingValue' in facts ? {} : DENSE;
-  const [open, settled] = [
-    await openModel(file, { card: { input, facts: others } }),
-    await openModel(file, { card: { input, facts: { ...others, ...facts } } }),
-  ];
-  expect([open.warnings.length, settled.warnings.length]).toEqual([doubts, 0]);
-  const advice = new Set();
-  for (const { data, p } of rows) {
-    expect(await scoreOf(settled, data)).toBeCloseTo(p, 5);
-    const score = await scoreOf(open, data);
-    if (Number.isNaN(score))
-      advice.add(/write "(\w+)"/.exec(open.reader.missing(recordData({ kind: 'loan', data }))[0].problem)[1]);
-    else expect([score > p - 1e-6, score > 0.7]).toEqual([true, p > 0.7]);
-  }
-  expect([...advice]).toEqual(Object.keys(facts));
-});
+])(
+  '%s never gives another score than Python, and abstains with advice until its card has %j',
+  async (name, facts, doubts) => {
+    const { input, rows } = RIVALS[name];
+    const file = fileOf(name, bytesOf(name));
+    const others = 'missingValue' in facts ? {} : DENSE;
+    const [open, settled] = [
+      await openModel(file, { card: { input, facts: others } }),
+      await openModel(file, { card: { input, facts: { ...others, ...facts } } }),
+    ];
+    expect([open.warnings.length, settled.warnings.length]).toEqual([doubts, 0]);
+    const advice = new Set();
+    for (const { data, p } of rows) {
+      expect(await scoreOf(settled, data)).toBeCloseTo(p, 5);
+      const score = await scoreOf(open, data);
+      if (Number.isNaN(score))
+        advice.add(/write "(\w+)"/.exec(open.reader.missing(recordData({ kind: 'loan', data }))[0].problem)[1]);
+      else expect(score).toBeCloseTo(p, 5);
+    }
+    expect([...advice]).toEqual(Object.keys(facts));
+  },
+);
 
 test.each([
   ['stopped.json', { missingValue: null, useTrees: 'best' }],
@@ -158,13 +164,16 @@ test.each([
   ['like-flag.txt', { categories: { rating: [1, 2, 3], channel: null } }, 'rating, channel are not certain'],
   ['like-flag.txt', { categories: { rating: [1, 2, 3] } }, 'Do not guess'],
   ['empty-owner.txt', { categories: { 'rate (%)': WORDS, 'k=v': null }, absentAsEmpty: [] }, '"categories"'],
-])('%s differs from Python and warns, until its card has %j', async (name, facts, advice) => {
+])('%s warns and abstains on some rows, until its card has %j', async (name, facts, advice) => {
   const [open, settled] = [await openModel(fileOf('saved', bytesOf(name))), await opened(bytesOf(name), facts)];
-  const agreement = (model) =>
-    Promise.all(UNSTATED[name].map(async ({ data, p }) => Math.abs((await scoreOf(model, data)) - p) < 1e-6));
+  const outcomeOf = (score: number, p: number) => (Number.isNaN(score) ? 'none' : Math.abs(score - p) < 1e-6);
+  const outcomes = (model) =>
+    Promise.all(UNSTATED[name].map(async ({ data, p }) => outcomeOf(await scoreOf(model, data), p)));
   expect([open.warnings.join(), settled.warnings]).toEqual([expect.stringContaining(advice), []]);
-  expect(await agreement(open)).toContain(false);
-  expect(await agreement(settled)).not.toContain(false);
+  expect(await outcomes(open)).toContain('none');
+  // These two files look like ordinary ones, and some of their rows do not contradict the usual reading.
+  expect((await outcomes(open)).includes(false)).toBe(/like-flag|empty-owner/.test(name));
+  expect(new Set(await outcomes(settled))).toEqual(new Set([true]));
 });
 
 test('the warning on categories favours no column, and ends once each list has its owner', async () => {
@@ -183,14 +192,18 @@ test('the warning on categories favours no column, and ends once each list has i
   expect((await opened(wider, { categories: { rating: [1, 2, 3], channel: null } })).warnings).toEqual([]);
 });
 
-test('a value that float32 moves across a threshold gets the higher score, until the card settles it', async () => {
+test('a value that float32 moves across a threshold gets no score, until the card settles it', async () => {
   const { data, p } = UNSTATED['float32.txt'].at(-1);
   const [open, rounded, exact] = await Promise.all(
     [undefined, ['k=v'], []].map((singlePrecision) => opened(bytesOf('float32.txt'), { singlePrecision })),
   );
   expect(open.warnings).toEqual([expect.stringContaining('"singlePrecision": ["k=v"]')]);
   expect([...rounded.warnings, ...exact.warnings]).toEqual([]);
-  for (const model of [open, rounded]) expect(await scoreOf(model, data)).toBeCloseTo(p, 6);
+  expect([await scoreOf(open, data), open.contributions(recordData({ kind: 'loan', data }))]).toEqual([
+    Number.NaN,
+    null,
+  ]);
+  expect(await scoreOf(rounded, data)).toBeCloseTo(p, 6);
   expect(await scoreOf(exact, data)).toBeLessThan(p - 0.1);
 });
 
@@ -208,6 +221,57 @@ test('a sparse model with names abstains on some zeros, and never scores them to
   const scores = await Promise.all(rows.map(({ data }) => scoreOf(model, data)));
   expect(scores.some(Number.isNaN)).toBe(true);
   expect(rows.filter(({ p }, i) => scores[i] < p - 1e-6)).toEqual([]);
+});
+
+test('further training without a trace stops the rows that it endangers, and no others', async () => {
+  const document = JSON.parse(String(bytesOf('stopped.json')));
+  const { data, p } = RIVALS['stopped.json'].rows.find((row) => row.p < 0.3);
+  const scoreWith = async (lastLeaves: number, thresholds?: object) => {
+    const last = document.learner.gradient_booster.model.trees.at(-1);
+    for (const [node, left] of last.left_children.entries()) if (left === -1) last.split_conditions[node] = lastLeaves;
+    const trained = readTrees(Buffer.from(JSON.stringify(document)), 'model');
+    const rivals = { useTrees: { ...trained.rivals.useTrees, isRemote: true } };
+    const scorer = new TreeScorer(treePlanOf({ ...trained, rivals }, { facts: { ...DENSE, thresholds } }));
+    return scorer.score([scorer.extractor.fields.map(({ path }) => data[path])])[0];
+  };
+  expect(await scoreWith(-5)).toBeCloseTo(p, 5);
+  expect(await scoreWith(5)).toBeNaN();
+  // Both readings approve here, but lower thresholds in the settings might part them.
+  expect(await scoreWith(5, { approveBelow: 1, rejectAbove: 1 })).toBeNaN();
+});
+
+test.each([
+  [
+    'a column with gaps',
+    [
+      [7, 0],
+      [9, 1],
+    ],
+    [0, 1, -999],
+  ],
+  ['a flag without gaps', [[1, 0]], [-999]],
+  ['a flag of the method exact', [[0.5, 1]], [-999]],
+  [
+    'a column with gaps that may have -1 and 1',
+    [
+      [1, 0],
+      [1, 1],
+    ],
+    [0, -999],
+  ],
+  ['many splits without gaps', Array(32).fill([7, 0]), []],
+])('after %s, the open markers of a missing value are as the splits show', (_, splits, open) => {
+  const trees = splits.map(([condition, isLeft]) => {
+    const lists = {
+      left_children: [1, -1, -1],
+      split_indices: [0],
+      split_conditions: [condition],
+      default_left: [isLeft],
+    };
+    return (key: string) => lists[key] ?? [];
+  });
+  const values = openMarkers(trees, true).map(({ value }) => value);
+  expect([0, 1, -999].filter((value) => values.includes(value))).toEqual(open);
 });
 
 test('the refusal of XGBoost without names also asks about a sparse matrix', () =>
