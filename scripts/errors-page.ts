@@ -26,7 +26,10 @@ const OTHERS: readonly (readonly [code: string, text: string])[] = [
   ['EVIDENCE_CHAIN', 'The two headers are of another chain: they prove nothing.'],
   ['EVIDENCE_SAME', 'The two headers are the same, or not in order: they prove nothing.'],
   ['INTERRUPTED', 'Stopped before the end.'],
-  ['KIND_UNJUDGED', 'No model of this validator can judge the record: the message names the field that is missing.'],
+  [
+    'KIND_UNJUDGED',
+    'This validator or too many members cannot judge the record: the message names the missing field, or the members.',
+  ],
   ['LIST_FILTER', 'A filter of decisions is wrong: the message says how.'],
   ['MODEL_UNREACHABLE', 'Too many members get no answer from a language model: pq status names them.'],
   ['MODEL_UNPROVEN', 'The node has no proof of the shared model yet: try again after the next commit.'],
@@ -34,7 +37,10 @@ const OTHERS: readonly (readonly [code: string, text: string])[] = [
     'RATE_LIMITED',
     'This node takes only so many proposals a second, and looks up only so many expired ones: the message says how long to wait.',
   ],
-  ['NODE_BUSY', 'This node has too much work of this kind at the moment: call again in a second.'],
+  [
+    'NODE_BUSY',
+    'This node has too much work of this kind, or too few members can approve it at the moment: call again in a second.',
+  ],
   ['NODE_NO_MODELS', 'This validator has no model or rule, or too many members have none: pq status names them.'],
   ['SIGNED_BLOCK_MISSING', 'The store lacks a block that this validator has signed: the message says what to do.'],
   ['SIGNED_VOTE_MISSING', 'The store lacks a vote that this validator has signed: the message says what to do.'],

@@ -29,6 +29,15 @@ groups:
           summary: '{{ $labels.instance }} cannot get records decided.'
           runbook_url: docs/operate.md#validator-not-ready
 
+      - alert: PqKindStopped
+        # The validator stays ready for its other kinds, so no other rule sees this stop.
+        expr: pq_kind_stopped == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} cannot get records of kind {{ $labels.kind }} approved.'
+          runbook_url: docs/operate.md#validator-not-ready
+
       - alert: PqNoSpareStake
         # A member is missing or does not sign, and the spare stake is less than that of an average member.
         expr: >-
@@ -81,7 +90,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: 'A model of {{ $labels.instance }} fails or is late.'
+          summary: 'The models of {{ $labels.instance }} cannot judge well, or are late.'
           runbook_url: docs/operate.md#failing-models
 
       - alert: PqReviewsMissed
@@ -118,9 +127,17 @@ groups:
           summary: 'The clock of {{ $labels.instance }} has leapt.'
           runbook_url: docs/operate.md#clocks
 
+      - alert: PqClockUnseenTime
+        # A start with a clock that is ahead looks like a long stop. Deletions begin after ten minutes, so this alert does not wait.
+        expr: pq_clock_unseen_seconds > 3600
+        labels: { severity: critical }
+        annotations:
+          summary: 'Unless {{ $labels.instance }} was stopped for over an hour, its clock is wrong. Check it now.'
+          runbook_url: docs/operate.md#clocks
+
       - alert: PqCommitTimeAhead
-        # It ends when the operators have confirmed their clocks.
-        expr: pq_commit_time_ahead_seconds > 0 and pq_ready == 0
+        # It ends when the operators have confirmed their clocks. Commit time is still ahead then, also during a restart.
+        expr: pq_commit_time_ahead_seconds > 0 and ignoring (code) pq_problem{code=~"COMMIT_TIME_AHEAD|CLOCK_SKEW"}
         for: 1m
         labels: { severity: critical }
         annotations:

@@ -15,7 +15,7 @@ export const SIMULATED_CLOCK_MUTANTS: readonly SimulatedMutant[] = [
   {
     name: 'a start with a clock that is ahead deletes at once',
     file: KEEPER,
-    from: 'ranMs > 0 && ownMs - ranMs > DOWNTIME_HOLD_MS',
+    from: 'ranMs > 0 && forMs > DOWNTIME_HOLD_MS',
     to: 'false',
   },
   {

@@ -65,7 +65,8 @@ export function probe(
   const status = statusNow();
   const problem = status === undefined ? 'NODE_STARTING' : status.problem;
   if (problem === null) return { code: 200, text: 'ok\n' };
-  const code = query === 'for=consensus' && isInConsensus(problem) ? 200 : 503;
+  // A validator whose clock differs still signs with a quorum. All members may say so at once, and no restart helps.
+  const code = query === 'for=consensus' && (isInConsensus(problem) || problem === 'CLOCK_SKEW') ? 200 : 503;
   return { code, text: `${problem}: ${PROBLEMS[problem](status)}\n` };
 }
 

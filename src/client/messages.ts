@@ -221,6 +221,8 @@ export interface ClockStatus {
   readonly leapMs: number;
   /** The time that the node puts into blocks, since 1970. Expiries count from it. */
   readonly blockMs: number;
+  /** The time of a stop, a pause or a followed leap, while it does not count for deletions yet; else 0. */
+  readonly unseenMs: number;
   /** True while the node doubts a stop that was longer than one of its windows. */
   readonly hasOutlastedWindow?: boolean;
   /** The time of the newest commit, since 1970. */
@@ -320,6 +322,8 @@ export interface NodeStatus {
   readonly version: string;
   /** Problems that keep models of this node from judging, as text. One line for each model. */
   readonly modelProblems: readonly string[];
+  /** The kinds that it judges and too few members can approve, while it is ready for others. Absent if there is none. */
+  readonly stoppedKinds?: readonly string[];
   /** Reasons why its models may score otherwise than where they were trained. Absent if there is none. */
   readonly modelDoubts?: readonly string[];
   /** The parts of its home that may lack data of the home with the previous keys. Absent if there is none. */

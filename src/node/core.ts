@@ -39,6 +39,7 @@ import type { Figures } from './metrics/definitions.ts';
 import { NodeMetrics } from './metrics/metrics.ts';
 import { DiskWatch } from './monitor/disk-watch.ts';
 import { EventHub } from './monitor/event-hub.ts';
+import { KindGate } from './monitor/kind-gate.ts';
 import type { MemberNote } from './monitor/member-notes.ts';
 import { connectedStake, QuorumWatch } from './monitor/quorum-watch.ts';
 import { Reporter } from './monitor/reporter.ts';
@@ -92,6 +93,7 @@ export class NodeCore<Features extends FeatureHooks> {
   readonly sessions: Sessions;
   readonly evidence: EvidenceBook;
   readonly signerWatch: SignerWatch;
+  readonly kindGate: KindGate;
   readonly diskWatch: DiskWatch | undefined;
   readonly timeWatch: TimeWatch;
   readonly archivedProposals: ArchivedProposals;
@@ -142,6 +144,7 @@ export class NodeCore<Features extends FeatureHooks> {
       store,
       onFailed: this.#onStorageFailed,
       onConfirmed: () => this.signerWatch.look(),
+      signers: () => this.signerWatch.signers,
       followers: () => this.signerWatch.followers,
       consensus: this.consensus,
       makeRounds,
@@ -165,6 +168,7 @@ export class NodeCore<Features extends FeatureHooks> {
       serve: owner.serve,
     });
     this.diskWatch = parts.checkDisk && new DiskWatch(clock, log, parts.checkDisk);
+    this.kindGate = new KindGate(clock, () => this.shortage);
     this.signerWatch = new SignerWatch({
       clock,
       makeRounds,
@@ -177,6 +181,7 @@ export class NodeCore<Features extends FeatureHooks> {
       onLooked: () => {
         this.#quorum.look(this.consensus.committee, this.signerWatch.stake, this.connectedStake);
         this.timeWatch.look();
+        this.kindGate.look();
       },
     });
     this.archivist = this.#makeArchivist();
@@ -222,13 +227,13 @@ export class NodeCore<Features extends FeatureHooks> {
     return connectedStake(committee, self, this.consensus.authorsOf(this.sessions.peers));
   }
 
-  /** The reason why the signers cannot approve ordinary records. Undefined if none is known. */
+  /** The kinds that the signers cannot approve. Undefined if too few sign for any approval. */
   get shortage(): Shortage | undefined {
     const { committee, self } = this.consensus;
     const { signers, notes, stake } = this.signerWatch;
     if (self === null || stake < committee.requiredVotes) return undefined;
     const { agent, review } = this.parts;
-    return shortageOf({ committee, signers, notes: notes.set(self, this.#ownNote), agent, review });
+    return shortageOf({ committee, self, signers, notes: notes.set(self, this.#ownNote), agent, review });
   }
 
   post(input: Parameters<Driver['post']>[0]): void {

@@ -267,7 +267,7 @@ tests:
         exp_alerts:
           - exp_labels: { instance: a, severity: warning }
             exp_annotations:
-              summary: A model of a fails or is late.
+              summary: The models of a cannot judge well, or are late.
               runbook_url: docs/operate.md#failing-models
 
   - name: half of the opinions are late
@@ -283,7 +283,7 @@ tests:
         exp_alerts:
           - exp_labels: { instance: a, severity: warning }
             exp_annotations:
-              summary: A model of a fails or is late.
+              summary: The models of a cannot judge well, or are late.
               runbook_url: docs/operate.md#failing-models
 
   - name: a clock is behind
@@ -382,11 +382,13 @@ tests:
   - name: commit time is ahead, until the operators confirm their clocks
     interval: 1m
     input_series:
-      - { series: 'pq_commit_time_ahead_seconds{instance="a"}', values: 0 0 172800x5 }
-      - { series: 'pq_ready{instance="a"}', values: 0x4 1x2 }
+      - { series: 'pq_commit_time_ahead_seconds{instance="a"}', values: 0 0 172800x8 }
+      - { series: 'pq_problem{instance="a",code="COMMIT_TIME_AHEAD"}', values: _ _ 1x2 stale }
+      - { series: 'pq_problem{instance="a",code="NODE_BEHIND"}', values: _x6 1x3 }
     alert_rule_test:
       - { alertname: PqCommitTimeAhead, eval_time: 1m }
       - { alertname: PqCommitTimeAhead, eval_time: 5m }
+      - { alertname: PqCommitTimeAhead, eval_time: 9m }
       - alertname: PqCommitTimeAhead
         eval_time: 3m
         exp_alerts:
@@ -394,3 +396,31 @@ tests:
             exp_annotations:
               summary: Commit time is ahead of the clock of a.
               runbook_url: docs/operate.md#clocks
+
+  - name: a validator starts after two days by its clock, and later after half an hour
+    interval: 1m
+    input_series:
+      - { series: 'pq_clock_unseen_seconds{instance="a"}', values: 0 172800 0 1800 }
+    alert_rule_test:
+      - { alertname: PqClockUnseenTime, eval_time: 3m }
+      - alertname: PqClockUnseenTime
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { instance: a, severity: critical }
+            exp_annotations:
+              summary: Unless a was stopped for over an hour, its clock is wrong. Check it now.
+              runbook_url: docs/operate.md#clocks
+
+  - name: too few members judge a kind, for longer than a restart takes
+    interval: 1m
+    input_series:
+      - { series: 'pq_kind_stopped{instance="a",kind="loan"}', values: 1x9 }
+    alert_rule_test:
+      - { alertname: PqKindStopped, eval_time: 4m }
+      - alertname: PqKindStopped
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { instance: a, kind: loan, severity: critical }
+            exp_annotations:
+              summary: a cannot get records of kind loan approved.
+              runbook_url: docs/operate.md#validator-not-ready

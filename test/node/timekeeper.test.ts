@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { openTimekeeper } from '../../src/node/time/kept-time.ts';
+import { openTimekeeper, rankOfKept } from '../../src/node/time/kept-time.ts';
 import { Timekeeper } from '../../src/node/time/timekeeper.ts';
 
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
@@ -149,4 +149,61 @@ test('a new home follows a leap back only as far as commit time', () => {
   it.time = new Timekeeper(it.clock, 0, {}, START - 9 * DAY);
   it.time.committed(START);
   expect([it.set(0), it.set(-2 * DAY)]).toEqual([0, 0]);
+});
+
+test.each([
+  [-3 * DAY, 'set'],
+  [-3 * DAY, 'restart'],
+  [3 * DAY, 'set'],
+  [3 * DAY, 'restart'],
+])('a start with a clock that is wrong by %i ms, and its correction by "%s", show no stop', (ms, correct) => {
+  const it = machine();
+  it.restart(ms);
+  it.restart(ms);
+  it.wait(5 * MINUTE);
+  expect([it[correct](0), it.time.doubtedStop, it.time.earliestMs()]).toEqual([0, undefined, it.trueMs]);
+});
+
+test('the correction of a leap back that had counted shows no stop', () => {
+  const it = machine();
+  it.set(-3 * DAY);
+  expect([it.wait(2 * HOUR), it.set(0), it.time.doubtedStop]).toEqual([-3 * DAY, 0, undefined]);
+});
+
+test.each(['set', 'restart'])('a clock that is still ahead after its correction by "%s" deletes nothing', (correct) => {
+  const it = machine();
+  it.restart(3 * DAY);
+  it.commit();
+  expect(it[correct](2 * DAY)).toBe(2 * DAY);
+  expect(it.time.passedMs()).toBeLessThanOrEqual(it.trueMs);
+});
+
+test.each(['commit', 'confirm'])('a wrong time that had counted is doubted again after a %s', (event) => {
+  const it = machine();
+  it.restart(3 * DAY);
+  it.wait(20 * MINUTE);
+  it.restart(0);
+  if (event === 'commit') it.commit();
+  else it.time.confirm();
+  it.restart(3 * DAY);
+  expect(it.time.earliestMs()).toBeLessThanOrEqual(it.trueMs);
+});
+
+test('a new home without commits keeps the confirmation of the old one, until that time has passed', () => {
+  const it = machine();
+  it.restart(DAY);
+  it.commit();
+  it.wait(20 * MINUTE);
+  const before = it.time.kept;
+  it.set(0);
+  it.time.confirm();
+  const { kept } = it.time;
+  expect(rankOfKept(kept)).toBeGreaterThan(rankOfKept(before));
+  it.time = new Timekeeper(it.clock, 0, kept);
+  it.wait(1000);
+  it.restart(0);
+  it.time.committed(START + DAY);
+  expect([it.time.followsCommits, it.time.systemMs() >= START + DAY]).toEqual([true, true]);
+  it.wait(2 * DAY);
+  expect(new Timekeeper(it.clock, 0, kept).followsCommits).toBe(false);
 });

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { eventFeed } from '../../src/api/event-feed.ts';
+import { probe } from '../../src/api/pages.ts';
 import { receivedStatusOf, sentStatusOf } from '../../src/client/node-problems.ts';
 import { CALM } from '../../src/sim/settings.ts';
 import { simulate } from './run.ts';
@@ -37,6 +38,7 @@ function actionsOf(stage, clock) {
   const all = stage.validators;
   const it = {
     all,
+    stage,
     now: () => Math.floor(clock.nowMs),
     status: () => all[0].node.status(),
     sleep: (ms) => new Promise((resolve) => clock.after(ms, resolve)),
@@ -97,6 +99,7 @@ test('while commit time is ahead, clients get only codes that release 0.2.0 know
     await it.moveCommitTime();
     const sent = sentStatusOf(it.status());
     expect([sent.problem, receivedStatusOf(sent).problem]).toEqual(['CLOCK_SKEW', 'COMMIT_TIME_AHEAD']);
+    expect(it.status().modelProblems).toEqual([expect.stringMatching(/unknown while commit time is ahead/)]);
     expect(await it.send('a')).toBe('CLOCK_SKEW');
     const feed = eventFeed(it.all[0].node.service, [], new AbortController().signal);
     expect((await feed.next()).value).toEqual({ type: 'heartbeat', atMs: expect.any(Number) });
@@ -142,4 +145,41 @@ test('the last validator to confirm does not call its right clock wrong, also af
     expect(problems).toEqual(['COMMIT_TIME_AHEAD', 'COMMIT_TIME_AHEAD', 'CLOCK_SKEW', 'COMMIT_TIME_AHEAD']);
     await it.confirm(it.all.slice(0, 1));
     expect(await it.send('a')).toBe('YES');
+  }));
+
+test('a validator that started with a clock that is behind reports no stop after the correction', () =>
+  play(1, async (it) => {
+    await it.send('a');
+    it.stage.restart(it.all[0], 2000);
+    await it.sleep(1000);
+    await it.setClocks(-3 * DAY);
+    await it.setClocks(0);
+    expect([it.status().clock, await it.send('b')]).toEqual([undefined, 'YES']);
+  }));
+
+test('a crash of an idle validator does not look like a long stop', () =>
+  play(1, async (it) => {
+    for (let minute = 0; minute < 12; minute++) await it.sleep(MINUTE).then(it.status);
+    it.stage.crash(it.all[0], 'kill', 2000);
+    await it.sleep(5000);
+    expect(it.status().clock).toBeUndefined();
+  }));
+
+test('a member whose blocks are ahead stops nobody, also after another such member has gone', () =>
+  play(4, async (it) => {
+    const startAhead = async (validator) => {
+      it.stage.restart(validator, 2000);
+      await it.sleep(1000);
+      it.stage.setClock(validator, MINUTE);
+      await it.sleep(8000);
+    };
+    await startAhead(it.all[3]);
+    await it.send('a');
+    const { problem } = it.all[3].node.status();
+    const codes = ['', '?for=consensus'].map((query) => probe(`/readyz${query}`, () => it.all[3].node.status()).code);
+    expect([problem, codes]).toEqual(['CLOCK_SKEW', [503, 200]]);
+    it.stage.crash(it.all[3], 'kill', 10 * MINUTE);
+    await it.sleep(10_000);
+    await startAhead(it.all[2]);
+    expect([await it.send('b'), await it.send('c'), it.status().problem]).toEqual(['YES', 'YES', null]);
   }));

@@ -20,9 +20,8 @@ function judging(kinds) {
   return { agent };
 }
 
-function asking(isServerOut) {
-  const agent = new Agent();
-  agent.addModel({ name: 'remote', kind: 'card', sha256: '0'.repeat(64), score: async () => null, isServerOut });
+function asking(isServerOut, kind = 'card', { agent } = { agent: new Agent() }) {
+  agent.addModel({ name: 'remote', kind, sha256: '0'.repeat(64), score: async () => null, isServerOut });
   return { agent };
 }
 
@@ -47,13 +46,15 @@ const MEMBERS = {
   reviewing: () => ({ ...judging(['card']), review: REVIEW }),
   twoReviewing: () => ({ ...judging(['card', 'loan']), review: REVIEW }),
   out: () => asking(() => true),
+  loanOut: () => asking(() => true, 'loan', judging(['card'])),
+  inventing: () => asking(() => true, 'unused', judging(undefined)),
   blind: () => blind('reject', 'n > 5'),
   vetoing: () => blind('veto', 'n > 5'),
   unread: () => blind('veto', 'amount > 5'),
 };
 
 /** The status of each member that is not away. */
-async function statusesOf(names, settings = {}, later = () => {}) {
+async function statusesOf(names, settings = {}, later = (_stage) => {}) {
   const parts = await Promise.all(names.map((name) => MEMBERS[name]?.() ?? name));
   const script = (stage) => {
     stage.at(1000, () => {
@@ -64,7 +65,7 @@ async function statusesOf(names, settings = {}, later = () => {}) {
         parts[each.index].agent.setWindows(SETS);
       }
     });
-    stage.at(3000, later);
+    stage.at(3000, () => later(stage));
   };
   const run = simulate(1, { ...IDLE, ...settings, partsOf: (index) => parts[index], script });
   await run.measure();
@@ -80,9 +81,11 @@ test.each([
   ['good good idle away', [NONE, NONE, NONE]],
   ['good good reviewer reviewer', [NONE, NONE, NONE, NONE]],
   ['reviewing reviewer reviewer reviewer', [null, NONE, NONE, NONE]],
-  ['twoReviewing twoReviewing reviewer reviewer', [NONE, NONE, NONE, NONE]],
+  ['twoReviewing twoReviewing reviewer reviewer', [null, null, NONE, NONE]],
   ['two two good good', [null, null, null, null]],
   ['two two good away', [null, null, null]],
+  ['two two loanOut good', [null, null, OUT, null]],
+  ['general general inventing away', [null, null, OUT]],
   ['general general good away', [null, null, null]],
   ['good good good out', [null, null, null, null]],
   ['good good out out', [OUT, OUT, OUT, OUT]],
@@ -106,13 +109,32 @@ test('a validator names the members that cannot approve, and gives released clie
 });
 
 test.each([
-  ['two two good good', /kind loan:/],
-  ['three three good good', /kind loan:.* for: wire\./],
-  ['reviewing reviewing reviewer reviewer', /kind card:/],
-])('the first of "%s" stays ready, and warns that too few members judge %s', async (names, kind) => {
-  const [{ ready, modelProblems }] = await statusesOf(names.split(' '));
-  expect([ready, modelProblems]).toEqual([true, [expect.stringMatching(kind)]]);
-});
+  ['two two good good', ['loan'], 'KIND_UNJUDGED'],
+  ['three three good good', ['loan', 'wire'], 'KIND_UNJUDGED'],
+  ['two two loanOut good', ['loan'], 'NODE_BUSY'],
+  ['general general good good', [], 'NODE_BUSY'],
+  ['two two two good', [], 'YES'],
+])(
+  'the first of "%s" stays ready, names the stopped kinds %j, and answers a loan with %s',
+  async (names, kinds, loan) => {
+    const answers = {};
+    const send = (stage) =>
+      stage.at(8000, () => {
+        for (const kind of ['card', 'loan'])
+          stage.validators[0].node.service.records
+            .propose({ kind, key: 'a', data: {} }, { timeout: 2000 })
+            .catch((error) => error)
+            .then(({ act, code }) => Object.assign(answers, { [kind]: act ?? code }));
+      });
+    const [{ ready, modelProblems, stoppedKinds = [] }] = await statusesOf(
+      names.split(' '),
+      { hostileMs: 11_000 },
+      send,
+    );
+    expect([ready, stoppedKinds, answers]).toEqual([true, kinds, { card: 'YES', loan }]);
+    expect(modelProblems).toEqual(kinds.map((kind) => expect.stringContaining(`kind ${kind}:`)));
+  },
+);
 
 test('validators become ready without traffic when the language models are back', async () => {
   let isOut = true;

@@ -7,6 +7,7 @@ import { carryAudit } from '../audit-log.ts';
 import { FEATURE_PARTS } from '../features/features.ts';
 import { mergeEvidence } from '../history/evidence-book.ts';
 import { giveNetwork, knownNetwork } from '../known-network.ts';
+import { CLOCK_NAME, rankOfKept } from '../time/kept-time.ts';
 import { CLIENTS_CARRIER } from './carried-clients.ts';
 import { plainFiles } from './carried-files.ts';
 import {
@@ -20,7 +21,7 @@ import {
 } from './file-checks.ts';
 import { checkArchiveFiles, checkStoreFiles } from './history-checks.ts';
 import { carriersOf, type HomePart, type PartSettings } from './part.ts';
-import { storedValues } from './stored-values.ts';
+import { highest, storedValues } from './stored-values.ts';
 
 export const HOME_PARTS: readonly HomePart[] = [
   {
@@ -70,6 +71,13 @@ export const HOME_PARTS: readonly HomePart[] = [
     storeNames: ['evidence'],
   },
   {
+    name: 'clock',
+    what: 'the trusted time',
+    travel: [{ ...storedValues('clock', [CLOCK_NAME], highest(rankOfKept)), isRebuilt: true }],
+    paths: [],
+    storeNames: [CLOCK_NAME],
+  },
+  {
     name: 'archive',
     what: 'decisions and proofs',
     check: checkArchiveFiles,
@@ -83,7 +91,7 @@ export const HOME_PARTS: readonly HomePart[] = [
     check: checkStoreFiles,
     travel: { never: 'peers supply them' },
     paths: [AT.log, AT.index, AT.snapshots],
-    storeNames: ['format', 'chainId', 'protocolVersion', 'installed', 'rewritten', 'clock', 'epoch'],
+    storeNames: ['format', 'chainId', 'protocolVersion', 'installed', 'rewritten', 'epoch'],
   },
   {
     name: 'last-signed',

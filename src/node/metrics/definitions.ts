@@ -74,6 +74,15 @@ export const METRICS = {
     "The time by which commit time is ahead of the node's clock; 0 up to 20 seconds.",
     ({ status }) => (status.clock?.commitAheadMs ?? 0) / 1000,
   ),
+  clock_unseen_seconds: gauge(
+    'The time of a stop, a pause or a followed leap, for the ten minutes until it counts for deletions; else 0.',
+    ({ status }) => (status.clock?.unseenMs ?? 0) / 1000,
+  ),
+  kind_stopped: gauge(
+    '1 for a kind of record that too few members can approve, while the node is ready for other kinds.',
+    ({ status }) => (status.stoppedKinds ?? []).map((kind) => [kind, 1]),
+    ['kind'],
+  ),
   uptime_seconds: gauge('Time since the node started.', ({ stats }) => stats.uptimeMs / 1000),
 
   validators: gauge('Validators in the committee.', ({ stats }) => stats.validators),

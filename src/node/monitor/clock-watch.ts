@@ -72,10 +72,10 @@ export class ClockWatch {
   }
 
   /** The stake of the other validators whose {@link offsets} meet a condition. */
-  stakeWith(isMet: (offsetMs: number) => boolean): number {
+  stakeWith(isMet: (offsetMs: number, author: AuthorIndex) => boolean): number {
     const { stakes } = this.#parts.consensus.committee;
     let stake = 0;
-    for (const [author, offsetMs] of this.offsets()) if (isMet(offsetMs)) stake += stakes[author] ?? 0;
+    for (const [author, offsetMs] of this.offsets()) if (isMet(offsetMs, author)) stake += stakes[author] ?? 0;
     return stake;
   }
 

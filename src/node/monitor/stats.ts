@@ -97,7 +97,8 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
   return {
     chainId: toHex(committee.chainId),
     version: packageVersion(),
-    modelProblems: shortage === undefined ? modelProblems : [...modelProblems, shortage.message],
+    modelProblems: [...modelProblems, ...(shortage?.messages ?? [])],
+    ...(shortage?.stoppedKinds?.length ? { stoppedKinds: shortage.stoppedKinds } : {}),
     ...(sources.agent.doubts && { modelDoubts: sources.agent.doubts.map((text) => withoutFolders(text, { models })) }),
     ...(sources.agent.shadows && { shadows: shadowsOf(sources.agent) }),
     ...(sources.forests && { forests: sources.forests }),

@@ -1,11 +1,11 @@
 /**
  * Finds out whether enough members can approve the records that this node takes. A member without a note is taken to judge every kind.
  *
- * A note only takes its author's own stake out of the count, as a report that it does not sign would. So it gives a liar no new power.
+ * A note only takes its author's own stake out of the count of a kind. So a liar stops no kind that it could not stop by not voting.
  */
 import { ANY_KIND, PROTOCOL_DATA } from '../../agent/proposals.ts';
 import { PAYMENT_DATA } from '../../app/payments-format.ts';
-import type { NodeProblem } from '../../client/messages.ts';
+import type { NodeProblem, Refusal } from '../../client/messages.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { AuthorIndex } from '../../protocol/types.ts';
 import type { Feature } from '../feature.ts';
@@ -21,7 +21,8 @@ const CAUSES: Readonly<Record<Cause, string>> = {
 };
 
 export interface Voters {
-  readonly committee: Pick<Committee, 'validators' | 'requiredVotes' | 'total'>;
+  readonly committee: Pick<Committee, 'validators' | 'requiredVotes' | 'quorum' | 'total'>;
+  readonly self: AuthorIndex;
   readonly signers: readonly AuthorIndex[];
   /** The newest note of each member, this node included. */
   readonly notes: ReadonlyMap<AuthorIndex, MemberNote>;
@@ -30,10 +31,14 @@ export interface Voters {
 }
 
 export interface Shortage {
-  /** Null if it only concerns a kind that too few members have yet. The node then stays ready for the other kinds. */
+  /** Null if some kind can be approved. The node then stays ready, and refuses the others. */
   readonly code: NodeProblem | null;
-  /** A sentence for the operator. */
-  readonly message: string;
+  /** Sentences for the operator. */
+  readonly messages: readonly string[];
+  /** The kinds of a ready node's own models and rules that too few members can approve. */
+  readonly stoppedKinds?: readonly string[];
+  /** For each kind that a ready node takes, the refusal of its records, or null. {@link ANY_KIND} stands for all other kinds. */
+  readonly refusals?: ReadonlyMap<string, Refusal | null>;
 }
 
 /** The kinds of this node's note. */
@@ -50,9 +55,9 @@ export function ownKindsOf(
   return kinds;
 }
 
-/** Undefined if nothing is known that keeps the signers from approving. */
-export function shortageOf({ committee, signers, notes, agent, review = {} }: Voters): Shortage | undefined {
-  const { validators, requiredVotes, total } = committee;
+/** Says which kinds the signers cannot approve. */
+export function shortageOf({ committee, self, signers, notes, agent, review = {} }: Voters): Shortage {
+  const { validators, requiredVotes, quorum, total } = committee;
   const causeOf = (member: AuthorIndex, kind: string): Cause | null => {
     const kinds = notes.get(member)?.kinds;
     if (kinds === undefined) return null;
@@ -73,33 +78,49 @@ export function shortageOf({ committee, signers, notes, agent, review = {} }: Vo
   const named = [...notes.values()].flatMap(({ kinds }) => [...kinds.keys()]);
   const taken = [...new Set([ANY_KIND, ...own.keys(), ...named])].filter(takes);
   if (taken.length === 0)
-    return { code: 'NODE_NO_MODELS', message: 'This validator has no model or rule, so it refuses all records.' };
-  // Members get a new kind one after the other. That must not stop the kinds which are in use.
-  const inUse = taken.filter((kind) => total - stakeOf(lackingOf(kind)) >= requiredVotes);
-  const isShort = (kind: string): boolean => {
-    // A model for every kind may only be meant for the kinds that other members name.
-    const mayLack = kind === ANY_KIND && inUse.length > 1;
-    const isAble = (member: AuthorIndex): boolean => {
+    return { code: 'NODE_NO_MODELS', messages: ['This validator has no model or rule, so it refuses all records.'] };
+  const isAble = (member: AuthorIndex, kind: string): boolean =>
+    causeOf(member, kind) === null || reviewsWith(member, kind);
+  const short = taken.filter((kind) => stakeOf(signers.filter((member) => isAble(member, kind))) < requiredVotes);
+  // Members get a new kind one after the other, and it is in use once enough of them have it.
+  const isInUse = (kind: string): boolean => total - stakeOf(lackingOf(kind)) >= requiredVotes;
+  const hinderedOf = (kind: string): { readonly name: string; readonly cause: Cause }[] =>
+    signers.flatMap((member) => {
       const cause = causeOf(member, kind);
-      return cause === null || (mayLack && cause === 'NODE_NO_MODELS') || reviewsWith(member, kind);
-    };
-    return stakeOf(signers.filter(isAble)) < requiredVotes;
+      return cause === null ? [] : { name: validators[member]!.name, cause };
+    });
+  const messageOf = (kind: string): string => {
+    const away = validators.filter(({ index }) => !signers.includes(index)).map(({ name }) => `${name} does not sign`);
+    const causes = [...hinderedOf(kind).map(({ name, cause }) => `${name} ${CAUSES[cause]}`), ...away];
+    return `Too few members can approve ${kind === ANY_KIND ? 'records' : `records of kind ${kind}`}: ${causes.join('; ')}.`;
   };
-  const stopped = (inUse.length === 0 ? taken : inUse).find(isShort);
-  const rare = [...own.keys()].filter((each) => each !== ANY_KIND && !inUse.includes(each));
-  const kind = stopped ?? rare[0];
-  if (kind === undefined) return undefined;
-  const hindered = signers.flatMap((member) => {
-    const cause = causeOf(member, kind);
-    return cause === null ? [] : { cause, text: `${validators[member]!.name} ${CAUSES[cause]}` };
-  });
-  const records = kind === ANY_KIND ? 'records' : `records of kind ${kind}`;
-  const further = rare.filter((each) => each !== kind);
-  const more = further.length === 0 ? '' : ` Too few also have a model or rule for: ${further.join(', ')}.`;
-  const code = hindered.find(({ cause }) => cause !== 'NODE_NO_MODELS')?.cause ?? 'NODE_NO_MODELS';
+  const isOwnFault = (kind: string): boolean => ![null, 'NODE_NO_MODELS'].includes(causeOf(self, kind));
+  // While another kind works, only this node's own hindrance makes it unready. Otherwise one member could take all of them out of service.
+  const fatal =
+    short.length === taken.length
+      ? (short.findLast(isInUse) ?? short.at(-1))
+      : short.find((kind) => isInUse(kind) && isOwnFault(kind));
+  if (fatal !== undefined) {
+    const code = hinderedOf(fatal).find(({ cause }) => cause !== 'NODE_NO_MODELS')?.cause ?? 'NODE_NO_MODELS';
+    return { code, messages: [messageOf(fatal)] };
+  }
+  const refusalOf = (kind: string): Refusal | null => {
+    // A hindered member may abstain.
+    const mayAbstain = (member: AuthorIndex): boolean =>
+      isAble(member, kind) || (Object.hasOwn(review, kind) && causeOf(member, kind) !== 'NODE_NO_MODELS');
+    // The votes of a quorum are enough for a case, and for a pooled score.
+    if (stakeOf(signers.filter(mayAbstain)) >= quorum) return null;
+    // The clients of every release repeat a record after NODE_BUSY, as they do after a timeout.
+    const code = kind !== ANY_KIND && !isInUse(kind) ? 'KIND_UNJUDGED' : 'NODE_BUSY';
+    return { code, message: `${messageOf(kind)} Tell the operators, and send the record again later.` };
+  };
+  // A model for every kind may only be meant for the kinds that other members name.
+  const stoppedKinds = short.filter((kind) => kind !== ANY_KIND && own.has(kind));
   return {
-    code: stopped === undefined ? null : code,
-    message: `Too few members can approve ${records}: ${hindered.map(({ text }) => text).join('; ')}.${more}`,
+    code: null,
+    messages: stoppedKinds.map(messageOf),
+    stoppedKinds,
+    refusals: new Map(taken.map((kind) => [kind, short.includes(kind) ? refusalOf(kind) : null])),
   };
 }
 

@@ -23,6 +23,7 @@ import type { Owners } from '../features/owners/owners.ts';
 import type { Visibility } from '../features/owners/visibility.ts';
 import type { Windows } from '../features/windows/windows.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
+import type { KindGate } from '../monitor/kind-gate.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { TimeWatch } from '../time/time-watch.ts';
 import type { Freshness } from './freshness.ts';
@@ -50,6 +51,7 @@ export interface RecordServiceParts extends Salting, Pick<NodeParts, 'clock' | '
   readonly lookup: Lookup;
   readonly lapsed: Pick<LapsedService, 'catchUp'>;
   readonly timeWatch: Pick<TimeWatch, 'inBlockTime'>;
+  readonly kindGate: Pick<KindGate, 'refusalOf'>;
   readonly freshness: Freshness;
   readonly waiting: WaitingCalls;
   readonly outcomes: Outcomes;
@@ -315,6 +317,7 @@ export class RecordService {
     if (repeat.becomes !== 'new') return repeat;
     if (key !== undefined) freshness.require('this key is free');
     this.#requireJudged(record);
+    requireNo(this.#parts.kindGate.refusalOf(record.kind));
     if (key !== undefined) pending.add(proposal, sender.caller.owner);
     return repeat;
   }

@@ -39,6 +39,7 @@ import type { Epochs } from '../history/epochs.ts';
 import type { EvidenceBook } from '../history/evidence-book.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { EventHub } from '../monitor/event-hub.ts';
+import type { KindGate } from '../monitor/kind-gate.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { TimeWatch } from '../time/time-watch.ts';
 import { type Assigned, type Assignment, assignRecords } from './assignments.ts';
@@ -69,6 +70,7 @@ export interface ServiceParts
   readonly epochs: Epochs;
   readonly evidence: EvidenceBook;
   readonly hub: EventHub;
+  readonly kindGate: KindGate;
   readonly learning: NodeLearning;
   readonly forests?: Forests | undefined;
   readonly owners: Owners;

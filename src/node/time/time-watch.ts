@@ -3,6 +3,7 @@ import type { ClockStatus, Refusal } from '../../client/messages.ts';
 import { commonCodeOf } from '../../client/node-problems.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import { PqError } from '../../errors.ts';
+import type { AuthorIndex } from '../../protocol/types.ts';
 import { ClockWatch, type ClockWatchParts } from '../monitor/clock-watch.ts';
 import { keepTime, type TimeStore } from './kept-time.ts';
 import { MAX_SKEW_MS, type Timekeeper } from './timekeeper.ts';
@@ -13,6 +14,10 @@ const STATED_WITHIN_MS = 300_000;
 const ASK_AGAIN_MS = 2_000;
 /** After a smaller leap back, an expiry by the system clock may belong to a record that has just expired. Milliseconds. */
 export const SMALL_LEAP_MS = 600_000;
+/** A member that is not connected counts for this long after its last block, which others may have passed on. Milliseconds. */
+const PRESENT_MS = 10_000;
+/** The state is stored this often, so that a crash or a backup does not look like a long stop. Milliseconds. */
+const KEEP_EVERY_MS = 240_000;
 const CONFIRM = 'pq clock confirm';
 
 export const CLOCK_SKEW = {
@@ -24,6 +29,8 @@ export const CLOCK_SKEW = {
 interface TimeWatchParts extends ClockWatchParts {
   readonly clock: Timekeeper;
   readonly store: TimeStore;
+  /** The members that are connected and sign. */
+  readonly signers: () => readonly AuthorIndex[];
   /** The length of the shortest window in milliseconds; infinite if there is none. */
   readonly shortestWindowMs: () => number;
   /** Must tell the peers whether this node follows commit time, before its blocks do. */
@@ -35,10 +42,11 @@ export class TimeWatch {
   /** Compares this node's clock with those of the others. */
   readonly peers: ClockWatch;
   readonly #parts: TimeWatchParts;
-  /** The time of each member's newest block. */
-  readonly #blockTimes = new Map<number, number>();
+  /** The time of each member's newest block, and the monotonic time at which it came. */
+  readonly #blocks = new Map<number, { readonly timeMs: number; readonly cameMs: number }>();
   /** The state that is on disk and in the log. */
   #noted: string | undefined;
+  #keptMs = Number.NEGATIVE_INFINITY;
   #askedMs = Number.NEGATIVE_INFINITY;
   #hasWarned = false;
   #isStopped = false;
@@ -51,8 +59,9 @@ export class TimeWatch {
   record(event: ConsensusEvent): void {
     const { clock } = this.#parts;
     if (event.type === 'committed') clock.committed(event.timestampMs);
-    if (event.type === 'accepted') this.#blockTimes.set(event.block.ref.author, event.block.header.timestampMs);
-    if (event.type === 'epoch') this.#blockTimes.clear();
+    if (event.type === 'accepted')
+      this.#blocks.set(event.block.ref.author, { timeMs: event.block.header.timestampMs, cameMs: clock.now() });
+    if (event.type === 'epoch') this.#blocks.clear();
     if (event.type === 'certified') this.#note();
     // Blocks that follow commit time say nothing about clocks.
     if (clock.followsCommits) this.peers.forget();
@@ -124,6 +133,7 @@ export class TimeWatch {
       commitMs,
       commitAheadMs: isCommitAhead ? commitAheadMs : 0,
       followsCommits,
+      unseenMs: this.#parts.clock.kept.downtime?.forMs ?? 0,
       notes,
       ...(this.#hasOutlastedWindow && { hasOutlastedWindow: true }),
     };
@@ -174,8 +184,16 @@ export class TimeWatch {
   get #mayCommitsLeap(): boolean {
     const { clock, consensus } = this.#parts;
     const { quorum, validity } = consensus.committee;
-    const stake = this.peers.stakeWith((offsetMs) => offsetMs > MAX_SKEW_MS);
+    const isAhead = (offsetMs: number, author: AuthorIndex): boolean =>
+      offsetMs > MAX_SKEW_MS && this.#isPresent(author);
+    const stake = this.peers.stakeWith(isAhead);
     return stake >= validity && stake > quorum / 2 && !clock.isCommitAhead;
+  }
+
+  /** The clock of a member that is gone moves no commit time. Its last block must not add to the stake of a liar. */
+  #isPresent(author: AuthorIndex): boolean {
+    const { clock, signers } = this.#parts;
+    return clock.now() < (this.#blocks.get(author)?.cameMs ?? 0) + PRESENT_MS || signers().includes(author);
   }
 
   /** True if the clocks of more than f of the stake have made this node's leap. One of them is honest then. */
@@ -190,7 +208,7 @@ export class TimeWatch {
   get #doesQuorumFollow(): boolean {
     const { clock, consensus } = this.#parts;
     const follows = (author: number): boolean =>
-      author === consensus.self || (this.#blockTimes.get(author) ?? 0) >= clock.commitMs - MAX_SKEW_MS;
+      author === consensus.self || (this.#blocks.get(author)?.timeMs ?? 0) >= clock.commitMs - MAX_SKEW_MS;
     const { validators, quorum } = consensus.committee;
     return validators.reduce((sum, { index, stake }) => sum + (follows(index) ? stake : 0), 0) >= quorum;
   }
@@ -200,11 +218,13 @@ export class TimeWatch {
     const { clock, store, log, makeRounds, onFailed } = this.#parts;
     if (this.#isStopped) return;
     if (this.#isLeapShared) clock.confirmLeap();
-    const { leap, downtime, followsCommits } = clock.kept;
-    const state = `${leap?.sinceMs} ${downtime?.countsAtMs} ${followsCommits} ${clock.isCommitAhead}`;
+    const { leap, downtime } = clock.kept;
+    const state = `${leap?.sinceMs} ${downtime?.countsAtMs} ${clock.followsCommits} ${clock.isCommitAhead}`;
+    if (state === this.#noted && clock.now() < this.#keptMs + KEEP_EVERY_MS) return;
+    this.#keptMs = clock.now();
+    keepTime(clock, store).catch(onFailed);
     if (state === this.#noted) return;
     this.#noted = state;
-    keepTime(clock, store).catch(onFailed);
     const notes = this.#notes();
     for (const note of notes) log(note);
     const hasWarning = notes.some(({ level, code }) => level === 'warn' && code !== 'CLOCK_LIMITS');
@@ -219,7 +239,7 @@ export class TimeWatch {
 
   #notes(): { level: 'info' | 'warn'; code: string; message: string }[] {
     const { clock } = this.#parts;
-    const { leap, downtime, followsCommits } = clock.kept;
+    const { leap, downtime } = clock.kept;
     const notes = [];
     if (leap !== undefined) {
       const { leapCountsInMs } = clock;
@@ -229,7 +249,7 @@ export class TimeWatch {
       const message = `The clock of this machine has leapt ${spanText(leap.byMs)} ${leap.byMs > 0 ? 'ahead' : 'back'}, and this validator goes on with the time from before. If the clock is wrong, set it right. If it is right, run ${CONFIRM}.${byItself}`;
       notes.push({ level: 'warn', code: 'CLOCK_LEAP', message } as const);
     }
-    if (clock.isCommitAhead && followsCommits) {
+    if (clock.isCommitAhead && clock.followsCommits) {
       const message = `Commit time is ${spanText(clock.commitAheadMs)} ahead, and this validator follows it until the true time has caught up. Records are decided once a quorum has run ${CONFIRM}. Their decisions show the later time.`;
       notes.push({ level: 'warn', code: 'COMMIT_TIME_FOLLOWED', message } as const);
     } else if (clock.isCommitAhead) {
@@ -237,11 +257,11 @@ export class TimeWatch {
       notes.push({ level: 'warn', code: 'COMMIT_TIME_AHEAD', message } as const);
     }
     if (downtime !== undefined) {
-      const message = `By its clock, this validator was down or paused for ${spanText(downtime.forMs)}. That time counts for deletions and deadlines from ${new Date(downtime.countsAtMs).toISOString()}, or after ${CONFIRM}. If the clock is wrong, set it right now.`;
+      const message = `The clock has moved on by ${spanText(downtime.forMs)} that this validator has not seen pass: it was down or paused, or the clock was set. That time counts for deletions and deadlines from ${new Date(downtime.countsAtMs).toISOString()}, or after ${CONFIRM}. If the clock is wrong, set it right now.`;
       notes.push({ level: 'info', code: 'CLOCK_DOWNTIME', message } as const);
     }
     if (downtime !== undefined && this.#hasOutlastedWindow) {
-      const message = `By its clock, this validator was down for longer than one of its windows. They still count the records from before that until ${new Date(downtime.countsAtMs).toISOString()}, and then limits start again. Check the clock now.`;
+      const message = `The time that this validator has not seen pass is longer than one of its windows. They still count the records from before that until ${new Date(downtime.countsAtMs).toISOString()}, and then limits start again. Check the clock now.`;
       notes.push({ level: 'warn', code: 'CLOCK_LIMITS', message } as const);
     }
     return notes;

@@ -20,13 +20,16 @@ const MAX_LEAD_MS = 5_000;
 
 /** The part of the state that outlasts a restart. So a restart confirms nothing. */
 export interface KeptTime {
-  /** The last time at which the node is known to have run. */
+  /** The latest time at which the node is known to have run. It leaves out `downtime`, and a clock that is behind does not lower it. */
   readonly ranMs?: number | undefined;
   /** `sinceMs` is by the system clock after the leap. */
   readonly leap?: { readonly byMs: number; readonly sinceMs: number } | undefined;
   /** The time for which the node was down or paused, while it does not count yet. */
   readonly downtime?: { readonly forMs: number; readonly countsAtMs: number } | undefined;
-  readonly followsCommits?: boolean | undefined;
+  /** The commit time, while the node follows it. A home with new keys has no commits yet that would show it. */
+  readonly followedMs?: number | undefined;
+  /** How often the operator has confirmed the clock. Of two homes, the one with more confirmations knows better. */
+  readonly confirmations?: number | undefined;
   /** True if commit time was ahead, so that it does not show how long the node ran. */
   readonly isCommitAhead?: boolean | undefined;
 }
@@ -50,10 +53,15 @@ export class Timekeeper implements Clock {
   readonly #start: { readonly atMs: number; readonly leastOffsetMs: number | undefined };
   /** The offset before the last leap that nobody has confirmed. A leap back to it undoes that one. */
   #formerOffsetMs = Number.NaN;
+  /** `ranMs` of {@link KeptTime} minus the monotonic time. A clock that comes back to this offset shows no stop. */
+  #ranOffsetMs: number;
   #sleptMs: number;
   #commitMs: number;
   #leap: KeptTime['leap'];
   #downtime: KeptTime['downtime'];
+  #confirmations: number;
+  /** The node follows commit time at least until its clock has reached this time. */
+  #followedMs: number;
   /** The time of blocks while it follows commit time, and the monotonic time at which that was computed. */
   #following: { readonly timeMs: number; readonly atMs: number } | undefined;
 
@@ -67,13 +75,14 @@ export class Timekeeper implements Clock {
     this.#leap = kept.leap && mayStillHold(kept.leap, systemMs) ? kept.leap : undefined;
     const ownMs = systemMs - (this.#leap?.byMs ?? 0);
     this.#offsetMs = ownMs - nowMs;
-    const ranMs = Math.max(kept.isCommitAhead ? 0 : commitMs, kept.ranMs ?? 0);
+    const isCommitWrong = kept.isCommitAhead === true || kept.followedMs !== undefined;
+    const ranMs = Math.max(isCommitWrong ? 0 : commitMs - (kept.downtime?.forMs ?? 0), kept.ranMs ?? 0);
+    this.#ranOffsetMs = (ranMs || ownMs) - nowMs;
     this.#downtime = downtimeOf(ranMs, ownMs, kept.downtime);
-    this.#start = {
-      atMs: nowMs,
-      leastOffsetMs: ranMs === 0 ? undefined : Math.min(ranMs, ownMs - (this.#downtime?.forMs ?? 0)) - nowMs,
-    };
-    if (kept.followsCommits === true) this.#following = { timeMs: commitMs, atMs: nowMs };
+    this.#start = { atMs: nowMs, leastOffsetMs: ranMs === 0 ? undefined : Math.min(ranMs, ownMs) - nowMs };
+    this.#confirmations = kept.confirmations ?? 0;
+    this.#followedMs = kept.followedMs ?? 0;
+    if (kept.followedMs !== undefined) this.#following = { timeMs: commitMs, atMs: nowMs };
   }
 
   readonly now = (): number => this.#machine.now();
@@ -98,7 +107,8 @@ export class Timekeeper implements Clock {
     else if (this.#mayFollow(byMs, systemMs)) this.#followLeap(byMs, systemMs);
     const ownMs = nowMs + this.#offsetMs;
     if (this.#downtime !== undefined && !isHeld(this.#downtime, ownMs)) this.#downtime = undefined;
-    if (ownMs >= Math.max(this.#commitMs, this.#following?.timeMs ?? 0)) this.#following = undefined;
+    this.#ranOffsetMs = Math.max(this.#ranOffsetMs, this.#offsetMs - (this.#downtime?.forMs ?? 0));
+    if (ownMs >= Math.max(this.#commitMs, this.#followedMs, this.#following?.timeMs ?? 0)) this.#following = undefined;
     return ownMs;
   }
 
@@ -157,19 +167,24 @@ export class Timekeeper implements Clock {
   }
 
   get kept(): KeptTime {
-    const ranMs = this.ownMs();
+    const { followsCommits } = this;
     return {
-      ranMs,
+      ranMs: this.now() + this.#ranOffsetMs,
       leap: this.#leap,
       downtime: this.#downtime,
-      followsCommits: this.#following !== undefined,
+      followedMs: followsCommits ? Math.max(this.#commitMs, this.#followedMs) : undefined,
+      confirmations: this.#confirmations,
       isCommitAhead: this.isCommitAhead,
     };
   }
 
   /** Call it with the time of each commit. */
   committed(timeMs: number): void {
-    this.#commitMs = Math.max(this.#commitMs, timeMs);
+    if (timeMs <= this.#commitMs) return;
+    this.#commitMs = timeMs;
+    // The network agrees with this clock. So if the node has run at a later time, its clock was ahead then.
+    if (this.#downtime === undefined && Math.abs(timeMs - this.now() - this.#offsetMs) <= MAX_SKEW_MS)
+      this.#ranOffsetMs = this.#offsetMs;
   }
 
   /** Call it when the clocks of other validators have made the same leap. They may share a wrong source, so deletions still wait. */
@@ -182,6 +197,8 @@ export class Timekeeper implements Clock {
     this.#follow(this.leapMs);
     this.#downtime = undefined;
     this.#formerOffsetMs = Number.NaN;
+    this.#ranOffsetMs = this.#offsetMs;
+    this.#confirmations += 1;
     if (this.isCommitAhead) this.#following ??= { timeMs: this.#commitMs, atMs: this.now() };
   }
 
@@ -209,7 +226,7 @@ export class Timekeeper implements Clock {
 
   #followLeap(byMs: number, systemMs: number): void {
     this.#formerOffsetMs = this.#downtime === undefined ? this.#offsetMs : Number.NaN;
-    this.#downtime = downtimeOf(systemMs - byMs, systemMs, this.#downtime);
+    this.#downtime = downtimeOf(this.now() + this.#ranOffsetMs, systemMs, this.#downtime);
     this.#follow(byMs);
   }
 
@@ -235,7 +252,9 @@ function isHeld({ countsAtMs }: NonNullable<KeptTime['downtime']>, ownMs: number
 
 /** A start with a clock that is ahead looks like a long stop. */
 function downtimeOf(ranMs: number, ownMs: number, earlier: KeptTime['downtime']): KeptTime['downtime'] {
-  if (ranMs > 0 && ownMs - ranMs > DOWNTIME_HOLD_MS)
-    return { forMs: ownMs - ranMs + (earlier?.forMs ?? 0), countsAtMs: ownMs + DOWNTIME_HOLD_MS };
-  return earlier && isHeld(earlier, ownMs) ? earlier : undefined;
+  const forMs = ownMs - ranMs;
+  const addedMs = forMs - (earlier?.forMs ?? 0);
+  if (earlier !== undefined && addedMs >= -MAX_STEP_MS && addedMs <= DOWNTIME_HOLD_MS)
+    return isHeld(earlier, ownMs) ? earlier : undefined;
+  return ranMs > 0 && forMs > DOWNTIME_HOLD_MS ? { forMs, countsAtMs: ownMs + DOWNTIME_HOLD_MS } : undefined;
 }

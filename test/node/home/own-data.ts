@@ -30,6 +30,8 @@ const bytesOf = (n) => Buffer.from(idOf(n), 'hex');
 /** Each number as often as it is counted. */
 const counted = (countOf) => NUMBERS.flatMap((n) => Array(Number(countOf(n))).fill(n));
 
+const clockNumbersIn = (store) => JSON.parse(Buffer.from(store.getMeta('clock') ?? '{}').toString()).numbers ?? [];
+
 async function using(opening, use) {
   const opened = await opening;
   try {
@@ -128,6 +130,14 @@ export const OWN_DATA = {
   owners: {
     give: (_, store, n) => store.owners.setName(idOf(n).slice(0, 16), 'shop'),
     held: (_, store) => counted((n) => store.owners.nameOf(idOf(n).slice(0, 16)) === 'shop'),
+  },
+  clock: {
+    // The newest state replaces the others, so it lists their numbers.
+    give(_, store, n) {
+      const numbers = [...clockNumbersIn(store), n];
+      store.setMeta('clock', Buffer.from(JSON.stringify({ format: 1, ranMs: NOW + n, numbers })));
+    },
+    held: (_, store) => clockNumbersIn(store),
   },
   evidence: {
     give(_, store, n) {

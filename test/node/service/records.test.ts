@@ -24,6 +24,7 @@ function nodeOf(secret = 1) {
   const node = { pending, taken: new Set<string>(), answers: [], doubted: [], isOverloaded: false };
   let salts = 0;
   const records = new RecordService({
+    kindGate: { refusalOf: () => undefined },
     ...{ kernels, archivist, pending, rules: {}, clock: wallClock(), saltKey: new Uint8Array(32).fill(secret) },
     timeWatch: { inBlockTime: (expiryMs) => expiryMs },
     randomSalt: () => new Uint8Array(16).fill(++salts),

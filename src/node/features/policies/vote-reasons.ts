@@ -24,6 +24,8 @@ const UNLOGGED =
   'The scores of this vote are not stored, so they were computed again. Weights of models and answers of modules may differ.';
 const UNRECORDED =
   'This validator has no record of a vote, so these are not the reasons of one. They were computed later, by the policy below.';
+const WINDOWS_UNRECORDED =
+  'The values that the windows had then are not stored, so they count as unknown here. The present windows may be known.';
 /** The id that votes show for a validator without models and modules is empty. */
 const NO_POLICY = '0'.repeat(16);
 
@@ -95,10 +97,11 @@ async function judgeAgain(policies: Policies, { cast, timeMs }: PastVote, explai
   const changed = cast !== undefined && (!isOwn || cast.verdict !== explanation.verdict);
   const used = former !== undefined || (period && !isFormer) ? period : periods.find(present.id.slice(0, 16), Infinity);
   const isExact = explanation.models.length < 2 && !hasFunctions(used?.policy ?? present, explained.item.kind);
+  const hasWindows = windowsOf(used?.policy ?? present, explained) !== undefined;
   const doubts = cast === undefined ? [UNRECORDED] : changed || isExact ? [] : [UNLOGGED];
   return {
     ...explanation,
-    notes: [...doubts, ...explanation.notes],
+    notes: [...doubts, ...(hasWindows ? [WINDOWS_UNRECORDED] : []), ...explanation.notes],
     changed,
     unrecorded: cast === undefined,
     period: used,

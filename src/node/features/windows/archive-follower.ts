@@ -28,6 +28,8 @@ export class ArchiveFollower {
   readonly #parts: KindParts;
   /** The series that have read all decisions, or all but the newest. */
   readonly #current = new WeakSet<Progress>();
+  /** The series whose next decision the archive lacked at the last read. */
+  #waiting = new WeakSet<Progress>();
 
   constructor(parts: KindParts) {
     this.#parts = parts;
@@ -37,10 +39,15 @@ export class ArchiveFollower {
     return this.#current.has(progress);
   }
 
+  isWaiting(progress: Progress): boolean {
+    return this.#waiting.has(progress);
+  }
+
   /** Reads some decisions. Returns true if more can be read at once. Throws the errors of the disk, but waits for what the archive lacks. */
   read(kinds: Iterable<KindWindows>): boolean {
     let hasMore = false;
     let limit: Cursor | undefined;
+    this.#waiting = new WeakSet();
     for (const group of this.#groupsOf(kinds)) {
       try {
         hasMore = this.#advance(group, limit) || hasMore;
@@ -64,7 +71,10 @@ export class ArchiveFollower {
           continue;
         }
         const cursor = progress.cursor ?? this.#startOf(progress);
-        if (cursor === undefined) continue;
+        if (cursor === undefined) {
+          this.#waiting.add(progress);
+          continue;
+        }
         progress.cursor = cursor;
         let group = groups.find((each) => compareCursors(each.cursor, cursor) === 0);
         group ??= groups[groups.push({ cursor, kinds: new Map(), progress: [] }) - 1]!;
@@ -155,24 +165,32 @@ export class ArchiveFollower {
     return 1 + labels.length;
   }
 
-  /** Goes on behind deleted decisions, and returns true then. */
+  /** Goes on behind deleted decisions, and returns true then. Only the next decision shows how old they were, so it waits for that one. */
   #skip({ progress }: Group, error: unknown): boolean {
     const { archive, clock } = this.#parts;
-    const { oldest, unkeptUpTo } = isPqError(error) ? error.data : { oldest: undefined, unkeptUpTo: undefined };
-    const behind = typeof unkeptUpTo === 'number' ? cursorBehind(unkeptUpTo) : (oldest as Cursor | undefined);
-    if (behind === undefined && !isWaiting(error)) throw error;
-    if (behind === undefined) return false;
-    let lackingMs = clock.systemMs();
-    try {
-      const [next] = archive.after(behind);
-      lackingMs = next?.entry.timeMs ?? lackingMs;
-    } catch {
-      // The next turn meets the same error.
+    let cause = error;
+    for (let behind = cursorAfterDeleted(cause); behind !== undefined; behind = cursorAfterDeleted(cause)) {
+      try {
+        const [next] = archive.after(behind);
+        const lackingMs = next?.entry.timeMs ?? clock.systemMs();
+        for (const each of progress)
+          Object.assign(each, { cursor: behind, lackingMs: Math.max(each.lackingMs ?? 0, lackingMs) });
+        return true;
+      } catch (later) {
+        cause = later;
+      }
     }
-    for (const each of progress)
-      Object.assign(each, { cursor: behind, lackingMs: Math.max(each.lackingMs ?? 0, lackingMs) });
-    return true;
+    if (!isWaiting(cause)) throw cause;
+    for (const each of progress) this.#waiting.add(each);
+    return false;
   }
+}
+
+/** Undefined unless the error says that decisions are deleted, here or at the other members. */
+function cursorAfterDeleted(error: unknown): Cursor | undefined {
+  if (!isPqError(error)) return undefined;
+  const { oldest, unkeptUpTo } = error.data;
+  return typeof unkeptUpTo === 'number' ? cursorBehind(unkeptUpTo) : (oldest as Cursor | undefined);
 }
 
 function isWaiting(error: unknown): boolean {

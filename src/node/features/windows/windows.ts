@@ -285,13 +285,14 @@ export class Windows {
       return [
         'All windows are unknown, because this home may lack imported history: see pq doctor. Models and rules that read them cannot approve.',
       ];
+    if (this.#isTimeUnknown)
+      return [
+        "All windows are unknown while commit time is ahead of this machine's clock. Models and rules that read them cannot approve.",
+      ];
     const unfilled = [...this.#kinds].flatMap(([kind, windows]) => {
-      const untilOf = (_: unknown, i: number): number => this.#unknownUntil(windows.progressOf(i));
-      return Array.from(Map.groupBy(windows.counter.set.windows, untilOf)).flatMap(([untilMs, some]) => {
-        if (untilMs === 0) return [];
-        const until = Number.isFinite(untilMs)
-          ? `until ${new Date(untilMs).toISOString()}, because records of their time are deleted`
-          : `until this validator ${this.#parts.name() === undefined ? 'is a member and ' : ''}has read its archive (now at commit ${this.#commitOf(windows)} of ${this.#parts.archive.finalCommit})`;
+      const untilOf = (_: unknown, i: number): string | undefined => this.#untilText(windows, windows.progressOf(i));
+      return Array.from(Map.groupBy(windows.counter.set.windows, untilOf)).flatMap(([until, some]) => {
+        if (until === undefined) return [];
         const names = some.map(({ name }) => name).join(', ');
         return `These windows of ${kind} are unknown ${until}: ${names}. Models and rules that read them cannot approve.`;
       });
@@ -340,8 +341,17 @@ export class Windows {
     return !time.followsCommits || (this.#state?.book.head.reachedMs ?? 0) > this.#nowMs + MAX_AHEAD_MS;
   }
 
-  #commitOf({ progress }: KindWindows): number {
-    return Math.min(...progress.map(({ cursor }) => cursor?.commit ?? 0));
+  /** Says until when a series is unknown, and why. Undefined if it is known. */
+  #untilText(windows: KindWindows, progress: Progress): string | undefined {
+    const { archive, name } = this.#parts;
+    const untilMs = this.#unknownUntil(progress);
+    if (untilMs === 0) return undefined;
+    if (Number.isFinite(untilMs))
+      return `until ${new Date(untilMs).toISOString()}, because records that may belong to their time are deleted`;
+    if (progress.series.isOwn && name() === undefined) return 'until this validator is a member';
+    if (this.#state!.follower.isWaiting(progress)) return 'until the archive has got the history that it lacks';
+    const commit = Math.min(...windows.progress.map(({ cursor }) => cursor?.commit ?? 0));
+    return `until this validator has read its archive (now at commit ${commit} of ${archive.finalCommit})`;
   }
 
   #require(kind: string): KindWindows {
