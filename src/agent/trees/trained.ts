@@ -39,8 +39,8 @@ export interface Marker {
 /** Readings that the file allows beside the usual one. Each is named by the entry of a card that settles it. */
 export interface Rivals {
   readonly categories?: ListOwners | undefined;
-  /** `roots`: all trees, also those after the best iteration. `isRemote`: the file has no sign that Python uses them. */
-  readonly useTrees?: { readonly roots: Int32Array; readonly isRemote: boolean } | undefined;
+  /** The roots of all trees, also of those after the best iteration. */
+  readonly useTrees?: Int32Array | undefined;
   readonly missingValue?: readonly Marker[] | undefined;
   /** The columns that Python may round to float32. */
   readonly singlePrecision?: readonly number[] | undefined;

@@ -4,7 +4,6 @@ import { isTransformation } from '../features/transformations.ts';
 import { type Card, isRecord } from '../onnx/card.ts';
 import { findMistakes, isTypoOf } from '../onnx/card-mistakes.ts';
 import { withoutSpaces } from '../records/spellings.ts';
-import { thresholdsOfFile } from '../thresholds.ts';
 import {
   type Category,
   categoriesIn,
@@ -51,7 +50,6 @@ export function treePlanOf(trained: TrainedTrees, card: Card, warnings: string[]
       missingValue: isMissingOpen ? missingValue : undefined,
       singlePrecision: card.facts.singlePrecision === undefined ? singlePrecision : undefined,
     },
-    thresholds: thresholdsOfFile(card.facts),
     takesUnknown: trained.library !== 'XGBoost',
     sign: signOf(card),
     calibration: card.calibration ?? { method: 'none' },

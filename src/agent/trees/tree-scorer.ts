@@ -1,10 +1,9 @@
 /** Computes probabilities and contributions from the values of proposals with trees. It runs in the validator's process or in a child process. */
-import { type Calibration, calibrate, logit, sigmoid } from '../calibration.ts';
+import { type Calibration, calibrate, sigmoid } from '../calibration.ts';
 import type { Extractor } from '../features/extractor.ts';
 import type { Field, Row, Unread } from '../features/fields.ts';
 import { type Feature, numberFeature } from '../features/transformations.ts';
 import { Unusable } from '../records/values.ts';
-import { SYMMETRIC, type Thresholds } from '../thresholds.ts';
 import type { Ensemble } from './ensemble.ts';
 import { thresholdsByColumn } from './float32.ts';
 import { marginScorer } from './margins.ts';
@@ -15,8 +14,6 @@ import { type Category, looksLikeCode, type Rivals } from './trained.ts';
 const FLOAT32_MAX = 3.4028234663852886e38;
 /** Readings whose risks are this close give the same score. */
 const SAME_RISK = 1e-7;
-/** The log-odds by which a remote reading may be riskier than the score. */
-const MAX_REMOTE_LOGITS = 1;
 const LIKE_CODE = new Unusable('is no known category, and may be a code: write "categories" into the card');
 const NO_CODE = new Unusable('has no known code: write "categories" into the card');
 const UNKNOWN = 'is a category that the model was not trained on';
@@ -50,8 +47,6 @@ export interface TreePlan {
   /** The numbers that stand for a missing value, as float32. */
   readonly missing?: readonly number[];
   readonly rivals?: Rivals;
-  /** The card's thresholds, by which the verdicts of rival readings are compared. */
-  readonly thresholds?: Thresholds | undefined;
   /** −1 if class 0 means "reject". */
   readonly sign: 1 | -1;
   readonly calibration: Calibration;
@@ -65,11 +60,6 @@ interface Reading {
   readonly roots: Int32Array;
   /** The entries of a card in which it differs from the usual reading. */
   readonly entries: readonly Entry[];
-  /**
-   * True for all trees of a file that has every sign of ordinary early stopping. Nearly all scores depend on this reading, so it stops
-   * only the rows that it endangers.
-   */
-  readonly isRemote: boolean;
 }
 
 export class TreeScorer {
@@ -127,18 +117,9 @@ export class TreeScorer {
     if (readings === null) return ['categories'];
     if (readings.length === 1) return [];
     const risks = readings.map(({ values, roots }) => this.#probability(this.#marginsOf(values, roots)[0]!));
-    const differing = readings.filter(({ isRemote }, i) =>
-      isRemote ? this.#endangers(risks[0]!, risks[i]!) : !(Math.abs(risks[i]! - risks[0]!) <= SAME_RISK),
-    );
+    const differing = readings.filter((_, i) => !(Math.abs(risks[i]! - risks[0]!) <= SAME_RISK));
     const fewest = Math.min(...differing.map(({ entries }) => entries.length));
     return [...new Set(differing.flatMap(({ entries }) => (entries.length === fewest ? entries : [])))];
-  }
-
-  /** True if the usual risk might approve a record that the rival risk does not. The settings may have other thresholds than the card. */
-  #endangers(usual: number, rival: number): boolean {
-    const { approveBelow, rejectAbove } = this.#plan.thresholds ?? SYMMETRIC;
-    if (usual < approveBelow && rival >= approveBelow) return true;
-    return usual <= rejectAbove && logit(rival) - logit(usual) > MAX_REMOTE_LOGITS;
   }
 
   /** The usual reading, and then all combinations of its rivals. Null if there are too many. */
@@ -147,7 +128,7 @@ export class TreeScorer {
     const { values } = this.#read([row]);
     const recoded = this.#rivalCodes ? this.#rivalCodes(this.#usual.openCells(row), values) : [];
     if (recoded === null) return null;
-    const readings: Reading[] = [{ values, roots: this.#plan.ensemble.roots, entries: [], isRemote: false }];
+    const readings: Reading[] = [{ values, roots: this.#plan.ensemble.roots, entries: [] }];
     const vary = (entry: Entry, rivalsOf: (reading: Reading) => Partial<Reading>[]): void => {
       for (const base of [...readings])
         for (const rival of rivalsOf(base)) readings.push({ ...base, ...rival, entries: [...base.entries, entry] });
@@ -167,7 +148,7 @@ export class TreeScorer {
         ? [{ values: base.values.map(round) }]
         : [],
     );
-    vary('useTrees', () => (useTrees ? [useTrees] : []));
+    vary('useTrees', () => (useTrees ? [{ roots: useTrees }] : []));
     return readings;
   }
 

@@ -75,8 +75,10 @@ export function readXgboost(bytes: Uint8Array, file: string, isBinary: boolean, 
   const wrapper = at(learner, 'attributes', 'scikit_learn');
   const lists = trees.map((tree) => (key: string) => numbersIn(tree, key));
   const isOpen = count < trees.length && useTrees === undefined;
+  // Further training inherits both the best iteration and the wrapper's attribute.
+  const mayUseAll = isOpen && (wrapper === undefined || seemsContinued(lists, count));
   const builder = new EnsembleBuilder(width);
-  for (const [i, tree] of (isOpen ? trees : trees.slice(0, count)).entries()) addTree(builder, tree, weight(i));
+  for (const [i, tree] of (mayUseAll ? trees : trees.slice(0, count)).entries()) addTree(builder, tree, weight(i));
   const whole = builder.finish(baseOf(parameters, objective, isBefore), true);
   const ensemble = { ...whole, roots: whole.roots.slice(0, count) };
   const isNamed = listAt(learner, 'feature_names').length > 0;
@@ -100,10 +102,8 @@ export function readXgboost(bytes: Uint8Array, file: string, isBinary: boolean, 
   if (!isBefore(TESTED.XGBoost[0], TESTED.XGBoost[1] + 1) || isBefore(1) || (isBefore(1, 7, 3) && categorical.size > 0))
     warnings.push(untested('XGBoost', `is of version ${version.join('.') || 'unknown'}, which may score differently`));
   const missing = missingOf(wrapper);
-  // Further training inherits both the best iteration and the wrapper's attribute.
-  const isRemote = isOpen && wrapper !== undefined && !seemsContinued(lists, count);
   const rivals = {
-    useTrees: isOpen ? { roots: whole.roots, isRemote } : undefined,
+    useTrees: mayUseAll ? whole.roots : undefined,
     missingValue: openMarkers(lists, isNamed).filter(({ value }) => value !== missing),
   };
   return { library: 'XGBoost', ensemble, columns, notes, warnings, missing, rivals };

@@ -17,7 +17,7 @@ test.each(NAMES)('the model %s scores and explains as in Python', async (name) =
     readdirSync(join(FOLDER, name)).find((each) => each.startsWith('model')),
   );
   const { rows, categories } = JSON.parse(readFileSync(join(FOLDER, name, 'python.json'), 'utf8'));
-  const plain = await openModel(file).catch((error) => {
+  const model = await openModel(file).catch((error) => {
     expect([error.code, name, error.message]).toEqual([
       'MODEL_NO_CARD',
       expect.stringMatching(MAY_NEED_CARD),
@@ -27,15 +27,7 @@ test.each(NAMES)('the model %s scores and explains as in Python', async (name) =
     return openModel(file, { card: { facts: { categories } } });
   });
   const items = rows.map(({ data }) => recordData({ kind: 'loan', data }));
-  const defaults = plain.library === 'XGBoost' ? { missingValue: null, useTrees: 'best' } : {};
-  const model = await plain.withFacts(defaults);
   const scores = await model.score(items, 60_000);
-  // A few small trees cannot show how they were trained, so some rows may need the card.
-  const unstated = await plain.score(items, 60_000);
-  const open = items.filter((_, i) => unstated[i] !== scores[i]);
-  for (const item of open) expect(plain.reader.missing(item)[0]?.problem).toMatch(/"missingValue"|"useTrees"/);
-  expect(unstated.filter(Number.isNaN)).toHaveLength(open.length);
-  expect(open.length).toBeLessThan(items.length / 2);
   const largest = (values, expected) => Math.max(...expected.map((each, i) => Math.abs(each - values[i])));
   expect(
     largest(

@@ -5,8 +5,6 @@ import { expect, test } from 'vitest';
 import { MAX_TREE_LIST } from '../../../src/agent/limits.ts';
 import { openModel } from '../../../src/agent/model-file.ts';
 import { readTrees } from '../../../src/agent/trees/tree-file.ts';
-import { treePlanOf } from '../../../src/agent/trees/tree-plan.ts';
-import { TreeScorer } from '../../../src/agent/trees/tree-scorer.ts';
 import { openMarkers } from '../../../src/agent/trees/xgboost-markers.ts';
 import { checkCells } from '../../../src/cli/model/cells.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
@@ -223,23 +221,6 @@ test('a sparse model with names abstains on some zeros, and never scores them to
   expect(rows.filter(({ p }, i) => scores[i] < p - 1e-6)).toEqual([]);
 });
 
-test('further training without a trace stops the rows that it endangers, and no others', async () => {
-  const document = JSON.parse(String(bytesOf('stopped.json')));
-  const { data, p } = RIVALS['stopped.json'].rows.find((row) => row.p < 0.3);
-  const scoreWith = async (lastLeaves: number, thresholds?: object) => {
-    const last = document.learner.gradient_booster.model.trees.at(-1);
-    for (const [node, left] of last.left_children.entries()) if (left === -1) last.split_conditions[node] = lastLeaves;
-    const trained = readTrees(Buffer.from(JSON.stringify(document)), 'model');
-    const rivals = { useTrees: { ...trained.rivals.useTrees, isRemote: true } };
-    const scorer = new TreeScorer(treePlanOf({ ...trained, rivals }, { facts: { ...DENSE, thresholds } }));
-    return scorer.score([scorer.extractor.fields.map(({ path }) => data[path])])[0];
-  };
-  expect(await scoreWith(-5)).toBeCloseTo(p, 5);
-  expect(await scoreWith(5)).toBeNaN();
-  // Both readings approve here, but lower thresholds in the settings might part them.
-  expect(await scoreWith(5, { approveBelow: 1, rejectAbove: 1 })).toBeNaN();
-});
-
 test.each([
   [
     'a column with gaps',
@@ -247,18 +228,26 @@ test.each([
       [7, 0],
       [9, 1],
     ],
-    [0, 1, -999],
+    [-999],
   ],
-  ['a flag without gaps', [[1, 0]], [-999]],
-  ['a flag of the method exact', [[0.5, 1]], [-999]],
   [
-    'a column with gaps that may have -1 and 1',
+    'a column that had the number',
     [
-      [1, 0],
-      [1, 1],
+      [-999, 0],
+      [9, 1],
     ],
-    [0, -999],
+    [],
   ],
+  [
+    'a column with lower values',
+    [
+      [-2000, 0],
+      [9, 1],
+    ],
+    [],
+  ],
+  ['a flag with only ones and gaps', [[2.00001, 1]], [0, -999]],
+  ['a flag with only zeros and gaps', [[0.00001, 1]], [1, -999]],
   ['many splits without gaps', Array(32).fill([7, 0]), []],
 ])('after %s, the open markers of a missing value are as the splits show', (_, splits, open) => {
   const trees = splits.map(([condition, isLeft]) => {

@@ -75,8 +75,7 @@ test.each([
   if (!isOnnx) copyFileSync(join(TREES, name), file);
   const calibration = { method: 'platt', a: 2, b: 0.5 };
   const card = { kind: 'loan', calibration, ...(isOnnx && { input: ['a', 'b'], reference: { a: 0, b: 0 } }) };
-  const stated = name.includes('xgboost') && { missingValue: null };
-  writeFileSync(`${file}.json`, JSON.stringify({ ...card, ...stated }));
+  writeFileSync(`${file}.json`, JSON.stringify(card));
   const first = await start(home, file);
   for (const each of [file, `${file}.json`]) rmSync(each);
   const decided = await first.node.propose(loan(data));
