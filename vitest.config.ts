@@ -55,7 +55,7 @@ class LongestFirst extends BaseSequencer {
 
 export default defineConfig({
   test: {
-    globalSetup: ['test/kernels/global-setup.ts'],
+    globalSetup: ['test/kernels/global-setup.ts', 'test/cli/bundle-setup.ts'],
     sequence: { sequencer: LongestFirst },
     projects: [
       // Files stay isolated: some tests of the store fail in a process that has run other files.

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { verifyWithGenesis } from '../../src/cli/commands/verify.ts';
-import { mainFile } from '../../src/cli/devnet/launch.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { type Connection, connect } from '../../src/connect.ts';
 import { startTestNetwork, type TestNetwork } from '../../src/testing.ts';
+import { mainFile } from '../cli/program.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const SOON = { timeout: 60_000, interval: 100 };

@@ -2,15 +2,15 @@ import { execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { wholeProgram } from '../../scripts/public-interface.ts';
 import { devnetGenesis, devnetHome, devnetSeed } from '../../src/node/devnet.ts';
 import { initHome } from '../../src/node/home/home.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { makeGenesis } from '../support/chain.ts';
+import { mainFile } from './program.ts';
 
-const MAIN = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
+const MAIN = mainFile();
 
 interface Ended {
   readonly code: number | null;

@@ -5,8 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterEach, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { mainFile } from '../../src/cli/devnet/launch.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { mainFile } from './program.ts';
 import { PATIENCE, Running } from './running.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));

@@ -6,10 +6,10 @@ import { promisify } from 'node:util';
 import { parse } from 'csv-parse/sync';
 import { expect, onTestFinished, vi } from 'vitest';
 import { addApproval } from '../../src/cli/commands/committee-approve.ts';
-import { mainFile } from '../../src/cli/devnet/launch.ts';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
 import { connect } from '../../src/connect.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { mainFile } from './program.ts';
 import { Running } from './running.ts';
 
 export const SOON = { timeout: 90_000, interval: 200 };

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, expect, test } from 'vitest';
 import { addClient, readClients } from '../../src/api/access/clients-file.ts';
-import { mainFile } from '../../src/cli/devnet/launch.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 import { runPq } from './members.ts';
+import { mainFile } from './program.ts';
 import { PATIENCE, Running } from './running.ts';
 
 const running = new Map<string, Running>();

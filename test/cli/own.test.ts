@@ -3,11 +3,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { mainFile } from '../../src/cli/devnet/launch.ts';
 import { configTemplate, givenSettings } from '../../src/cli/own/settings.ts';
 import { approvalLine, approvals } from '../../src/library/approvals.ts';
 import { parseSettings, SETTINGS } from '../../src/library/settings.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { mainFile } from './program.ts';
 import { PATIENCE, Running } from './running.ts';
 
 const codeOf = (run: () => unknown): unknown => {

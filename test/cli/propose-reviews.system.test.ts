@@ -2,9 +2,9 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { mainFile } from '../../src/cli/devnet/launch.ts';
 import { releasedProgram } from '../support/released-program.ts';
 import { rowsOf, runPq, SOON, startMembers } from './members.ts';
+import { mainFile } from './program.ts';
 import { PATIENCE } from './running.ts';
 
 /** A score of -5 approves, 5 rejects, and 0 abstains. */

@@ -1,14 +1,14 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { Agent, SimpleModel } from '../../src/index.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { mainFile } from './program.ts';
 
-const MAIN = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
+const MAIN = mainFile();
 const MEMBERS = [0, 1, 2, 3];
 
 /** Each member sees the risk through noise of its own. No score reaches one half. One row in ten is bad, and one lacks a value. */

@@ -3,9 +3,9 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { mainFile } from '../../src/cli/devnet/launch.ts';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
 import type { StoreReport } from '../../src/node/check/store-report.ts';
+import { mainFile } from './program.ts';
 import { PATIENCE, Running } from './running.ts';
 
 let folder: string;

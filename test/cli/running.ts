@@ -1,10 +1,10 @@
 /** `pq` processes for tests, with all that they print. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
+import { mainFile } from './program.ts';
 
-const MAIN = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
+const MAIN = mainFile();
 /** Processes on a machine that does other things too. */
 export const PATIENCE = { timeout: 240_000 };
 const POLL = { timeout: 60_000, interval: 100 };

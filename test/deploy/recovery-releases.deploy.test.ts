@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { mainFile } from '../../src/cli/devnet/launch.ts';
 import { decideAt, followManual, loseDisks, startFour } from '../cli/disaster.ts';
 import { runPq, SOON } from '../cli/members.ts';
+import { mainFile } from '../cli/program.ts';
 import { releasedProgram } from '../support/released-program.ts';
 
 test('homes of release 4606d6c0 are recovered, and its verifier and validator follow the recovery', {

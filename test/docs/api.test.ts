@@ -1,17 +1,17 @@
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import * as limits from '../../src/api/limits.ts';
 import { MAX_RECORD_BYTES, MAX_RECORD_DEPTH, MAX_RECORD_KEY_BYTES } from '../../src/app/record-format.ts';
 import { testApi } from '../api/calls.ts';
 import { recordsNetwork } from '../api/records-network.ts';
+import { mainFile } from '../cli/program.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const page = readFileSync(new URL('../../docs/api.md', import.meta.url), 'utf8');
-const main = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
+const main = mainFile();
 const run = promisify(execFile);
 
 /** Commands of the page, each with the output that it shows. */

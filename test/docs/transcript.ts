@@ -5,6 +5,7 @@ import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
+import { mainFile } from '../cli/program.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -32,7 +33,7 @@ export function wholePatternOf(shown: string): RegExp {
   return new RegExp(`^${sources.join('')}$`);
 }
 
-/** A folder that looks like a clone after `npm ci`. Its `pq` runs the sources, so it needs no build. */
+/** A folder that looks like a clone after `npm ci`. Its `pq` is that of the tests, so it needs no build. */
 export function freshClone(): string {
   const folder = temporaryDirectory();
   cpSync(join(ROOT, 'examples'), join(folder, 'examples'), {
@@ -41,7 +42,7 @@ export function freshClone(): string {
   });
   for (const [link, target] of [
     ['node_modules/.bin/node', process.execPath],
-    ['build/cli/pq.js', join(ROOT, 'src/cli/pq.ts')],
+    ['build/cli/pq.js', mainFile()],
   ] as const) {
     mkdirSync(join(folder, link, '..'), { recursive: true });
     symlinkSync(target, join(folder, link));

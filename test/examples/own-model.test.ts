@@ -6,10 +6,11 @@ import { expect, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { VERDICT } from '../../src/agent/opinion.ts';
 import { recordData } from '../../src/node/drive/described.ts';
+import { mainFile } from '../cli/program.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const EXAMPLE = fileURLToPath(new URL('../../examples/own-model', import.meta.url));
-const MAIN = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
+const MAIN = mainFile();
 const hasPackages = spawnSync('python3', ['-c', 'import pandas, sklearn, skl2onnx']).status === 0;
 
 test.skipIf(!hasPackages)(

@@ -4,9 +4,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { toHex } from '../../src/bytes.ts';
-import { mainFile } from '../../src/cli/devnet/launch.ts';
 import { type DecidedProposal, type DecisionAnswer, NEWEST_CERTIFICATE, NO_COMMIT } from '../../src/client/messages.ts';
 import type { DecisionName } from '../../src/protocol/types.ts';
+import { mainFile } from '../cli/program.ts';
 import { type Cluster, names } from './cluster.ts';
 import type { Tracked } from './load.ts';
 

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { mainFile } from '../../src/cli/devnet/launch.ts';
+import { mainFile } from '../cli/program.ts';
 import { THIS_RELEASE } from './model.ts';
 import { runSequence } from './sequence.ts';
 

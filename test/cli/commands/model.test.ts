@@ -6,8 +6,9 @@ import { describe, expect, test } from 'vitest';
 import { node, valueInfo, writeModel } from '../../../src/agent/onnx/write.ts';
 import { isolationForest, namedColumns, write } from '../../agent/fixtures.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
+import { mainFile } from '../program.ts';
 
-const MAIN = fileURLToPath(new URL('../../../src/cli/main.ts', import.meta.url));
+const MAIN = mainFile();
 const SIMPLE = { kind: 'loan', input: ['log1p(amount)', 'applicant.risk'], weights: [0, 10], bias: -5 };
 const CSV = ['amount,applicant.risk,label', '100,0.1,ok', '100,0.9,fraud', '100,,ok', '7,0.5,fraud'].join('\n');
 

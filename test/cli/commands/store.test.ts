@@ -2,7 +2,6 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { verifyWithGenesis } from '../../../src/cli/commands/verify.ts';
 import { homePaths } from '../../../src/disk/home-layout.ts';
@@ -12,8 +11,9 @@ import * as keys from '../../../src/store/keys.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 import { testGenesis } from '../../node/test-validator.ts';
 import { copyOf, genesis, newHome, sealedHome, startHome, work } from '../../node/worked-home.ts';
+import { mainFile } from '../program.ts';
 
-const MAIN = fileURLToPath(new URL('../../../src/cli/main.ts', import.meta.url));
+const MAIN = mainFile();
 const PROPOSALS = 10;
 
 interface Ended {

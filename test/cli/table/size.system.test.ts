@@ -3,9 +3,10 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { readTask } from '../../../src/cli/learning/labelled-file.ts';
+import { mainFile } from '../program.ts';
 import { fileOf } from './files.ts';
 
-const MAIN = fileURLToPath(new URL('../../../src/cli/main.ts', import.meta.url));
+const MAIN = mainFile();
 const DATA = fileURLToPath(new URL('../../../../shared/data/', import.meta.url));
 
 test('pq model score takes a million rows from standard input in a heap of 200 MB', { timeout: 300_000 }, () => {
