@@ -25,6 +25,7 @@ const OTHERS: readonly (readonly [code: string, text: string])[] = [
   ['EVIDENCE_AUTHOR', 'The two headers are not of one validator: they prove nothing.'],
   ['EVIDENCE_CHAIN', 'The two headers are of another chain: they prove nothing.'],
   ['EVIDENCE_SAME', 'The two headers are the same, or not in order: they prove nothing.'],
+  ['FILES_DELETED', 'Files of a home were deleted: the message says how to restore them, or to accept the loss.'],
   ['INTERRUPTED', 'Stopped before the end.'],
   [
     'KIND_UNJUDGED',

@@ -3,6 +3,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { filesIn } from '../disk/folders.ts';
 import { homePaths } from '../disk/home-layout.ts';
+import { Inventory } from '../disk/inventory.ts';
 import { replaceFile } from '../disk/replace-file.ts';
 import { parseJson } from '../json.ts';
 import { syncDirectory } from '../store/durable-file.ts';
@@ -79,7 +80,10 @@ async function append(home: string, subject: AuditSubject, line: string, limits:
   const newest = numbers.at(-1);
   const isFull = newest === undefined || (await stat(fileOf(folder, subject, newest))).size >= limits.fileBytes;
   const number = (newest ?? 0) + Number(isFull);
+  const inventory = new Inventory(home);
+  if (isFull) inventory.beforeWrite(fileOf(folder, subject, number));
   const file = await open(fileOf(folder, subject, number), 'a+', 0o600);
+  if (isFull) inventory.add(fileOf(folder, subject, number));
   try {
     if (isFull) await adopt(fileOf(folder, subject, number), folder);
     await file.appendFile(`${(await isCut(file)) ? '\n' : ''}${line}\n`);
@@ -87,7 +91,10 @@ async function append(home: string, subject: AuditSubject, line: string, limits:
   } finally {
     await file.close();
   }
-  for (const old of numbers) if (old <= number - limits.files) await rm(fileOf(folder, subject, old), { force: true });
+  for (const old of numbers.filter((each) => each <= number - limits.files)) {
+    inventory.remove(fileOf(folder, subject, old));
+    await rm(fileOf(folder, subject, old), { force: true });
+  }
 }
 
 /** Makes a new entry of a folder durable. If root has made it, the folder's owner gets it, or the validator could not write to it. */

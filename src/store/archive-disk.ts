@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import type { Inventory } from '../disk/inventory.ts';
 import { PqError } from '../errors.ts';
 import { storageError, syncDirectory } from './durable-file.ts';
 
@@ -36,13 +37,15 @@ export function archiveDamaged(file: string, lost = 'a part', data: PqError['dat
 /** The archive's files in one directory. Reads and writes block, but only {@link sync} waits for the disk to write. */
 export class ArchiveDirectory implements ArchiveDisk {
   readonly #directory: string;
+  readonly #inventory: Inventory | undefined;
   readonly #open = new Map<string, { readonly fd: number; usedAt: number }>();
   readonly #unsynced = new Set<string>();
   #uses = 0;
 
-  /** Creates the directory if it is missing. */
-  constructor(directory: string) {
+  /** Creates the directory if it is missing. `inventory` is told of the files that are created and removed. */
+  constructor(directory: string, inventory?: Inventory) {
     this.#directory = directory;
+    this.#inventory = inventory;
     this.#do('', 'create', () => fs.mkdirSync(directory, { recursive: true, mode: 0o700 }));
   }
 
@@ -89,7 +92,10 @@ export class ArchiveDirectory implements ArchiveDisk {
   remove(name: string): void {
     this.release(name);
     this.#unsynced.delete(name);
-    this.#do(name, 'delete', () => fs.rmSync(this.#path(name), { force: true }));
+    this.#do(name, 'delete', () => {
+      this.#inventory?.remove(this.#path(name));
+      fs.rmSync(this.#path(name), { force: true });
+    });
   }
 
   release(name: string): void {
@@ -133,7 +139,9 @@ export class ArchiveDirectory implements ArchiveDisk {
       if (this.#open.size >= MAX_OPEN_FILES) {
         this.release([...this.#open].reduce((a, b) => (a[1].usedAt < b[1].usedAt ? a : b))[0]);
       }
+      if (creates) this.#inventory?.beforeWrite(path);
       file = { fd: fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600), usedAt: 0 };
+      if (creates) this.#inventory?.add(path);
       this.#open.set(name, file);
     }
     file.usedAt = this.#uses++;

@@ -36,12 +36,13 @@ const UNREAD = /lock|disk-check|reload\.json|spare/;
 const MAY_PASS: readonly [RegExp, readonly Noise[]][] = [
   [/data\.mdb$/, ['zeroed page', 'random page', 'changed byte', 'cut']],
   [/windows\/log/, ['cut', 'missing']],
-  [/^audit|^config|^approvals|token$/, ['changed byte', 'cut', 'missing']],
+  [/^config|^approvals|token$/, ['changed byte', 'cut', 'missing']],
+  [/^audit/, ['changed byte', 'cut']],
   [/^(?:clients|keystore|validator|genesis)\.json|members\.json/, ['changed byte']],
   [/^approvals/, ['empty']],
-  // The commands have checks of their own for the keys, the clients and the last-signed record.
-  [/^(?:clients|keystore|validator)\.json|last-signed/, ['missing']],
-  [/members\.json|window-imports|state\.copy|forests|snapshots|policies\/[^/]+$/, ['missing']],
+  // The commands have checks of their own for the keys and the last-signed record.
+  [/^(?:keystore|validator)\.json|last-signed/, ['missing']],
+  [/members\.json|state\.copy|snapshots/, ['missing']],
 ];
 const mayPass = (file: string, noise: Noise) =>
   UNREAD.test(file) || MAY_PASS.some(([name, noises]) => name.test(file) && noises.includes(noise));
@@ -50,7 +51,8 @@ const ownFiles = () =>
   fs
     .readdirSync(whole, { recursive: true, encoding: 'utf8' })
     .filter(
-      (file) => fs.statSync(join(whole, file)).isFile() && !/^(?:card\.json|windows\.json|blocked\.csv)$/.test(file),
+      (file) =>
+        fs.statSync(join(whole, file)).isFile() && !/^(?:card\.json|windows\.json|blocked\.csv)$|inventory/.test(file),
     )
     .sort();
 

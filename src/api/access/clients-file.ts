@@ -11,6 +11,7 @@ import { toHex } from '../../bytes.ts';
 import { identityOfToken } from '../../client/token.ts';
 import { sha3_256, utf8 } from '../../crypto/bytes.ts';
 import { homePaths } from '../../disk/home-layout.ts';
+import { Inventory } from '../../disk/inventory.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { PqError } from '../../errors.ts';
 import { parseUserJson } from '../../json.ts';
@@ -188,7 +189,10 @@ function change(home: string, edit: (clients: NamedClient[]) => NamedClient[]): 
   const lock = `${path}.new`;
   closeSync(openNew(lock));
   try {
-    replaceFile(path, textOf(edit(readClients(home))), { mode: FILE_MODE });
+    const [text, inventory] = [textOf(edit(readClients(home))), new Inventory(home)];
+    inventory.beforeWrite(clientsFile(home));
+    replaceFile(path, text, { mode: FILE_MODE });
+    inventory.add(clientsFile(home));
   } finally {
     rmSync(lock, { force: true });
   }

@@ -22,7 +22,9 @@ export async function examineTransfer(home: string, settings: Settings): Promise
   const about = isBackup(home) ? 'backup' : 'hand-over';
   try {
     if (isBackup(home)) return await examineBackup(home);
-    const losses = lossWarnings(lossesOf(home), settings).map(
+    // The check of the files names the deleted ones.
+    const uncopied = lossesOf(home).filter(({ deleted }) => deleted === undefined);
+    const losses = lossWarnings(uncopied, settings).map(
       (mend): Finding => ({ about: 'lost data', mend, isWarning: true }),
     );
     return [...examineHandOver(home, settings), ...losses];

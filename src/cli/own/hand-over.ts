@@ -9,7 +9,7 @@ import { isPqError } from '../../errors.ts';
 import { isBackup, requireWhole } from '../../node/home/backup-list.ts';
 import { HandOver } from '../../node/home/hand-over.ts';
 import { acceptLoss, fillIn } from '../../node/home/loss-remedies.ts';
-import { lossesOf, lossesOfOldCopy, noteLosses } from '../../node/home/losses.ts';
+import { allLossesOf, lossesOf, lossesOfOldCopy, noteLosses } from '../../node/home/losses.ts';
 import { HANDED_PARTS } from '../../node/home/manifest.ts';
 import {
   findPrevious,
@@ -112,7 +112,7 @@ function fillsIn(all: readonly PreviousHome[], { home, from, lost }: HandOverOpt
   if (from === undefined || !isBackup(from) || (!lost && all.length > 0)) return false;
   const key = memberIn(from)?.key;
   const isNewer = all.some((previous) => unfitnessOf(from, { ...previous, isLost: true }) === undefined);
-  return key !== undefined && !isNewer && lossesOf(home).some(({ unreadKey }) => unreadKey === key);
+  return key !== undefined && !isNewer && allLossesOf(home).some(({ unreadKey }) => unreadKey === key);
 }
 
 /** If the file that names them is damaged, any other home of the same member counts as the previous one. */

@@ -2,6 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isPqError } from '../../errors.ts';
 import type { Depth } from './damage.ts';
+import { allLossesOf, deletionWarning } from './losses.ts';
 import { HOME_PARTS } from './manifest.ts';
 import type { HomePart } from './part.ts';
 
@@ -23,7 +24,7 @@ export async function checkHome(
   depth: Depth = 'full',
   pause = (): Promise<unknown> => delay(SECOND_LOOK_MS),
 ): Promise<HomeProblem[]> {
-  const lasting: HomeProblem[] = [];
+  const lasting = deletionProblems(home);
   for (const part of HOME_PARTS) {
     const first = new Set((await problemsOf(part, home, depth)).map(({ message }) => message));
     if (first.size === 0) continue;
@@ -34,13 +35,29 @@ export async function checkHome(
   return lasting;
 }
 
+function deletionProblems(home: string): HomeProblem[] {
+  try {
+    const losses = allLossesOf(home);
+    return HOME_PARTS.flatMap((part) => {
+      const message = deletionWarning(part, losses);
+      return message === undefined ? [] : { part: part.name, level: 'warn', code: 'FILES_DELETED', message };
+    });
+  } catch (error) {
+    return [failureOf('process', home, error)];
+  }
+}
+
 async function problemsOf({ name: part, check }: HomePart, home: string, depth: Depth): Promise<HomeProblem[]> {
   try {
     const messages = (await check?.(home, depth)) ?? [];
     return messages.map((message) => ({ part, level: 'warn', code: 'HOME_DAMAGED', message }));
   } catch (error) {
-    if (isPqError(error)) return [{ part, level: 'error', code: error.code, message: error.message }];
-    const message = `The part ${part} of ${home} cannot be read: check the disk and the permissions. ${(error as Error).message}`;
-    return [{ part, level: 'error', code: 'HOME_UNREADABLE', message }];
+    return [failureOf(part, home, error)];
   }
+}
+
+function failureOf(part: string, home: string, error: unknown): HomeProblem {
+  if (isPqError(error)) return { part, level: 'error', code: error.code, message: error.message };
+  const message = `The part ${part} of ${home} cannot be read: check the disk and the permissions. ${(error as Error).message}`;
+  return { part, level: 'error', code: 'HOME_UNREADABLE', message };
 }

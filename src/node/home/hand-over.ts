@@ -12,7 +12,8 @@ import { isPqError } from '../../errors.ts';
 import { notedMembers } from '../known-network.ts';
 import { backupListOf, isBackup, requireWhole } from './backup-list.ts';
 import { areClientsLinked, tokensOf } from './carried-clients.ts';
-import { type Loss, LossList, lossesOf, lossWarnings } from './losses.ts';
+import { unwatchCopies, watchFiles } from './deleted-files.ts';
+import { allLossesOf, type Loss, LossList, lossWarnings } from './losses.ts';
 import { HANDED_PARTS, usedParts } from './manifest.ts';
 import { type Carrier, carriersOf, type HomePart, type PartSettings } from './part.ts';
 import {
@@ -115,6 +116,7 @@ export class HandOver {
   /** Call it before anything else reads the home's data. Throws `CLIENTS_DIFFER`, `PRIVACY_FILE`, and the errors of the disk. */
   async takeOver(): Promise<void> {
     const { home, store, settings } = this.#parts;
+    this.losses.addDeletions();
     const isMember = this.#previous.length > 0 && knowsAsMember(home, memberIn(home)?.key);
     // A home that release 0.2.0 has run as a member has served its clients ever since.
     for (const previous of this.#previous) previous.tokens ??= isMember ? [] : tokensOf(home);
@@ -140,6 +142,7 @@ export class HandOver {
     // A member that is alone may know of its keys before it has the history. Only the running node can tell.
     this.#settle(isMember && notedMembers(home)!.length > 1);
     this.#warn(obstacle);
+    watchFiles(home);
   }
 
   /** Call it from time to time while the validator runs. Throws the errors of the disk. */
@@ -169,6 +172,7 @@ export class HandOver {
   #removeCopies(part: HomePart): void {
     this.#damaged.delete(part.name);
     try {
+      unwatchCopies(this.#parts.home, part);
       for (const { given } of carriersOf(part))
         if (given) rmSync(join(this.#parts.home, given), { recursive: true, force: true });
     } catch {
@@ -204,7 +208,10 @@ export class HandOver {
       const isTaken = ({ part }: Loss): boolean => taken.includes(part);
       // A backup of release 0.2.0 lacks some parts, and does not say so.
       if (!isBackup(folder) || backupListOf(folder))
-        this.losses.replace([...this.losses.all.filter((loss) => !isTaken(loss)), ...lossesOf(folder).filter(isTaken)]);
+        this.losses.replace([
+          ...this.losses.all.filter((loss) => !isTaken(loss)),
+          ...allLossesOf(folder).filter(isTaken),
+        ]);
       // That home may have gone on with its own hand-over.
       for (const earlier of this.#previous.slice(this.#previous.indexOf(previous) + 1)) {
         const there = itsOwn.find(({ key }) => key === earlier.key);

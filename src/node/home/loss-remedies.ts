@@ -1,6 +1,7 @@
 /** The two ways in which an operator ends a loss: a backup fills the part in, or the home goes on without the data. */
 import { PqError } from '../../errors.ts';
 import { checkBackup } from './backup-list.ts';
+import { watchFiles } from './deleted-files.ts';
 import { HAND_OVER_ADVICE, type HandOver } from './hand-over.ts';
 import type { LossList } from './losses.ts';
 import { HANDED_PARTS } from './manifest.ts';
@@ -12,18 +13,22 @@ import { type HandOverParts, takePart, warnOfPart } from './take-part.ts';
 export async function fillIn(parts: HandOverParts, losses: LossList, backup: string): Promise<boolean> {
   const { list, damaged } = checkBackup(backup);
   const due = losses.all.filter(({ unreadKey }) => unreadKey === memberIn(backup)!.key);
+  // Nobody can tell whether the backup has all deleted files, so only the operator ends such a loss.
+  const ending = due.filter(({ deleted }) => deleted === undefined);
+  let isWhole = true;
   for (const part of HANDED_PARTS.filter(({ name }) => due.some((loss) => loss.part === name))) {
-    if (damaged.some(([, name]) => name === part.name || name === ''))
-      warnOfPart(parts.log, part, `It is damaged in ${backup}.`);
-    else if (await takePart(parts, part, carriersOf(part), { from: backup, isFilling: true })) {
+    const isDamaged = damaged.some(([, name]) => name === part.name || name === '');
+    if (isDamaged) warnOfPart(parts.log, part, `It is damaged in ${backup}.`);
+    if (!isDamaged && (await takePart(parts, part, carriersOf(part), { from: backup, isFilling: true }))) {
       for (const carrier of carriersOf(part)) carrier.lose?.(parts, list?.madeMs ?? 0);
       await parts.store.sync();
       // A backup of release 0.2.0 lacks some parts, and does not say so.
       if (list !== undefined)
-        losses.replace(losses.all.filter((loss) => loss.part !== part.name || !due.includes(loss)));
-    }
+        losses.replace(losses.all.filter((loss) => loss.part !== part.name || !ending.includes(loss)));
+    } else isWhole = false;
   }
-  return !due.some((loss) => losses.all.includes(loss));
+  watchFiles(parts.home);
+  return isWhole && !ending.some((loss) => losses.all.includes(loss));
 }
 
 /** Goes on without the lost data of a part, and ends its warning. Throws `HAND_OVER_OPEN`. */

@@ -2,12 +2,16 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { homePaths } from '../../disk/home-layout.ts';
+import { Inventory } from '../../disk/inventory.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { contentOf, jsonFileOf } from '../features/policies/json-files.ts';
 import { isBackup } from './backup-list.ts';
+import { deletionsIn } from './deleted-files.ts';
 import { HANDED_PARTS, usedParts } from './manifest.ts';
 import { carriersOf, type HomePart, type PartSettings } from './part.ts';
 import { memberIn } from './previous-home.ts';
+
+const MAX_NAMED_DELETIONS = 3;
 
 export interface Loss {
   readonly part: string;
@@ -15,6 +19,8 @@ export interface Loss {
   readonly unreadKey?: string | undefined;
   /** See `HomePart.isBlindIn`. */
   readonly isBlind?: boolean;
+  /** Names the files, if somebody has deleted them. */
+  readonly deleted?: string;
 }
 
 /** If the file is damaged, every part may have a loss. */
@@ -25,6 +31,11 @@ export function lossesOf(home: string): Loss[] {
     contentOf<Loss[]>(readFileSync(path)) ??
     HANDED_PARTS.map(({ name, isBlindIn }) => ({ part: name, unreadKey: '', isBlind: isBlindIn !== undefined }))
   );
+}
+
+/** Also has the files that were deleted since the last start. */
+export function allLossesOf(home: string): Loss[] {
+  return [...lossesOf(home), ...deletionsIn(home)];
 }
 
 export function noteLosses(home: string, losses: readonly Loss[]): void {
@@ -53,6 +64,14 @@ export class LossList {
     noteLosses(this.#home, losses);
     this.#all = losses;
   }
+
+  /** Call it before files are made again, which would hide that they were deleted. Throws the errors of the disk. */
+  addDeletions(): void {
+    const inventory = new Inventory(this.#home);
+    const files = inventory.deleted();
+    if (files.length > 0) this.replace([...this.#all, ...deletionsIn(this.#home, files)]);
+    for (const file of files) inventory.remove(join(this.#home, file));
+  }
 }
 
 /** The loss of all data of a part. `copy` has what is left of the home with this key. */
@@ -76,15 +95,37 @@ export function unnotedLossesOf(folder: string): Loss[] {
   return isUnlisted ? lossesOfOldCopy(folder, memberIn(folder)?.key) : [];
 }
 
-/** One warning for each part in use. */
+/** Undefined if no files of the part were deleted. */
+export function deletionWarning({ name, what, loss }: HomePart, losses: readonly Loss[]): string | undefined {
+  const own = losses.filter(({ part, deleted }) => part === name && deleted !== undefined);
+  if (own.length === 0) return undefined;
+  return [
+    `Files of the part ${name} (${what}) were deleted: ${own
+      .slice(-MAX_NAMED_DELETIONS)
+      .map(({ deleted }) => deleted)
+      .join('; ')}.`,
+    'If a backup has them, stop the validator, and run pq keys hand-over --from BACKUP.',
+    own.some(({ isBlind }) => isBlind) ? (loss ?? []) : [],
+    acceptanceOf(name),
+  ]
+    .flat()
+    .join(' ');
+}
+
+function acceptanceOf(part: string): string {
+  return `When nothing more can be restored, stop the validator, and run pq keys hand-over --accept-loss ${part}.`;
+}
+
+/** The warnings for the parts in use. */
 export function lossWarnings(losses: readonly Loss[], settings: PartSettings): string[] {
-  return usedParts(settings).flatMap(({ name, loss }) => {
-    const own = losses.filter(({ part }) => part === name);
-    if (own.length === 0) return [];
+  return usedParts(settings).flatMap((used) => {
+    const { name, loss } = used;
+    const deletion = deletionWarning(used, losses) ?? [];
+    const own = losses.filter(({ part, deleted }) => part === name && deleted === undefined);
+    if (own.length === 0) return deletion;
     const lack = own.some(({ unreadKey }) => unreadKey !== undefined)
       ? `The part ${name} was not copied, so data of any age may be missing. A backup that has it can fill it in: pq keys hand-over --lost --from BACKUP.`
       : `The part ${name} lacks the data that came after its copy was made.`;
-    const end = `When nothing more can be restored, stop the validator, and run pq keys hand-over --accept-loss ${name}.`;
-    return [lack, loss ?? [], end].flat().join(' ');
+    return [[lack, loss ?? [], acceptanceOf(name)].flat().join(' '), deletion].flat();
   });
 }

@@ -54,6 +54,7 @@ export const HOME_PARTS: readonly HomePart[] = [
     check: checkClients,
     travel: [CLIENTS_CARRIER],
     paths: [`${AT.clients}*`],
+    watched: /\.json$/,
   },
   {
     name: 'audit',
@@ -61,6 +62,7 @@ export const HOME_PARTS: readonly HomePart[] = [
     check: checkAudit,
     travel: [{ copy: carryAudit, takeOver: ({ from, home }) => carryAudit(from, home) }],
     paths: [AT.audit],
+    watched: /-\d+\.jsonl$/,
   },
   ...FEATURE_PARTS,
   {
@@ -116,6 +118,7 @@ export const HOME_PARTS: readonly HomePart[] = [
       AT.clockRequest,
       AT.clockAnswer,
       AT.diskCheck,
+      AT.inventory,
       `${AT.lock}*`,
       'data/kernel-lock',
       'data/stderr-*',

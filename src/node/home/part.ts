@@ -14,6 +14,8 @@ export interface HomePart {
   readonly what: string;
   /** Files and folders, relative to the home. A `*` at the end stands for any text. */
   readonly paths: readonly string[];
+  /** Matches the files whose deletion is a loss. Each start notes them. Their writers tell the `Inventory` of new and expired ones. */
+  readonly watched?: RegExp;
   /** Its names in the store. Each also stands for the names that go on with a slash. */
   readonly storeNames?: readonly string[];
   /** `never`: the reason, for the manual. For names in the store: `[storedValues('FILE', ['NAME'])]`. */
@@ -29,6 +31,8 @@ export interface HomePart {
   readonly needsListedBackup?: true;
   /** True if a copy that lacks data of the part cannot tell which. The part is then not used until the operator acts. */
   isBlindIn?(copy: string): boolean;
+  /** The same for a home that has lost watched files. */
+  isBlindAfterDeletion?(home: string): boolean;
   /** Called when the operator accepts a loss. */
   giveUp?(home: string): Promise<void>;
   /** Reads only, also while the validator runs. Returns warnings, and throws if the part cannot be used. */

@@ -7,7 +7,8 @@ import { HOME_LAYOUT, homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { type BackupList, backupListOf, isBackup, requireWhole, writeBackupList } from './backup-list.ts';
 import { admitNobody, tokensOf } from './carried-clients.ts';
-import { lossesOf, noteLosses, unnotedLossesOf, wholeLoss } from './losses.ts';
+import { watchFiles } from './deleted-files.ts';
+import { allLossesOf, lossesOf, noteLosses, unnotedLossesOf, wholeLoss } from './losses.ts';
 import { HANDED_PARTS, HOME_PARTS, partOfFile } from './manifest.ts';
 import { carriersOf } from './part.ts';
 import {
@@ -111,6 +112,7 @@ export async function prepareNewHome(
     ? { home: '.', ...copied, madeMs: list?.madeMs ?? 0, isLost: unread.length === 0, done }
     : { home: relative(to, from), ...copied, madeMs: nowMs, signs: signsIn(from), files, isLost: isOutdated };
   notePreviousHomes(draft, [previous, ...earlier]);
+  watchFiles(draft);
   return Object.fromEntries(unread);
 }
 
@@ -148,6 +150,6 @@ async function copyParts(
   const losses = HANDED_PARTS.filter(({ name }) => name in unread).map((part) =>
     wholeLoss(part, to, memberIn(from)?.key),
   );
-  noteLosses(to, [...lossesOf(from), ...unnotedLossesOf(from), ...losses]);
+  noteLosses(to, [...allLossesOf(from), ...unnotedLossesOf(from), ...losses]);
   return unread;
 }

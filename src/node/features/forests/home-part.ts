@@ -21,5 +21,6 @@ export const FORESTS_PART: HomePart = {
   needsListedBackup: true,
   setting: 'forests',
   paths: [HOME_LAYOUT.forests],
+  watched: /\.(?:own|peer)$/,
   storeNames: ['forest-reports'],
 };

@@ -15,5 +15,6 @@ export const LABELS_PART: HomePart = {
     storedValues('label-readers', ['labels/knowing']),
   ],
   paths: [HOME_LAYOUT.labels],
+  watched: /\/labels\.jsonl$/,
   storeNames: ['labels', 'label'],
 };

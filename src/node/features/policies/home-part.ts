@@ -20,4 +20,5 @@ export const POLICIES_PART: HomePart = {
   ],
   warning: { code: 'REASONS_NOT_KEPT', message: 'This home may lack the reasons of earlier votes.' },
   paths: [HOME_LAYOUT.policies, HOME_LAYOUT.givenPolicies],
+  watched: /\.(?:votes|policy|reference)$|\/[0-9a-f]{32}\/model\.json$/,
 };

@@ -7,6 +7,7 @@ import type { Model } from '../../../agent/model.ts';
 import { type ModelSource, modelKeyOf } from '../../../agent/model-source.ts';
 import { readBounded } from '../../../agent/onnx/read-bounded.ts';
 import { OwnPools } from '../../../agent/processes/own-pools.ts';
+import type { Inventory } from '../../../disk/inventory.ts';
 import { syncFolderAsync } from '../../../disk/replace-file.ts';
 import { PqError } from '../../../errors.ts';
 import { openModelFile } from '../learning/learned-model.ts';
@@ -23,12 +24,14 @@ export interface Manifest extends Pick<ModelSource, 'card' | 'operators'> {
 
 export class KeptModels {
   readonly #folder: string;
+  readonly #inventory: Inventory | undefined;
   /** Loading stops the other runs of a process, so copies share none with the models that vote. */
   readonly #pools = new OwnPools(1);
   readonly #open = new Map<string, Promise<Model | undefined>>();
 
-  constructor(folder: string) {
+  constructor(folder: string, inventory?: Inventory) {
     this.#folder = folder;
+    this.#inventory = inventory;
   }
 
   /** Copies a model, unless it has a whole copy or no source. Calls must take turns. Throws `MODEL_HASH`, and the errors of the disk. */
@@ -47,6 +50,7 @@ export class KeptModels {
     await rm(folder, { recursive: true, force: true });
     for (const each of [join(unfinished, 'files'), unfinished]) await syncFolderAsync(each);
     await rename(unfinished, folder);
+    this.#inventory?.add(join(folder, 'model.json'));
     await syncFolderAsync(this.#folder);
   }
 
@@ -91,7 +95,10 @@ export class KeptModels {
     for (const key of names.filter((name) => KEY.test(name))) {
       const folder = join(this.#folder, key);
       if (used.has(key)) await utimes(folder, nowMs / 1000, nowMs / 1000);
-      else if (oldestMs > 0 && (await stat(folder)).mtimeMs < oldestMs) await rm(folder, { recursive: true });
+      else if (oldestMs > 0 && (await stat(folder)).mtimeMs < oldestMs) {
+        this.#inventory?.remove(join(folder, 'model.json'));
+        await rm(folder, { recursive: true });
+      }
     }
   }
 }

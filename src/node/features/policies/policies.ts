@@ -14,6 +14,7 @@ import type { Basis, Details } from '../../../agent/reasons/grounds.ts';
 import type { Reference, ReferenceStore } from '../../../agent/reasons/reference.ts';
 import type { WindowSet } from '../../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
+import type { Inventory } from '../../../disk/inventory.ts';
 import { isPqError } from '../../../errors.ts';
 import { ArchiveDirectory, type ArchiveDisk } from '../../../store/archive-disk.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
@@ -38,8 +39,8 @@ export interface PolicyFiles {
 }
 
 /** Creates the folder if it is missing. */
-export function policyFilesIn(folder: string): PolicyFiles {
-  return { disk: new ArchiveDirectory(folder), models: new KeptModels(join(folder, 'models')) };
+export function policyFilesIn(folder: string, inventory?: Inventory): PolicyFiles {
+  return { disk: new ArchiveDirectory(folder, inventory), models: new KeptModels(join(folder, 'models'), inventory) };
 }
 
 export interface PolicyParts extends PolicyFiles {

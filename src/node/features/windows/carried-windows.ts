@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { utf8 } from '../../../bytes.ts';
 import { copyFile } from '../../../disk/folders.ts';
 import { HOME_LAYOUT, homePaths } from '../../../disk/home-layout.ts';
+import { Inventory } from '../../../disk/inventory.ts';
 import { syncFolder } from '../../../disk/replace-file.ts';
 import { isPqError, PqError } from '../../../errors.ts';
 import { Database } from '../../../store/database.ts';
@@ -81,6 +82,7 @@ function givenEntriesOf(folder: string): AsyncIterable<Entry> {
 export async function giveUpImports(home: string): Promise<void> {
   const database = await openWindows(home);
   try {
+    new Inventory(home).remove(homePaths(home).windowImports);
     rmSync(homePaths(home).windowImports, { force: true });
     const book = bookOf(database);
     book.giveUpImports();

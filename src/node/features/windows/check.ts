@@ -38,11 +38,17 @@ export async function checkWindows(home: string, depth: Depth): Promise<string[]
   return problems;
 }
 
+export function hasDatabase(home: string): boolean {
+  return Boolean(statSync(join(homePaths(home).windows, 'lmdb', 'data.mdb'), { throwIfNoEntry: false })?.size);
+}
+
 function lossIn(home: string): string[] {
   const { windows, windowImports } = homePaths(home);
   const file = join(windows, 'lmdb', 'data.mdb');
   const hasRun = existsSync(windowImports) || existsSync(join(windows, 'log'));
-  return hasRun && !statSync(file, { throwIfNoEntry: false })?.size
-    ? [`${file} is empty or missing. ${REBUILT} If you no longer use windows, delete ${windows} and ${windowImports}.`]
+  return hasRun && !hasDatabase(home)
+    ? [
+        `${file} is empty or missing. ${REBUILT} If you no longer use windows, run pq keys hand-over --accept-loss windows.`,
+      ]
     : [];
 }

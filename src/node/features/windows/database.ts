@@ -21,7 +21,7 @@ export type OpenWindows = Database & { readonly note: ImportsNote; readonly file
 
 /** Throws `WINDOWS_DAMAGED`, and the codes of the disk. */
 export async function openWindows(home: string): Promise<OpenWindows> {
-  const { windows, windowPages, windowImports } = homePaths(home);
+  const { windows, windowPages } = homePaths(home);
   // Only the whole checksum shows a changed count, so no vote may come before it.
   const open = (): Promise<Database> =>
     Database.open(windows, { checkFirstBytes: Number.POSITIVE_INFINITY }).catch((error: unknown) =>
@@ -35,7 +35,7 @@ export async function openWindows(home: string): Promise<OpenWindows> {
     await shrink(windows, database);
     database = await open();
   }
-  return Object.assign(database, { note: new ImportsNote(windowImports), files: new ArchiveDirectory(windowPages) });
+  return Object.assign(database, { note: new ImportsNote(home), files: new ArchiveDirectory(windowPages) });
 }
 
 function fileIn(folder: string): string {

@@ -1,7 +1,7 @@
 import { HOME_LAYOUT } from '../../../disk/home-layout.ts';
 import type { HomePart } from '../../home/part.ts';
 import { giveUpImports, IMPORTS_NOTE_CARRIER, noteIn, WINDOWS_CARRIER } from './carried-windows.ts';
-import { checkWindows } from './check.ts';
+import { checkWindows, hasDatabase } from './check.ts';
 
 export const WINDOWS_PART: HomePart = {
   name: 'windows',
@@ -9,10 +9,13 @@ export const WINDOWS_PART: HomePart = {
   check: checkWindows,
   travel: [IMPORTS_NOTE_CARRIER, WINDOWS_CARRIER],
   isBlindIn: (copy) => noteIn(copy) === undefined,
+  isBlindAfterDeletion: (home) => noteIn(home) === undefined && !hasDatabase(home),
   needsListedBackup: true,
   giveUp: giveUpImports,
   loss: 'Repeat all imports, also the early ones. Windows that may lack rows are unknown.',
   setting: 'windows',
   warning: { code: 'WINDOWS_NOT_MOVED', message: 'All windows are unknown, because they may lack imported history.' },
   paths: [HOME_LAYOUT.windows, HOME_LAYOUT.windowImports],
+  // The note tells of a deleted database.
+  watched: /window-imports\.json$/,
 };

@@ -1,6 +1,8 @@
 /** A copy of the imported periods, outside the windows' folder. Windows that are built again are then unknown until they have these rows. */
 import { existsSync, readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
+import { homePaths } from '../../../disk/home-layout.ts';
+import { Inventory } from '../../../disk/inventory.ts';
 import { replaceFile } from '../../../disk/replace-file.ts';
 import { PqError } from '../../../errors.ts';
 import { contentOf, jsonFileOf } from '../policies/json-files.ts';
@@ -8,10 +10,12 @@ import { type ImportedPeriods, joinPeriods } from './imported-periods.ts';
 
 export class ImportsNote {
   readonly #path: string;
+  readonly #inventory: Inventory;
   #written = '[]';
 
-  constructor(path: string) {
-    this.#path = path;
+  constructor(home: string) {
+    this.#path = homePaths(home).windowImports;
+    this.#inventory = new Inventory(home);
   }
 
   /** The noted periods that a database lacks, because it is new or an older copy. `own` is undefined for a new one. Throws `WINDOWS_DAMAGED`. */
@@ -19,14 +23,16 @@ export class ImportsNote {
     const noted = existsSync(this.#path) ? contentOf<ImportedPeriods[]>(readFileSync(this.#path)) : [];
     if (noted !== undefined) return noted.filter((periods) => !own?.some((each) => covers(each, periods)));
     if (own !== undefined) return [];
-    const message = `${this.#path} is damaged. Delete it, restart the validator, and run each pq windows import again at once: until then, the windows count too little.`;
+    const message = `${this.#path} is damaged. Stop the validator, and run pq keys hand-over --accept-loss windows. Then start it, and run each pq windows import again at once: until then, the windows count too little.`;
     throw new PqError('WINDOWS_DAMAGED', message, { path: this.#path });
   }
 
   /** Throws the errors of the disk. */
   keep(periods: readonly ImportedPeriods[]): void {
     const text = JSON.stringify(periods);
-    if (text !== this.#written) replaceFile(this.#path, jsonFileOf(periods), { mode: 0o600 });
+    if (text === this.#written) return;
+    replaceFile(this.#path, jsonFileOf(periods), { mode: 0o600 });
+    this.#inventory.add(this.#path);
     this.#written = text;
   }
 }

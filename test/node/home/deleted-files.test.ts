@@ -1,0 +1,102 @@
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { homePaths } from '../../../src/disk/home-layout.ts';
+import { Inventory } from '../../../src/disk/inventory.ts';
+import { auditOf } from '../../../src/node/audit-log.ts';
+import { writeKind } from '../../../src/node/features/forests/stored.ts';
+import { VoteLog } from '../../../src/node/features/policies/vote-log.ts';
+import { checkHome } from '../../../src/node/home/check-home.ts';
+import { acceptLoss, fillIn } from '../../../src/node/home/loss-remedies.ts';
+import { HANDED_PARTS } from '../../../src/node/home/manifest.ts';
+import { backUp } from '../../../src/node/home/transfer.ts';
+import { ArchiveDirectory } from '../../../src/store/archive-disk.ts';
+import { temporaryDirectory } from '../temporary.ts';
+import { everywhere, give, held, homeIn, idOf, NOW, rotate, SETTINGS, start, withStore } from './own-data.ts';
+
+const named = async (home) =>
+  (await checkHome(home, 'start', async () => undefined)).flatMap(({ code, part }) =>
+    code === 'FILES_DELETED' ? part : [],
+  );
+const remove = (home, ...paths) => paths.map((path) => rmSync(join(home, path), { recursive: true }));
+
+function storeForests(home, ...members) {
+  const disk = new ArchiveDirectory(homePaths(home).forests, new Inventory(home));
+  writeKind(disk, 'card', { own: { seat: { published: '{}' } }, peers: members.map((member) => ({ member })) });
+  disk.close();
+}
+
+/** Its files are older than its inventory, as in a home of release 0.2.0. */
+async function usedHome() {
+  const folder = temporaryDirectory();
+  const a = homeIn(folder, 'a');
+  await give(a, 1);
+  storeForests(a, 'b');
+  expect(await named(a)).toEqual([]);
+  await start(a);
+  await backUp(a, join(folder, 'backup'), { nowMs: NOW });
+  return { folder, a, backup: join(folder, 'backup') };
+}
+
+test.each([
+  ['reasons', ['data/policies']],
+  ['audit', ['audit/labels-000001.jsonl']],
+  ['forests', ['data/forests']],
+  ['labels', ['labels']],
+  ['clients', ['clients.json']],
+  ['windows', ['data/windows', 'data/window-imports.json']],
+])('deleted files of %s are named, also in copies, until the operator accepts the loss', async (name, paths) => {
+  const { folder, a, backup } = await usedHome();
+  remove(a, ...paths);
+  expect(await named(a)).toEqual([name]);
+  await backUp(a, join(folder, 'later'), { nowMs: NOW });
+  expect(await named(join(folder, 'later'))).toEqual([name]);
+
+  await start(a);
+  const handOver = await start(a);
+  expect(handOver.warnings).toEqual([expect.stringContaining(paths.at(-1)!)]);
+  expect(handOver.missing).toEqual(name === 'windows' ? [name] : []);
+  await withStore(a, (store) =>
+    fillIn({ home: a, store, settings: SETTINGS, nowMs: NOW, log() {} }, handOver.losses, backup),
+  );
+  expect([await held(a), await named(a)]).toEqual([everywhere(1), [name]]);
+  await acceptLoss(a, handOver, HANDED_PARTS.find((part) => part.name === name)!);
+  expect([(await start(a)).warnings, await named(a)]).toEqual([[], []]);
+});
+
+test('a new file with the name of a deleted one does not hide the loss', async () => {
+  const { a } = await usedHome();
+  remove(a, 'audit', 'data/forests', 'clients.json');
+  await give(a, 2, ['audit', 'clients']);
+  storeForests(a, 'b');
+  expect(await named(a)).toEqual(['clients', 'audit', 'forests']);
+});
+
+test('expired files are no loss, and a file is watched from its creation', async () => {
+  const { a } = await usedHome();
+  const audit = auditOf(a, () => undefined, Date.now, { fileBytes: 1, files: 1 });
+  for (const action of ['a', 'b']) await audit({ subject: 'labels', action, via: 'node', by: '', details: {} });
+  storeForests(a, 'c');
+  const disk = new ArchiveDirectory(homePaths(a).policies, new Inventory(a));
+  const votes = new VoteLog(disk, () => 2);
+  votes.deleteBefore(2 * NOW);
+  votes.add(idOf(0), [], 2 * NOW);
+  disk.close();
+  expect(await named(a)).toEqual([]);
+  remove(a, 'audit/labels-000003.jsonl', `data/policies/${readdirSync(homePaths(a).policies)[0]}`);
+  expect(await named(a)).toEqual(['audit', 'reasons']);
+});
+
+test('restored and new homes lack nothing, unless a copy is deleted before their first start', async () => {
+  const { folder, a, backup } = await usedHome();
+  const [fromHome, fromBackup, robbed] = [
+    await rotate(a, folder, 'a2'),
+    await rotate(backup, folder, 'a3'),
+    await rotate(backup, folder, 'a4'),
+  ];
+  remove(robbed, 'findings.values');
+  for (const home of [fromHome, fromBackup, robbed, backup]) {
+    await start(home);
+    expect(await named(home)).toEqual(home === robbed ? ['findings'] : []);
+  }
+});
