@@ -278,18 +278,39 @@ export class DecisionsService {
   }
 
   async importWindows(
-    { kind, rows, run }: ImportWindowsRequest,
+    { kind, rows, run, table }: ImportWindowsRequest,
     { caller }: CallContext,
   ): Promise<MessageInitShape<typeof ImportWindowsResponseSchema>> {
     const service = this.#service();
-    if (kind === '' && rows.length === 0) return { sets: setMessagesOf(service.windows.sets) };
+    if (kind === '' && rows.length === 0) return { sets: setMessagesOf(service.windows.sets), takesTable: true };
     if (rows.length > MAX_BATCH)
       throw new PqError('RECORD_MANY', `A call may have ${MAX_BATCH} records: split it.`, { limit: MAX_BATCH });
     const records = rows.map(({ record, time, label }) => ({
       record: { ...(record ? recordOf(record) : { data: {} }), kind },
       ...{ timeMs: expiryOf(time) ?? Number.NaN, reject: label === 0 ? undefined : isReject(label) },
     }));
-    const imported = await service.importWindows(kind, records, run || randomInt(1, 2 ** 32), caller.client ?? '');
+    const span = table && { fromMs: expiryOf(table.oldest) ?? 0, toMs: expiryOf(table.newest) ?? 0, rows: table.rows };
+    if (
+      span &&
+      !(
+        run > 0 &&
+        span.rows >= rows.length &&
+        span.fromMs <= span.toMs &&
+        table.newest &&
+        new Date(span.toMs).getTime() >= 0
+      )
+    )
+      throw new PqError(
+        'RECORD_VALUE',
+        'A call with table needs run, the times oldest and newest, and the number of all rows.',
+      );
+    const imported = await service.importWindows(
+      kind,
+      records,
+      run || randomInt(1, 2 ** 32),
+      caller.client ?? '',
+      span,
+    );
     const partlyKnown = imported['partly known'];
     return { counted: imported.new + partlyKnown, partlyKnown, known: imported.known, skipped: imported['no time'] };
   }

@@ -51,6 +51,13 @@ interface Row {
   readonly isUngrouped: boolean;
 }
 
+/** `ImportWindowsRequest.Table` as JSON. */
+interface Span {
+  oldest?: string;
+  newest?: string;
+  rows: number;
+}
+
 /** Throws only while nothing is sent. */
 export async function importTable(file: string, options: ImportOptions, around: Surroundings): Promise<ExitCode> {
   const { terminal, signal } = around;
@@ -67,7 +74,8 @@ export async function importTable(file: string, options: ImportOptions, around: 
   const table = await openSources(file, set, { ...options, ...reading, text });
   for (const name of [options.key, options.label]) if (name !== undefined) table.require(name);
   for (const note of table.notes) say(note);
-  await requireRows(table, set, { ...options, reader }, say);
+  const span = await requireRows(table, set, { ...options, reader }, say);
+  const { takesTable } = await node!.call<{ readonly takesTable?: boolean }>('ImportWindows', {}, 0);
   if (options.label === undefined && set.windows.some(countsLabels))
     say('No labels are imported. If the table has some, name their column with --label.');
 
@@ -78,7 +86,7 @@ export async function importTable(file: string, options: ImportOptions, around: 
   let keyless = 0;
   const run = randomInt(1, 2 ** 32);
   const send = async (rows: readonly Row[]): Promise<void> => {
-    const request = { kind: set.kind, run, rows: rows.map(({ json }) => json) };
+    const request = { kind: set.kind, run, rows: rows.map(({ json }) => json), ...(takesTable && { table: span }) };
     const answer = await node!.call<Partial<typeof sums>>('ImportWindows', request, CALL_MS, signal);
     for (const name of ['counted', 'partlyKnown', 'known', 'skipped'] as const) sums[name] += answer[name] ?? 0;
     const withoutKeys = rows.filter(({ json }) => json.record.key === undefined);
@@ -124,7 +132,8 @@ async function requireRows(
   set: TimedSet,
   options: RowOptions,
   say: (text: string) => void,
-): Promise<void> {
+): Promise<Span> {
+  const span: Span = { rows: 0 };
   const problems = new ProblemSummary();
   const [keys, repeated] = [new BoundedMap<string, true>(RECENT_KEYS), new Occurrences()];
   const [absences, formatted] = [new Absences(), new Occurrences()];
@@ -136,6 +145,10 @@ async function requireRows(
       bad++;
       continue;
     }
+    const { time } = row.json;
+    span.rows++;
+    if (span.oldest === undefined || time < span.oldest) span.oldest = time;
+    if (span.newest === undefined || time > span.newest) span.newest = time;
     absences.add({ data: row.json.record.data, line: row.line }, columns, 'window');
     const { key } = row.json.record;
     if (key === undefined) continue;
@@ -146,7 +159,7 @@ async function requireRows(
   for (const line of formatted.lines('with a key such as 1001.0 or 1,001, which is another key than 1001')) say(line);
   for (const line of repeated.lines('with the key of an earlier row, which may count only once')) say(line);
   for (const line of absences.lines()) say(line);
-  if (bad === 0) return;
+  if (bad === 0) return span;
   for (const line of problems.lines()) say(line);
   const message = `${bad} of ${table.count} rows cannot be imported, so none was: correct them, and run this again.`;
   throw new UsageError('RECORD_ROWS', message, { rows: bad });

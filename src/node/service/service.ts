@@ -34,6 +34,7 @@ import { ReviewQueue } from '../features/review/review-queue.ts';
 import type { Reviews } from '../features/review/reviews.ts';
 import { isUndecided } from '../features/review/rulings.ts';
 import type { ImportedRecord } from '../features/windows/kind-imports.ts';
+import type { TableSpan } from '../features/windows/unfinished-imports.ts';
 import type { AsJudged, Imported, Windows } from '../features/windows/windows.ts';
 import type { Epochs } from '../history/epochs.ts';
 import type { EvidenceBook } from '../history/evidence-book.ts';
@@ -306,9 +307,15 @@ export class NodeService {
   }
 
   /** Throws as {@link Windows.import}, and the codes of a record before any is counted. `by`: the client's name. */
-  async importWindows(kind: string, records: readonly ImportedRecord[], run: number, by: string): Promise<Imported> {
+  async importWindows(
+    kind: string,
+    records: readonly ImportedRecord[],
+    run: number,
+    by: string,
+    table?: TableSpan,
+  ): Promise<Imported> {
     for (const { record } of records) recordText(record);
-    const imported = await this.windows.import(kind, records, run);
+    const imported = await this.windows.import(kind, records, run, table);
     const details = { kind, counted: imported.new, known: imported.known };
     await this.#parts.audit?.({ subject: 'labels', action: 'imported', via: 'client', by, details });
     return imported;

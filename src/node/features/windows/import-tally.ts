@@ -185,6 +185,14 @@ export function newestLackOf(tally: ImportTally | undefined, { received }: Recei
     .reduce((newestMs, lot) => Math.max(newestMs, lot.newestMs), Number.NEGATIVE_INFINITY);
 }
 
+/** The beginning of the oldest day of which a series lacks imported rows, among those that it reaches. Infinite if it lacks none. */
+export function oldestLackOf(tally: ImportTally | undefined, { series, received }: Receiver, nowMs: number): number {
+  const lacking = Object.entries(tally?.days ?? {}).filter(
+    ([number, { lots }]) => reaches(series, Number(number), nowMs) && lots.some((lot) => !has(received?.[number], lot)),
+  );
+  return Math.min(...lacking.map(([number]) => Number(number) * DAY_MS));
+}
+
 /** Lets a series count as having all noted rows. */
 export function waiveLacks(tally: ImportTally | undefined, each: Receiver): void {
   each.received ??= {};

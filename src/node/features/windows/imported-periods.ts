@@ -2,6 +2,7 @@
 
 import { PqError } from '../../../errors.ts';
 import { type ImportTally, joinTallies } from './import-tally.ts';
+import { joinTables, type TableSpan } from './unfinished-imports.ts';
 
 interface Period {
   /** The last run that has brought such rows. One table may have rows of both sorts. */
@@ -21,6 +22,8 @@ export interface ImportedPeriods {
   tally?: ImportTally;
   /** The newest time of the rows that release 0.2.0 has imported. It is noted at the next import. */
   untalliedMs?: number;
+  /** The tables of which only some rows are counted. */
+  unfinished?: TableSpan[];
 }
 
 export interface TimedRow {
@@ -57,5 +60,6 @@ export function joinPeriods(one: ImportedPeriods, other: ImportedPeriods | undef
     if (a && b) joined[sort] = { run: b.run, fromMs: Math.min(a.fromMs, b.fromMs), toMs: Math.max(a.toMs, b.toMs) };
   }
   if (one.tally && other?.tally) joined.tally = joinTallies(one.tally, other.tally);
+  if (one.unfinished && other?.unfinished) joined.unfinished = joinTables(...one.unfinished, ...other.unfinished);
   return joined;
 }

@@ -37,7 +37,7 @@ export class ImportsNote {
   }
 }
 
-function covers(own: ImportedPeriods, { tally, ...noted }: ImportedPeriods): boolean {
+function covers(own: ImportedPeriods, { tally, unfinished: _, ...noted }: ImportedPeriods): boolean {
   return (
     own.kind === noted.kind &&
     (own.tally?.changes ?? 0) >= (tally?.changes ?? 0) &&

@@ -105,7 +105,7 @@ export class WindowBook {
   /** From now on, the present series count as whole with the imported rows that they have. */
   giveUpImports(): void {
     const { imports, progress, nextId } = this.head;
-    for (const periods of imports.splice(0)) {
+    for (const { unfinished: _, ...periods } of imports.splice(0)) {
       const own = progress.filter(({ series }) => series.kind === periods.kind);
       for (const each of own) waiveLacks(periods.tally, each);
       if (own.length > 0) imports.push({ ...periods, nextSeries: nextId });

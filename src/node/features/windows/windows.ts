@@ -22,11 +22,14 @@ import type { HandOver } from '../../home/hand-over.ts';
 import type { Log } from '../../log.ts';
 import { ArchiveFollower } from './archive-follower.ts';
 import { textOf } from './counted-records.ts';
+import type { ImportedPeriods } from './imported-periods.ts';
 import type { ImportedRecord } from './kind-imports.ts';
 import type { KindParts } from './kind-parts.ts';
 import { KindWindows } from './kind-windows.ts';
+import { lackedImportsOf } from './lacked-imports.ts';
 import { LeapGuard } from './leap-guard.ts';
 import { type Gap, RecordGaps } from './record-gaps.ts';
+import { ImportRuns, type TableSpan } from './unfinished-imports.ts';
 import { Upkeep } from './upkeep.ts';
 import { type Progress, WindowBook, type WindowDatabase } from './window-book.ts';
 
@@ -60,6 +63,7 @@ export class Windows {
   readonly gaps: RecordGaps;
   readonly leapGuard: LeapGuard;
   readonly #parts: WindowParts;
+  readonly #runs = new ImportRuns();
   #sets = new Map<string, WindowSet>();
   #kinds = new Map<string, KindWindows>();
   #opening: Promise<void> | undefined;
@@ -239,7 +243,7 @@ export class Windows {
   }
 
   /** Resolves when the records are on disk. Throws as {@link show}, `WINDOWS_IMPORTED`, and the errors of records, the archive and the disk. */
-  async import(kind: string, records: readonly ImportedRecord[], run: number): Promise<Imported> {
+  async import(kind: string, records: readonly ImportedRecord[], run: number, table?: TableSpan): Promise<Imported> {
     if (this.#parts.handOver?.isOpen('windows')) {
       const message =
         'This node still waits for the imported history of its previous home. Complete the hand-over as pq doctor says, and import again.';
@@ -250,7 +254,10 @@ export class Windows {
     this.#require(kind).imports.admit(records, run);
     for (const record of records) {
       if (this.#state!.book.pages.isFlushDue) await this.#flushNext();
-      imported[this.#require(kind).imports.add(record, run)]++;
+      const result = this.#require(kind).imports.add(record, run);
+      imported[result]++;
+      const mayChange = result !== 'known' || record.reject !== undefined;
+      if (table) this.#runs.note(this.#periodsOf(kind)!, run, table, mayChange, this.#parts.clock.now());
     }
     this.#require(kind).imports.settle();
     await this.#flushNext();
@@ -303,17 +310,18 @@ export class Windows {
   /** Says which windows lack imported history, or may lack it. */
   lackedImports(): string[] {
     return [...this.#kinds].flatMap(([kind, windows]) => {
-      const namesWhere = (holds: (progress: Progress) => boolean): string =>
-        windows.counter.set.windows.flatMap(({ name }, i) => (holds(windows.progressOf(i)) ? name : [])).join(', ');
-      const names = namesWhere((progress) => windows.imports.areLacking(progress));
-      const unsure = namesWhere((progress) => windows.imports.mayLack(progress));
-      return [
-        names &&
-          `These windows of ${kind} are unknown while they lack your imported history: ${names}. Run pq windows import again, with each file that has rows of their time. If some are gone for good, stop the validator, and run pq keys hand-over --accept-loss windows.`,
-        unsure &&
-          `These windows of ${kind} may count too little: ${unsure}. Release 0.2.0 did not note which rows you imported, so nobody can tell whether they have all. Import every file of that time again. Then stop the validator, and run pq keys hand-over --accept-loss windows.`,
-      ].filter((problem) => problem !== '');
+      const periods = this.#periodsOf(kind);
+      return periods ? lackedImportsOf(windows, periods, (each) => this.#stoppedFor(each), this.#nowMs) : [];
     });
+  }
+
+  #periodsOf(kind: string): ImportedPeriods | undefined {
+    return this.#state!.book.head.imports.find((each) => each.kind === kind);
+  }
+
+  #stoppedFor({ series }: Progress): TableSpan[] {
+    const stopped = this.#runs.stoppedIn(this.#periodsOf(series.kind) ?? {}, this.#parts.clock.now());
+    return stopped.filter(({ toMs }) => toMs + reachMsOf(series) >= this.#nowMs);
   }
 
   async close(): Promise<void> {
@@ -378,7 +386,8 @@ export class Windows {
     if (this.#isTimeUnknown || this.#parts.handOver?.lacks('windows')) return values.map(() => 'unknown');
     const hasImports = this.#state!.book.head.imports.length > 0;
     const isKnown = (progress: Progress): boolean =>
-      this.#unknownUntil(progress) === 0 && !(hasImports && windows.imports.areLacking(progress));
+      this.#unknownUntil(progress) === 0 &&
+      !(hasImports && (windows.imports.areLacking(progress) || this.#stoppedFor(progress).length > 0));
     if (windows.progress.every(isKnown)) return values;
     return values.map((value, i) => (isKnown(windows.progressOf(i)) ? value : 'unknown'));
   }
