@@ -7,6 +7,7 @@ import type { MemberVotes } from '../client/learning.ts';
 import { PqError } from '../errors.ts';
 import type { Visibility } from '../node/features/owners/visibility.ts';
 import type { Period } from '../node/features/policies/periods.ts';
+import type { TableSpan } from '../node/features/windows/unfinished-imports.ts';
 import type { RecordResult, WaitOptions } from '../node/service/records.ts';
 import type { NodeService } from '../node/service/service.ts';
 import type { Access, Caller } from './access/access.ts';
@@ -30,6 +31,7 @@ import {
   type GetRequest,
   type GetReviewRequest,
   type ImportWindowsRequest,
+  type ImportWindowsRequest_Table,
   type ImportWindowsResponseSchema,
   type ListLapsedRequest,
   type ListLapsedResponseSchema,
@@ -289,28 +291,9 @@ export class DecisionsService {
       record: { ...(record ? recordOf(record) : { data: {} }), kind },
       ...{ timeMs: expiryOf(time) ?? Number.NaN, reject: label === 0 ? undefined : isReject(label) },
     }));
-    const span = table && { fromMs: expiryOf(table.oldest) ?? 0, toMs: expiryOf(table.newest) ?? 0, rows: table.rows };
-    if (
-      span &&
-      !(
-        run > 0 &&
-        span.rows >= rows.length &&
-        span.fromMs <= span.toMs &&
-        table.newest &&
-        new Date(span.toMs).getTime() >= 0
-      )
-    )
-      throw new PqError(
-        'RECORD_VALUE',
-        'A call with table needs run, the times oldest and newest, and the number of all rows.',
-      );
-    const imported = await service.importWindows(
-      kind,
-      records,
-      run || randomInt(1, 2 ** 32),
-      caller.client ?? '',
-      span,
-    );
+    const span = table && spanOf(table, run, rows.length);
+    const by = caller.client ?? '';
+    const imported = await service.importWindows(kind, records, run || randomInt(1, 2 ** 32), by, span);
     const partlyKnown = imported['partly known'];
     return { counted: imported.new + partlyKnown, partlyKnown, known: imported.known, skipped: imported['no time'] };
   }
@@ -411,6 +394,14 @@ function recordOf({ kind, key, data }: RecordMessage): JsonRecord {
 
 function expiryOf(time: Timestamp | undefined): number | undefined {
   return time && Math.min(Math.max(0, timestampMs(time)), Number.MAX_SAFE_INTEGER);
+}
+
+/** `sent`: the number of rows in this call. Throws `RECORD_VALUE`. */
+function spanOf({ oldest, newest, rows }: ImportWindowsRequest_Table, run: number, sent: number): TableSpan {
+  const [fromMs = Number.NaN, toMs = Number.NaN] = [expiryOf(oldest), expiryOf(newest)];
+  if (run > 0 && rows >= sent && fromMs <= new Date(toMs).getTime()) return { fromMs, toMs, rows };
+  const message = 'A call with table needs run, the times oldest and newest, and the number of all rows.';
+  throw new PqError('RECORD_VALUE', message);
 }
 
 function resultOf(

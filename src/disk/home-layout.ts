@@ -40,8 +40,8 @@ export const HOME_LAYOUT = {
   /** The periods of imported history. It outlasts the folder of the windows. */
   windowImports: 'data/window-imports.json',
   forests: 'data/forests',
-  /** Names the files that the home should have. */
-  inventory: 'data/inventory',
+  /** Names the files that the home should have. The number is the format. */
+  inventory: 'data/inventory-1',
   epochs: 'data/epochs.bin',
   members: 'data/members.json',
   /** The last-signed record. Losing it means that this validator may not sign any more. */

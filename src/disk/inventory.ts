@@ -1,5 +1,5 @@
 /**
- * Knows which files a home should have, so that a deleted one is noticed. Each has an empty marker in `data/inventory`, which comes after the
+ * Knows which files a home should have, so that a deleted one is noticed. Each has an empty marker in `data/inventory-1`, which comes after the
  * file and goes before it. So the validator and commands need no lock, and a kill raises no false alarm.
  */
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -26,7 +26,8 @@ export class Inventory {
   /** Call it before a file may be created. A new file must not hide the loss of an earlier one with its name. */
   beforeWrite(path: string): void {
     const marker = this.#markerOf(path);
-    if (!existsSync(path) && existsSync(marker)) mark(`${marker}${BEGUN_AGAIN}`);
+    // In this order, because another process may be creating the file and then its marker.
+    if (existsSync(marker) && !existsSync(path)) mark(`${marker}${BEGUN_AGAIN}`);
   }
 
   /** Call it when the file exists. */

@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { HttpNode } from '../../src/client/http-node.ts';
+import { homePaths } from '../../src/disk/home-layout.ts';
 import { Agent, startNode } from '../../src/index.ts';
 import { openWindows } from '../../src/node/features/windows/database.ts';
 import { WindowBook } from '../../src/node/features/windows/window-book.ts';
@@ -42,4 +43,14 @@ test('windows of format 2 keep their groups, their marks, and their pages that s
   book.store.expire();
   while (book.tidy(1100));
   expect([99, 100].map((i) => book.pages.read(name(i), 1, 5))).toEqual([[], [100, 0.5]]);
+});
+
+test('a note of imports of format 1 tells new windows of an unfinished table', async () => {
+  const home = temporaryDirectory();
+  mkdirSync(homePaths(home).data);
+  copyFileSync(filesOf('imports-1').path('window-imports.json'), homePaths(home).windowImports);
+  const book = new WindowBook(await openWindows(home), () => new Uint8Array(16));
+  onTestFinished(() => book.close());
+  const table = { fromMs: Date.parse('2020-01-01'), toMs: Date.parse('2020-01-03'), rows: 3 };
+  expect(book.head.imports).toMatchObject([{ kind: 'card', unfinished: [table] }]);
 });

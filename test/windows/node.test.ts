@@ -12,6 +12,8 @@ import { ArchiveFollower } from '../../src/node/features/windows/archive-followe
 import { giveUpImports } from '../../src/node/features/windows/carried-windows.ts';
 import { openWindows } from '../../src/node/features/windows/database.ts';
 import { WindowBook } from '../../src/node/features/windows/window-book.ts';
+import { Windows } from '../../src/node/features/windows/windows.ts';
+import { backUp } from '../../src/node/home/transfer.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
 
 const SOON = { timeout: 30_000 };
@@ -390,3 +392,47 @@ test.each([true, false])(
     expect(await (await open(true)).show()).toEqual({ n: 2 });
   },
 );
+
+test('a table that was imported half way makes windows unknown, until it is imported again or given up', async () => {
+  const [home, nowMs] = [temporaryDirectory(), Date.now()];
+  const said = vi.spyOn(Windows.prototype, 'lackedImports');
+  onTestFinished(() => said.mockRestore());
+  const problems = () => fetch(`${running.node.api}/metrics`).then(() => said.mock.results.at(-1).value);
+  const times = [30, 20, 10].map((ago) => new Date(nowMs - ago * 60_000).toISOString());
+  const table = { oldest: times[0], newest: times[2], rows: 3 };
+  const begin = (customer, run) => {
+    const rows = times.slice(0, 2).map((at) => ({ record: card({ customer, at }) }));
+    return running.call('ImportWindows', { kind: 'card', rows, run, table });
+  };
+  const restart = async (meanwhile = async () => {}) => {
+    await running.node.stop();
+    await meanwhile();
+    running = await start(home, { n: COUNT }, { time: 'at' }, false);
+    await running.node.propose(card({ customer: 'Cem', at: times[2] }));
+  };
+  let running = await start(home, { n: COUNT }, { time: 'at' });
+  await expect(begin('Ada-4711', 0)).rejects.toMatchObject({ code: 'RECORD_VALUE' });
+  await begin('Ada-4711', 1);
+  const backup = join(temporaryDirectory(), 'backup');
+  await backUp(home, backup, { nowMs });
+  expect(readFileSync(homePaths(backup).givenImports, 'utf8')).toContain('unfinished');
+  await restart();
+  expect(await running.show()).toEqual({ n: 'NOT_FILLED' });
+  expect(await problems()).toEqual([expect.stringContaining(`3 rows from ${times[0]} to ${times[2]}`)]);
+
+  await restart(async () => rmSync(homePaths(home).windows, { recursive: true }));
+  expect(await problems()).toEqual([
+    expect.stringContaining('not finished'),
+    expect.stringContaining(`to ${times[1]}`),
+  ]);
+  await begin('Ada-4711', 2);
+  expect(await running.show()).toEqual({ n: 'NOT_FILLED' });
+  writeFileSync(join(home, 'old.csv'), ['customer,amount,at', ...times.map((at) => `Ada-4711,10,${at}`)].join('\n'));
+  const around = { terminal: new Terminal(new PassThrough().resume(), {}), signal: new AbortController().signal };
+  expect(await importTable(join(home, 'old.csv'), { api: [running.node.api] }, around)).toBe(0);
+  expect([await running.show(), await problems()]).toEqual([{ n: 3 }, []]);
+
+  await begin('Bob', 3);
+  await restart(() => giveUpImports(home));
+  expect(await running.show()).toEqual({ n: 3 });
+});

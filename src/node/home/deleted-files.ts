@@ -1,5 +1,5 @@
 /** Turns the deleted files of a home into losses of their parts. The manifest says which files are watched. */
-import { statSync } from 'node:fs';
+import { lstatSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { filesIn } from '../../disk/folders.ts';
 import { Inventory } from '../../disk/inventory.ts';
@@ -10,14 +10,19 @@ import { memberIn } from './previous-home.ts';
 
 const MAX_NAMED_FILES = 3;
 
-/** The watched files at these paths of a part. */
-function watchedIn(home: string, { watched }: HomePart, paths: readonly string[]): string[] {
+/** The watched files at these paths. */
+function watchedIn(home: string, paths: readonly string[]): string[] {
   const files = paths.flatMap((path) => {
     const stats = statSync(join(home, path), { throwIfNoEntry: false });
     if (stats?.isDirectory()) return filesIn(join(home, path)).map((name) => `${path}/${name}`);
     return stats === undefined ? [] : path;
   });
-  return files.filter((file) => watched?.test(file) || givenOf(partOfFile(file)!).includes(file));
+  return files.filter(isWatched);
+}
+
+function isWatched(file: string): boolean {
+  const part = partOfFile(file);
+  return part !== undefined && (part.watched?.test(file) === true || givenOf(part).includes(file));
 }
 
 function givenOf(part: HomePart): string[] {
@@ -30,20 +35,23 @@ export function watchFiles(home: string): void {
   inventory.open();
   for (const part of HANDED_PARTS) {
     const paths = [...part.paths.map((path) => path.replace(/\*$/, '')), ...givenOf(part)];
-    for (const file of watchedIn(home, part, paths)) inventory.add(join(home, file));
+    for (const path of watchedIn(home, paths).map((file) => join(home, file))) {
+      // The operator keeps a linked file elsewhere, such as in a Kubernetes Secret, and may remove the link.
+      if (lstatSync(path, { throwIfNoEntry: false })?.isFile()) inventory.add(path);
+      else inventory.remove(path);
+    }
   }
 }
 
 /** Call it before the copies of a part are deleted. Throws the errors of the disk. */
 export function unwatchCopies(home: string, part: HomePart): void {
   const inventory = new Inventory(home);
-  for (const file of watchedIn(home, part, givenOf(part))) inventory.remove(join(home, file));
+  for (const file of watchedIn(home, givenOf(part))) inventory.remove(join(home, file));
 }
 
-/** One loss for each part of these deleted files. */
+/** One loss for each part of these deleted files. A writer may also have noted files that it can make again. */
 export function deletionsIn(home: string, files: readonly string[] = new Inventory(home).deleted()): Loss[] {
-  return [...Map.groupBy(files, partOfFile)].flatMap(([part, own]) => {
-    if (part === undefined) return [];
+  return [...Map.groupBy(files.filter(isWatched), (file) => partOfFile(file)!)].map(([part, own]) => {
     const more = own.length > MAX_NAMED_FILES ? ` and ${own.length - MAX_NAMED_FILES} more` : '';
     return {
       part: part.name,

@@ -99,17 +99,13 @@ export function unnotedLossesOf(folder: string): Loss[] {
 export function deletionWarning({ name, what, loss }: HomePart, losses: readonly Loss[]): string | undefined {
   const own = losses.filter(({ part, deleted }) => part === name && deleted !== undefined);
   if (own.length === 0) return undefined;
+  const files = own.slice(-MAX_NAMED_DELETIONS).map(({ deleted }) => deleted);
   return [
-    `Files of the part ${name} (${what}) were deleted: ${own
-      .slice(-MAX_NAMED_DELETIONS)
-      .map(({ deleted }) => deleted)
-      .join('; ')}.`,
-    'If a backup has them, stop the validator, and run pq keys hand-over --from BACKUP.',
-    own.some(({ isBlind }) => isBlind) ? (loss ?? []) : [],
+    `Files of the part ${name} (${what}) were deleted: ${files.join('; ')}.`,
+    'If you have a backup of the home that lost them, stop the validator, and run pq keys hand-over --from BACKUP.',
+    ...(loss !== undefined && own.some(({ isBlind }) => isBlind) ? [loss] : []),
     acceptanceOf(name),
-  ]
-    .flat()
-    .join(' ');
+  ].join(' ');
 }
 
 function acceptanceOf(part: string): string {

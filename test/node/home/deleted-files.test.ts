@@ -1,4 +1,4 @@
-import { readdirSync, rmSync } from 'node:fs';
+import { readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { homePaths } from '../../../src/disk/home-layout.ts';
@@ -8,6 +8,7 @@ import { writeKind } from '../../../src/node/features/forests/stored.ts';
 import { VoteLog } from '../../../src/node/features/policies/vote-log.ts';
 import { checkHome } from '../../../src/node/home/check-home.ts';
 import { acceptLoss, fillIn } from '../../../src/node/home/loss-remedies.ts';
+import { allLossesOf } from '../../../src/node/home/losses.ts';
 import { HANDED_PARTS } from '../../../src/node/home/manifest.ts';
 import { backUp } from '../../../src/node/home/transfer.ts';
 import { ArchiveDirectory } from '../../../src/store/archive-disk.ts';
@@ -99,4 +100,25 @@ test('restored and new homes lack nothing, unless a copy is deleted before their
     await start(home);
     expect(await named(home)).toEqual(home === robbed ? ['findings'] : []);
   }
+});
+
+test('a removed link to clients is no loss, and neither is a file that the validator makes again', async () => {
+  const folder = temporaryDirectory();
+  const a = homeIn(folder, 'a');
+  await give(a, 1, ['clients', 'findings']);
+  await start(a);
+  renameSync(homePaths(a).clients, join(folder, 'secret.json'));
+  symlinkSync(join(folder, 'secret.json'), homePaths(a).clients);
+  await start(a);
+  storeForests(a, 'b');
+  remove(a, 'clients.json', 'data/forests/card.json');
+  expect([await named(a), (await start(a)).warnings]).toEqual([[], []]);
+});
+
+test('an inventory of format 1 is read', () => {
+  expect(allLossesOf(join(import.meta.dirname, '../../compatibility/fixtures/inventory-1'))).toMatchObject([
+    { part: 'labels', unreadKey: 'ab', deleted: 'labels/labels.jsonl' },
+    { part: 'audit', deleted: 'audit/labels-000001.jsonl' },
+    { part: 'clients', deleted: 'clients.json' },
+  ]);
 });

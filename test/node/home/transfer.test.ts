@@ -70,7 +70,7 @@ test('every part arrives by a backup of a running home, and by new keys for that
 test('neither a backup nor a new home gets the last-signed record or the store', async () => {
   const { folder, a } = await oldHome(['findings']);
   expect(readdirSync(await backupOf(a))).not.toContain('data');
-  expect(filesIn(join(await rotate(a, folder, 'a2'), 'data'))).toEqual(['inventory/findings.values', 'never-signed']);
+  expect(filesIn(join(await rotate(a, folder, 'a2'), 'data'))).toEqual(['inventory-1/findings.values', 'never-signed']);
 });
 
 test("a new home in the old one's place finds it by its key, takes its later data, and retires it", async () => {

@@ -47,6 +47,7 @@ export class KeptModels {
     const { card, operators } = source;
     const manifest = { files: files.map(({ name, sha256 }) => ({ name, sha256 })), card, operators };
     await writeFile(join(unfinished, 'model.json'), jsonFileOf(manifest), { flush: true });
+    this.#inventory?.remove(join(folder, 'model.json'));
     await rm(folder, { recursive: true, force: true });
     for (const each of [join(unfinished, 'files'), unfinished]) await syncFolderAsync(each);
     await rename(unfinished, folder);

@@ -48,7 +48,7 @@ function lossIn(home: string): string[] {
   const hasRun = existsSync(windowImports) || existsSync(join(windows, 'log'));
   return hasRun && !hasDatabase(home)
     ? [
-        `${file} is empty or missing. ${REBUILT} If you no longer use windows, run pq keys hand-over --accept-loss windows.`,
+        `${file} is empty or missing. ${REBUILT} If you no longer use windows, stop the validator, and run pq keys hand-over --accept-loss windows.`,
       ]
     : [];
 }

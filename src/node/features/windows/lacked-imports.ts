@@ -55,7 +55,8 @@ function lackedTimes(periods: ImportedPeriods, progress: Progress, nowMs: number
   const reached = reachedTimes(periods, progress, nowMs);
   const toMs = newestLackOf(periods.tally, progress);
   if (toMs < reached.fromMs || (periods.untalliedMs ?? -1) >= reached.fromMs) return reached;
-  return { fromMs: Math.max(reached.fromMs, oldestLackOf(periods.tally, progress, nowMs)), toMs };
+  const oldestMs = Math.min(toMs, oldestLackOf(periods.tally, progress, nowMs));
+  return { fromMs: Math.max(reached.fromMs, oldestMs), toMs };
 }
 
 function around(all: readonly Times[]): Times {

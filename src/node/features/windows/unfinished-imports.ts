@@ -1,7 +1,7 @@
 /** A table arrives in several calls. Until its last row has come, it is noted with the rows that are counted, and so also in each backup. */
 
 /** Windows stay known while calls follow each other within this time, because they count no less than before the import. Milliseconds. */
-export const MAX_PAUSE_MS = 10_000;
+const MAX_PAUSE_MS = 10_000;
 const MAX_RUNS = 16;
 /** With more unfinished tables, the oldest two become one, which no import finishes. */
 const MAX_TABLES = 16;
@@ -46,7 +46,9 @@ export class ImportRuns {
     run.heardMs = nowMs;
     const isNoted = notes.unfinished?.some((each) => isSame(each, table)) === true;
     if (++run.rows === table.rows) {
-      if (isNoted) notes.unfinished = notes.unfinished!.filter((each) => !isSame(each, table));
+      const others = notes.unfinished?.filter((each) => !isSame(each, table)) ?? [];
+      if (others.length > 0) notes.unfinished = others;
+      else delete notes.unfinished;
       this.#runs.delete(id);
     } else if (mayChange && !isNoted) {
       notes.unfinished = joinTables(...(notes.unfinished ?? []), table);

@@ -320,7 +320,9 @@ export class Windows {
   }
 
   #stoppedFor({ series }: Progress): TableSpan[] {
-    const stopped = this.#runs.stoppedIn(this.#periodsOf(series.kind) ?? {}, this.#parts.clock.now());
+    const periods = this.#periodsOf(series.kind);
+    if (periods?.unfinished === undefined) return [];
+    const stopped = this.#runs.stoppedIn(periods, this.#parts.clock.now());
     return stopped.filter(({ toMs }) => toMs + reachMsOf(series) >= this.#nowMs);
   }
 
