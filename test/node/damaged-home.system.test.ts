@@ -188,8 +188,11 @@ test('damaged windows are named, and the advice brings back every count', async 
     code: 1,
     output: expect.stringMatching(/WINDOWS_DAMAGED: .*delete only that folder.*pq windows import/),
   };
+  fs.rmSync(join(home, 'clients.json'));
   const examined = await pq('doctor', '--review', '{card: {within: 30d}}', '--keep-decisions', '8d');
+  fs.cpSync(join(whole, 'clients.json'), join(home, 'clients.json'));
   expect(examined).toEqual(named);
+  expect(examined.output).toMatch(/FILES_DELETED: .*clients\.json/);
   expect(examined.output).toMatch(/^warn +settings: A case of card/m);
   expect(await pq('backup', '--out', 'copy')).toEqual(named);
   expect(fs.existsSync(join(folder, 'copy/windows.values'))).toBe(false);

@@ -259,7 +259,8 @@ async function examineFiles(home: string, known: readonly Finding[]): Promise<Fi
   const problems = await checkHome(home);
   if (problems.length === 0) return [{ about: 'files', mend: null }];
   return problems
-    .filter(({ part, message }) => part !== 'clients' && !known.some(({ mend }) => mend === message))
+    .filter(({ part, code }) => part !== 'clients' || code === 'FILES_DELETED')
+    .filter(({ message }) => !known.some(({ mend }) => mend === message))
     .map(({ part, level, code, message }) => ({
       about: `files of ${part}`,
       mend: `${code}: ${message}`,

@@ -137,9 +137,7 @@ function describe(status: NodeStatus): string[] {
     `${up.size} of ${members.length} validators connected${signing}${away.length === 0 ? '' : `, missing: ${away.join(', ')}`}`,
     ...notSigningLines(status),
     ...(status.missingParts
-      ? [
-          `the hand-over from the previous home is open, see pq doctor; data may be missing: ${status.missingParts.join(', ')}`,
-        ]
+      ? [`this home may lack data of these parts, see pq doctor: ${status.missingParts.join(', ')}`]
       : []),
     ...(status.clock?.notes ?? []),
     ...modelProblems,

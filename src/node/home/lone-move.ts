@@ -17,6 +17,6 @@ export async function requireAllBlocks(home: string): Promise<void> {
   // A store that cannot be read is reported when its parts are copied.
   const first = await readStoreOf(home, (disk) => disk?.store.firstCommitIndex ?? 1).catch(() => 1);
   if (first === 1) return;
-  const message = `This validator is alone, and keeps blocks only from commit ${first}. New keys would need all of them, so the network would stop for good. First let a second validator join: it can supply a snapshot, and leave afterwards.`;
+  const message = `This validator is alone, and keeps blocks only from commit ${first}. New keys would need all of them, so the network would stop for good. First let a second validator join with the same stake, and wait until it is ready. It supplies a snapshot, and can leave afterwards.`;
   throw new PqError('CONFIG_RETENTION', message, { first });
 }

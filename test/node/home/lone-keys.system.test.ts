@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../../src/cli/devnet/ports.ts';
@@ -59,6 +59,53 @@ test(
     };
     const second = await move('alice', 'alice-2', () => members.stop('alice'));
     await move('alice-2', 'alice-3', () => second.stop());
+    const alice = await members.client('alice');
+    expect(await alice.propose(loan('before'))).toMatchObject({ id: before.id, decision: 'APPROVED' });
+    expect(await alice.propose(loan('after'))).toMatchObject({ decision: 'APPROVED' });
+  },
+);
+
+test(
+  'a validator that is alone and has deleted blocks gets new keys with a second one, as it is told',
+  PATIENCE,
+  async () => {
+    const configOf = (_, folder) => `models: [${join(folder, 'alice.json')}]\nretain: 1\nsnapshotEvery: 10`;
+    const model = { input: ['amount'], weights: [1], bias: -100 };
+    const { folder, pq, ...members } = await startMembers({ alice: model }, { configOf });
+    const run = async (line) => {
+      const { code, stdout, stderr } = await pq(line);
+      expect(code, `${line}\n${stdout}${stderr}`).toBe(0);
+    };
+    const agree = async (change, ...homes) => {
+      for (const home of homes) await run(`committee approve --home ${home} ${change}`);
+      await run(`committee propose --home ${homes[0]} ${change} --allow-pause`);
+    };
+    const says = (home, pattern) =>
+      expect.poll(async () => (await pq(`status --home ${home}`)).stdout, SOON).toMatch(pattern);
+    const loan = (key) => ({ kind: 'loan', key, data: { amount: 5 } });
+    const first = await members.client('alice');
+    const before = await first.propose(loan('before'));
+    for (let i = 0; i < 15; i++) await first.propose(loan(`more-${i}`));
+    await says('alice', /blocks from commit \d\d/);
+    expect((await pq('keys rotate --home alice --to alice-2')).stderr).toMatch(/CONFIG_RETENTION.*second validator/);
+
+    const [address, api] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+    await run(`init --home bob --name bob --address ${address}`);
+    writeFileSync(join(folder, 'bob/config.yaml'), `api: ${api}\nmodels: [alice.json]\n`);
+    await run(
+      `committee consent --home bob --out bob.json --genesis genesis.json --endpoint ${members.endpointOf('alice')}`,
+    );
+    await agree('--join bob.json', 'alice');
+    members.start('bob');
+    await says('bob', /^bob: ready/);
+    await run('keys rotate --home alice --to alice-2');
+    await agree('--rotate alice=alice-2/consent.json', 'alice', 'bob');
+    await members.stop('alice');
+    members.start('alice', 'alice-2');
+    await says('alice-2', /^alice: ready\n.*decisions from commit 1\n/s);
+    await agree('--leave bob', 'alice-2', 'bob');
+    await says('alice-2', /^alice: ready\n.*1 of 1 /s);
+    await members.stop('bob');
     const alice = await members.client('alice');
     expect(await alice.propose(loan('before'))).toMatchObject({ id: before.id, decision: 'APPROVED' });
     expect(await alice.propose(loan('after'))).toMatchObject({ decision: 'APPROVED' });
