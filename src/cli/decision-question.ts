@@ -15,7 +15,7 @@ import { type NodeChoice, reach } from './reach.ts';
 
 const POLL_MS = 200;
 
-export interface Question extends NodeChoice {
+export interface Question extends NodeChoice, Pick<TargetOptions, 'clientCert' | 'clientKey'> {
   /** The API to ask in place of `endpoint`. */
   readonly api?: string;
   /** Seconds to wait for a final decision. */

@@ -97,6 +97,8 @@ describe('the API with TLS', () => {
       promisify(execFile)(process.execPath, [mainFile(), 'decisions', '--json', '--api', url, ...more], { env });
     expect((await pq('--client-cert', shop.cert, '--client-key', shop.key)).stdout).toContain(id);
     await expect(pq()).rejects.toThrow(/API_UNREACHABLE: .*--client-cert/);
+    const one = ['decision', id, '--json', '--api', url, '--client-cert', shop.cert, '--client-key', shop.key];
+    expect((await promisify(execFile)(process.execPath, [mainFile(), ...one], { env })).stdout).toContain('"FINAL"');
   });
 
   it('uses a renewed certificate without a restart, and the old one until the key fits', async (context) => {

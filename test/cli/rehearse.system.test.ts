@@ -92,3 +92,9 @@ test('a member whose model judges nothing is an error', () => {
   const { status, stderr } = pq('rehearse', 'rows.csv', '--member', 'other.json');
   expect([status, stderr]).toEqual([2, expect.stringContaining('error MODEL_SILENT')]);
 });
+
+test('--json without a file prints only the figures, and the report goes to the other stream', () => {
+  const { rehearse, read } = workspace();
+  const [printed, written] = [rehearse('--json'), rehearse('--json', 'out.json')];
+  expect([printed.stdout, printed.stderr]).toEqual([read('out.json'), written.stderr + written.stdout]);
+});

@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
-import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
-import { Terminal } from '../ui/terminal.ts';
+import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 
 interface BenchOptions {
   readonly filter: string;
   readonly quick?: boolean;
-  readonly json?: string;
+  readonly json?: JsonOption;
   readonly markdown?: string;
 }
 
@@ -17,7 +17,7 @@ export function addBenchCommand(program: Command): void {
     .description('the WebAssembly core against TypeScript, and against the libraries that are installed')
     .option('--filter <text>', 'only rows that have this in their name or parameters', '')
     .option('--quick', 'a short run: shows that every row works, its figures say little')
-    .option('--json <file>', 'write machine, runtime and rows as JSON')
+    .option(...JSON_OPTION)
     .option('--markdown <file>', 'write them as a page of Markdown')
     .action(async (options: BenchOptions) => {
       process.exitCode = await runBench(options);
@@ -32,7 +32,7 @@ async function runBench(options: BenchOptions): Promise<ExitCode> {
   const { report } = await import('../../bench/report.ts');
   const { printEnd, printGroup } = await import('../ui/benchmark.ts');
   const { wasmHash } = await import('../../kernels/load.ts');
-  const terminal = new Terminal(process.stdout, process.env);
+  const terminal = terminalBeside(options.json);
   const selection = {
     filter: options.filter,
     quick: options.quick === true,
@@ -41,7 +41,7 @@ async function runBench(options: BenchOptions): Promise<ExitCode> {
   const groups = [];
   for await (const group of measureGroups([...KERNEL_GROUPS, NETWORK_GROUP], selection)) {
     terminal.clearStatus();
-    printGroup(terminal, group, process.stdout.columns ?? Number.POSITIVE_INFINITY);
+    printGroup(terminal, group, terminal.width);
     groups.push(group);
   }
   if (groups.length === 0)
@@ -51,7 +51,7 @@ async function runBench(options: BenchOptions): Promise<ExitCode> {
     { core: wasmHash().slice(0, 16) },
   );
   printEnd(terminal, result);
-  if (options.json !== undefined) replaceJsonFile(options.json, result);
+  writeJson(options.json, result);
   if (options.markdown !== undefined) {
     const { markdown } = await import('../../bench/markdown.ts');
     replaceFile(options.markdown, markdown(result, groups));

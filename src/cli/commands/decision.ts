@@ -12,6 +12,7 @@ import { CONFIDENCE_MAX } from '../../protocol/constants.ts';
 import { askDecision, type Question, type Told } from '../decision-question.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
 import { integer } from '../options.ts';
+import { addClientCertificate } from '../propose/target.ts';
 import { addNodeChoice } from '../reach.ts';
 import { answerLines, uncheckedOf } from '../ui/answer.ts';
 import { bytes } from '../ui/format.ts';
@@ -31,7 +32,7 @@ interface DecisionOptions extends Question {
 }
 
 export function addDecisionCommand(program: Command): void {
-  addNodeChoice(program.command('decision'), { withApi: true })
+  addClientCertificate(addNodeChoice(program.command('decision'), { withApi: true }))
     .description('ask a node for the decision on a proposal')
     .argument('<id>', 'id of the proposal, 64 hex digits: pq client prints it', proposalId)
     .addOption(

@@ -5,7 +5,6 @@ import { requireModelRuntime } from '../../agent/runtime.ts';
 import type { Client } from '../../client/client.ts';
 import { NEWEST_CERTIFICATE, NO_COMMIT } from '../../client/messages.ts';
 import { mlDsa } from '../../crypto/mldsa.ts';
-import { replaceJsonFile } from '../../disk/replace-file.ts';
 import { MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import type { SignerName } from '../../node/signer.ts';
 import { hasFailed } from '../client-report.ts';
@@ -18,6 +17,7 @@ import { Testbed } from '../devnet/testbed.ts';
 import { requireAccounts, TransferDesk } from '../devnet/transfers.ts';
 import type { ExitCode } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
+import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { type LearningReport, LearningRun } from '../learning/learning-run.ts';
 import { originsTask } from '../learning/origins.ts';
 import { type LearningTask, memberOptions } from '../learning/task.ts';
@@ -29,7 +29,7 @@ import { type LightLoad, type Summary, summarize } from '../summary.ts';
 import { DemoStory } from '../ui/demo-story.ts';
 import { plural } from '../ui/format.ts';
 import { printSigners, printSummary } from '../ui/summary.ts';
-import { harmless, Terminal } from '../ui/terminal.ts';
+import { harmless, type Terminal } from '../ui/terminal.ts';
 import { printReport } from './verify.ts';
 
 /** Folder of the last run's proof, certificate and genesis document. */
@@ -47,7 +47,7 @@ interface DemoOptions {
   readonly count: number;
   readonly rate: number;
   readonly file?: string;
-  readonly json?: string;
+  readonly json?: JsonOption;
   /** If absent, the run uses wasm, and the figures compare it with openssl. */
   readonly signer?: SignerName;
   readonly keep?: boolean;
@@ -104,7 +104,7 @@ export function addDemoCommand(program: Command): void {
     .option('--file <csv>', 'records of your own instead: a table with origin and label (docs/files.md)')
     .option('--learn-rounds <n>', 'rounds of learning; 0: none', integer('learn-rounds', 0, 10_000), LEARN_ROUNDS)
     .option('--verbose', 'also print more blocks, the quality and cost of each node, and a comparison of the signers')
-    .option('--json <file>', 'write all figures as JSON, those of --verbose too')
+    .option(...JSON_OPTION)
     .option('--keep', 'leave the network running at the end, until Ctrl-C')
     .action(async (options: DemoOptions) => {
       process.exitCode = await runDemo(options);
@@ -113,11 +113,11 @@ export function addDemoCommand(program: Command): void {
 
 async function runDemo(options: DemoOptions): Promise<ExitCode> {
   requireModelRuntime();
-  if (options.json !== undefined) requireFolderOf(options.json);
+  if (typeof options.json === 'string') requireFolderOf(options.json);
   const notes: string[] = [];
   const records = await readRecords(options, notes);
   requireAccounts(records);
-  const terminal = new Terminal(process.stdout, process.env);
+  const terminal = terminalBeside(options.json);
   for (const note of notes) terminal.line(harmless(note));
   return interruptible(terminal, (folder, signal) => demonstrate(terminal, options, records, folder, signal));
 }
@@ -158,10 +158,8 @@ async function demonstrate(
     if (verbose || options.json !== undefined) {
       const figures = await measure(demo, run, certificate);
       const report: DemoReport = { ...figures, certificate: checked(certificate), proof: checked(proof), learning };
-      if (options.json !== undefined) {
-        replaceJsonFile(options.json, report);
-        terminal.line(`\nThe figures are in ${options.json}.`);
-      }
+      writeJson(options.json, report);
+      if (typeof options.json === 'string') terminal.line(`\nThe figures are in ${options.json}.`);
     }
     const failures = failuresOf(run.outcomes, proof, certificate, learning);
     for (const failure of failures) terminal.line(terminal.paint('red', `FAILED: ${failure}`));

@@ -2,7 +2,7 @@ import { basename, join } from 'node:path';
 import type { Command } from 'commander';
 import { type AlarmBudget, largerBudgets } from '../../agent/training/alarm-budget.ts';
 import { ADOPTION_ROUNDS } from '../../app/learning/shared-model.ts';
-import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { modelFile } from '../../node/features/learning/learned-model.ts';
@@ -14,6 +14,7 @@ import { interruptible } from '../devnet/interruptible.ts';
 import { Testbed } from '../devnet/testbed.ts';
 import { UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
+import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { kindNamed } from '../kind-options.ts';
 import { tryBudget } from '../learning/budgets.ts';
 import { curveSvg } from '../learning/curve-svg.ts';
@@ -26,7 +27,7 @@ import { collect, integer } from '../options.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP } from '../table-options.ts';
 import { showBudgets } from '../ui/budgets.ts';
 import { percent, plural } from '../ui/format.ts';
-import { harmless, Terminal } from '../ui/terminal.ts';
+import { harmless, type Terminal } from '../ui/terminal.ts';
 import { addWindowOptions } from '../windows/options.ts';
 
 interface LearnOptions extends Omit<FileOptions, 'rounds' | 'privacy'>, AlarmBudget {
@@ -35,7 +36,7 @@ interface LearnOptions extends Omit<FileOptions, 'rounds' | 'privacy'>, AlarmBud
   readonly firstPort?: number;
   readonly forests?: boolean;
   readonly svg?: string;
-  readonly json?: string;
+  readonly json?: JsonOption;
   readonly out?: string;
 }
 
@@ -73,7 +74,7 @@ export function addLearnCommand(program: Command): void {
     .option('--forests', 'compare own trees, forests and the shared model on the table, without a network')
     .option('--svg <file>', 'write the learning curve as a picture')
     .option('--out <file>', 'write the learned model, for pq model and for genesis documents (.json)')
-    .option('--json <file>', 'write the figures as JSON')
+    .option(...JSON_OPTION)
     .action(async (records: string, options: LearnOptions) => {
       process.exitCode = await runLearn(records, options);
     });
@@ -99,16 +100,16 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
   }
   if (options.forests === true && !(options.falseAlarms > 0 && options.falseAlarms < 50 && options.reviews <= 49))
     throw new UsageError('USAGE_NUMBER', 'Forests need --false-alarms above 0 and below 50, and --reviews up to 49.');
-  const outputs = [out, svg, json].filter((file) => file !== undefined);
+  const outputs = [out, svg, json].filter((file) => typeof file === 'string');
   for (const file of outputs) requireFolderOf(file);
   const ports = options.firstPort === undefined ? undefined : await portsFrom(options.firstPort, members);
   const read = await readTask(path, { ...options, rounds, privacy: epsilon === undefined ? undefined : { epsilon } });
   const { task } = read;
-  const terminal = new Terminal(process.stdout, process.env);
+  const terminal = terminalBeside(json);
   describeTable(terminal, path, read);
   if (options.forests === true) {
     const ways = await (await import('../learning/ways.ts')).compareWays(terminal, task, options);
-    if (json !== undefined) replaceJsonFile(json, { ways });
+    writeJson(json, { ways });
     return 0;
   }
   describeMembers(terminal, task);
@@ -138,11 +139,7 @@ async function runLearn(path: string, options: LearnOptions): Promise<0 | 1 | 2>
       if (read.leftOut[0] !== undefined) terminal.line(`\n${terminal.paint('yellow', harmless(read.leftOut[0]))}`);
       if (svg !== undefined)
         replaceFile(svg, curveSvg(learned, `${basename(path)}: AUC on ${task.heldOut.length} held-out records`));
-      if (json !== undefined)
-        replaceFile(
-          json,
-          `${JSON.stringify({ ...learned.report, inForceRound, thresholds, budgets, curve: learned.curve }, null, 2)}\n`,
-        );
+      writeJson(json, { ...learned.report, inForceRound, thresholds, budgets, curve: learned.curve });
       if (out !== undefined)
         replaceFile(out, modelFile({ ...task.spec, intervalMs: OWN_NETWORK_MS }, weights, thresholds));
       if (outputs.length > 0) terminal.line(`\nWritten: ${outputs.join(', ')}`);

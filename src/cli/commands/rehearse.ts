@@ -8,7 +8,7 @@ import { readSchemas } from '../../agent/records/schema.ts';
 import type { Rulebook } from '../../agent/rules/rulebook.ts';
 import type { AlarmBudget } from '../../agent/training/alarm-budget.ts';
 import { readWindowSets } from '../../agent/windows/window-set.ts';
-import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
+import { replaceFile } from '../../disk/replace-file.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { openRules, requireNoPooledReview } from '../../library/rules.ts';
 import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
@@ -17,6 +17,7 @@ import { committeeOf } from '../../protocol/committee/committee.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { UsageError } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
+import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { kindNamed } from '../kind-options.ts';
 import { addBudgetOptions } from '../model/budget-options.ts';
 import { allowMissingOption, type ColumnOptions } from '../model/columns.ts';
@@ -33,7 +34,6 @@ import { rehearsalSvg, showRehearsal } from '../rehearsal/report.ts';
 import { ruleFigures } from '../rehearsal/rules.ts';
 import { RULES_OPTION, readRulesFile } from '../rules-file.ts';
 import { addLabelOptions, addTableOptions, TABLE_HELP, type TableFlags } from '../table-options.ts';
-import { Terminal } from '../ui/terminal.ts';
 import { addWindowOptions, type WindowFlags } from '../windows/options.ts';
 
 interface RehearseOptions extends TableFlags, WindowFlags, AlarmBudget, ColumnOptions, MeasureOptions {
@@ -46,7 +46,7 @@ interface RehearseOptions extends TableFlags, WindowFlags, AlarmBudget, ColumnOp
   readonly keepThresholds?: boolean;
   readonly allowOperator: readonly string[];
   readonly svg?: string;
-  readonly json?: string;
+  readonly json?: JsonOption;
   readonly out?: string;
 }
 
@@ -82,14 +82,14 @@ export function addRehearseCommand(program: Command): void {
     .option('--genesis <file>', 'take stakes and the decision rule from this network; name members in its order')
     .option('--allow-operator <name>', 'let the models use this operator, such as Loop', collect(String), [])
     .option('--svg <file>', 'write the figures as a picture')
-    .option('--json <file>', 'write the figures as JSON')
+    .option(...JSON_OPTION)
     .option('--out <file>', 'write the decision on each record as CSV')
     .action(run);
 }
 
 async function run(path: string, options: RehearseOptions): Promise<void> {
   const { svg, json, out, falseAlarms, reviews } = options;
-  for (const file of [svg, json, out]) if (file !== undefined) requireFolderOf(file);
+  for (const file of [svg, json, out]) if (typeof file === 'string') requireFolderOf(file);
   const genesis = await genesisFor(options);
   const settings = options.rules === undefined ? {} : readRulesFile(options.rules);
   const windows = await readWindowSets(options.windows === undefined ? [] : [options.windows]);
@@ -142,9 +142,9 @@ async function run(path: string, options: RehearseOptions): Promise<void> {
     const committee = committeeOf(loadKernels(), genesis);
     const { figures: votes, decisions } = rehearse(judged, { members, committee, rule, budget, periods });
     const figures = { ...votes, ...(options.rules !== undefined && { rules: ruleFigures(judged, rulebook) }) };
-    showRehearsal(new Terminal(process.stdout, process.env), figures, hasModels);
+    showRehearsal(terminalBeside(json), figures, hasModels);
     if (svg !== undefined) replaceFile(svg, rehearsalSvg(figures));
-    if (json !== undefined) replaceJsonFile(json, figures);
+    writeJson(json, figures);
     if (out !== undefined) replaceFile(out, decisionsCsv(judged, decisions));
   } finally {
     await Promise.all(agents.map((agent) => agent.close()));

@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
-import { replaceFile } from '../../disk/replace-file.ts';
 import { MAX_VALIDATORS } from '../../protocol/constants.ts';
 import { Totals } from '../../sim/report.ts';
 import { SCENARIOS } from '../../sim/scenarios.ts';
 import { isViolation, type Outcome, outcomeOf, type SimTask, sweep } from '../../sim/sweep.ts';
 import { EXIT, type ExitCode, UsageError } from '../exit.ts';
+import { JSON_OPTION, type JsonOption, terminalBeside, writeJson } from '../json-option.ts';
 import { integer } from '../options.ts';
 import { plural } from '../ui/format.ts';
 import { totalsTable } from '../ui/sim-totals.ts';
-import { Terminal } from '../ui/terminal.ts';
+import type { Terminal } from '../ui/terminal.ts';
 
 const MAX_SEED = 2 ** 31 - 1;
 const MAX_JOBS = 64;
@@ -25,7 +25,7 @@ interface SimCommandOptions {
   readonly first?: boolean;
   readonly trace?: boolean;
   readonly harm?: boolean;
-  readonly json?: boolean | string;
+  readonly json?: JsonOption;
 }
 
 export function addSimCommand(program: Command): void {
@@ -45,14 +45,14 @@ export function addSimCommand(program: Command): void {
     .option('--first', 'stop at the first violation')
     .option('--trace', 'print what happens in a single run')
     .option('--harm', 'run each scenario that has liars once more without them, and compare')
-    .option('--json [file]', 'print one JSON object, or write it to a file')
+    .option(...JSON_OPTION)
     .action(async (options: SimCommandOptions) => {
       process.exitCode = await runSim(options);
     });
 }
 
 async function runSim(options: SimCommandOptions): Promise<ExitCode> {
-  const terminal = new Terminal(options.json === true ? process.stderr : process.stdout, process.env);
+  const terminal = terminalBeside(options.json);
   if (options.list === true) return list(options);
   const tasks = tasksOf(options);
   const outcomes: Outcome[] = [];
@@ -71,7 +71,7 @@ async function runSim(options: SimCommandOptions): Promise<ExitCode> {
   terminal.clearStatus();
   print(terminal, outcomes);
   const violations = outcomes.filter(isViolation);
-  writeJson(options, tasks.length === 1 ? outcomes[0]! : { runs: outcomes.length, violations, reports: outcomes });
+  writeJson(options.json, tasks.length === 1 ? outcomes[0]! : { runs: outcomes.length, violations, reports: outcomes });
   return violations.length === 0 ? EXIT.OK : EXIT.NEGATIVE;
 }
 
@@ -134,11 +134,4 @@ function seedRange(text: string): readonly [number, number] {
   const [first, last] = [Number(match?.[1]), Number(match?.[2] ?? match?.[1])];
   if (match !== null && first <= last && last <= MAX_SEED) return [first, last];
   throw new UsageError('USAGE_SEEDS', `--seeds takes A..B with A ≤ B, not ${JSON.stringify(text)}.`);
-}
-
-function writeJson({ json }: SimCommandOptions, content: object): void {
-  if (json === undefined) return;
-  const text = `${JSON.stringify(content, null, 2)}\n`;
-  if (json === true) process.stdout.write(text);
-  else replaceFile(json as string, text);
 }

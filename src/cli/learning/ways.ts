@@ -80,9 +80,8 @@ export async function compareWays(terminal: Terminal, task: LearningTask, option
     `\nThe figures rest on ${bad} bad records, so each of them is ${percent(1 / bad)}. For forests, name your table in the setting learn, and add to config.yaml:`,
   );
   const ignored = ignore.length === 0 ? '' : `, ignore: ${JSON.stringify(ignore)}`;
-  // The line is not wrapped, so that it can be copied.
-  process.stdout.write(
-    `${harmless(`  forests: {${spec.kind}: {falseAlarms: ${falseAlarms}, reviews: ${reviews}${ignored}}}`)}\n`,
+  terminal.unwrapped(
+    harmless(`  forests: {${spec.kind}: {falseAlarms: ${falseAlarms}, reviews: ${reviews}${ignored}}}`),
   );
   return all;
 }

@@ -102,7 +102,7 @@ async function create(files: readonly string[], options: CreateOptions): Promise
     terminal.line(
       "Thresholds stay out of the document. A member without the model's file adds them to its config.yaml:",
     );
-    printThresholds(Object.fromEntries(chosen));
+    printThresholds(terminal, Object.fromEntries(chosen));
   }
   terminal.line(
     `Send ${out} to every validator. Compare the id of the chain by telephone: it stands for the whole document.`,

@@ -79,7 +79,7 @@ interface SignOptions extends HomeOptions {
 export function addRecoverCommand(program: Command): void {
   const recover = program
     .command('recover')
-    .description('continue a network in which more than a third of the stake has lost its data: see docs/recovery.md');
+    .description('continue a network in which a third of the stake or more has lost its data: see docs/recovery.md');
   const step = (name: string): Command =>
     recover.command(name).requiredOption('--home <folder>', 'home of a validator that is stopped');
   step('report')

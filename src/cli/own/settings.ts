@@ -22,6 +22,7 @@ import { UsageError } from '../exit.ts';
 import { readTextSync } from '../files.ts';
 import { addSpelling, collect } from '../options.ts';
 import { resolveInHome } from './setting-files.ts';
+import { SETTINGS_HELP, valueWordOf } from './settings-help.ts';
 
 const dashed = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 export const flagOf = (name: SettingName): string => `--${dashed(name)}`;
@@ -29,15 +30,17 @@ export const variableOf = (name: SettingName): string => `PQ_${dashed(name).repl
 
 /** Adds a flag for each setting. {@link givenSettings} takes their values. */
 export function addSettings(command: Command): Command {
-  for (const name of SETTING_NAMES) {
-    const { what, read, alias }: Setting = SETTINGS[name];
-    const more = `${read.shape === 'list' ? '; may be given several times' : ''}${alias ? `; also --${alias}` : ''}`;
-    if (read.shape === 'switch') command.option(flagOf(name), what);
-    else
-      command.option(`${flagOf(name)} <${read.shape === 'nested' ? 'yaml' : 'value'}>`, what + more, collect(String));
-    if (alias !== undefined) addSpelling(command, `--${alias} <value>`, dashed(name));
+  for (const [heading, group] of Object.entries(SETTINGS_HELP)) {
+    command.optionsGroup(heading);
+    for (const name of Object.keys(group) as SettingName[]) {
+      const { what, read, alias }: Setting = SETTINGS[name];
+      const more = `${read.shape === 'list' ? '; may be given several times' : ''}${alias ? `; also --${alias}` : ''}`;
+      if (read.shape === 'switch') command.option(flagOf(name), what);
+      else command.option(`${flagOf(name)} <${group[name]}>`, what + more, collect(String));
+      if (alias !== undefined) addSpelling(command, `--${alias} <value>`, dashed(name));
+    }
   }
-  return command;
+  return command.optionsGroup('Options:');
 }
 
 /** The keys of a development network are never in `pq signer`. */
@@ -50,7 +53,7 @@ const DEVNET_SIGNER = {
 export function addNodeFlags(command: Command, ...names: readonly SettingName[]): Command {
   for (const name of names) {
     const { what, read }: Pick<Setting, 'what' | 'read'> = name === 'signer' ? DEVNET_SIGNER : SETTINGS[name];
-    command.option(`${flagOf(name)} <value>`, what, (text) => read(text, flagOf(name)));
+    command.option(`${flagOf(name)} <${valueWordOf(name)}>`, what, (text) => read(text, flagOf(name)));
   }
   return command;
 }
@@ -63,7 +66,7 @@ export function givenSettings(
 ): Given[] {
   const path = home === undefined ? '' : homePaths(home).config;
   const file = existsSync(path) ? fromFile(path) : {};
-  return SETTING_NAMES.flatMap((name): Given[] => {
+  const given = SETTING_NAMES.flatMap((name): Given[] => {
     const { shape }: Setting['read'] = SETTINGS[name].read;
     const from = (source: string, texts: readonly unknown[]): Given[] => {
       const values = texts.map((text) => (shape === 'nested' ? fromYaml(String(text), source, 'CONFIG_VALUE') : text));
@@ -76,6 +79,32 @@ export function givenSettings(
     const values = shape === 'list' ? [file[name]].flat() : [file[name]];
     return [{ name, values: values.map((value) => (typeof value === 'number' ? String(value) : value)), source: path }];
   });
+  return withRulesFiles(given, path);
+}
+
+/** A path in place of the rules names a file that has them. Its lists and schemas come along, and count before those of `config`. */
+export function withRulesFiles(given: readonly Given[], config?: string): Given[] {
+  const all = new Map(given.map((each) => [each.name, each]));
+  const { values: [path, ...more] = [], source } = all.get('rules') ?? {};
+  if (typeof path !== 'string' || more.length > 0 || source === config) return [...given];
+  if (!existsSync(path))
+    throw new UsageError(
+      'CONFIG_FILE',
+      `${source}: there is no file ${path}. Name a file, or write the rules as YAML.`,
+      { path },
+    );
+  const file = fromFile(path);
+  if (file.rules === undefined) {
+    const message = `${path} has no setting rules: write rules: {card: [{when: amount > 100, verdict: reject}]}.`;
+    throw new UsageError('CONFIG_FILE', message, { path });
+  }
+  all.set('rules', { name: 'rules', values: [file.rules], source: path });
+  for (const name of ['lists', 'schemas'] as const) {
+    if (file[name] === undefined) continue;
+    const { values = [], source: own = config } = all.get(name) ?? {};
+    all.set(name, { name, values: own === config ? [...values, file[name]] : [file[name], ...values], source: path });
+  }
+  return [...all.values()];
 }
 
 /** A config.yaml that explains every setting, and sets only `clientAuth`. */
@@ -100,7 +129,7 @@ export function fromFile(path: string): Readonly<Record<string, unknown>> {
   throw new UsageError('CONFIG_UNKNOWN', `${path} has an unknown setting "${name}": ${hintFor(name)}.`, { name, path });
 }
 
-function fromYaml(text: string, path: string, code: string): unknown {
+export function fromYaml(text: string, path: string, code: string): unknown {
   try {
     return parse(text);
   } catch (error) {

@@ -62,12 +62,19 @@ export function addTargetOptions(command: Command, role: string, nodes: 'one' | 
     nodes === 'one'
       ? new Option('--api <url>', 'API of your node').argParser((url) => [url])
       : new Option('--api <url>', 'API of a node; may be given several times').argParser(collect(String));
-  return command
+  command
     .addOption(api.default([], 'pq testnet in this folder'))
-    .option('--api-token-file <file>', `the token of a client with the role ${role}`)
+    .option('--api-token-file <file>', `the token of a client with the role ${role}`);
+  return addClientCertificate(command).option(
+    '--home <folder>',
+    'home of a validator that runs on this machine, in place of --api',
+  );
+}
+
+export function addClientCertificate(command: Command): Command {
+  return command
     .option('--client-cert <file>', 'PEM file with a client certificate, if the API asks for one')
-    .option('--client-key <file>', 'PEM file with its key; default: the file of --client-cert')
-    .option('--home <folder>', 'home of a validator that runs on this machine, in place of --api');
+    .option('--client-key <file>', 'PEM file with its key; default: the file of --client-cert');
 }
 
 /** The options come first, then the home, then a test network in this folder. Throws `USAGE_API`, `API_URL`, `API_CLIENT_CERT`, and the errors of the files. */

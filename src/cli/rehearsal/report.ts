@@ -76,7 +76,7 @@ export function showRehearsal(terminal: Terminal, figures: Rehearsal, hasModels 
   terminal.line(`\nThe thresholds ${fit}. For each member's config.yaml:`);
   for (const { name, thresholds } of members) {
     terminal.line(`  # ${harmless(name)}`);
-    printThresholds({ [kind]: thresholds! });
+    printThresholds(terminal, { [kind]: thresholds! });
   }
 }
 

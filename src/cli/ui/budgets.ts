@@ -40,11 +40,11 @@ export function warnOfBadApproved(terminal: Terminal, subject: string, outcomes:
   terminal.line(terminal.paint('yellow', `${warning} ${advice}`));
 }
 
-/** Prints the line for `config.yaml`. It is not wrapped, so that it can be copied. */
-export function printThresholds(byKind: ThresholdsByKind): void {
+/** Prints the line for `config.yaml`. */
+export function printThresholds(terminal: Terminal, byKind: ThresholdsByKind): void {
   const kinds = Object.entries(byKind).map(
     ([kind, { approveBelow, rejectAbove }]) =>
       `"${kind}": {approveBelow: ${approveBelow}, rejectAbove: ${rejectAbove}}`,
   );
-  process.stdout.write(`  thresholds: {${kinds.join(', ')}}\n`);
+  terminal.unwrapped(`  thresholds: {${kinds.join(', ')}}`);
 }

@@ -58,7 +58,12 @@ export class Terminal {
 
   /** Writes a command that people copy: in one piece, however long it is. */
   command(text: string): void {
-    this.#write(`  $ ${text}`);
+    this.unwrapped(`  $ ${text}`);
+  }
+
+  /** Writes a line in one piece, so that it can be copied. */
+  unwrapped(text: string): void {
+    this.#write(text);
   }
 
   #write(text: string): void {

@@ -1,0 +1,42 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { givenSettings } from '../../src/cli/own/settings.ts';
+import { SETTINGS_HELP } from '../../src/cli/own/settings-help.ts';
+import { readRulesFile } from '../../src/cli/rules-file.ts';
+import { parseSettings, SETTING_NAMES } from '../../src/library/settings.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+
+const RULES = '{card: [{when: payee in blocked, verdict: veto}]}';
+
+function homeWithRulesFile() {
+  const home = temporaryDirectory();
+  writeFileSync(join(home, 'config.yaml'), 'lists: {blocked: [old], trusted: [shop]}');
+  writeFileSync(join(home, 'rules.yaml'), `rules: ${RULES}\nlists: {blocked: [new]}\nschemas: {card: card.json}`);
+  return { file: join(home, 'rules.yaml'), read: (options) => parseSettings(givenSettings(home, options, {})) };
+}
+
+test('the help has each setting in one group', () => {
+  expect(Object.values(SETTINGS_HELP).flatMap(Object.keys).sort()).toEqual(SETTING_NAMES.toSorted());
+});
+
+test('a validator and a rehearsal take the rules from a file, or as YAML', () => {
+  const { file, read } = homeWithRulesFile();
+  const all = [read({ rules: [file] }), read({ rules: [RULES] }), readRulesFile(file), readRulesFile(RULES)];
+  for (const { rules } of all) expect({ ...rules }).toEqual({ card: [{ when: 'payee in blocked', verdict: 'veto' }] });
+});
+
+test('the lists and schemas of a file of rules count after options, and before config.yaml', () => {
+  const { file, read } = homeWithRulesFile();
+  expect(read({ rules: [file] })).toMatchObject({
+    lists: { blocked: ['new'], trusted: ['shop'] },
+    schemas: { card: 'card.json' },
+  });
+  expect(read({ rules: [file], lists: ['{blocked: [flag]}'] }).lists.blocked).toEqual(['flag']);
+});
+
+test('a missing file of rules is named', () => {
+  const { read } = homeWithRulesFile();
+  for (const call of [() => read({ rules: ['gone.yaml'] }), () => readRulesFile('gone.yaml')])
+    expect(call).toThrow('--rules: there is no file gone.yaml');
+});
