@@ -143,6 +143,13 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
     tests: ['records/reader'],
   },
   {
+    name: 'reading: a name with dots beside its object is left out of loops',
+    file: 'agent/records/names.ts',
+    from: 'yield [field, BESIDE]',
+    to: 'continue',
+    tests: ['agent/rules/readings'],
+  },
+  {
     name: 'reading: a field that is split into names with dots is absent',
     file: 'agent/records/names.ts',
     from: 'yield [field, SPLIT]',
@@ -257,7 +264,7 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
   {
     name: 'scanning: a misspelt name is harmless',
     file: 'agent/records/record-layout.ts',
-    from: 'this.#names.isDoubtful(path)',
+    from: 'this.#names.isDoubtful(path, name)',
     to: 'false',
     tests: ['records/scan'],
   },

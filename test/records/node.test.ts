@@ -287,3 +287,24 @@ test('a loop reads only the keys of a field that the schema declares as an objec
   expect(await acts(declared)).toEqual(['YES', 'RECORD_VETOED']);
   expect(await acts(undeclared)).toEqual(['VETO_UNKNOWN', 'RECORD_VETOED']);
 });
+
+test('a schema also settles loops over objects inside of lists and maps', async () => {
+  const when = 'orders.exists(o, o.shops.exists(s, o.shops[s].exists(k, k == "casino")))';
+  const shops = { type: 'object', additionalProperties: { type: 'object' } };
+  const { act } = await policyNode({
+    rules: { card: [{ when, verdict: 'veto' }, { otherwise: 'approve' }] },
+    schemas: { card: { properties: { orders: { type: 'array', items: { properties: { shops } } } } } },
+  });
+  const acts = [{ 1: 'red' }, { note: 'casino' }, { casino: 1 }].map((a) => act({ orders: [{ shops: { a } }] }));
+  expect(await Promise.all(acts)).toEqual(['YES', 'YES', 'RECORD_VETOED']);
+});
+
+test('a name with dots passes no veto that asks for the object around it', async () => {
+  const rules = { card: [{ when: 'has(fee) && fee.amount > 1000', verdict: 'veto' }, { otherwise: 'approve' }] };
+  const fee = { type: 'object', properties: { amount: { type: 'number' } } };
+  for (const schemas of [undefined, { card: { properties: { fee } } }]) {
+    const { act } = await policyNode({ rules, schemas });
+    const acts = [{ 'fee.amount': 5000 }, { fee: { amount: 5 } }, { other: 1 }].map((data) => act(data));
+    expect(await Promise.all(acts)).toEqual(['VETO_UNKNOWN', 'YES', 'YES']);
+  }
+});

@@ -54,7 +54,6 @@ test.each([
   ['amount', { amount: 5, AMOUNT: 5 }, 5],
   ['amount', { Amount: null }, undefined],
   ['amount', { 'amount.value': 5 }, UNUSABLE],
-  ['amount', { 'amount.1': 5 }, undefined],
   ['a.b', { 'a.b': 5 }, 5],
   ['a.b', { 'a.b': 5, a: { b: 1 } }, UNUSABLE],
   ['a.b', { A: { b: 5 } }, UNUSABLE],
@@ -65,6 +64,11 @@ test.each([
   ['a.1', { a: [5] }, undefined],
 ])('the field %s of %j is read as %s', (path, data, expected) => {
   expect(read(data, path, 'number')).toEqual(expected);
+});
+
+test('the name that pandas gives a repeated column may be part of a list, but not of a number or an id', () => {
+  const facts = [{}, { wants: 'number' }, { use: 'id' }];
+  expect(facts.map((each) => read({ 'a.1': 5 }, 'a', 'number', each))).toEqual([UNUSABLE, undefined, undefined]);
 });
 
 test('a policy may read two names that differ only in capitals, also in different parts', () => {

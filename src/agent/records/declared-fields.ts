@@ -18,11 +18,15 @@ export interface DeclaredField {
   readonly isRequired: boolean;
   /** True for an object that may have only declared fields. */
   readonly isClosed: boolean;
+  readonly inner: ReadonlyMap<string, DeclaredField>;
+  /** The elements of a list, or the fields of an object that `inner` does not name. */
+  readonly rest?: DeclaredField | undefined;
 }
 
 interface Shape extends DeclaredField {
   readonly required: readonly string[];
   readonly inner: ReadonlyMap<string, Shape>;
+  readonly rest?: Shape | undefined;
 }
 
 const ANYTHING: Shape = {
@@ -51,6 +55,7 @@ export function declaredFields(document: Data): Map<string, DeclaredField> {
       isClosed: part.additionalProperties === false && part.patternProperties === undefined,
       required: required as string[],
       inner: new Map(Object.entries(properties as Data).map(([name, each]) => [name, below(each)])),
+      rest: [part.items, part.additionalProperties].filter(isRecord).map(below)[0],
     };
     return [
       ...(typeof $ref === 'string' ? [below(namedValue(document, stepsOfPointer(decodeURIComponent($ref))))] : []),
@@ -90,6 +95,7 @@ function both(one: Shape, other: Shape): Shape {
     isClosed: one.isClosed || other.isClosed,
     required: [...one.required, ...other.required],
     inner: joined(one, other, both),
+    rest: one.rest && other.rest ? both(one.rest, other.rest) : (one.rest ?? other.rest),
   };
 }
 
@@ -102,6 +108,7 @@ function either(one: Shape, other: Shape): Shape {
     isClosed: objects.length > 0 && objects.every(({ isClosed }) => isClosed),
     required: objects[0]?.required.filter((name) => objects.at(-1)!.required.includes(name)) ?? [],
     inner: joined(one, other, either),
+    rest: one.rest && other.rest ? either(one.rest, other.rest) : (one.rest ?? other.rest),
   };
 }
 

@@ -121,10 +121,7 @@ export function kindReaderOf(wanted: readonly Field[], schema: RecordSchema | un
   const declared = [...(schema?.fields ?? [])].flatMap(([path, { types }]) =>
     path === '' ? [] : ({ path, wants: types.includes('object') ? 'value' : 'text' } as const),
   );
-  const objects = [...(schema?.fields ?? [])].flatMap(([path, { types }]) =>
-    types.includes('object') && !types.includes('array') ? path : [],
-  );
-  return new RecordReader([...wanted, ...declared], schema && checkOf(schema, wanted), new Set(objects));
+  return new RecordReader([...wanted, ...declared], schema && checkOf(schema, wanted), schema?.fields);
 }
 
 /** JSON Schema takes an empty text for a value, and the reader does not. So a required id must not be empty, or it could be left out after all. */

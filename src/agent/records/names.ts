@@ -4,7 +4,7 @@ import { BoundedMap } from '../../bounded-map.ts';
 import type { Field } from '../features/fields.ts';
 import { Column } from './column.ts';
 import { isInside, spelt } from './spellings.ts';
-import { type Data, isAbsent, plainText, Unusable } from './values.ts';
+import { type Data, isAbsent, plainText, Unusable, valueAt } from './values.ts';
 
 /** The meanings of so many names are remembered, up to this length. Clients choose the names. */
 const [MAX_NAMES, MAX_NAME_LENGTH] = [8192, 200];
@@ -13,8 +13,9 @@ const MISSPELT = new Unusable('is absent, but the record has this name with othe
 const TWICE = new Unusable('is there again with other capitals or with spaces, and has another value there');
 const NO_HOLDER = new Unusable('is absent, because the field around it is no object');
 const SPLIT = new Unusable('is absent, but the record has fields inside of it');
+const BESIDE = new Unusable('lacks a part that the record has beside it, under a name with dots');
 
-export type NamedField = Pick<Field, 'path' | 'wants' | 'spelling'>;
+export type NamedField = Pick<Field, 'path' | 'wants' | 'spelling' | 'use'>;
 
 interface Wanted extends NamedField {
   readonly column: Column;
@@ -24,13 +25,20 @@ interface Wanted extends NamedField {
 interface Meaning {
   readonly misspells: readonly Wanted[];
   readonly holds: readonly Wanted[];
-  /** A name with dots, such as `amount.value`, that lies inside of these fields. */
+  /** The path lies inside of these fields. That matters if the record writes it as one name, such as `amount.value`. */
   readonly splits: readonly Wanted[];
 }
 
 /** Names that differ only in capitals, outer blanks or their Unicode form have the same folded name. The capital of ß is SS. */
 export function foldedName(path: string): string {
   return path.split('.').map(plainText).join('.').toUpperCase().toLowerCase();
+}
+
+/** The fields that end at one of the dots within `name`. */
+function splitBy({ splits }: Meaning, path: string, name: string): readonly Wanted[] {
+  if (splits.length === 0 || !name.includes('.')) return [];
+  const before = path.split('.').length - name.split('.').length;
+  return splits.filter(({ column }) => column.steps.length > before);
 }
 
 export class FieldNames {
@@ -44,11 +52,14 @@ export class FieldNames {
   /** Paths that are wanted as a number or a text. A table may have both `amount` and `amount.net`. */
   readonly #scalars: ReadonlySet<string>;
   readonly #fields: readonly NamedField[];
+  /** The most steps of a wanted path. */
+  readonly #depth: number;
   readonly #meanings = new BoundedMap<string, Meaning | null>(MAX_NAMES);
 
   /** A name among `fields` is never taken for a misspelling, so a policy may read both `Time` and `time`. */
   constructor(fields: readonly NamedField[]) {
     this.#fields = fields;
+    this.#depth = fields.reduce((most, { path }) => Math.max(most, path.split('.').length), 0);
     this.#scalars = new Set(fields.flatMap(({ path, wants }) => (wants === 'value' ? [] : path)));
     this.#spellings = Array.from(
       Map.groupBy(fields, ({ spelling }) => spelling),
@@ -82,17 +93,17 @@ export class FieldNames {
         const value = holder[name];
         if (meaning.holds.length > 0 && typeof value === 'object')
           open.push({ holder: value as Data, before: `${path}.` });
-        for (const [field, problem] of this.#problemsAt(data, path, value, meaning))
+        for (const [field, problem] of this.#problemsAt(data, before, name, value, meaning))
           problems = (problems ?? new Map<string, Unusable>()).set(field.path, problem);
       }
     }
     return problems;
   }
 
-  /** True if a field with this path may make a wanted one unusable. */
-  isDoubtful(path: string): boolean {
+  /** True if a field with this path may make a wanted one unusable. `name`: the end of the path that the record writes as one name. */
+  isDoubtful(path: string, name: string): boolean {
     const meaning = this.#meaningOf(path);
-    return meaning !== null && meaning.misspells.length + meaning.splits.length > 0;
+    return meaning !== null && meaning.misspells.length + splitBy(meaning, path, name).length > 0;
   }
 
   /** True if wanted fields, or misspellings of them, may lie inside of a field with this path. */
@@ -107,12 +118,24 @@ export class FieldNames {
     return this.#fields.some((field) => field.path === path && (spelling === undefined || field.spelling === spelling));
   }
 
-  *#problemsAt(data: Data, path: string, value: unknown, meaning: Meaning): Generator<[Wanted, Unusable]> {
+  *#problemsAt(
+    data: Data,
+    before: string,
+    name: string,
+    value: unknown,
+    meaning: Meaning,
+  ): Generator<[Wanted, Unusable]> {
+    const path = before + name;
     for (const field of meaning.misspells) {
       const exact = field.column.find(data);
       if (!isDeepStrictEqual(exact, value)) yield [field, exact === undefined ? MISSPELT : TWICE];
     }
-    for (const field of meaning.splits) if (field.column.find(data) === undefined) yield [field, SPLIT];
+    for (const field of splitBy(meaning, path, name)) {
+      const whole = field.column.find(data);
+      const rest = path.split('.').slice(field.column.steps.length);
+      if (whole === undefined) yield [field, SPLIT];
+      else if (typeof whole === 'object' && !isDeepStrictEqual(valueAt(whole, rest), value)) yield [field, BESIDE];
+    }
     if (typeof value === 'object' ? !Array.isArray(value) : this.#scalars.has(path)) return;
     const depth = path.split('.').length;
     for (const field of meaning.holds) {
@@ -131,10 +154,16 @@ export class FieldNames {
       this.#spellings.flatMap((each) => each[table].get(spelt(name, each.spelling)) ?? []);
     const isExact = this.#spellings.some(({ exact, spelling }) => exact.has(path) || exact.has(spelt(path, spelling)));
     const outer = /^(.+)\.\D[^.]*$/s.exec(folded)?.[1];
+    const mayBeWhole = ({ path: own, use }: Wanted): boolean => use !== 'id' && !this.#scalars.has(own);
+    const holders = Array.from(folded.matchAll(/\./g))
+      .slice(0, this.#depth)
+      .map(({ index }) => folded.slice(0, index));
     const lists = {
       misspells: isExact ? [] : among('at', folded),
       holds: among('inside', folded),
-      splits: isExact || outer === undefined ? [] : among('at', outer),
+      splits: holders.flatMap((holder) =>
+        among('at', holder).filter((field) => mayBeWhole(field) || (!isExact && holder === outer)),
+      ),
     };
     const meaning = Object.values(lists).some(({ length }) => length > 0) ? lists : null;
     if (path.length <= MAX_NAME_LENGTH) this.#meanings.set(path, meaning);

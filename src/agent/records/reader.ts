@@ -4,6 +4,7 @@
  */
 import type { ProposalData } from '../proposals.ts';
 import type { Cell, Column } from './column.ts';
+import type { DeclaredField } from './declared-fields.ts';
 import { FieldNames, type NamedField } from './names.ts';
 import type { Data, Unusable, ValueType } from './values.ts';
 
@@ -105,8 +106,8 @@ class ParsedRecord extends ReadRecord {
 }
 
 export class RecordReader {
-  /** The fields that the schema declares as objects, and not also as lists. */
-  readonly objects: ReadonlySet<string>;
+  /** The fields of the schema, by path. */
+  readonly declared: ReadonlyMap<string, DeclaredField> | undefined;
   readonly #fields: readonly NamedField[];
   readonly #check: SchemaCheck | undefined;
   #names: FieldNames | undefined;
@@ -114,8 +115,8 @@ export class RecordReader {
   readonly #joined = new WeakMap<RecordReader, RecordReader>();
 
   /** `fields`: all that anybody wants of these records. */
-  constructor(fields: readonly NamedField[], check?: SchemaCheck, objects: ReadonlySet<string> = new Set()) {
-    this.objects = objects;
+  constructor(fields: readonly NamedField[], check?: SchemaCheck, declared?: RecordReader['declared']) {
+    this.declared = declared;
     this.#fields = fields;
     this.#check = check;
   }
@@ -141,14 +142,14 @@ export class RecordReader {
 
   /** A reader of the same fields, for records whose schema was checked before. */
   withoutSchema(): RecordReader {
-    return new RecordReader(this.#fields, undefined, this.objects);
+    return new RecordReader(this.#fields, undefined, this.declared);
   }
 
   #join(other: RecordReader): RecordReader {
     const known = new Set(other.#fields.map(({ path, spelling }) => `${spelling} ${path}`));
     const lacking = this.#fields.filter(({ path, spelling }) => !known.has(`${spelling} ${path}`));
     const joined =
-      lacking.length === 0 ? other : new RecordReader([...other.#fields, ...lacking], undefined, other.objects);
+      lacking.length === 0 ? other : new RecordReader([...other.#fields, ...lacking], undefined, other.declared);
     this.#joined.set(other, joined);
     return joined;
   }

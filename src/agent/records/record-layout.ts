@@ -60,7 +60,7 @@ export class KnownNames {
   #add(steps: readonly string[], members: LayoutName[]): LayoutName | undefined {
     const [name, path, slot] = [steps.at(-1)!, steps.join('.'), this.#all.length];
     if (slot === MAX_LAYOUT_NAMES || path.length > MAX_NAME_LENGTH || !name.isWellFormed()) return undefined;
-    if (this.#names.isDoubtful(path)) return undefined;
+    if (this.#names.isDoubtful(path, name)) return undefined;
     const added = { name, slot, steps, members: this.#names.mayHold(path) ? [] : undefined };
     this.#all.push(added);
     members.push(added);

@@ -89,11 +89,11 @@ const IS_ROUNDED = new Unusable('is a number that a spreadsheet has rounded: exp
 const WITH_ZERO_FRACTION = /^([1-9]\d*)[.,]00?$/;
 /** Tabs and line breaks are blanks, and stay between other characters. */
 const INVISIBLE = /\p{Default_Ignorable_Code_Point}|(?!\s)\p{Cc}/gu;
-const VISIBLE_ASCII = /^[!-~]*$/;
+const TRIMMED_ASCII = /^(?! )[ -~]*(?<! )$/;
 
 /** A text in NFKC, without outer blanks and without characters that nobody sees. A typographic hyphen becomes a plain one. */
 export function plainText(text: string): string {
-  return VISIBLE_ASCII.test(text)
+  return TRIMMED_ASCII.test(text)
     ? text
     : text.replace(INVISIBLE, '').normalize('NFKC').replaceAll('\u2010', '-').trim();
 }

@@ -62,10 +62,10 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
     celFunc('@range', [DYN, INT], DYN, (range, number) => {
       if (isInterval(range)) throw new Error(range.problem);
       const loop = run.loops[Number(number)]!;
-      const { path, steps, readsKeys, searches } = loop;
+      const { steps, readsKeys, searches } = loop;
       if (isCelList(range) || isCelMap(range)) run.meter.spend(1 + stepsFor(range) + range.size * steps);
       if (readsKeys || !isCelMap(range) || run.inputs?.objectOf(range) === undefined) return range;
-      if (path !== undefined && run.inputs.isDeclaredObject(path)) return range;
+      if (run.inputs.isDeclaredObject(range)) return range;
       const keys = [...range.keys()];
       const sought = keys.filter((key) => searches.some((finds) => finds(key, run.meter)));
       const forValues = searches.filter((finds) => !keys.some((key) => finds(key, run.meter)));

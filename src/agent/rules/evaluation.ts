@@ -11,8 +11,6 @@ export const NO_LIST =
   'an object seems to stand for a list: send a list, or declare the field as an object in a schema';
 
 interface Loop {
-  /** The field that it goes through; undefined for another value. */
-  readonly path: string | undefined;
   /** The steps of one turn. */
   readonly steps: number;
   /** True if the loop uses its variable as a key. */

@@ -1,6 +1,7 @@
 /** Gives the values of the reader to the CEL library. Each field is copied once for a record, however many rules read it. */
 import { type CelInput, type CelMap, celMap } from '@bufbuild/cel';
 import type { Column } from '../records/column.ts';
+import type { DeclaredField } from '../records/declared-fields.ts';
 import type { ReadRecord, RecordReader } from '../records/reader.ts';
 import { type Data, isAbsent, plainText, Unusable } from '../records/values.ts';
 
@@ -17,7 +18,9 @@ export class Inputs {
   readonly #innerReader: RecordReader;
   readonly #fields = new Map<string, Input>();
   /** The objects of the record, by their copies. */
-  #objects: Map<CelMap, { readonly data: Data; read?: ReadRecord }> | undefined;
+  #objects:
+    | Map<CelMap, { readonly data: Data; readonly declared: DeclaredField | undefined; read?: ReadRecord }>
+    | undefined;
 
   /** `innerReader` reads objects that have no fixed path, such as those of a loop. */
   constructor(record: ReadRecord, innerReader: RecordReader) {
@@ -28,14 +31,16 @@ export class Inputs {
   field(column: Column<'value'>): Input {
     let input = this.#fields.get(column.path);
     if (input === undefined) {
-      input = this.#inputOf(this.#record.value(column));
+      input = this.#inputOf(this.#record.value(column), this.#record.reader.declared?.get(column.path));
       this.#fields.set(column.path, input);
     }
     return input;
   }
 
-  isDeclaredObject(path: string): boolean {
-    return this.#record.reader.objects.has(path);
+  /** True if the schema allows an object in its place, and no list. */
+  isDeclaredObject(map: CelMap): boolean {
+    const types = this.#objects?.get(map)?.declared?.types;
+    return types?.includes('object') === true && !types.includes('array');
   }
 
   /** Undefined for a map that the condition has made. */
@@ -46,7 +51,7 @@ export class Inputs {
   }
 
   /** Objects become maps, because the library takes an object with `$typeName` for a protobuf message. */
-  #inputOf(value: unknown): Input {
+  #inputOf(value: unknown, outermost: DeclaredField | undefined): Input {
     if (value === undefined || typeof value === 'number' || value instanceof Unusable)
       return { value, isUntidy: false };
     let isUntidy = false;
@@ -54,23 +59,27 @@ export class Inputs {
       isUntidy ||= plainText(text) !== text;
       return text;
     };
-    const open: (readonly [from: object, to: CelInput[] | Map<string, CelInput>])[] = [];
-    const begun = (inner: unknown): CelInput => {
+    const open: (readonly [
+      from: object,
+      to: CelInput[] | Map<string, CelInput>,
+      declared?: DeclaredField | undefined,
+    ])[] = [];
+    const begun = (inner: unknown, declared: DeclaredField | undefined): CelInput => {
       if (typeof inner === 'string') return textOf(inner);
       if (typeof inner !== 'object' || inner === null) return inner as CelInput;
       const to = Array.isArray(inner) ? [] : new Map<string, CelInput>();
-      open.push([inner, to]);
+      open.push([inner, to, declared]);
       if (Array.isArray(to)) return to;
       const map = celMap(to);
       this.#objects ??= new Map();
-      this.#objects.set(map, { data: inner as Data });
+      this.#objects.set(map, { data: inner as Data, declared });
       return map;
     };
-    const input = begun(value);
+    const input = begun(value, outermost);
     // The loop also visits the entries that are added while it runs.
-    for (const [from, to] of open) {
+    for (const [from, to, declared] of open) {
       for (const [name, inner] of Object.entries(from)) {
-        const copy = begun(inner);
+        const copy = begun(inner, declared?.inner.get(name) ?? declared?.rest);
         if (Array.isArray(to)) to.push(copy);
         else if (!isAbsent(copy)) to.set(textOf(name), copy);
       }

@@ -93,7 +93,6 @@ export class Rewriter {
 
       this.rewrite(value.loopStep!, [...bound, value.iterVar]);
       loops.push({
-        path,
         steps: this.#nodes - before.nodes,
         readsKeys: this.#keys.slice(before.keys).some(([holder, key]) => holder === path && key === value.iterVar),
         searches: value.accuInit?.exprKind.case === 'listExpr' ? [] : this.#searches.slice(before.searches),
