@@ -294,8 +294,8 @@ export class DecisionsService {
     const span = table && spanOf(table, run, rows.length);
     const by = caller.client ?? '';
     const imported = await service.importWindows(kind, records, run || randomInt(1, 2 ** 32), by, span);
-    const partlyKnown = imported['partly known'];
-    return { counted: imported.new + partlyKnown, partlyKnown, known: imported.known, skipped: imported['no time'] };
+    const { 'partly known': partlyKnown, variant: variants, known, 'no time': skipped } = imported;
+    return { counted: imported.new + partlyKnown + variants, partlyKnown, variants, known, skipped };
   }
 
   async listReviews(

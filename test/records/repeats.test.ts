@@ -64,7 +64,7 @@ test('imported rows with one key and time count if their values differ, and each
   const imported = (some) =>
     call('ImportWindows', { kind: 'card', rows: some.map((data) => ({ record: { key: 'k5', data } })) });
   expect(await imported(rows.slice(0, 1))).toEqual({ counted: 1 });
-  expect(await imported(rows.slice(1))).toEqual({ counted: 2 });
+  expect(await imported(rows.slice(1))).toEqual({ counted: 2, variants: 2 });
   expect(await imported(rows.toReversed())).toEqual({ known: 3 });
   const shown = await call('ShowWindows', { kind: 'card', data: { card: rows[0].card } });
   expect(shown.windows[0].value).toBe(900);
@@ -129,4 +129,18 @@ test('an import that names no kind is refused', async () => {
   await expect(call('ImportWindows', { rows: [{ record: { data: payment(5) } }] })).rejects.toMatchObject({
     code: 'RECORD_KIND',
   });
+});
+
+test('rows without keys that only a new window tells apart count once in any order', async () => {
+  const { agent, call } = await policyNode({ windows: [SET] });
+  const time = minutesAgo(60);
+  const rows = [{}, { shop: 's' }, { shop: 't' }].map((more) => ({ record: { data: payment(5, { time, ...more }) } }));
+  const imported = (...order) => call('ImportWindows', { kind: 'card', rows: order.map((i) => rows[i]) });
+  await imported(0, 1, 2);
+  const atShop = { by: 'shop', over: '1d', value: 'count' };
+  agent.setWindows([parseWindowSet({ ...SET, windows: { ...SET.windows, atShop } })]);
+  await imported(0, 1, 2);
+  for (const order of [[1, 2, 0], [2, 0, 1], [2]]) expect(await imported(...order)).toEqual({ known: order.length });
+  const shown = () => call('ShowWindows', { kind: 'card', data: { card: 'A', shop: 's' } });
+  await expect.poll(async () => (await shown()).windows.map(({ value }) => value)).toEqual([15, 1]);
 });

@@ -80,7 +80,7 @@ export async function importTable(file: string, options: ImportOptions, around: 
     say('No labels are imported. If the table has some, name their column with --label.');
 
   around.onSending?.();
-  const sums = { counted: 0, partlyKnown: 0, known: 0, skipped: 0 };
+  const sums = { counted: 0, partlyKnown: 0, variants: 0, known: 0, skipped: 0 };
   // A node reports these rows as known, because it stores nothing for them.
   let ungrouped = 0;
   let keyless = 0;
@@ -88,7 +88,8 @@ export async function importTable(file: string, options: ImportOptions, around: 
   const send = async (rows: readonly Row[]): Promise<void> => {
     const request = { kind: set.kind, run, rows: rows.map(({ json }) => json), ...(takesTable && { table: span }) };
     const answer = await node!.call<Partial<typeof sums>>('ImportWindows', request, CALL_MS, signal);
-    for (const name of ['counted', 'partlyKnown', 'known', 'skipped'] as const) sums[name] += answer[name] ?? 0;
+    for (const name of ['counted', 'partlyKnown', 'variants', 'known', 'skipped'] as const)
+      sums[name] += answer[name] ?? 0;
     const withoutKeys = rows.filter(({ json }) => json.record.key === undefined);
     keyless += withoutKeys.length;
     ungrouped += withoutKeys.filter(({ isUngrouped }) => isUngrouped).length;
@@ -116,6 +117,10 @@ export async function importTable(file: string, options: ImportOptions, around: 
   if (alike > 0)
     say(
       `Warning: without keys, windows took ${plural(alike, 'row')} for rows of an earlier import with the same time and values. This is right for a repeated file. If they are further records, the windows now count too little: import one file with the rows of both imports.`,
+    );
+  if (sums.variants > 0)
+    say(
+      `Warning: ${plural(sums.variants, 'row')} had the key and time of an earlier row, but other values. Both rows count. An import cannot correct a row, so if these were corrections, the windows count too much until they are past that time.`,
     );
   if (ungrouped > 0) say(`In no window: ${plural(ungrouped, 'row')} without a field of "by".`);
   if (sums.skipped > 0) say(`Left out: ${plural(sums.skipped, 'row')} ahead of the node's clock.`);

@@ -72,3 +72,11 @@ test('an import without keys warns of rows that it takes for earlier ones', asyn
   expect(await said('A,600')).not.toContain('Warning');
   expect(await said('A,600', 'B,5')).toContain('windows took 1 row for rows of an earlier import');
 });
+
+test('an import with keys warns of a row that seems to correct an earlier one', async () => {
+  const { imported } = await commands();
+  const said = async (row) => (await imported('ref,card,amount', [row], '--key ref')).stderr;
+  expect(await said('a,A,900')).not.toContain('Warning');
+  expect(await said('a,A,90')).toContain('1 row had the key and time of an earlier row');
+  expect(await said('a,A,90')).not.toContain('Warning');
+});

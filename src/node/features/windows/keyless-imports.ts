@@ -16,6 +16,8 @@ export interface Copy {
   readonly isNew: boolean;
   /** The places of those that had not got it from an import. */
   readonly firstAt: readonly number[];
+  /** True for a new row whose key and time an earlier row has, with other values. */
+  readonly isVariant?: boolean;
 }
 
 export interface Pass {
@@ -70,9 +72,8 @@ export function importKeyless(counter: Counter, pages: PageTable, record: Placed
     counter.series.keys().filter((place) => record.groups[place] !== undefined),
     (place) => keyOf(former && pages.readMark(keyOf(former, place)).length > 0 ? former : record, place),
   );
-  const row = markOfRow(counter, pages, pass);
-  const copies = Array.from(readings, ([key, places]): Copy => {
-    const reading = new Mark(pages, key, pass.run);
+  return Array.from(readings, ([key, places]): Copy => {
+    const [reading, row] = [new Mark(pages, key, pass.run), markOfRow(counter, pages, key, pass)];
     const ids = places.map((place) => counter.series[place]!.id);
     const hasCounted = (id: number): boolean =>
       reading.copies <= reading.get(id) &&
@@ -91,16 +92,19 @@ export function importKeyless(counter: Counter, pages: PageTable, record: Placed
       reading.set(markedIn(id), reading.get(markedIn(id)) + 1);
     }
     reading.write(pages, pass);
+    row?.write(pages, pass);
     return { identity: `${key}${ordinal}`, places, isNew: firstAt.length > 0, firstAt };
   });
-  row?.write(pages, pass);
-  return copies;
 }
 
-/** The mark of the first row with a digest also counts the further ones of a run. */
-function markOfRow(counter: Counter, pages: PageTable, pass: Pass): Mark | undefined {
+/**
+ * The mark of the first row with a digest also counts the further ones of a run. Each reading counts for itself, because a newer series
+ * may tell rows with one digest apart, and their order may change.
+ */
+function markOfRow(counter: Counter, pages: PageTable, reading: string, pass: Pass): Mark | undefined {
   if (pass.digest === undefined) return undefined;
-  const markOf = (copy: number): Mark => new Mark(pages, `${counter.hashOf(`${pass.digest} ${copy}`)}r`, pass.run);
+  const markOf = (copy: number): Mark =>
+    new Mark(pages, `${counter.hashOf(`${pass.digest} ${copy} ${reading}`)}r`, pass.run);
   const first = markOf(1);
   if (first.copies === 1) return first;
   first.write(pages, pass);

@@ -114,9 +114,9 @@ export class KindImports {
 
   /**
    * Counts a row in all series that lack it, and takes its label. Returns `no time`, or whether any series lacked it. `partly known` is a row
-   * without a key that only some series lacked. Throws `RECORD_VALUE`.
+   * without a key that only some series lacked. `variant`: see {@link Copy.isVariant}. Throws `RECORD_VALUE`.
    */
-  add(row: ImportedRecord, run: number): 'new' | 'partly known' | 'known' | 'no time' {
+  add(row: ImportedRecord, run: number): 'new' | 'variant' | 'partly known' | 'known' | 'no time' {
     const { book, clock, name } = this.#parts;
     const { record, reject } = row;
     const placed = this.#placed(row);
@@ -139,6 +139,7 @@ export class KindImports {
       for (const { identity, places } of copies)
         this.#kind.labels.apply(identity, placed, places, { member: name() ?? '', order: IMPORTED, reject });
     if (!copies.some(({ isNew }) => isNew)) return 'known';
+    if (copies[0]!.isVariant) return 'variant';
     return record.key === undefined && knownAt.length > 0 ? 'partly known' : 'new';
   }
 
@@ -159,15 +160,15 @@ export class KindImports {
   }
 
   /** Numbers may begin again each day. So a row of another time under an imported key is another row, unless only its zone or rounding differs. */
-  #identityOf(key: string, row: Placed): string {
+  #firstIdentityOf(key: string, row: Placed): string {
     const [{ counter }, { pages }, { timeMs }] = [this.#kind, this.#parts.book, row];
     const identity = counter.hashOf(key);
     const [firstMs = timeMs] = pages.readMark(`${identity}m`);
-    if (firstMs === timeMs) return this.#variantOf(identity, row);
+    if (firstMs === timeMs) return identity;
     const further = counter.hashOf(`${key}${timeMs}`);
     const isOther = pages.readMark(`${further}m`).length > 0 || this.#hasOtherValues(identity, row);
     const isSame = !isOther && (mayBeSameTime(firstMs, timeMs) || mayBeSameTime(timeMs, firstMs));
-    return isSame ? identity : this.#variantOf(further, row);
+    return isSame ? identity : further;
   }
 
   /** Rows with one key and time are different rows if their ids or numbers differ. */
@@ -212,7 +213,8 @@ export class KindImports {
   /** A table seldom has exactly the fields of a record. So a row is compared by the values that windows count. */
   #importKeyed(kind: string, key: string, placed: Placed): Copy {
     const keyHash = recordKey(this.#parts.kernels, kind, key);
-    const ofKey = this.#identityOf(textOf(keyHash), placed);
+    const ofTime = this.#firstIdentityOf(textOf(keyHash), placed);
+    const ofKey = this.#variantOf(ofTime, placed);
     const facts = { timeMs: placed.timeMs, values: this.#factsOf(placed) };
     const first = this.#kind.counted.decisionOfRow(keyHash, facts);
     const { pages } = this.#parts.book;
@@ -240,6 +242,7 @@ export class KindImports {
       identity,
       firstAt: places.filter((place) => !got.includes(ids[place]!)),
       places,
+      isVariant: !isImported && ofKey !== ofTime,
       isNew: this.#kind.counted.countOnce(identity, placed, lacking, { isMarked: true }),
     };
   }
