@@ -75,7 +75,7 @@ export async function csvGrid(text: Text, notes: string[], lacksHeader?: LacksHe
  * learned them.
  */
 function withoutAligned(padded: PaddedTexts, names: readonly string[]): PaddedTexts {
-  return new Map([...padded].filter(([i, known]) => known.size > 0 || names[i] === names[i]?.trim()));
+  return new Map([...padded].filter(([i, known]) => known.values().some(Boolean) || names[i] === names[i]?.trim()));
 }
 
 /** A single column is read as if it had commas, unless these are all inside of numbers: spreadsheets do not quote a decimal comma. */

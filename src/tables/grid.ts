@@ -13,12 +13,15 @@ export interface GridRow {
   readonly cells: readonly Json[];
 }
 
-/** The columns whose cells keep their outer blanks, by index. Each has the categories with such blanks that a model knows. */
+/** The columns whose cells keep their outer blanks, by index. Each has the categories with such blanks that a model knows, and the empty one. */
 export type PaddedTexts = ReadonlyMap<number, ReadonlySet<string>>;
 
-/** True if a cell stays as it is written. A cell of nothing but blanks is empty, unless a model knows it. */
+/** True if a cell stays as it is written. A cell of nothing but blanks is empty, unless a model knows such a cell or the empty one. */
 export function keepsBlanks(written: string, known: ReadonlySet<string> | undefined): boolean {
-  return known !== undefined && (written.trim() !== '' || known.has(written));
+  return (
+    known !== undefined &&
+    (written.trim() !== '' || (written !== '' && known.values().some((each) => each.trim() === '')))
+  );
 }
 
 export interface Grid {

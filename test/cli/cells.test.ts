@@ -71,6 +71,8 @@ test.each([
   ['note,city\na, Bern\nb,Bern \nc, \nd, "Bern"', ['Bern'], [' Bern', 'Bern ', undefined, 'Bern']],
   ['note\tcity\n\t Bern\nb\tBern', ['Bern'], [' Bern', 'Bern']],
   ['note, city\na, Bern', ['Bern'], ['Bern']],
+  ['note,city\na, \nb,', ['', 'Bern'], [' ', undefined]],
+  ['note, city\na, \nb, Bern', ['', 'Bern'], [undefined, 'Bern']],
   ['note, city\na, Bern', [' Bern'], [' Bern']],
 ])('%j has, for a model with the categories %j, the cells %j', async (csv, categories, cells) => {
   const file = join(temporaryDirectory(), 'rows.csv');

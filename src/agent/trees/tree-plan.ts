@@ -12,7 +12,7 @@ import {
   type TrainedTrees,
   type UseTrees,
 } from './trained.ts';
-import type { TreeColumn, TreePlan } from './tree-scorer.ts';
+import { isFilled, type TreeColumn, type TreePlan } from './tree-scorer.ts';
 
 const LIST_THEM =
   'Write them into the card as "categories": {"COLUMN": […]}, with the list of frame["COLUMN"].cat.categories. Give null for a column that was no category in pandas.';
@@ -177,7 +177,10 @@ function withoutList(
 
 /** An empty cell of a table reaches the model as an absent field. Only the card can say whether that means the category "". */
 function withEmptyTexts(columns: TreeColumn[], { facts }: Card, warnings: string[]): TreeColumn[] {
-  const knowing = columns.filter(({ categories }) => categories?.some((each) => String(each).trim() === ''));
+  const knowing = columns.filter(({ categories = [] }) => {
+    const texts = categories.map(String);
+    return texts.includes('') || (isFilled(texts) && texts.some((each) => each.trim() === ''));
+  });
   const { absentAsEmpty: written } = facts;
   if (written === undefined) {
     const names = knowing.map(({ name }) => name);

@@ -282,6 +282,6 @@ function featureOf(
 }
 
 /** True if all texts have one length, or if all have outer blanks. */
-function isFilled(texts: readonly string[]): boolean {
+export function isFilled(texts: readonly string[]): boolean {
   return texts.every(({ length }) => length === texts[0]!.length) || texts.every((text) => text !== text.trim());
 }

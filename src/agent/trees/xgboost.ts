@@ -96,7 +96,7 @@ export function readXgboost(bytes: Uint8Array, file: string, isBinary: boolean, 
   const warnings: string[] = [];
   if (isOpen)
     warnings.push(
-      `Only the first ${count} of ${trees.length} trees count, because the file names a best iteration. If you score with predict_proba and did not train further after early stopping, write "useTrees": "best" into the card. Otherwise write "useTrees": "all", which is what Booster.predict uses.`,
+      `Only the first ${count} of ${trees.length} trees count, because the file names a best iteration. If you score with predict_proba and did not train further after early stopping, write "useTrees": "best" into the card. Otherwise write "useTrees": "all", which is what Booster.predict uses.${mayUseAll ? ' Until then, the model abstains on nearly all records.' : ''}`,
     );
   // Before 1.7.3, XGBoost took some categories as missing.
   if (!isBefore(TESTED.XGBoost[0], TESTED.XGBoost[1] + 1) || isBefore(1) || (isBefore(1, 7, 3) && categorical.size > 0))

@@ -51,7 +51,10 @@ export function readingFor(
   const padded = new Map<string, string[]>();
   for (const { path, wants, use, categories = [] } of fields) {
     if (wants === 'text' && categories.length > 0)
-      padded.set(path, [...(padded.get(path) ?? []), ...categories.filter((text) => text !== text.trim())]);
+      padded.set(path, [
+        ...(padded.get(path) ?? []),
+        ...categories.filter((text) => text === '' || text !== text.trim()),
+      ]);
     // A rule also takes seconds since 1970 as a time, so the cells decide.
     if (use === 'time') continue;
     // `equal(children, 'none')` looks for a word, which a column of numbers would lose.

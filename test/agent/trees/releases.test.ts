@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { MAX_TREE_LIST } from '../../../src/agent/limits.ts';
 import { openModel } from '../../../src/agent/model-file.ts';
 import { readTrees } from '../../../src/agent/trees/tree-file.ts';
+import { treePlanOf } from '../../../src/agent/trees/tree-plan.ts';
 import { openMarkers } from '../../../src/agent/trees/xgboost-markers.ts';
 import { checkCells } from '../../../src/cli/model/cells.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
@@ -314,3 +315,19 @@ test('a list of UBJSON is refused by its count, before its values are read', asy
 test.each([deflateSync, gzipSync])('a compressed pickle gets the advice to use save_model (%#)', (pack) =>
   expect(opened(pack(Buffer.from([0x80, 4, 0x95])))).rejects.toEqual(refusal('MODEL_TREES_UNSUPPORTED', 'save_model')),
 );
+
+test('a category of blanks is not the empty one, unless all categories are filled to one width', () => {
+  const trained = readTrees(bytesOf('empty.txt'), 'model');
+  const warningsWith = (employer: string[]) => {
+    const warnings = [];
+    treePlanOf(trained, { facts: { categories: { employer } } }, warnings);
+    return warnings.filter((each) => each.includes('absentAsEmpty')).length;
+  };
+  expect(
+    [
+      ['', 'ab', 'c'],
+      [' ', 'ab', 'c'],
+      ['  ', 'ab', 'c '],
+    ].map(warningsWith),
+  ).toEqual([1, 0, 1]);
+});
