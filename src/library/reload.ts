@@ -15,11 +15,11 @@ import { readWindowSets, type WindowSet } from '../agent/windows/window-set.ts';
 import { withAnyWindows } from '../agent/windows/window-values.ts';
 import { isPqError } from '../errors.ts';
 import { recordData } from '../node/drive/described.ts';
-import type { NodeService } from '../node/service/service.ts';
 import { checkForests } from './forest-settings.ts';
+import { reloadReviews } from './review-models.ts';
 import { openRules, rulesText, ruleWarnings } from './rules.ts';
 import type { Settings } from './settings.ts';
-import { otherKindsOf, type ValidatorConfig } from './validator.ts';
+import { otherKindsOf, type Validator, type ValidatorConfig } from './validator.ts';
 
 export interface ReloadResult {
   readonly code: 'MODEL_RELOADED' | 'MODEL_KEPT';
@@ -30,7 +30,7 @@ export interface ReloadResult {
 export async function reload(
   { agent, genesis, settings: { review, privacy } }: ValidatorConfig,
   readSettings: () => Settings,
-  service: NodeService,
+  { node: { service }, reviewers }: Validator,
   isForced: boolean,
 ): Promise<ReloadResult> {
   try {
@@ -74,6 +74,7 @@ export async function reload(
     });
     if (!(service.forests?.configure(forests) ?? Object.keys(forests).length === 0))
       warnings.push('The setting forests names other kinds than at the start. That change needs a restart.');
+    warnings.push(...(await reloadReviews(reviewers, review, { ...more, allowOperator })));
     const lines = loaded.map(
       ({ name, kind, sha256, thresholds: own }) =>
         `${basename(name)} for ${kind} (sha256 ${sha256.slice(0, 12)}${own ? `, thresholds ${own.approveBelow} to ${own.rejectAbove}` : ''})`,

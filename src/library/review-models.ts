@@ -1,9 +1,14 @@
 /** The setting `review`, and the slow models that it names. */
 import { basename } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { errorText } from '../agent/budget.ts';
+import { DEFAULT_AGENT_CONFIG } from '../agent/config.ts';
+import type { Model } from '../agent/model.ts';
+import { doubtsOf } from '../agent/model-doubt.ts';
 import { ANY_KIND } from '../agent/proposals.ts';
 import type { ReviewPage } from '../api/review.ts';
-import { PqError } from '../errors.ts';
+import { isPqError, PqError } from '../errors.ts';
 import { DEFAULT_CASES, DEFAULT_WITHIN_MS, MODEL_TIMEOUT_MS } from '../node/features/review/limits.ts';
 import type { ReviewOptions } from '../node/features/review/reviews.ts';
 import type { Log } from '../node/log.ts';
@@ -29,7 +34,7 @@ export async function untilReviewing(list: () => Promise<Partial<Pick<ReviewPage
 export async function openReviews(
   settings: Settings,
   log: Log,
-  onOpened: (agent: Agent) => void,
+  onOpened: (agent: Agent, kind: string) => void,
 ): Promise<ReviewOptions> {
   const options: Record<string, ReviewOptions[string]> = {};
   for (const [kind, given] of Object.entries(settings.review ?? {})) {
@@ -37,7 +42,7 @@ export async function openReviews(
     const models = files.length === 0 ? undefined : new Agent();
     options[kind] = { withinMs: within, limit, models };
     if (models === undefined) continue;
-    onOpened(models);
+    onOpened(models, kind);
     const { confidenceThreshold } = settings;
     models.configure({ timeoutPhase: MODEL_TIMEOUT_MS, ...(confidenceThreshold && { confidenceThreshold }) });
     models.onProblem((message) =>
@@ -46,14 +51,53 @@ export async function openReviews(
     for (const path of files) {
       const model = await models.loadModel(path, { allowOperators: settings.allowOperator ?? [] });
       const file = basename(path);
-      if (model.kind !== kind && model.kind !== ANY_KIND) {
-        const message = `review: ${file} judges records of kind ${model.kind}, not ${kind}. Choose another model, or change its kind.`;
-        throw new PqError('CONFIG_VALUE', message, { file, kind });
-      }
+      requireReviewerOf(kind, model);
       const data = { file, kind, sha256: model.sha256 };
       log({ level: 'info', code: 'REVIEW_MODEL', message: `${file} reviews undecided records of kind ${kind}.`, data });
     }
     void models.warmUp();
   }
   return options;
+}
+
+/** Throws `CONFIG_VALUE` for a slow model of another kind. */
+export function requireReviewerOf(kind: string, model: Pick<Model, 'name' | 'kind'>): void {
+  if (model.kind === kind || model.kind === ANY_KIND) return;
+  const file = basename(model.name);
+  const message = `review: ${file} judges records of kind ${model.kind}, not ${kind}. Choose another model, or change its kind.`;
+  throw new PqError('CONFIG_VALUE', message, { file, kind });
+}
+
+/** Opens the slow models again, kind by kind. `agents`: those of {@link openReviews}. Returns what the operator must know. Never rejects. */
+export async function reloadReviews(
+  agents: ReadonlyMap<string, Agent>,
+  atStart: Settings['review'],
+  { review = {}, allowOperator = [], confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold }: Settings,
+): Promise<string[]> {
+  const termsOf = (all: typeof review): object[] =>
+    Object.keys(all)
+      .sort()
+      .map((kind) => ({ ...all[kind], kind, models: Boolean(all[kind]!.models?.length) }));
+  const notes = isDeepStrictEqual(termsOf(atStart ?? {}), termsOf(review))
+    ? []
+    : ['The setting review differs from that at the start. A restart is needed for all but other files of its models.'];
+  for (const [kind, agent] of agents) {
+    const files = review[kind]?.models ?? [];
+    if (files.length === 0) continue;
+    try {
+      const added = await agent.changeModels({
+        add: files,
+        options: { allowOperators: allowOperator },
+        config: { confidenceThreshold },
+        check: (models) => {
+          for (const model of models) requireReviewerOf(kind, model);
+        },
+      });
+      notes.push(`It reviews ${kind} with ${files.map((file) => basename(file)).join(', ')}.`, ...doubtsOf(added));
+    } catch (error) {
+      const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);
+      notes.push(`Warning: the previous models review ${kind}. ${reason}`);
+    }
+  }
+  return notes;
 }

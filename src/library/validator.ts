@@ -58,6 +58,8 @@ export interface ValidatorConfig extends StoredKeys {
 export interface Validator {
   readonly node: Node;
   readonly api: Api | undefined;
+  /** The slow models of reviews, by kind. */
+  readonly reviewers: ReadonlyMap<string, Agent>;
   /** Resolves with the node's exit code when everything is closed. */
   readonly exited: Promise<0 | 1>;
   /** Lets waiting calls end, for five seconds at most, unless `drain` is false. Then it stops the node and closes everything. */
@@ -88,7 +90,11 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
     const metrics = await openMetricsOf(config);
     closers.unshift(() => metrics?.close());
     await prepareAgent(config);
-    const review = await openReviews(settings, log, (models) => closers.unshift(() => models.close()));
+    const reviewers = new Map<string, Agent>();
+    const review = await openReviews(settings, log, (models, kind) => {
+      reviewers.set(kind, models);
+      closers.unshift(() => models.close());
+    });
     const identity = openIdentity({ seed, signerKey }, settings.signer, log, settings.signerTls);
     closers.unshift(() => identity.signing.close?.());
     const expiries = () => [...(api?.expiries() ?? []), ...(identity.signing.expiries?.() ?? [])];
@@ -128,7 +134,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
       await node.stop();
       await exited;
     };
-    return { node, api, exited, stop };
+    return { node, api, reviewers, exited, stop };
   } catch (error) {
     await close();
     throw error;

@@ -6,39 +6,50 @@ import { temporaryDirectory } from '../node/temporary.ts';
 import { runPq } from './members.ts';
 import { PATIENCE, Running } from './running.ts';
 
-test('the status, the doctor, a reload and a metric show a doubt until the card settles it', PATIENCE, async () => {
-  const folder = temporaryDirectory();
-  const pq = async (line: string) => {
-    const { stdout, stderr } = await runPq(folder, line);
-    // A reload answers on stderr.
-    return stdout || stderr;
-  };
-  const [port, api] = await freePorts(2);
-  vi.stubEnv('PQ_PASSWORD', 'correct horse');
-  onTestFinished(() => void vi.unstubAllEnvs());
-  await pq(`init --home alice --name alice --address 127.0.0.1:${port}`);
-  await pq('genesis create alice/validator.json --chain loans');
-  copyFileSync(join(import.meta.dirname, '../agent/fixtures/tree-releases/resumed.json'), join(folder, 'model.json'));
-  writeFileSync(join(folder, 'alice/config.yaml'), `models: [model.json]\napi: ${api}\n`);
-  const node = new Running(['start', '--home', 'alice', '--genesis', 'genesis.json'], folder);
-  onTestFinished(async () => void (await node.stop('SIGINT')));
-  await node.says(/"code":"STARTED"/);
-  const logged = node.output.split('\n').filter((line) => line.includes('MODEL_DOUBT'));
-  expect(logged.map((line) => JSON.parse(line))).toMatchObject(
-    ['"useTrees"', '"missingValue"'].map((entry) => ({
-      level: 'warn',
-      code: 'MODEL_DOUBT',
-      message: expect.stringContaining(entry),
-    })),
-  );
-  const gauges = async () => {
-    const text = await (await fetch(`http://127.0.0.1:${api}/metrics`)).text();
-    return ['doubts', 'problems'].map((name) => new RegExp(`^pq_model_${name}\\S* (\\d+)`, 'm').exec(text)[1]);
-  };
-  for (const command of ['status', 'doctor', 'model reload'])
-    expect(await pq(`${command} --home alice`)).toMatch(/MODEL_DOUBT: .*"useTrees".*"missingValue":\s+null/s);
-  expect(await gauges()).toEqual(['2', '0']);
-  writeFileSync(join(folder, 'model.json.json'), '{"useTrees": "all", "missingValue": null}');
-  expect(await pq('model reload --home alice')).not.toContain('MODEL_DOUBT');
-  await expect.poll(gauges, { timeout: 20_000 }).toEqual(['0', '0']);
-});
+test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
+  'the status, the doctor, a reload and a metric show a doubt of %s until the card settles it',
+  PATIENCE,
+  async (setting) => {
+    const problems = setting.startsWith('models') ? '0' : expect.any(String);
+    const folder = temporaryDirectory();
+    const pq = async (line: string) => {
+      const { stdout, stderr } = await runPq(folder, line);
+      // A reload answers on stderr.
+      return stdout || stderr;
+    };
+    const [port, api] = await freePorts(2);
+    vi.stubEnv('PQ_PASSWORD', 'correct horse');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    await pq(`init --home alice --name alice --address 127.0.0.1:${port}`);
+    await pq('genesis create alice/validator.json --chain loans');
+    copyFileSync(join(import.meta.dirname, '../agent/fixtures/tree-releases/resumed.json'), join(folder, 'model.json'));
+    writeFileSync(join(folder, 'alice/config.yaml'), `${setting}\napi: ${api}\n`);
+    const node = new Running(['start', '--home', 'alice', '--genesis', 'genesis.json'], folder);
+    onTestFinished(async () => void (await node.stop('SIGINT')));
+    await node.says(/"code":"STARTED"/);
+    const logged = node.output.split('\n').filter((line) => line.includes('MODEL_DOUBT'));
+    expect(logged.map((line) => JSON.parse(line))).toMatchObject(
+      ['"useTrees"', '"missingValue"'].map((entry) => ({
+        level: 'warn',
+        code: 'MODEL_DOUBT',
+        message: expect.stringContaining(entry),
+      })),
+    );
+    const gauges = async () => {
+      const text = await (await fetch(`http://127.0.0.1:${api}/metrics`)).text();
+      return ['doubts', 'problems'].map((name) => new RegExp(`^pq_model_${name}\\S* (\\d+)`, 'm').exec(text)[1]);
+    };
+    for (const command of ['status', 'doctor', 'model reload'])
+      expect(await pq(`${command} --home alice`)).toMatch(/MODEL_DOUBT: .*"useTrees".*"missingValue":\s+null/s);
+    expect(await gauges()).toEqual(['2', problems]);
+    writeFileSync(join(folder, 'model.json.json'), '{"useTrees": "all", "missingValue": null}');
+    expect(await pq('model reload --home alice')).not.toContain('MODEL_DOUBT');
+    await expect.poll(gauges, { timeout: 20_000 }).toEqual(['0', problems]);
+    writeFileSync(
+      join(folder, 'alice/config.yaml'),
+      'models: [model.json]\nreview: {loan: {models: [gone.json], within: 1h}}',
+    );
+    expect(await pq('model reload --home alice')).toContain('A restart is needed');
+    expect(await pq('doctor --home alice')).toContain('gone.json');
+  },
+);

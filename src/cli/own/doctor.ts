@@ -4,6 +4,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { createServer, type ListenOptions } from 'node:net';
 import type { Command } from 'commander';
+import type { Model } from '../../agent/model.ts';
 import { doubtsOf } from '../../agent/model-doubt.ts';
 import type { PolicyReaders, ReadingModel } from '../../agent/records/kind-readers.ts';
 import { checkPolicy, policyAdvice } from '../../agent/records/policy-check.ts';
@@ -21,6 +22,7 @@ import { homePaths } from '../../disk/home-layout.ts';
 import { isPqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { checkForests } from '../../library/forest-settings.ts';
+import { requireReviewerOf } from '../../library/review-models.ts';
 import { openRules, ruleWarnings } from '../../library/rules.ts';
 import { historyOf, parseSettings, type Settings } from '../../library/settings.ts';
 import { keepMsOf, unworkableSettings } from '../../library/unworkable-settings.ts';
@@ -148,16 +150,20 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   const opened: ReadingModel[] = [];
   let policy: PolicyReaders = { models: opened, rulebook: Rulebook.EMPTY, windows: [], schemas: new Map() };
   const beforePolicy = findings.length;
-  for (const file of models) {
+  const examineModel = async (file: string, onOpened: (model: Model) => void): Promise<void> => {
     const doubts: string[] = [];
     await add(`model ${file}`, async () => {
       const model = await openModelFile(file, { allowOperators: settings.allowOperator ?? [] });
-      opened.push(model);
+      onOpened(model);
       doubts.push(...doubtsOf([model]));
       return null;
     });
     findings.push(...doubts.map((mend): Finding => ({ about: 'models', mend, isWarning: true })));
-  }
+  };
+  for (const file of models) await examineModel(file, (model) => opened.push(model));
+  for (const file of settings.shadowModels ?? []) await examineModel(file, () => undefined);
+  for (const [kind, { models: slow = [] }] of Object.entries(settings.review ?? {}))
+    for (const file of slow) await examineModel(file, (model) => requireReviewerOf(kind, model));
   if (settings.windows !== undefined) {
     const { windows } = settings;
     await add('windows', async () => {

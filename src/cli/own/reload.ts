@@ -40,11 +40,11 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
   // Reloads take turns, or one that reads a long list could end after a later one, and undo it.
   let reloading: Promise<unknown> = Promise.resolve();
   const reloadNow = async (actor: Actor, isForced = false): Promise<ReloadResult> => {
-    const { service } = (await started).node;
-    const turn = reloading.then(() => reload(config, readWhole, service, isForced));
+    const validator = await started;
+    const turn = reloading.then(() => reload(config, readWhole, validator, isForced));
     reloading = turn;
     const result = await turn;
-    await service.reasons.settled();
+    await validator.node.service.reasons.settled();
     log({ level: result.code === 'MODEL_KEPT' ? 'error' : 'info', ...result });
     await audit({
       subject: 'reloads',

@@ -84,6 +84,12 @@ function shadowsOf({ shadows = [], models }: StatsSources['agent']): ShadowStatu
   });
 }
 
+/** Clients may read the status, so it names no folders. */
+export function shownDoubtsOf(agent: Pick<StatsSources['agent'], 'doubts' | 'models'> | undefined): string[] {
+  const models = agent?.models.map(({ name }) => name) ?? [];
+  return agent?.doubts?.map((text) => withoutFolders(text, { models })) ?? [];
+}
+
 /** `isRunning`: the node takes inputs. */
 export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus {
   const { committee, peers, consensus } = sources;
@@ -99,7 +105,7 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
     version: packageVersion(),
     modelProblems: [...modelProblems, ...(shortage?.messages ?? [])],
     ...(shortage?.stoppedKinds?.length ? { stoppedKinds: shortage.stoppedKinds } : {}),
-    ...(sources.agent.doubts && { modelDoubts: sources.agent.doubts.map((text) => withoutFolders(text, { models })) }),
+    ...(sources.agent.doubts && { modelDoubts: shownDoubtsOf(sources.agent) }),
     ...(sources.agent.shadows && { shadows: shadowsOf(sources.agent) }),
     ...(sources.forests && { forests: sources.forests }),
     validator: consensus.self,
