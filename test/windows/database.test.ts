@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Agent } from '../../src/agent/agent.ts';
 import { Counter } from '../../src/agent/windows/counter.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
+import { WINDOWS_CARRIER } from '../../src/node/features/windows/carried-windows.ts';
 import { openWindows } from '../../src/node/features/windows/database.ts';
 import { singlePagesOf } from '../../src/node/features/windows/pages/single-pages.ts';
 import { withStoredWindows } from '../../src/node/features/windows/stored-windows.ts';
@@ -61,6 +62,22 @@ test('pages of format 1 count while they are migrated, and the next start frees 
   const again = await bookIn(home);
   expect([firstsIn(again.book), again.book.head.secret]).toEqual([cards, book.head.secret]);
   expect(fileBytes()).toBeLessThan(before / 10);
+});
+
+test('a home whose large database is due to shrink takes the windows of its previous home', async () => {
+  const [from, home] = [temporaryDirectory(), temporaryDirectory()];
+  const old = await bookIn(from);
+  old.count('A', NOW);
+  old.book.head.imports.push({ kind: 'card', nextSeries: 2 });
+  await old.book.flush();
+  await old.book.close();
+  const database = await openWindows(home);
+  const key = Buffer.from('w1');
+  await database.writeThrough([{ key, value: Buffer.alloc(5_000_000) }]);
+  await database.writeThrough([{ key }]);
+  await database.close();
+  await WINDOWS_CARRIER.takeOver({ from, home });
+  expect((await bookIn(home)).countOf('A')).toBe(1);
 });
 
 test('a copy has one state of the windows, even if a merge deletes their files meanwhile', async () => {

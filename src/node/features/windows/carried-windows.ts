@@ -151,7 +151,7 @@ async function fill(folder: string, entries: Iterable<Entry> | AsyncIterable<Ent
 
 /** False if this home has imports that the other may lack. Its windows of the other's kinds are then unknown until these are imported here. */
 async function givesWay(home: string, theirs: WindowBook['head'], isFilling: boolean): Promise<boolean> {
-  const database = await openWindows(home);
+  const database = await openWindows(home, { hasDraft: true });
   try {
     // The note is already that of the other home.
     const book = bookOf(Object.assign(database as WindowDatabase, { note: undefined }));

@@ -19,8 +19,8 @@ const FIRST_KEY = utf8('A');
 
 export type OpenWindows = Database & { readonly note: ImportsNote; readonly files: ArchiveDirectory };
 
-/** Throws `WINDOWS_DAMAGED`, and the codes of the disk. */
-export async function openWindows(home: string): Promise<OpenWindows> {
+/** `hasDraft`: the caller uses the folder of {@link draftOf}. Throws `WINDOWS_DAMAGED`, and the codes of the disk. */
+export async function openWindows(home: string, { hasDraft = false } = {}): Promise<OpenWindows> {
   const { windows, windowPages } = homePaths(home);
   // Only the whole checksum shows a changed count, so no vote may come before it.
   const open = (): Promise<Database> =>
@@ -29,6 +29,7 @@ export async function openWindows(home: string): Promise<OpenWindows> {
     );
   let database = await open();
   if (
+    !hasDraft &&
     statSync(fileIn(windows)).size > MAX_HEAD_FILE_BYTES &&
     database.lastKey(FIRST_PAGE, BEHIND_PAGES) === undefined
   ) {
