@@ -12,6 +12,7 @@ test('an import counts as stopped after a long pause, and until one run has brou
   expect([bring(1, 2, 0), bring(1, 0, 9_999), bring(1, 0, 10_000)]).toEqual([[], [], [TABLE]]);
   expect(bring(2, 2, 20_000)).toEqual([TABLE]);
   expect(bring(3, 4, 20_000, { ...TABLE, rows: 4 })).toEqual([TABLE]);
+  expect(bring(4, 3, 20_000, { ...TABLE, digest: 'other' })).toEqual([TABLE]);
   expect([bring(2, 1, 20_000), notes]).toEqual([[], {}]);
 });
 

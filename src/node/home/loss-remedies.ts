@@ -3,7 +3,7 @@ import { PqError } from '../../errors.ts';
 import { checkBackup } from './backup-list.ts';
 import { watchFiles } from './deleted-files.ts';
 import { HAND_OVER_ADVICE, type HandOver } from './hand-over.ts';
-import type { LossList } from './losses.ts';
+import type { Loss, LossList } from './losses.ts';
 import { HANDED_PARTS } from './manifest.ts';
 import { carriersOf, type HomePart } from './part.ts';
 import { memberIn } from './previous-home.ts';
@@ -22,9 +22,12 @@ export async function fillIn(parts: HandOverParts, losses: LossList, backup: str
     if (!isDamaged && (await takePart(parts, part, carriersOf(part), { from: backup, isFilling: true }))) {
       for (const carrier of carriersOf(part)) carrier.lose?.(parts, list?.madeMs ?? 0);
       await parts.store.sync();
+      const left = (loss: Loss): Loss[] => {
+        if (loss.part !== part.name || !due.includes(loss)) return [loss];
+        return ending.includes(loss) ? [] : [{ ...loss, isFilled: true }];
+      };
       // A backup of release 0.2.0 lacks some parts, and does not say so.
-      if (list !== undefined)
-        losses.replace(losses.all.filter((loss) => loss.part !== part.name || !ending.includes(loss)));
+      if (list !== undefined) losses.replace(losses.all.flatMap(left));
     } else isWhole = false;
   }
   watchFiles(parts.home);

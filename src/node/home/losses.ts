@@ -21,6 +21,8 @@ export interface Loss {
   readonly isBlind?: boolean;
   /** Names the files, if somebody has deleted them. */
   readonly deleted?: string;
+  /** True once a backup has supplied those of the deleted files that it has. */
+  readonly isFilled?: boolean;
 }
 
 /** If the file is damaged, every part may have a loss. */
@@ -102,7 +104,9 @@ export function deletionWarning({ name, what, loss }: HomePart, losses: readonly
   const files = own.slice(-MAX_NAMED_DELETIONS).map(({ deleted }) => deleted);
   return [
     `Files of the part ${name} (${what}) were deleted: ${files.join('; ')}.`,
-    'If you have a backup of the home that lost them, stop the validator, and run pq keys hand-over --from BACKUP.',
+    own.every(({ isFilled }) => isFilled)
+      ? 'A backup has supplied what it had. Data that came after it may still be missing.'
+      : 'If you have a backup of the home that lost them, stop the validator, and run pq keys hand-over --from BACKUP.',
     ...(loss !== undefined && own.some(({ isBlind }) => isBlind) ? [loss] : []),
     acceptanceOf(name),
   ].join(' ');

@@ -61,6 +61,7 @@ test.each([
     fillIn({ home: a, store, settings: SETTINGS, nowMs: NOW, log() {} }, handOver.losses, backup),
   );
   expect([await held(a), await named(a)]).toEqual([everywhere(1), [name]]);
+  expect(handOver.warnings).toEqual([expect.not.stringContaining('--from BACKUP')]);
   await acceptLoss(a, handOver, HANDED_PARTS.find((part) => part.name === name)!);
   expect([(await start(a)).warnings, await named(a)]).toEqual([[], []]);
 });

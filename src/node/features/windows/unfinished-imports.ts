@@ -6,11 +6,12 @@ const MAX_RUNS = 16;
 /** With more unfinished tables, the oldest two become one, which no import finishes. */
 const MAX_TABLES = 16;
 
-/** A table is known by the times of its oldest and its newest row, and by the number of its rows. */
+/** A table is known by the times of its oldest and its newest row, by the number of its rows, and by its sender's digest. */
 export interface TableSpan {
   readonly fromMs: number;
   readonly toMs: number;
   readonly rows: number;
+  readonly digest?: string;
 }
 
 interface Notes {
@@ -25,7 +26,8 @@ interface Run {
   isFirst: boolean;
 }
 
-const isSame = (a: TableSpan, b: TableSpan): boolean => a.fromMs === b.fromMs && a.toMs === b.toMs && a.rows === b.rows;
+const isSame = (a: TableSpan, b: TableSpan): boolean =>
+  a.fromMs === b.fromMs && a.toMs === b.toMs && a.rows === b.rows && a.digest === b.digest;
 
 export function joinTables(...all: readonly TableSpan[]): TableSpan[] {
   const tables = all.filter((table, i) => all.findIndex((each) => isSame(each, table)) === i);
