@@ -275,8 +275,9 @@ export class DecisionsService {
     const { windows, freshness } = this.#service();
     if (kind === '') return { sets: setMessagesOf(windows.sets) };
     await freshness.catchUp();
-    freshness.require('this list is whole');
-    return { windows: windowMessagesOf(windows.show(kind, data, expiryOf(time))) };
+    const isCutOff = freshness.require('this list is whole') !== undefined;
+    const warning = isCutOff ? 'This node is cut off from the others, so its windows may count too little.' : '';
+    return { windows: windowMessagesOf(windows.show(kind, data, expiryOf(time))), warning };
   }
 
   async importWindows(

@@ -308,3 +308,12 @@ test('a name with dots passes no veto that asks for the object around it', async
     expect(await Promise.all(acts)).toEqual(['VETO_UNKNOWN', 'YES', 'YES']);
   }
 });
+
+test('a member that is cut off warns that its windows may count too little', async () => {
+  const network = await startTestNetwork({ validators: 2, windows: [jsonFile(SET)], api: true, log: () => {} });
+  onTestFinished(() => network.stop());
+  const shown = () => new HttpNode(network.urls[0]).call('ShowWindows', { kind: 'card', data: { card: 'A' } }, 30_000);
+  await expect.poll(shown, SOON).toEqual({ windows: [expect.objectContaining({ name: 'spent' })] });
+  await network.nodes[1].stop();
+  await expect.poll(async () => (await shown()).warning, SOON).toContain('may count too little');
+});

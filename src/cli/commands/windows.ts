@@ -61,7 +61,12 @@ async function show(pairs: readonly string[], options: ShowOptions): Promise<voi
     }),
   );
   const request = { kind: set.kind, data, ...(timeMs !== undefined && { time: new Date(timeMs).toISOString() }) };
-  const answer = await node!.call<{ readonly windows?: readonly JsonWindow[] }>('ShowWindows', request, 0);
+  const answer = await node!.call<{ readonly windows?: readonly JsonWindow[]; readonly warning?: string }>(
+    'ShowWindows',
+    request,
+    0,
+  );
+  if (answer.warning !== undefined) new Terminal(process.stderr, process.env).line(harmless(answer.warning));
   const isAsked = ({ name }: JsonWindow): boolean =>
     set.windows.some((window) => window.name === name && window.by.every((field) => Object.hasOwn(data, field)));
   const windows = (answer.windows ?? []).filter(isAsked);
