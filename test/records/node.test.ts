@@ -314,6 +314,6 @@ test('a member that is cut off warns that its windows may count too little', asy
   onTestFinished(() => network.stop());
   const shown = () => new HttpNode(network.urls[0]).call('ShowWindows', { kind: 'card', data: { card: 'A' } }, 30_000);
   await expect.poll(shown, SOON).toEqual({ windows: [expect.objectContaining({ name: 'spent' })] });
-  await network.nodes[1].stop();
+  await network.stop(1);
   await expect.poll(async () => (await shown()).warning, SOON).toContain('may count too little');
 });
