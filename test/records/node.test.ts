@@ -310,10 +310,26 @@ test('a name with dots passes no veto that asks for the object around it', async
 });
 
 test('a member that is cut off warns that its windows may count too little', async () => {
-  const network = await startTestNetwork({ validators: 2, windows: [jsonFile(SET)], api: true, log: () => {} });
+  const network = await startTestNetwork({ validators: 4, windows: [jsonFile(SET)], api: true, log: () => {} });
   onTestFinished(() => network.stop());
   const shown = () => new HttpNode(network.urls[0]).call('ShowWindows', { kind: 'card', data: { card: 'A' } }, 30_000);
   await expect.poll(shown, SOON).toEqual({ windows: [expect.objectContaining({ name: 'spent' })] });
-  await network.stop(1);
+  await Promise.all([1, 2, 3].map((each) => network.stop(each)));
   await expect.poll(async () => (await shown()).warning, SOON).toContain('may count too little');
+});
+
+const WITH_OBJECT = { type: 'object', properties: { tags: { type: 'object' } } };
+
+test.each([
+  { items: { anyOf: [WITH_OBJECT, { type: 'object' }] } },
+  { anyOf: [{ items: WITH_OBJECT }, {}] },
+  { prefixItems: [{}], items: WITH_OBJECT },
+])('the schema %j does not settle a loop, because it allows more than an object', async (orders) => {
+  const { act } = await policyNode({
+    rules: {
+      card: [{ when: 'orders.exists(o, o.tags.exists(t, t == "casino"))', verdict: 'veto' }, { otherwise: 'approve' }],
+    },
+    schemas: { card: { properties: { orders } } },
+  });
+  expect(await act({ orders: [{ tags: { 0: 'casino' } }] })).toBe('VETO_UNKNOWN');
 });

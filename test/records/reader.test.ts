@@ -66,10 +66,13 @@ test.each([
   expect(read(data, path, 'number')).toEqual(expected);
 });
 
-test('the name that pandas gives a repeated column may be part of a list, but not of a number or an id', () => {
-  const facts = [{}, { wants: 'number' }, { use: 'id' }];
-  expect(facts.map((each) => read({ 'a.1': 5 }, 'a', 'number', each))).toEqual([UNUSABLE, undefined, undefined]);
-});
+test.each([{}, { wants: 'number' }, { use: 'id' }])(
+  'a name with dots is a part of a field with %j, unless pandas has numbered it',
+  (facts) => {
+    const cells = ['a.1', 'a.0', 'a.b.c', 'a\uff0eb'].map((name) => read({ [name]: 5 }, 'a', 'number', facts));
+    expect(cells).toEqual([undefined, UNUSABLE, UNUSABLE, UNUSABLE]);
+  },
+);
 
 test('a policy may read two names that differ only in capitals, also in different parts', () => {
   const data = { x: 1, X: 2 };

@@ -21,6 +21,8 @@ export interface DeclaredField {
   readonly inner: ReadonlyMap<string, DeclaredField>;
   /** The elements of a list, or the fields of an object that `inner` does not name. */
   readonly rest?: DeclaredField | undefined;
+  /** True if another choice of the schema allows any value here. */
+  readonly isOpen?: boolean | undefined;
 }
 
 interface Shape extends DeclaredField {
@@ -55,7 +57,10 @@ export function declaredFields(document: Data): Map<string, DeclaredField> {
       isClosed: part.additionalProperties === false && part.patternProperties === undefined,
       required: required as string[],
       inner: new Map(Object.entries(properties as Data).map(([name, each]) => [name, below(each)])),
-      rest: [part.items, part.additionalProperties].filter(isRecord).map(below)[0],
+      rest:
+        (part.prefixItems ?? part.patternProperties)
+          ? undefined
+          : [part.items, part.additionalProperties].filter(isRecord).map(below)[0],
     };
     return [
       ...(typeof $ref === 'string' ? [below(namedValue(document, stepsOfPointer(decodeURIComponent($ref))))] : []),
@@ -95,11 +100,13 @@ function both(one: Shape, other: Shape): Shape {
     isClosed: one.isClosed || other.isClosed,
     required: [...one.required, ...other.required],
     inner: joined(one, other, both),
+    isOpen: one.isOpen || other.isOpen,
     rest: one.rest && other.rest ? both(one.rest, other.rest) : (one.rest ?? other.rest),
   };
 }
 
 function either(one: Shape, other: Shape): Shape {
+  const holders = [one, other].filter(({ types }) => types.includes('object') || types.includes('array'));
   const objects = [one, other].filter(({ types }) => types.includes('object'));
   return {
     types: ALL_TYPES.filter((type) => one.types.includes(type) || other.types.includes(type)),
@@ -107,8 +114,17 @@ function either(one: Shape, other: Shape): Shape {
     isRequired: false,
     isClosed: objects.length > 0 && objects.every(({ isClosed }) => isClosed),
     required: objects[0]?.required.filter((name) => objects.at(-1)!.required.includes(name)) ?? [],
-    inner: joined(one, other, either),
-    rest: one.rest && other.rest ? either(one.rest, other.rest) : (one.rest ?? other.rest),
+    inner: new Map(
+      Array.from(joined(one, other, either), ([name, shape]) => [
+        name,
+        objects.some((each) => !each.isClosed && !each.inner.has(name)) ? { ...shape, isOpen: true } : shape,
+      ]),
+    ),
+    rest:
+      holders.length > 0 && holders.every(({ rest }) => rest)
+        ? holders.map(({ rest }) => rest!).reduce(either)
+        : undefined,
+    isOpen: one.isOpen || other.isOpen,
   };
 }
 

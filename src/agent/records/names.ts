@@ -36,7 +36,7 @@ export function foldedName(path: string): string {
 
 /** The fields that end at one of the dots within `name`. */
 function splitBy({ splits }: Meaning, path: string, name: string): readonly Wanted[] {
-  if (splits.length === 0 || !name.includes('.')) return [];
+  if (splits.length === 0 || !plainText(name).includes('.')) return [];
   const before = path.split('.').length - name.split('.').length;
   return splits.filter(({ column }) => column.steps.length > before);
 }
@@ -132,8 +132,9 @@ export class FieldNames {
     }
     for (const field of splitBy(meaning, path, name)) {
       const whole = field.column.find(data);
-      const rest = path.split('.').slice(field.column.steps.length);
-      if (whole === undefined) yield [field, SPLIT];
+      const rest = plainText(path).split('.').slice(field.column.steps.length);
+      // pandas calls a repeated column `amount.1`.
+      if (whole === undefined && !/^[1-9]\d*$/.test(rest.join('.'))) yield [field, SPLIT];
       else if (typeof whole === 'object' && !isDeepStrictEqual(valueAt(whole, rest), value)) yield [field, BESIDE];
     }
     if (typeof value === 'object' ? !Array.isArray(value) : this.#scalars.has(path)) return;
@@ -153,7 +154,6 @@ export class FieldNames {
     const among = (table: 'at' | 'inside', name: string): Wanted[] =>
       this.#spellings.flatMap((each) => each[table].get(spelt(name, each.spelling)) ?? []);
     const isExact = this.#spellings.some(({ exact, spelling }) => exact.has(path) || exact.has(spelt(path, spelling)));
-    const outer = /^(.+)\.\D[^.]*$/s.exec(folded)?.[1];
     const mayBeWhole = ({ path: own, use }: Wanted): boolean => use !== 'id' && !this.#scalars.has(own);
     const holders = Array.from(folded.matchAll(/\./g))
       .slice(0, this.#depth)
@@ -161,9 +161,7 @@ export class FieldNames {
     const lists = {
       misspells: isExact ? [] : among('at', folded),
       holds: among('inside', folded),
-      splits: holders.flatMap((holder) =>
-        among('at', holder).filter((field) => mayBeWhole(field) || (!isExact && holder === outer)),
-      ),
+      splits: holders.flatMap((holder) => among('at', holder).filter((field) => !isExact || mayBeWhole(field))),
     };
     const meaning = Object.values(lists).some(({ length }) => length > 0) ? lists : null;
     if (path.length <= MAX_NAME_LENGTH) this.#meanings.set(path, meaning);

@@ -64,7 +64,8 @@ export class Inputs {
       to: CelInput[] | Map<string, CelInput>,
       declared?: DeclaredField | undefined,
     ])[] = [];
-    const begun = (inner: unknown, declared: DeclaredField | undefined): CelInput => {
+    const begun = (inner: unknown, field: DeclaredField | undefined): CelInput => {
+      const declared = field?.isOpen ? undefined : field;
       if (typeof inner === 'string') return textOf(inner);
       if (typeof inner !== 'object' || inner === null) return inner as CelInput;
       const to = Array.isArray(inner) ? [] : new Map<string, CelInput>();
