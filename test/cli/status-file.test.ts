@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, utimesSync } from 'node:fs';
+import { mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { keepStatusFile, statusInFile } from '../../src/cli/own/status-file.ts';
@@ -20,7 +20,15 @@ test('a home has a status only while its validator runs and the signer is down',
   expect(log.mock.calls).toMatchObject([[{ code: 'STATUS_FILE' }]]);
   mkdirSync(join(home, 'data'));
   expect(later()).toEqual(status);
-  utimesSync(join(home, 'data/status.json'), 0, 0);
+  const file = join(home, 'data/status.json');
+  utimesSync(file, 0, 0);
+  expect(statusInFile(home)).toEqual(status);
+  writeFileSync(file, JSON.stringify({ ...status, writtenMs: 0 }));
+  expect(statusInFile(home)).toBeUndefined();
+  // Release 0.2.0 writes no time.
+  writeFileSync(file, JSON.stringify(status));
+  expect(statusInFile(home)).toEqual(status);
+  utimesSync(file, 0, 0);
   expect(statusInFile(home)).toBeUndefined();
   signer.isReachable = true;
   expect(later()).toBeUndefined();

@@ -26,7 +26,7 @@ export function keepStatusFile(home: string, node: Pick<Node, 'status' | 'stats'
   const update = (status: NodeStatus | undefined): void => {
     try {
       if (status === undefined) return rmSync(file, { force: true });
-      replaceFile(file, JSON.stringify(status), { isDurable: false });
+      replaceFile(file, JSON.stringify({ ...status, writtenMs: Date.now() }), { isDurable: false });
     } catch (error) {
       const message = `pq status may fail while the signer is down, so ask /readyz: ${(error as Error).message}`;
       if (!hasFailed) log({ level: 'warn', code: 'STATUS_FILE', message });
@@ -47,8 +47,11 @@ export function keepStatusFile(home: string, node: Pick<Node, 'status' | 'stats'
 export function statusInFile(home: string): NodeStatus | undefined {
   const file = statusFile(home);
   try {
-    if (Math.abs(Date.now() - statSync(file).mtimeMs) > FRESH_MS) return undefined;
-    return parseJson(readFileSync(file, 'utf8')) as NodeStatus;
+    // The disk may have another clock. Only a file of release 0.2.0 lacks its time.
+    const { writtenMs = statSync(file).mtimeMs, ...status } = parseJson(readFileSync(file, 'utf8')) as NodeStatus & {
+      writtenMs?: number;
+    };
+    return Math.abs(Date.now() - writtenMs) > FRESH_MS ? undefined : status;
   } catch (error) {
     if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
