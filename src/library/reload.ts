@@ -74,7 +74,9 @@ export async function reload(
     });
     if (!(service.forests?.configure(forests) ?? Object.keys(forests).length === 0))
       warnings.push('The setting forests names other kinds than at the start. That change needs a restart.');
-    warnings.push(...(await reloadReviews(reviewers, review, { ...more, allowOperator })));
+    const trial = { atStart: review, recent: recent(windows), isForced };
+    const reviews = await reloadReviews(reviewers, { ...more, allowOperator }, trial);
+    warnings.push(...reviews.notes);
     const lines = loaded.map(
       ({ name, kind, sha256, thresholds: own }) =>
         `${basename(name)} for ${kind} (sha256 ${sha256.slice(0, 12)}${own ? `, thresholds ${own.approveBelow} to ${own.rejectAbove}` : ''})`,
@@ -91,18 +93,26 @@ export async function reload(
     ].join(' ');
     const message =
       `This validator now has the policy ${agent.policy.id.slice(0, 16)}, and judges with ${[...lines, ...(service.forests?.kinds ?? []).map((kind) => `the forests for ${kind}`)].join(', ') || 'no model'}.${rules} Thresholds in its settings: ${after}. ${warning}`.trimEnd();
-    return { code: 'MODEL_RELOADED', message };
+    const kept = Array.from(
+      reviews.failures,
+      ([kind, error]) => `The previous models still review ${kind}. ${failureText(error)} `,
+    );
+    return { code: kept.length > 0 ? 'MODEL_KEPT' : 'MODEL_RELOADED', message: kept.join('') + message };
   } catch (error) {
-    const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);
-    const advice =
-      isPqError(error, 'MODEL_UNREADABLE') || isPqError(error, 'MODEL_CARD_GONE')
-        ? ' If this change is meant, use pq model reload --force.'
-        : '';
     return {
       code: 'MODEL_KEPT',
-      message: `The previous models and thresholds stay in use, as do all rules and lists. ${reason}${advice}`,
+      message: `The previous models and thresholds stay in use, as do all rules and lists. ${failureText(error)}`,
     };
   }
+}
+
+function failureText(error: unknown): string {
+  const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);
+  const advice =
+    isPqError(error, 'MODEL_UNREADABLE') || isPqError(error, 'MODEL_CARD_GONE')
+      ? ' If this change is meant, use pq model reload --force.'
+      : '';
+  return reason + advice;
 }
 
 function thresholdsText({ config: { thresholds = {}, confidenceThreshold } }: Agent): string {

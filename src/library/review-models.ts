@@ -2,13 +2,13 @@
 import { basename } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { errorText } from '../agent/budget.ts';
 import { DEFAULT_AGENT_CONFIG } from '../agent/config.ts';
 import type { Model } from '../agent/model.ts';
 import { doubtsOf } from '../agent/model-doubt.ts';
-import { ANY_KIND } from '../agent/proposals.ts';
+import { ANY_KIND, type ProposalData } from '../agent/proposals.ts';
+import { tryModels } from '../agent/trial.ts';
 import type { ReviewPage } from '../api/review.ts';
-import { isPqError, PqError } from '../errors.ts';
+import { PqError } from '../errors.ts';
 import { DEFAULT_CASES, DEFAULT_WITHIN_MS, MODEL_TIMEOUT_MS } from '../node/features/review/limits.ts';
 import type { ReviewOptions } from '../node/features/review/reviews.ts';
 import type { Log } from '../node/log.ts';
@@ -68,36 +68,47 @@ export function requireReviewerOf(kind: string, model: Pick<Model, 'name' | 'kin
   throw new PqError('CONFIG_VALUE', message, { file, kind });
 }
 
-/** Opens the slow models again, kind by kind. `agents`: those of {@link openReviews}. Returns what the operator must know. Never rejects. */
+export interface ReviewsReloaded {
+  readonly notes: readonly string[];
+  /** One error for each kind that keeps its previous models. */
+  readonly failures: ReadonlyMap<string, unknown>;
+}
+
+/**
+ * Opens the slow models again, kind by kind, and tries them as voting ones are tried. `agents`: those of {@link openReviews}. Never rejects.
+ */
 export async function reloadReviews(
   agents: ReadonlyMap<string, Agent>,
-  atStart: Settings['review'],
   { review = {}, allowOperator = [], confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold }: Settings,
-): Promise<string[]> {
+  {
+    atStart = {},
+    recent,
+    isForced,
+  }: { atStart: Settings['review']; recent: readonly ProposalData[]; isForced: boolean },
+): Promise<ReviewsReloaded> {
   const termsOf = (all: typeof review): object[] =>
     Object.keys(all)
       .sort()
       .map((kind) => ({ ...all[kind], kind, models: Boolean(all[kind]!.models?.length) }));
-  const notes = isDeepStrictEqual(termsOf(atStart ?? {}), termsOf(review))
+  const notes = isDeepStrictEqual(termsOf(atStart), termsOf(review))
     ? []
     : ['The setting review differs from that at the start. A restart is needed for all but other files of its models.'];
+  const failures = new Map<string, unknown>();
   for (const [kind, agent] of agents) {
     const files = review[kind]?.models ?? [];
     if (files.length === 0) continue;
+    const check = (models: readonly Model[]): void => {
+      for (const model of models) requireReviewerOf(kind, model);
+      const own = recent.filter((item) => item.kind === kind);
+      notes.push(...tryModels(models, isForced ? [] : agent.models(), own));
+    };
     try {
-      const added = await agent.changeModels({
-        add: files,
-        options: { allowOperators: allowOperator },
-        config: { confidenceThreshold },
-        check: (models) => {
-          for (const model of models) requireReviewerOf(kind, model);
-        },
-      });
+      const options = { allowOperators: allowOperator };
+      const added = await agent.changeModels({ add: files, options, config: { confidenceThreshold }, check });
       notes.push(`It reviews ${kind} with ${files.map((file) => basename(file)).join(', ')}.`, ...doubtsOf(added));
     } catch (error) {
-      const reason = isPqError(error) ? `${error.code}: ${error.message}` : errorText(error);
-      notes.push(`Warning: the previous models review ${kind}. ${reason}`);
+      failures.set(kind, error);
     }
   }
-  return notes;
+  return { notes, failures };
 }

@@ -1,4 +1,4 @@
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
@@ -45,6 +45,12 @@ test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
     writeFileSync(join(folder, 'model.json.json'), '{"useTrees": "all", "missingValue": null}');
     expect(await pq('model reload --home alice')).not.toContain('MODEL_DOUBT');
     await expect.poll(gauges, { timeout: 20_000 }).toEqual(['0', problems]);
+    renameSync(join(folder, 'model.json.json'), join(folder, 'card'));
+    expect(await runPq(folder, 'model reload --home alice')).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('MODEL_CARD_GONE'),
+    });
+    renameSync(join(folder, 'card'), join(folder, 'model.json.json'));
     writeFileSync(
       join(folder, 'alice/config.yaml'),
       'models: [model.json]\nreview: {loan: {models: [gone.json], within: 1h}}',

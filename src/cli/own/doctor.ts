@@ -5,7 +5,7 @@ import { statfs } from 'node:fs/promises';
 import { createServer, type ListenOptions } from 'node:net';
 import type { Command } from 'commander';
 import type { Model } from '../../agent/model.ts';
-import { doubtsOf } from '../../agent/model-doubt.ts';
+import { doubtsOf, sendDoubtsTo } from '../../agent/model-doubt.ts';
 import type { PolicyReaders, ReadingModel } from '../../agent/records/kind-readers.ts';
 import { checkPolicy, policyAdvice } from '../../agent/records/policy-check.ts';
 import { readSchemas } from '../../agent/records/schema.ts';
@@ -150,6 +150,8 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   const opened: ReadingModel[] = [];
   let policy: PolicyReaders = { models: opened, rulebook: Rulebook.EMPTY, windows: [], schemas: new Map() };
   const beforePolicy = findings.length;
+  // The findings have the doubts.
+  sendDoubtsTo(() => undefined);
   const examineModel = async (file: string, onOpened: (model: Model) => void): Promise<void> => {
     const doubts: string[] = [];
     await add(`model ${file}`, async () => {
