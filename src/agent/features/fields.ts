@@ -14,6 +14,8 @@ export interface Field {
   readonly isOptional: boolean;
   /** The texts that the model knows for this field, if its file names them. */
   readonly categories?: readonly string[];
+  /** True if the model takes the absent field as its category "", which `categories` then lacks. */
+  readonly isAbsentEmpty?: boolean;
   /** How a library has changed the field's name into `path`, if the model also finds the field by its first name. */
   readonly spelling?: Spelling;
   /** Present if a window or a rule reads it as an id or as a time. */

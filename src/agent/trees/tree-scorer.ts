@@ -266,7 +266,15 @@ function featureOf(
   if (isAbsentEmpty) codes.delete('');
   return {
     fields: areTexts
-      ? [{ path: name, wants: 'text', isOptional: true, categories: [...codes.keys()] as string[] }]
+      ? [
+          {
+            path: name,
+            wants: 'text',
+            isOptional: true,
+            categories: [...codes.keys()] as string[],
+            ...(isAbsentEmpty && { isAbsentEmpty }),
+          },
+        ]
       : feature.fields,
     valueOf: (values) => {
       const value = feature.valueOf(values);

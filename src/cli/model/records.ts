@@ -49,7 +49,8 @@ export function readingFor(
   const types = new Map<string, 'number' | 'text'>();
   // To a model, a text with outer blanks is another category.
   const padded = new Map<string, string[]>();
-  for (const { path, wants, use, categories = [] } of fields) {
+  for (const { path, wants, use, categories: named = [], isAbsentEmpty } of fields) {
+    const categories = isAbsentEmpty ? [...named, ''] : named;
     if (wants === 'text' && categories.length > 0)
       padded.set(path, [
         ...(padded.get(path) ?? []),

@@ -8,6 +8,7 @@ import { readTrees } from '../../../src/agent/trees/tree-file.ts';
 import { treePlanOf } from '../../../src/agent/trees/tree-plan.ts';
 import { openMarkers } from '../../../src/agent/trees/xgboost-markers.ts';
 import { checkCells } from '../../../src/cli/model/cells.ts';
+import { readingFor } from '../../../src/cli/model/records.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
 import { openTable } from '../../../src/tables/table.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
@@ -331,3 +332,14 @@ test('a category of blanks is not the empty one, unless all categories are fille
     ].map(warningsWith),
   ).toEqual([1, 0, 1]);
 });
+
+test.each([[[]], [['employer']]])(
+  'a cell of blanks is not the empty category, with absentAsEmpty %j',
+  async (absentAsEmpty) => {
+    const model = await opened(bytesOf('empty.txt'), { absentAsEmpty });
+    const { expects } = readingFor(model.reader.fields);
+    const table = await openTable(fileOf('rows.csv', Buffer.from('note,employer\na, \n')), { expects });
+    const [{ data }] = await Array.fromAsync(table.rows());
+    expect([data.employer, await scoreOf(model, data)]).toEqual([' ', Number.NaN]);
+  },
+);
