@@ -397,15 +397,11 @@ function expiryOf(time: Timestamp | undefined): number | undefined {
   return time && Math.min(Math.max(0, timestampMs(time)), Number.MAX_SAFE_INTEGER);
 }
 
-const MAX_DIGEST_LENGTH = 64;
-
 /** `sent`: the number of rows in this call. Throws `RECORD_VALUE`. */
-function spanOf({ oldest, newest, rows, digest }: ImportWindowsRequest_Table, run: number, sent: number): TableSpan {
+function spanOf({ oldest, newest, rows }: ImportWindowsRequest_Table, run: number, sent: number): TableSpan {
   const [fromMs = Number.NaN, toMs = Number.NaN] = [expiryOf(oldest), expiryOf(newest)];
-  if (run > 0 && rows >= sent && fromMs <= new Date(toMs).getTime() && digest.length <= MAX_DIGEST_LENGTH)
-    return { fromMs, toMs, rows, ...(digest !== '' && { digest }) };
-  const message =
-    'A call with table needs run, the times oldest and newest, and the number of all rows. Its digest has 64 characters at most.';
+  if (run > 0 && rows >= sent && fromMs <= new Date(toMs).getTime()) return { fromMs, toMs, rows };
+  const message = 'A call with table needs run, the times oldest and newest, and the number of all rows.';
   throw new PqError('RECORD_VALUE', message);
 }
 

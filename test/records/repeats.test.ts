@@ -144,3 +144,22 @@ test('rows without keys that only a new window tells apart count once in any ord
   const shown = () => call('ShowWindows', { kind: 'card', data: { card: 'A', shop: 's' } });
   await expect.poll(async () => (await shown()).windows.map(({ value }) => value)).toEqual([15, 1]);
 });
+
+test('rows without keys count once, also if the amount of one is the fee of another', async () => {
+  const { agent, call } = await policyNode({ windows: [SET] });
+  const time = minutesAgo(60);
+  const rows = [
+    [0, 900],
+    [900, 0],
+    [900, 900],
+    [900, 0],
+  ].map(([amount, fee]) => ({ record: { data: payment(amount, { time, fee }) } }));
+  const imported = (some) => call('ImportWindows', { kind: 'card', rows: some });
+  await imported(rows);
+  const fees = { by: 'card', over: '7d', value: 'sum(fee)' };
+  agent.setWindows([parseWindowSet({ ...SET, windows: { ...SET.windows, fees } })]);
+  await imported(rows);
+  for (const order of [rows, rows.toReversed()]) expect(await imported(order)).toEqual({ known: 4 });
+  const shown = () => call('ShowWindows', { kind: 'card', data: { card: 'A' } });
+  await expect.poll(async () => (await shown()).windows.map(({ value }) => value)).toEqual([2700, 1800]);
+});

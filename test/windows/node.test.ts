@@ -429,6 +429,9 @@ test('a table that was imported half way makes windows unknown, until it is impo
   expect(await running.show()).toEqual({ n: 'NOT_FILLED' });
   writeFileSync(join(home, 'old.csv'), ['customer,amount,at', ...times.map((at) => `Ada-4711,10,${at}`)].join('\n'));
   const around = { terminal: new Terminal(new PassThrough().resume(), {}), signal: new AbortController().signal };
+  writeFileSync(join(home, 'other.csv'), ['customer,amount,at', ...times.map((at) => `Dora,10,${at}`)].join('\n'));
+  expect(await importTable(join(home, 'other.csv'), { api: [running.node.api] }, around)).toBe(0);
+  expect(await running.show()).toEqual({ n: 'NOT_FILLED' });
   expect(await importTable(join(home, 'old.csv'), { api: [running.node.api] }, around)).toBe(0);
   expect([await running.show(), await problems()]).toEqual([{ n: 3 }, []]);
 

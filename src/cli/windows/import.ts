@@ -10,7 +10,6 @@ import { MAX_BATCH, MAX_REQUEST_BYTES } from '../../api/limits.ts';
 import { type JsonRecord, recordText } from '../../app/record-format.ts';
 import { BoundedMap } from '../../bounded-map.ts';
 import { isPqError } from '../../errors.ts';
-import { addDigests, digestOfContent } from '../../node/features/windows/row-digest.ts';
 import { isFormattedNumber } from '../../tables/ids.ts';
 import { type LabelFlags, labelReader } from '../../tables/labels.ts';
 import { ProblemSummary, problemAt, quoted, type RowProblem } from '../../tables/problem.ts';
@@ -57,7 +56,6 @@ interface Span {
   oldest?: string;
   newest?: string;
   rows: number;
-  digest?: string;
 }
 
 /** Throws only while nothing is sent. */
@@ -145,7 +143,7 @@ async function requireRows(
   const [keys, repeated] = [new BoundedMap<string, true>(RECENT_KEYS), new Occurrences()];
   const [absences, formatted] = [new Absences(), new Occurrences()];
   const columns = countedColumnsOf(sourcesOf(set));
-  let [bad, digest] = [0, 0];
+  let bad = 0;
   for await (const row of rowsOf(table, set, options)) {
     if ('code' in row) {
       problems.add(row);
@@ -154,7 +152,6 @@ async function requireRows(
     }
     const { time } = row.json;
     span.rows++;
-    digest = addDigests(digest, digestOfContent([time, row.json.record.key ?? row.json.record.data]));
     if (span.oldest === undefined || time < span.oldest) span.oldest = time;
     if (span.newest === undefined || time > span.newest) span.newest = time;
     absences.add({ data: row.json.record.data, line: row.line }, columns, 'window');
@@ -167,7 +164,7 @@ async function requireRows(
   for (const line of formatted.lines('with a key such as 1001.0 or 1,001, which is another key than 1001')) say(line);
   for (const line of repeated.lines('with the key of an earlier row, which may count only once')) say(line);
   for (const line of absences.lines()) say(line);
-  if (bad === 0) return { ...span, digest: String(digest) };
+  if (bad === 0) return span;
   for (const line of problems.lines()) say(line);
   const message = `${bad} of ${table.count} rows cannot be imported, so none was: correct them, and run this again.`;
   throw new UsageError('RECORD_ROWS', message, { rows: bad });

@@ -30,40 +30,41 @@ export interface Pass {
   readonly digest: number | undefined;
 }
 
-/** A mark is a page: the last run, the equal rows that this run has brought, and pairs of a name and a number. */
+/** A mark is a page: the last run, a number that is no longer used, and pairs of a name and a number. */
 class Mark {
-  readonly key: string;
-  /** Includes the present row. */
-  readonly copies: number;
+  readonly #key: string;
   readonly #pairs = new Map<number, number>();
 
   constructor(pages: PageTable, key: string, run: number) {
-    const [lastRun, before = 0, ...pairs] = pages.readMark(key);
-    this.key = key;
-    this.copies = lastRun === run ? before + 1 : 1;
-    for (let at = 0; at < pairs.length; at += 2) this.#pairs.set(pairs[at]!, pairs[at + 1]!);
+    const [lastRun, , ...pairs] = pages.readMark(key);
+    this.#key = key;
+    for (let at = 0; at < pairs.length; at += 2)
+      if (lastRun === run || Number.isInteger(pairs[at])) this.#pairs.set(pairs[at]!, pairs[at + 1]!);
   }
 
   get(name: number): number {
     return this.#pairs.get(name) ?? 0;
   }
 
-  set(name: number, value: number): void {
-    this.#pairs.set(name, value);
+  /** Returns the new number. */
+  add(name: number, more = 1): number {
+    this.#pairs.set(name, this.get(name) + more);
+    return this.get(name);
   }
 
   write(pages: PageTable, { run, untilMs }: Pass): void {
-    pages.writeMark(this.key, [run, this.copies, ...[...this.#pairs].flat()], untilMs);
+    pages.writeMark(this.#key, [run, 0, ...[...this.#pairs].flat()], untilMs);
   }
 }
 
 /** The name of a pair that says how many of a series' equal rows have a mark of their own. Those of release 0.2.0 have none. */
 const markedIn = (series: number): number => -1 - series;
-
 /**
- * The mark of a reading has the number of equal rows that each series has counted. The mark of a row has, for each series that has counted
- * it, its place among those rows.
+ * The name of a pair that says how many equal rows the last run has brought to a series. Each series counts for itself: the debit of one
+ * row may equal the credit of another.
  */
+const broughtTo = (series: number): number => series + 0.5;
+
 export function importKeyless(counter: Counter, pages: PageTable, record: Placed, pass: Pass): Copy[] {
   const keyOf = ({ groups, numbers }: Pick<Placed, 'groups' | 'numbers'>, place: number): string =>
     `${groups[place]}@${counter.hashOf(`${record.timeMs} ${numbers[place]!.join()}`)}`;
@@ -72,41 +73,51 @@ export function importKeyless(counter: Counter, pages: PageTable, record: Placed
     counter.series.keys().filter((place) => record.groups[place] !== undefined),
     (place) => keyOf(former && pages.readMark(keyOf(former, place)).length > 0 ? former : record, place),
   );
-  return Array.from(readings, ([key, places]): Copy => {
-    const [reading, row] = [new Mark(pages, key, pass.run), markOfRow(counter, pages, key, pass)];
-    const ids = places.map((place) => counter.series[place]!.id);
+  return [...readings].flatMap(([key, places]) => importReading({ counter, pages, record, pass }, key, places));
+}
+
+/**
+ * The mark of a reading has the number of equal rows that each series has counted. The mark of a row has, for each series that has counted
+ * it, its place among those rows. Each reading has marks of its own for rows, because a newer series may tell rows with one digest apart.
+ */
+function importReading(
+  { counter, pages, record, pass }: { counter: Counter; pages: PageTable; record: Placed; pass: Pass },
+  key: string,
+  all: readonly number[],
+): Copy[] {
+  const idOf = (place: number): number => counter.series[place]!.id;
+  const reading = new Mark(pages, key, pass.run);
+  const rows = new Map<number, Mark>();
+  const rowAt = (copy: number): Mark | undefined => {
+    if (pass.digest !== undefined && !rows.has(copy))
+      rows.set(copy, new Mark(pages, `${counter.hashOf(`${pass.digest} ${copy} ${key}`)}r`, pass.run));
+    return rows.get(copy);
+  };
+  // The mark of the first row with a digest also counts the further ones of a run.
+  const alike = Map.groupBy(all, (place) =>
+    [reading, rowAt(1)].map((mark) => mark?.add(broughtTo(idOf(place)))).join(),
+  );
+  const copies = Array.from(alike.values(), (places): Copy => {
+    const ids = places.map(idOf);
+    const brought = reading.get(broughtTo(ids[0]!));
+    const row = rowAt(rowAt(1)?.get(broughtTo(ids[0]!)) ?? 1);
     const hasCounted = (id: number): boolean =>
-      reading.copies <= reading.get(id) &&
+      brought <= reading.get(id) &&
       (row === undefined || row.get(id) > 0 || reading.get(markedIn(id)) < reading.get(id));
-    const firstAt = places.filter((_, i) => !hasCounted(ids[i]!));
+    const firstAt = places.filter((place) => !hasCounted(idOf(place)));
     for (const place of firstAt) {
-      const { id } = counter.series[place]!;
-      reading.set(id, reading.get(id) + 1);
+      reading.add(idOf(place));
       counter.count(record, place, pass.nowMs);
     }
     const ordinal =
       ids.map((id) => row?.get(id)).find(Boolean) ??
-      (firstAt.length === places.length ? Math.max(...ids.map((id) => reading.get(id))) : reading.copies);
+      (firstAt.length === places.length ? Math.max(...ids.map((id) => reading.get(id))) : brought);
     for (const id of ids.filter((each) => row?.get(each) === 0)) {
-      row!.set(id, ordinal);
-      reading.set(markedIn(id), reading.get(markedIn(id)) + 1);
+      row!.add(id, ordinal);
+      reading.add(markedIn(id));
     }
-    reading.write(pages, pass);
-    row?.write(pages, pass);
     return { identity: `${key}${ordinal}`, places, isNew: firstAt.length > 0, firstAt };
   });
-}
-
-/**
- * The mark of the first row with a digest also counts the further ones of a run. Each reading counts for itself, because a newer series
- * may tell rows with one digest apart, and their order may change.
- */
-function markOfRow(counter: Counter, pages: PageTable, reading: string, pass: Pass): Mark | undefined {
-  if (pass.digest === undefined) return undefined;
-  const markOf = (copy: number): Mark =>
-    new Mark(pages, `${counter.hashOf(`${pass.digest} ${copy} ${reading}`)}r`, pass.run);
-  const first = markOf(1);
-  if (first.copies === 1) return first;
-  first.write(pages, pass);
-  return markOf(first.copies);
+  for (const mark of [reading, ...rows.values()]) mark.write(pages, pass);
+  return copies;
 }

@@ -11,7 +11,7 @@ import { addToPeriods } from './imported-periods.ts';
 import { type Copy, importKeyless } from './keyless-imports.ts';
 import { IMPORTED, type KindLabels } from './kind-labels.ts';
 import type { KindParts } from './kind-parts.ts';
-import { absentFields, digestOf, type RowFields, rowFieldsOf } from './row-digest.ts';
+import { absentFields, addDigests, digestOf, type RowFields, rowFieldsOf } from './row-digest.ts';
 import type { Progress } from './window-book.ts';
 
 /** So many different rows may have one key and time. Each further one is compared with all of them. */
@@ -141,6 +141,15 @@ export class KindImports {
     if (!copies.some(({ isNew }) => isNew)) return 'known';
     if (copies[0]!.isVariant) return 'variant';
     return record.key === undefined && knownAt.length > 0 ? 'partly known' : 'new';
+  }
+
+  /** See `ImportRuns.note`. A row with a label can stand for the same row without one. */
+  namesOf(row: ImportedRecord): number[] {
+    const { timeMs } = this.#placed(row);
+    const { key = '', ...keyless } = row.record;
+    const values = digestOf(keyless, timeMs, this.#tallier.fieldsAt(this.#tally, timeMs));
+    const plain = addDigests(values, digestOf({ ...keyless, key }, timeMs, []));
+    return row.reject === undefined ? [plain] : [addDigests(plain, 1), plain];
   }
 
   /** A table may have lost a column that no window reads any more. In any other column, an empty cell is a value. */

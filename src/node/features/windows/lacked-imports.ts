@@ -23,7 +23,7 @@ export function lackedImportsOf(
   const problems = [...new Set(windows.progress.flatMap(stoppedFor))].map((table) => {
     const names = namesOf(named.filter(({ progress }) => stoppedFor(progress).includes(table)));
     const what = table.rows === 0 ? 'tables with rows' : `a table with ${table.rows} rows`;
-    return `These windows of ${kind} are unknown, because an import was not finished: ${names}. Run pq windows import again, with ${what} ${textOf([table])}. If the rows have changed or are gone, import those that you have, ${ACCEPT}`;
+    return `These windows of ${kind} are unknown, because an import was not finished: ${names}. Run the same pq windows import again, with ${what} ${textOf([table])}. If the rows have changed or are gone, import those that you have, ${ACCEPT}`;
   });
   const lacking = named.filter(({ progress }) => windows.imports.areLacking(progress));
   if (lacking.length > 0) {

@@ -23,11 +23,7 @@ export function rowFieldsOf(all: readonly Series[]): RowFields {
 
 export function digestOf({ key, data }: JsonRecord, timeMs: number, fields: RowFields): number {
   const content = key ?? columnsOf(fields).map((column) => column.cellOf(column.find(data)));
-  return digestOfContent([timeMs, content]);
-}
-
-export function digestOfContent(content: unknown): number {
-  return hash('sha256', JSON.stringify(content), 'buffer').readUIntLE(0, DIGEST_BYTES);
+  return hash('sha256', JSON.stringify([timeMs, content]), 'buffer').readUIntLE(0, DIGEST_BYTES);
 }
 
 export function absentFields({ data }: JsonRecord, fields: RowFields): string[] {

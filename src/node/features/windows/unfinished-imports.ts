@@ -6,12 +6,13 @@ const MAX_RUNS = 16;
 /** With more unfinished tables, the oldest two become one, which no import finishes. */
 const MAX_TABLES = 16;
 
-/** A table is known by the times of its oldest and its newest row, by the number of its rows, and by its sender's digest. */
+/** A table is known by the times of its oldest and its newest row, and by the number of its rows. */
 export interface TableSpan {
   readonly fromMs: number;
   readonly toMs: number;
   readonly rows: number;
-  readonly digest?: string;
+  /** The name of the first row that the unfinished run has counted. It tells parts of an export apart, whose times and sizes may be equal. */
+  readonly row?: number | undefined;
 }
 
 interface Notes {
@@ -19,15 +20,17 @@ interface Notes {
 }
 
 interface Run {
-  readonly table: TableSpan;
   rows: number;
   heardMs: number;
-  /** False if an earlier run has left the table unfinished. */
-  isFirst: boolean;
+  /** The note that this run has added. */
+  own?: TableSpan;
+  /** The notes of earlier runs whose row this one has brought too. */
+  readonly repeated: Set<TableSpan['row']>;
 }
 
-const isSame = (a: TableSpan, b: TableSpan): boolean =>
-  a.fromMs === b.fromMs && a.toMs === b.toMs && a.rows === b.rows && a.digest === b.digest;
+const isAlike = (a: TableSpan, b: TableSpan): boolean =>
+  a.fromMs === b.fromMs && a.toMs === b.toMs && a.rows === b.rows;
+const isSame = (a: TableSpan, b: TableSpan): boolean => isAlike(a, b) && a.row === b.row;
 
 export function joinTables(...all: readonly TableSpan[]): TableSpan[] {
   const tables = all.filter((table, i) => all.findIndex((each) => isSame(each, table)) === i);
@@ -40,28 +43,44 @@ export function joinTables(...all: readonly TableSpan[]): TableSpan[] {
 export class ImportRuns {
   readonly #runs = new Map<number, Run>();
 
-  /** Call it for each row, before the windows are written again. `mayChange`: false if the windows had all of the row already. */
-  note(notes: Notes, id: number, table: TableSpan, mayChange: boolean, nowMs: number): void {
-    const run = this.#runs.get(id) ?? { table, rows: 0, heardMs: nowMs, isFirst: false };
+  /**
+   * Call it for each row, before the windows are written again. `mayChange`: false if the windows had all of the row already. `namesOfRow`:
+   * its own name, and then those of rows that it can stand for.
+   */
+  note(
+    notes: Notes,
+    id: number,
+    table: TableSpan,
+    mayChange: boolean,
+    nowMs: number,
+    namesOfRow: () => readonly number[],
+  ): void {
+    const run: Run = this.#runs.get(id) ?? { rows: 0, heardMs: nowMs, repeated: new Set() };
     this.#runs.set(id, run);
     if (this.#runs.size > MAX_RUNS) this.#runs.delete(this.#runs.keys().next().value!);
     run.heardMs = nowMs;
-    const isNoted = notes.unfinished?.some((each) => isSame(each, table)) === true;
+    const isCovered = (each: TableSpan): boolean =>
+      isAlike(each, table) && (run.repeated.has(each.row) || (run.own !== undefined && each.row === run.own.row));
+    const open = notes.unfinished?.filter((each) => isAlike(each, table) && !isCovered(each)) ?? [];
+    const names = open.length > 0 ? namesOfRow() : [];
+    for (const { row } of open) if (row === undefined || names.includes(row)) run.repeated.add(row);
     if (++run.rows === table.rows) {
-      const others = notes.unfinished?.filter((each) => !isSame(each, table)) ?? [];
+      const others = notes.unfinished?.filter((each) => !isCovered(each)) ?? [];
       if (others.length > 0) notes.unfinished = others;
       else delete notes.unfinished;
       this.#runs.delete(id);
-    } else if (mayChange && !isNoted) {
-      notes.unfinished = joinTables(...(notes.unfinished ?? []), table);
-      run.isFirst = true;
+    } else if (mayChange && !notes.unfinished?.some(isCovered)) {
+      run.own = { ...table, row: namesOfRow()[0] };
+      notes.unfinished = joinTables(...(notes.unfinished ?? []), run.own);
     }
   }
 
   /** The tables whose import has stopped half way. */
   stoppedIn({ unfinished = [] }: Notes, nowMs: number): TableSpan[] {
     const isRunning = (table: TableSpan): boolean =>
-      this.#runs.values().some((run) => run.isFirst && isSame(run.table, table) && nowMs - run.heardMs < MAX_PAUSE_MS);
+      this.#runs
+        .values()
+        .some(({ own, heardMs }) => own !== undefined && isSame(own, table) && nowMs - heardMs < MAX_PAUSE_MS);
     return unfinished.filter((table) => !isRunning(table));
   }
 }

@@ -257,8 +257,9 @@ export class Windows {
       if (this.#state!.book.pages.isFlushDue) await this.#flushNext();
       const result = this.#require(kind).imports.add(record, run);
       imported[result]++;
-      const mayChange = result !== 'known' || record.reject !== undefined;
-      if (table) this.#runs.note(this.#periodsOf(kind)!, run, table, mayChange, this.#parts.clock.now());
+      const mayChange = result !== 'no time' && (result !== 'known' || record.reject !== undefined);
+      const namesOfRow = (): number[] => this.#require(kind).imports.namesOf(record);
+      if (table) this.#runs.note(this.#periodsOf(kind)!, run, table, mayChange, this.#parts.clock.now(), namesOfRow);
     }
     this.#require(kind).imports.settle();
     await this.#flushNext();
