@@ -23,6 +23,9 @@ export async function makeCheckpoint({ machine, model }: Network, member: Member
   const { id } = model.samples[0]!;
   await pq(`proof ${id} --home ${member.home} --checkpoint ${file} --out answer.json`);
   const epochs = model.epoch > 0 ? ` --epochs ${EPOCHS}` : '';
-  assert.match(await pq(`verify answer.json --genesis genesis.json${epochs} --checkpoint ${file}`), /^VERIFIED/);
+  // Only the record shows its kind, and it is deleted after a month.
+  const verdict = model.month > 0 ? 'VERIFIED|INCOMPLETE.*No proof shows: kind\\.' : 'VERIFIED';
+  const verified = await pq(`verify answer.json --genesis genesis.json${epochs} --checkpoint ${file}`);
+  assert.match(verified, new RegExp(`^(?:${verdict}).*covers this decision`, 's'));
   model.checkpoint = JSON.parse(readFileSync(machine.path(file), 'utf8'));
 }
