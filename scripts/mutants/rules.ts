@@ -183,7 +183,7 @@ export const RULE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a misspelt key of an object is absent',
     file: 'agent/rules/collections.ts',
-    from: 'foldedName(name as string) === folded',
+    from: 'names.includes(folded)',
     to: 'false',
     tests: RULES,
   },

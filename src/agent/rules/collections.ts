@@ -129,8 +129,10 @@ function entryOf(run: Evaluation, map: CelMap, key: CelValue): CelValue | undefi
   for (const [each, value] of map) if (same(run, key, each)) return value;
   if (typeof key !== 'string' || run.inputs?.objectOf(map) === undefined) return undefined;
   const folded = foldedName(key);
-  if ([...map.keys()].some((name) => foldedName(name as string) === folded))
-    throw new Error('an object has a wanted name with other capitals or with spaces');
+  const names = Array.from(map.keys(), (name) => foldedName(name as string));
+  if (names.includes(folded)) throw new Error('an object has a wanted name with other capitals or with spaces');
+  if (run.holderNames.has(folded) && names.some((name) => name.startsWith(`${folded}.`)))
+    throw new Error('an object has a part of a wanted field under a name with dots');
   return undefined;
 }
 

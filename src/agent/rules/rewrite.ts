@@ -5,6 +5,7 @@
 import type { CelEnv } from '@bufbuild/cel';
 import { RE2JS } from '@bufbuild/re2';
 import { Column } from '../records/column.ts';
+import { foldedName } from '../records/names.ts';
 import { plainText } from '../records/values.ts';
 import type { EntryList } from './entry-list.ts';
 import type { Evaluation } from './evaluation.ts';
@@ -175,6 +176,7 @@ export class Rewriter {
   #inner(expr: Expr, access: Expr, isTest: boolean, bound: readonly string[]): void {
     const { holder, name } = stepOf(access)!;
     this.rewrite(holder, bound);
+    this.#run.holderNames.add(foldedName(name));
     const number = this.#run.innerColumns.push(new Column(name, 'value')) - 1;
     expr.exprKind = numberedCall(expr, isTest ? '@has' : '@field', holder, number).exprKind;
   }
@@ -241,6 +243,7 @@ export class Rewriter {
     if (use === undefined) {
       use = { variable: `@${this.uses.length}`, path, isTest, roles: new Set() };
       this.uses.push(use);
+      for (const name of foldedName(path).split('.')) this.#run.holderNames.add(name);
     }
     if (role !== undefined && !isTest) use.roles.add(role);
     expr.exprKind = { case: 'identExpr', value: { $typeName: 'cel.expr.Expr.Ident', name: use.variable } };
