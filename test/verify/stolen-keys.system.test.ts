@@ -102,6 +102,8 @@ beforeAll(async () => {
   const [rejected, approved] = await Promise.all([old.propose(LOAN, same), copy.propose(LOAN, same)]);
   expect([rejected.decision, approved.decision, approved.id]).toEqual(['REJECTED', 'APPROVED', rejected.id]);
   id = rejected.id;
+  // The copy's decision must lie within the true epoch, however many rounds each node has made.
+  while ((await loan(old)).commit <= approved.commit);
   chain = await endEpoch(old, 'rotations', { author: 0 });
   await initHome(path('alice-2'), { genesis, seed: seedOf(1), joining: true });
   alice = await start('alice-2', 1, 'reject', { peers: [old.address] });

@@ -96,7 +96,7 @@ test(
     expect((await call('Status', {}, local())).missingParts).toContain('windows');
     expect(await call('Status', {}, removed)).toBe('HAND_OVER_OPEN');
     expect((await shown(local())).value).toBeUndefined();
-    expect(await pq(`status --home ${moved}`)).toMatch(/hand-over.*windows, forests, findings/);
+    expect(await pq(`status --home ${moved}`)).toMatch(/may lack data of these parts.*windows, forests, findings/);
     await members.stop('alice');
     expect(await pq(`doctor --home ${moved}`, 1)).toMatch(/wrong +hand-over.*windows, forests, findings/);
     expect(await pq(`keys hand-over --home ${moved} --from bob`, 2)).toContain('HAND_OVER_SOURCE');
