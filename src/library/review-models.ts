@@ -92,7 +92,7 @@ export async function reloadReviews(
       .map((kind) => ({ ...all[kind], kind, models: Boolean(all[kind]!.models?.length) }));
   const notes = isDeepStrictEqual(termsOf(atStart), termsOf(review))
     ? []
-    : ['The setting review differs from that at the start. A restart is needed for all but other files of its models.'];
+    : ['The setting review has changed. A restart is needed, because a reload only replaces the models of reviews.'];
   const failures = new Map<string, unknown>();
   for (const [kind, agent] of agents) {
     const files = review[kind]?.models ?? [];

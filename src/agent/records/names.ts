@@ -34,7 +34,7 @@ export function foldedName(path: string): string {
   return path.split('.').map(plainText).join('.').toUpperCase().toLowerCase();
 }
 
-/** The fields that end at one of the dots within `name`. */
+/** The wanted fields that a name with dots reaches into, such as `fee` for `fee.amount`. */
 function splitBy({ splits }: Meaning, path: string, name: string): readonly Wanted[] {
   if (splits.length === 0 || !plainText(name).includes('.')) return [];
   const before = path.split('.').length - name.split('.').length;

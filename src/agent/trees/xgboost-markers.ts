@@ -2,7 +2,7 @@
 import type { Marker } from './trained.ts';
 import type { TreeLists } from './xgboost-signs.ts';
 
-/** The usual values of the option `missing`. −1, 0 and 1 are ordinary values of most models. Only a flag can show 0 or 1. */
+/** The usual values of the option `missing`. The list leaves out −1, 0 and 1, which are ordinary values in most models. */
 const SENTINELS = [-99, -999, -9999, -99_999];
 /** If so many splits all send a missing value to the same side, their column or their model had no gaps in training. */
 const MIN_ALIKE_SPLITS = 32;

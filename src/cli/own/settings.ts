@@ -82,7 +82,7 @@ export function givenSettings(
   return withRulesFiles(given, path);
 }
 
-/** A path in place of the rules names a file that has them. Its lists and schemas come along, and count before those of `config`. */
+/** Reads the file that `--rules` names. Its lists and schemas override those of the file `config`, and options override both. */
 export function withRulesFiles(given: readonly Given[], config?: string): Given[] {
   const all = new Map(given.map((each) => [each.name, each]));
   const { values: [path, ...more] = [], source } = all.get('rules') ?? {};

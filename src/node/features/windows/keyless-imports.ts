@@ -30,7 +30,7 @@ export interface Pass {
   readonly digest: number | undefined;
 }
 
-/** A mark is a page: the last run, a number that is no longer used, and pairs of a name and a number. */
+/** A mark is a page: the last run, an unused number, and pairs of a name and a number. */
 class Mark {
   readonly #key: string;
   readonly #pairs = new Map<number, number>();

@@ -143,7 +143,7 @@ export class KindImports {
     return record.key === undefined && knownAt.length > 0 ? 'partly known' : 'new';
   }
 
-  /** See `ImportRuns.note`. A row with a label can stand for the same row without one. */
+  /** The digests by which a later run recognises a row. A row with a label also has the digest of the same row without one. */
   namesOf(row: ImportedRecord): number[] {
     const { timeMs } = this.#placed(row);
     const { key = '', ...keyless } = row.record;

@@ -50,7 +50,7 @@ function reachedTimes({ keyed, keyless }: ImportedPeriods, { series }: Progress,
   return { fromMs: Math.max(fromMs, nowMs - reachMsOf(series)), toMs };
 }
 
-/** Of the imports of release 0.2.0, only the periods are known. */
+/** Release 0.2.0 did not note which rows it imported, so its whole period is named. */
 function lackedTimes(periods: ImportedPeriods, progress: Progress, nowMs: number): Times {
   const reached = reachedTimes(periods, progress, nowMs);
   const toMs = newestLackOf(periods.tally, progress);

@@ -11,7 +11,7 @@ export interface TableSpan {
   readonly fromMs: number;
   readonly toMs: number;
   readonly rows: number;
-  /** The name of the first row that the unfinished run has counted. It tells parts of an export apart, whose times and sizes may be equal. */
+  /** The digest of the first row that the unfinished run has counted. It tells parts of an export apart, whose times and sizes may be equal. */
   readonly row?: number | undefined;
 }
 
@@ -45,7 +45,7 @@ export class ImportRuns {
 
   /**
    * Call it for each row, before the windows are written again. `mayChange`: false if the windows had all of the row already. `namesOfRow`:
-   * its own name, and then those of rows that it can stand for.
+   * the row's digests, of which the first is noted.
    */
   note(
     notes: Notes,
