@@ -9,7 +9,7 @@ import { Agent, connect } from '../../src/index.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { rowsOf, runPq, SOON } from '../cli/members.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
-import { jsonFile } from './policy-node.ts';
+import { jsonFile, minutesAgo } from './policy-node.ts';
 
 const SET = { kind: 'card', windows: { spent: { by: 'card', over: '1d', value: 'sum(amount)' } } };
 const VETOED = { code: 'RECORD_VETOED' };
@@ -86,6 +86,32 @@ test("neither a review, a repeated call nor a failover gets past a member's veto
   const late = await connect(network.urls);
   for (const key of ['one', 'two']) await late.submit(card(key));
   expect(warn.mock.calls).toEqual([[expect.stringContaining('CLIENT_FAILOVER')]]);
+});
+
+test('a veto on a case counts the history and the labels that came after the vote, and the case itself once', async () => {
+  const windows = { ...SET.windows, reported: { by: 'card', over: '1d', value: 'reported' } };
+  const { network, agents, first } = await start({
+    review: { card: {} },
+    windows: [jsonFile({ ...SET, time: 'time', windows })],
+  });
+  const own = network.node(0);
+  agents[0].useRules(await vetoOn('spent > 1000 || reported > 0'));
+  const [now, earlier] = [minutesAgo(0), minutesAgo(120)];
+  const cases = await Promise.all(
+    ['spent', 'reported', 'approved', 'plain'].map((name) =>
+      own.propose(card(name, { card: name, time: now, doubt: true })),
+    ),
+  );
+  await own.answerReview(cases[2].id, 'APPROVE');
+  const row = (name, amount, label) => ({ record: card(`old ${name}`, { card: name, amount, time: earlier }), label });
+  const rows = [row('spent', 200), row('reported', 1, 'REJECT'), row('approved', 200), row('plain', 100)];
+  await first('ImportWindows', { kind: 'card', rows });
+  for (const { id } of cases.slice(0, 2)) await expect(own.answerReview(id, 'APPROVE')).rejects.toMatchObject(VETOED);
+  await own.answerReview(cases[3].id, 'APPROVE');
+  for (const { id } of cases.slice(2)) for (const i of [1, 2]) await network.node(i).answerReview(id, 'APPROVE');
+  await network.node(3).answerReview(cases[2].id, 'REJECT');
+  const rulings = () => Promise.all(cases.slice(2).map(async ({ id }) => (await own.getReview(id)).review.answer));
+  await expect.poll(rulings, SOON).toEqual(['REJECT', 'APPROVE']);
 });
 
 test('a record that broke the schema is reported, and counts once when a later attempt fits', async () => {

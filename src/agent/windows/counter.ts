@@ -59,6 +59,8 @@ export interface Viewpoint {
   readonly countedMs?: number | undefined;
   /** The node's time. Without it, no record is too late. */
   readonly nowMs?: number;
+  /** True to give values also to a late record. They may lack buckets that are deleted. */
+  readonly mayBeLate?: boolean;
   /** True to leave out the record itself, and the buckets after it. */
   readonly isQuery?: boolean;
   readonly more?: FurtherRecords;
@@ -173,7 +175,7 @@ export class Counter {
   /** One value for each window. Each has the record itself, once. */
   valuesOf(record: Placed, viewpoint: Viewpoint = {}): WindowValue[] {
     if (Number.isNaN(record.timeMs)) return this.#places.map(() => 'no time');
-    const ageMs = (viewpoint.nowMs ?? record.timeMs) - record.timeMs;
+    const ageMs = viewpoint.mayBeLate ? 0 : (viewpoint.nowMs ?? record.timeMs) - record.timeMs;
     if (ageMs > (lateMsOf(this.set) ?? ageMs)) return this.#places.map(() => 'late');
     const spans = new Array<SeenSpan | undefined>(this.series.length);
     let further: FurtherGroup | undefined;

@@ -1,9 +1,8 @@
 /** Refuses the records of this member's clients that break its schema or meet its veto. Such a record reaches neither the log nor a peer. */
-import type { ProposalData } from '../../agent/proposals.ts';
 import type { KindReaders } from '../../agent/records/kind-readers.ts';
 import type { ReadRecord } from '../../agent/records/reader.ts';
 import type { PolicyRule } from '../../agent/rules/rulebook.ts';
-import { withWindows } from '../../agent/windows/window-values.ts';
+import { type WindowValue, withWindows } from '../../agent/windows/window-values.ts';
 import { recordIn } from '../../app/record-format.ts';
 import type { Refusal } from '../../client/messages.ts';
 import type { Payload } from '../../protocol/blocks/payload.ts';
@@ -31,9 +30,10 @@ export interface ScreeningParts {
     peek(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined;
     hold(proposal: IdentifiedProposal, record: ReadRecord): void;
     release(kind: string, id: Uint8Array): void;
+    updated(decision: ArchivedDecision, record: ReadRecord, atVote: readonly WindowValue[]): readonly WindowValue[];
   };
-  /** Adds the windows that a decided record had at this validator's vote. */
-  readonly asJudged: (decision: ArchivedDecision | undefined, item: ProposalData) => ProposalData;
+  /** The values that the windows of a decided record had at this validator's vote, if they are kept. */
+  readonly windowsAtVote: (decision: ArchivedDecision, set: SeenWindows['set']) => readonly WindowValue[] | undefined;
   readonly isPending: (id: Uint8Array) => boolean;
   /** The voting window, milliseconds. */
   readonly windowMs: () => number;
@@ -89,13 +89,20 @@ export class Screening {
       if (this.#needsWindows(kindAt(payload, i))) this.#resumed.push(payload.at(i));
   }
 
-  /** The refusal of a decided record on which a veto fires now. Its windows are those of the vote. Throws the codes of the archive. */
+  /** The refusal of a decided record on which a veto fires now, with its windows of the vote or of today. Throws the codes of the archive. */
   vetoOf(decision: ArchivedDecision | undefined): Refusal | undefined {
-    const { readers, asJudged } = this.#parts;
+    const { readers, windows, windowsAtVote } = this.#parts;
     const { rulebook } = readers().policy;
-    const record = decision && rulebook.vetoes.has(decision.kind) ? decision.record() : undefined;
-    const veto = record && rulebook.vetoOn(asJudged(decision, readers().one(recordData(record))));
-    return veto && veto.problem === undefined ? vetoRefusal(veto.rule) : undefined;
+    const stated = decision && rulebook.vetoes.has(decision.kind) ? decision.record() : undefined;
+    if (decision === undefined || stated === undefined) return undefined;
+    const [record, set] = [readers().one(recordData(stated)), windows.setOf(decision.kind)];
+    const refusalWith = (values: readonly WindowValue[]): Refusal | undefined => {
+      const veto = rulebook.vetoOn(withWindows(record, set, values));
+      return veto && veto.problem === undefined ? vetoRefusal(veto.rule) : undefined;
+    };
+    const atVote = (set && windowsAtVote(decision, set)) ?? [];
+    if (!this.#needsWindows(decision.kind)) return refusalWith(atVote);
+    return refusalWith(atVote) ?? refusalWith(windows.updated(decision, record, atVote));
   }
 
   /** Takes refused records out of the windows again. */

@@ -74,7 +74,7 @@ export function createFeatures(core: FeatureHost): Features {
     readers: () => core.parts.agent.readers,
     reading: core.reading,
     windows,
-    asJudged,
+    windowsAtVote: (decision, set) => policies?.windowsAtVote(decision, set),
     isPending: (id) => core.isPending(id),
     windowMs: () => core.consensus.committee.parameters.openMs,
   });

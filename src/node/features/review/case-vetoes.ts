@@ -19,14 +19,17 @@ export class CaseVetoes {
     this.#rulebook = rulebook;
   }
 
-  /** `RECORD_VETOED`, or the archive's error while the record cannot be read. Undefined if no veto fires. */
-  on(open: Case): Refusal | undefined {
+  /**
+   * `RECORD_VETOED`, or the archive's error while the record cannot be read. Undefined if no veto fires. Windows change all the time,
+   * so an answer that has an effect needs `isFresh`.
+   */
+  on(open: Case, isFresh: boolean): Refusal | undefined {
     const rulebook = this.#rulebook();
     if (!rulebook.vetoes.has(open.kind)) return undefined;
     const known = this.#known.get(rulebook) ?? new WeakMap<Case, Refusal | undefined>();
     this.#known.set(rulebook, known);
     try {
-      if (!known.has(open)) known.set(open, this.#screening.vetoOf(this.#archive.at(open.cursor)));
+      if (isFresh || !known.has(open)) known.set(open, this.#screening.vetoOf(this.#archive.at(open.cursor)));
       return known.get(open);
     } catch (error) {
       if (isPqError(error)) return error;

@@ -146,7 +146,7 @@ export class ReviewQueue {
     const outcome = outcomeOf(decision, withProofs) as ReviewCase;
     const { state, case: id = outcome.id } = outcome.review;
     const open = state === 'OPEN' ? reviews.book.get(id) : undefined;
-    const own = open && reviews.findingOn(open);
+    const own = open && reviews.findingOn(open, true);
     const proposal = decision.entry.keyHash && decision.proposal()?.proposal;
     const textHash =
       open?.textHash ?? (proposal ? reviews.tracker.textHashOf(proposal) : reviews.findings.recordOf(id));

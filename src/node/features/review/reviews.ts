@@ -212,8 +212,8 @@ export class Reviews {
     return Math.max(this.#clock.systemMs(), isFull ? this.deadlineOf(share.values().next().value!) : 0);
   }
 
-  /** The finding that this node votes by. */
-  findingOn(open: Case): (Omit<Finding, 'source'> & { readonly source: FindingSource }) | undefined {
+  /** The finding that this node votes by. `isFresh`: checks the vetoes again, which reads the archive. */
+  findingOn(open: Case, isFresh = false): (Omit<Finding, 'source'> & { readonly source: FindingSource }) | undefined {
     if (open.isVetoed) return { answer: 'reject', source: 'VETO' };
     const [{ time }, deadlineMs] = [this.#parts, this.deadlineOf(open)];
     if (this.#commitMs >= deadlineMs) {
@@ -221,15 +221,15 @@ export class Reviews {
       // The deadline may have passed. That ends nothing, but it allows no approval either.
       if (time.latestMs() >= deadlineMs && open.finding?.answer === 'approve') return undefined;
     }
-    // A list may have changed since the finding.
-    const refusal = open.finding?.answer === 'approve' ? this.#parts.vetoes?.on(open) : undefined;
+    // A list or a window may have changed since the finding.
+    const refusal = open.finding?.answer === 'approve' ? this.#parts.vetoes?.on(open, isFresh) : undefined;
     if (refusal === undefined) return open.finding;
     return refusal.code === 'RECORD_VETOED' ? { answer: 'reject', source: 'VOTE' } : undefined;
   }
 
   /** Replaces the finding on an open case by that of a person. Resolves when it is on disk. Throws `RECORD_VETOED`. */
   async answer(open: Case, answer: Answer, by: string, note: string | undefined): Promise<void> {
-    const refusal = answer === 'approve' ? this.#parts.vetoes?.on(open) : undefined;
+    const refusal = answer === 'approve' ? this.#parts.vetoes?.on(open, true) : undefined;
     if (refusal !== undefined) throw new PqError(refusal.code, refusal.message);
     const { finding: last } = open;
     if (last?.source !== 'PERSON' || last.answer !== answer || last.by !== by || last.note !== note) {

@@ -128,6 +128,11 @@ export class InFlight implements FurtherRecords {
     return { records: group.held.map(({ seen }) => seen.record) };
   }
 
+  /** As {@link of}, always as pages. A record that is among them can then be recognised as counted. */
+  pagesOf(name: string): FurtherGroup | undefined {
+    return this.of(name) && { pagesOf: (place) => this.#pagesOf(this.#groups.get(name)!, place) };
+  }
+
   #join(group: Group, held: Held): void {
     group.held.push(held);
     group.count++;

@@ -1,7 +1,8 @@
 import type { ReadRecord } from '../../../agent/records/reader.ts';
+import { MAX_AHEAD_MS } from '../../../agent/records/time.ts';
 import { Counter, type Placed } from '../../../agent/windows/counter.ts';
 import { reachMsOf } from '../../../agent/windows/series.ts';
-import type { WindowSet } from '../../../agent/windows/window-set.ts';
+import { lateMsOf, type WindowSet } from '../../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
 import type { IdentifiedProposal, Proposal } from '../../../protocol/types.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
@@ -82,6 +83,28 @@ export class KindWindows {
     const seenMs = this.#parts.clock.now();
     inFlight.add(name, { id: textOf(id), proposal, item, record, values, seenMs, isFirst: first === undefined });
     return values;
+  }
+
+  /** The values that a decided record has now, and whether some of its buckets may be deleted. Throws the codes of the archive. */
+  valuesNow(
+    decision: ArchivedDecision,
+    proposal: Proposal,
+    item: ReadRecord,
+    nowMs: number,
+  ): { readonly values: readonly WindowValue[]; readonly isLate: boolean } {
+    const [{ counter, inFlight }, counted] = [this, this.#counted];
+    const name = inFlight.nameOf(proposal);
+    const held = inFlight.withName(name)?.seen.record;
+    const decidedMs = countedTimeOf(this.#parts, decision.entry.timeMs);
+    const record = held ?? counter.place(counter.read(item), decidedMs, counted.isOwn(decision));
+    const countedMs =
+      held?.timeMs ?? this.#countedMsOf(proposal, name, record, counted.firstAttemptOf(proposal, record));
+    const more = { of: (group: string) => inFlight.pagesOf(group) };
+    const stop = this.#parts.time.doubtedStop;
+    return {
+      values: counter.valuesOf(record, { countedMs, nowMs, more, stop, mayBeLate: true }),
+      isLate: nowMs - record.timeMs > MAX_AHEAD_MS + (lateMsOf(counter.set) ?? 0),
+    };
   }
 
   /** The time at which the series have counted a record already. `name`: see {@link InFlight.nameOf}. `first`: its first decision. */

@@ -9,6 +9,7 @@ import type { ReadRecord } from '../../../agent/records/reader.ts';
 import { MAX_AHEAD_MS } from '../../../agent/records/time.ts';
 import { reachMsOf } from '../../../agent/windows/series.ts';
 import { sourceSchemaOf } from '../../../agent/windows/source-schema.ts';
+import { updatedValues } from '../../../agent/windows/updated-values.ts';
 import { requireKeptFor, type WindowSet } from '../../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
 import { unusableIn } from '../../../agent/windows/window-values.ts';
@@ -180,6 +181,14 @@ export class Windows {
   /** The values that a client's record would get. It counts for no other record. Never throws. */
   peek(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined {
     return this.#valuesOf(proposal, record, true, false);
+  }
+
+  /** Adds to the values of a vote all that this node has learned since. Throws the codes of the archive. */
+  updated(decision: ArchivedDecision, record: ReadRecord, atVote: readonly WindowValue[]): readonly WindowValue[] {
+    const [windows, proposal] = [this.#kinds.get(record.kind), decision.proposal()?.proposal];
+    if (windows === undefined || proposal === undefined || this.#failure !== undefined) return atVote;
+    const { values, isLate } = windows.valuesNow(decision, proposal, record, this.#nowMs);
+    return updatedValues(windows.counter.set, atVote, this.#known(windows, values), isLate);
   }
 
   /** True while a leap of the clock may keep records out of the windows. */
