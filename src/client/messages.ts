@@ -355,6 +355,8 @@ export interface NodeStatus {
   readonly signers?: readonly number[];
   /** The validators that are connected and do not sign, this one included. Absent before release 0.2.0. */
   readonly notSigning?: readonly NotSigning[];
+  /** The validators whose blocks come too late to lead a round. Their records and votes still count. Absent if there is none. */
+  readonly late?: readonly number[];
   /** True while there is no {@link problem}. */
   readonly ready: boolean;
   /** True while this node signs blocks, and so takes proposals. False for one that only follows. */

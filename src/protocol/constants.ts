@@ -66,6 +66,8 @@ export const POOLED_MARGIN = 20;
 
 /** Leader slots of a round. The window of {@link MAX_CERTIFICATE_COMMITS} must hold the commits of at least 8 rounds. */
 export const MAX_LEADERS_PER_ROUND = 12;
+/** In every round that is a multiple of this, late authors are linked as usual. A try succeeds only if a quorum makes it together. */
+export const LATE_TRY_ROUNDS = 32;
 /** Rounds below the newest committed leader that can still be ordered, at least. */
 export const GC_DEPTH_ROUNDS = 60;
 /** A round can still be ordered for this long after one of its leaders was committed. Milliseconds of commit time. */

@@ -136,6 +136,9 @@ function describe(status: NodeStatus): string[] {
       : []),
     `${up.size} of ${members.length} validators connected${signing}${away.length === 0 ? '' : `, missing: ${away.join(', ')}`}`,
     ...notSigningLines(status),
+    ...(status.late ?? []).map(
+      (late) => `${members[late]!.name} is late: nobody waits for it, and its records and votes still count`,
+    ),
     ...(status.missingParts
       ? [`this home may lack data of these parts, see pq doctor: ${status.missingParts.join(', ')}`]
       : []),

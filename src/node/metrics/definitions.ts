@@ -107,6 +107,11 @@ export const METRICS = {
       ),
     ['validator'],
   ),
+  validator_late: gauge(
+    "1 if the validator's blocks come too late to lead a round, else 0. Its records and votes still count.",
+    ({ status }) => status.members.map(({ name }, i) => [name, Number(status.late?.includes(i) === true)]),
+    ['validator'],
+  ),
   stake_connected: gauge('Stake of the validators that are connected and sign, this node included.', ({ status }) =>
     signingStakeOf(status),
   ),

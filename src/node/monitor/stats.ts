@@ -121,6 +121,7 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
     peers,
     signers: sources.signerWatch.signers,
     notSigning: sources.signerWatch.notSigning,
+    ...(consensus.late.length > 0 && { late: consensus.late }),
     ready: problem === null,
     signing: isWorking && sources.signing,
     problem,
