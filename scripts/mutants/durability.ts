@@ -91,7 +91,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     file: 'store/directory-lock.ts',
     from: 'if (tryLock(fd)) {',
     to: 'if (tryLock(fd) || fd > 0) {',
-    tests: ['store/crash'],
+    tests: ['store/crash.system'],
   },
   {
     name: 'each acknowledgement delays the next block by a write',
@@ -147,7 +147,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     file: 'store/recent-blocks.ts',
     from: 'return round > this.#floor && !this.#rounds.get(round)?.has(nameOf(digest));',
     to: 'return round > this.#floor;',
-    tests: ['store/store'],
+    tests: ['store/store.system'],
   },
   {
     name: 'a limit in bytes removes history that a restart needs',
@@ -259,14 +259,14 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     file: 'node/home/home.ts',
     from: 'if (!existsSync(paths.neverSigned)) return;',
     to: '',
-    tests: ['node/home'],
+    tests: ['node/home.system'],
   },
   {
     name: 'a decision is found by the beginning of its id',
     file: 'store/store.ts',
     from: 'if (leaf && Buffer.compare(leaf.subarray(0, id.length), id) === 0)',
     to: 'if (leaf)',
-    tests: ['store/store'],
+    tests: ['store/store.system'],
   },
   {
     name: 'expired proposals are looked up at any rate',
@@ -294,7 +294,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     file: 'store/database.ts',
     from: 'this.#decisions.written(operation);',
     to: '',
-    tests: ['store/store'],
+    tests: ['store/store.system'],
   },
   {
     name: 'the log forgets a submit when one of its proposals is settled',
