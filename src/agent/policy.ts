@@ -28,7 +28,7 @@ export interface PolicyModel {
 export interface Policy {
   /** 64 hex digits; zeros if there is no model, module or rule. */
   readonly id: string;
-  /** The id that the same models have in votes of release 4606d6c0 and earlier. It covers only their files. */
+  /** The id that the same models have in votes of release 0.1.0-c and earlier. It covers only their files. */
   readonly filesId: string;
   readonly models: readonly PolicyModel[];
   readonly modules: readonly PolicyModule[];

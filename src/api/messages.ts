@@ -19,10 +19,10 @@ import {
 import type { DecisionQuery, Evidence, Outcome, OutcomeDecision } from './outcome.ts';
 import type { Review, ReviewAnswer, RulingEvidence } from './review.ts';
 
-/** `knowsRulings`: the client has set `rulings`, so it is newer than release 4606d6c0. */
+/** `knowsRulings`: the client has set `rulings`, so it is newer than release 0.1.0-c. */
 export function proposalOf(outcome: Outcome, knowsRulings = false): MessageInitShape<typeof ProposalSchema> {
   const { state, act, decision, commit, votes, record, expiryMs, decidedMs, review, evidence, ...rest } = outcome;
-  // Verifiers of release 4606d6c0 refuse an answer with a proof whose `review.answer` has no evidence about this very id.
+  // Verifiers of release 0.1.0-c refuse an answer with a proof whose `review.answer` has no evidence about this very id.
   const isAnswerBeside = outcome.proof !== undefined && review?.answer !== undefined && review.evidence === undefined;
   // Later verifiers refuse only an approval that no proof supports.
   const isSupported = review?.answer === 'REJECT' || outcome.accepted || evidence?.winnerProof !== undefined;

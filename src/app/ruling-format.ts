@@ -2,7 +2,7 @@
 import { RECORD_KIND_NAME } from '../protocol/constants.ts';
 import { type JsonRecord, RULING_KIND } from './record-format.ts';
 
-/** The attempt of a rejection for a full queue. Only validators of release 4606d6c0 vote for it. Other attempts count from 0. */
+/** The attempt of a rejection for a full queue. Only validators of release 0.1.0-c vote for it. Other attempts count from 0. */
 export const CLIENT_OVERFLOW = -1;
 const MAX_ATTEMPT = 2 ** 31 - 1;
 

@@ -179,7 +179,7 @@ export interface NodeStats {
   };
   /**
    * Blocks with proposals on which this node cast no vote. `decided`: the others decided first, which is normal. `late`: the models were too
-   * slow. `backlog`: too many proposals of the author waited. `failed`: an error. `noModel`: no model or module. Absent in release 5bab973.
+   * slow. `backlog`: too many proposals of the author waited. `failed`: an error. `noModel`: no model or module. Absent in release 0.1.0-b.
    */
   readonly missingVotes?: Readonly<Record<MissingCause, number>>;
   /** CPU time of the node's process since its start, without the models. */

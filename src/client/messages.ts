@@ -361,7 +361,7 @@ export interface NodeStatus {
   readonly ready: boolean;
   /** True while this node signs blocks, and so takes proposals. False for one that only follows. */
   readonly signing: boolean;
-  /** Absent in the status of release 5bab973. */
+  /** Absent in the status of release 0.1.0-b. */
   readonly history?: KeptHistory;
   /** Present while this node fetches or installs a snapshot from its peers. */
   readonly snapshot?: SnapshotProgress;

@@ -381,7 +381,7 @@ export class Connection implements Decisions, Reviewing {
   }
 }
 
-/** The salt and the expiry of an earlier proposal. Nodes of release 5bab973 may leave them out. */
+/** The salt and the expiry of an earlier proposal. Nodes of release 0.1.0-b may leave them out. */
 function madeOf({ salt, expiryMs }: Outcome): Pick<Outcome, 'salt' | 'expiryMs'> {
   return salt === undefined || expiryMs === undefined ? {} : { salt, expiryMs };
 }

@@ -88,7 +88,7 @@ export class HttpSource implements DecisionSource {
     return rows[0]?.cursor ?? (hasMore ? cursor : undefined) ?? BEGINNING;
   }
 
-  /** False for an attempt that the reader has not asked for. Nodes of release 4606d6c0 send these, and no rows with the answers of rulings. */
+  /** False for an attempt that the reader has not asked for. Nodes of release 0.1.0-c send these, and no rows with the answers of rulings. */
   #isAsked(row: Row): boolean {
     const { kind = '', key, act, review } = { ...row } as Partial<JsonProposal>;
     const { attempts, kind: asked, onWarning } = this.#query;

@@ -124,7 +124,7 @@ export class OutcomeChecker {
     }
     if (lacks('key') && shown.archived === undefined && shown.record === undefined) {
       await get({ sealed: true }).catch((error: unknown) => {
-        // A node of release 5bab973 has no archive.
+        // A node of release 0.1.0-b has no archive.
         if (!isPqError(error, 'API_JSON')) throw error;
       });
       shown = await verify();

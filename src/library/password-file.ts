@@ -12,7 +12,7 @@ export async function unlockWith<Opened>(file: string, open: (password: string) 
 }
 
 /**
- * The first line of a file. `raw` takes its bytes as UTF-8, with a byte order mark too: release 5bab973 encrypted keystores with it. A file
+ * The first line of a file. `raw` takes its bytes as UTF-8, with a byte order mark too: release 0.1.0-b encrypted keystores with it. A file
  * of random bytes has no other reading.
  */
 export function passwordsIn(file: string): { readonly decoded: string; readonly raw: string } {

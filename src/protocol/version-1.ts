@@ -1,5 +1,5 @@
 /**
- * Reads what only protocol version 1 (release 03e62a6) wrote: genesis documents and blocks. Its networks cannot continue. Its commits,
+ * Reads what only protocol version 1 (release 0.1.0-a) wrote: genesis documents and blocks. Its networks cannot continue. Its commits,
  * certificates, proofs and evidence have today's encodings, so the verifier needs nothing else for them.
  */
 import { equalBytes, utf8 } from '../bytes.ts';

@@ -22,7 +22,7 @@ export const KEY_HEADER = 'pq-key';
 
 /**
  * HTTP header of `sign` for a seal: the encoded seal without signatures, in hex. In `header` it is empty, and promises that each seal will
- * come with it. Release 4606d6c0 neither sends nor reads it.
+ * come with it. Release 0.1.0-c neither sends nor reads it.
  */
 export const SEAL_HEADER = 'pq-seal';
 

@@ -136,7 +136,7 @@ function connect(
     );
 
   let signerExpiry: Expiry | undefined;
-  /** A signer of release 4606d6c0 sends no header, so only its own certificate is known. */
+  /** A signer of release 0.1.0-c sends no header, so only its own certificate is known. */
   const noteExpiry = ({ headers, socket }: IncomingMessage): void => {
     const atMs =
       new Date(Number(headers[EXPIRY_HEADER])).getTime() ||

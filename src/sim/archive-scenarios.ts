@@ -23,7 +23,7 @@ function anyDamage(random: SeededRandom): DamageSettings {
   return { file, when: random.pick(['running', 'unread', 'stopped', 'crashed']) };
 }
 
-/** Each validator of genesis starts once without an archive, as after an upgrade from release 5bab973. Then a newcomer joins. */
+/** Each validator of genesis starts once without an archive, as after an upgrade from release 0.1.0-b. Then a newcomer joins. */
 export function copied(areTogether: boolean): Settings {
   const upgrading = new Set<number>();
   return {

@@ -1,5 +1,5 @@
 /**
- * Reads a store of format 1 (release 03e62a6) as if it had today's format. Its log has the layout of `segment.ts` with CRC-32C. Its blocks
+ * Reads a store of format 1 (release 0.1.0-a) as if it had today's format. Its log has the layout of `segment.ts` with CRC-32C. Its blocks
  * are in LMDB, each behind one byte of state, and each decision leaf is behind its id and its length.
  */
 import * as fs from 'node:fs';

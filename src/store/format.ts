@@ -9,7 +9,7 @@ import { metaKey } from './keys.ts';
  */
 export type Migration = (database: OrderedBytes, directory: string) => void | Promise<void>;
 
-/** The format of release 5bab973. */
+/** The format of release 0.1.0-b. */
 const OLDEST_FORMAT = 5;
 /**
  * The first migration leads from {@link OLDEST_FORMAT} to the next format, and so on. Only append to this list. `pq store` does not migrate,

@@ -115,7 +115,7 @@ describe('the file of clients', () => {
     ]);
   });
 
-  it('has version 1, which release 4606d6c0 reads, only while that version says everything', () => {
+  it('has version 1, which release 0.1.0-c reads, only while that version says everything', () => {
     const home = temporaryDirectory();
     const version = () => JSON.parse(readFileSync(clientsFile(home), 'utf8')).version;
     addClient(home, 'shop', ['read']);

@@ -1,4 +1,4 @@
-/** Validators must agree on which bodies are records. So the reader is compared with that of release 5bab973, which parses and encodes again. */
+/** Validators must agree on which bodies are records. So the reader is compared with that of release 0.1.0-b, which parses and encodes again. */
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { KeyTable } from '../../src/app/key-table.ts';
@@ -84,7 +84,7 @@ const anyRecord = fc.record(
 const anyByte = fc.oneof(fc.constantFrom(...utf8('{}[]",:\\01.-+eEu ')), fc.nat(255));
 const anyEdit = fc.record({ at: fc.nat(), removed: fc.nat(2), added: fc.array(anyByte, { maxLength: 2 }) });
 
-test('records and damaged records are read as release 5bab973 reads them, and get the same text', () => {
+test('records and damaged records are read as release 0.1.0-b reads them, and get the same text', () => {
   fc.assert(
     fc.property(anyRecord, fc.array(anyEdit, { minLength: 8, maxLength: 8 }), (record, edits) => {
       const text = orNull(() => releasedText(record));
@@ -102,7 +102,7 @@ test('records and damaged records are read as release 5bab973 reads them, and ge
   );
 });
 
-test('the edges of numbers, names, characters, depth and size are read as release 5bab973 reads them', () => {
+test('the edges of numbers, names, characters, depth and size are read as release 0.1.0-b reads them', () => {
   const numbers = `0 -0 00 01 - 1. .1 1.0 1.10 0.1 0.10 -0.1 0.000001 0.0000001 1e-7 1e-07 1E-7 1e2 1e+21 1e21 0e0 1e 1.5e-7 999999999999999
     9007199254740991 9007199254740992 -9007199254740992 0.30000000000000004 0.30000000000000005 1.0000000000000001 5e-324 1e-400`;
   const nested = (levels: number) => `${'['.repeat(levels)}${']'.repeat(levels)}`;

@@ -174,7 +174,7 @@ test('a row whose key another record has taken during its review is a verified n
   expect(table('out.csv')[4]).toMatchObject({ id: open.id, act: 'NO', verified: 'true', winner: rival.id });
 });
 
-test('a run of release 4606d6c0 is continued at a node of that release', PATIENCE, async ({ skip }) => {
+test('a run of release 0.1.0-c is continued at a node of that release', PATIENCE, async ({ skip }) => {
   const program = releasedProgram('4606d6c0', skip);
   const { pq, table, no } = await ruledTable({ program }, program);
   expect(await pq(PROPOSE)).toMatchObject({ code: 0 });

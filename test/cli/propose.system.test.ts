@@ -250,7 +250,7 @@ it('--out replaces neither the input, nor a foreign file, nor the decisions on a
   expect(readFileSync(out, 'utf8')).toBe(written);
 });
 
-it.each(['whole', 'of a killed run'])('an output of release 4606d6c0 is continued: %s', async (state) => {
+it.each(['whole', 'of a killed run'])('an output of release 0.1.0-c is continued: %s', async (state) => {
   const old = readFileSync(new URL('../compatibility/fixtures/4606d6c0/proposed.csv', import.meta.url), 'utf8');
   const { run, out } = tableOf('ref,score\ngood,-5\nbad,5\nyes,0\nno,0\nopen,0\n');
   writeFileSync(out, old);

@@ -11,7 +11,7 @@ async function verifierWith(options = {}) {
 }
 
 test.for(Object.keys(ANSWERS))(
-  'the answer %s of release 4606d6c0 verifies, with its record and ruling',
+  'the answer %s of release 0.1.0-c verifies, with its record and ruling',
   async (name) => {
     const answer = files.json(`answers/${name}.json`);
     const proved = await (await verifierWith()).verifyAnswer(answer, { id: answer.id });
@@ -20,7 +20,7 @@ test.for(Object.keys(ANSWERS))(
   },
 );
 
-test('a ruling of release 4606d6c0 proves neither the opposite answer nor anything about another record', async () => {
+test('a ruling of release 0.1.0-c proves neither the opposite answer nor anything about another record', async () => {
   const verifier = await verifierWith();
   const [approved, rejected] = ['approved', 'rejected'].map((name) => files.json(`answers/ruled-${name}.json`));
   for (const review of [{ ...rejected.review, answer: 'APPROVE' }, approved.review]) {
@@ -28,7 +28,7 @@ test('a ruling of release 4606d6c0 proves neither the opposite answer nor anythi
   }
 });
 
-test('a checkpoint of release 4606d6c0 keeps its digest, and covers a ruled record', async () => {
+test('a checkpoint of release 0.1.0-c keeps its digest, and covers a ruled record', async () => {
   const verifier = await verifierWith({ checkpoint: files.json('checkpoint.json') });
   expect(await verifier.verifyAnswer(files.json('answers/covered.json'))).toMatchObject({
     ...provedBy('covered'),
@@ -38,7 +38,7 @@ test('a checkpoint of release 4606d6c0 keeps its digest, and covers a ruled reco
   await expect(uncovered).rejects.toMatchObject({ code: 'PROOF_UNCOVERED' });
 });
 
-test('pq verify refuses no answer of release 4606d6c0, and does not call an unproved act or key verified', async () => {
+test('pq verify refuses no answer of release 0.1.0-c, and does not call an unproved act or key verified', async () => {
   const chain = readFileSync(files.path('epochs.bin'));
   const verify = (answer) =>
     verifyWithGenesis(Buffer.from(JSON.stringify(answer)), files.json('genesis.json'), { chain });

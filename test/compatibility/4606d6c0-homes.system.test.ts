@@ -93,7 +93,7 @@ async function expectWhole(nodes, homes) {
   for (const home of homes) expect(await pq('store', 'check', '--home', home, '--json')).toMatchObject({ ok: true });
 }
 
-test('homes of release 4606d6c0 keep their decisions, clients, cases and findings, and go on', PATIENCE, async () => {
+test('homes of release 0.1.0-c keep their decisions, clients, cases and findings, and go on', PATIENCE, async () => {
   unpack('homes.tar.br');
   setClock(THEN_MS);
   const { nodes, urls } = await startNetwork();
@@ -184,7 +184,7 @@ test('homes of release 4606d6c0 keep their decisions, clients, cases and finding
   await expectWhole(nodes, ['alice', 'bob']);
 });
 
-test('the cases in homes of release 4606d6c0 are rejected after their deadline', PATIENCE, async () => {
+test('the cases in homes of release 0.1.0-c are rejected after their deadline', PATIENCE, async () => {
   unpack('homes.tar.br');
   setClock(THEN_MS + 2 * 86_400_000);
   const { urls } = await startNetwork();
@@ -196,7 +196,7 @@ test('the cases in homes of release 4606d6c0 are rejected after their deadline',
   }
 });
 
-test('rulings of release 4606d6c0 keep their places in lists when their records are deleted', PATIENCE, async () => {
+test('rulings of release 0.1.0-c keep their places in lists when their records are deleted', PATIENCE, async () => {
   unpack('homes.tar.br');
   setClock(THEN_MS + 40 * 86_400_000);
   const { urls } = await startNetwork();
@@ -231,7 +231,7 @@ test('homes with reviews of format 2 keep their cases and findings, and hand the
   await expect.poll(() => alice.get({ kind: 'loan', key: 'waiting' }), POLL).toMatchObject(yes);
 });
 
-test('a signer of release 4606d6c0 refuses a round that it has signed', PATIENCE, async () => {
+test('a signer of release 0.1.0-c refuses a round that it has signed', PATIENCE, async () => {
   unpack('homes.tar.br');
   await startSigner();
   const publicKey = Buffer.from(genesis.validators.find(({ name }) => name === 'alice').publicKey, 'hex');
@@ -244,7 +244,7 @@ test('a signer of release 4606d6c0 refuses a round that it has signed', PATIENCE
   expect(await sign(1000)).toHaveLength(3309);
 });
 
-test('a privacy budget that was spent in release 4606d6c0 stays spent', PATIENCE, async () => {
+test('a privacy budget that was spent in release 0.1.0-c stays spent', PATIENCE, async () => {
   unpack('learner.tar.br');
   setClock(THEN_MS);
   const [port, api] = await freePorts(2);
@@ -259,7 +259,7 @@ test('a privacy budget that was spent in release 4606d6c0 stays spent', PATIENCE
   expect(node.output).not.toContain('PRIVACY_BUDGET_UNKNOWN');
 });
 
-test('pq verify accepts the answers and the checkpoint of release 4606d6c0', PATIENCE, async () => {
+test('pq verify accepts the answers and the checkpoint of release 0.1.0-c', PATIENCE, async () => {
   const trust = ['--genesis', files.path('genesis.json'), '--epochs', files.path('epochs.bin'), '--json'];
   for (const name of Object.keys(ANSWERS)) {
     const checkpoint = name === 'covered' ? ['--checkpoint', files.path('checkpoint.json')] : [];
@@ -270,7 +270,7 @@ test('pq verify accepts the answers and the checkpoint of release 4606d6c0', PAT
   }
 });
 
-test('pq reads the clients and the backup of release 4606d6c0', PATIENCE, async () => {
+test('pq reads the clients and the backup of release 0.1.0-c', PATIENCE, async () => {
   unpack('homes.tar.br');
   expect(await pq('clients', 'list', '--home', 'backup', '--json')).toMatchObject([
     { name: 'shop', roles: ['propose'] },

@@ -1,4 +1,4 @@
-/** The saved answers of release 4606d6c0, and the facts that each one proves. */
+/** The saved answers of release 0.1.0-c, and the facts that each one proves. */
 import { filesOf } from './release.ts';
 
 export const files = filesOf('4606d6c0');

@@ -26,7 +26,7 @@ async function pq(...args: string[]) {
   return run.output;
 }
 
-test('a home of release 5bab973 starts, answers as then, decides, and stays whole', PATIENCE, async () => {
+test('a home of release 0.1.0-b starts, answers as then, decides, and stays whole', PATIENCE, async () => {
   const [port, api] = await freePorts(2);
   const node = new Running(['start', '--home', 'home', '--listen', `127.0.0.1:${port}`, '--api', `${api}`], folder);
   onTestFinished(() => node.stop('SIGKILL'));
@@ -75,18 +75,18 @@ test('a home of release 5bab973 starts, answers as then, decides, and stays whol
   expect(report).toMatchObject({ ok: true, commits: { first: 1 }, decisions: 20 });
 });
 
-test('a backup and exported keys of release 5bab973 hold the keys of their home', async () => {
+test('a backup and exported keys of release 0.1.0-b hold the keys of their home', async () => {
   const seed = await readKeystore(join(folder, 'home/keystore.json'), 'fixture password');
   expect(await readKeystore(join(folder, 'backup/keystore.json'), 'fixture password')).toEqual(seed);
   expect(await readKeystore(join(folder, 'keys.json'), 'export password')).toEqual(seed);
 });
 
-test('a model that release 5bab973 learned gives the scores that it gave then', PATIENCE, async () => {
+test('a model that release 0.1.0-b learned gives the scores that it gave then', PATIENCE, async () => {
   const output = await pq('model', 'score', 'learned.json', released('records.csv'));
   expect(output).toContain(readFileSync(released('learned-scores.csv'), 'utf8'));
 });
 
-test('pq verify accepts the answers that release 5bab973 gave', PATIENCE, async () => {
+test('pq verify accepts the answers that release 0.1.0-b gave', PATIENCE, async () => {
   const trust = ['--genesis', released('genesis.json'), '--epochs', released('epochs.bin'), '--json'];
   for (const name of ['approved.json', 'rejected.json', 'next-epoch.json']) {
     const { id, decision } = releasedJson(name);

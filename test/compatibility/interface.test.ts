@@ -19,7 +19,7 @@ test.for([
   expect(missing).toEqual([]);
 });
 
-test('every name that release 03e62a6 exported still exists', async () => {
+test('every name that release 0.1.0-a exported still exists', async () => {
   const present = new Set((await lines).map((line) => /^(?:export|type) (\S+ \w+)/.exec(line)?.[1]));
   const names = readFileSync(new URL('fixtures/03e62a6/exports.txt', import.meta.url), 'utf8');
   expect(names.split('\n').filter((name) => name !== '' && !present.has(name))).toEqual([]);

@@ -26,14 +26,14 @@ beforeEach(() => {
   genesis = JSON.parse(readFileSync(join(home, 'config/genesis.json'), 'utf8'));
 });
 
-test('proofs of release 03e62a6 verify in both epochs, with the reports that they had then', async () => {
+test('proofs of release 0.1.0-a verify in both epochs, with the reports that they had then', async () => {
   for (const name of ['proof', 'next-epoch']) {
     const report = await verifyWithGenesis(bytesOf(`${name}.bin`), genesis, { chain: bytesOf('epochs.bin') });
     expect(report).toMatchObject(JSON.parse(readFileSync(pathOf(`${name}.json`), 'utf8')));
   }
 });
 
-test('a changed proof of release 03e62a6 is refused, and so is a proof of the other protocol version', async () => {
+test('a changed proof of release 0.1.0-a is refused, and so is a proof of the other protocol version', async () => {
   const [old, later] = await Promise.all([openVerifier(genesis), openVerifier(releasedJson('genesis.json'))]);
   for (let at = 0; at < bytesOf('proof.bin').length; at += 97) {
     const changed = bytesOf('proof.bin').with(at, bytesOf('proof.bin')[at] ^ 1);
@@ -57,7 +57,7 @@ test('a genesis document of version 1 may have the names and leaders of its time
   }
 });
 
-test('the store of a killed validator of release 03e62a6 exports the bytes that it exported then', async () => {
+test('the store of a killed validator of release 0.1.0-a exports the bytes that it exported then', async () => {
   const out = join(home, 'export.ndjson');
   const only = ['commit', 'block', 'decision', 'certificate'];
   await exportStore({ home, genesis, only, out });
@@ -66,7 +66,7 @@ test('the store of a killed validator of release 03e62a6 exports the bytes that 
   await expect(other).rejects.toMatchObject({ code: 'NODE_OTHER_CHAIN' });
 });
 
-test('a home of release 03e62a6 is never written to, and the refusal names pq store export', async () => {
+test('a home of release 0.1.0-a is never written to, and the refusal names pq store export', async () => {
   const [seed, later] = [devnetSeed(0), releasedJson('genesis.json')];
   const refusal = { code: 'HOME_VERSION', message: expect.stringContaining(`pq store export --home ${home}`) };
   await expect(readGenesis(home)).rejects.toMatchObject(refusal);
@@ -76,6 +76,6 @@ test('a home of release 03e62a6 is never written to, and the refusal names pq st
   expect(existsSync(join(home, 'genesis.json'))).toBe(false);
 });
 
-test('the keystore of release 03e62a6 opens', async () => {
+test('the keystore of release 0.1.0-a opens', async () => {
   expect(await readKeystore(join(home, 'config/keystore.json'), 'fixture password')).toEqual(devnetSeed(0));
 });

@@ -6,7 +6,7 @@ import { runPq, SOON } from '../cli/members.ts';
 import { mainFile } from '../cli/program.ts';
 import { releasedProgram } from '../support/released-program.ts';
 
-test('homes of release 4606d6c0 are recovered, and its verifier and validator follow the recovery', {
+test('homes of release 0.1.0-c are recovered, and its verifier and validator follow the recovery', {
   timeout: 480_000,
 }, async ({ skip }) => {
   const old = releasedProgram('4606d6c0', skip);

@@ -6,7 +6,7 @@ import { releasedProgram } from '../support/released-program.ts';
 
 const MODEL = { input: ['amount'], weights: [1], bias: -100 };
 
-test('a member of release 4606d6c0 counts while it signs, and is named in an idle network when it cannot', async ({
+test('a member of release 0.1.0-c counts while it signs, and is named in an idle network when it cannot', async ({
   skip,
 }) => {
   const old = releasedProgram('4606d6c0', skip);

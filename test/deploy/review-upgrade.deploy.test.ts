@@ -13,7 +13,7 @@ const POLL = { timeout: 90_000, interval: 100 };
 /** It approves the risk -1, rejects 1, and abstains on 0. */
 const MODEL = { kind: 'loan', input: ['risk'], weights: [10], bias: 0 };
 
-test('validators of release 4606d6c0 are upgraded one by one, rule on cases together, and keep findings', async ({
+test('validators of release 0.1.0-c are upgraded one by one, rule on cases together, and keep findings', async ({
   skip,
 }) => {
   const old = releasedProgram('4606d6c0', skip);

@@ -17,7 +17,7 @@ const PAUSE_MS = 200;
 const POLL = { timeout: 90_000, interval: 100 };
 const GOOD = { amount: 5000, applicant: { risk: 0.1 }, secured: true };
 
-test('validators of release 5bab973 are upgraded one by one under load, and every decision stays', async ({ skip }) => {
+test('validators of release 0.1.0-b are upgraded one by one under load, and every decision stays', async ({ skip }) => {
   const old = releasedProgram('5bab973', skip);
   const folder = temporaryDirectory();
   const ports = await freePorts(2 * NODES.length);

@@ -85,7 +85,7 @@ export class Model {
   /** The number of members that there have been. */
   everJoined = 0;
   epoch = 0;
-  /** True if release 6a719d6f must keep a member's own data as this one does. */
+  /** True if release 0.2.0 must keep a member's own data as this one does. */
   isStrict = false;
   /** If present, only this member has windows and forests, and is given data of its own. */
   onlyOwner: string | undefined;

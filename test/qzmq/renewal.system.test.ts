@@ -1,4 +1,4 @@
-/** Sessions renew their keys by time, also with release 5bab973, whose transport comes from the git history. */
+/** Sessions renew their keys by time, also with release 0.1.0-b, whose transport comes from the git history. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -130,7 +130,7 @@ describe('keys that are renewed every second lose and repeat no message', { time
   it('between a client and a validator', () => clientAndValidator(current));
 
   describe.skipIf(released === undefined)(
-    'with release 5bab973 (skipped without its commit: git fetch --unshallow)',
+    'with release 0.1.0-b (skipped without its commit: git fetch --unshallow)',
     () => {
       it('that dials', () => twoValidators(released!, current, [40, 300, 20_000]));
       it('that listens', () => twoValidators(current, released!, [40, 300, 20_000]));

@@ -1,6 +1,6 @@
 /**
  * The file `clients.json` of a home. It has the named clients, with hashes in place of their tokens. Version 2 adds `scope`, `kinds` and
- * `owner`. Release 4606d6c0 refuses that version, so it never gives everything to a client with a scope. A file that needs none of the three
+ * `owner`. Release 0.1.0-c refuses that version, so it never gives everything to a client with a scope. A file that needs none of the three
  * fields is written as version 1.
  */
 
@@ -169,7 +169,7 @@ function unlimited({ tokenHash }: Partial<Fingerprints>): Pick<NamedClient, 'sco
 }
 
 function fromVersion1(client: Partial<NamedClient> | null): Partial<NamedClient> {
-  // Release 4606d6c0 would ignore such fields.
+  // Release 0.1.0-c would ignore such fields.
   if (client?.scope !== undefined || client?.kinds !== undefined) throw new Error('a scope needs version 2');
   return { ...client, ...unlimited(client ?? {}) };
 }

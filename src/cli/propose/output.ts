@@ -24,7 +24,7 @@ import { requireFolderOf } from '../files.ts';
 import { REASON_COLUMNS } from './reasons.ts';
 import type { TableRecords } from './records.ts';
 
-/** The columns of release 4606d6c0. */
+/** The columns of release 0.1.0-c. */
 const FIRST_COLUMNS = [
   'key',
   'id',
@@ -208,7 +208,7 @@ export class OutputFile {
   }
 }
 
-/** A row of release 4606d6c0, which did not say whether an undecided record has a case. */
+/** A row of release 0.1.0-c, which did not say whether an undecided record has a case. */
 function withAct(row: Cells): Cells {
   if (row.accepted !== 'true' && row.decision !== 'REJECTED') return { ...row, act: 'NOT_YET', verified: 'false' };
   return { ...row, act: row.accepted === 'true' ? 'YES' : 'NO', unchecked: row.verified === 'true' ? '' : 'all' };

@@ -298,7 +298,7 @@ export class Proposer {
 
 /**
  * True if a record that was judged may have its yes under another id. A node may be unable to tell whether a winner is a copy, and nodes
- * of release 4606d6c0 name no winner after a review.
+ * of release 0.1.0-c name no winner after a review.
  */
 function mayBeApprovedElsewhere(outcome: Outcome): boolean {
   const { act, winner, review } = outcome;

@@ -53,7 +53,7 @@ export interface JsonReasons {
     readonly rule?: string;
   }[];
   readonly fields?: readonly JsonField[];
-  /** A validator of release 4606d6c0 gives neither this nor the policy. */
+  /** A validator of release 0.1.0-c gives neither this nor the policy. */
   readonly contributions?: readonly JsonField[];
   readonly windows?: readonly JsonWindow[];
   readonly policy?: {

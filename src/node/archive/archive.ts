@@ -473,7 +473,7 @@ export class Archive {
     };
   }
 
-  /** Works out the wants of a state of release 4606d6c0, or of a lost one. */
+  /** Works out the wants of a state of release 0.1.0-c, or of a lost one. */
   #migrate(state: ArchiveState | undefined): void {
     const { wanted, catalog } = this;
     const isCopy = !wanted.copying.isEmpty || catalog.parts.some(({ isTallied }) => !isTallied);

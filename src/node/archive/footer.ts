@@ -1,6 +1,6 @@
 /**
  * The end of a closed file of the archive. The footer is written twice, because only it has the names of the file's clients. Release
- * 4606d6c0 wrote it once, and reads only the last one.
+ * 0.1.0-c wrote it once, and reads only the last one.
  *
  *   end      the Merkle root of each page of rows ‖ footer ‖ footer
  *   footer   JSON, see `Footer` ‖ its length u32 ‖ its crc32 u32

@@ -9,7 +9,7 @@ import { SszReader, SszWriter } from '../../protocol/ssz.ts';
 import type { Note } from './segment.ts';
 
 export const ARCHIVE_FEATURE = 'archive/1';
-/** An answer has at least so many rows, unless the range ends before. Release 4606d6c0 takes fewer for a stall. */
+/** An answer has at least so many rows, unless the range ends before. Release 0.1.0-c takes fewer for a stall. */
 export const MIN_ANSWER_ROWS = 64;
 
 const REQUEST_TYPES = ['seal', 'offer', 'rows', 'certificate', 'keys'] as const;

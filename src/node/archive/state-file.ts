@@ -30,7 +30,7 @@ export interface ArchiveState extends StoredWants {
   /** Absent until this version has deleted a segment. */
   readonly lastDeleted?: LastDeleted | undefined;
   readonly runs: IndexRuns;
-  /** Release 4606d6c0 has these two in place of `wants`. The runs have all entries up to commit `indexed`. */
+  /** Release 0.1.0-c has these two in place of `wants`. The runs have all entries up to commit `indexed`. */
   readonly indexed: number;
   readonly lacksKeys: boolean;
 }

@@ -26,11 +26,11 @@ const MAX_RANGES = 1024;
 
 /** The part of the archive's state that says what is missing. */
 export interface StoredWants {
-  /** Commits whose decisions count as deleted. Release 4606d6c0 also put those here that its peers did not deliver. */
+  /** Commits whose decisions count as deleted. Release 0.1.0-c also put those here that its peers did not deliver. */
   readonly skipped: readonly Range[];
   /** Commits whose entries are still to be copied from the block log. */
   readonly copying: readonly Range[];
-  /** Absent in the state of release 4606d6c0. */
+  /** Absent in the state of release 0.1.0-c. */
   readonly wants?: Readonly<Record<Want | 'givenUp' | 'unkept' | 'older', readonly Range[]>> & {
     readonly acceptsLostKeys: boolean;
     readonly lost?: readonly Range[];

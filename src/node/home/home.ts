@@ -19,7 +19,7 @@ import { decodeText } from '../../text.ts';
 /** A genesis document of 128 validators has about 0.5 MB, and an application's first state some more. */
 const MAX_GENESIS_BYTES = 64 * 1024 * 1024;
 
-/** The path of the genesis document in a home of protocol version 1 (release 03e62a6). Undefined for any other folder. */
+/** The path of the genesis document in a home of protocol version 1 (release 0.1.0-a). Undefined for any other folder. */
 export function version1Genesis(home: string): string | undefined {
   const path = join(home, 'config', 'genesis.json');
   return existsSync(path) && !existsSync(homePaths(home).genesis) ? path : undefined;

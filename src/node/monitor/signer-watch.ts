@@ -26,7 +26,7 @@ const LOOK_SOON_MS = 100;
 const LOOK_MS = 1_000;
 /** A healthy validator is starting or behind for moments. It reports these states only when they have lasted this long. */
 const LASTING_MS = 5_000;
-/** A new session's time to announce its features. Release 5bab973 announces none. */
+/** A new session's time to announce its features. Release 0.1.0-b announces none. */
 const ANNOUNCE_MS = 1_000;
 /** A member is absent when it has owed a block or an answer for this long. */
 const ABSENT_MS = 10_000;

@@ -164,7 +164,7 @@ export class Session {
     this.pingedMs = undefined;
     if (!this.#confirmed) {
       if (record.seq === 0) return this.#awaitReady(record);
-      // Release 5bab973 drops READY on a full connection. A later record proves the same, because the keys depend on the transcript.
+      // Release 0.1.0-b drops READY on a full connection. A later record proves the same, because the keys depend on the transcript.
       this.#onConfirmed();
     }
     this.#owner.onAlive(this);

@@ -200,7 +200,7 @@ function storeOf(fixture: string): CrashingStore {
   return store;
 }
 
-test('budgets of release 4606d6c0 end on time for all rows with their values, and rows with other values have their own', async () => {
+test('budgets of release 0.1.0-c end on time for all rows with their values, and rows with other values have their own', async () => {
   const store = storeOf('4606d6c0/budgets.json.br');
   expect(await gradientsIn(1, restarted(store.copy(), shops(true), {}))).toBe(0);
   expect(await gradientsIn(1, restarted(moved(store), shops(true)))).toBe(0);

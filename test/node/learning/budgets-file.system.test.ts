@@ -65,7 +65,7 @@ test('spent budgets move with a copy of the home, and later ones with the previo
   expect(await codesUntil('PRIVACY_PAUSED', rotated, ['early', 'late'])).not.toContain('PRIVACY_BUDGET_UNKNOWN');
 });
 
-test('a file of format 1 with the budgets of release 4606d6c0 is taken', async () => {
+test('a file of format 1 with the budgets of release 0.1.0-c is taken', async () => {
   const home = temporaryDirectory();
   const fixture = new URL('../../compatibility/fixtures/budgets-2/privacy.jsonl.br', import.meta.url);
   writeFileSync(budgetsFile(home), brotliDecompressSync(readFileSync(fixture)));

@@ -77,7 +77,7 @@ test('labels of a later format are refused', async () => {
   await expect(opened(storeOf(), diskWith(utf8('{"format":2}\n')))).rejects.toMatchObject({ code: 'LABELS_FORMAT' });
 });
 
-test.each([7, 10_000, 23_456])('the %i training rows of release 4606d6c0 keep their order before new ones', (count) => {
+test.each([7, 10_000, 23_456])('the %i training rows of release 0.1.0-c keep their order before new ones', (count) => {
   const store = storeOf();
   const rowOf = (number: number) => ({ id: String(number), reject: true, sources: {} });
   for (let i = 0; i < count; i++) store.setMeta(`reports/${i % 10_000}`, utf8(JSON.stringify(rowOf(i))));

@@ -8,10 +8,10 @@ import type { Store } from '../../../store/store.ts';
 import type { NamedValues } from '../../home/stored-values.ts';
 import { MAX_ROWS } from './private-labels.ts';
 
-/** Release 4606d6c0 kept so many rows, and their count under the bare name. */
+/** Release 0.1.0-c kept so many rows, and their count under the bare name. */
 const FIRST_ROWS = 10_000;
 
-/** A new row takes the place of the oldest. `shift`: the place of the oldest row that release 4606d6c0 has left. */
+/** A new row takes the place of the oldest. `shift`: the place of the oldest row that release 0.1.0-c has left. */
 interface Head {
   readonly count: number;
   readonly shift: number;

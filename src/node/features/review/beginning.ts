@@ -8,7 +8,7 @@ import { connectedStake } from '../../monitor/quorum-watch.ts';
 import type { PeerChannel } from '../../peer-channel.ts';
 import { WAITING_LOG_MS } from './limits.ts';
 
-/** A validator with any setting `review` announces this. One of release 4606d6c0 does not say which kinds it has. */
+/** A validator with any setting `review` announces this. One of release 0.1.0-c does not say which kinds it has. */
 const HAS_SETTING = 'reviews/1';
 /** Every later validator announces this. It answers with its kinds, and takes part in every kind that has begun. */
 const NAMES_KINDS = 'reviews/2';

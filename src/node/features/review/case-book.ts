@@ -6,7 +6,7 @@ import type { Store } from '../../../store/store.ts';
 import { type Cursor, compareCursors } from '../../archive/segment.ts';
 import { readValue, type StoredValues, writeValue } from './stored.ts';
 
-/** The format of the stored cases, notes and findings. Release 4606d6c0 wrote format 1, and did not name it. */
+/** The format of the stored cases, notes and findings. Release 0.1.0-c wrote format 1, and did not name it. */
 export const REVIEW_FORMAT = 2;
 const NO_CASES: ReadonlySet<Case> = new Set();
 

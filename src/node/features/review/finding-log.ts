@@ -15,7 +15,7 @@ export interface PersonFinding {
   readonly earlier: string | undefined;
   readonly answer: Answer;
   readonly by: string;
-  /** System time. Absent if release 4606d6c0 took the finding. */
+  /** System time. Absent if release 0.1.0-c took the finding. */
   readonly atMs?: number | undefined;
   readonly note?: string | undefined;
   /** The key of the earlier home that has handed it on. Empty if it came from a copy: a person may have replaced it since. */

@@ -144,7 +144,7 @@ export class Standings {
     if (open !== undefined || !reviews.hasReadAll) return { state: 'OPEN', ...fields };
     if (!book.hasRead(first.kind, first.cursor)) return { state: 'OPEN', ...fields };
     const { unnoted } = book.head;
-    // Nobody has claimed the key, or release 4606d6c0 has dropped the case. Neither is an answer.
+    // Nobody has claimed the key, or release 0.1.0-c has dropped the case. Neither is an answer.
     if (ruled !== undefined || (unnoted && compareCursors(first.cursor, unnoted) <= 0))
       return { state: 'CLOSED', ...atOnce, ...this.#caseFields(first, ruled?.decision ?? first) };
     return { state: 'QUEUE_FULL', retryMs: reviews.roomAtMs(first.kind) };

@@ -276,7 +276,7 @@ export type GetRequest = Message<"pq.v1.GetRequest"> & {
   key: string;
 
   /**
-   * With `proof`, every id of a ruled record has `review.answer`. Verifiers of release 4606d6c0 refuse such an answer.
+   * With `proof`, every id of a ruled record has `review.answer`. Verifiers of release 0.1.0-c refuse such an answer.
    *
    * @generated from field: bool rulings = 8;
    */
@@ -365,7 +365,7 @@ export type ListRequest = Message<"pq.v1.ListRequest"> & {
 
   /**
    * Gives every decision as its commit holds it, with the validators' own attempts at rulings, and no row for the answer of a ruling.
-   * Default: false. With `proof` it is true, because clients of release 4606d6c0 cannot check such a row.
+   * Default: false. With `proof` it is true, because clients of release 0.1.0-c cannot check such a row.
    *
    * @generated from field: optional bool attempts = 12;
    */
@@ -984,7 +984,7 @@ export type Review = Message<"pq.v1.Review"> & {
   ruleTime?: Timestamp | undefined;
 
   /**
-   * DEADLINE if a rejection came after the deadline. OVERFLOW if validators of release 4606d6c0 made it for a client's full share.
+   * DEADLINE if a rejection came after the deadline. OVERFLOW if validators of release 0.1.0-c made it for a client's full share.
    *
    * @generated from field: string cause = 8;
    */
@@ -1248,7 +1248,7 @@ export const Case_Source = {
   DEADLINE: 5,
 
   /**
-   * The queue had no room. Only nodes of release 4606d6c0 say this.
+   * The queue had no room. Only nodes of release 0.1.0-c say this.
    *
    * @generated from enum value: OVERFLOW = 6;
    */
@@ -1534,7 +1534,7 @@ export type WatchRequest = Message<"pq.v1.WatchRequest"> & {
 
   /**
    * Gives every decision as its commit holds it, with the validators' own attempts at rulings, and no row for the answer of a ruling.
-   * Default: false. With `proof` it is true, because clients of release 4606d6c0 cannot check such a row.
+   * Default: false. With `proof` it is true, because clients of release 0.1.0-c cannot check such a row.
    *
    * @generated from field: optional bool attempts = 10;
    */

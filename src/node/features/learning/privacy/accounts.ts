@@ -8,7 +8,7 @@
  *   privacy/MODEL/group/HASH   the cohorts of the records that have this hash in common
  *   privacy/MODEL/HASH         format 1: the first gradient of the nth row with certain values
  *
- * Release 4606d6c0 reads a head of format 2 as NaN. It then finds no row with a budget, and pauses.
+ * Release 0.1.0-c reads a head of format 2 as NaN. It then finds no row with a budget, and pauses.
  */
 import { hash } from 'node:crypto';
 import { utf8 } from '../../../../bytes.ts';
