@@ -45,7 +45,7 @@ test('an imported row hides no other payment of the same member under its key', 
   await imported('2', payment(20));
   for (const key of ['1', '2', '3']) await act(payment(400), key);
   expect(seen.map(({ spent }) => spent)).toEqual([420, 820, 1220]);
-  expect(await imported('3', payment(400, { card: 'C' }))).toEqual({ counted: 1 });
+  expect(await imported('3', payment(400, { card: 'C' }))).toEqual({ counted: 1, variants: 1 });
   const time = minutesAgo(0);
   await imported('4', payment(100, { card: 'D', time: minutesAgo(727) }));
   await imported('5', { card: 'D', time });
@@ -53,7 +53,7 @@ test('an imported row hides no other payment of the same member under its key', 
   expect(seen.at(-1).spent).toBe(400);
   const hourBefore = payment(7, { time: new Date(Date.parse(time) - 3_600_000).toISOString() });
   expect([await imported('5', hourBefore), await imported('5', hourBefore)]).toEqual([{ counted: 1 }, { known: 1 }]);
-  for (const answer of [{ counted: 1 }, { known: 1 }])
+  for (const answer of [{ counted: 1, variants: 1 }, { known: 1 }])
     expect(await imported('1', payment(5, { card: 'B', time }))).toEqual(answer);
 });
 
@@ -68,6 +68,14 @@ test('imported rows with one key and time count if their values differ, and each
   expect(await imported(rows.toReversed())).toEqual({ known: 3 });
   const shown = await call('ShowWindows', { kind: 'card', data: { card: rows[0].card } });
   expect(shown.windows[0].value).toBe(900);
+});
+
+test('an imported row that corrects a decided record is reported', async () => {
+  const { act, call } = await policyNode(POLICY);
+  const time = minutesAgo(1);
+  await act(payment(900, { time }), 'k');
+  const rows = [{ record: { key: 'k', data: payment(90, { time }) } }];
+  expect(await call('ImportWindows', { kind: 'card', rows })).toEqual({ counted: 1, variants: 1 });
 });
 
 test('a new window changes nothing about which imported rows of one key and time are the same', async () => {

@@ -120,7 +120,7 @@ export async function importTable(file: string, options: ImportOptions, around: 
     );
   if (sums.variants > 0)
     say(
-      `Warning: ${plural(sums.variants, 'row')} had the key and time of an earlier row, but other values. Both rows count. An import cannot correct a row, so if these were corrections, the windows count too much until they are past that time.`,
+      `Warning: ${plural(sums.variants, 'row')} had the key and time of an earlier row or record, but other values. Both count. An import cannot correct a row, so if these were corrections, the windows count too much until they are past that time.`,
     );
   if (ungrouped > 0) say(`In no window: ${plural(ungrouped, 'row')} without a field of "by".`);
   if (sums.skipped > 0) say(`Left out: ${plural(sums.skipped, 'row')} ahead of the node's clock.`);

@@ -91,6 +91,15 @@ export class CountedRecords {
     });
   }
 
+  /** True if this member has sent a record of this key and minute. */
+  hasOwnRecord(keyHash: Uint8Array, timeMs: number): boolean {
+    return this.attemptsUnder(keyHash).some((decision) => {
+      const data = this.isOwn(decision) ? decision.record()?.data : undefined;
+      if (data === undefined) return false;
+      return Math.abs(timeMs - (this.#counter.read(this.read(data)).statedMs ?? timeMs)) < MINUTE_MS;
+    });
+  }
+
   /** Keeps the ids and numbers of an imported row, for {@link importOf}. A new window adds its own. */
   keepFacts(identity: string, { values }: RowFacts): void {
     const { book, clock } = this.#parts;

@@ -16,7 +16,7 @@ export interface Copy {
   readonly isNew: boolean;
   /** The places of those that had not got it from an import. */
   readonly firstAt: readonly number[];
-  /** True for a new row whose key and time an earlier row has, with other values. */
+  /** True for a new row whose key and time an earlier row or an own record has, with other values. */
   readonly isVariant?: boolean;
 }
 

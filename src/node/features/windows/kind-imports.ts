@@ -38,6 +38,7 @@ export class KindImports {
   readonly #kind: Kind;
   readonly #fields: RowFields;
   readonly #tallier: Tallier;
+  readonly #seriesNumbers: readonly number[];
   /** The results of `newestLackOf` since the last import. Every vote needs them. */
   readonly #lacksMs = new Map<Progress, number>();
 
@@ -45,6 +46,7 @@ export class KindImports {
     this.#parts = parts;
     this.#kind = kind;
     this.#fields = rowFieldsOf(kind.counter.series);
+    this.#seriesNumbers = kind.counter.series.map(({ id }) => numberOfHash(kind.counter.hashOf(`series ${id}`)));
     this.#tallier = new Tallier(kind.progress, this.#fields);
   }
 
@@ -197,10 +199,10 @@ export class KindImports {
   #readingOf(row: Placed, place: number): { readonly series: number; readonly values: number | undefined } {
     const { counter } = this.#kind;
     const [{ id }, group] = [counter.series[place]!, row.groups[place]];
-    const numberOf = (text: string): number => numberOfHash(counter.hashOf(text));
+    const text = group && `${id} ${group} ${row.numbers[place]!.join()}`;
     return {
-      series: numberOf(`series ${id}`),
-      values: group === undefined ? undefined : numberOf(`${id} ${group} ${row.numbers[place]!.join()}`),
+      series: this.#seriesNumbers[place]!,
+      values: text === undefined ? undefined : numberOfHash(counter.hashOf(text)),
     };
   }
 
@@ -251,7 +253,8 @@ export class KindImports {
       identity,
       firstAt: places.filter((place) => !got.includes(ids[place]!)),
       places,
-      isVariant: !isImported && ofKey !== ofTime,
+      isVariant:
+        !isImported && (ofKey !== ofTime || (!first && this.#kind.counted.hasOwnRecord(keyHash, placed.timeMs))),
       isNew: this.#kind.counted.countOnce(identity, placed, lacking, { isMarked: true }),
     };
   }
