@@ -4,7 +4,7 @@
 # It needs Debian 12, cargo and micromamba. It needs root only if a Debian package is missing. It starts no service.
 set -euo pipefail
 
-PROGRAMS=(kryoptic softhsm openssl curl nginx grpcurl grpcio buildah kubernetes prometheus systemd postgresql)
+PROGRAMS=(kryoptic softhsm openssl curl nginx grpcurl grpcio lightgbm buildah kubernetes prometheus systemd postgresql)
 KRYOPTIC_VERSION=1.5.4
 APT_WAIT_SECONDS=600
 
@@ -103,15 +103,26 @@ install_grpcurl() {
   conda_forge grpcurl
 }
 
-# A Python that has grpcio and its generator, as the program python-grpcio.
-install_grpcio() {
-  [ -e "$folder/bin/python-grpcio" ] && return
+# Makes the program python-NAME, a Python with these packages. Usage: python_with NAME PIP_ARGUMENT...
+python_with() {
+  local program=$folder/bin/python-$1
+  shift
+  [ -e "$program" ] && return
   python3 -c 'import ensurepip' 2> /dev/null || debian python3-venv
-  python3 -m venv "$folder/python"
-  "$folder/python/bin/pip" install --quiet grpcio-tools
+  [ -x "$folder/python/bin/pip" ] || python3 -m venv "$folder/python"
+  "$folder/python/bin/pip" install --quiet "$@"
   mkdir -p "$folder/bin"
-  printf '#!/bin/sh\nexec "%s" "$@"\n' "$folder/python/bin/python" > "$folder/bin/python-grpcio"
-  chmod +x "$folder/bin/python-grpcio"
+  printf '#!/bin/sh\nexec "%s" "$@"\n' "$folder/python/bin/python" > "$program"
+  chmod +x "$program"
+}
+
+install_grpcio() {
+  python_with grpcio grpcio-tools
+}
+
+install_lightgbm() {
+  debian libgomp1
+  python_with lightgbm --requirement "$(dirname "$0")/../examples/policy/requirements.txt"
 }
 
 install_buildah() {

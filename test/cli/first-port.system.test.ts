@@ -1,28 +1,15 @@
-import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { portsFrom } from '../../src/cli/devnet/first-port.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { freeRange } from './free-range.ts';
 import { PATIENCE, Running } from './running.ts';
 
 const RECORDS = fileURLToPath(new URL('../../data/origins.csv', import.meta.url));
-const MAX_ATTEMPTS = 20;
 const refusal = (code) => ({ code: 2, output: expect.stringContaining(code) });
-
-/** The first of some free ports. They are below the ports that the system hands out, so other tests do not take them. */
-async function freeRange(count: number): Promise<number> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return (await portsFrom(randomInt(20_000, 30_000), count))[0];
-    } catch (error) {
-      if (attempt === MAX_ATTEMPTS) throw error;
-    }
-  }
-}
 
 async function occupy(port: number): Promise<void> {
   const server = createServer().listen(port, '127.0.0.1');
