@@ -1,5 +1,5 @@
 /**
- * Searches the model of what validators may forget (docs/testing.md), with all rules and without one of them.
+ * Searches the formal models (docs/testing.md), with the right rules and with wrong ones.
  *
  *   npm run model
  *
@@ -14,7 +14,6 @@ import { promisify } from 'node:util';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const QUINT = fileURLToPath(import.meta.resolve('@informalsystems/quint/dist/src/cli.js'));
-const MODEL = 'docs/model/search.qnt';
 /** The search makes much short-lived garbage. */
 const NODE_FLAGS = ['--min-semi-space-size=32', '--max-semi-space-size=64'];
 
@@ -60,18 +59,26 @@ interface Result {
   readonly violation: readonly Event[];
 }
 
-async function run({ module, action }: Search): Promise<Result> {
+/** Runs one action of a module in `docs/model/FILE.qnt`, and returns the variable `result`. */
+async function run<Found>(file: string, module: string, action: string, step: string): Promise<Found> {
+  const model = `docs/model/${file}.qnt`;
   const folder = mkdtempSync(join(tmpdir(), 'pq-model-'));
   try {
     const output = join(folder, 'trace.json');
-    const options = ['--backend=typescript', `--main=${module}`, `--init=${action}`, '--step=stay', '--no-invariant'];
+    const options = [
+      '--backend=typescript',
+      `--main=${module}`,
+      `--init=${action}`,
+      `--step=${step}`,
+      '--no-invariant',
+    ];
     const length = ['--max-samples=1', '--max-steps=0', '--verbosity=0', `--out-itf=${output}`];
-    await promisify(execFile)(process.execPath, [...NODE_FLAGS, QUINT, 'run', MODEL, ...options, ...length], {
+    await promisify(execFile)(process.execPath, [...NODE_FLAGS, QUINT, 'run', model, ...options, ...length], {
       cwd: ROOT,
     });
-    const trace = JSON.parse(readFileSync(output, 'utf8')) as { states: readonly Record<string, Result>[] };
-    const result = trace.states[0]?.[`${module}::search::result`];
-    if (!result) throw new Error(`${MODEL} has no result in module ${module}`);
+    const trace = JSON.parse(readFileSync(output, 'utf8')) as { states: readonly Record<string, Found>[] };
+    const result = trace.states[0]?.[`${module}::${file}::result`];
+    if (!result) throw new Error(`${model} has no result in module ${module}`);
     return result;
   } finally {
     rmSync(folder, { recursive: true });
@@ -116,6 +123,68 @@ function report({ title, harm }: Search, { states, isComplete, violation }: Resu
   return isAsExpected;
 }
 
-const results = await Promise.all(SEARCHES.map(run));
+/** The modules of the model of one slot, with the wrong rule of each. */
+const SLOT_RULES: Readonly<Record<string, string | null>> = {
+  right: null,
+  early_skip: 'a skip at R + 1',
+  unblamed_skip: 'a skip without a quorum against',
+  no_favouring: 'no favouring',
+  some_for_all: 'some favour in place of all',
+  all_but_one: 'a commit with all links but one',
+};
+/** The values of `links` in that model, and its decisions. */
+const TWINS = ['nothing', 'A', 'B'];
+const DECISIONS = ['skips', 'commits A', 'commits B'];
+
+interface SetOf<Item> {
+  readonly '#set': readonly Item[];
+}
+
+interface SlotResult {
+  readonly worlds: Int;
+  /** All direct decisions in any world. */
+  readonly decided: SetOf<Int>;
+  readonly violations: SetOf<{
+    readonly world: { readonly votes: SetOf<{ readonly author: Int; readonly links: Int }> };
+    readonly direct: SetOf<Int>;
+    readonly indirect: SetOf<Int>;
+  }>;
+}
+
+function numbers(set: SetOf<Int>): number[] {
+  return set['#set'].map((each) => Number(each['#bigint']));
+}
+
+/** A world in which a direct decision is contradicted, in words. */
+function contradiction({ violations }: SlotResult): string | undefined {
+  for (const { world, direct, indirect } of violations['#set']) {
+    const [first, second] = numbers(direct);
+    const other = second ?? numbers(indirect).find((decision) => decision !== first);
+    if (first === undefined || other === undefined) continue;
+    const honest = world.votes['#set'].filter(({ author }) => author['#bigint'] !== '3');
+    const links = honest.map(({ links }) => TWINS[Number(links['#bigint'])]).join(', ');
+    const how = second === undefined ? 'by an anchor' : 'directly';
+    return `the honest validators link ${links}; one validator ${DECISIONS[first]} directly, and another ${DECISIONS[other]} ${how}`;
+  }
+  return undefined;
+}
+
+/** Prints the line of a search of one slot. True if it found what was expected. */
+function reportSlot(mistake: string | null, result: SlotResult): boolean {
+  const [count, worlds, told] = [result.violations['#set'].length, result.worlds['#bigint'], contradiction(result)];
+  const isRight = count === 0 && numbers(result.decided).length === DECISIONS.length;
+  const isAsExpected = mistake === null ? isRight : told !== undefined;
+  const found =
+    count === 0
+      ? `no violation in all ${worlds} worlds`
+      : `violation in ${count} of ${worlds} worlds: ${told ?? 'an anchor commits both twins'}`;
+  console.log(`Rules 3${mistake === null ? '' : ` with ${mistake}`}: ${found}.${isAsExpected ? '' : ' NOT EXPECTED'}`);
+  return isAsExpected;
+}
+
+const results = await Promise.all(SEARCHES.map(({ module, action }) => run<Result>('search', module, action, 'stay')));
 const expected = SEARCHES.map((search, i) => report(search, results[i]!));
+for (const [module, mistake] of Object.entries(SLOT_RULES)) {
+  expected.push(reportSlot(mistake, await run<SlotResult>('slot', module, 'search', 'step')));
+}
 process.exitCode = expected.every(Boolean) ? 0 : 1;
