@@ -1,12 +1,14 @@
 // The commit rule with waves of 3 rounds (Mysticeti, arXiv 2310.14821 §3). A block of round R + 1 votes for a leader block L of
 // round R by linking it. A block of round R + 2 certifies L if its parents include a quorum of such votes. Votes are counted by
 // author, never by block.
+// Rules 3 also commit L at once if all authors vote for it. A block of round R + 2 favours L if at most f of its parents of round
+// R + 1 do not vote for L. The indirect rule commits a block that all of the anchor's history favours, and a skip must rule that out.
 // docs/protocol.md, section 4, specifies the rule and its edge cases.
-import { setAdd, setClear, setHas, setHigh, setLow } from './author-set';
-import { authorOf, nextOf, parentOf, strongOf, supportOf } from './dag-blocks';
+import { SET_BYTES, setAdd, setClear, setHas, setHigh, setLow } from './author-set';
+import { authorOf, authorsCount, nextOf, parentOf, strongOf, supportOf } from './dag-blocks';
 import { AUTHORS, CERTIFIERS, COUNTED, EQUIVOCATORS, firstOf, roundAt } from './dag-rounds';
 import { walkDownTo, walkHas, walkStart } from './dag-walk';
-import { isQuorum, stakeOverQuorum, weighsMore } from './stake';
+import { isAtMostFaulty, isEverybody, isQuorum, stakeOverQuorum, weighsMore } from './stake';
 
 // A slot in the results of decide has 16 bytes: status u8 and direct u8 in a u32, block i32, anchor u32.
 const STATUS: usize = 0;
@@ -31,6 +33,13 @@ const TWO: i32 = -3;
 
 /** Block whose history the walk holds during one decide; −1 if there is none yet. */
 let walked: i32 = -1;
+let isRules3: bool = false;
+/** Author set for intermediate results. */
+const WITNESSES = memory.data(<i32>SET_BYTES, 16);
+
+export function ruleInit(rules: u32): void {
+  isRules3 = rules == 3;
+}
 
 @inline
 function isQuorumSet(set: usize): bool {
@@ -113,6 +122,7 @@ export function decidedPrefix(slots: usize, count: u32, from: u32): u32 {
 /** Applies the direct rule. Returns the committed block, SKIPPED, NOT_YET or TWO. */
 @inline
 function decideDirectly(first: i32, place: usize, voters: usize, certifiers: usize): i32 {
+  if (isRules3) return decideDirectly3(first, voters, certifiers);
   if (first >= 0 && load<i32>(place, COUNTED) < 0) startCounting(place, first, voters, certifiers);
   if (voters == 0 || !isQuorumSet(voters + AUTHORS)) return NOT_YET;
   // If two blocks of a slot are certified, the votes for one also count against the other, which looks like a skip. So check for
@@ -149,7 +159,9 @@ function decideBy(anchor: i32, round: u32, first: i32, voters: usize, certifiers
   let found: i32 = SKIPPED;
   if (voters == 0 || certifiers == 0) return found;
   for (let block = first; block >= 0; block = nextOf(block)) {
-    if (!isCertifiedInHistory(block, voters, certifiers)) continue;
+    const isCommitted =
+      isCertifiedInHistory(block, voters, certifiers) || (isRules3 && isFavouredInHistory(block, voters, certifiers));
+    if (!isCommitted) continue;
     if (found != SKIPPED) return TWO;
     found = block;
   }
@@ -266,4 +278,79 @@ function isCertifiedInHistory(leader: i32, voters: usize, certifiers: usize): bo
     }
   }
   return false;
+}
+
+// The rest is used by rules 3 only. A round has a slot for each author there, so counting for one leader block does not pay.
+
+/** Applies the direct rule of rules 3. Returns the committed block, SKIPPED, NOT_YET or TWO. */
+function decideDirectly3(first: i32, voters: usize, certifiers: usize): i32 {
+  if (voters == 0 || !isQuorumSet(voters + AUTHORS)) return NOT_YET;
+  const hasCertifiers = certifiers != 0 && isQuorumSet(certifiers + AUTHORS);
+  let found: i32 = NOT_YET;
+  for (let block = first; block >= 0; block = nextOf(block)) {
+    const isLinkedByAll = isEverybody(setLow(supportOf(block)), setHigh(supportOf(block)));
+    if (!isLinkedByAll && !(hasCertifiers && isCertifiedByQuorum(block, voters, certifiers))) continue;
+    if (found != NOT_YET) return TWO;
+    found = block;
+  }
+  if (found != NOT_YET || !hasCertifiers) return found;
+  for (let block = first; block >= 0; block = nextOf(block)) if (!isBlamed(block, voters)) return NOT_YET;
+  return isUnfavouredByQuorum(first, voters, certifiers) ? SKIPPED : NOT_YET;
+}
+
+/** True when a quorum of authors has a certificate for `leader`. */
+function isCertifiedByQuorum(leader: i32, voters: usize, certifiers: usize): bool {
+  if (!takeVotes(leader, voters)) return false;
+  setClear(WITNESSES);
+  for (let block = firstInRound(certifiers, 0); block >= 0; block = nextInRound(certifiers, block)) {
+    if (isCertificate(block, leader)) setAdd(WITNESSES, authorOf(block));
+  }
+  return isQuorumSet(WITNESSES);
+}
+
+/** True when a quorum of authors has a block that favours no block of the slot. */
+function isUnfavouredByQuorum(first: i32, voters: usize, certifiers: usize): bool {
+  setClear(WITNESSES);
+  for (let block = firstInRound(certifiers, 0); block >= 0; block = nextInRound(certifiers, block)) {
+    let leader = first;
+    while (leader >= 0 && !favours(block, leader, voters)) leader = nextOf(leader);
+    if (leader < 0) setAdd(WITNESSES, authorOf(block));
+  }
+  return isQuorumSet(WITNESSES);
+}
+
+/** True when the walked history has blocks two rounds above `leader`, and all of them favour it. */
+function isFavouredInHistory(leader: i32, voters: usize, certifiers: usize): bool {
+  let isFavoured = false;
+  for (let block = firstInRound(certifiers, 0); block >= 0; block = nextInRound(certifiers, block)) {
+    if (!walkHas(block)) continue;
+    if (!favours(block, leader, voters)) return false;
+    isFavoured = true;
+  }
+  return isFavoured;
+}
+
+/** True when `block`, two rounds above `leader`, has a quorum of parents, and at most f of them do not vote for `leader`. */
+function favours(block: i32, leader: i32, voters: usize): bool {
+  const low = setLow(strongOf(block));
+  const high = setHigh(strongOf(block));
+  const forLow = low & setLow(supportOf(leader));
+  const forHigh = high & setHigh(supportOf(leader));
+  const againstLow = (low ^ forLow) | falseVotes(block, leader, forLow & setLow(voters + EQUIVOCATORS), 0);
+  const againstHigh = (high ^ forHigh) | falseVotes(block, leader, forHigh & setHigh(voters + EQUIVOCATORS), 64);
+  return isQuorum(low, high) && isAtMostFaulty(againstLow, againstHigh);
+}
+
+/** The first block of the round at `place` whose author is `from` or a later one, or −1. */
+function firstInRound(place: usize, from: u32): i32 {
+  for (let author = from; author < authorsCount; author++) {
+    if (setHas(place + AUTHORS, author)) return firstOf(place, author);
+  }
+  return -1;
+}
+
+/** The block after `block` in the round at `place`, or −1. */
+@inline
+function nextInRound(place: usize, block: i32): i32 {
+  return nextOf(block) >= 0 ? nextOf(block) : firstInRound(place, authorOf(block) + 1);
 }

@@ -4,7 +4,7 @@ import {
   INPUT_DIGEST, INPUT_PARENTS, authorsCount, blocksInit, collect, commit, highest, insert, isCommitted, isLive, keepFrom,
   roundOf, size,
 } from './dag-blocks';
-import { NO_LEADER, SLOT_BYTES, countCertificate, decide, decidedPrefix } from './dag-rule';
+import { NO_LEADER, SLOT_BYTES, countCertificate, decide, decidedPrefix, ruleInit } from './dag-rule';
 import { walkCommit, walkDownTo, walkHas, walkStart } from './dag-walk';
 import { QUORUM, quorumInit } from './stake';
 
@@ -31,6 +31,11 @@ function reserve(bytes: u64): usize {
 export function dagInit(authors: u32, maxBlocks: u32): i32 {
   quorumInit(authors);
   return blocksInit(authors, maxBlocks) ? 0 : NO_MEMORY;
+}
+
+/** Selects the commit rule: 2, which is the default, or 3. */
+export function dagRules(rules: u32): void {
+  ruleInit(rules);
 }
 
 export function dagQuorumAddress(): usize {

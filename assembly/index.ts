@@ -8,7 +8,7 @@ export { treeRoot, treeSet } from './tree';
 export { payloadCount, payloadRead } from './payload';
 export {
   dagAnswersAddress, dagCollect, dagDecide, dagDigestAddress, dagInit, dagInsert, dagIsCommitted, dagKeepFrom,
-  dagLeaders, dagLinearize, dagMarkCommitted, dagParentsAddress, dagQuorumAddress, dagReaches, dagSize,
+  dagLeaders, dagLinearize, dagMarkCommitted, dagParentsAddress, dagQuorumAddress, dagReaches, dagRules, dagSize,
 } from './dag';
 export {
   tallyApply, tallyBallots, tallyClose, tallyConfidence, tallyEvaluate, tallyInit, tallyOpen, tallyOpinion,

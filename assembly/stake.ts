@@ -15,6 +15,9 @@ let quorum: u64 = 0;
 /** The smallest and the largest stake. */
 let least: u64 = 0;
 let most: u64 = 0;
+/** The set of all authors. */
+let allLow: u64 = 0;
+let allHigh: u64 = 0;
 
 export function stakesAddress(): usize {
   return STAKES;
@@ -52,6 +55,8 @@ export function quorumInit(authors: u32): void {
     least = min(least, stakeOfAuthor(author));
     most = max(most, stakeOfAuthor(author));
   }
+  allLow = authors >= 64 ? ~(<u64>0) : (<u64>1 << <u64>authors) - 1;
+  allHigh = authors <= 64 ? 0 : ~(<u64>0) >> <u64>(128 - authors);
   isCount = least == most && most > 0;
   if (isCount) {
     quorum = (quorum - 1) / stake + 1;
@@ -65,6 +70,18 @@ export function quorumInit(authors: u32): void {
 @inline
 export function isQuorum(low: u64, high: u64): bool {
   return stakeOf(low, high) >= quorum;
+}
+
+/** True when a set has at most f of the stake, so that the other authors hold a quorum. */
+@inline
+export function isAtMostFaulty(low: u64, high: u64): bool {
+  return isQuorum(allLow & ~low, allHigh & ~high);
+}
+
+/** True when a set has all the stake. */
+@inline
+export function isEverybody(low: u64, high: u64): bool {
+  return !weighsMore(allLow & ~low, allHigh & ~high, 0);
 }
 
 /** Stake of a set above the quorum. The set must hold a quorum. */

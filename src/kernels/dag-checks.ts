@@ -1,5 +1,12 @@
 /** Argument checks of the `dag` kernel, shared by the core's wrapper and the twin. */
 import { PqError } from '../errors.ts';
+import type { DagOptions } from './kernels.ts';
+
+/** The commit rule that the options select. Throws `KERNEL_OPTIONS` for an unknown one. */
+export function rulesOf({ rules = 2 }: DagOptions): 2 | 3 {
+  if (rules === 2 || rules === 3) return rules;
+  throw new PqError('KERNEL_OPTIONS', 'set rules to 2 or 3, or not at all', { rules });
+}
 
 /** Converts gcRound, the highest round to free, to the lowest round to keep, as a u32. A gcRound below 0 frees nothing. */
 export function firstKept(gcRound: number): number {

@@ -72,6 +72,8 @@ export interface DagOptions {
   readonly quorum: number;
   /** Maximum number of blocks. Memory grows as needed up to this bound. */
   readonly maxBlocks: number;
+  /** The commit rule. Rules 3 also commit a block that all authors link, and skip a slot one round later. Default: 2. */
+  readonly rules?: 2 | 3;
 }
 
 /** One author's vote on the proposals of one block. Each proposal is named by its slot in the tally. */

@@ -12,6 +12,7 @@ interface World {
   /** Authors below this one have no stake and no block: what is above lies across words of an author set. */
   readonly first: number;
   readonly quorum: number;
+  readonly rules: 2 | 3;
   /** Chance in 256 that a block links an author of the round before. */
   readonly density: number;
 }
@@ -205,12 +206,13 @@ function worlds(sizes: fc.Arbitrary<number>, firsts: fc.Arbitrary<number> = fc.c
           fc.constant(new Array<number>(size).fill(Math.floor((2 ** 53 - 1) / size))),
         ),
         density: fc.constantFrom(170, 190, 210, 230, 256),
+        rules: fc.constantFrom(2 as const, 3 as const),
       }),
     )
-    .map(({ first, members, density }) => {
+    .map(({ first, members, density, rules }) => {
       const total = members.reduce((sum, stake) => sum + stake, 0);
       const stakes = [...new Array<number>(first).fill(0), ...members];
-      return { stakes, first, density, quorum: total - Math.floor((total - 1) / 3) };
+      return { stakes, first, density, rules, quorum: total - Math.floor((total - 1) / 3) };
     });
 }
 
@@ -250,7 +252,7 @@ function runStep(step: Step, model: Model, kernels: readonly Named[]): void {
       const leaders = model.leaders(from, step.perRound, step.who);
       const offset = step.offset % (step.perRound + 1);
       for (const answer of agree((kernel) => kernel.decide(from, offset, leaders, step.perRound))) {
-        const kind = answer.replace(/ \d+\.\d+ \d+/, '').replace(/ \d*$/, '');
+        const kind = `${model.world.rules}: ${answer.replace(/ \d+\.\d+ \d+/, '').replace(/ \d*$/, '')}`;
         seen.set(kind, (seen.get(kind) ?? 0) + 1);
       }
       break;
@@ -308,7 +310,8 @@ describe('the DAG kernel in all its forms', () => {
 
   test('the runs above met every kind of decision', () => {
     for (const kind of ['commit direct', 'commit indirect', 'skip direct', 'skip indirect', 'undecided']) {
-      expect(seen.get(kind) ?? 0, `${kind}: ${JSON.stringify([...seen])}`).toBeGreaterThan(10);
+      for (const key of [`2: ${kind}`, `3: ${kind}`])
+        expect(seen.get(key) ?? 0, `${key}: ${JSON.stringify([...seen])}`).toBeGreaterThan(5);
     }
   });
 

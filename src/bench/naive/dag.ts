@@ -66,12 +66,27 @@ export class NaiveDag implements DagKernel {
     return this.#isQuorum(votes.map((vote) => vote.author));
   }
 
+  #hasAll(authors: Iterable<number>): boolean {
+    const present = new Set(authors);
+    return this.#options.stakes.every((stake, author) => stake === 0 || present.has(author));
+  }
+
+  #favours(block: Block, leader: Block): boolean {
+    const parents = block.parents.filter((parent) => parent.round === leader.round + 1);
+    const against = parents.filter((parent) => !parent.parents.includes(leader)).map((parent) => parent.author);
+    const others = [...this.#options.stakes.keys()].filter((author) => !against.includes(author));
+    return this.#isQuorum(parents.map((parent) => parent.author)) && this.#isQuorum(others);
+  }
+
   #direct(round: number, author: number): Outcome {
     const leaders = this.#at(round).filter((block) => block.author === author);
     const next = this.#at(round + 1);
     const isBlamed = (leader: Block): boolean =>
       this.#isQuorum(next.filter((block) => !block.parents.includes(leader)).map((block) => block.author));
+    const isRules3 = this.#options.rules === 3;
     const committed = leaders.filter((leader) => {
+      const votes = next.filter((block) => block.parents.includes(leader));
+      if (isRules3 && this.#hasAll(votes.map((block) => block.author))) return true;
       const certificates = this.#at(round + 2).filter((block) => this.#isCertificate(block, leader));
       return this.#isQuorum(certificates.map((block) => block.author));
     });
@@ -79,7 +94,12 @@ export class NaiveDag implements DagKernel {
     const outcome = this.#onlyOne(committed, 'undecided');
     const isSkipped =
       leaders.length === 0 ? this.#isQuorum(next.map((block) => block.author)) : leaders.every(isBlamed);
-    return isSkipped ? { status: 'skip' } : outcome;
+    if (!isRules3) return isSkipped ? { status: 'skip' } : outcome;
+    const against = this.#at(round + 2).filter((block) => !leaders.some((leader) => this.#favours(block, leader)));
+    return this.#onlyOne(
+      committed,
+      isSkipped && this.#isQuorum(against.map((block) => block.author)) ? 'skip' : 'undecided',
+    );
   }
 
   #onlyOne(committed: readonly Block[], otherwise: 'skip' | 'undecided'): Outcome {
@@ -101,7 +121,9 @@ export class NaiveDag implements DagKernel {
       const certificates = [...this.#history(outcome.block)].filter((block) => block.round === round + 2);
       const leaders = this.#at(round).filter((block) => block.author === author);
       const certified = leaders.filter((leader) => certificates.some((block) => this.#isCertificate(block, leader)));
-      return this.#onlyOne(certified, 'skip');
+      if (this.#options.rules !== 3 || certificates.length === 0) return this.#onlyOne(certified, 'skip');
+      const favoured = leaders.filter((leader) => certificates.every((block) => this.#favours(block, leader)));
+      return this.#onlyOne(certified.length > 0 ? certified : favoured, 'skip');
     }
     return { status: 'undecided' };
   }

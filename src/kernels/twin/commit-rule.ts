@@ -2,6 +2,9 @@
  * The commit rule with waves of 3 rounds (Mysticeti, arXiv 2310.14821 §3; `docs/protocol.md`). A block of round R + 1 votes for a
  * leader block L of round R by linking it. A block of round R + 2 certifies L if its parents include a quorum of such votes.
  * Votes are counted by author, never by block.
+ *
+ * Rules 3 also commit L at once if all authors vote for it. A block of round R + 2 favours L if at most f of its parents of round
+ * R + 1 do not vote for L. The indirect rule commits a block that all of the anchor's history favours, and a skip must rule that out.
  */
 import { twoCommits } from '../dag-checks.ts';
 import { type DecidedSlot, NO_LEADER } from '../kernels.ts';
@@ -20,6 +23,7 @@ export class CommitRule {
   readonly #stakes: StakeTable;
   readonly #quorum: number;
   readonly #history: HistoryWalk;
+  readonly #rules: 2 | 3;
   /** Author set for intermediate results. */
   readonly #votes: Uint32Array;
   /** Results of one decide() by slot: the status, the committed block or −1, and whether the direct rule decided. */
@@ -31,7 +35,8 @@ export class CommitRule {
   /** Block whose history `#history` holds during one decide(); −1 if there is none yet. */
   #anchor = -1;
 
-  constructor(arena: BlockArena, stakes: StakeTable, quorum: number, history: HistoryWalk) {
+  constructor(arena: BlockArena, stakes: StakeTable, quorum: number, history: HistoryWalk, rules: 2 | 3) {
+    this.#rules = rules;
     this.#arena = arena;
     this.#stakes = stakes;
     this.#quorum = quorum;
@@ -99,19 +104,21 @@ export class CommitRule {
     const first = this.#firstBlock(round, author);
     // If two blocks of a slot are certified, the votes for one also count against the other, which looks like a skip. So check
     // for this case first.
-    if (first >= 0 && arena.nextInSlot[first]! >= 0) this.#findCertified(first, round, author);
+    if (first >= 0 && arena.nextInSlot[first]! >= 0) this.#findCommitted(first, round, author);
     let isSkipped = true;
     for (let block = first; block >= 0 && isSkipped; block = arena.nextInSlot[block]!) {
       isSkipped = this.#isBlamed(block, voters);
     }
-    return isSkipped ? SKIPPED : this.#findCertified(first, round, author);
+    if (this.#rules === 2) return isSkipped ? SKIPPED : this.#findCommitted(first, round, author);
+    const committed = this.#findCommitted(first, round, author);
+    return committed === NOT_YET && isSkipped && this.#isUnfavouredByQuorum(first, round) ? SKIPPED : committed;
   }
 
-  /** Returns the block of a slot that a quorum of authors certifies, or NOT_YET. `first` is the first block of the slot. */
-  #findCertified(first: number, round: number, author: number): number {
+  /** Returns the block of a slot that the direct rule commits, or NOT_YET. `first` is the first block of the slot. */
+  #findCommitted(first: number, round: number, author: number): number {
     let found = NOT_YET;
     for (let block = first; block >= 0; block = this.#arena.nextInSlot[block]!) {
-      if (!this.#hasCertificateQuorum(block)) continue;
+      if (!(this.#rules === 3 && this.#isLinkedByAll(block)) && !this.#hasCertificateQuorum(block)) continue;
       if (found !== NOT_YET) throw twoCommits(round, author);
       found = block;
     }
@@ -128,7 +135,7 @@ export class CommitRule {
     this.#history.downTo(round + 2);
     let found = SKIPPED;
     for (let block = this.#firstBlock(round, author); block >= 0; block = arena.nextInSlot[block]!) {
-      if (!this.#isCertifiedInHistory(block)) continue;
+      if (!this.#isCertifiedInHistory(block) && !(this.#rules === 3 && this.#isFavouredInHistory(block))) continue;
       if (found !== SKIPPED) throw twoCommits(round, author);
       found = block;
     }
@@ -172,6 +179,11 @@ export class CommitRule {
 
   /** True when `block`, two rounds above `leader`, has a quorum of parents that vote for it. */
   #isCertificate(block: number, leader: number): boolean {
+    return this.#votesAmongParents(block, leader) >= this.#quorum;
+  }
+
+  /** The stake of the parents of `block` that vote for `leader`, which is two rounds below it. */
+  #votesAmongParents(block: number, leader: number): number {
     const arena = this.#arena;
     const { words } = arena;
     const place = arena.place(arena.round[leader]! + 1);
@@ -183,7 +195,7 @@ export class CommitRule {
       }
       this.#votes[word] = votes;
     }
-    return this.#stakes.of(this.#votes, 0) >= this.#quorum;
+    return this.#stakes.of(this.#votes, 0);
   }
 
   /** True when the authors of the certificates for `leader` hold a quorum. */
@@ -221,6 +233,45 @@ export class CommitRule {
       }
     }
     return false;
+  }
+
+  #isLinkedByAll(leader: number): boolean {
+    return this.#stakes.of(this.#arena.support, leader * this.#arena.words) === this.#stakes.total;
+  }
+
+  /** True when `block`, two rounds above `leader`, has a quorum of parents, and at most f of them do not vote for `leader`. */
+  #favours(block: number, leader: number): boolean {
+    const parents = this.#stakes.of(this.#arena.strong, block * this.#arena.words);
+    const faulty = this.#stakes.total - this.#quorum;
+    return parents >= this.#quorum && parents - this.#votesAmongParents(block, leader) <= faulty;
+  }
+
+  /** True when a quorum of authors has a block of `round` + 2 that favours no block of the slot that begins with `first`. */
+  #isUnfavouredByQuorum(first: number, round: number): boolean {
+    const slot = this.#slotFrom(first);
+    let stake = 0;
+    for (let author = 0; author < this.#arena.authorsCount; author++) {
+      const blocks = this.#slotFrom(this.#firstBlock(round + 2, author));
+      const isWitness = blocks.some((block) => !slot.some((leader) => this.#favours(block, leader)));
+      if (isWitness) stake += this.#stakes.ofAuthor(author);
+    }
+    return stake >= this.#quorum;
+  }
+
+  /** True when the walked history has blocks two rounds above `leader`, and all of them favour it. */
+  #isFavouredInHistory(leader: number): boolean {
+    const history: number[] = [];
+    for (let author = 0; author < this.#arena.authorsCount; author++) {
+      const blocks = this.#slotFrom(this.#firstBlock(this.#arena.round[leader]! + 2, author));
+      history.push(...blocks.filter((block) => this.#history.has(block)));
+    }
+    return history.length > 0 && history.every((block) => this.#favours(block, leader));
+  }
+
+  #slotFrom(first: number): number[] {
+    const blocks: number[] = [];
+    for (let block = first; block >= 0; block = this.#arena.nextInSlot[block]!) blocks.push(block);
+    return blocks;
   }
 }
 

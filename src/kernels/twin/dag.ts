@@ -1,6 +1,6 @@
 /** The block arena and the commit rule in plain TypeScript; the oracle of the core's `dag` kernel. */
 import { checkBound, checkStakes, checkThreshold, isU32 } from '../checks.ts';
-import { badSlots, checkHandle, firstKept } from '../dag-checks.ts';
+import { badSlots, checkHandle, firstKept, rulesOf } from '../dag-checks.ts';
 import { type DagKernel, type DagOptions, type DecidedSlot, NO_LEADER } from '../kernels.ts';
 import { BlockArena, COMMITTED } from './block-arena.ts';
 import { CommitRule } from './commit-rule.ts';
@@ -18,7 +18,13 @@ export class TwinDag implements DagKernel {
     checkBound('maxBlocks', options.maxBlocks);
     this.#arena = new BlockArena(options.stakes.length, options.maxBlocks);
     this.#history = new HistoryWalk(this.#arena);
-    this.#rule = new CommitRule(this.#arena, new StakeTable(options.stakes), options.quorum, this.#history);
+    this.#rule = new CommitRule(
+      this.#arena,
+      new StakeTable(options.stakes),
+      options.quorum,
+      this.#history,
+      rulesOf(options),
+    );
   }
 
   insert(round: number, author: number, digest: Uint8Array, parents: readonly number[]): number {

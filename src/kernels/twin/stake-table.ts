@@ -1,10 +1,13 @@
 /** Sums of stake over author sets: a table per byte of the set, so that a sum costs one lookup per eight authors. */
 export class StakeTable {
+  /** The stake of all authors. */
+  readonly total: number;
   readonly #sums: Float64Array;
   readonly #words: number;
   readonly #stakes: Float64Array;
 
   constructor(stakes: readonly number[]) {
+    this.total = stakes.reduce((sum, stake) => sum + stake, 0);
     this.#stakes = Float64Array.from(stakes);
     this.#words = Math.ceil(stakes.length / 32);
     this.#sums = new Float64Array(4 * this.#words * 256);

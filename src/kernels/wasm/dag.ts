@@ -1,7 +1,7 @@
 /** The block arena and the commit rule on the WebAssembly core. Each arena has its own instance. */
 import type { PqError } from '../../errors.ts';
 import { checkBound, checkStakes, checkThreshold, DIGEST_BYTES, isU32 } from '../checks.ts';
-import { BAD_BLOCK, badBlock, badSlots, checkHandle, dagFull, firstKept, twoCommits } from '../dag-checks.ts';
+import { BAD_BLOCK, badBlock, badSlots, checkHandle, dagFull, firstKept, rulesOf, twoCommits } from '../dag-checks.ts';
 import { type DagKernel, type DagOptions, type DecidedSlot, NO_LEADER } from '../kernels.ts';
 import { outOfMemory, type WasmInstance } from './instance.ts';
 
@@ -34,12 +34,14 @@ export class WasmDag implements DagKernel {
     checkStakes(stakes);
     checkThreshold('quorum', quorum);
     checkBound('maxBlocks', maxBlocks);
+    const rules = rulesOf(options);
     this.#instance = instance;
     this.#authors = stakes.length;
     const { exports } = instance;
     for (const [author, stake] of stakes.entries()) instance.storeU64(exports.stakesAddress() + 8 * author, stake);
     instance.storeU64(exports.dagQuorumAddress(), quorum);
     if (exports.dagInit(stakes.length, maxBlocks) !== 0) throw outOfMemory({ maxBlocks });
+    if (rules !== 2) exports.dagRules(rules);
     this.#digestAt = exports.dagDigestAddress();
     this.#parentsAt = exports.dagParentsAddress() >>> 2;
     this.#answersAt = exports.dagAnswersAddress() >>> 2;

@@ -39,6 +39,7 @@ export interface WasmExports {
   ): number;
   stakesAddress(): number;
   dagInit(authors: number, maxBlocks: number): number;
+  dagRules(rules: number): void;
   dagQuorumAddress(): number;
   dagDigestAddress(): number;
   dagParentsAddress(): number;
