@@ -12,8 +12,8 @@ export const SIMULATED_DISASTER_MUTANTS: readonly SimulatedMutant[] = [
   {
     name: 'disaster: open proposals stay undecided',
     file: 'consensus/focus/focus.ts',
-    from: 'for (const entry of open) entry.verdict ??=',
-    to: 'for (const entry of upgrade ? open : []) entry.verdict ??=',
+    from: 'if (upgrade === null || entry.place',
+    to: 'if (upgrade !== null && entry.place',
     scenario: 'disaster',
   },
   {

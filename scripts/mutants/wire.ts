@@ -170,8 +170,8 @@ export const WIRE_MUTANTS: readonly Mutant[] = [
   {
     name: 'more leaders in a round than a certificate can chain',
     file: 'protocol/committee/genesis.ts',
-    from: 'leadersPerRound: [1, MAX_LEADERS_PER_ROUND]',
-    to: 'leadersPerRound: [1, MAX_VALIDATORS]',
+    from: 'leadersPerRound: [ALL_LEAD, MAX_LEADERS_PER_ROUND]',
+    to: 'leadersPerRound: [ALL_LEAD, MAX_VALIDATORS]',
     tests: ['protocol/committee/genesis', 'protocol/committee/upgrade'],
   },
   {

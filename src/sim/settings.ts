@@ -13,6 +13,7 @@ export interface Settings {
   readonly validators: number;
   /** Stake of each validator; all 1 if absent. */
   readonly stakes?: readonly number[];
+  /** 0 selects rules 3. */
   readonly leadersPerRound: number;
   readonly requiredVotesPerMille: number;
   /** How long the network is hostile and proposals come in. After it the network is timely. */

@@ -217,7 +217,7 @@ describe('forgetting', () => {
     const wave = new Wave();
     const vertex = target(1, 0);
     wave.consider(vertex);
-    wave.wasCast(makeVote(vertex.block.ref));
+    wave.wasSent(makeVote(vertex.block.ref), vertex.block.ref.round + 1);
     wave.formed(vertex.block.ref.digest, opinion(OPINION.APPROVE));
     expect(wave.takeVotes()).toEqual([]);
     expect(wave.consider(vertex)).toBe(false);

@@ -73,8 +73,9 @@ export class Dag {
 
   /** `maxBlocks`: room for accepted blocks. {@link MAX_COMMIT_BLOCKS} of it are reserved for the blocks of certified commits. */
   constructor(kernels: Kernels, committee: Committee, maxBlocks: number = MAX_DAG_BLOCKS) {
+    const { stakes, quorum, rules } = committee;
     this.#committee = committee;
-    this.#kernel = kernels.createDag({ stakes: committee.stakes, quorum: committee.quorum, maxBlocks });
+    this.#kernel = kernels.createDag({ stakes, quorum, maxBlocks, rules });
     this.#newest = new Array(committee.size).fill(undefined);
     this.exposures = new Exposures(committee);
     this.#waiting = new WaitingRoom(committee.size, this.exposures);

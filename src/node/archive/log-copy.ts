@@ -4,10 +4,12 @@
  */
 import { modelNameOf } from '../../consensus/focus/vote-notes.ts';
 import { fits } from '../../consensus/focus/votes.ts';
+import { isFresh } from '../../consensus/prism/prism.ts';
 import { BALLOT_CONFIDENCE_BITS, type Kernels, OPINION } from '../../kernels/kernels.ts';
 import { bitAt, decodeOldBlock, digestKey } from '../../protocol/blocks/block.ts';
 import { commitDigest, decodeCommit } from '../../protocol/blocks/commit.ts';
 import { DecisionList } from '../../protocol/blocks/decisions.ts';
+import type { Committee } from '../../protocol/committee/committee.ts';
 import { POOLED_RECORD_KIND } from '../../protocol/constants.ts';
 import type { Block, IdentifiedProposal, Vote } from '../../protocol/types.ts';
 import type { CommitEntry, Store } from '../../store/store.ts';
@@ -110,7 +112,7 @@ export class LogRows {
         await jobs.pause();
       }
       const stored = store.commit(++this.#index);
-      rows = stored && this.#copy.read(stored, (epoch) => committeeOf(epoch)!.size);
+      rows = stored && this.#copy.read(stored, (epoch) => committeeOf(epoch)!);
     }
     return rows;
   }
@@ -145,6 +147,8 @@ class LogCopy {
   readonly #open = new Map<string, Seen>();
   /** The ids in the blocks that have such proposals, by digest, oldest first. */
   readonly #blocks = new Map<string, { readonly index: number; readonly ids: readonly string[] }>();
+  /** The rounds of the blocks on which votes do not count yet, by digest. */
+  readonly #deferred = new Map<string, number>();
   #epoch = 0;
 
   constructor(kernels: Kernels, store: Pick<Store, 'block'>) {
@@ -152,16 +156,27 @@ class LogCopy {
     this.#store = store;
   }
 
-  /** Reads the next commit. `validatorsOf` gives the size of an epoch's committee. */
-  read(stored: CommitEntry, validatorsOf: (epoch: number) => number): DecidedRows {
+  /** Reads the next commit. */
+  read(stored: CommitEntry, committeeOf: (epoch: number) => Committee): DecidedRows {
     const commit = decodeCommit(stored.commit);
-    if (commit.epoch !== this.#epoch) this.#forgetUpTo(commit.index);
+    if (commit.epoch !== this.#epoch) {
+      this.#forgetUpTo(commit.index);
+      this.#deferred.clear();
+    }
     this.#epoch = commit.epoch;
-    for (const { digest } of refsOf(stored)) {
+    const committee = committeeOf(commit.epoch);
+    const refs = refsOf(stored);
+    const blocks = refs.flatMap(({ digest }) => {
       const bytes = this.#store.block(digest);
       this.readBytes += bytes?.length ?? 0;
-      if (bytes !== undefined) this.#take(decodeOldBlock(this.#kernels, bytes), commit.index);
-    }
+      return bytes === undefined ? [] : [decodeOldBlock(this.#kernels, bytes)];
+    });
+    // As in Focus, all blocks are opened before any vote is counted: an early vote may come before its target.
+    for (const block of blocks) this.#take(block, commit.index);
+    const opensAll = isFresh(committee, commit.leader, refs);
+    for (const [digest, round] of this.#deferred)
+      if (opensAll || round < commit.leader.round) this.#deferred.delete(digest);
+    for (const block of blocks) this.#count(block);
     const decisions = new DecisionList(stored.leaves);
     const seen = Array.from(decisions, ({ id }) => {
       const found = this.#open.get(digestKey(id)) ?? UNSEEN;
@@ -169,7 +184,7 @@ class LogCopy {
       return found;
     });
     this.#forgetUpTo(commit.index - MAX_OPEN_COMMITS);
-    const validators = validatorsOf(commit.epoch);
+    const validators = committee.size;
     const cast = seen.flatMap(({ votes }) => Array.from({ length: validators }, (_, author) => votes.get(author)));
     const votes = {
       validators,
@@ -183,10 +198,11 @@ class LogCopy {
     return { commit, digest: commitDigest(this.#kernels, commit), decisions, proposals, votes };
   }
 
-  #take({ ref, header, payload }: Block, index: number): void {
+  #count({ ref, header }: Block): void {
     for (const vote of header.votes) {
-      const ids = this.#blocks.get(digestKey(vote.target.digest))?.ids ?? [];
-      if (!fits(vote, ids.length)) continue;
+      const target = digestKey(vote.target.digest);
+      const ids = this.#blocks.get(target)?.ids ?? [];
+      if (this.#deferred.has(target) || !fits(vote, ids.length)) continue;
       const model = modelNameOf(header.modelId);
       for (const [i, id] of ids.entries()) {
         const seen = this.#open.get(id);
@@ -195,7 +211,11 @@ class LogCopy {
         seen.votes.set(ref.author, { ballot, model, logit: (vote.logits[i] ?? -1) + 1 });
       }
     }
+  }
+
+  #take({ ref, payload }: Block, index: number): void {
     if (payload.count === 0) return;
+    this.#deferred.set(digestKey(ref.digest), ref.round);
     const ids = payload.all().map((proposal) => {
       const id = digestKey(proposal.id);
       if (!this.#open.has(id)) this.#open.set(id, { proposal, author: ref.author, round: ref.round, votes: new Map() });

@@ -58,6 +58,8 @@ export class Reporter {
   readonly #summary: (proposal: IdentifiedProposal) => string;
   readonly #status: () => Pick<ConsensusStatus, 'dagBlocks' | 'self'>;
   readonly #payloads = new BoundedMap<string, number>(MAX_REMEMBERED_BLOCKS);
+  /** The early votes that were reported, by voter and target. The voter's next block repeats them. */
+  readonly #earlyVotes = new BoundedMap<string, true>(MAX_REMEMBERED_BLOCKS);
   readonly #commitBlocks = new BoundedMap<number, number>(MAX_REMEMBERED_COMMITS);
 
   /**
@@ -193,6 +195,9 @@ export class Reporter {
     for (const vote of block.header.votes) {
       const { target, confidence, rejects, abstains } = vote;
       if (!this.#hub.wantsVotesOn(target)) continue;
+      const key = `${block.ref.author} ${digestKey(target.digest)}`;
+      if (this.#earlyVotes.delete(key)) continue;
+      if (target.round === block.ref.round) this.#earlyVotes.set(key, true);
       const rejected = countBits(rejects.bytes);
       const abstained = countBits(abstains.bytes);
       // If the target block is no longer remembered, a list that is not empty still shows its number of proposals.

@@ -5,11 +5,11 @@
 import { equalBytes, utf8 } from '../../bytes.ts';
 import { PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
-import { MAX_NEW_KEYS, MAX_VALIDATORS } from '../constants.ts';
+import { MAX_LEADERS_PER_ROUND, MAX_NEW_KEYS, MAX_VALIDATORS } from '../constants.ts';
 import { SszWriter } from '../ssz.ts';
 import type { AuthorIndex, KeysOf, Proposal, ProposalKeys, Stake } from '../types.ts';
 import type { Committee } from './committee.ts';
-import { MAX_NAME_BYTES, PARAMETER_BOUNDS, PARAMETER_NAMES, type Parameters } from './genesis.ts';
+import { ALL_LEAD, MAX_NAME_BYTES, PARAMETER_BOUNDS, PARAMETER_NAMES, type Parameters } from './genesis.ts';
 import type { Keys, Members, Validator } from './members.ts';
 import { isName } from './names.ts';
 import { decodeUpgrade, newKeysBytes } from './upgrade-codec.ts';
@@ -190,6 +190,10 @@ function checkPlace(committee: Committee, upgrade: Upgrade): void {
   if (PARAMETER_NAMES.every((name) => parameters[name] === committee.parameters[name])) {
     refuse('UPGRADE_PARAMETERS', 'The parameters are as they are already: leave them out.', {});
   }
+  // Released validators decide this upgrade as malformed, so it would split a network that still has one.
+  if (parameters.leadersPerRound === ALL_LEAD && committee.rules === 2) {
+    refuse('UPGRADE_PARAMETERS', 'A running network cannot switch to consensus rules 3.', {});
+  }
   for (const name of PARAMETER_NAMES) {
     const [min, max] = PARAMETER_BOUNDS[name];
     if (parameters[name] < min || parameters[name] > max) {
@@ -246,6 +250,10 @@ function checkMembers({ validators, parameters }: Members): void {
     if (stake < 1 || !Number.isSafeInteger(total)) {
       refuse('UPGRADE_STAKE', 'A stake is at least 1, and all together are at most 2^53 - 1.', { stake });
     }
+  }
+  if (parameters.leadersPerRound === ALL_LEAD && size > MAX_LEADERS_PER_ROUND) {
+    const message = `Consensus rules 3 allow at most ${MAX_LEADERS_PER_ROUND} validators. Switch back to rules 2 first.`;
+    refuse('UPGRADE_PARAMETERS', message, { size });
   }
   if (parameters.leadersPerRound > size) {
     refuse('UPGRADE_PARAMETERS', 'There cannot be more leaders in a round than validators.', {

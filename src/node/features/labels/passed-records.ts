@@ -46,12 +46,7 @@ export class PassedRecords {
 
   /** Call it with the blocks of each commit. `members`: the names of their committee. `windowMs`: its voting window. */
   committed(blocks: readonly AcceptedBlock[], members: readonly string[], timeMs: number, windowMs: number): void {
-    for (const { ref, header, payload } of blocks) {
-      const member = members[ref.author];
-      for (const vote of header.votes) {
-        const votes = this.#blocks.get(digestKey(vote.target.digest))?.votes;
-        if (member !== undefined && votes?.has(member) === false) votes.set(member, vote);
-      }
+    for (const { ref, payload } of blocks) {
       const positions: number[] = [];
       for (let i = 0; i < payload.count; i++) if (isRecordKind(payload.kinds[i]!)) positions.push(i);
       if (positions.length > 0)
@@ -61,6 +56,14 @@ export class PassedRecords {
           untilMs: timeMs + windowMs,
           votes: new Map(),
         });
+    }
+    // An early vote may come before its target.
+    for (const { ref, header } of blocks) {
+      const member = members[ref.author];
+      for (const vote of header.votes) {
+        const votes = this.#blocks.get(digestKey(vote.target.digest))?.votes;
+        if (member !== undefined && votes?.has(member) === false) votes.set(member, vote);
+      }
     }
     for (const [key, { positions, kinds, untilMs, votes }] of this.#blocks) {
       if (votes.size < members.length && timeMs <= untilMs && this.#blocks.size <= MAX_BLOCKS) continue;

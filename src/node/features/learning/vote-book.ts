@@ -5,7 +5,7 @@ import { laneOf } from '../../../consensus/photon/lanes.ts';
 import { digestKey } from '../../../protocol/blocks/block.ts';
 import type { DecisionList } from '../../../protocol/blocks/decisions.ts';
 import { IdMap } from '../../../protocol/id-map.ts';
-import type { AcceptedBlock, ProposalId } from '../../../protocol/types.ts';
+import type { AcceptedBlock, ProposalId, Vote } from '../../../protocol/types.ts';
 import { type ValidatorVote, verdictOf } from '../../archive/votes.ts';
 import { MAX_MEMBERS } from '../labels/member-tally.ts';
 import { isRuled } from './learner.ts';
@@ -20,6 +20,7 @@ interface Followed {
   readonly position: number;
   /** By the name of the member. */
   readonly verdicts: Map<string, ValidatorVote['verdict']>;
+  decision?: 'APPROVED' | 'REJECTED';
 }
 
 interface Counts {
@@ -30,7 +31,10 @@ interface Counts {
 
 const NONE: Counts = { agreed: 0, disagreed: 0, abstained: 0 };
 
-/** Compares the members' votes with the decisions, for one proposal of each block. */
+/**
+ * Compares the members' votes with the decisions, for one proposal of each block. Votes that come after the decision count too. Under rules 3,
+ * the proposer's own vote is usually one of them.
+ */
 export class VoteBook {
   readonly #nameOf: (author: number) => string;
   /** The newest followed proposals. The next one replaces the oldest. */
@@ -49,19 +53,23 @@ export class VoteBook {
 
   /** Call it with the blocks of each commit, in their order. */
   committed(blocks: readonly AcceptedBlock[]): void {
-    for (const { ref, header, payload } of blocks) {
-      for (const vote of header.votes) {
-        const followed = this.#byBlock.get(digestKey(vote.target.digest));
-        if (followed === undefined) continue;
-        const name = this.#nameOf(ref.author);
-        if (!followed.verdicts.has(name)) followed.verdicts.set(name, verdictOf(vote, followed.position));
-      }
+    for (const { ref, payload } of blocks) {
       const position = payload.kinds.findIndex((kind, i) => !isRuled({ kind }) && laneOf(payload, i) !== LABELS_KIND);
       if (position < 0) continue;
       // A view would keep the ids of the whole block in memory.
       const id = payload.idOf(position).slice() as ProposalId;
       this.#follow({ id, block: digestKey(ref.digest), position, verdicts: new Map() });
     }
+    // An early vote may come before its target.
+    for (const { ref, header } of blocks) for (const vote of header.votes) this.#take(this.#nameOf(ref.author), vote);
+  }
+
+  #take(name: string, vote: Vote): void {
+    const followed = this.#byBlock.get(digestKey(vote.target.digest));
+    if (followed === undefined || followed.verdicts.has(name)) return;
+    const verdict = verdictOf(vote, followed.position);
+    followed.verdicts.set(name, verdict);
+    if (followed.decision !== undefined) this.#compare(name, verdict, followed.decision);
   }
 
   #follow(followed: Followed): void {
@@ -88,8 +96,14 @@ export class VoteBook {
       const place = this.#places.get(decisions.leaves, decisions.idAt(i));
       if (place < 0) continue;
       const decision = decisions.decisionOf(i);
-      if (decision === 'APPROVED' || decision === 'REJECTED') this.#compare(this.#followed[place]!, decision);
-      this.#forget(place);
+      if (decision !== 'APPROVED' && decision !== 'REJECTED') {
+        this.#forget(place);
+        continue;
+      }
+      const followed = this.#followed[place]!;
+      followed.decision = decision;
+      this.#places.delete(followed.id);
+      for (const [name, verdict] of followed.verdicts) this.#compare(name, verdict, decision);
     }
   }
 
@@ -97,13 +111,11 @@ export class VoteBook {
     return this.#members.get(member) ?? NONE;
   }
 
-  #compare({ verdicts }: Followed, decision: 'APPROVED' | 'REJECTED'): void {
-    for (const [name, verdict] of verdicts) {
-      const counts = this.#countsOf(name);
-      if (verdict === 'ABSTAIN') counts.abstained++;
-      else if ((verdict === 'APPROVE') === (decision === 'APPROVED')) counts.agreed++;
-      else counts.disagreed++;
-    }
+  #compare(name: string, verdict: ValidatorVote['verdict'], decision: 'APPROVED' | 'REJECTED'): void {
+    const counts = this.#countsOf(name);
+    if (verdict === 'ABSTAIN') counts.abstained++;
+    else if ((verdict === 'APPROVE') === (decision === 'APPROVED')) counts.agreed++;
+    else counts.disagreed++;
   }
 
   #countsOf(name: string): Counts {
