@@ -10,6 +10,7 @@ import type { FieldReader, Row } from './features/fields.ts';
 import { NumericInput } from './features/numeric-input.ts';
 import { MAX_CARD_BYTES, MAX_NEURAL_WEIGHTS, NEURAL_ROWS } from './limits.ts';
 import type { Model } from './model.ts';
+import { printDoubts } from './model-doubt.ts';
 import type { ModelSource } from './model-source.ts';
 import { brierOfCard, parseCard, parseJson } from './onnx/card.ts';
 import { sha256 } from './onnx/parse.ts';
@@ -19,6 +20,7 @@ import { type ReasonCard, reasonCardOf, requireWorded } from './reasons/reason-c
 import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import { fitNetwork, type TrainingOptions } from './training/fit.ts';
 import type { LabelledRecord } from './training/labelled-records.ts';
+import { unreadEntryWarnings } from './unread-entries.ts';
 
 /** Options of {@link NeuralModel.train}. */
 export interface NeuralTrainingOptions extends TrainingOptions {
@@ -50,6 +52,8 @@ export class NeuralModel implements Model {
   readonly source: ModelSource;
   /** @internal */
   readonly reasonCard: ReasonCard;
+  /** @internal */
+  readonly warnings: readonly string[];
   readonly input: string | readonly string[];
   readonly layers: readonly number[];
   readonly #bytes: Uint8Array;
@@ -67,6 +71,7 @@ export class NeuralModel implements Model {
     this.thresholds = thresholdsOfFile(card.facts);
     this.source = { file: () => bytes };
     this.reasonCard = reasonCardOf(card.facts);
+    this.warnings = unreadEntryWarnings(card, ['weights', 'layers', 'mean', 'scale']);
     this.#bytes = bytes;
     this.#numeric = new NumericInput(card, LARGEST_INPUT);
     this.input = card.input!;
@@ -83,7 +88,9 @@ export class NeuralModel implements Model {
 
   /** Reads a model's file. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`, `MODEL_CARD`, `MODEL_LAYERS`, `MODEL_INPUT`, `MODEL_FEATURE`. */
   static async open(file: string): Promise<NeuralModel> {
-    return new NeuralModel(file, await readBounded(file, MAX_CARD_BYTES));
+    const model = new NeuralModel(file, await readBounded(file, MAX_CARD_BYTES));
+    printDoubts(file, model.warnings);
+    return model;
   }
 
   /** Fits a network to labelled records. Throws `MODEL_LABELS` with fewer than 20 usable ones of each label, `TRAINING_LABEL`, `MODEL_BIG`, and like {@link open}. */

@@ -8,6 +8,7 @@ import type { FieldReader } from './features/fields.ts';
 import { NumericInput, numbersOf } from './features/numeric-input.ts';
 import { MAX_CARD_BYTES } from './limits.ts';
 import type { Model } from './model.ts';
+import { printDoubts } from './model-doubt.ts';
 import type { ModelSource } from './model-source.ts';
 import { brierOfCard, parseCard, parseJson } from './onnx/card.ts';
 import { sha256 } from './onnx/parse.ts';
@@ -17,6 +18,7 @@ import { type ReasonCard, reasonCardOf, requireWorded } from './reasons/reason-c
 import { type Thresholds, thresholdsOfFile } from './thresholds.ts';
 import { fitNetwork, type TrainingMetrics, type TrainingOptions } from './training/fit.ts';
 import type { LabelledRecord } from './training/labelled-records.ts';
+import { unreadEntryWarnings } from './unread-entries.ts';
 
 /** The file's content. P(should be rejected) = calibration(Σ weights[i] · (x[i] − mean[i]) / scale[i] + bias). */
 export interface SimpleModelFile {
@@ -49,6 +51,8 @@ export class SimpleModel implements Model {
   readonly source: ModelSource;
   /** @internal */
   readonly reasonCard: ReasonCard;
+  /** @internal */
+  readonly warnings: readonly string[];
   /** The features, in the order of the weights. */
   readonly input: string | readonly string[];
   readonly #bytes: Uint8Array;
@@ -67,6 +71,7 @@ export class SimpleModel implements Model {
     this.thresholds = thresholdsOfFile(card.facts);
     this.source = { file: () => bytes };
     this.reasonCard = reasonCardOf(card.facts);
+    this.warnings = unreadEntryWarnings(card, ['weights', 'bias', 'mean', 'scale']);
     this.#bytes = bytes;
     this.#numeric = new NumericInput(card);
     this.input = card.input!;
@@ -80,7 +85,9 @@ export class SimpleModel implements Model {
 
   /** Reads a model's file. Throws `MODEL_FILE_MISSING`, `MODEL_TOO_BIG`, `MODEL_CARD`, `MODEL_INPUT`, `MODEL_FEATURE`. */
   static async open(file: string): Promise<SimpleModel> {
-    return new SimpleModel(file, await readBounded(exampleOr(file), MAX_CARD_BYTES));
+    const model = new SimpleModel(file, await readBounded(exampleOr(file), MAX_CARD_BYTES));
+    printDoubts(file, model.warnings);
+    return model;
   }
 
   /** Creates a model from the content of a file. Throws like {@link open}. */

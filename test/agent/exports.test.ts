@@ -106,7 +106,7 @@ describe('an export scores as in Python', () => {
     { name: 'character-ngrams' },
     { name: 'word-pattern' },
     { name: 'text' },
-    { name: 'lightgbm', card: { input: INPUT, task: 'fraud detection', scale: 'national', licence: 'MIT' } },
+    { name: 'lightgbm', card: { input: INPUT, notes: { task: 'fraud detection' }, licence: 'MIT' } },
   ])('$name with the card $card gives the scores of Python', async ({ name, card, within = 1e-4 }) => {
     const { result, stderr, p, python } = await score(name, card);
     expect(result).toBe(0);
@@ -182,6 +182,8 @@ describe('an export that may score wrongly loads with a warning', () => {
     { name: 'classes-1-2', card: { input: INPUT, output: { rejectClasses: [1] } }, says: 'the class "2"' },
     { name: 'voting', card: { input: INPUT, output: { rejectClasses: ['0'] } }, says: 'the class "fraud"' },
     { name: 'voting', card: { input: INPUT, rejectClasses: ['fraud'] }, says: 'is not read' },
+    { name: 'lightgbm', card: { input: INPUT, task: 'fraud detection', scale: 'national' }, says: '"task", "scale"' },
+    { name: 'lightgbm', card: { input: INPUT, treshold: 0.1 }, says: 'without any effect: "treshold"' },
   ])('$name, with the card $card', async ({ name, card, says }) => {
     const { result, stderr } = await score(name, card);
     expect(result).toBe(0);

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { givenSettings } from '../../src/cli/own/settings.ts';
+import { givenSettings, unsavedRetentionWarnings } from '../../src/cli/own/settings.ts';
 import { SETTINGS_HELP } from '../../src/cli/own/settings-help.ts';
 import { readRulesFile } from '../../src/cli/rules-file.ts';
 import { parseSettings, SETTING_NAMES } from '../../src/library/settings.ts';
@@ -39,4 +39,15 @@ test('a missing file of rules is named', () => {
   const { read } = homeWithRulesFile();
   for (const call of [() => read({ rules: ['gone.yaml'] }), () => readRulesFile('gone.yaml')])
     expect(call).toThrow('--rules: there is no file gone.yaml');
+});
+
+test('a limit of the block log gets a warning unless it comes from config.yaml', () => {
+  const home = temporaryDirectory();
+  writeFileSync(join(home, 'config.yaml'), 'retain: all');
+  const warnings = (options, variables) => unsavedRetentionWarnings(givenSettings(home, options, variables));
+  expect(warnings({ api: ['8080'] }, {})).toEqual([]);
+  expect(warnings({ retain: ['all'] }, { PQ_RETAIN_BYTES: '500G' })).toEqual([
+    expect.stringMatching(/^--retain .*"retain: all"/),
+    expect.stringMatching(/^PQ_RETAIN_BYTES .*"retainBytes: 500G"/),
+  ]);
 });

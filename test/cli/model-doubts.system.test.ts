@@ -23,10 +23,14 @@ test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
     await pq(`init --home alice --name alice --address 127.0.0.1:${port}`);
     await pq('genesis create alice/validator.json --chain loans');
     copyFileSync(join(import.meta.dirname, '../agent/fixtures/tree-releases/resumed.json'), join(folder, 'model.json'));
-    writeFileSync(join(folder, 'alice/config.yaml'), `${setting}\napi: ${api}\n`);
-    const node = new Running(['start', '--home', 'alice', '--genesis', 'genesis.json'], folder);
+    writeFileSync(
+      join(folder, 'alice/config.yaml'),
+      `${setting}\napi: ${api}\nrules: {order: [{otherwise: reject}]}\n`,
+    );
+    const node = new Running(['start', '--home', 'alice', '--genesis', 'genesis.json', '--retain', 'all'], folder);
     onTestFinished(async () => void (await node.stop('SIGINT')));
-    await node.says(/"code":"STARTED"/);
+    await node.says(/"code":"RETENTION_UNSAVED"/);
+    expect(node.output).toMatch(/"code":"POLICY_DOUBTFUL".*order has no schema/);
     const logged = node.output.split('\n').filter((line) => line.includes('MODEL_DOUBT'));
     expect(logged.map((line) => JSON.parse(line))).toMatchObject(
       ['"useTrees"', '"missingValue"'].map((entry) => ({

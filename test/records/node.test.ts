@@ -158,10 +158,22 @@ describe('a schema', () => {
     expect(checkPolicy(await policy({ models: [model('origin', '*')] }))).toEqual([]);
   });
 
+  test.each([
+    [{ type: 'number' }, 1],
+    [{ type: 'number', minimum: -5 }, 1],
+    [{ anyOf: [{ type: 'integer' }, { type: 'number', minimum: 0 }] }, 1],
+    [{ type: 'number', minimum: 0 }, 0],
+    [{ anyOf: [{ type: 'number', exclusiveMinimum: 0 }, { type: 'null' }] }, 0],
+    [{ enum: [5, 10] }, 0],
+  ])('gets advice if a summed field can be negative: %j', async (amount, count) => {
+    const schemas = new Map([['card', await schemaOf({ properties: { amount } })]]);
+    const advice = policyAdvice(await policy({ windows: [parseWindowSet({ ...SET, late: 'any' })], schemas }));
+    expect(advice).toEqual(Array(count).fill(expect.stringContaining('negative amount')));
+  });
+
   test('is advised for a kind with windows, as is "late", and a misspelt kind is named', async () => {
     const windows = [parseWindowSet(SET)];
     expect(policyAdvice(await policy({ windows, schemas: new Map() }))).toHaveLength(2);
-    expect(policyAdvice(await policy({ windows: [parseWindowSet({ ...SET, late: 'any' })] }))).toEqual([]);
     expect(checkPolicy(await policy({ models: [model('amount', 'cards')] }))).toEqual([
       expect.stringContaining('kind card,'),
     ]);

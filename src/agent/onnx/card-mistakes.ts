@@ -1,4 +1,4 @@
-/** Finds the fields of a card that are misspelt or misplaced. A card may have fields for people, so other names are no mistake. */
+/** Finds the fields of a card that are misspelt or misplaced. Other unknown names are left to `unread-entries.ts`. */
 import { isDeepStrictEqual } from 'node:util';
 import { isPqError, PqError } from '../../errors.ts';
 import { type Card, isRecord, parseCard } from './card.ts';

@@ -14,6 +14,8 @@ export interface DeclaredField {
   readonly types: readonly JsonType[];
   /** Such as `date-time`. */
   readonly format: string | undefined;
+  /** True if it may be a number below zero. */
+  readonly mayBeNegative: boolean;
   /** True if the object around it must have it. */
   readonly isRequired: boolean;
   /** True for an object that may have only declared fields. */
@@ -34,6 +36,7 @@ interface Shape extends DeclaredField {
 const ANYTHING: Shape = {
   types: ALL_TYPES,
   format: undefined,
+  mayBeNegative: true,
   isRequired: false,
   isClosed: false,
   required: [],
@@ -53,6 +56,7 @@ export function declaredFields(document: Data): Map<string, DeclaredField> {
     const own: Shape = {
       types: typesOf(part),
       format: part.format as string | undefined,
+      mayBeNegative: mayBeNegative(part),
       isRequired: false,
       isClosed: part.additionalProperties === false && part.patternProperties === undefined,
       required: required as string[],
@@ -92,10 +96,18 @@ function typesOf({ type, nullable, enum: values, const: only }: Data): JsonType[
   return ALL_TYPES.filter((each) => named.includes(each) || (each === 'integer' && named.includes('number')));
 }
 
+function mayBeNegative(part: Data): boolean {
+  const listed = (part.const === undefined ? part.enum : [part.const]) as unknown[] | undefined;
+  const isBounded = [part.minimum, part.exclusiveMinimum].some((bound) => typeof bound === 'number' && bound >= 0);
+  const isListed = listed?.some((value) => typeof value === 'number' && value < 0) ?? true;
+  return typesOf(part).includes('integer') && !isBounded && isListed;
+}
+
 function both(one: Shape, other: Shape): Shape {
   return {
     types: one.types.filter((type) => other.types.includes(type)),
     format: one.format ?? other.format,
+    mayBeNegative: one.mayBeNegative && other.mayBeNegative,
     isRequired: false,
     isClosed: one.isClosed || other.isClosed,
     required: [...one.required, ...other.required],
@@ -111,6 +123,7 @@ function either(one: Shape, other: Shape): Shape {
   return {
     types: ALL_TYPES.filter((type) => one.types.includes(type) || other.types.includes(type)),
     format: one.format ?? other.format,
+    mayBeNegative: one.mayBeNegative || other.mayBeNegative,
     isRequired: false,
     isClosed: objects.length > 0 && objects.every(({ isClosed }) => isClosed),
     required: objects[0]?.required.filter((name) => objects.at(-1)!.required.includes(name)) ?? [],

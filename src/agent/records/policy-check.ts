@@ -2,6 +2,7 @@
 import { PqError } from '../../errors.ts';
 import type { Field } from '../features/fields.ts';
 import { ANY_KIND, type ProposalData } from '../proposals.ts';
+import type { WindowSet } from '../windows/window-set.ts';
 import { type DeclaredField, type JsonType, typesText } from './declared-fields.ts';
 import { fieldUsersOf, type PolicyReaders } from './kind-readers.ts';
 import type { RecordSchema, Schemas } from './schema.ts';
@@ -109,7 +110,7 @@ export function trySchemas(
   return [...refusing, ...gone.map((kind) => `The kind ${kind} has no schema any more.`)];
 }
 
-/** The protections that a policy could have, and lacks. For `pq doctor`. */
+/** The protections that a policy could have, and lacks. For `pq doctor` and `pq start`. */
 export function policyAdvice({ rulebook, windows, schemas }: PolicyReaders): string[] {
   const kinds = new Set([...windows.map(({ kind }) => kind), ...rulebook.kinds]);
   return [
@@ -125,5 +126,17 @@ export function policyAdvice({ rulebook, windows, schemas }: PolicyReaders): str
         ({ kind }) =>
           `The windows of ${kind} take a record of any age, so an old time passes every limit. Add "late": "10min" to their file, or "late": "any" while you replay old tables.`,
       ),
+    ...windows.flatMap((set) =>
+      negativeSummandsOf(set, schemas.get(set.kind)).map(
+        (field) =>
+          `The schema of ${set.kind} allows a negative ${field}, so one record can lower a window's sum and let others pass a limit. Unless you need such numbers, give the field "minimum": 0.`,
+      ),
+    ),
   ];
+}
+
+/** The fields that these windows sum, and that the schema allows to be negative. */
+function negativeSummandsOf({ windows }: WindowSet, schema: RecordSchema | undefined): string[] {
+  const summed = new Set(windows.flatMap(({ measure, field }) => (measure === 'sum' ? field! : [])));
+  return [...summed].filter((field) => schema?.fields.get(field)?.mayBeNegative === true);
 }

@@ -1,9 +1,11 @@
 /** Joins the content of a library's file with its card. */
+
 import { PqError } from '../../errors.ts';
 import { isTransformation } from '../features/transformations.ts';
 import { type Card, isRecord } from '../onnx/card.ts';
 import { findMistakes, isTypoOf } from '../onnx/card-mistakes.ts';
 import { withoutSpaces } from '../records/spellings.ts';
+import { unreadEntryWarnings } from '../unread-entries.ts';
 import {
   type Category,
   categoriesIn,
@@ -21,6 +23,9 @@ const ASK_THE_FRAME =
 const STATE_MISSING =
   'XGBoost does not save which values were missing in training. For the default, NaN, write "missingValue": null into the card. After training on a sparse matrix, write "missingValue": 0. If you set the option missing, write its number, such as "missingValue": -999, or [0, -999] for both.';
 
+/** The entries of a card that only trees read. */
+const TREE_ENTRIES = ['categories', 'useTrees', 'absentAsEmpty', 'missingValue', 'singlePrecision'];
+
 /** Throws `MODEL_CARD`. */
 export function useTreesOf(card: Card | undefined): UseTrees | undefined {
   const value = card?.facts.useTrees;
@@ -35,6 +40,7 @@ export function useTreesOf(card: Card | undefined): UseTrees | undefined {
 export function treePlanOf(trained: TrainedTrees, card: Card, warnings: string[] = []): TreePlan {
   const mistakes = [...findMistakes(card).mistakes, ...misspeltFacts(card)];
   if (mistakes.length > 0) throw new PqError('MODEL_CARD', mistakes.join(' '), { mistakes });
+  warnings.push(...unreadEntryWarnings(card, TREE_ENTRIES));
   const { categories, useTrees, missingValue, singlePrecision } = trained.rivals ?? {};
   const named = withEmptyTexts(columnsOf(trained, card, warnings), card, warnings);
   const columns = withRounding(named, singlePrecision, card, warnings);
@@ -75,21 +81,12 @@ function narrowed({ lists, columns }: ListOwners, stated: readonly TreeColumn[])
   return { lists, columns: left };
 }
 
-/** A card may have fields for people, so only a name that is nearly one of these is a mistake. */
+/** A name that is nearly one of the card's entries is a mistake. Other unknown names get only a warning. */
 function misspeltFacts({ facts }: Card): string[] {
   return Object.keys(facts).flatMap((written) => {
     const letters = written.toLowerCase().replace(/[^a-z]/g, '');
     const isPair = /^(approvebelow|rejectabove)$/.test(letters);
-    const meant = [
-      'thresholds',
-      'reasons',
-      'reference',
-      'categories',
-      'useTrees',
-      'absentAsEmpty',
-      'missingValue',
-      'singlePrecision',
-    ].find(
+    const meant = ['thresholds', 'reasons', 'reference', ...TREE_ENTRIES].find(
       (name) =>
         (isPair && name === 'thresholds') || letters === name.toLowerCase() || isTypoOf(letters, name.toLowerCase()),
     );

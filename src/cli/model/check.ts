@@ -53,7 +53,7 @@ export async function checkModelFile(file: string, { allowOperator, json }: Chec
     // JSON has no NaN: null says that the model abstains.
     const example = { data, reject: Number.isNaN(p) ? null : p };
     const { kind, sha256 } = model;
-    const warnings = model instanceof OnnxModel || model instanceof TreeModel ? model.warnings : [];
+    const { warnings = [] }: Model = model;
     return terminal.line(JSON.stringify({ file, kind, sha256, reads, example, warnings }, null, 2));
   }
   const say = (name: string, text: string): void => terminal.line(`  ${name.padEnd(9)}  ${harmless(text)}`);

@@ -82,6 +82,17 @@ export function givenSettings(
   return withRulesFiles(given, path);
 }
 
+/** Warnings about limits of the block log that are not in config.yaml. A start without them has the default limits, and deletes blocks. */
+export function unsavedRetentionWarnings(given: readonly Given[]): string[] {
+  return given
+    .filter(({ name }) => name === 'retain' || name === 'retainBytes')
+    .filter(({ name, source }) => source === flagOf(name) || source === variableOf(name))
+    .map(
+      ({ name, values, source }) =>
+        `${source} holds only for this start. A start without it may delete blocks that you want to keep: write "${name}: ${values.at(-1)}" into config.yaml instead.`,
+    );
+}
+
 /** Reads the file that `--rules` names. Its lists and schemas override those of the file `config`, and options override both. */
 export function withRulesFiles(given: readonly Given[], config?: string): Given[] {
   const all = new Map(given.map((each) => [each.name, each]));

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { sendDoubtsTo } from '../../agent/model-doubt.ts';
+import { policyAdvice } from '../../agent/records/policy-check.ts';
 import { equalBytes } from '../../bytes.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { loadKernels } from '../../kernels/load.ts';
@@ -20,7 +21,7 @@ import { operatorLog } from './operator-log.ts';
 import { unlock } from './password.ts';
 import { startReloadable } from './reload.ts';
 import { announce } from './running.ts';
-import { addSettings, givenSettings } from './settings.ts';
+import { addSettings, givenSettings, unsavedRetentionWarnings } from './settings.ts';
 import { keepStatusFile } from './status-file.ts';
 import { captureStderr } from './stderr-capture.ts';
 
@@ -79,6 +80,9 @@ async function start(options: StartOptions): Promise<ExitCode> {
       code: 'STARTED',
       message: `${name} listens at ${listen}${programs}. Ctrl-C stops it.`,
     });
+    for (const message of policyAdvice(agent.readers.policy)) log({ level: 'warn', code: 'POLICY_DOUBTFUL', message });
+    for (const message of unsavedRetentionWarnings(givenSettings(home, options, process.env)))
+      log({ level: 'warn', code: 'RETENTION_UNSAVED', message });
     if (node.index === null) {
       const message =
         'This validator is no member, as far as it knows. The members answer it once they have let it in, and then it signs.';
