@@ -18,6 +18,7 @@ import { PIPELINE_MUTANTS } from './mutants/pipeline.ts';
 import { RECORD_MUTANTS } from './mutants/records.ts';
 import { REVIEW_MUTANTS } from './mutants/reviews.ts';
 import { RULE_MUTANTS } from './mutants/rules.ts';
+import { RULES_3_MUTANTS } from './mutants/rules-3.ts';
 import { SERVICE_MUTANTS } from './mutants/service.ts';
 import { STRANGER_MUTANTS } from './mutants/strangers.ts';
 import { type Breakage, ROOT, withBreakage, withCopy } from './mutants/tree.ts';
@@ -26,6 +27,7 @@ import { WIRE_MUTANTS } from './mutants/wire.ts';
 const MUTANTS = [
   ...CORE_MUTANTS,
   ...PIPELINE_MUTANTS,
+  ...RULES_3_MUTANTS,
   ...EPOCH_MUTANTS,
   ...STRANGER_MUTANTS,
   ...WIRE_MUTANTS,

@@ -5,7 +5,7 @@ import { loadKernels } from '../../../src/kernels/load.ts';
 import { SeededRandom } from '../../../src/sim/random.ts';
 
 /** Set PQ_DAGS for a longer search. */
-const DAGS = Number(process.env.PQ_DAGS ?? 400);
+const DAGS = Number(process.env.PQ_DAGS ?? 600);
 const VIEWS = 5;
 const ROUNDS = 9;
 /** Later rounds are mostly calm, so that they have anchors. */
@@ -62,16 +62,20 @@ function parentsOf(
 function draw(random: SeededRandom, options: DagOptions, liars: number): Drawn[] {
   const authors = [...options.stakes.keys()];
   const all: Drawn[] = [];
+  let shunned = 0;
   for (let round = 1; round <= ROUNDS; round++) {
     const isRough = round <= ROUGH_ROUNDS;
     const calm = random.pick(isRough ? [0, 0, 0.5, 0.9] : [0, 1, 1]);
-    const shunned = random.pick(authors);
+    // Blocks that prefer the same parents make near misses: most of them shun one author, or seek the liars and the author shunned before.
+    const sought = random.chance(0.5) ? [...authors.slice(0, liars), shunned] : [];
+    shunned = random.pick(authors);
     const before = [...all];
     for (const author of authors) {
       const count = author < liars ? random.pick(isRough ? [0, 1, 1, 2, 2, 2, 2, 3] : [1, 1, 1, 2]) : 1;
       for (let i = 0; i < count; i++) {
         const others = shuffled(random, authors).filter((each) => each !== author);
         if (random.chance(0.6)) others.sort((a, b) => Number(a === shunned) - Number(b === shunned));
+        others.sort((a, b) => Number(sought.includes(b)) - Number(sought.includes(a)));
         all.push({
           id: all.length,
           round,
