@@ -237,7 +237,7 @@ export interface ClockStatus {
 
 /**
  * Why a connected member does not sign. It has said so itself: `NO_RECORD` (of what it signed last), `BEHIND`, `STARTING`, `SIGNER`, `DISK`,
- * `OTHER`. Or this node has seen it: `SILENT`, `NO_BLOCKS`.
+ * `OTHER`. Or this node has seen it: `SILENT`, `NO_BLOCKS`, `OLD_RELEASE` (it does not know the consensus rules in force).
  */
 export type NotSigningReason =
   | 'NO_RECORD'
@@ -247,7 +247,8 @@ export type NotSigningReason =
   | 'DISK'
   | 'OTHER'
   | 'SILENT'
-  | 'NO_BLOCKS';
+  | 'NO_BLOCKS'
+  | 'OLD_RELEASE';
 
 export interface NotSigning {
   readonly validator: number;
@@ -343,6 +344,10 @@ export interface NodeStatus {
   readonly quorum: number;
   /** The stake that must approve a proposal: the quorum, or more where genesis asks for it. */
   readonly requiredVotes: number;
+  /** The consensus rules in force. Absent up to release 0.2.0, which knows only rules 2. */
+  readonly consensus?: 2 | 3;
+  /** The members that cannot take rules 3 now, because they are not connected or run an earlier release. Absent up to release 0.2.0. */
+  readonly withoutRules3?: readonly number[];
   readonly epoch: number;
   readonly round: number;
   readonly commitIndex: number;

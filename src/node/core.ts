@@ -47,6 +47,7 @@ import { type OwnReason, SignerWatch } from './monitor/signer-watch.ts';
 import { ownKindsOf, type Shortage, shortageOf } from './monitor/voters.ts';
 import type { NodeParts } from './node-parts.ts';
 import { Decisions } from './notifications/decisions.ts';
+import { PeerRules } from './sessions/peer-rules.ts';
 import { Sessions, type SessionsParts } from './sessions/sessions.ts';
 import { lastCommitMs, openTimekeeper } from './time/kept-time.ts';
 import { TimeWatch } from './time/time-watch.ts';
@@ -91,6 +92,7 @@ export class NodeCore<Features extends FeatureHooks> {
   readonly decisions: Decisions;
   readonly admission: Admission;
   readonly sessions: Sessions;
+  readonly peerRules: PeerRules;
   readonly evidence: EvidenceBook;
   readonly signerWatch: SignerWatch;
   readonly kindGate: KindGate;
@@ -109,7 +111,12 @@ export class NodeCore<Features extends FeatureHooks> {
     const parts = { ...given, clock: openTimekeeper(given.clock, given.store, given.committee.genesisTimeMs) };
     const { kernels, committee, identity, store, agent, clock, log } = parts;
     this.parts = parts;
-    const application = withUpgrades(kernels, parts.application, () => this.consensus.committee);
+    const application = withUpgrades(
+      kernels,
+      parts.application,
+      () => this.consensus.committee,
+      () => this.peerRules.lacking,
+    );
     this.application = application;
     this.reading = new RecordReading({ kernels, readers: () => agent.readers, rules: application.rules ?? {} });
     this.#owner = owner;
@@ -160,6 +167,7 @@ export class NodeCore<Features extends FeatureHooks> {
     this.sessions = new Sessions({
       clock,
       post: (input) => this.post(input),
+      followsRules: (peer) => this.peerRules.follows(peer),
       onPeer: (peer, up) => {
         for (const validator of this.consensus.authorsOf([peer])) this.reporter.peer(validator, up);
         this.signerWatch.peerChanged(peer as PeerNumber, up);
@@ -167,6 +175,7 @@ export class NodeCore<Features extends FeatureHooks> {
       onNotice: (notice) => this.#quorum.notice(notice, this.#memberOf(notice.data.member)?.name),
       serve: owner.serve,
     });
+    this.peerRules = new PeerRules(this.sessions.channel, this.consensus);
     this.diskWatch = parts.checkDisk && new DiskWatch(clock, log, parts.checkDisk);
     this.kindGate = new KindGate(clock, () => this.shortage);
     this.signerWatch = new SignerWatch({
@@ -174,6 +183,7 @@ export class NodeCore<Features extends FeatureHooks> {
       makeRounds,
       consensus: this.consensus,
       channel: this.sessions.channel,
+      followsRules: (peer) => this.peerRules.follows(peer),
       ownReason: () => this.#reasonNotToSign,
       ownNote: () => this.#ownNote,
       takeHeard: () => this.sessions.takeHeard(),
@@ -337,7 +347,7 @@ export class NodeCore<Features extends FeatureHooks> {
       committeeOf: (epoch) => this.committeeOf(epoch),
       self: () => this.consensus.self,
       author: () => (this.isSigning ? this.consensus.self : null),
-      authorOf: (peer) => this.consensus.authorsOf([peer])[0],
+      authorOf: (peer) => (this.peerRules.follows(peer) ? this.consensus.authorsOf([peer])[0] : undefined),
       sign: (digest, context, seal) =>
         identity.signing.signSeal?.(digest, seal) ?? identity.signing.sign(digest, context),
       verify: kernelCheck(kernels, MAX_VALIDATORS) ?? verify,

@@ -105,16 +105,7 @@ export class Clients {
   }
 
   submitUpgrade(validator: SimValidator, upgrade: Upgrade): void {
-    const nothing = new Uint8Array(0);
-    const bytes = encodeProposal({
-      version: UPGRADE_VERSION,
-      kind: UPGRADE_KIND,
-      expiryMs: this.#expiryMs(),
-      sender: nothing,
-      body: encodeUpgrade(upgrade),
-      signature: nothing,
-    });
-    this.#send(validator, bytes);
+    this.#send(validator, upgradeProposal(upgrade, this.#expiryMs()));
   }
 
   /** Submits an encoded proposal that somebody else has made. */
@@ -270,4 +261,18 @@ export class Clients {
     if (this.#world.clock.nowMs > expiryMs - this.#world.settings.skewMs) submission.final = true;
     else this.#invariants.fail('SIM_LOST', { validator: validator.index });
   }
+}
+
+/** The encoded proposal of an upgrade. */
+export function upgradeProposal(upgrade: Upgrade, expiryMs: number): Uint8Array {
+  const nothing = new Uint8Array(0);
+  const body = encodeUpgrade(upgrade);
+  return encodeProposal({
+    version: UPGRADE_VERSION,
+    kind: UPGRADE_KIND,
+    expiryMs,
+    sender: nothing,
+    body,
+    signature: nothing,
+  });
 }

@@ -15,6 +15,8 @@ export interface Settings {
   readonly stakes?: readonly number[];
   /** 0 selects rules 3. */
   readonly leadersPerRound: number;
+  /** Operators switch to the other consensus rules at a random time. Rules 2 then have this number of leaders. */
+  readonly switching?: { readonly leadersPerRound: number };
   readonly requiredVotesPerMille: number;
   /** How long the network is hostile and proposals come in. After it the network is timely. */
   readonly hostileMs: number;

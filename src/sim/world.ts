@@ -84,6 +84,11 @@ export interface Counters {
   newcomers: number;
   /** Epochs that ended. */
   epochs: number;
+  /** Epochs that began with other consensus rules, and 1 if there is any. */
+  switches: number;
+  runsWithSwitch: number;
+  /** Switches without an approved gate that liars were given for their blocks. */
+  forcedSwitches: number;
   /** Epochs that operators ended offline, and those in which a lost member had the newest certificate. */
   recoveries: number;
   lostCertificates: number;
@@ -138,6 +143,9 @@ function zeroCounters(): Counters {
     clockConfirmations: 0,
     newcomers: 0,
     epochs: 0,
+    switches: 0,
+    runsWithSwitch: 0,
+    forcedSwitches: 0,
     recoveries: 0,
     lostCertificates: 0,
     learningRounds: 0,
@@ -158,7 +166,16 @@ export class SimWorld {
   /** One random generator for each purpose. Draws from one of them do not change the others. */
   readonly streams: Readonly<
     Record<
-      'network' | 'channel' | 'disk' | 'faults' | 'clients' | 'callers' | 'models' | 'byzantine' | 'learning',
+      | 'network'
+      | 'channel'
+      | 'disk'
+      | 'faults'
+      | 'clients'
+      | 'callers'
+      | 'models'
+      | 'byzantine'
+      | 'learning'
+      | 'switches',
       SeededRandom
     >
   >;
@@ -166,6 +183,8 @@ export class SimWorld {
   readonly note: (what: string) => void;
   /** Encoded proposals for liars to put into their blocks. */
   readonly smuggled: Uint8Array[] = [];
+  /** Encoded proposals that the next block of a liar carries, whatever its move. */
+  readonly forced: Uint8Array[] = [];
   readonly #shared = new Map<string, Uint8Array>();
 
   constructor(kernels: Kernels, seed: number, settings: Settings, note: (line: string) => void = () => undefined) {
@@ -185,6 +204,7 @@ export class SimWorld {
       models: chance.fork('models'),
       byzantine: chance.fork('byzantine'),
       learning: chance.fork('learning'),
+      switches: chance.fork('switches'),
     };
     this.note = (what) => note(`${this.elapsedMs.toFixed(1).padStart(9)} ms  ${what}`);
     this.accounts = Array.from({ length: ACCOUNTS }, (_, i) =>

@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { replaceFile } from '../../disk/replace-file.ts';
 import { approvalsFile, hasApproval } from '../../library/approvals.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
-import { PARAMETER_NAMES, type Parameters } from '../../protocol/committee/genesis.ts';
+import { ALL_LEAD, PARAMETER_NAMES, type Parameters } from '../../protocol/committee/genesis.ts';
 import { applyUpgrade, emptyUpgrade } from '../../protocol/committee/upgrade.ts';
 import { storageError } from '../../store/durable-file.ts';
 import { decodeText, unicodeEncodingOf } from '../../text.ts';
@@ -85,7 +85,7 @@ export function checkedLine(committee: Committee, given: string): string {
   }
   const parts = pattern.exec(line)!.groups!;
   const authorsWith = (part: string): number[] => validators.flatMap(({ index }) => (parts[part + index] ? index : []));
-  const values = PARAMETER_NAMES.map((name) => [name, Number(parts[name])]);
+  const values = PARAMETER_NAMES.map((name) => [name, Number(parts[name] ?? ALL_LEAD)]);
   applyUpgrade(committee, {
     ...emptyUpgrade(committee),
     joins: parts.name === undefined ? [] : [{ ...UNKNOWN_KEYS, name: parts.name, stake: Number(parts.stake) }],
@@ -98,16 +98,18 @@ export function checkedLine(committee: Committee, given: string): string {
 }
 
 /** Matches the lines that `describeUpgrade` gives for changes of this committee. */
-function linePattern({ epoch, validators }: Committee): RegExp {
+function linePattern({ epoch, validators, rules }: Committee): RegExp {
   const [number, key] = ['(?:0|[1-9]\\d*)', '[0-9a-f]{32}'];
   const names = validators.map(({ name }) => name.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
+  const leaders = `${rules === 3 ? 'consensus is 2, ' : ''}leadersPerRound is (?<leadersPerRound>[1-9]\\d*)`;
+  const others = PARAMETER_NAMES.filter((name) => name !== 'leadersPerRound');
   const parts = [
     // A newcomer's name may have a comma, but must not hide another part that stands in the wrong place.
     `(?<name>(?:(?! leaves, | is \\d+, | key ${key}, ).)*\\S) joins with stake (?<stake>${number}) and key ${key}`,
     ...names.map((name, i) => `${name} (?<leaves${i}>leaves)`),
     ...names.map((name, i) => `stake of ${name} is (?<stake${i}>${number})`),
     ...names.map((name, i) => `${name} gets the new key (?<key${i}>${key})`),
-    PARAMETER_NAMES.map((name) => `${name} is (?<${name}>${number})`).join(', '),
+    [`(?:consensus is 3|${leaders})`, ...others.map((name) => `${name} is (?<${name}>${number})`)].join(', '),
   ];
   return new RegExp(`^${parts.map((part) => `(?:${part}, )?`).join('')}ends epoch ${epoch}$`);
 }

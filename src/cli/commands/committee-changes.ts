@@ -6,7 +6,7 @@ import { loadKernels } from '../../kernels/load.ts';
 import { approvalLine } from '../../library/approvals.ts';
 import { checkUpgrade, describeUpgrade } from '../../node/drive/upgrades.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
-import { PARAMETER_NAMES, type Parameters } from '../../protocol/committee/genesis.ts';
+import { ALL_LEAD, PARAMETER_NAMES, type Parameters } from '../../protocol/committee/genesis.ts';
 import type { Members } from '../../protocol/committee/members.ts';
 import {
   applyUpgrade,
@@ -98,7 +98,7 @@ async function upgradeOf(committee: Committee, options: ChangeOptions): Promise<
   const author = (name: string) => authorNamed(committee, name);
   const rotations = rotate === undefined ? [] : [await rotationOf(committee, rotate)];
   const size = committee.size + joins.length - leave.length;
-  const parameters = parametersOf(committee.parameters, parameter, size);
+  const parameters = parametersOf(committee, parameter, size);
   if (!namesChange(options)) {
     throw new UsageError('USAGE_UPGRADE', 'Say what is to change: --join, --leave, --stake, --rotate or --parameter.');
   }
@@ -142,7 +142,11 @@ export function authorNamed({ epoch, validators }: Committee, name: string): Aut
  * The agreed parameters with `changes` (NAME=VALUE each), or null if nothing changes. A round never has more leaders than `size`,
  * the number of validators. Throws `USAGE_PARAMETER`.
  */
-function parametersOf(agreed: Parameters, changes: readonly string[], size: number): Parameters | null {
+function parametersOf(
+  { parameters: agreed, rules }: Committee,
+  changes: readonly string[],
+  size: number,
+): Parameters | null {
   if (changes.length === 0 && agreed.leadersPerRound <= size) return null;
   const leadersPerRound = Math.min(agreed.leadersPerRound, size);
   const parameters: Record<keyof Parameters, number> = { ...agreed, leadersPerRound };
@@ -154,6 +158,9 @@ function parametersOf(agreed: Parameters, changes: readonly string[], size: numb
       throw new UsageError('USAGE_PARAMETER', what);
     }
     parameters[name] = Number(match[2]);
+    if (name === 'leadersPerRound' && (rules === 3 || parameters[name] === ALL_LEAD)) {
+      throw new UsageError('USAGE_PARAMETER', 'leadersPerRound is at least 1, and only consensus rules 2 have it.');
+    }
   }
   return parameters;
 }

@@ -7,10 +7,9 @@ import { verify } from '../../crypto/verify.ts';
 import { replaceFile, replaceJsonFile } from '../../disk/replace-file.ts';
 import { loadKernels } from '../../kernels/load.ts';
 import { devnetIdentity, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
-import { consentTo } from '../../node/drive/upgrades.ts';
+import { consentTo, shownParameters } from '../../node/drive/upgrades.ts';
 import { giveNetwork } from '../../node/known-network.ts';
 import { openIdentity } from '../../node/signer.ts';
-import { PARAMETER_NAMES } from '../../protocol/committee/genesis.ts';
 import { decodeEpochChain } from '../../protocol/proofs/epoch-chain.ts';
 import { decodeEvidence, type Equivocation, verifyEvidence } from '../../protocol/proofs/evidence.ts';
 import { committeesAlong } from '../epochs.ts';
@@ -80,13 +79,14 @@ function show(options: ReachOptions): Promise<ExitCode> {
   return withNode(options, async ({ committee }) => {
     const { epoch, quorum, total, parameters, validators } = committee;
     const members = validators.map(({ name, stake }) => ({ name, stake }));
-    if (options.json === true) print({ epoch, quorum, total, parameters, validators: members });
+    if (options.json === true)
+      print({ epoch, quorum, total, consensus: committee.rules, parameters, validators: members });
     else {
       const terminal = new Terminal(process.stdout, process.env);
       terminal.line(`epoch ${epoch}, stake ${total}, a quorum is ${quorum}`);
       const rows = members.map(({ name, stake }) => [harmless(name), String(stake)]);
       for (const line of fittingTable(['validator', 'stake'], rows, terminal.width)) terminal.line(line);
-      for (const name of PARAMETER_NAMES) terminal.line(`  ${name} ${parameters[name]}`);
+      for (const [name, value] of shownParameters(parameters, true)) terminal.line(`  ${name} ${value}`);
     }
     return EXIT.OK;
   });

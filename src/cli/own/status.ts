@@ -111,6 +111,7 @@ const REASONS: Readonly<Record<NotSigningReason, string>> = {
   OTHER: 'its log says why',
   SILENT: 'it does not answer',
   NO_BLOCKS: 'it makes no blocks while others do',
+  OLD_RELEASE: 'its release does not know consensus rules 3: upgrade it',
 };
 
 function historyText({ blocksFrom, decisionsFrom, missingCommits, damagedSegments, wanted = [] }: KeptHistory): string {
@@ -129,7 +130,7 @@ function describe(status: NodeStatus): string[] {
   const away = members.filter((_, index) => !up.has(index)).map(({ name }) => name);
   return [
     `${own}: ${problem === null ? 'ready' : PROBLEMS[problem]}`,
-    `commit ${commitIndex}, certified up to ${certifiedIndex}`,
+    `commit ${commitIndex}, certified up to ${certifiedIndex}, consensus rules ${status.consensus ?? 2}`,
     ...(status.history ? [historyText(status.history)] : []),
     ...(snapshot
       ? [`snapshot of commit ${snapshot.commit}: ${bytes(snapshot.bytes)} of ${bytes(snapshot.totalBytes)} fetched`]

@@ -31,6 +31,9 @@ const NAMES: Readonly<Partial<Record<CounterName, string>>> = {
   reviewLies: 'proposals of a liar in reviews',
   followed: 'decisions followed',
   epochs: 'epochs that ended',
+  switches: 'switches of the consensus rules',
+  runsWithSwitch: 'runs with such a switch',
+  forcedSwitches: 'switches of liars without a gate',
   newcomers: 'newcomers that signed',
 };
 const HEADER = [

@@ -8,7 +8,8 @@ import { kernelCheck, verify } from '../../crypto/verify.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import type { Kernels } from '../../kernels/kernels.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
-import { PARAMETER_NAMES } from '../../protocol/committee/genesis.ts';
+import { ALL_LEAD, PARAMETER_NAMES } from '../../protocol/committee/genesis.ts';
+import { isSwitch, switchIn } from '../../protocol/committee/switch-gate.ts';
 import {
   applyUpgrade,
   consentDigest,
@@ -29,31 +30,42 @@ export function isUpgrade({ proposal }: Pick<IdentifiedProposal, 'proposal'>): b
 }
 
 /** The current committee, by which an upgrade's description names validators. Null where no names are needed. */
-type CommitteeNow = () => Pick<Committee, 'epoch' | 'validators'> | null;
+type CommitteeNow = () => Committee | null;
 
-/** Wraps `application` so that it never sees upgrades. The protocol carries these out. */
+/** Wraps `application` so that it never sees upgrades. The protocol carries these out. `lacking`: the members that cannot take rules 3 now. */
 export function withUpgrades(
   kernels: Kernels,
   application: NodeApplication,
   committee: CommitteeNow = () => null,
+  lacking?: () => readonly number[],
 ): NodeApplication {
   const verifies = kernelCheck(kernels, MAX_NEW_KEYS) ?? verify;
+  const check = (proposal: IdentifiedProposal): ReturnType<NodeApplication['check']> => {
+    const [now, upgrade] = [committee(), readOr(proposal.proposal)];
+    // Without a view of the members, a gate fails the ordinary check.
+    if (now !== null && lacking !== undefined && !(upgrade instanceof PqError)) {
+      const named = isSwitch(now, upgrade) ? upgrade : switchIn(upgrade);
+      if (named !== undefined) return checkSwitch(now, named, lacking());
+    }
+    return checkUpgrade(kernels, proposal, verifies);
+  };
   return {
     keysOf: application.keysOf,
     checksAtOnce: application.checksAtOnce,
     keepBodiesMs: application.keepBodiesMs,
     recordKeys: application.recordKeys,
     rules: application.rules,
-    check: (proposal, context) =>
-      isUpgrade(proposal) ? checkUpgrade(kernels, proposal, verifies) : application.check(proposal, context),
+    check: (proposal, context) => (isUpgrade(proposal) ? check(proposal) : application.check(proposal, context)),
     // An application does not know upgrades, so a payload that contains one is not opaque.
     areOpaque: (payload) => application.areOpaque(payload),
     describe: (proposal) =>
       isUpgrade(proposal)
         ? protocolData(PROTOCOL_DATA.UPGRADE, describeUpgrade(proposal, committee()))
         : application.describe(proposal),
-    summary: (proposal) =>
-      isUpgrade(proposal) ? describeUpgrade(proposal, committee()).value : application.summary(proposal),
+    summary: (proposal) => {
+      if (!isUpgrade(proposal)) return application.summary(proposal);
+      return `${isGate(proposal) ? 'gate of: ' : ''}${describeUpgrade(proposal, committee()).value}`;
+    },
     query: (path, data) => application.query(path, data),
     sharedModels: () => application.sharedModels(),
     paymentSources: (id) => application.paymentSources(id),
@@ -107,10 +119,31 @@ export async function checkUpgrade(
   return null;
 }
 
+function isGate({ proposal }: IdentifiedProposal): boolean {
+  const upgrade = readOr(proposal);
+  return !(upgrade instanceof PqError) && switchIn(upgrade) !== undefined;
+}
+
+/** Returns the reason why a validator votes against a switch to rules 3 and against its gate, or null. */
+function checkSwitch(committee: Committee, upgrade: Upgrade, lacking: readonly number[]): PqError | null {
+  if (!isSwitch(committee, upgrade)) return new PqError('UPGRADE_SWITCH', 'Consensus rules 3 are in force already.');
+  return problemOf(committee, upgrade) ?? lackOfRules3(lacking.map((author) => committee.validators[author]!.name));
+}
+
+/** The refusal of a switch because of these members; null if there are none. */
+export function lackOfRules3(members: readonly string[]): PqError | null {
+  if (members.length === 0) return null;
+  const message = `Consensus rules 3 need every member connected, with release 0.3.0 or later. Start or upgrade these first: ${members.join(', ')}.`;
+  return new PqError('UPGRADE_MEMBERS_BEHIND', message, { members });
+}
+
 /** Checks whether an upgrade fits `committee` and its epoch. Returns the reason why it would be refused as malformed, or null. */
 export function checkUpgradePlace(committee: Committee, { proposal }: IdentifiedProposal): PqError | null {
   const upgrade = readOr(proposal);
-  if (upgrade instanceof PqError) return upgrade;
+  return upgrade instanceof PqError ? upgrade : problemOf(committee, upgrade);
+}
+
+function problemOf(committee: Committee, upgrade: Upgrade): PqError | null {
   try {
     applyUpgrade(committee, upgrade);
     return null;
@@ -170,7 +203,10 @@ export function shortKey(publicKey: Uint8Array): string {
   return toHex(sha3_256(publicKey).subarray(0, 16));
 }
 
-/** The upgrade as models and modules see it: `parameter` names what changes, `value` describes all changes in one line. */
+/**
+ * The upgrade as models and modules see it: `parameter` names what changes, `value` describes all changes in one line. A gate looks like its
+ * switch, so one approval of an operator covers both.
+ */
 export function describeUpgrade(
   { proposal }: Pick<IdentifiedProposal, 'proposal'>,
   committee: ReturnType<CommitteeNow>,
@@ -179,7 +215,7 @@ export function describeUpgrade(
   if (upgrade instanceof PqError) {
     return { description: upgrade.message, parameter: '', value: 'malformed upgrade' };
   }
-  const { epoch, joins, leaves, stakes, rotations, parameters } = upgrade;
+  const { epoch, joins, leaves, stakes, rotations, parameters } = switchIn(upgrade) ?? upgrade;
   const nameOf = (author: number): string => {
     const name = committee?.epoch === epoch ? committee.validators[author]?.name : undefined;
     return name ?? `validator ${author + 1} of epoch ${epoch}`;
@@ -190,10 +226,21 @@ export function describeUpgrade(
     ...stakes.map(({ author, stake }) => `stake of ${nameOf(author)} is ${stake}`),
     ...rotations.map(({ author, publicKey }) => `${nameOf(author)} gets the new key ${shortKey(publicKey)}`),
   ];
-  const values = parameters === null ? [] : PARAMETER_NAMES.map((name) => `${name} is ${parameters[name]}`);
+  const isBack = committee?.epoch === epoch && committee.rules === 3 && parameters?.leadersPerRound !== ALL_LEAD;
+  const values = parameters === null ? [] : shownParameters(parameters, isBack).map((each) => each.join(' is '));
   return {
     description: `ends epoch ${epoch}`,
     parameter: members.length > 0 ? 'committee' : PARAMETER_NAMES.join(','),
     value: [...members, ...values].join(', '),
   };
+}
+
+/** Names and values for operators. Rules 3 have no number of leaders. `namesRules2`: rules 2 are named too. */
+export function shownParameters(
+  parameters: Committee['parameters'],
+  namesRules2: boolean,
+): (readonly [string, number])[] {
+  const all = PARAMETER_NAMES.map((name) => [name, parameters[name]] as const);
+  if (parameters.leadersPerRound !== ALL_LEAD) return namesRules2 ? [['consensus', 2], ...all] : all;
+  return [['consensus', 3], ...all.filter(([name]) => name !== 'leadersPerRound')];
 }

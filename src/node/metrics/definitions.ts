@@ -140,6 +140,7 @@ export const METRICS = {
     ['what'],
   ),
 
+  consensus_rules: gauge('The consensus rules in force: 2 or 3.', ({ status }) => status.consensus),
   epoch: gauge('The current epoch.', ({ stats }) => stats.epoch),
   round: gauge("The round of this node's newest block.", ({ stats }) => stats.round),
   commit_index: gauge(

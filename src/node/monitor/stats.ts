@@ -33,6 +33,7 @@ export interface StatsSources {
   readonly transport: Pick<TransportStats, 'bytesIn' | 'bytesOut'>;
   /** Members of the committee that are connected. */
   readonly peers: readonly AuthorIndex[];
+  readonly withoutRules3: readonly AuthorIndex[];
   readonly signerWatch: Pick<SignerWatch, 'signers' | 'notSigning' | 'stake'>;
   readonly isDiskStalled: boolean;
   /** False for a node that follows and never signs. */
@@ -114,6 +115,8 @@ export function statusOf(sources: StatsSources, isRunning: boolean): NodeStatus 
     memberVotes: sources.memberVotes,
     quorum: committee.quorum,
     requiredVotes: committee.requiredVotes,
+    consensus: committee.rules,
+    withoutRules3: sources.withoutRules3,
     epoch: consensus.epoch,
     round: consensus.round,
     commitIndex: consensus.commitIndex,

@@ -12,7 +12,8 @@ import type { Committee } from './committee.ts';
 import { ALL_LEAD, MAX_NAME_BYTES, PARAMETER_BOUNDS, PARAMETER_NAMES, type Parameters } from './genesis.ts';
 import type { Keys, Members, Validator } from './members.ts';
 import { isName } from './names.ts';
-import { decodeUpgrade, newKeysBytes } from './upgrade-codec.ts';
+import { gateClaim, isSwitch, switchIn } from './switch-gate.ts';
+import { decodeUpgrade, encodeUpgrade, newKeysBytes } from './upgrade-codec.ts';
 
 /** Kinds of proposals from this number on are reserved for the protocol. No application sees them. */
 export const PROTOCOL_KINDS = 0x8000;
@@ -77,16 +78,30 @@ export function keysWithUpgrades(kernels: Kernels, committee: Committee, keysOf:
 
 /**
  * The conflict keys of an upgrade in the epoch of `committee`. All upgrades of an epoch claim the same key, so that at most one is
- * approved. An upgrade that cannot be decoded, or cannot be applied to this committee, is not well-formed.
+ * approved. A gate has a key of its own. An upgrade that cannot be decoded, or cannot be applied to this committee, is not well-formed.
  */
 function upgradeKeys(kernels: Kernels, committee: Committee, proposal: Proposal): ProposalKeys {
   try {
-    applyUpgrade(committee, readUpgrade(proposal));
+    const upgrade = readUpgrade(proposal);
+    applyUpgrade(committee, upgrade);
+    const named = switchIn(upgrade);
+    const claim = named && gateClaim(kernels, { body: encodeUpgrade(named), expiryMs: proposal.expiryMs });
+    return { wellFormed: true, keys: [claim ?? epochKey(kernels, committee.epoch)] };
   } catch (error) {
     if (!(error instanceof PqError)) throw error;
     return { wellFormed: false };
   }
-  return { wellFormed: true, keys: [epochKey(kernels, committee.epoch)] };
+}
+
+/** The key that a gate must have claimed when this well-formed proposal is opened. Undefined for all but a switch to rules 3. */
+export function claimNeededBy(kernels: Kernels, committee: Committee, proposal: Proposal): Uint8Array | undefined {
+  const needsGate = proposal.kind === UPGRADE_KIND && isSwitch(committee, readUpgrade(proposal));
+  return needsGate ? gateClaim(kernels, proposal) : undefined;
+}
+
+/** True if the approval of this well-formed proposal ends the epoch. That holds for every upgrade but a gate. */
+export function endsEpoch(proposal: Proposal): boolean {
+  return proposal.kind === UPGRADE_KIND && switchIn(readUpgrade(proposal)) === undefined;
 }
 
 /** H("epoch" ‖ e), e as u32. */
@@ -140,7 +155,7 @@ export function consentsOf(kernels: Kernels, upgrade: Upgrade): Consent[] {
 /**
  * The members of the next epoch: those that stay, in order, and after them the new ones. Every change must change something, so their hash
  * always differs from that of `committee`. Throws `UPGRADE_CHAIN`, `UPGRADE_EPOCH`, `UPGRADE_EMPTY`, `UPGRADE_COUNT`, `UPGRADE_AUTHOR`,
- * `UPGRADE_STAKE`, `UPGRADE_NAME`, `UPGRADE_DUPLICATE`, `UPGRADE_PARAMETERS`.
+ * `UPGRADE_STAKE`, `UPGRADE_NAME`, `UPGRADE_DUPLICATE`, `UPGRADE_PARAMETERS`, `UPGRADE_SWITCH`.
  */
 export function applyUpgrade(committee: Committee, upgrade: Upgrade): Members {
   checkPlace(committee, upgrade);
@@ -190,9 +205,9 @@ function checkPlace(committee: Committee, upgrade: Upgrade): void {
   if (PARAMETER_NAMES.every((name) => parameters[name] === committee.parameters[name])) {
     refuse('UPGRADE_PARAMETERS', 'The parameters are as they are already: leave them out.', {});
   }
-  // Released validators decide this upgrade as malformed, so it would split a network that still has one.
-  if (parameters.leadersPerRound === ALL_LEAD && committee.rules === 2) {
-    refuse('UPGRADE_PARAMETERS', 'A running network cannot switch to consensus rules 3.', {});
+  // Nobody has seen which release the owner of new keys runs.
+  if (isSwitch(committee, upgrade) && joins.length + rotations.length > 0) {
+    refuse('UPGRADE_SWITCH', 'A switch to consensus rules 3 takes no join and no new keys: propose them apart.', {});
   }
   for (const name of PARAMETER_NAMES) {
     const [min, max] = PARAMETER_BOUNDS[name];
@@ -252,7 +267,7 @@ function checkMembers({ validators, parameters }: Members): void {
     }
   }
   if (parameters.leadersPerRound === ALL_LEAD && size > MAX_LEADERS_PER_ROUND) {
-    const message = `Consensus rules 3 allow at most ${MAX_LEADERS_PER_ROUND} validators. Switch back to rules 2 first.`;
+    const message = `Consensus rules 3 allow at most ${MAX_LEADERS_PER_ROUND} validators. For more, use rules 2: pq committee propose --consensus 2 switches back.`;
     refuse('UPGRADE_PARAMETERS', message, { size });
   }
   if (parameters.leadersPerRound > size) {

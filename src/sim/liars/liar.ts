@@ -2,7 +2,7 @@ import { isPqError } from '../../errors.ts';
 import { bitlistOf, buildBlock, HEADER_CONTEXT, refKey, signBlock } from '../../protocol/blocks/block.ts';
 import { Payload } from '../../protocol/blocks/payload.ts';
 import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
-import { StakeSet } from '../../protocol/committee/committee.ts';
+import { type Committee, StakeSet } from '../../protocol/committee/committee.ts';
 import { MAX_COMMIT_VOTES, MAX_VOTES } from '../../protocol/constants.ts';
 import { decodeMessage, type Message } from '../../protocol/messages.ts';
 import type {
@@ -32,10 +32,11 @@ const EXPIRY_MS = 10_000;
 /** Rounds in one answer to a request for rounds. */
 const SERVED_ROUNDS = 40;
 
-/** One Byzantine validator. It signs any valid block with its own key, and keeps the blocks that it signed. */
+/** One Byzantine validator in one epoch. It signs any valid block with its own key, and keeps the blocks that it signed. */
 export class Liar {
   readonly author: AuthorIndex;
   readonly #world: SimWorld;
+  readonly #committee: Committee;
   readonly #view: View;
   readonly #leadersOf: (round: number) => readonly number[];
   /** Everything it signed, to answer requests. */
@@ -43,11 +44,19 @@ export class Liar {
   /** The first block that it signed for each round: a second one exposes it. */
   readonly #signed = new Map<number, SignedBlock>();
   #newestRound = 0;
-  #listed = 0;
+  #listed: number;
   #serial = 0;
 
-  constructor(world: SimWorld, author: AuthorIndex, view: View, leadersOf: (round: number) => readonly number[]) {
+  constructor(
+    world: SimWorld,
+    author: AuthorIndex,
+    view: View,
+    leadersOf: (round: number) => readonly number[],
+    committee = world.committee,
+  ) {
     this.#world = world;
+    this.#committee = committee;
+    this.#listed = committee.origin.index;
     this.author = author;
     this.#view = view;
     this.#leadersOf = leadersOf;
@@ -77,7 +86,8 @@ export class Liar {
     if (commitVotes.length > 0) this.#listed = this.#view.commits;
     const votes = this.#votes(round, move.opinion);
     const proposals = Array.from({ length: move.proposals }, () => this.#proposal());
-    const payload = Payload.of(this.#world.kernels, proposals);
+    const forced = this.#world.forced.splice(0).map((bytes) => identifyProposal(this.#world.kernels, bytes));
+    const payload = Payload.of(this.#world.kernels, [...proposals, ...forced]);
     const block = this.sign({ ...this.#draft(round), parents, votes, commitVotes }, payload);
     this.#signed.set(round, block);
     this.#newestRound = Math.max(this.#newestRound, round);
@@ -94,7 +104,7 @@ export class Liar {
   voteAgainst(leader: number, round: number): SignedBlock | undefined {
     const block = this.#signed.get(round);
     if (!block || !linksAuthor(block, leader, round - 1)) return undefined;
-    const older = this.#signed.get(round - 2)?.ref ?? this.#world.committee.genesisRefs[this.author]!;
+    const older = this.#signed.get(round - 2)?.ref ?? this.#committee.genesisRefs[this.author]!;
     const below = this.#view.round(round - 1).map(({ ref }) => ref);
     const others = below.filter(({ author }) => author !== leader && author !== this.author);
     const parents = [leader === this.author ? older : block.header.parents[0]!, ...others];
@@ -103,7 +113,7 @@ export class Liar {
   }
 
   sign(draft: Draft, payload = Payload.of(this.#world.kernels, [])): SignedBlock {
-    const { kernels, committee } = this.#world;
+    const [{ kernels }, committee] = [this.#world, this.#committee];
     const block = buildBlock(kernels, draft, payload);
     const { publicKey } = committee.validators[this.author]!;
     const signed = signBlock(block, cheapSignature(kernels, publicKey, block.ref.digest, HEADER_CONTEXT));
@@ -131,7 +141,7 @@ export class Liar {
   }
 
   #draft(round: number): Draft {
-    const { committee, clock } = this.#world;
+    const [{ clock }, committee] = [this.#world, this.#committee];
     return {
       version: PROTOCOL_VERSION,
       chainId: committee.chainId,
@@ -149,7 +159,7 @@ export class Liar {
 
   /** The parents of a block, the liar's own one first. Undefined if the parents in the previous round are no quorum. */
   #parents(round: number, move: Move, nothingAt: number | undefined): Ref[] | undefined {
-    const { genesisRefs } = this.#world.committee;
+    const { genesisRefs } = this.#committee;
     const below = round === 1 ? genesisRefs : this.#view.round(round - 1).map(({ ref }) => ref);
     const isUsed = (ref: Ref): boolean => round === 1 || move.standsOn === 'hidden' || this.#view.holders(ref) > 0;
     const others = below.filter((ref) => ref.author !== this.author && isUsed(ref));
@@ -163,7 +173,7 @@ export class Liar {
 
   /** Adds a parent that does not exist. It replaces the liar's own parent. If the quorum needs that one, it stands for an absent validator. */
   #withNothing(parents: readonly Ref[], round: number, at: number): Ref[] {
-    const { kernels, committee } = this.#world;
+    const [{ kernels }, committee] = [this.#world, this.#committee];
     const digest = kernels.sha3_256(Uint8Array.of(this.author, at & 255, at >> 8)) as BlockDigest;
     const [own, ...others] = parents as readonly [Ref, ...Ref[]];
     if (this.#isQuorum(others, round - 1)) return [{ round: at as Round, author: this.author, digest }, ...others];
@@ -172,13 +182,13 @@ export class Liar {
   }
 
   #isQuorum(parents: readonly Ref[], round: number): boolean {
-    const authors = new StakeSet(this.#world.committee);
+    const authors = new StakeSet(this.#committee);
     for (const parent of parents) if (parent.round === round) authors.add(parent.author);
-    return authors.stake >= this.#world.committee.quorum;
+    return authors.stake >= this.#committee.quorum;
   }
 
   #ownParent(round: number, { standsOn }: Move): Ref {
-    const genesis = this.#world.committee.genesisRefs[this.author]!;
+    const genesis = this.#committee.genesisRefs[this.author]!;
     const most = Math.max(...this.#view.round(round - 1).map(({ ref }) => this.#view.holders(ref)));
     for (let below = Math.min(round - 1, this.#newestRound); below > 0; below--) {
       const block = this.#signed.get(below);
@@ -214,6 +224,7 @@ export class Liar {
     const nothing = new Uint8Array(0);
     const body = new Uint8Array(8);
     new DataView(body.buffer).setUint32(0, this.#serial++);
+    body[6] = this.#committee.epoch;
     body[7] = this.author;
     const expiryMs = Math.floor(clock.nowMs) + EXPIRY_MS;
     const proposal = { version: 1, kind: MEANINGLESS_KIND, expiryMs, sender: nothing, body, signature: nothing };

@@ -47,6 +47,14 @@ export class View {
     return this.#commits.length;
   }
 
+  /** Forgets the blocks, because rounds begin again. */
+  beginEpoch(): void {
+    for (const map of [this.#rounds, this.#holders, this.#acceptances]) map.clear();
+    this.#highestRound = 0;
+    this.#settledRound = 0;
+    this.#isClosing = false;
+  }
+
   /** An event of an honest validator. */
   observed(validator: number, event: ConsensusEvent): void {
     if (event.type === 'accepted') this.#accepted(validator, event.block);

@@ -37,6 +37,7 @@ function setUp() {
   const sessions = new Sessions({
     clock: wallClock(),
     post: (input) => void posted.push(input),
+    followsRules: () => true,
     onPeer: () => undefined,
     onNotice: () => undefined,
     serve: (session) => new ClientService(session, backend),

@@ -119,7 +119,6 @@ describe('an upgrade', () => {
   });
 
   test.each([
-    ['leadersPerRound', 0],
     ['leadersPerRound', 5],
     ['requiredVotesPerMille', 1_001],
     ['openMs', 0],

@@ -1,0 +1,31 @@
+/** Tells which peers know consensus rules 3. An earlier release may enter an epoch with these rules, although it cannot follow them. */
+import type { Consensus } from '../../consensus/consensus.ts';
+import { RULES_3_FEATURE } from '../../protocol/committee/switch-gate.ts';
+import type { AuthorIndex, PeerNumber } from '../../protocol/types.ts';
+import type { PeerChannel } from '../peer-channel.ts';
+
+export class PeerRules {
+  readonly #channel: Pick<PeerChannel, 'offer' | 'has' | 'peersWith'>;
+  readonly #consensus: Pick<Consensus, 'committee' | 'self' | 'authorsOf'>;
+
+  constructor(
+    channel: Pick<PeerChannel, 'offer' | 'has' | 'peersWith'>,
+    consensus: Pick<Consensus, 'committee' | 'self' | 'authorsOf'>,
+  ) {
+    this.#channel = channel;
+    this.#consensus = consensus;
+    channel.offer(RULES_3_FEATURE);
+  }
+
+  /** True if the peer knows the rules in force. Otherwise this node takes no blocks and no signatures from it. */
+  follows(peer: PeerNumber): boolean {
+    return this.#consensus.committee.rules === 2 || this.#channel.has(peer, RULES_3_FEATURE);
+  }
+
+  /** The other members that have not announced rules 3 on a present session. Only a member that is down or runs an earlier release is among them. */
+  get lacking(): AuthorIndex[] {
+    const { committee, self } = this.#consensus;
+    const knowing = this.#consensus.authorsOf(this.#channel.peersWith(RULES_3_FEATURE));
+    return committee.validators.flatMap(({ index }) => (index === self || knowing.includes(index) ? [] : index));
+  }
+}
