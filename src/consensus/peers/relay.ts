@@ -57,9 +57,9 @@ export class Relay {
   sendLinked(own: Block, linked: readonly Vertex[]): void {
     const spent = new Map<AuthorIndex, number>();
     // Parents first, so that no block has to wait.
-    for (const { block, supporters } of [...linked].sort((a, b) => compareRefs(a.block.ref, b.block.ref))) {
+    for (const { block, holders } of [...linked].sort((a, b) => compareRefs(a.block.ref, b.block.ref))) {
       const cost = servingCost(block.bytes);
-      if (lacksPayload(block) || (cost > 1 && supporters.stake >= this.#committee.validity)) continue;
+      if (lacksPayload(block) || (cost > 1 && holders.stake >= this.#committee.validity)) continue;
       for (const [peer, { untilRound }] of this.#askers.get(block.ref.author) ?? []) {
         const sum = (spent.get(peer) ?? 0) + cost;
         if (own.ref.round > untilRound || sum > RELAY_COST) continue;

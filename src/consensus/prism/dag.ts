@@ -23,6 +23,8 @@ export interface Vertex {
   readonly handle: number;
   /** Authors whose blocks of the next round link this one. If this is a leader, these links are votes for it. */
   readonly supporters: StakeSet;
+  /** Authors whose blocks of any round link this one, and who therefore hold it. */
+  readonly holders: StakeSet;
   committed: boolean;
   /** The newest own block has it in its history. */
   linked: boolean;
@@ -357,7 +359,10 @@ export class Dag {
     const { round, author, digest } = block.ref;
     const parents = block.header.parents.flatMap((parent) => this.find(parent) ?? []);
     const burdens = burdensAmong(parents, this);
-    for (const parent of parents) if (parent.block.ref.round === round - 1) parent.supporters.add(author);
+    for (const parent of parents) {
+      parent.holders.add(author);
+      if (parent.block.ref.round === round - 1) parent.supporters.add(author);
+    }
     const handle = this.#kernel.insert(
       round,
       author,
@@ -369,6 +374,7 @@ export class Dag {
       block: block as unknown as AcceptedBlock,
       handle,
       supporters: new StakeSet(this.#committee),
+      holders: new StakeSet(this.#committee),
       committed: false,
       linked: false,
       isSuspect: this.exposures.has(author),

@@ -15,7 +15,7 @@ export function withHiddenHistory(dag: Dag, block: Vertex, validity: number, lim
     for (const ref of child.header.parents) {
       if (found.size >= limit) return [...found];
       const parent = dag.find(ref);
-      if (parent && parent.supporters.stake < validity) found.add(parent);
+      if (parent && parent.holders.stake < validity) found.add(parent);
     }
   }
   return [...found];

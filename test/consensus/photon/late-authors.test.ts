@@ -5,6 +5,7 @@ import { Mempool } from '../../../src/consensus/photon/mempool.ts';
 import { Pacemaker } from '../../../src/consensus/photon/pacemaker.ts';
 import { Photon } from '../../../src/consensus/photon/photon.ts';
 import { Dag } from '../../../src/consensus/prism/dag.ts';
+import { withHiddenHistory } from '../../../src/consensus/prism/hidden-history.ts';
 import { Wave } from '../../../src/consensus/wave.ts';
 import { loadKernels } from '../../../src/kernels/load.ts';
 import { leaderSchedule } from '../../../src/protocol/committee/committee.ts';
@@ -149,4 +150,19 @@ test('after eight rounds without a commit, late authors are awaited and linked',
       .addUpTo(15, { authors: [0, 1, 2], commits: false })
       .waitMs(0),
   ).toBe(TIMEOUT_MS);
+});
+
+test("the answer to a request for a block does not carry a late author's whole chain", () => {
+  const dag = new Dag(kernels, committee);
+  let [older, below] = [committee.genesisRefs, committee.genesisRefs];
+  for (let round = 1; round <= 20; round++) {
+    const blocks = ALL.map((author) => {
+      const parents = author === 3 ? below : below.with(3, older[3]!);
+      return makeBlock(kernels, committee, round, author, { parents: ownFirst(parents, author) });
+    });
+    for (const block of blocks) dag.admit(block as unknown as VerifiedBlock);
+    [older, below] = [below, blocks.map(({ ref }) => ref)];
+  }
+  const sent = withHiddenHistory(dag, dag.newestOf(3)!, committee.validity, 64);
+  expect(sent.map(({ block }) => block.ref.round)).toEqual([20, 19]);
 });
