@@ -187,15 +187,15 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
   {
     name: 'reading: a window ignores later records',
     file: 'agent/windows/counter.ts',
-    from: 'if (ends === undefined) return',
-    to: 'if (true) return',
+    from: 'span.later = ends === undefined ?',
+    to: 'span.later = true ?',
     tests: ['records/rewriting'],
   },
   {
     name: 'reading: a window ignores later records in flight',
-    file: 'agent/windows/counter.ts',
-    from: 'if (bucket > last) ends',
-    to: 'if (false) ends',
+    file: 'node/features/windows/in-flight.ts',
+    from: 'if (this.#counts(slot, place)) addRow(',
+    to: 'if (this.#counts(slot, place) && this.#singleAt(slot, place).bucket <= first + 32) addRow(',
     tests: ['records/node'],
   },
   {

@@ -13,6 +13,7 @@ import { Windows } from '../../src/node/features/windows/windows.ts';
 import { HandOver } from '../../src/node/home/hand-over.ts';
 import { notePreviousHomes } from '../../src/node/home/previous-home.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { numbersOf } from './pages.ts';
 
 const [HOUR, NOW] = [3_600_000, Date.parse('2025-01-01')];
 const SET = parseWindowSet({ kind: 'card', time: 'at', windows: { n: { by: 'card', over: '1h', value: 'count' } } });
@@ -52,7 +53,7 @@ test('pages of format 1 count while they are migrated, and the next start frees 
   await database.close();
   const fileBytes = () => statSync(join(home, 'data/windows/lmdb/data.mdb')).size;
   const before = fileBytes();
-  const firstsIn = (book) => cards.map((i) => book.pages.read(name(i), 1, 0)[0]);
+  const firstsIn = (book) => cards.map((i) => numbersOf(book.pages.read(name(i), 1, 0))[0]);
   const { book } = await bookIn(home);
   for (let hasMore = true; hasMore; hasMore = book.tidy(0) || book.store.isChanged) {
     expect(firstsIn(book)).toEqual(cards);
@@ -110,7 +111,7 @@ test('if the database cannot be opened, the windows are unknown and the operator
     log: ({ code }) => logs.push(code),
   });
   await windows.configure([SET]);
-  expect(windows.see({}, { kind: 'card', data: { card: 7 } }, true).values).toEqual(['unknown']);
+  expect(windows.see([{}], [{ kind: 'card', data: { card: 7 } }], true)[0].values).toEqual(['unknown']);
   expect([logs, windows.problems()]).toEqual([['WINDOWS_UNKNOWN'], [expect.stringContaining('no disk')]]);
 });
 

@@ -9,6 +9,7 @@ import { MAX_RUNS } from '../../src/node/features/windows/pages/run-log.ts';
 import { singlePagesOf } from '../../src/node/features/windows/pages/single-pages.ts';
 import { SimArchiveDisk } from '../../src/sim/edges/archive-disk.ts';
 import { seeded } from '../support/random.ts';
+import { fill, numbersOf } from './pages.ts';
 
 const SMALL = { generation: 300, changedEntries: 40, changedNumbers: 1e6 };
 const HEAD = Buffer.from('head');
@@ -73,7 +74,7 @@ test.each([1, 2, 3, 4])(
     let [store, truth] = [new PageStore(database, SMALL), new Map(former)];
     const states = new Map([['', new Map(truth)]]);
     const read = ({ group, span, isMark, key }) =>
-      isMark ? store.table.readMark(key) : store.table.read(group, 1, span);
+      isMark ? store.table.readMark(key) : numbersOf(store.table.read(group, 1, span));
     const isRight = (place) => isDeepStrictEqual(read(place), truth.get(place.key) ?? []);
     const wrongKeys = () => [...places.values()].filter((place) => !isRight(place));
     const isFull = (error) => expect(error.code).toBe('STORE_DISK_FULL');
@@ -86,7 +87,7 @@ test.each([1, 2, 3, 4])(
       else if (action < 900) {
         const next = random.chance(50) ? [] : [...before.slice(0, 3), step, ...Array(random.below(600)).fill(0.5)];
         if (place.isMark) store.table.writeMark(place.key, [...next], 1e9);
-        else store.table.change(place.group, 1, place.span, 1e9).splice(0, Infinity, ...next);
+        else fill(store.table.change(place.group, 1, place.span, 1e9), next);
         truth.set(place.key, next);
       } else if (action < 950) await (async () => store.tidy(expiryAt(0)))().catch(isFull);
       else if (action < 996) {
@@ -118,7 +119,7 @@ test('the size of the log follows the live groups, and not the number of changes
   const store = new PageStore(database);
   const sizes = [];
   for (let round = 1; round <= 40; round++) {
-    for (let i = 0; i < 1000; i++) store.table.change(groupOf(i), 1, 0, 100).splice(0, 20, ...Array(20).fill(round));
+    for (let i = 0; i < 1000; i++) fill(store.table.change(groupOf(i), 1, 0, 100), Array(20).fill(round));
     await tidyAll(store);
     sizes.push(bytesOn(database));
   }
@@ -126,7 +127,10 @@ test('the size of the log follows the live groups, and not the number of changes
   store.table.change(groupOf(0), 1, 0, 200);
   store.expire();
   await tidyAll(store, 150);
-  expect([store.table.read(groupOf(0), 1, 0)[0], store.table.read(groupOf(1), 1, 0)]).toEqual([40, []]);
+  expect([numbersOf(store.table.read(groupOf(0), 1, 0))[0], numbersOf(store.table.read(groupOf(1), 1, 0))]).toEqual([
+    40,
+    [],
+  ]);
   expect(bytesOn(database)).toBeLessThan(sizes[0] / 50);
 });
 
@@ -147,20 +151,20 @@ test('the number of runs is bounded even if nobody compacts the log', async () =
   const database = memoryDatabase();
   const store = new PageStore(database);
   for (let i = 0; i < 3 * MAX_RUNS; i++) {
-    store.table.change(groupOf(i), 1, 0, 100).push(i);
+    fill(store.table.change(groupOf(i), 1, 0, 100), [i]);
     await commit(store);
     expect(database.files.names().length).toBeLessThanOrEqual(MAX_RUNS);
   }
-  expect(store.table.read(groupOf(1), 1, 0)).toEqual([1]);
+  expect(numbersOf(store.table.read(groupOf(1), 1, 0))).toEqual([1]);
 });
 
 test('a change of a group with many spans writes a bounded number of its pages', async () => {
   const database = memoryDatabase();
   const store = new PageStore(database);
-  for (let span = 0; span < 5000; span++) store.table.change(groupOf(0), 1, span, 100).push(span);
+  for (let span = 0; span < 5000; span++) fill(store.table.change(groupOf(0), 1, span, 100), [span]);
   await commit(store);
   const before = bytesOn(database);
-  store.table.change(groupOf(0), 1, 4999, 100).push(1);
+  fill(store.table.change(groupOf(0), 1, 4999, 100), [1]);
   await commit(store);
   expect(bytesOn(database) - before).toBeLessThan(50 * MAX_GROUP_PAGES);
 });
@@ -168,20 +172,20 @@ test('a change of a group with many spans writes a bounded number of its pages',
 test('after a restart, a new group is seldom looked for on the disk', async () => {
   const database = memoryDatabase();
   const first = new PageStore(database);
-  for (let i = 0; i < 2000; i++) first.table.change(groupOf(i), 1, 0, 100).push(i);
+  for (let i = 0; i < 2000; i++) fill(first.table.change(groupOf(i), 1, 0, 100), [i]);
   await commit(first);
   const { table } = new PageStore(database);
   let reads = 0;
   const read = database.files.read.bind(database.files);
   database.files.read = (...args) => ++reads && read(...args);
-  for (let i = 2000; i < 4000; i++) expect(table.read(groupOf(i), 1, 0)).toEqual([]);
+  for (let i = 2000; i < 4000; i++) expect(numbersOf(table.read(groupOf(i), 1, 0))).toEqual([]);
   expect(reads).toBeLessThan(80);
 });
 
 test('a changed bit anywhere in a run is named at the start, and at the first read or merge while it runs', async () => {
   const database = memoryDatabase();
   const first = new PageStore(database);
-  for (let i = 0; i < 300; i++) first.table.change(groupOf(i), 1, 0, 100).push(i);
+  for (let i = 0; i < 300; i++) fill(first.table.change(groupOf(i), 1, 0, 100), [i]);
   await commit(first);
   const [{ files }, random] = [database, seeded(1)];
   const [name] = files.names();
@@ -204,7 +208,7 @@ test('a changed bit anywhere in a run is named at the start, and at the first re
 test('after a failed sync, no list names a run that may be lost', async () => {
   const database = memoryDatabase();
   const store = new PageStore(database);
-  store.table.change(groupOf(0), 1, 0, 100).push(1);
+  fill(store.table.change(groupOf(0), 1, 0, 100), [1]);
   database.files.sync = () => Promise.reject(full());
   await expect(commit(store)).rejects.toMatchObject({ code: 'STORE_DISK_FULL' });
   delete database.files.sync;

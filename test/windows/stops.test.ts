@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { Counter } from '../../src/agent/windows/counter.ts';
+import { Rows } from '../../src/agent/windows/page.ts';
 import { seriesFor } from '../../src/agent/windows/series.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 
@@ -11,10 +12,10 @@ const SET = parseWindowSet({ kind: 'card', windows: { n: window('count'), gap: w
 function valuesAfter(stopHours, earlier) {
   const stored = new Map();
   const pages = {
-    read: (...key) => stored.get(key.join()) ?? [],
+    read: (...key) => stored.get(key.join()) ?? new Rows(),
     change(group, series, span) {
       const key = [group, series, span].join();
-      return stored.get(key) ?? stored.set(key, []).get(key);
+      return stored.get(key) ?? stored.set(key, new Rows()).get(key);
     },
   };
   const series = seriesFor(SET, [], () => 1);

@@ -4,21 +4,22 @@ import { ReadRecord, RecordReader } from '../records/reader.ts';
 import { MAX_AHEAD_MS } from '../records/time.ts';
 import type { Data } from '../records/values.ts';
 import {
-  addDistinct,
   addReport,
-  addSums,
+  addRow,
+  addToPage,
   bucketsAfter,
   fullestOf,
   hasReport,
   mayHold,
   newestOver,
-  type Page,
+  type Single,
   type Span,
   valueOver,
 } from './buckets.ts';
+import { type OpenPage, type Page, Rows } from './page.ts';
 import { bucketMsOf, reachMsOf, type Series } from './series.ts';
 import { type Counted, numberOfHash, WindowSources } from './sources.ts';
-import { BUCKETS, lateMsOf, sourcesOf, type WindowSet } from './window-set.ts';
+import { BUCKETS, lateMsOf, sourcesOf, type Window, type WindowSet } from './window-set.ts';
 import type { WindowValue } from './window-values.ts';
 
 /** The length of a group's name, which begins the keys of its pages. */
@@ -27,23 +28,16 @@ const NONE: readonly never[] = [];
 
 /** A page has the buckets of one group, which is a value of `by`, in one series and one span of {@link BUCKETS} buckets. */
 export interface Pages {
-  /** Empty if there is none. */
-  read(group: string, series: number, span: number): ArrayLike<number>;
-  /** A page that the caller may change now. It may be deleted after `untilMs`. */
-  change(group: string, series: number, span: number, untilMs: number): Page;
+  /** Empty if there is none. It is valid until the next call. */
+  read(group: string, series: number, span: number): Page;
+  /** A page that the caller may change until its next call. It may be deleted after `untilMs`. */
+  change(group: string, series: number, span: number, untilMs: number): OpenPage;
 }
 
 /** Records that count, but are in no stored page yet. */
 export interface FurtherRecords {
-  /** Those of one group. Undefined if there are none. */
-  of(group: string): FurtherGroup | undefined;
-}
-
-/** A few records are given one by one, and many as pages. */
-export interface FurtherGroup {
-  readonly records?: readonly Placed[];
-  /** The pages of the series at `place`, by span. */
-  readonly pagesOf?: (place: number) => ReadonlyMap<number, Page>;
+  /** Adds rows for a group's records in the series at `place`. They include those in the buckets `first` … `last`. */
+  addRows(group: string, place: number, first: number, last: number, rows: Rows): void;
 }
 
 /** A record at its time. */
@@ -57,6 +51,8 @@ export interface Placed extends Counted {
 export interface Viewpoint {
   /** The time at which the record is counted already. Default: it is not. */
   readonly countedMs?: number | undefined;
+  /** True if {@link more} has the record itself. */
+  readonly isAmongMore?: boolean;
   /** The node's time. Without it, no record is too late. */
   readonly nowMs?: number;
   /** True to give values also to a late record. They may lack buckets that are deleted. */
@@ -68,13 +64,17 @@ export interface Viewpoint {
   readonly stop?: { readonly fromMs: number; readonly toMs: number } | undefined;
 }
 
-/** `own`: the judged record was added to the span, or is counted in its pages already. Undefined if the span does not have it. */
-interface SeenSpan extends Span {
-  readonly own: 'added' | 'counted' | undefined;
+/** The window of the judged record in one series. It is filled again for each record. */
+class SeenSpan implements Span {
+  readonly rows = new Rows();
+  first = Number.NaN;
+  last = Number.NaN;
+  /** The judged record was added to the rows, or is counted in them already. Undefined if they do not have it. */
+  own: 'added' | 'counted' | undefined;
   /** For each later bucket that has records of the group: the window that ends there, if it has the judged record too. */
-  readonly later: readonly Span[];
+  later: readonly Span[] = NONE;
   /** The time of {@link Viewpoint.stop} that the span leaves out, milliseconds. */
-  readonly skippedMs: number;
+  skippedMs = 0;
 }
 
 export class Counter {
@@ -87,6 +87,9 @@ export class Counter {
   readonly #secret: string;
   /** For each window, the place of its series and that of its field. */
   readonly #places: readonly { readonly series: number; readonly column: number }[];
+  /** One for each series. */
+  readonly #spans: readonly SeenSpan[];
+  readonly #single: { -readonly [Name in keyof Single]: Single[Name] };
 
   /** `ofWindows`: the series of each window. `secret` keys the hashes. */
   constructor(set: WindowSet, ofWindows: readonly Series[], pages: Pages, secret: string) {
@@ -98,6 +101,9 @@ export class Counter {
       series: this.series.indexOf(series),
       column: series.fields.indexOf(set.windows[i]!.field ?? ''),
     }));
+    this.#spans = this.series.map(() => new SeenSpan());
+    const values = new Float64Array(Math.max(0, ...this.series.map(({ fields }) => fields.length)));
+    this.#single = { bucket: Number.NaN, timeMs: Number.NaN, values, at: 0 };
     this.sources = new WindowSources(set.time, this.series, (text) => this.hashOf(text));
     this.#reader = new RecordReader(sourcesOf(set));
   }
@@ -122,29 +128,20 @@ export class Counter {
     return reachMsOf(series) + MAX_AHEAD_MS + (lateMsOf(this.set) ?? 0);
   }
 
-  /** True if the series at `place` counts a record. */
-  counts(record: Placed, place: number): boolean {
+  /** True if the series at `place` counts the records that have a group and a time in it. */
+  takes(place: number, isOwn: boolean): boolean {
     const series = this.series[place]!;
-    return series.type !== 'labels' && (!series.isOwn || record.isOwn) && hasPage(record, place);
+    return series.type !== 'labels' && (!series.isOwn || isOwn);
   }
 
-  /** The span of the page that has a record's bucket in the series at `place`. */
-  spanOf({ timeMs }: Placed, place: number): number {
-    return Math.floor(Math.floor(timeMs / bucketMsOf(this.series[place]!)) / BUCKETS);
-  }
-
-  /** Adds a record to a page of the series at `place`. */
-  addTo(page: Page, { timeMs, numbers }: Placed, place: number): void {
-    const series = this.series[place]!;
-    const bucket = Math.floor(timeMs / bucketMsOf(series));
-    const own = numbers[place]!;
-    if (series.type === 'sums') addSums(page, bucket, timeMs, own);
-    else if (!Number.isNaN(own[0])) addDistinct(page, bucket, own[0]!);
+  bucketOf(timeMs: number, place: number): number {
+    return Math.floor(timeMs / bucketMsOf(this.series[place]!));
   }
 
   /** Counts a record in one series. `nowMs` is the clock by which its page is deleted later. */
   count(record: Placed, place: number, nowMs: number): void {
-    if (this.counts(record, place)) this.addTo(this.#change(record, place, nowMs), record, place);
+    if (this.takes(place, record.isOwn) && hasPage(record, place))
+      addToPage(this.#change(record, place, nowMs), this.series[place]!, this.#singleOf(record, place));
   }
 
   /**
@@ -158,10 +155,9 @@ export class Counter {
   ): void {
     if (!hasPage(record, place)) return;
     const series = this.series[place]!;
-    const [bucket, member] = [Math.floor(record.timeMs / bucketMsOf(series)), this.memberOf(report.member)];
+    const [bucket, member] = [this.bucketOf(record.timeMs, place), this.memberOf(report.member)];
     const former = report.change < 0 ? record.former?.groups[place] : undefined;
-    const isFormer =
-      former && hasReport(this.#pages.read(former, series.id, this.spanOf(record, place)), bucket, member);
+    const isFormer = former && hasReport(this.#pages.read(former, series.id, spanOf(bucket)), bucket, member);
     const page = this.#change(isFormer ? { ...record, ...record.former } : record, place, nowMs);
     addReport(page, bucket, member, report.change);
     if (report.isOnly) addReport(page, bucket, 0, report.change);
@@ -177,111 +173,121 @@ export class Counter {
     if (Number.isNaN(record.timeMs)) return this.#places.map(() => 'no time');
     const ageMs = viewpoint.mayBeLate ? 0 : (viewpoint.nowMs ?? record.timeMs) - record.timeMs;
     if (ageMs > (lateMsOf(this.set) ?? ageMs)) return this.#places.map(() => 'late');
-    const spans = new Array<SeenSpan | undefined>(this.series.length);
-    let further: FurtherGroup | undefined;
-    for (let place = 0; place < spans.length; place++) {
-      const group = record.groups[place];
-      if (group === undefined) continue;
-      if (place === 0 || group !== record.groups[place - 1]) further = viewpoint.more?.of(group);
-      spans[place] = this.#spanAround(record, place, viewpoint, further);
-    }
-    return this.#places.map(({ series: place, column }, i): WindowValue => {
-      const { measure, by, field } = this.set.windows[i]!;
-      const unusable = record.unusable && [...record.unusable].find(([path]) => path === field || by.includes(path));
-      if (unusable) return `unusable: ${unusable.join(' ')}`;
-      const span = spans[place];
-      if (span === undefined) return null;
-      const series = this.series[place]!;
-      if (measure === 'since') {
-        if (span.later.length > 0) return 0;
-        const ownMs = span.own && (span.own === 'added' ? record.timeMs : viewpoint.countedMs);
-        const newestMs = newestOver(span, series.fields.length, ownMs);
-        const skippedMs = span.skippedMs > 0 && newestMs < viewpoint.stop!.toMs - MAX_AHEAD_MS ? span.skippedMs : 0;
-        return newestMs < 0 ? null : Math.max(0, record.timeMs - newestMs - skippedMs) / 1000;
-      }
-      const value = valueOver(
-        span.later.length === 0 ? span : fullestOf([span, ...span.later], series, measure, column),
-        series,
-        measure,
-        column,
-      );
-      return value === null || Number.isFinite(value) ? value : 'unknown';
-    });
+    for (let place = 0; place < this.series.length; place++)
+      if (record.groups[place] !== undefined) this.#fillSpan(record, place, viewpoint);
+    const values = new Array<WindowValue>(this.#places.length);
+    for (let i = 0; i < values.length; i++) values[i] = this.#valueOf(i, record, viewpoint);
+    return values;
   }
 
-  /** The window of a record in the series at `place`. Most windows are empty, so lists are made only when they get an entry. */
-  #spanAround(record: Placed, place: number, viewpoint: Viewpoint, further?: FurtherGroup): SeenSpan {
-    const { countedMs, isQuery, nowMs = Number.POSITIVE_INFINITY } = viewpoint;
+  #valueOf(window: number, record: Placed, viewpoint: Viewpoint): WindowValue {
+    const { series: place, column } = this.#places[window]!;
+    const unusable = record.unusable && unusableFor(this.set.windows[window]!, record.unusable);
+    if (unusable) return `unusable: ${unusable.join(' ')}`;
+    if (record.groups[place] === undefined) return null;
+    const { measure } = this.set.windows[window]!;
+    const span = this.#spans[place]!;
     const series = this.series[place]!;
-    const bucketMs = bucketMsOf(series);
-    const last = Math.floor(record.timeMs / bucketMs);
-    let first = last - BUCKETS;
-    const furthest = isQuery ? last : Math.min(last + BUCKETS, Math.floor((nowMs + MAX_AHEAD_MS) / bucketMs));
-    let pages = this.#pagesOver(record, place, first, furthest, further);
-    let skippedMs = 0;
-    const { stop } = viewpoint;
-    if (stop !== undefined && record.timeMs >= stop.toMs - MAX_AHEAD_MS) {
-      const stopMs = stop.toMs - stop.fromMs;
-      const earlier = Math.floor((record.timeMs - stopMs) / bucketMs) - BUCKETS;
-      const end = Math.min(earlier + BUCKETS, Math.floor(first / BUCKETS) * BUCKETS - 1);
-      const all = end < earlier ? pages : [...this.#pagesOver(record, place, earlier, end, further), ...pages];
-      const [from, to] = [stop.fromMs + MAX_AHEAD_MS, stop.toMs - MAX_AHEAD_MS].map((ms) => Math.floor(ms / bucketMs));
-      // A record within the stop shows that its time has passed: the other members went on.
-      if (bucketsAfter(all, series, from!, to! - 1) === undefined) [first, pages, skippedMs] = [earlier, all, stopMs];
+    if (measure === 'since') {
+      if (span.later.length > 0) return 0;
+      const ownMs = span.own && (span.own === 'added' ? record.timeMs : viewpoint.countedMs);
+      const newestMs = newestOver(span, series, ownMs);
+      const skippedMs = span.skippedMs > 0 && newestMs < viewpoint.stop!.toMs - MAX_AHEAD_MS ? span.skippedMs : 0;
+      return newestMs < 0 ? null : Math.max(0, record.timeMs - newestMs - skippedMs) / 1000;
     }
+    const fullest = span.later.length === 0 ? span : fullestOf([span, ...span.later], series, measure, column);
+    const value = valueOver(fullest, series, measure, column);
+    return value === null || Number.isFinite(value) ? value : 'unknown';
+  }
+
+  #fillSpan(record: Placed, place: number, viewpoint: Viewpoint): void {
+    const { countedMs, isQuery, stop, nowMs = Number.POSITIVE_INFINITY } = viewpoint;
+    const series = this.series[place]!;
+    const span = this.#spans[place]!;
+    const { rows } = span;
+    const last = this.bucketOf(record.timeMs, place);
+    const furthest = isQuery ? last : Math.min(last + BUCKETS, this.bucketOf(nowMs + MAX_AHEAD_MS, place));
+    span.first = last - BUCKETS;
+    span.last = last;
+    span.skippedMs = 0;
+    rows.resize(0);
+    if (stop !== undefined && record.timeMs >= stop.toMs - MAX_AHEAD_MS)
+      this.#readAround(stop, record, place, furthest);
+    else this.#readPages(record, place, span.first, furthest);
     // The page that has counted a repeated record may be deleted by now.
     const isCounted =
       countedMs !== undefined &&
-      isBetween(countedMs / bucketMs, first, last) &&
-      mayHold(pages, series, Math.floor(countedMs / bucketMs), record.numbers[place]!);
-    const isAdded = !isCounted && isQuery !== true && this.counts(record, place);
-    const own = isAdded ? 'added' : isCounted ? 'counted' : undefined;
-    const singles = isAdded ? [record] : [];
-    let ends = bucketsAfter(pages, series, last, furthest);
-    for (const other of further?.records ?? NONE) {
-      const bucket = Math.floor(other.timeMs / bucketMs);
-      if (!this.counts(other, place) || !isBetween(bucket, first, furthest)) continue;
-      singles.push(other);
-      if (bucket > last) ends = (ends ?? new Set<number>()).add(bucket);
-    }
-    if (ends === undefined) return { first, last, pages, singles, place, own, later: NONE, skippedMs };
-    const endingAt = (end: number): Span => {
-      const begin = first + end - last;
-      const within = singles.filter(({ timeMs }) => isBetween(timeMs / bucketMs, begin, end));
-      return { first: begin, last: end, pages, singles: within, place };
-    };
-    return { ...endingAt(last), own, later: [...ends].sort((a, b) => a - b).map(endingAt), skippedMs };
+      isBetween(this.bucketOf(countedMs, place), span.first, last) &&
+      (viewpoint.isAmongMore === true ||
+        mayHold(rows, series, this.bucketOf(countedMs, place), record.numbers[place]!));
+    const isAdded = !isCounted && isQuery !== true && this.takes(place, record.isOwn);
+    span.own = isAdded ? 'added' : isCounted ? 'counted' : undefined;
+    if (isAdded) addRow(rows, series, this.#singleOf(record, place));
+    viewpoint.more?.addRows(record.groups[place]!, place, span.first, furthest, rows);
+    const ends = bucketsAfter(rows, series, last, furthest);
+    span.later = ends === undefined ? NONE : movedTo(ends, span);
   }
 
-  /** The pages that may have the buckets `first` … `last` of a record's group, in the series at `place`. */
-  #pagesOver(record: Placed, place: number, first: number, last: number, further?: FurtherGroup): Span['pages'] {
+  /** Reads the pages of a span that may leave out a stop, and moves its first bucket if it does. */
+  #readAround({ fromMs, toMs }: NonNullable<Viewpoint['stop']>, record: Placed, place: number, furthest: number): void {
+    const span = this.#spans[place]!;
+    const earlier = this.bucketOf(record.timeMs - (toMs - fromMs), place) - BUCKETS;
+    const end = Math.min(earlier + BUCKETS, spanOf(span.first) * BUCKETS - 1);
+    if (end >= earlier) this.#readPages(record, place, earlier, end);
+    this.#readPages(record, place, span.first, furthest);
+    const [from, to] = [this.bucketOf(fromMs + MAX_AHEAD_MS, place), this.bucketOf(toMs - MAX_AHEAD_MS, place)];
+    // A record within the stop shows that its time has passed: the other members went on.
+    if (bucketsAfter(span.rows, this.series[place]!, from, to - 1) !== undefined) return;
+    span.first = earlier;
+    span.skippedMs = toMs - fromMs;
+  }
+
+  /** Adds the pages that may have the buckets `first` … `last` of a record's group to the span at `place`. */
+  #readPages(record: Placed, place: number, first: number, last: number): void {
     const { id } = this.series[place]!;
-    const [group, former = group] = [record.groups[place]!, record.former?.groups[place]];
-    let pages: Span['pages'] = NONE;
-    for (let at = Math.floor(first / BUCKETS); at * BUCKETS <= last; at++) {
-      const stored = this.#pages.read(group, id, at);
-      if (stored.length > 0) pages = [...pages, stored];
-      if (former !== group) pages = [...pages, this.#pages.read(former, id, at)];
-      const unstored = further?.pagesOf?.(place).get(at);
-      if (unstored !== undefined) pages = [...pages, unstored];
+    const { rows } = this.#spans[place]!;
+    const group = record.groups[place]!;
+    const former = record.former?.groups[place] ?? group;
+    for (let at = spanOf(first); at * BUCKETS <= last; at++) {
+      rows.append(this.#pages.read(group, id, at));
+      if (former !== group) rows.append(this.#pages.read(former, id, at));
     }
-    return pages;
   }
 
-  #change(record: Placed, place: number, nowMs: number): Page {
+  /** It is valid until the next call. */
+  #singleOf({ timeMs, numbers }: Placed, place: number): Single {
+    const single = this.#single;
+    const own = numbers[place]!;
+    single.bucket = this.bucketOf(timeMs, place);
+    single.timeMs = timeMs;
+    for (let i = 0; i < own.length; i++) single.values[i] = own[i]!;
+    return single;
+  }
+
+  #change({ groups, timeMs }: Placed, place: number, nowMs: number): OpenPage {
     const series = this.series[place]!;
-    return this.#pages.change(
-      record.groups[place]!,
-      series.id,
-      this.spanOf(record, place),
-      nowMs + this.keepMsOf(series),
-    );
+    const span = spanOf(this.bucketOf(timeMs, place));
+    return this.#pages.change(groups[place]!, series.id, span, nowMs + this.keepMsOf(series));
   }
 }
 
-/** True if a time, counted in buckets, is in one of the buckets `first` … `last`. */
-function isBetween(buckets: number, first: number, last: number): boolean {
-  return buckets >= first && buckets < last + 1;
+/** The span of the page that has a bucket. */
+export function spanOf(bucket: number): number {
+  return Math.floor(bucket / BUCKETS);
+}
+
+/** The windows of the same length that end at these buckets, the earliest first. */
+function movedTo(ends: ReadonlySet<number>, { first, last, rows }: Span): Span[] {
+  return [...ends].sort((a, b) => a - b).map((end) => ({ first: first + end - last, last: end, rows }));
+}
+
+/** The first unusable field that a window needs, and its problem. */
+function unusableFor({ by, field }: Window, problems: ReadonlyMap<string, string>): [string, string] | undefined {
+  return [...problems].find(([path]) => path === field || by.includes(path));
+}
+
+function isBetween(bucket: number, first: number, last: number): boolean {
+  return bucket >= first && bucket <= last;
 }
 
 function hasPage({ groups, timeMs }: Placed, place: number): boolean {

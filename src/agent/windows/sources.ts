@@ -42,6 +42,10 @@ export function numberOfHash(hash: string): number {
   return Buffer.from(hash, 'latin1').readUIntLE(0, 6);
 }
 
+function withTexts(cells: Cells, texts: ReadonlyMap<number, string>): Cells {
+  return cells.map((cell, i) => texts.get(i) ?? cell);
+}
+
 export class WindowSources {
   readonly #time: Column<'time'> | undefined;
   readonly #columns: Column<'id' | 'number'>[] = [];
@@ -67,26 +71,28 @@ export class WindowSources {
     this.#written = this.#columns.map(({ path }) => new Column(path, 'value'));
   }
 
-  /** The places of the first series with each `by`. */
+  /** For each series, the place of the first one with the same `by`. */
   get groupPlaces(): number[] {
-    return this.#readings.flatMap(({ groupAs }, place) => (groupAs === place ? place : []));
+    return this.#readings.map(({ groupAs }) => groupAs);
   }
 
   of(record: ReadRecord): Counted {
-    const cells = this.#columns.map((column) => record.value(column));
+    const cells = new Array<Cells[number]>(this.#columns.length);
     let unusable: Map<string, string> | undefined;
-    let asWritten: Cells | undefined;
+    let respelled: Map<number, string> | undefined;
     for (let i = 0; i < cells.length; i++) {
-      const cell = cells[i];
+      const written = record.value(this.#written[i]!);
+      const cell = this.#columns[i]!.cellOf(written);
+      cells[i] = cell;
       if (cell instanceof Unusable)
         unusable = (unusable ?? new Map<string, string>()).set(this.#columns[i]!.path, cell.problem);
-      const written = typeof cell === 'string' && record.value(this.#written[i]!);
-      if (typeof written === 'string' && written !== cell) asWritten = (asWritten ?? cells).with(i, written);
+      if (typeof cell === 'string' && typeof written === 'string' && written !== cell)
+        respelled = (respelled ?? new Map<number, string>()).set(i, written);
     }
     const time = this.#time && record.value(this.#time);
     const statedMs = this.#time && (typeof time === 'number' && time >= 0 ? time : Number.NaN);
     const { groups, numbers } = this.#entriesOf(cells);
-    return { statedMs, groups, numbers, unusable, former: asWritten && this.#entriesOf(asWritten) };
+    return { statedMs, groups, numbers, unusable, former: respelled && this.#entriesOf(withTexts(cells, respelled)) };
   }
 
   /** The fields of `by` that a record does not have. */
@@ -102,7 +108,7 @@ export class WindowSources {
       const reading = this.#readings[place]!;
       const { groupAs, numbersAs, fields } = reading;
       groups[place] = groupAs < place ? groups[groupAs] : this.#groupOf(cells, reading);
-      numbers[place] = numbersAs < place ? numbers[numbersAs]! : fields.map((i) => this.#numberOf(cells[i]));
+      numbers[place] = numbersAs < place ? numbers[numbersAs]! : this.#numbersOf(cells, fields);
     }
     return { groups, numbers };
   }
@@ -117,8 +123,13 @@ export class WindowSources {
     return this.#hashOf(`${head}${ids}]]`);
   }
 
-  #numberOf(cell: Cells[number]): number {
-    if (typeof cell === 'string') return numberOfHash(this.#hashOf(cell));
-    return typeof cell === 'number' ? cell : Number.NaN;
+  #numbersOf(cells: Cells, fields: readonly number[]): number[] {
+    const numbers = new Array<number>(fields.length);
+    for (let i = 0; i < fields.length; i++) {
+      const cell = cells[fields[i]!];
+      if (typeof cell === 'string') numbers[i] = numberOfHash(this.#hashOf(cell));
+      else numbers[i] = typeof cell === 'number' ? cell : Number.NaN;
+    }
+    return numbers;
   }
 }

@@ -2,8 +2,8 @@
  * The pages of a table's windows, packed outside the heap. A sorted table needs only the two newest spans of each series. So when the
  * memory is full, the spans that were used longest ago go to the disk whole.
  */
-import type { Page } from '../../agent/windows/buckets.ts';
 import type { Pages } from '../../agent/windows/counter.ts';
+import { NO_PAGE, type OpenPage, type Page, pageOf, Rows } from '../../agent/windows/page.ts';
 
 export interface PageDisk {
   get(key: Uint8Array): Uint8Array | undefined;
@@ -23,31 +23,30 @@ const SPAN_WEIGHT = 8;
 /** Room for pages that grow, as a share of the numbers in use. */
 const HEADROOM = 0.3;
 const PAGES_PER_WRITE = 20_000;
-const NO_PAGE = new Float64Array(0);
 
 /** The pages of one series in one span of time. Each is its length and then its numbers. One that grows moves to the end. */
 class Span {
   readonly places = new Map<string, number>();
-  numbers = NO_PAGE;
+  numbers = new Float64Array(0);
   usedAt = 0;
   #end = 0;
   #used = 0;
 
-  pageAt(at: number): Float64Array {
-    return this.numbers.subarray(at + 1, at + 1 + this.numbers[at]!);
+  pageAt(at: number): Page {
+    return { numbers: this.numbers, from: at + 1, to: at + 1 + this.numbers[at]! };
   }
 
-  set(group: string, page: Page): void {
+  set(group: string, { numbers, to: length }: Rows): void {
     let at = this.places.get(group);
-    this.#used += page.length - (at === undefined ? -1 : this.numbers[at]!);
-    if (at === undefined || page.length > this.numbers[at]!) {
-      if (this.#end + page.length >= this.numbers.length) this.#compact(page.length + 1);
+    this.#used += length - (at === undefined ? -1 : this.numbers[at]!);
+    if (at === undefined || length > this.numbers[at]!) {
+      if (this.#end + length >= this.numbers.length) this.#compact(length + 1);
       at = this.#end;
-      this.#end += page.length + 1;
+      this.#end += length + 1;
       this.places.set(group, at);
     }
-    this.numbers[at] = page.length;
-    this.numbers.set(page, at + 1);
+    this.numbers[at] = length;
+    for (let i = 0; i < length; i++) this.numbers[at + 1 + i] = numbers[i]!;
   }
 
   #compact(room: number): void {
@@ -70,7 +69,8 @@ export class TablePages implements Pages {
   /** For each series, the newest span that has pages on the disk. */
   readonly #stored = new Map<number, number>();
   /** The page that the caller is changing. */
-  #open: { readonly group: string; readonly name: string; readonly page: Page } | undefined;
+  #open: { readonly group: string; readonly name: string } | undefined;
+  readonly #changed = new Rows();
   #numbers = 0;
   #pages = 0;
   #uses = 0;
@@ -80,7 +80,7 @@ export class TablePages implements Pages {
     this.#limits = limits;
   }
 
-  read(group: string, series: number, number: number): Float64Array {
+  read(group: string, series: number, number: number): Page {
     this.#close();
     const name = `${series}.${number}`;
     const span = this.#spans.get(name);
@@ -90,21 +90,22 @@ export class TablePages implements Pages {
     if (this.#stored.size === 0) return NO_PAGE;
     const isStored = number <= (this.#stored.get(series) ?? Number.NEGATIVE_INFINITY);
     const value = isStored ? this.#disk.get(Buffer.from(name + group, 'latin1')) : undefined;
-    return value === undefined ? NO_PAGE : new Float64Array(new Uint8Array(value.subarray(0, value.length)).buffer);
+    return value === undefined
+      ? NO_PAGE
+      : pageOf(new Float64Array(new Uint8Array(value.subarray(0, value.length)).buffer));
   }
 
-  /** The caller may change the page until its next call. */
-  change(group: string, series: number, number: number): Page {
+  change(group: string, series: number, number: number): OpenPage {
     const stored = this.read(group, series, number);
-    const page: Page = [];
-    for (let i = 0; i < stored.length; i++) page.push(stored[i]!);
-    this.#open = { group, name: `${series}.${number}`, page };
-    return page;
+    this.#changed.resize(0);
+    this.#changed.append(stored);
+    this.#open = { group, name: `${series}.${number}` };
+    return this.#changed;
   }
 
   #close(): void {
     if (this.#open === undefined) return;
-    const { group, name, page } = this.#open;
+    const { group, name } = this.#open;
     this.#open = undefined;
     let span = this.#spans.get(name);
     if (span === undefined) {
@@ -113,7 +114,7 @@ export class TablePages implements Pages {
       this.#pages += SPAN_WEIGHT;
     }
     const [numbers, pages] = [span.numbers.length, span.places.size];
-    span.set(group, page);
+    span.set(group, this.#changed);
     span.usedAt = ++this.#uses;
     this.#numbers += span.numbers.length - numbers;
     this.#pages += span.places.size - pages;
@@ -130,7 +131,8 @@ export class TablePages implements Pages {
       const groups = [...span.places.keys()].sort();
       for (let from = 0; from < groups.length; from += PAGES_PER_WRITE) {
         const writes = groups.slice(from, from + PAGES_PER_WRITE).map((group) => {
-          const { buffer, byteOffset, byteLength } = span.pageAt(span.places.get(group)!);
+          const page = span.pageAt(span.places.get(group)!);
+          const { buffer, byteOffset, byteLength } = page.numbers.subarray(page.from, page.to);
           return { key: Buffer.from(name + group, 'latin1'), value: new Uint8Array(buffer, byteOffset, byteLength) };
         });
         this.#disk.writeThrough(writes);

@@ -14,8 +14,6 @@ export interface RecentCommit {
   readonly index: number;
   readonly timeMs: number;
   readonly decisions: DecisionList;
-  /** The leaves of the decisions. */
-  readonly leaves: Buffer;
   /** See {@link RecentDecision.kind}. */
   readonly kinds: readonly string[];
   readonly hasRuling: boolean;
@@ -44,10 +42,13 @@ export class RecentDecision {
     return this.#commit.timeMs;
   }
 
-  /** The proposal's id, with one character for each byte. */
-  get idText(): string {
-    const at = this.#commit.decisions.idAt(this.cursor.position);
-    return this.#commit.leaves.toString('latin1', at, at + DIGEST_BYTES);
+  /** It has the proposal's id from {@link idAt} on. */
+  get ids(): Uint8Array {
+    return this.#commit.decisions.leaves;
+  }
+
+  get idAt(): number {
+    return this.#commit.decisions.idAt(this.cursor.position);
   }
 
   get hasKey(): boolean {
@@ -93,12 +94,10 @@ export class RecentCommits {
       hasKeys[i] = Number(sender.length === DIGEST_BYTES);
       return statedKind(body) ?? '';
     });
-    const leaves = Buffer.from(decisions.leaves.buffer, decisions.leaves.byteOffset, decisions.leaves.length);
     this.#commits.set(index, {
       index,
       timeMs,
       decisions,
-      leaves,
       kinds,
       hasRuling: kinds.includes(RULING_KIND),
       hasKeys,

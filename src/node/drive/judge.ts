@@ -115,8 +115,12 @@ export interface JudgeParts {
   readonly clock: Clock;
   readonly metrics?: Pick<NodeMetrics, 'startTimer'>;
   readonly windows?: {
-    /** Undefined for a kind without windows. Never throws. */
-    see(proposal: IdentifiedProposal, item: ProposalData, isOwn: boolean): SeenWindows | undefined;
+    /** Gives undefined for a kind without windows, and where there is no item. Never throws. */
+    see(
+      proposals: readonly IdentifiedProposal[],
+      items: readonly (ProposalData | null)[],
+      isOwn: boolean,
+    ): (SeenWindows | undefined)[];
     /** Returns a promise if records of these kinds should wait for their windows. */
     untilKnown(kinds: readonly (string | undefined)[], windowMs: number): Promise<void> | undefined;
   };
@@ -290,9 +294,8 @@ export class Judge {
       ruled[place] === undefined ? (reading?.scan(proposal.proposal) ?? application.describe(proposal)) : null,
     );
     const read = agent.readers?.read<null>(items) ?? items;
-    const seen = items.map((item, place) =>
-      isChecked(item) ? this.#parts.windows?.see(proposals[place]!, read[place]!, author === OWN) : undefined,
-    );
+    const checked = read.map((item, place) => (isChecked(items[place]) ? item : null));
+    const seen = this.#parts.windows?.see(proposals, checked, author === OWN) ?? [];
     const judged = read
       .map((item, place) => item && (seen[place] ? withWindows(item, seen[place].set, seen[place].values) : item))
       .filter((item) => item !== null);

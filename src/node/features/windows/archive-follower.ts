@@ -105,16 +105,17 @@ export class ArchiveFollower {
     const oldestMs = Math.min(...group.progress.map(({ series }) => this.#parts.time.earliestMs() - reachMsOf(series)));
     const end = cursorBehind(archive.finalCommit);
     const last = limit !== undefined && compareCursors(limit, end) < 0 ? limit : end;
+    const nowMs = clock.systemMs();
     let work = 0;
     for (const decision of archive.follow(group.cursor, last.commit)) {
       if (compareCursors(decision.cursor, last) > 0) break;
       if (work >= WORK_PER_TURN || book.pages.isFlushDue) {
         const { timeMs } = decision instanceof RecentDecision ? decision : decision.entry;
-        if (timeMs < clock.systemMs() + (time.followsCommits ? time.commitAheadMs : 0) - MAX_LAG_MS)
+        if (timeMs < nowMs + (time.followsCommits ? time.commitAheadMs : 0) - MAX_LAG_MS)
           for (const progress of group.progress) this.#current.delete(progress);
         return true;
       }
-      const isTaken = decision instanceof RecentDecision && this.#takeRecent(group, decision);
+      const isTaken = decision instanceof RecentDecision && this.#takeRecent(group, decision, nowMs);
       work += isTaken ? RECENT_WORK : this.#take(group, archive.whole(decision), oldestMs);
       moveTo(decision.cursor);
     }
@@ -129,11 +130,11 @@ export class ArchiveFollower {
   }
 
   /** Returns false if the decision must be read from the archive. */
-  #takeRecent({ kinds }: Group, decision: RecentDecision): boolean {
+  #takeRecent({ kinds }: Group, decision: RecentDecision, nowMs: number): boolean {
     const { kind } = decision;
     if (kind === '' || kind === LABELS_KIND) return false;
     const own = kinds.get(kind);
-    return own === undefined || own.windows.countSeen(decision, own.places);
+    return own === undefined || own.windows.countSeen(decision, own.places, nowMs);
   }
 
   /** Returns the work that it took. */

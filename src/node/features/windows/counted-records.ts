@@ -130,12 +130,6 @@ export class CountedRecords {
     return true;
   }
 
-  /** Counts a record that needs no mark. */
-  count(record: Placed, places: readonly number[]): void {
-    const nowMs = this.#parts.clock.systemMs();
-    for (const place of places) this.#counter.count(record, place, nowMs);
-  }
-
   /** The time in the mark of a record; undefined if it has none. */
   markedMsOf(identity: string): number | undefined {
     return this.#parts.book.pages.readMark(`${identity}m`)[0];

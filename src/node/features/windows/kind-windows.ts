@@ -1,20 +1,36 @@
 import type { ReadRecord } from '../../../agent/records/reader.ts';
 import { MAX_AHEAD_MS } from '../../../agent/records/time.ts';
-import { Counter, type Placed } from '../../../agent/windows/counter.ts';
+import { Counter, type Placed, type Viewpoint } from '../../../agent/windows/counter.ts';
 import { reachMsOf } from '../../../agent/windows/series.ts';
 import { lateMsOf, type WindowSet } from '../../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
+import { recordIn } from '../../../app/record-format.ts';
 import type { IdentifiedProposal, Proposal } from '../../../protocol/types.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
 import type { RecentDecision } from '../../archive/recent-commits.ts';
 import { compareCursors } from '../../archive/segment.ts';
-import { CountedRecords, keyHashOf, textOf, wasAhead } from './counted-records.ts';
+import { CountedRecords, wasAhead } from './counted-records.ts';
 import { InFlight } from './in-flight.ts';
 import { KindImports } from './kind-imports.ts';
 import { KindLabels } from './kind-labels.ts';
 import type { KindParts } from './kind-parts.ts';
 import { countedTimeOf } from './kind-parts.ts';
+import { END } from './slot-lists.ts';
 import type { Progress } from './window-book.ts';
+
+/** The clocks, and the windows of one kind that are not filled. Records that are seen together share them. */
+export interface Moment {
+  readonly nowMs: number;
+  /** By the monotonic clock. */
+  readonly seenMs: number;
+  readonly stop: Viewpoint['stop'];
+  /** For each window, true if it is unknown. Undefined if none is. */
+  readonly unknown: readonly boolean[] | undefined;
+}
+
+export function hiding(values: readonly WindowValue[], unknown: Moment['unknown']): readonly WindowValue[] {
+  return unknown === undefined ? values : values.map((value, i) => (unknown[i] ? 'unknown' : value));
+}
 
 export class KindWindows {
   readonly counter: Counter;
@@ -42,17 +58,14 @@ export class KindWindows {
     this.#counted = counted;
     this.labels = new KindLabels(parts, counter, counted);
     this.imports = new KindImports(parts, { counter, counted, labels: this.labels, progress });
-    for (const { name, seen } of former?.inFlight.all() ?? []) {
-      const record = this.counter.place(
-        this.counter.read(counted.read(seen.item.data)),
-        seen.record.timeMs,
-        seen.record.isOwn,
-      );
-      const values = this.counter.valuesOf(record, {
+    for (const seen of former?.inFlight.all() ?? []) {
+      const { timeMs, isOwn } = seen.record;
+      const record = counter.place(counter.read(counted.read(recordIn(seen.proposal).data)), timeMs, isOwn);
+      const values = counter.valuesOf(record, {
         more: this.inFlight,
         nowMs: Math.max(record.timeMs, clock.systemMs()),
       });
-      this.inFlight.add(name, { ...seen, record, values });
+      this.inFlight.add({ ...seen, record, values });
     }
   }
 
@@ -61,27 +74,24 @@ export class KindWindows {
     return this.#ofWindows[window]!;
   }
 
-  /** The values for a vote. With `isKept`, the record counts from now on for those that are seen later. `known` hides the values of windows that are not filled. Throws the codes of the archive. */
+  /** The values for a vote. With `isKept`, the record counts from now on for those that are seen later. Throws the codes of the archive. */
   see(
     { id, proposal }: IdentifiedProposal,
     item: ReadRecord,
-    nowMs: number,
+    { nowMs, seenMs, stop, unknown }: Moment,
     isOwn: boolean,
     isKept: boolean,
-    known: (values: readonly WindowValue[]) => readonly WindowValue[],
   ): readonly WindowValue[] {
     const { counter, inFlight } = this;
-    const name = inFlight.nameOf(proposal);
-    const earlier = inFlight.withName(name);
-    if (earlier !== undefined) return known(earlier.seen.values);
+    const identity = inFlight.identityFor(proposal);
+    const earlier = inFlight.find(proposal, identity);
+    if (earlier !== END) return hiding(inFlight.valuesAt(earlier), unknown);
     const record = counter.place(counter.read(item), nowMs, isOwn);
     const first = this.#counted.firstAttemptOf(proposal, record);
-    const countedMs = this.#countedMsOf(proposal, name, record, first);
-    const stop = this.#parts.time.doubtedStop;
-    const values = known(counter.valuesOf(record, { countedMs, nowMs, more: inFlight, stop }));
-    if (countedMs !== undefined || !isKept) return values;
-    const seenMs = this.#parts.clock.now();
-    inFlight.add(name, { id: textOf(id), proposal, item, record, values, seenMs, isFirst: first === undefined });
+    const countedMs = this.#countedMsOf(proposal, identity, record, first);
+    const values = hiding(counter.valuesOf(record, { countedMs, nowMs, more: inFlight, stop }), unknown);
+    if (countedMs === undefined && isKept)
+      inFlight.add({ id, proposal, identity, record, values, seenMs, isFirst: first === undefined });
     return values;
   }
 
@@ -90,27 +100,32 @@ export class KindWindows {
     decision: ArchivedDecision,
     proposal: Proposal,
     item: ReadRecord,
-    nowMs: number,
+    { nowMs, stop, unknown }: Moment,
   ): { readonly values: readonly WindowValue[]; readonly isLate: boolean } {
-    const [{ counter, inFlight }, counted] = [this, this.#counted];
-    const name = inFlight.nameOf(proposal);
-    const held = inFlight.withName(name)?.seen.record;
-    const decidedMs = countedTimeOf(this.#parts, decision.entry.timeMs);
-    const record = held ?? counter.place(counter.read(item), decidedMs, counted.isOwn(decision));
-    const countedMs =
-      held?.timeMs ?? this.#countedMsOf(proposal, name, record, counted.firstAttemptOf(proposal, record));
-    const more = { of: (group: string) => inFlight.pagesOf(group) };
-    const stop = this.#parts.time.doubtedStop;
+    const [{ counter, inFlight: more }, counted] = [this, this.#counted];
+    const identity = more.identityFor(proposal);
+    const slot = more.find(proposal, identity);
+    const isAmongMore = slot !== END;
+    const decidedMs = isAmongMore ? more.recordAt(slot).timeMs : Math.min(decision.entry.timeMs, nowMs);
+    const record = counter.place(counter.read(item), decidedMs, counted.isOwn(decision));
+    const countedMs = isAmongMore
+      ? record.timeMs
+      : this.#countedMsOf(proposal, identity, record, counted.firstAttemptOf(proposal, record));
     return {
-      values: counter.valuesOf(record, { countedMs, nowMs, more, stop, mayBeLate: true }),
+      values: hiding(counter.valuesOf(record, { countedMs, nowMs, more, isAmongMore, stop, mayBeLate: true }), unknown),
       isLate: nowMs - record.timeMs > MAX_AHEAD_MS + (lateMsOf(counter.set) ?? 0),
     };
   }
 
-  /** The time at which the series have counted a record already. `name`: see {@link InFlight.nameOf}. `first`: its first decision. */
-  #countedMsOf(proposal: Proposal, name: string, record: Placed, first?: ArchivedDecision): number | undefined {
+  /** The time at which the series have counted a record already. `identity`: see {@link InFlight.identityFor}. `first`: its first decision. */
+  #countedMsOf(
+    proposal: Proposal,
+    identity: string | undefined,
+    record: Placed,
+    first?: ArchivedDecision,
+  ): number | undefined {
     const counted = this.#counted;
-    if (proposal.sender.length === 0) return counted.markedMsOf(name);
+    if (proposal.sender.length === 0) return counted.markedMsOf(identity!);
     const isRead =
       first !== undefined &&
       this.progress.some(({ cursor }) => cursor !== undefined && compareCursors(first.cursor, cursor) <= 0) &&
@@ -121,21 +136,18 @@ export class KindWindows {
   }
 
   /** As {@link count}, for the first decision on a record that is in flight. Returns false, and changes nothing, for all others. */
-  countSeen(decision: RecentDecision, places: readonly number[]): boolean {
-    const [{ counter, inFlight }, counted] = [this, this.#counted];
-    const held = inFlight.withId(decision.idText);
-    if (held?.seen.isFirst !== true) return false;
-    const { proposal } = held.seen;
-    const record = counter.place(
-      held.seen.record,
-      countedTimeOf(this.#parts, decision.timeMs),
-      counted.isOwn(decision),
-    );
-    if (Number.isNaN(record.timeMs) || counted.mayBeImported(keyHashOf(proposal))) return false;
+  countSeen(decision: RecentDecision, places: readonly number[], nowMs: number): boolean {
+    const { counter, inFlight } = this;
+    const counted = this.#counted;
+    const slot = inFlight.withId(decision.ids, decision.idAt);
+    if (slot === END || !inFlight.isFirstAt(slot)) return false;
+    const record = counter.place(inFlight.recordAt(slot), Math.min(decision.timeMs, nowMs), counted.isOwn(decision));
+    if (Number.isNaN(record.timeMs) || (counted.hasKeyedImports && counted.mayBeImported(decision.keyHash)))
+      return false;
     this.#parts.book.reach(record.timeMs);
-    inFlight.delete(held);
-    if (proposal.sender.length === 0) counted.countOnce(held.name, record, places, { isMarked: true });
-    else counted.count(record, places);
+    if (decision.hasKey) for (const place of places) counter.count(record, place, nowMs);
+    else counted.countOnce(inFlight.identityAt(slot)!, record, places, { isMarked: true });
+    inFlight.delete(slot);
     return true;
   }
 
@@ -143,7 +155,8 @@ export class KindWindows {
   count(decision: ArchivedDecision, places: readonly number[]): boolean {
     const { counter, inFlight } = this;
     const { entry } = decision;
-    const seen = inFlight.withId(textOf(entry.decided.id))?.seen;
+    const slot = inFlight.withId(entry.decided.id);
+    const seen = slot === END ? undefined : inFlight.sightingAt(slot);
     const proposal = seen?.proposal ?? decision.proposal()?.proposal;
     if (proposal === undefined) return false;
     const data = seen === undefined ? decision.record()?.data : undefined;
@@ -159,7 +172,7 @@ export class KindWindows {
       other.hasRecordOf(decision) === true;
     // An attempt that was decided after the sighting would have ended it.
     const isRepeat = !seen?.isFirst && this.#counted.attemptsUnder(entry.keyHash).some(isEarlier);
-    inFlight.delete(inFlight.withName(inFlight.nameOf(proposal)));
+    inFlight.delete(inFlight.find(proposal, inFlight.identityFor(proposal)));
     const isBreach = item?.breach !== undefined;
     // While commit time is ahead, the archive does not show that a record came too early.
     const isEarly = Number.isNaN(record.timeMs) && !wasAhead(record, decision) && timeMs < entry.timeMs;

@@ -22,11 +22,10 @@ import type { SeenWindows } from '../../drive/judge.ts';
 import type { HandOver } from '../../home/hand-over.ts';
 import type { Log } from '../../log.ts';
 import { ArchiveFollower } from './archive-follower.ts';
-import { textOf } from './counted-records.ts';
 import type { ImportedPeriods } from './imported-periods.ts';
 import type { ImportedRecord } from './kind-imports.ts';
 import type { KindParts } from './kind-parts.ts';
-import { KindWindows } from './kind-windows.ts';
+import { hiding, KindWindows, type Moment } from './kind-windows.ts';
 import { lackedImportsOf } from './lacked-imports.ts';
 import { LeapGuard } from './leap-guard.ts';
 import { type Gap, RecordGaps } from './record-gaps.ts';
@@ -169,13 +168,21 @@ export class Windows {
     this.#firstRead = undefined;
   }
 
-  /** The values of a record that is to be judged; undefined if its kind has no windows. Never throws. */
-  see(proposal: IdentifiedProposal, item: ProposalData, isOwn: boolean): SeenWindows | undefined {
-    if (!this.#sets.has(item.kind)) return undefined;
-    const record = this.#parts.readers().one(item);
-    const seen = this.#valuesOf(proposal, record, isOwn, record.breach === undefined)!;
-    this.gaps.note(seen.set, this.#gapOf(record, seen.values));
-    return seen;
+  /** The values of records that are to be judged; undefined where `items` has none, or its kind has no windows. Never throws. */
+  see(
+    proposals: readonly IdentifiedProposal[],
+    items: readonly (ProposalData | null)[],
+    isOwn: boolean,
+  ): (SeenWindows | undefined)[] {
+    const moments = new Map<KindWindows, Moment>();
+    const readers = this.#parts.readers();
+    return items.map((item, place) => {
+      if (item === null || !this.#sets.has(item.kind)) return undefined;
+      const record = readers.one(item);
+      const seen = this.#valuesOf(proposals[place]!, record, isOwn, record.breach === undefined, moments)!;
+      this.gaps.note(seen.set, this.#gapOf(record, seen.values));
+      return seen;
+    });
   }
 
   /** The values that a client's record would get. It counts for no other record. Never throws. */
@@ -187,8 +194,8 @@ export class Windows {
   updated(decision: ArchivedDecision, record: ReadRecord, atVote: readonly WindowValue[]): readonly WindowValue[] {
     const [windows, proposal] = [this.#kinds.get(record.kind), decision.proposal()?.proposal];
     if (windows === undefined || proposal === undefined || this.#failure !== undefined) return atVote;
-    const { values, isLate } = windows.valuesNow(decision, proposal, record, this.#nowMs);
-    return updatedValues(windows.counter.set, atVote, this.#known(windows, values), isLate);
+    const { values, isLate } = windows.valuesNow(decision, proposal, record, this.#momentOf(windows));
+    return updatedValues(windows.counter.set, atVote, values, isLate);
   }
 
   /** True while a leap of the clock may keep records out of the windows. */
@@ -210,11 +217,12 @@ export class Windows {
   /** Undoes {@link hold} for a record that the node has not taken. */
   release(kind: string, id: Uint8Array): void {
     const inFlight = this.#kinds.get(kind)?.inFlight;
-    inFlight?.delete(inFlight.withId(textOf(id)));
+    inFlight?.delete(inFlight.withId(id));
   }
 
   #gapOf(record: ReadRecord, values: readonly WindowValue[]): Gap | undefined {
     if (record.breach !== undefined) return { cause: 'schema', detail: record.breach };
+    if (values.every((value) => typeof value === 'number')) return undefined;
     if (values.includes('no time')) return { cause: 'no_time' };
     if (values.includes('late')) return { cause: 'late' };
     const detail = unusableIn(values.find(unusableIn));
@@ -230,15 +238,19 @@ export class Windows {
     record: ReadRecord,
     isOwn: boolean,
     isKept: boolean,
+    moments = new Map<KindWindows, Moment>(),
   ): SeenWindows | undefined {
     const set = this.#sets.get(record.kind);
     if (set === undefined) return undefined;
     const windows = this.#kinds.get(record.kind);
     try {
-      const values = windows?.see(proposal, record, this.#nowMs, isOwn, isKept, (all) => this.#known(windows, all));
-      if (values !== undefined) return { set, values };
+      if (windows !== undefined) {
+        if (!moments.has(windows)) moments.set(windows, this.#momentOf(windows));
+        return { set, values: windows.see(proposal, record, moments.get(windows)!, isOwn, isKept) };
+      }
     } catch (error) {
       this.#fail(error);
+      moments.clear();
     }
     return { set, values: set.windows.map(() => 'unknown') };
   }
@@ -249,7 +261,7 @@ export class Windows {
     const { counter, inFlight } = windows;
     const record = { ...counter.read(data), timeMs, isOwn: false };
     const values = counter.valuesOf(record, { isQuery: true, more: inFlight, stop: this.#parts.time.doubtedStop });
-    return { set: counter.set, values: this.#known(windows, values) };
+    return { set: counter.set, values: hiding(values, this.#unknownOf(windows)) };
   }
 
   /** Resolves when the records are on disk. Throws as {@link show}, `WINDOWS_IMPORTED`, and the errors of records, the archive and the disk. */
@@ -291,8 +303,8 @@ export class Windows {
   /** The names of the windows that are unknown for every record. */
   unknownIn({ kind, windows: all }: WindowSet): string[] {
     const windows = this.#kinds.get(kind);
-    const values = windows && this.#known(windows, new Array(all.length).fill(0));
-    return all.filter((_, i) => values?.[i] !== 0).map(({ name }) => name);
+    const unknown = windows ? this.#unknownOf(windows) : all.map(() => true);
+    return all.filter((_, i) => unknown?.[i]).map(({ name }) => name);
   }
 
   /** Says which windows are unknown, and until when. For the operator. */
@@ -395,14 +407,19 @@ export class Windows {
     return untilMs < this.#parts.clock.systemMs() ? 0 : untilMs;
   }
 
-  #known(windows: KindWindows, values: readonly WindowValue[]): readonly WindowValue[] {
-    if (this.#isTimeUnknown || this.#parts.handOver?.lacks('windows')) return values.map(() => 'unknown');
+  #momentOf(windows: KindWindows): Moment {
+    const { clock, time } = this.#parts;
+    return { nowMs: this.#nowMs, seenMs: clock.now(), stop: time.doubtedStop, unknown: this.#unknownOf(windows) };
+  }
+
+  #unknownOf(windows: KindWindows): Moment['unknown'] {
+    const all = windows.counter.set.windows;
+    if (this.#isTimeUnknown || this.#parts.handOver?.lacks('windows')) return all.map(() => true);
     const hasImports = this.#state!.book.head.imports.length > 0;
     const isKnown = (progress: Progress): boolean =>
       this.#unknownUntil(progress) === 0 &&
       !(hasImports && (windows.imports.areLacking(progress) || this.#stoppedFor(progress).length > 0));
-    if (windows.progress.every(isKnown)) return values;
-    return values.map((value, i) => (isKnown(windows.progressOf(i)) ? value : 'unknown'));
+    return windows.progress.every(isKnown) ? undefined : all.map((_, i) => !isKnown(windows.progressOf(i)));
   }
 
   #readSoon(delayMs = 0): void {

@@ -6,7 +6,6 @@
  *
  * All numbers are little-endian.
  */
-import type { Page } from '../../../../agent/windows/buckets.ts';
 
 const PAGE_HEAD_BYTES = 24;
 const LENGTH_BYTES = 4;
@@ -16,7 +15,13 @@ export interface StoredPage {
   readonly span: number;
   /** It may be deleted after this time. */
   untilMs: number;
-  numbers: Page;
+  numbers: number[];
+}
+
+/** An entry that a search has found. It is valid until the next search. */
+export interface FoundEntry {
+  readonly bytes: EntryBytes;
+  readonly at: number;
 }
 
 /** Bytes with entries, in two views. */
@@ -43,11 +48,16 @@ export class EntryBytes {
     return this.buffer.toString('latin1', at + 1, at + 1 + this.buffer[at]!);
   }
 
+  /** The bytes of an entry's pages, as a view. */
+  bytesOf(at: number): Uint8Array {
+    return this.buffer.subarray(this.pagesAt(at), this.endOf(at));
+  }
+
   pagesOf(at: number): StoredPage[] {
     const { view } = this;
     const pages: StoredPage[] = [];
     for (let page = this.pagesAt(at), end = this.endOf(at); page < end; page = this.#pageEnd(page)) {
-      const numbers: Page = [];
+      const numbers: number[] = [];
       for (let next = page + PAGE_HEAD_BYTES, last = this.#pageEnd(page); next < last; next += 8)
         numbers.push(view.getFloat64(next, true));
       const [untilMs, span] = [view.getFloat64(page, true), view.getFloat64(page + 8, true)];
@@ -64,13 +74,18 @@ export class EntryBytes {
     return earliestMs;
   }
 
-  /** It needs {@link entryBytesOf} bytes. */
-  write(at: number, key: string, pages: readonly StoredPage[]): void {
-    const { buffer, view } = this;
-    buffer[at] = key.length;
-    for (let i = 0; i < key.length; i++) buffer[at + 1 + i] = key.charCodeAt(i);
-    const pagesAt = this.pagesAt(at);
-    let next = pagesAt;
+  /** Writes the head of an entry whose pages have `bytes` bytes, and returns their place. */
+  writeHead(at: number, key: string, bytes: number): number {
+    this.buffer[at] = key.length;
+    for (let i = 0; i < key.length; i++) this.buffer[at + 1 + i] = key.charCodeAt(i);
+    this.view.setUint32(at + 1 + key.length, bytes, true);
+    return this.pagesAt(at);
+  }
+
+  /** It needs {@link pageBytesOf} bytes. */
+  writePages(at: number, pages: readonly StoredPage[]): void {
+    const { view } = this;
+    let next = at;
     for (const { series, span, untilMs, numbers } of pages) {
       view.setFloat64(next, untilMs, true);
       view.setFloat64(next + 8, span, true);
@@ -79,7 +94,6 @@ export class EntryBytes {
       next += PAGE_HEAD_BYTES;
       for (let i = 0; i < numbers.length; i++, next += 8) view.setFloat64(next, numbers[i]!, true);
     }
-    view.setUint32(pagesAt - LENGTH_BYTES, next - pagesAt, true);
   }
 
   #pageEnd(page: number): number {
@@ -87,8 +101,12 @@ export class EntryBytes {
   }
 }
 
-export function entryBytesOf(key: string, pages: readonly StoredPage[]): number {
-  let bytes = 1 + key.length + LENGTH_BYTES;
+export function headBytesOf(key: string): number {
+  return 1 + key.length + LENGTH_BYTES;
+}
+
+export function pageBytesOf(pages: readonly StoredPage[]): number {
+  let bytes = 0;
   for (const { numbers } of pages) bytes += PAGE_HEAD_BYTES + 8 * numbers.length;
   return bytes;
 }

@@ -2,19 +2,19 @@
  * This folder stores the pages of a node's windows: a bounded cache in front of a compacted log. It may import `src/store`, and the counting
  * in `src/agent/windows`. This file keeps the pages of each group side by side, so that a record reads and writes one entry for each group.
  */
-import type { Page } from '../../../../agent/windows/buckets.ts';
 import type { Pages } from '../../../../agent/windows/counter.ts';
+import { NO_PAGE, type OpenPage, type Page, pageOf } from '../../../../agent/windows/page.ts';
 import { type Expiry, livePages, type StoredPage } from './entry.ts';
+import { EntryTable, NOWHERE, PAGE_HEAD } from './entry-table.ts';
+import type { RunWriter } from './run.ts';
 import type { RunLog } from './run-log.ts';
 import { databaseKeyOf, decodePage, pageKeyOf, pagePlaceOf } from './single-pages.ts';
 
-/** A group and a page take about as much memory as so many numbers. */
-const [GROUP_WEIGHT, PAGE_WEIGHT] = [24, 24];
 /** Clients choose a record's time, and so the number of a group's pages. Further pages stand alone, each under a key of its own. */
 export const MAX_GROUP_PAGES = 64;
 /** The series of a mark. In a group, an empty page of this series says that some pages stand alone, and lives as long as they do. */
 const NO_SERIES = 0;
-const NO_PAGE: Page = [];
+const NO_MARK: readonly number[] = [];
 
 export interface TableLimits {
   /** Numbers in each of the cache's two generations. A number takes 8 bytes. */
@@ -24,26 +24,48 @@ export interface TableLimits {
   readonly changedNumbers: number;
 }
 
-const NODE_LIMITS: TableLimits = { generation: 1_000_000, changedEntries: 8000, changedNumbers: 400_000 };
-
-/** The pages under one key: those of a group, one that stands alone, or a mark. */
-interface Entry {
-  pages: StoredPage[];
-  isChanged: boolean;
-}
+const NODE_LIMITS: TableLimits = { generation: 1_000_000, changedEntries: 16_000, changedNumbers: 800_000 };
 
 /** Reads a page of format 1 from the database. */
 export type FormerPages = (key: Uint8Array) => Uint8Array | undefined;
 
-function pageIn({ pages }: Entry, series: number, span: number): StoredPage | undefined {
-  for (let i = 0; i < pages.length; i++) if (pages[i]!.series === series && pages[i]!.span === span) return pages[i];
-  return undefined;
-}
+/** Points to an entry of the young generation, and to one of its pages. */
+class Cursor implements OpenPage {
+  table = new EntryTable();
+  key = '';
+  entry = NOWHERE;
+  numbers = this.table.numbers;
+  from = 0;
+  to = 0;
 
-function weightOf({ pages }: Entry): number {
-  let weight = GROUP_WEIGHT;
-  for (const { numbers } of pages) weight += PAGE_WEIGHT + numbers.length;
-  return weight;
+  /** False if the entry lacks this page. */
+  moveTo(series: number, span: number): boolean {
+    const page = this.entry === NOWHERE ? NOWHERE : this.table.pageIn(this.entry, series, span);
+    if (page !== NOWHERE) this.#show(page);
+    return page !== NOWHERE;
+  }
+
+  addPage(series: number, span: number): void {
+    this.entry = this.table.addPage(this.key, this.entry, series, span);
+    this.moveTo(series, span);
+  }
+
+  keepUntil(untilMs: number): void {
+    this.table.keepUntil(this.from - PAGE_HEAD, untilMs);
+  }
+
+  resize(length: number): void {
+    const { entry } = this;
+    const page = this.from - PAGE_HEAD;
+    this.entry = this.table.resize(this.key, entry, page, length);
+    this.#show(page + this.entry - entry);
+  }
+
+  #show(page: number): void {
+    this.numbers = this.table.numbers;
+    this.from = page + PAGE_HEAD;
+    this.to = this.table.endOf(page);
+  }
 }
 
 /** All methods that read throw `WINDOWS_DAMAGED` and the codes of the disk. */
@@ -52,14 +74,13 @@ export class PageTable implements Pages {
   former: FormerPages | undefined;
   readonly #log: RunLog;
   readonly #limits: TableLimits;
-  #young = new Map<string, Entry>();
-  #old = new Map<string, Entry>();
-  #weight = 0;
-  #changed = new Map<string, Entry>();
+  /** It stays at the entry that was used last. A record reads many pages of few groups. */
+  readonly #cursor = new Cursor();
+  #old = new EntryTable();
+  /** The keys of the changed entries. Each is in one of the generations. */
+  #changed: string[] = [];
+  #changedMarks = new Map<string, StoredPage>();
   #changedNumbers = 0;
-  /** The group that was used last. A record reads many pages of few groups. */
-  #lastName = '';
-  #last: Entry = { pages: [], isChanged: false };
 
   constructor(log: RunLog, limits = NODE_LIMITS) {
     this.#log = log;
@@ -67,38 +88,39 @@ export class PageTable implements Pages {
   }
 
   get isChanged(): boolean {
-    return this.#changed.size > 0;
+    return this.#changed.length + this.#changedMarks.size > 0;
   }
 
   get isFlushDue(): boolean {
-    return this.#changed.size >= this.#limits.changedEntries || this.#changedNumbers >= this.#limits.changedNumbers;
+    const { changedEntries, changedNumbers } = this.#limits;
+    return this.#changed.length + this.#changedMarks.size >= changedEntries || this.#changedNumbers >= changedNumbers;
   }
 
-  /** Empty if there is none. The caller must not change it. */
   read(group: string, series: number, span: number): Page {
-    const entry = this.#group(group);
-    const page = pageIn(entry, series, span) ?? this.#alone(entry, group, series, span)?.pages[0];
-    return (
-      (page ?? (this.former && this.#formerPage(pageKeyOf(group, series, span), series, span)))?.numbers ?? NO_PAGE
-    );
+    const cursor = this.#cursor;
+    this.#enter(group);
+    if (cursor.moveTo(series, span) || this.#findAlone(group, series, span)) return cursor;
+    const former = this.former && this.#formerPage(pageKeyOf(group, series, span), series, span);
+    return former === undefined ? NO_PAGE : pageOf(Float64Array.from(former.numbers));
   }
 
-  /** A page that the caller may change now. It is deleted after `untilMs`, unless it is changed again. */
-  change(group: string, series: number, span: number, untilMs: number): Page {
-    const entry = this.#group(group);
-    this.#noteChange(group, entry);
-    const page = pageIn(entry, series, span) ?? this.#pageToAdd(entry, group, series, span, untilMs);
-    if (untilMs > page.untilMs) page.untilMs = untilMs;
-    return page.numbers;
+  /** The page is deleted after `untilMs`, unless it is changed again. */
+  change(group: string, series: number, span: number, untilMs: number): OpenPage {
+    const cursor = this.#cursor;
+    this.#enter(group);
+    this.#noteChange();
+    if (cursor.moveTo(series, span)) cursor.keepUntil(untilMs);
+    else this.#changeOther(group, series, span, untilMs);
+    return cursor;
   }
 
   /** Marks are other lists of numbers. They are seldom read twice, and take no room in the cache. Empty if there is none. */
   readMark(key: string): readonly number[] {
-    return this.#markOf(key)?.numbers ?? NO_PAGE;
+    return this.#markOf(key)?.numbers ?? NO_MARK;
   }
 
-  writeMark(key: string, numbers: Page, untilMs: number): void {
-    this.#changed.set(key, { pages: [{ series: NO_SERIES, span: 0, untilMs, numbers }], isChanged: true });
+  writeMark(key: string, numbers: number[], untilMs: number): void {
+    this.#changedMarks.set(key, { series: NO_SERIES, span: 0, untilMs, numbers });
     this.#changedNumbers += numbers.length;
   }
 
@@ -112,54 +134,68 @@ export class PageTable implements Pages {
 
   /** Appends the changes to the log, without the pages whose time has passed. If the disk fails, it throws, and the changes stay. */
   flush(expiry: Expiry): void {
-    const changed = this.#changed;
-    for (const entry of changed.values()) entry.pages = livePages(entry.pages, expiry);
-    this.#log.append([...changed.keys()], (key) => changed.get(key)!.pages, expiry);
-    for (const entry of changed.values()) entry.isChanged = false;
-    [this.#changed, this.#changedNumbers] = [new Map(), 0];
+    const keys = [...this.#changed, ...this.#changedMarks.keys()];
+    this.#log.append(keys, (key, writer) => this.#write(key, writer, expiry), expiry);
+    for (const key of this.#changed) {
+      const table = this.#tableOf(key);
+      table.setChanged(table.find(key), false);
+    }
+    [this.#changed, this.#changedMarks, this.#changedNumbers] = [[], new Map(), 0];
   }
 
   /** Lets the cache forget the pages that the log has deleted. */
   expire(expiry: Expiry): void {
-    for (const entries of [this.#young, this.#old, this.#changed])
-      for (const entry of entries.values()) entry.pages = livePages(entry.pages, expiry);
-    this.#lastName = '';
+    for (const table of [this.#cursor.table, this.#old]) table.expireAll(expiry);
   }
 
-  /** A page that is not inside of its group: it stands alone, is of format 1, or is new. */
-  #pageToAdd(entry: Entry, group: string, series: number, span: number, untilMs: number): StoredPage {
-    const alone = this.#alone(entry, group, series, span);
-    const page = alone?.pages[0] ??
-      (this.former && this.#formerPage(pageKeyOf(group, series, span), series, span)) ?? {
-        series,
-        span,
-        untilMs,
-        numbers: [],
-      };
-    if (alone?.pages[0] === undefined && entry.pages.length < MAX_GROUP_PAGES) {
-      entry.pages.push(page);
-      this.#weight += PAGE_WEIGHT;
-      this.#changedNumbers += PAGE_WEIGHT / 2 + page.numbers.length;
-      return page;
+  #write(key: string, writer: RunWriter, expiry: Expiry): void {
+    const mark = this.#changedMarks.size === 0 ? undefined : this.#changedMarks.get(key);
+    if (mark !== undefined) return writer.add(key, livePages([mark], expiry));
+    const table = this.#tableOf(key);
+    const entry = table.find(key);
+    table.expire(entry, expiry);
+    writer.addBytes(key, table.bytesOf(entry));
+  }
+
+  /** The generation that has the newest state of a changed entry. */
+  #tableOf(key: string): EntryTable {
+    const { table } = this.#cursor;
+    return table.find(key) === NOWHERE ? this.#old : table;
+  }
+
+  /** Moves to a page that is not inside of its group: it stands alone, is of format 1, or is new. */
+  #changeOther(group: string, series: number, span: number, untilMs: number): void {
+    const cursor = this.#cursor;
+    const isAlone = this.#findAlone(group, series, span);
+    const former = isAlone ? undefined : this.former && this.#formerPage(pageKeyOf(group, series, span), series, span);
+    const keptMs = Math.max(untilMs, former?.untilMs ?? 0);
+    this.#enter(group);
+    if (isAlone || cursor.table.pagesIn(cursor.entry) >= MAX_GROUP_PAGES) {
+      if (!cursor.moveTo(NO_SERIES, 0)) cursor.addPage(NO_SERIES, 0);
+      cursor.keepUntil(keptMs);
+      this.#enter(pageKeyOf(group, series, span));
+      this.#noteChange();
     }
-    const own = alone ?? { pages: [], isChanged: false };
-    own.pages = [page];
-    this.#keep(pageKeyOf(group, series, span), own);
-    this.#noteChange(pageKeyOf(group, series, span), own);
-    if (pageIn(entry, NO_SERIES, 0) === undefined)
-      entry.pages.push({ series: NO_SERIES, span: 0, untilMs, numbers: [] });
-    const sign = pageIn(entry, NO_SERIES, 0)!;
-    sign.untilMs = Math.max(sign.untilMs, page.untilMs, untilMs);
-    return page;
+    if (!cursor.moveTo(series, span)) cursor.addPage(series, span);
+    cursor.keepUntil(keptMs);
+    this.#changedNumbers += 4 * PAGE_HEAD + (former?.numbers.length ?? 0);
+    if (former === undefined) return;
+    cursor.resize(former.numbers.length);
+    cursor.numbers.set(former.numbers, cursor.from);
   }
 
-  #alone(entry: Entry, group: string, series: number, span: number): Entry | undefined {
-    return pageIn(entry, NO_SERIES, 0) && this.#entryOf(pageKeyOf(group, series, span));
+  /** Moves from a group to one of its pages that stand alone. False if it has no such page. */
+  #findAlone(group: string, series: number, span: number): boolean {
+    if (!this.#cursor.moveTo(NO_SERIES, 0)) return false;
+    this.#enter(pageKeyOf(group, series, span));
+    return this.#cursor.moveTo(series, span);
   }
 
   #markOf(key: string): StoredPage | undefined {
-    const pages = this.#changed.get(key)?.pages ?? this.#log.find(key);
-    return pages === undefined ? this.former && this.#formerPage(key, NO_SERIES, 0) : pages[0];
+    const changed = this.#changedMarks.get(key);
+    if (changed !== undefined) return changed;
+    const found = this.#log.find(key);
+    return found === undefined ? this.former && this.#formerPage(key, NO_SERIES, 0) : found.bytes.pagesOf(found.at)[0];
   }
 
   #formerPage(key: string, series: number, span: number): StoredPage | undefined {
@@ -167,38 +203,38 @@ export class PageTable implements Pages {
     return value && decodePage(value, series, span);
   }
 
-  #group(name: string): Entry {
-    if (name !== this.#lastName) {
-      this.#last = this.#entryOf(name) ?? { pages: [], isChanged: false };
-      this.#lastName = name;
-    }
-    return this.#last;
+  /** Moves to the entry under a key. Many groups are new, and they get no place in the cache before they change. */
+  #enter(key: string): void {
+    const cursor = this.#cursor;
+    if (key === cursor.key) return;
+    if (cursor.table.size > this.#limits.generation) this.#beginGeneration();
+    const entry = cursor.table.find(key);
+    cursor.entry = entry === NOWHERE ? this.#load(key) : entry;
+    cursor.key = key;
   }
 
-  /** Many groups are new. They get no place in the cache before they change. */
-  #entryOf(key: string): Entry | undefined {
-    const young = this.#young.get(key);
-    if (young !== undefined) return young;
-    let entry = this.#changed.get(key) ?? this.#old.get(key);
-    if (entry === undefined) {
-      const pages = this.#log.find(key);
-      if (pages === undefined) return undefined;
-      entry = { pages, isChanged: false };
-    }
-    this.#keep(key, entry);
-    return entry;
+  #load(key: string): number {
+    const { table } = this.#cursor;
+    const old = this.#old.find(key);
+    if (old !== NOWHERE) return table.copy(key, this.#old, old);
+    const found = this.#log.find(key);
+    return found === undefined ? NOWHERE : table.add(key, found.bytes.bytesOf(found.at));
   }
 
-  #keep(key: string, entry: Entry): void {
-    if (this.#weight > this.#limits.generation) [this.#old, this.#young, this.#weight] = [this.#young, new Map(), 0];
-    this.#young.set(key, entry);
-    this.#weight += weightOf(entry);
+  #beginGeneration(): void {
+    const [young, old] = [this.#cursor.table, this.#old];
+    for (const key of this.#changed) if (young.find(key) === NOWHERE) young.copy(key, old, old.find(key));
+    old.clear();
+    [this.#cursor.table, this.#old] = [old, young];
+    this.#cursor.key = '';
   }
 
-  #noteChange(key: string, entry: Entry): void {
-    if (entry.isChanged) return;
-    entry.isChanged = true;
-    this.#changed.set(key, entry);
-    for (const { numbers } of entry.pages) this.#changedNumbers += numbers.length;
+  #noteChange(): void {
+    const cursor = this.#cursor;
+    if (cursor.entry === NOWHERE) cursor.entry = cursor.table.add(cursor.key);
+    if (cursor.table.isChanged(cursor.entry)) return;
+    cursor.table.setChanged(cursor.entry, true);
+    this.#changed.push(cursor.key);
+    this.#changedNumbers += cursor.table.lengthOf(cursor.entry);
   }
 }

@@ -4,7 +4,7 @@
  */
 import { isPqError } from '../../../../errors.ts';
 import type { ArchiveDisk } from '../../../../store/archive-disk.ts';
-import type { Expiry, StoredPage } from './entry.ts';
+import type { Expiry, FoundEntry } from './entry.ts';
 import { keyHashOf } from './key-filter.ts';
 import { Merge } from './merge.ts';
 import { Run, RunCursor, type RunFacts, RunWriter, runName } from './run.ts';
@@ -56,7 +56,7 @@ export class RunLog {
   }
 
   /** Throws `WINDOWS_DAMAGED` and the codes of the disk. */
-  find(key: string): StoredPage[] | undefined {
+  find(key: string): FoundEntry | undefined {
     const bytes = this.#key;
     bytes[0] = key.length;
     for (let i = 0; i < key.length; i++) bytes[1 + i] = key.charCodeAt(i);
@@ -64,8 +64,8 @@ export class RunLog {
     try {
       for (let i = this.#runs.length - 1; i >= 0; i--) {
         const run = this.#runs[i]!;
-        const pages = run.filter.mayHave(hash) ? run.find(bytes) : undefined;
-        if (pages !== undefined) return pages;
+        const found = run.filter.mayHave(hash) ? run.find(bytes) : undefined;
+        if (found !== undefined) return found;
       }
       return undefined;
     } catch (error) {
@@ -74,12 +74,12 @@ export class RunLog {
   }
 
   /** Appends the entries under these keys as one run. If the disk fails, it throws, and the log is as it was. */
-  append(keys: readonly string[], pagesOf: (key: string) => readonly StoredPage[], expiry: Expiry): void {
+  append(keys: readonly string[], write: (key: string, writer: RunWriter) => void, expiry: Expiry): void {
     this.requireWhole();
     while (this.#runs.length >= MAX_RUNS && this.mergeStep(expiry));
     const writer = new RunWriter(this.#disk, this.#nextNumber++, keys.length);
     try {
-      for (const key of keys.toSorted()) writer.add(key, pagesOf(key));
+      for (const key of keys.toSorted()) write(key, writer);
       const run = writer.finish();
       if (run !== undefined) this.#runs = [...this.#runs, run];
     } catch (error) {

@@ -12,7 +12,7 @@ import { HOME_LAYOUT } from '../../../../disk/home-layout.ts';
 import type { PqError } from '../../../../errors.ts';
 import type { ArchiveDisk } from '../../../../store/archive-disk.ts';
 import { windowsDamaged } from '../damage.ts';
-import { compareKeys, EntryBytes, entryBytesOf, type StoredPage } from './entry.ts';
+import { compareKeys, EntryBytes, type FoundEntry, headBytesOf, pageBytesOf, type StoredPage } from './entry.ts';
 import { KeyFilter, keyHashOf } from './key-filter.ts';
 
 const BLOCK_BYTES = 4096;
@@ -70,7 +70,7 @@ export class Run {
   }
 
   /** `key`: its length, and then its bytes. */
-  find(key: Uint8Array): StoredPage[] | undefined {
+  find(key: Uint8Array): FoundEntry | undefined {
     let [low, high] = [0, this.facts.blocks];
     while (low < high) {
       const middle = (low + high) >>> 1;
@@ -81,7 +81,7 @@ export class Run {
     searched = this.read(low - 1, low, searched);
     for (let at = 0, end = this.bytesOf(low - 1, low); at < end; at = searched.endOf(at)) {
       const order = compareKeys(searched.buffer, at, key, 0);
-      if (order >= 0) return order === 0 ? searched.pagesOf(at) : undefined;
+      if (order >= 0) return order === 0 ? { bytes: searched, at } : undefined;
     }
     return undefined;
   }
@@ -176,8 +176,16 @@ export class RunWriter {
   }
 
   add(key: string, pages: readonly StoredPage[]): void {
-    const at = this.#reserve(entryBytesOf(key, pages));
-    this.#chunk.write(at, key, pages);
+    const bytes = pageBytesOf(pages);
+    const at = this.#reserve(headBytesOf(key) + bytes);
+    this.#chunk.writePages(this.#chunk.writeHead(at, key, bytes), pages);
+    this.#added(at);
+  }
+
+  /** As {@link add}, with the bytes of the pages. */
+  addBytes(key: string, pages: Uint8Array): void {
+    const at = this.#reserve(headBytesOf(key) + pages.length);
+    this.#chunk.buffer.set(pages, this.#chunk.writeHead(at, key, pages.length));
     this.#added(at);
   }
 
