@@ -27,6 +27,7 @@ const [LIST, MAP] = [listType(DYN), mapType(DYN, DYN)];
 const MIXED_STEPS = 3;
 /** The places of a sparse array, and the names in which serializers wrap a value or a list. */
 const LIST_KEY = /^(?:0|[1-9]\d{0,2}|\$?(?:values?|items?|id))$/i;
+const SPLIT = 'an object has a part of a wanted field under a name with dots';
 const STANDARD_EQUALS = celEnv().funcs.find('_==_')!;
 /** The elements of the lists that `filter` and `map` are building. */
 const growing = new WeakMap<CelList, CelValue[]>();
@@ -64,9 +65,10 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
       const loop = run.loops[Number(number)]!;
       const { steps, readsKeys, searches } = loop;
       if (isCelList(range) || isCelMap(range)) run.meter.spend(1 + stepsFor(range) + range.size * steps);
-      if (readsKeys || !isCelMap(range) || run.inputs?.objectOf(range) === undefined) return range;
-      if (run.inputs.isDeclaredObject(range)) return range;
+      if (!isCelMap(range) || run.inputs?.objectOf(range) === undefined) return range;
       const keys = [...range.keys()];
+      if (hidesSoughtName(run, keys as string[])) throw new Error(SPLIT);
+      if (readsKeys || run.inputs.isDeclaredObject(range)) return range;
       const sought = keys.filter((key) => searches.some((finds) => finds(key, run.meter)));
       const forValues = searches.filter((finds) => !keys.some((key) => finds(key, run.meter)));
       const seeksValue = forValues.some((finds) => textsIn(run, range).some((text) => finds(text, run.meter)));
@@ -102,6 +104,14 @@ function textsIn(run: Evaluation, map: CelMap): string[] {
   return texts;
 }
 
+/** True for a key such as `owner.name`, if a condition compares with `owner` and the object has no such key. */
+function hidesSoughtName({ soughtNames }: Evaluation, keys: readonly string[]): boolean {
+  if (soughtNames.size === 0) return false;
+  const names = new Set(keys.map(foldedName));
+  const isHidden = (head: string): boolean => soughtNames.has(head) && !names.has(head);
+  return names.values().some((name) => !soughtNames.has(name) && isHidden(name.split('.', 1)[0]!));
+}
+
 function isLikeList(map: CelMap): boolean {
   return map.size > 0 && [...map.keys()].every((key) => LIST_KEY.test(key as string));
 }
@@ -131,8 +141,8 @@ function entryOf(run: Evaluation, map: CelMap, key: CelValue): CelValue | undefi
   const folded = foldedName(key);
   const names = Array.from(map.keys(), (name) => foldedName(name as string));
   if (names.includes(folded)) throw new Error('an object has a wanted name with other capitals or with spaces');
-  if (run.holderNames.has(folded) && names.some((name) => name.startsWith(`${folded}.`)))
-    throw new Error('an object has a part of a wanted field under a name with dots');
+  const isWanted = run.holderNames.has(folded) || run.soughtNames.has(folded);
+  if (isWanted && names.some((name) => name.startsWith(`${folded}.`))) throw new Error(SPLIT);
   return undefined;
 }
 

@@ -142,6 +142,9 @@ export class Rewriter {
       this.#noteComparison(parts, /[<>]/.test(name), bound);
     }
     if (name === '@in') for (const key of keysOf(parts[1]!)) this.#noteComparison([parts[0]!, key], false, bound);
+    if (/^(?:@in|_[!=]=_)$/.test(name))
+      for (const text of name === '@in' ? [literals[0], ...keysOf(parts[1]!).map(literalOf)] : literals)
+        if (typeof text === 'string') this.#run.soughtNames.add(foldedName(text));
     if (name === '_[_]') this.#keys.push([this.#pathOf(parts[0]!, bound), nameOf(parts[1]!)]);
     if (SEARCHING.test(name) && parts.every((part) => this.#pathOf(part, bound) === undefined)) {
       for (const constant of name === '@in' ? keysOf(parts[1]!).map(literalOf) : literals)
@@ -193,8 +196,10 @@ export class Rewriter {
       const number = this.#run.lookups.push({ list, subject, isField: path !== undefined }) - 1;
       expr.exprKind = numberedCall(expr, '@listed', value, number).exprKind;
     } else if (name === RECORD && typeof literal === 'string') this.#use(expr, literal, true);
-    else if (literal !== undefined) this.#use((expr.exprKind.value as Call).args[1]!, name, false);
-    else {
+    else if (literal !== undefined) {
+      this.#run.soughtNames.add(foldedName(String(literal)));
+      this.#use((expr.exprKind.value as Call).args[1]!, name, false);
+    } else {
       const known = [...this.#lists.keys()].join(', ') || 'none';
       throw new Mistake(
         `names the list ${name}, but the setting lists has ${known}. For a list inside the record, write ${RECORD}.${name}`,
