@@ -40,7 +40,7 @@ export interface RulingEvidence {
   readonly expiryMs: number;
 }
 
-/** `VOTE`: the first vote. `MODEL`: the slow models. `VETO` and `DEADLINE` make every finding a rejection, as `OVERFLOW` does at a node of release 0.1.0-c. */
+/** `VOTE`: the first vote, or a veto of this member that `note` names. `MODEL`: the slow models. `VETO` and `DEADLINE` make every finding a rejection, as `OVERFLOW` does at a node of release 0.1.0-c. */
 export type FindingSource = 'VOTE' | 'MODEL' | 'PERSON' | 'VETO' | 'DEADLINE' | 'OVERFLOW';
 
 /** A case at one node: the outcome of the undecided record, with its votes and its content. */

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { schemaOf } from '../../src/agent/records/schema.ts';
 import { Rulebook } from '../../src/agent/rules/rulebook.ts';
+import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { Agent, connect } from '../../src/index.ts';
 import { startTestNetwork } from '../../src/testing.ts';
@@ -112,6 +113,30 @@ test('a veto on a case counts the history and the labels that came after the vot
   await network.node(3).answerReview(cases[2].id, 'REJECT');
   const rulings = () => Promise.all(cases.slice(2).map(async ({ id }) => (await own.getReview(id)).review.answer));
   await expect.poll(rulings, SOON).toEqual(['REJECT', 'APPROVE']);
+});
+
+test('an approval counts neither while the window of a veto is unknown, nor after a restart', async () => {
+  const windows = { mean: { by: 'card', over: '1d', value: 'mean(amount)' } };
+  const { network, agents, first } = await start({
+    review: { card: {} },
+    windows: [jsonFile({ ...SET, time: 'time', windows })],
+    rules: { card: [{ when: 'mean > 1000', verdict: 'veto' }] },
+  });
+  const { id } = await network.node(0).propose(card('case', { time: minutesAgo(0), doubt: true }));
+  for (const i of [0, 1]) await network.node(i).answerReview(id, 'APPROVE');
+  const row = (key, amount) => ({ record: card(key, { amount, time: minutesAgo(120) }) });
+  await first('ImportWindows', { kind: 'card', rows: [row('old', 5000)] });
+  await network.node(2).answerReview(id, 'APPROVE');
+  const findingAtFirst = async () => (await network.node(0).getReview(id)).finding;
+  expect(await findingAtFirst()).toMatchObject({ answer: 'REJECT', note: expect.stringContaining('forbids') });
+  await network.restart(0);
+  await expect.poll(findingAtFirst, SOON).toMatchObject({ answer: 'REJECT' });
+
+  // A new window lacks the imported row.
+  agents[0].setWindows([parseWindowSet({ ...SET, time: 'time', windows: { mean: { ...windows.mean, over: '2d' } } })]);
+  await expect.poll(findingAtFirst, SOON).toBeUndefined();
+  await expect(network.node(0).answerReview(id, 'APPROVE')).rejects.toMatchObject({ code: 'VETO_UNKNOWN' });
+  expect((await network.node(1).getReview(id)).review.state).toBe('OPEN');
 });
 
 test('a record that broke the schema is reported, and counts once when a later attempt fits', async () => {

@@ -55,8 +55,8 @@ export interface Viewpoint {
   readonly isAmongMore?: boolean;
   /** The node's time. Without it, no record is too late. */
   readonly nowMs?: number;
-  /** True to give values also to a late record. They may lack buckets that are deleted. */
-  readonly mayBeLate?: boolean;
+  /** True for a record that was judged earlier. It is never too late, but its windows may lack buckets that are deleted. */
+  readonly isPast?: boolean;
   /** True to leave out the record itself, and the buckets after it. */
   readonly isQuery?: boolean;
   readonly more?: FurtherRecords;
@@ -171,7 +171,7 @@ export class Counter {
   /** One value for each window. Each has the record itself, once. */
   valuesOf(record: Placed, viewpoint: Viewpoint = {}): WindowValue[] {
     if (Number.isNaN(record.timeMs)) return this.#places.map(() => 'no time');
-    const ageMs = viewpoint.mayBeLate ? 0 : (viewpoint.nowMs ?? record.timeMs) - record.timeMs;
+    const ageMs = viewpoint.isPast ? 0 : (viewpoint.nowMs ?? record.timeMs) - record.timeMs;
     if (ageMs > (lateMsOf(this.set) ?? ageMs)) return this.#places.map(() => 'late');
     for (let place = 0; place < this.series.length; place++)
       if (record.groups[place] !== undefined) this.#fillSpan(record, place, viewpoint);
@@ -189,7 +189,7 @@ export class Counter {
     const span = this.#spans[place]!;
     const series = this.series[place]!;
     if (measure === 'since') {
-      if (span.later.length > 0) return 0;
+      if (span.later.length > 0 && !viewpoint.isPast) return 0;
       const ownMs = span.own && (span.own === 'added' ? record.timeMs : viewpoint.countedMs);
       const newestMs = newestOver(span, series, ownMs);
       const skippedMs = span.skippedMs > 0 && newestMs < viewpoint.stop!.toMs - MAX_AHEAD_MS ? span.skippedMs : 0;

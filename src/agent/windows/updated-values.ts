@@ -2,21 +2,26 @@
 import type { Measure, WindowSet } from './window-set.ts';
 import type { WindowValue } from './window-values.ts';
 
+export interface ValuesNow {
+  readonly values: readonly WindowValue[];
+  /** True if some buckets of the record's windows may be deleted. */
+  readonly isLate: boolean;
+  /** No imported row lies closer before the record. Seconds; undefined if none is imported. */
+  readonly sinceImports: number | undefined;
+}
+
 /**
  * Each window keeps the more extreme of its two values, because old buckets may be deleted by now. A mean has no such rule, so that of a late
- * record stays as it was.
+ * record stays as it was. A window that is unknown now is unknown.
  */
-export function updatedValues(
-  { windows }: WindowSet,
-  atVote: readonly WindowValue[],
-  now: readonly WindowValue[],
-  isLate: boolean,
-): WindowValue[] {
+export function updatedValues({ windows }: WindowSet, atVote: readonly WindowValue[], now: ValuesNow): WindowValue[] {
   return windows.map(({ measure }, i) => {
-    const [before = 'unknown', after] = [atVote[i], now[i]];
-    // A later record makes `since` 0.
-    if (typeof after !== 'number' || (measure === 'since' && after === 0)) return before;
-    if (measure === 'mean') return isLate ? before : after;
+    const [before = 'unknown', value = 'unknown'] = [atVote[i], now.values[i]];
+    // Later records in the same bucket hide the earlier ones, and give 0.
+    const after = measure === 'since' && value === 0 && before !== 'unknown' ? (now.sinceImports ?? null) : value;
+    if (before === 'unknown' || after === 'unknown') return after;
+    if (typeof after !== 'number') return before;
+    if (measure === 'mean') return now.isLate ? before : after;
     return typeof before === 'number' && rankOf(measure, before) >= rankOf(measure, after) ? before : after;
   });
 }

@@ -68,5 +68,6 @@ function nameOf({ kind = 'a record', key }: ReviewCase): string {
 
 function findingOf({ finding }: ReviewCase): string {
   if (finding === undefined) return 'none yet';
+  if (finding.source === 'VOTE' && finding.note !== undefined) return `${finding.answer}. ${finding.note}`;
   return `${finding.answer} ${SOURCES[finding.source]}${finding.by && ` (${finding.by})`}`;
 }

@@ -1,7 +1,7 @@
 /** Refuses the records of this member's clients that break its schema or meet its veto. Such a record reaches neither the log nor a peer. */
 import type { KindReaders } from '../../agent/records/kind-readers.ts';
 import type { ReadRecord } from '../../agent/records/reader.ts';
-import type { PolicyRule } from '../../agent/rules/rulebook.ts';
+import type { Rulebook } from '../../agent/rules/rulebook.ts';
 import { type WindowValue, withWindows } from '../../agent/windows/window-values.ts';
 import { recordIn } from '../../app/record-format.ts';
 import type { Refusal } from '../../client/messages.ts';
@@ -26,6 +26,7 @@ export interface ScreeningParts {
     readonly isLeapHeld: boolean;
     leapRefusalOf(record: ReadRecord): Refusal | undefined;
     setOf(kind: string): SeenWindows['set'] | undefined;
+    unknownIn(set: SeenWindows['set']): readonly string[];
     untilKnown(kinds: readonly string[], windowMs: number): Promise<void> | undefined;
     peek(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined;
     hold(proposal: IdentifiedProposal, record: ReadRecord): void;
@@ -40,8 +41,13 @@ export interface ScreeningParts {
   readonly clock: Clock;
 }
 
-function vetoRefusal({ name, reason = '' }: PolicyRule): Refusal {
-  return { code: 'RECORD_VETOED', message: `This member's rule ${name} forbids the record. ${reason}`.trimEnd() };
+function vetoRefusal({ rule: { name, reason = '' }, problem }: NonNullable<ReturnType<Rulebook['vetoOn']>>): Refusal {
+  if (problem === undefined)
+    return { code: 'RECORD_VETOED', message: `This member's rule ${name} forbids the record. ${reason}`.trimEnd() };
+  return {
+    code: 'VETO_UNKNOWN',
+    message: `This member's rule ${name} may forbid the record, and cannot be computed: ${problem}.`,
+  };
 }
 
 export class Screening {
@@ -89,20 +95,27 @@ export class Screening {
       if (this.#needsWindows(kindAt(payload, i))) this.#resumed.push(payload.at(i));
   }
 
-  /** The refusal of a decided record on which a veto fires now, with its windows of the vote or of today. Throws the codes of the archive. */
+  /** The refusal of a decided record on which a veto fires or may fire, with its windows of the vote or of today. Throws the codes of the archive. */
   vetoOf(decision: ArchivedDecision | undefined): Refusal | undefined {
     const { readers, windows, windowsAtVote } = this.#parts;
     const { rulebook } = readers().policy;
     const stated = decision && rulebook.vetoes.has(decision.kind) ? decision.record() : undefined;
     if (decision === undefined || stated === undefined) return undefined;
     const [record, set] = [readers().one(recordData(stated)), windows.setOf(decision.kind)];
-    const refusalWith = (values: readonly WindowValue[]): Refusal | undefined => {
-      const veto = rulebook.vetoOn(withWindows(record, set, values));
-      return veto && veto.problem === undefined ? vetoRefusal(veto.rule) : undefined;
-    };
     const atVote = (set && windowsAtVote(decision, set)) ?? [];
-    if (!this.#needsWindows(decision.kind)) return refusalWith(atVote);
-    return refusalWith(atVote) ?? refusalWith(windows.updated(decision, record, atVote));
+    const then = rulebook.vetoOn(withWindows(record, set, atVote));
+    if (then !== undefined && then.problem === undefined) return vetoRefusal(then);
+    if (!this.#needsWindows(decision.kind)) return undefined;
+    const now = rulebook.vetoOn(withWindows(record, set, windows.updated(decision, record, atVote)));
+    // People may judge a record that a veto cannot read. A window that this node lacks may hide a veto that fires.
+    return now && (now.problem === undefined || this.lacksWindowsOf(decision.kind)) ? vetoRefusal(now) : undefined;
+  }
+
+  /** True while a window that the vetoes of a kind read is unknown for every record. */
+  lacksWindowsOf(kind: string): boolean {
+    const { readers, windows } = this.#parts;
+    const [read, set] = [readers().policy.rulebook.vetoes.get(kind), windows.setOf(kind)];
+    return set !== undefined && windows.unknownIn(set).some((name) => read?.has(name));
   }
 
   /** Takes refused records out of the windows again. */
@@ -120,13 +133,7 @@ export class Screening {
       };
     const seen: SeenWindows | undefined = this.#needsWindows(record.kind) ? windows.peek(proposal, record) : undefined;
     const veto = readers().policy.rulebook.vetoOn(withWindows(record, seen?.set, seen?.values ?? []));
-    if (veto === undefined) return undefined;
-    if (veto.problem === undefined) return vetoRefusal(veto.rule);
-    const { name } = veto.rule;
-    return {
-      code: 'VETO_UNKNOWN',
-      message: `This member's rule ${name} may forbid the record, and cannot be computed: ${veto.problem}.`,
-    };
+    return veto && vetoRefusal(veto);
   }
 
   async #screenEach(payload: Payload, places: readonly number[], refusals: Map<number, Refusal>): Promise<void> {

@@ -6,21 +6,23 @@ import type { Screening } from '../../admission/screening.ts';
 import type { ArchiveReader } from '../../archive/reader.ts';
 import type { Case } from './case-book.ts';
 
+type Vetoes = Pick<Screening, 'vetoOf' | 'lacksWindowsOf'>;
+
 export class CaseVetoes {
   readonly #archive: ArchiveReader;
-  readonly #screening: Pick<Screening, 'vetoOf'>;
+  readonly #screening: Vetoes;
   readonly #rulebook: () => Rulebook;
   /** A finding is asked for often. A reload brings another rulebook. */
   readonly #known = new WeakMap<Rulebook, WeakMap<Case, Refusal | undefined>>();
 
-  constructor(archive: ArchiveReader, screening: Pick<Screening, 'vetoOf'>, rulebook: () => Rulebook) {
+  constructor(archive: ArchiveReader, screening: Vetoes, rulebook: () => Rulebook) {
     this.#archive = archive;
     this.#screening = screening;
     this.#rulebook = rulebook;
   }
 
   /**
-   * `RECORD_VETOED`, or the archive's error while the record cannot be read. Undefined if no veto fires. Windows change all the time,
+   * `RECORD_VETOED`, `VETO_UNKNOWN`, or the archive's error while the record cannot be read. Undefined if no veto fires. Windows change all the time,
    * so an answer that has an effect needs `isFresh`.
    */
   on(open: Case, isFresh: boolean): Refusal | undefined {
@@ -29,7 +31,9 @@ export class CaseVetoes {
     const known = this.#known.get(rulebook) ?? new WeakMap<Case, Refusal | undefined>();
     this.#known.set(rulebook, known);
     try {
-      if (isFresh || !known.has(open)) known.set(open, this.#screening.vetoOf(this.#archive.at(open.cursor)));
+      const isOutdated = known.get(open)?.code === 'VETO_UNKNOWN' && !this.#screening.lacksWindowsOf(open.kind);
+      if (isFresh || isOutdated || !known.has(open))
+        known.set(open, this.#screening.vetoOf(this.#archive.at(open.cursor)));
       return known.get(open);
     } catch (error) {
       if (isPqError(error)) return error;

@@ -27,6 +27,8 @@ export const STORE_CURSOR_COMMITS = 1000;
 /** Least time between two looks at the open cases, and the proposals of one look. */
 export const LOOK_MS = 100;
 export const PROPOSALS_PER_LOOK = 256;
+/** Time between two looks at an approval that waits, because a veto cannot be computed. */
+export const VETO_RETRY_MS = 2000;
 /** Time from one member's turn to the next one's. */
 export const TURN_MS = 500;
 /**

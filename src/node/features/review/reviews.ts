@@ -25,7 +25,7 @@ import { awaitsRuling, type Case, CaseBook, type Finding, REVIEW_FORMAT, recordN
 import { type CaseListener, CaseTracker } from './case-tracker.ts';
 import type { CaseVetoes } from './case-vetoes.ts';
 import { FindingLog, findingIn } from './finding-log.ts';
-import { AGREED_PAUSES, DEFAULT_CASES, DEFAULT_WITHIN_MS, LOOK_MS } from './limits.ts';
+import { AGREED_PAUSES, DEFAULT_CASES, DEFAULT_WITHIN_MS, LOOK_MS, VETO_RETRY_MS } from './limits.ts';
 import { ModelFindings, type ModelFindingsParts, type Models } from './model-findings.ts';
 import { isUndecided, Rulings } from './rulings.ts';
 import { Standings } from './standing.ts';
@@ -224,10 +224,10 @@ export class Reviews {
     // A list or a window may have changed since the finding.
     const refusal = open.finding?.answer === 'approve' ? this.#parts.vetoes?.on(open, isFresh) : undefined;
     if (refusal === undefined) return open.finding;
-    return refusal.code === 'RECORD_VETOED' ? { answer: 'reject', source: 'VOTE' } : undefined;
+    return refusal.code === 'RECORD_VETOED' ? { answer: 'reject', source: 'VOTE', note: refusal.message } : undefined;
   }
 
-  /** Replaces the finding on an open case by that of a person. Resolves when it is on disk. Throws `RECORD_VETOED`. */
+  /** Replaces the finding on an open case by that of a person. Resolves when it is on disk. Throws `RECORD_VETOED`, `VETO_UNKNOWN`. */
   async answer(open: Case, answer: Answer, by: string, note: string | undefined): Promise<void> {
     const refusal = answer === 'approve' ? this.#parts.vetoes?.on(open, true) : undefined;
     if (refusal !== undefined) throw new PqError(refusal.code, refusal.message);
@@ -441,7 +441,10 @@ export class Reviews {
     if (!this.hasReadAll) return;
     for (const open of this.book.all().filter(awaitsRuling)) {
       if (open.ask === 'first') this.#findFirst(open);
-      if (this.findingOn(open)?.source === 'DEADLINE') this.#alarmOverdue(open);
+      const finding = this.findingOn(open);
+      if (finding?.source === 'DEADLINE') this.#alarmOverdue(open);
+      // No event tells when a veto can be computed again.
+      if (finding === undefined && open.finding !== undefined) this.#lookIn(VETO_RETRY_MS);
     }
     this.#models.run();
     const waitMs = this.attempts.makeDue(this.#parts.time);

@@ -2,6 +2,7 @@ import type { ReadRecord } from '../../../agent/records/reader.ts';
 import { MAX_AHEAD_MS } from '../../../agent/records/time.ts';
 import { Counter, type Placed, type Viewpoint } from '../../../agent/windows/counter.ts';
 import { reachMsOf } from '../../../agent/windows/series.ts';
+import type { ValuesNow } from '../../../agent/windows/updated-values.ts';
 import { lateMsOf, type WindowSet } from '../../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
 import { recordIn } from '../../../app/record-format.ts';
@@ -95,13 +96,13 @@ export class KindWindows {
     return values;
   }
 
-  /** The values that a decided record has now, and whether some of its buckets may be deleted. Throws the codes of the archive. */
+  /** The values that a decided record has now. Throws the codes of the archive. */
   valuesNow(
     decision: ArchivedDecision,
     proposal: Proposal,
     item: ReadRecord,
     { nowMs, stop, unknown }: Moment,
-  ): { readonly values: readonly WindowValue[]; readonly isLate: boolean } {
+  ): ValuesNow {
     const [{ counter, inFlight: more }, counted] = [this, this.#counted];
     const identity = more.identityFor(proposal);
     const slot = more.find(proposal, identity);
@@ -111,8 +112,11 @@ export class KindWindows {
     const countedMs = isAmongMore
       ? record.timeMs
       : this.#countedMsOf(proposal, identity, record, counted.firstAttemptOf(proposal, record));
+    const periods = this.#parts.book.head.imports.find(({ kind }) => kind === counter.set.kind);
+    const importedMs = [periods?.keyed, periods?.keyless].flatMap((period) => period?.toMs ?? []);
     return {
-      values: hiding(counter.valuesOf(record, { countedMs, nowMs, more, isAmongMore, stop, mayBeLate: true }), unknown),
+      sinceImports: periods && Math.max(0, record.timeMs - Math.max(0, ...importedMs)) / 1000,
+      values: hiding(counter.valuesOf(record, { countedMs, nowMs, more, isAmongMore, stop, isPast: true }), unknown),
       isLate: nowMs - record.timeMs > MAX_AHEAD_MS + (lateMsOf(counter.set) ?? 0),
     };
   }

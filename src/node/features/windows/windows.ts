@@ -193,9 +193,10 @@ export class Windows {
   /** Adds to the values of a vote all that this node has learned since. Throws the codes of the archive. */
   updated(decision: ArchivedDecision, record: ReadRecord, atVote: readonly WindowValue[]): readonly WindowValue[] {
     const [windows, proposal] = [this.#kinds.get(record.kind), decision.proposal()?.proposal];
-    if (windows === undefined || proposal === undefined || this.#failure !== undefined) return atVote;
-    const { values, isLate } = windows.valuesNow(decision, proposal, record, this.#momentOf(windows));
-    return updatedValues(windows.counter.set, atVote, values, isLate);
+    if (windows === undefined || proposal === undefined || this.#failure !== undefined)
+      return this.#sets.get(record.kind)?.windows.map(() => 'unknown') ?? [];
+    const now = windows.valuesNow(decision, proposal, record, this.#momentOf(windows));
+    return updatedValues(windows.counter.set, atVote, now);
   }
 
   /** True while a leap of the clock may keep records out of the windows. */
