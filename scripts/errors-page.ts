@@ -43,6 +43,11 @@ const OTHERS: readonly (readonly [code: string, text: string])[] = [
     'This node has too much work of this kind, or too few members can approve it at the moment: call again in a second.',
   ],
   ['NODE_NO_MODELS', 'This validator has no model or rule, or too many members have none: pq status names them.'],
+  ['POLICY_DOUBTFUL', 'The policy lacks a protection, or its parts do not fit: the message says what to change.'],
+  [
+    'RETENTION_UNSAVED',
+    'A limit of the block log holds only for this start, and a later start may delete blocks: write it into config.yaml.',
+  ],
   ['SIGNED_BLOCK_MISSING', 'The store lacks a block that this validator has signed: the message says what to do.'],
   ['SIGNED_VOTE_MISSING', 'The store lacks a vote that this validator has signed: the message says what to do.'],
   ['SNAPSHOT_UNUSABLE', 'No snapshot of this store can be used: the message says why.'],

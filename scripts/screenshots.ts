@@ -1,76 +1,80 @@
 /**
- * Takes the pictures of the page from a live network (`npm run screenshots`): four validators in this process judge payments with the
- * models that ship, and train a shared model on their own labels. Needs a Chromium: set CHROMIUM to its path if it is not found.
+ * Takes the pictures of the page from a live network (`npm run screenshots`): the four banks of the tutorial run in this process, and
+ * judge its card payments. Needs a Chromium: set CHROMIUM to its path if it is not found.
  */
-import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { parse as parseCsv } from 'csv-parse/sync';
 import { type Browser, chromium } from 'playwright-core';
-import { shippedModel } from '../src/cli/devnet/launch.ts';
-import { readPayments } from '../src/cli/devnet/records.ts';
-import { replay } from '../src/cli/devnet/replay.ts';
-import { TransferDesk } from '../src/cli/devnet/transfers.ts';
-import { networkOf } from '../src/cli/network.ts';
-import { Client } from '../src/client/client.ts';
-import { linkTo } from '../src/client/qzmq-link.ts';
-import { Agent, initHome, OnnxModel, type OwnNode, startNode } from '../src/index.ts';
-import { devnetSeed } from '../src/node/devnet.ts';
+import { parse as parseYaml } from 'yaml';
+import { freePorts } from '../src/cli/devnet/ports.ts';
+import { Agent, createGenesis, initHome, type OwnNode, startNode, validatorEntry } from '../src/index.ts';
 import { findChromium } from '../test/verify/chromium.ts';
 import { indexedPng } from './indexed-png.ts';
 
-const VALIDATORS = 4;
-const PAYMENTS_PER_SECOND = 12;
-/** Time in which the charts of the last minute fill up, and the shared model learns. */
-const WARM_UP_MS = 90_000;
+const BANKS = ['alice', 'bob', 'carol', 'dave'];
+const PAYMENTS_PER_SECOND = 8;
+/** Time in which the charts of the last minute fill up. */
+const WARM_UP_MS = 62_000;
 /** Votes fade in. */
 const SETTLE_MS = 400;
+const MAX_TRIES = 50;
 const SIZE = { width: 1440, height: 900 };
 const PICTURES = { 'page-light.png': 'light', 'page-dark.png': 'dark' } as const;
 
 const fileOf = (path: string): string => fileURLToPath(new URL(`../${path}`, import.meta.url));
-const records = await readPayments(fileOf('data/origins.csv'));
+const tutorialFile = (name: string): string => fileOf(`examples/tutorial/${name}`);
 
 async function startNodes(folder: string): Promise<OwnNode[]> {
-  const { genesis } = await networkOf({ validators: VALIDATORS });
+  const ports = await freePorts(BANKS.length);
+  const members = BANKS.map((name, i) => ({ name, seed: randomBytes(32), endpoint: `127.0.0.1:${ports[i]}` }));
+  const validators = members.map(({ seed, name, endpoint }) => validatorEntry(seed, { name, endpoint }));
+  const genesis = createGenesis({ chainName: 'card-payments', validators });
   const nodes: OwnNode[] = [];
-  for (let i = 0; i < VALIDATORS; i++) {
-    const home = join(folder, `node-${i + 1}`);
+  for (const { name, seed, endpoint } of members) {
+    const home = join(folder, name);
     mkdirSync(home);
-    await initHome(home, { genesis, seed: devnetSeed(i) });
-    const agent = new Agent();
-    agent.addModel(await OnnxModel.open(shippedModel(i + 1)));
-    const peers = nodes.map(({ address }) => address);
-    nodes.push(
-      await startNode({ agent, home, seed: devnetSeed(i), signer: 'wasm', peers, ...(i === 0 && { api: 0 }) }),
-    );
+    await initHome(home, { genesis, seed });
+    const { thresholds } = parseYaml(readFileSync(tutorialFile(`${name}.yaml`), 'utf8'));
+    const settings = { models: [tutorialFile(`${name}.txt`)], thresholds, listen: endpoint, signer: 'wasm' as const };
+    nodes.push(await startNode({ agent: new Agent(), home, seed, ...settings, ...(nodes.length === 0 && { api: 0 }) }));
   }
   await Promise.all(nodes.map((node) => node.ready()));
-  for (const [i, { origin, positive }] of records.entries()) {
-    const input = { kind: 'transaction', data: { origin } };
-    nodes[i % VALIDATORS]!.addTrainingData({ input, label: positive === true ? 'reject' : 1 });
-  }
   return nodes;
 }
 
+/** The banks take turns to send a payment. */
 async function pay(nodes: readonly OwnNode[], signal: AbortSignal): Promise<void> {
-  const network = await networkOf({ validators: VALIDATORS });
-  const connect = ({ address }: OwnNode) => Client.connect({ connect: linkTo(address, network.committee) });
-  const clients = await Promise.all(nodes.map(connect));
-  const desk = new TransferDesk(network);
-  const build = desk.build.bind(desk);
-  // More than the time that it takes: it is stopped.
-  await replay(clients, [...records, ...records], { rate: PAYMENTS_PER_SECOND, build, onOutcome: () => {}, signal });
-  await Promise.all(clients.map((client) => client.close()));
+  const rows = parseCsv<Record<string, number>>(readFileSync(tutorialFile('labelled.csv')), {
+    columns: true,
+    cast: true,
+  });
+  const answers: Promise<unknown>[] = [];
+  for (const [i, { label: _, python_p: __, ...data }] of rows.entries()) {
+    if (signal.aborted) break;
+    answers.push(nodes[i % nodes.length]!.propose({ kind: 'card', key: `P-${i + 1}`, data }));
+    await delay(1000 / PAYMENTS_PER_SECOND);
+  }
+  await Promise.all(answers);
 }
 
 async function take(browser: Browser, url: string, colorScheme: 'light' | 'dark'): Promise<Buffer> {
   const page = await browser.newPage({ viewport: SIZE, colorScheme });
   await page.goto(url);
   await page.getByText('is proved').waitFor();
-  // The end of the last phase: the whole story of one decision.
-  await page.keyboard.press('5');
+  // A rejected payment shows best what the models look for. The key 5 shows the end of the last phase.
+  for (let tries = 0; tries < MAX_TRIES; tries++) {
+    await page.keyboard.press('ArrowRight');
+    await page.keyboard.press('5');
+    if ((await page.innerText('#outcome')).includes('Rejected')) break;
+    await delay(SETTLE_MS);
+  }
+  await page.locator('#subject').getByText('amount').waitFor();
+  await page.getByText('“Rejected” is proved').waitFor();
   await delay(SETTLE_MS);
   const png = await page.screenshot();
   const blank = await browser.newPage();

@@ -13,6 +13,7 @@ import { Lens } from './panels/lens.js';
 import { drawModels } from './panels/models.js';
 import { Proofs } from './panels/proof.js';
 import { Sheet } from './panels/sheet.js';
+import { Titles } from './panels/titles.js';
 
 /** Lanes of larger committees are thinner. */
 const LANES_HEIGHT = 230;
@@ -39,10 +40,19 @@ let drawnMs = 0;
 
 const proofs = new Proofs();
 const sheet = new Sheet(proofs);
-const decisions = new Decisions();
+const titles = new Titles(
+  async (proposal) => (await proofs.check(proposal, { withRecord: true })).record,
+  () => {
+    if (byId('live').hidden) return;
+    lens.look();
+    decisions.draw(network);
+  },
+);
+const decisions = new Decisions(titles);
 const lens = new Lens(
   () => still.matches,
   (proposal) => proofs.show(network, proposal),
+  titles,
 );
 const minute = new Minute(byId('minute'), () => network !== null && minute.draw(network));
 

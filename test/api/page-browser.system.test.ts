@@ -49,8 +49,8 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await expect.poll(() => text(page, '#nothing'), SOON).toContain('Nothing has been proposed yet');
     // Markup in a record stays text.
     await network.propose({ kind: 'loan', key: 'loan-17', data: { verdict: 'reject', note: '<b>' } });
-    await expect.poll(() => text(page, '#subject'), SOON).toMatch(/^Loan [0-9a-f]{8}/);
-    await expect.poll(() => text(page, '#stream'), SOON).toMatch(/✕ Rejected\s+Loan/);
+    await expect.poll(() => text(page, '#subject'), SOON).toMatch(/^Loan loan-17: note <b>, verdict reject/);
+    await expect.poll(() => text(page, '#stream'), SOON).toMatch(/✕ Rejected\s+Loan loan-17: note/);
     await expect.poll(() => text(page, '#proof'), SOON).toContain('“Rejected” is proved');
     await page.click('#forge');
     await expect.poll(() => text(page, '#proof'), SOON).toContain('✕ Refused');
@@ -81,6 +81,7 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
     await page.click('#stream button');
     await expect.poll(() => text(page, '#proved'), SOON).toContain('refused: PROOF_MISMATCH');
     expect(await text(page, '#record')).toBe('');
+    expect(await text(page, '#live')).not.toContain('loan-18');
     await page.getByText('Open its page').click();
     await expect.poll(() => text(page, '#route'), SOON).toContain('PROOF_MISMATCH');
     expect(await text(page, '#route')).not.toMatch(/loan-1|Rejected/);
@@ -101,7 +102,7 @@ describe.skipIf(CHROMIUM === undefined)(TITLE, () => {
   it('shows the finished picture to those who want no motion', async () => {
     const page = await open({ reducedMotion: 'reduce' });
     await network.propose({ kind: 'order', data: { verdict: 'approve' } });
-    await expect.poll(() => text(page, '#subject'), SOON).toMatch(/Order [0-9a-f]{8}\s+✓ Approved/);
+    await expect.poll(() => text(page, '#subject'), SOON).toMatch(/Order [0-9a-f]{8}: verdict approve\s+✓ Approved/);
     expect(await page.locator('.step.on').count()).toBe(5);
   });
 

@@ -140,7 +140,9 @@ describe('pq', PATIENCE, () => {
     writeFileSync(join(folder, 'records.csv'), `origin,label\n${records.join('\n')}\n`);
     const demo = pq('demo', '--file', 'records.csv', '--rate', '10', '--learn-rounds', '20', '--json', 'summary.json');
     expect([await demo.code(), demo.output]).toEqual([0, expect.stringContaining('VERIFIED  payment')]);
-    expect(demo.output).toMatch(/1\. The members learn.*PHOTON.*WAVE.*FOCUS.*PRISM.*HORIZON.*█ {2}3 of 3 .*\nNext\n/s);
+    expect(demo.output).toMatch(
+      /phishing sites.*1\. The members learn.*PHOTON.*WAVE.*FOCUS.*PRISM.*HORIZON.*█ {2}3 of 3 .*\nNext\n/s,
+    );
     const lines = demo.output.split('\n');
     expect(lines.length).toBeLessThan(70);
     expect(lines.filter((line) => line.length > 80)).toEqual([]);

@@ -11,7 +11,8 @@ const MAX_MARKS = 7;
 const LEAST_SHARE = 0.085;
 
 export class Decisions {
-  constructor() {
+  constructor(titles) {
+    this.titles = titles;
     this.list = byId('stream');
     this.isReading = false;
     for (const name of ['pointerenter', 'focusin']) this.list.addEventListener(name, () => this.#read(true));
@@ -41,7 +42,7 @@ export class Decisions {
       this.rows = [...next, ...this.rows].slice(0, room);
       this.shownMs = network.now;
     }
-    const rows = this.rows.map((proposal) => rowOf(network, proposal));
+    const rows = this.rows.map((proposal) => rowOf(network, proposal, this.titles.of(proposal)));
     put(this.list, rows.length === 0 ? html`<li class="none">The next decisions appear here.</li>` : html`${rows}`);
     this.#note();
   }
@@ -69,8 +70,8 @@ function rarest(proposals) {
   return proposals.findLast(({ decision }) => decision.decision === 'C') ?? proposals.at(-1);
 }
 
-function rowOf(network, { number, decision, summary, votes }) {
-  const text = shortSentence(summary);
+function rowOf(network, { number, decision, summary, votes }, title) {
+  const text = title ?? shortSentence(summary);
   return html`<li><button type="button" data-proposal="${number}">${tag(decision.decision)}<span class="what">${text}</span><span class="marks">${marksOf(network, votes)}</span></button></li>`;
 }
 

@@ -19,11 +19,11 @@ export function drawHeadline(network, silentMs) {
 
 function claimOf(network) {
   const { size, hello, equalStake } = network;
-  if (size === 1) return html`<span>One validator judges every proposal.</span> <span>Anyone can check.</span>`;
+  if (size === 1) return html`<span>One validator judges each record.</span> <span>Anyone can check.</span>`;
   const needed = Math.ceil(hello.requiredVotes / (equalStake ?? 1));
   const rule =
     equalStake === null
       ? `${network.amount(hello.requiredVotes)} must say yes.`
-      : `${numberWord(needed)} must say yes.`;
-  return html`<span>${numberWord(size)} AI models judge every proposal.</span> <span>${rule}</span> <span>Anyone can check.</span>`;
+      : `None decides alone: ${numberWord(needed).toLowerCase()} must say yes.`;
+  return html`<span>${numberWord(size)} members judge each record.</span> <span>${rule}</span>`;
 }

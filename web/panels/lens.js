@@ -23,7 +23,8 @@ export class Lens {
   #drawn = {};
 
   /** `isStill`: the reader wants no motion. `onStory` is called with each decision that is shown. */
-  constructor(isStill, onStory) {
+  constructor(isStill, onStory, titles) {
+    this.titles = titles;
     this.isStill = isStill;
     this.onStory = onStory;
     this.graph = new Graph(byId('dag'), () => this.#frame());
@@ -88,8 +89,6 @@ export class Lens {
     this.#sinceMs = performance.now();
     this.#drawn = {};
     const { proposal, steps } = story;
-    const text = sentence(proposal.summary);
-    put(byId('subject'), html`<span title="${text}">${text}</span><span id="outcome"></span>`);
     put(byId('ballots'), html`${this.#network.names.map((_, i) => ballot(proposal.votes[i]))}`);
     put(byId('steps'), html`${steps.map(stepOf)}`);
     // Hidden elements have no size.
@@ -128,6 +127,9 @@ export class Lens {
     const isLast = this.#network.slots.recent(3).perSecond === 0 && proposal === this.#network.final.at(-1);
     const times = Math.max(1, Math.round(TOTAL_MS / (ends[4] - beginMs)));
     put(byId('lens-what'), html`${isLast ? 'The last decision' : 'One decision'}, slowed down ${times} times`);
+    const text = this.titles.of(proposal) ?? sentence(proposal.summary);
+    put(byId('subject-text'), html`${text}`);
+    byId('subject-text').title = text;
   }
 
   #play(isPlaying) {

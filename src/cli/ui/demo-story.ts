@@ -32,6 +32,11 @@ export class DemoStory {
   begin({ size, quorum, faulty }: Committee): void {
     const name = this.#terminal.paint('bold', 'photon-quasar');
     this.#terminal.line(`${name}: models vote, a quorum decides, and anyone can check the proof`);
+    this.#terminal.line();
+    this.#terminal.line('In this example, web sites ask for payments, and some are phishing sites.');
+    this.#terminal.line("Each validator stands for one organisation, and judges the site's address with");
+    this.#terminal.line('its own model. A payment is approved only if enough of them agree: a quorum.');
+    this.#terminal.line();
     const tolerance = faulty === 0 ? '' : `, so ${faulty} may fail or lie`;
     this.#terminal.line(`Starting ${plural(size, 'validator')} on this machine. A quorum is ${quorum}${tolerance}.`);
   }
