@@ -1,9 +1,5 @@
 /** What the benchmark submits, and the network that takes it. */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { readFileSync } from 'node:fs';
 import { encodePair, SET_KIND } from '../../src/app/kv.ts';
 import { buildTransfer } from '../../src/app/payments-client.ts';
 import { accountId } from '../../src/app/payments-format.ts';
@@ -25,7 +21,6 @@ export type Workload = (typeof WORKLOADS)[number];
 const OPAQUE_BYTES = 512;
 export const OPAQUE_KEYS = 65_536;
 const ACCOUNTS = 256;
-const ORIGINS = 1000;
 const BALANCE = 1_000_000_000_000;
 /** From making a proposal: enough to make and submit all of one load. Less than half of what the network agreed on. */
 const EXPIRY_AHEAD_MS = 2 * 60_000;
@@ -108,10 +103,9 @@ function opaqueProposal(i: number, expiryMs: number): Uint8Array {
 
 /** Labelled origins that no model was trained on, as `npm start` takes them. */
 function heldOutOrigins(): string[] {
-  const file = join(mkdtempSync(join(tmpdir(), 'pq-bench-')), 'origins.csv');
-  const script = fileURLToPath(new URL('../../scripts/origin-records.ts', import.meta.url));
-  execFileSync(process.execPath, [script, file, '--records', String(ORIGINS)]);
-  const lines = readFileSync(file, 'utf8').trim().split('\n').slice(1);
-  rmSync(dirname(file), { recursive: true });
+  const lines = readFileSync(new URL('../../data/origins.csv', import.meta.url), 'utf8')
+    .trim()
+    .split('\n')
+    .slice(1);
   return lines.map((line) => line.slice(0, line.lastIndexOf(',')));
 }

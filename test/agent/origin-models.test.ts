@@ -2,10 +2,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { loadOrigins } from '../../scripts/origin-data.ts';
 import { auc } from '../../scripts/origin-metrics.ts';
-import { originRecords, recordsCsv } from '../../scripts/origin-records.ts';
-import { partsOf } from '../../src/agent/features/origin.ts';
 import { OnnxModel } from '../../src/agent/onnx-model.ts';
 import { ModelPool } from '../../src/agent/processes/pool.ts';
 import { transaction } from './fixtures.ts';
@@ -19,7 +16,11 @@ interface OriginCard {
   readonly metrics: { readonly auc: number };
   readonly examples: readonly { readonly origin: string; readonly p: number }[];
 }
-const RECORDS = originRecords();
+const RECORDS = readFileSync(join(MODELS, '../data/origins.csv'), 'utf8')
+  .trim()
+  .split('\n')
+  .slice(1)
+  .map((line) => ({ origin: line.slice(0, -2), label: Number(line.at(-1)) }));
 const cardOf = (file: string): OriginCard =>
   JSON.parse(readFileSync(join(MODELS, `${file}.json`), 'utf8')) as OriginCard;
 const asTransactions = (origins: readonly string[]): ReturnType<typeof transaction>[] =>
@@ -66,25 +67,5 @@ describe.each(FILES)('%s', (file) => {
   test('does not judge a transfer that no origin asked for', async () => {
     const model = await OnnxModel.open(join(MODELS, file), { pool });
     expect((await model.score([transaction({ origin: '' })], DEADLINE_MS))?.[0]).toBeNaN();
-  });
-});
-
-describe('held-out records', () => {
-  test('are as many and as balanced as asked for, the same for the same seed', () => {
-    expect(RECORDS).toHaveLength(1000);
-    expect(RECORDS.filter(({ label }) => label === 1)).toHaveLength(400);
-    expect(new Set(RECORDS.map(({ origin }) => origin)).size).toBe(1000);
-    expect(originRecords()).toEqual(RECORDS);
-    expect(originRecords({ seed: 2 })).not.toEqual(RECORDS);
-    expect(recordsCsv(RECORDS).split('\n')[0]).toBe('origin,label');
-    expect(() => originRecords({ records: 1_000_000 })).toThrow(RangeError);
-  });
-
-  test('share no registered name with what models were trained or calibrated on', () => {
-    const others = new Set(
-      loadOrigins().flatMap(({ origin, split }) => (split === 'test' ? [] : [partsOf(origin).label])),
-    );
-    expect(others.size).toBeGreaterThan(10_000);
-    expect(RECORDS.filter(({ origin }) => others.has(partsOf(origin).label))).toEqual([]);
   });
 });

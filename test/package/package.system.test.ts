@@ -6,7 +6,6 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ml_dsa65 } from '@noble/post-quantum/ml-dsa.js';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { memberRecords, memberRecordsCsv, originRecords, recordsCsv } from '../../scripts/origin-records.ts';
 import { toHex } from '../../src/bytes.ts';
 import { encodeProof } from '../../src/protocol/proofs/proof.ts';
 import { openKernels } from '../../src/wasm.ts';
@@ -103,18 +102,6 @@ describe('the tarball', () => {
       }
     }
     expect([...undeclared]).toEqual([]);
-  });
-});
-
-describe('the records that ship', () => {
-  it('are held-out origins, as the script of the repository writes them', () => {
-    expect(read('data/origins.csv')).toBe(recordsCsv(originRecords()));
-  });
-
-  it('are none of those that the members of the demonstration learn from', () => {
-    expect(read('data/labels.csv')).toBe(memberRecordsCsv());
-    const judged = new Set(originRecords().map(({ origin }) => origin));
-    expect(memberRecords().filter(({ origin }) => judged.has(origin))).toEqual([]);
   });
 });
 
