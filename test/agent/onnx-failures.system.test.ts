@@ -183,8 +183,10 @@ test('an author whose row was late never gets the last child, so the others are 
   const { pool, score } = await setUp(1000);
   await score([SLOW], { owner: 9 });
   const { late } = pool.stats();
-  const again = [0, 1, 2].map(() => score([SLOW], { owner: 9 }));
-  await expect.poll(() => pool.stats().children, { timeout: 30_000, interval: 5 }).toBe(2);
-  expect([await score([QUICK], { owner: 1 }), pool.stats().late]).toEqual([[0.5], late]);
-  await Promise.all(again);
+  const childrenAtHangs = [];
+  spyOnRuns((_, rows) => rows.some(([amount]) => amount === 1e12) && childrenAtHangs.push(pool.stats().children));
+  // These rows hang until the pool is closed. With a short limit, the other answer would have to win a race against it.
+  for (const _ of [0, 1, 2]) void score([SLOW], { owner: 9, limitMs: 120_000 });
+  await expect.poll(() => childrenAtHangs, { timeout: 30_000 }).toEqual([2]);
+  expect([await score([QUICK], { owner: 1 }), pool.stats().late, childrenAtHangs]).toEqual([[0.5], late, [2]]);
 });
