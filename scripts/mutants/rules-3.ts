@@ -140,7 +140,14 @@ export const RULES_3_MUTANTS: readonly Mutant[] = [
     file: 'node/archive/log-copy.ts',
     from: 'if (opensAll || round',
     to: 'if (round',
-    tests: NETWORK,
+    tests: UNIT,
+  },
+  {
+    name: 'rules 3: the copy of an archive counts votes on deferred blocks',
+    file: 'node/archive/log-copy.ts',
+    from: 'this.#deferred.has(target) || ',
+    to: '',
+    tests: UNIT,
   },
   {
     name: "rules 3: the proposer's late vote is not in its track record",

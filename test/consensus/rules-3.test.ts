@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { concatBytes, equalBytes } from '../../src/bytes.ts';
 import { Focus } from '../../src/consensus/focus/focus.ts';
 import { DEFAULT_LOCAL_PARAMETERS } from '../../src/consensus/options.ts';
 import { laneOf } from '../../src/consensus/photon/lanes.ts';
@@ -6,8 +7,13 @@ import { Pacemaker } from '../../src/consensus/photon/pacemaker.ts';
 import { Dag } from '../../src/consensus/prism/dag.ts';
 import { isWhole, type OrderedCommit, Prism } from '../../src/consensus/prism/prism.ts';
 import { OPINION } from '../../src/kernels/kernels.ts';
+import type { ArchiveContext } from '../../src/node/archive/context.ts';
+import { LogRows } from '../../src/node/archive/log-copy.ts';
 import { PassedRecords } from '../../src/node/features/labels/passed-records.ts';
 import { createGenesis } from '../../src/node/new-genesis.ts';
+import { encodeRef } from '../../src/protocol/blocks/block.ts';
+import { encodeCommit } from '../../src/protocol/blocks/commit.ts';
+import { DecisionList } from '../../src/protocol/blocks/decisions.ts';
 import { leaderSchedule } from '../../src/protocol/committee/committee.ts';
 import { ALL_LEAD, parseGenesis } from '../../src/protocol/committee/genesis.ts';
 import { applyUpgrade, emptyUpgrade } from '../../src/protocol/committee/upgrade.ts';
@@ -16,6 +22,7 @@ import type { AcceptedBlock, Commit, Ref, SignedBlock, VerifiedBlock } from '../
 import {
   type BlockOptions,
   makeBlock,
+  makeCommit,
   makeCommittee,
   makeFullRounds,
   makeGenesis,
@@ -228,6 +235,27 @@ describe('an early vote', () => {
     };
     // The average of whole milliseconds stays 7 below the length of the rounds.
     expect([waitOf(27, true), waitOf(200, true), waitOf(200, false)]).toEqual([20, 50, 0]);
+  });
+
+  test.each([
+    ['is in an archive that is copied from the block log, although it is ordered before its target', [0, 1, 2], 3],
+    ['is not in that copy if its commit does not open the target', [0], 0],
+  ])('%s', async (_, authors, ballots) => {
+    const voters = authors.map((author) => makeBlock(kernels, committee, 1, author, { votes: [makeVote(target.ref)] }));
+    const blocks = [...voters, target];
+    const decisions = DecisionList.blank(1);
+    decisions.put(0, target.payload.idOf(0), 'EXPIRED', 'TIMEOUT', 0);
+    const stored = {
+      commit: encodeCommit({ ...makeCommit(committee, 1), leader: target.ref }),
+      refs: concatBytes(...blocks.map(({ ref }) => encodeRef(ref))),
+      leaves: decisions.leaves,
+    };
+    const block = (digest: Uint8Array) => blocks.find(({ ref }) => equalBytes(ref.digest, digest))?.bytes;
+    const store = { firstCommitIndex: 1, commit: () => stored, block };
+    const rows = await new LogRows({ kernels, store, committeeOf: () => committee } as unknown as ArchiveContext).read(
+      1,
+    );
+    expect(Array.from(rows!.votes.ballots).filter(Boolean)).toHaveLength(ballots);
   });
 
   test('counts in the track record although it is ordered before its target', () => {

@@ -3,7 +3,6 @@ import { fromHex } from '../../src/bytes.ts';
 import type { NodeEvent } from '../../src/client/events.ts';
 import { ALL_LEAD } from '../../src/protocol/committee/genesis.ts';
 import { isArchiveProof } from '../../src/protocol/proofs/seal.ts';
-import { copied } from '../../src/sim/archive-scenarios.ts';
 import { listedBy } from '../../src/sim/rules/archive-rules.ts';
 import { CALM, type Settings } from '../../src/sim/settings.ts';
 import type { Stage } from '../../src/sim/stage.ts';
@@ -55,8 +54,4 @@ test('under rules 3 the end of an epoch expires no record of a busy network', as
   const simulation = simulate(1, { ...STEADY, script });
   const { decisions } = await simulation.run();
   expect([simulation.invariants.committee.epoch, decisions.EXPIRED]).toEqual([1, 0]);
-});
-
-test('under rules 3 an archive that is copied from the block log has the early votes', async () => {
-  await simulate(1, { ...copied(false), leadersPerRound: ALL_LEAD }).run();
 });
