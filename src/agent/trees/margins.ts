@@ -17,7 +17,8 @@ export function readInputs(
   const { columns, inputColumns, inputReadings, isFloat32 } = ensemble;
   for (let i = 0; i < inputColumns.length; i++) {
     const given = values[row * columns + inputColumns[i]!]!;
-    const [value, reading] = [isFloat32 ? Math.fround(given) : given, inputReadings[i]!];
+    const value = isFloat32 ? Math.fround(given) : given;
+    const reading = inputReadings[i]!;
     const isZeroMissing = reading === READING.ZERO_LEFT || reading === READING.ZERO_RIGHT;
     const isMissing = Number.isNaN(value) || (isZeroMissing && Math.abs(value) <= ZERO_THRESHOLD);
     const isLeft = reading === READING.MISSING_LEFT || reading === READING.ZERO_LEFT;
@@ -34,7 +35,7 @@ export function marginScorer(ensemble: Ensemble, options?: LoadOptions): (values
     const margins = new Float64Array(values.length / columns).fill(base);
     for (let first = 0; first < margins.length; first += LEAF_SUM_ROWS) {
       const sums = margins.subarray(first, first + LEAF_SUM_ROWS);
-      for (const row of sums.keys()) readInputs(ensemble, values, first + row, inputs, row * width);
+      for (let row = 0; row < sums.length; row++) readInputs(ensemble, values, first + row, inputs, row * width);
       addLeaves(inputs, sums);
     }
     return margins;

@@ -10,7 +10,7 @@ import { errorText } from '../../../agent/budget.ts';
 import type { Model } from '../../../agent/model.ts';
 import { modelKeyOf } from '../../../agent/model-source.ts';
 import { singleModelsOf } from '../../../agent/policy.ts';
-import type { Basis, Details } from '../../../agent/reasons/grounds.ts';
+import type { Basis } from '../../../agent/reasons/grounds.ts';
 import type { Reference, ReferenceStore } from '../../../agent/reasons/reference.ts';
 import type { WindowSet } from '../../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
@@ -122,7 +122,8 @@ export class Policies {
               id,
               verdict,
               p: basis!.pAt(by.place),
-              details: withValues(basis!.detailsAt(by.place, by.kind), by.windows),
+              details: basis!.detailsAt(by.place, by.kind),
+              windows: by.windows,
             },
       );
       this.votes.add((basis ?? agent).policy.id, votes, clock.systemMs());
@@ -232,8 +233,4 @@ export class Policies {
     const message = `This validator goes on voting, but it may lack the reasons of these votes later. ${errorText(error)}`;
     log({ level: 'warn', code: 'REASONS_NOT_KEPT', message });
   }
-}
-
-function withValues(details: Details | undefined, windows: Details['windows']): Details | undefined {
-  return windows === undefined ? details : { ...details, windows };
 }

@@ -3,7 +3,9 @@
  * an opinion is formed shortly before the decision, so the commit of the decision leads to its file.
  *
  * A file is `COMMIT-TIME.votes`, and begins with {@link MAGIC}. Each frame has its length and CRC-32 (u32, little-endian), and then:
- * policy id (8 bytes), count (u16), the beginning of each record's id, each verdict (u8), each p (f64), and JSON of details by position.
+ * policy id (8 bytes), count (u16), the beginning of each record's id, each verdict (u8), each p (f64), each number of window values (u8),
+ * all those values (f64, NaN for a missing one), and JSON of details by position. If a window is unknown, the record's values are among its
+ * details. Version 1 has them there always, and lacks both lists.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
@@ -14,7 +16,8 @@ import type { ArchiveDisk } from '../../../store/archive-disk.ts';
 import type { KeyProblem } from '../../archive/approved-keys.ts';
 
 /** The last character is the version of the format. */
-const MAGIC = Buffer.from('pqv1');
+const MAGIC = Buffer.from('pqv2');
+const MAGICS = ['pqv1', 'pqv2'];
 const NAME = /^(\d{15})-(\d{15})\.votes$/;
 const MAX_FILE_BYTES = 1024 * 1024;
 /** Files are deleted whole, so one must not span much time. Milliseconds. */
@@ -33,6 +36,12 @@ export interface LoggedVote {
   /** The score of the models; NaN if there is none. */
   readonly p: number;
   readonly details?: (Details & { readonly check?: Check }) | undefined;
+}
+
+interface NewVote extends LoggedVote {
+  readonly id: Uint8Array;
+  /** A search finds them among the details. */
+  readonly windows?: Details['windows'] | undefined;
 }
 
 export interface FoundVote extends LoggedVote {
@@ -59,7 +68,7 @@ export class VoteLog {
   }
 
   /** `policy`: its id in hex. Throws the errors of the disk. */
-  add(policy: string, votes: readonly (LoggedVote & { readonly id: Uint8Array })[], nowMs: number): void {
+  add(policy: string, votes: readonly NewVote[], nowMs: number): void {
     const frame = frameOf(policy, votes);
     const last = this.#open;
     this.#open = undefined;
@@ -124,27 +133,44 @@ export class VoteLog {
   }
 }
 
-function frameOf(policy: string, votes: readonly (LoggedVote & { readonly id: Uint8Array })[]): Buffer {
+function frameOf(policy: string, votes: readonly NewVote[]): Buffer {
   const count = votes.length;
+  const widths = votes.map(({ windows = [] }) => (windows.every(isNumeric) ? windows.length : 0));
+  const valuesAt = count * (ROW_BYTES + 1);
+  const jsonAt = widths.reduce((sum, width) => sum + 8 * width, valuesAt);
+  const all = votes.map(({ details, windows }, place) =>
+    windows && widths[place] === 0 ? { ...details, windows } : details,
+  );
   // JSON leaves out the places without details.
-  const hasDetails = votes.some(({ details }) => details !== undefined);
-  const json = hasDetails ? JSON.stringify({ ...votes.map(({ details }) => details) }) : '';
-  const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + BODY_HEAD_BYTES + count * ROW_BYTES + Buffer.byteLength(json));
+  const json = all.some((details) => details !== undefined) ? JSON.stringify({ ...all }) : '';
+  const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + BODY_HEAD_BYTES + jsonAt + Buffer.byteLength(json));
   const body = frame.subarray(FRAME_HEAD_BYTES);
   body.write(policy, 0, POLICY_BYTES, 'hex');
   body.writeUInt16LE(count, POLICY_BYTES);
   const rows = body.subarray(BODY_HEAD_BYTES);
   const view = new DataView(rows.buffer, rows.byteOffset);
-  for (let place = 0; place < count; place++) {
-    const { id, verdict, p } = votes[place]!;
+  for (let place = 0, at = valuesAt; place < count; place++) {
+    const { id, verdict, p, windows } = votes[place]!;
     for (let i = 0; i < ID_BYTES; i++) rows[place * ID_BYTES + i] = id[i]!;
     rows[count * ID_BYTES + place] = verdict;
     view.setFloat64(count * (ID_BYTES + 1) + 8 * place, p, true);
+    rows[count * ROW_BYTES + place] = widths[place]!;
+    for (let i = 0; i < widths[place]!; i++, at += 8)
+      view.setFloat64(at, (windows![i] as number | null) ?? Number.NaN, true);
   }
-  rows.write(json, count * ROW_BYTES);
+  rows.write(json, jsonAt);
   frame.writeUInt32LE(body.length, 0);
   frame.writeUInt32LE(crc32(body), 4);
   return frame;
+}
+
+function isNumeric(value: unknown): boolean {
+  return typeof value !== 'string';
+}
+
+/** 0 if the file is of no known version. */
+function versionOf(file: Buffer): number {
+  return 1 + MAGICS.indexOf(file.toString('latin1', 0, MAGIC.length));
 }
 
 export function isWholeVoteFile(file: Buffer): boolean {
@@ -155,12 +181,12 @@ export function isWholeVoteFile(file: Buffer): boolean {
     if (body.length < BODY_HEAD_BYTES || crc32(body) !== file.readUInt32LE(at + 4)) return false;
     at = end;
   }
-  return at === file.length && file.subarray(0, MAGIC.length).equals(MAGIC);
+  return at === file.length && versionOf(file) > 0;
 }
 
 /** Skips damaged frames. */
 function* votesIn(file: Buffer, id: Uint8Array): Generator<FoundVote> {
-  if (!file.subarray(0, MAGIC.length).equals(MAGIC)) return;
+  if (versionOf(file) === 0) return;
   let found = file.indexOf(id);
   for (let at = MAGIC.length, end = 0; found >= 0 && at + FRAME_HEAD_BYTES <= file.length; at = end) {
     end = at + FRAME_HEAD_BYTES + file.readUInt32LE(at);
@@ -176,7 +202,19 @@ function* votesIn(file: Buffer, id: Uint8Array): Generator<FoundVote> {
       policy: body.toString('hex', 0, POLICY_BYTES),
       verdict: rows[count * ID_BYTES + place] as Verdict,
       p: rows.readDoubleLE(count * (ID_BYTES + 1) + 8 * place),
-      details: (parseJson(rows.toString('utf8', count * ROW_BYTES) || '{}') as LoggedVote['details'][])[place],
+      details: detailsIn(rows.subarray(count * ROW_BYTES), versionOf(file) === 1 ? 0 : count, place),
     };
   }
+}
+
+/** `rest`: a frame from behind its scores. It begins with `count` numbers of window values. */
+function detailsIn(rest: Buffer, count: number, place: number): LoggedVote['details'] {
+  const startOf = (end: number): number =>
+    rest.subarray(0, Math.min(count, end)).reduce((at, width) => at + 8 * width, count);
+  const details = (parseJson(rest.toString('utf8', startOf(count)) || '{}') as LoggedVote['details'][])[place];
+  const from = startOf(place);
+  const values = Array.from({ length: count && rest[place]! }, (_, i) => rest.readDoubleLE(from + 8 * i));
+  return values.length === 0
+    ? details
+    : { ...details, windows: values.map((value) => (Number.isNaN(value) ? null : value)) };
 }

@@ -1,7 +1,7 @@
 /** A Bloom filter of keys. Each key sets four bits of one word, so a search reads one place in memory. */
 
-/** About one in sixty searches for a missing key then finds it. */
-const BITS_PER_KEY = 12;
+/** About one in 250 searches for a missing key then finds it, in each run. */
+const BITS_PER_KEY = 20;
 
 /** A hash of a key, which is given by the place of its length. Nobody can choose keys, because they begin with a keyed hash. */
 export function keyHashOf(bytes: Uint8Array, at: number): number {

@@ -33,14 +33,14 @@ export type FormerPages = (key: Uint8Array) => Uint8Array | undefined;
 class Cursor implements OpenPage {
   table = new EntryTable();
   key = '';
-  entry = NOWHERE;
+  entry = 0;
   numbers = this.table.numbers;
   from = 0;
   to = 0;
 
   /** False if the entry lacks this page. */
   moveTo(series: number, span: number): boolean {
-    const page = this.entry === NOWHERE ? NOWHERE : this.table.pageIn(this.entry, series, span);
+    const page = this.table.pageIn(this.entry, series, span);
     if (page !== NOWHERE) this.#show(page);
     return page !== NOWHERE;
   }
@@ -203,7 +203,7 @@ export class PageTable implements Pages {
     return value && decodePage(value, series, span);
   }
 
-  /** Moves to the entry under a key. Many groups are new, and they get no place in the cache before they change. */
+  /** Moves to the entry under a key. A new group gets an empty one, so that the log is not searched again when its record is decided. */
   #enter(key: string): void {
     const cursor = this.#cursor;
     if (key === cursor.key) return;
@@ -218,7 +218,7 @@ export class PageTable implements Pages {
     const old = this.#old.find(key);
     if (old !== NOWHERE) return table.copy(key, this.#old, old);
     const found = this.#log.find(key);
-    return found === undefined ? NOWHERE : table.add(key, found.bytes.bytesOf(found.at));
+    return table.add(key, found?.bytes.bytesOf(found.at));
   }
 
   #beginGeneration(): void {
@@ -231,7 +231,6 @@ export class PageTable implements Pages {
 
   #noteChange(): void {
     const cursor = this.#cursor;
-    if (cursor.entry === NOWHERE) cursor.entry = cursor.table.add(cursor.key);
     if (cursor.table.isChanged(cursor.entry)) return;
     cursor.table.setChanged(cursor.entry, true);
     this.#changed.push(cursor.key);
