@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Cards, WINDOW_OPTIONS } from './windows/cards.ts';
-import { memoryMb, rates, tableSeconds } from './windows/cost.ts';
+import { rates, tableSeconds } from './windows/cost.ts';
 import { replay } from './windows/replay.ts';
+import { type Scale, scales } from './windows/scale.ts';
 
 const { values: options } = parseArgs({
   options: {
@@ -34,6 +35,30 @@ async function quality(cards: Cards): Promise<void> {
     const figures = `average precision ${precision.toFixed(3)}, ${percent(caught)} caught at 1 % false alarms`;
     show(`model that sees "${sees}"`, figures, sees === 'shared' ? goal : undefined);
   }
+}
+
+async function scale(customers: number): Promise<void> {
+  const loads = [
+    { customers: 1000 },
+    { customers: customers / 20 },
+    { customers: 1000, hasBusyTerminal: true },
+    { customers },
+  ];
+  const [few, some, busy, many] = (await scales(loads)) as [Scale, Scale, Scale, Scale];
+  const showCost = (what: string, { cpuUs }: Scale, base: Scale, most: number): void => {
+    const figures = `${(cpuUs / base.cpuUs).toFixed(2)} (${Math.round(cpuUs)} against ${Math.round(base.cpuUs)} µs)`;
+    show(what, figures, { text: `at most ${most}`, isMet: cpuUs <= most * base.cpuUs });
+  };
+  showCost(`cost of a record with ${customers} customers, against a twentieth of them`, many, some, 2);
+  showCost('cost of a record if one terminal has half of all, against an even load', busy, few, 1);
+  const moreMb = many.memoryMb - few.memoryMb;
+  const figures = `${Math.round(moreMb)} MB (${Math.round(many.memoryMb)} against ${Math.round(few.memoryMb)})`;
+  show(`more memory with ${customers} customers than with 1000`, figures, {
+    text: 'at most 200 MB',
+    isMet: moreMb <= 200,
+  });
+  const goal = { text: 'at most 30 s', isMet: many.startMs <= 30_000 };
+  show(`start with ${customers} customers`, `${(many.startMs / 1000).toFixed(1)} s`, goal);
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'pq-bench-'));
@@ -74,14 +99,7 @@ try {
       isMet: windowed / plain >= 0.6,
     });
   }
-  if (wants('memory')) {
-    const [many, few] = await memoryMb(folder, Number(options.values));
-    const figures = `${Math.round(many - few)} MB (${Math.round(many)} against ${Math.round(few)})`;
-    show(`more memory with ${options.values} values than with 1000`, figures, {
-      text: 'at most 200 MB',
-      isMet: many - few <= 200,
-    });
-  }
+  if (wants('memory')) await scale(Number(options.values));
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }

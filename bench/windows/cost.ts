@@ -1,8 +1,7 @@
-/** The time and the memory that windows take: in a table, in a network, and in a validator with many values. */
+/** The time that windows take in a table and in a network. */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MAX_BATCH } from '../../src/api/limits.ts';
-import { HttpNode } from '../../src/client/http-node.ts';
 import { highestRates } from '../consensus/records/highest-rate.ts';
 import { RecordsClient } from '../consensus/records/load.ts';
 import { RecordsNetwork } from '../consensus/records/network.ts';
@@ -10,7 +9,6 @@ import { type Cards, PQ, WINDOW_OPTIONS } from './cards.ts';
 
 const [TREES, FIRST_RATE, P99_LIMIT_MS] = [100, 1250, 1000];
 const HEAP = ['--max-old-space-size=500'];
-const FEW_VALUES = 1000;
 
 /** Processor seconds of `pq model features` for the table, and for one with `times` as many customers and terminals. */
 export async function tableSeconds(cards: Cards, times: number): Promise<[large: number, small: number]> {
@@ -50,27 +48,4 @@ export function rates(): Promise<number[]> {
       return highestRates(subjects, FIRST_RATE, false);
     }),
   );
-}
-
-/** The peak of a validator's private memory in MB, while it imports `values` records with a value each, and as many with few values. */
-export async function memoryMb(folder: string, values: number): Promise<[many: number, few: number]> {
-  const file = join(folder, 'count.json');
-  writeFileSync(file, JSON.stringify({ kind: 'card', windows: { count: { by: 'card', over: '7d', value: 'count' } } }));
-  const peakWith = (records: number, different: number): Promise<number> =>
-    RecordsNetwork.run({ pq: PQ, validators: 1, trees: 1, settings: ['--windows', file] }, async (network) => {
-      const node = new HttpNode(`http://127.0.0.1:${network.ports[0]}`, undefined);
-      const time = new Date().toISOString();
-      let peak = 0;
-      for (let from = 0; from < records; from += MAX_BATCH) {
-        const rows = Array.from({ length: MAX_BATCH }, (_, i) => ({
-          record: { key: String(from + i), data: { card: (from + i) % different } },
-          time,
-        }));
-        await node.call('ImportWindows', { kind: 'card', rows }, 60_000);
-        peak = Math.max(peak, network.anonymousMb());
-        if (from % 500_000 === 0) process.stderr.write(`${from} of ${records} records: ${Math.round(peak)} MB\n`);
-      }
-      return peak;
-    });
-  return [await peakWith(values, values), await peakWith(values, FEW_VALUES)];
 }

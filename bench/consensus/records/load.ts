@@ -44,15 +44,17 @@ export class RecordsClient {
   /** The awaited decisions, keyed by id. A decision can come before the answer with its id. */
   readonly #awaited = new Map<string, (decision: string) => void>();
   readonly #early = new Map<string, string>();
+  readonly #recordOf: typeof recordJson;
   #made = 0;
 
-  private constructor(network: RecordsNetwork, name: string) {
+  private constructor(network: RecordsNetwork, name: string, recordOf: typeof recordJson) {
     this.name = name;
+    this.#recordOf = recordOf;
     this.#network = network;
   }
 
-  static async connect(network: RecordsNetwork, name: string): Promise<RecordsClient> {
-    const client = new RecordsClient(network, name);
+  static async connect(network: RecordsNetwork, name: string, recordOf = recordJson): Promise<RecordsClient> {
+    const client = new RecordsClient(network, name, recordOf);
     const url = `http://127.0.0.1:${network.ports[0]}/events?topics=prism,horizon`;
     const [events] = (await once(get(url, { agent: false }), 'response')) as [IncomingMessage];
     const uncertified: Extract<NodeEvent, { type: 'prism' }>[] = [];
@@ -135,7 +137,7 @@ export class RecordsClient {
   }
 
   async #send(port: number, dueMs: readonly number[], hasKeys: boolean, tally: Tally): Promise<void> {
-    const body = `{"records":[${dueMs.map(() => recordJson(this.#made++, hasKeys)).join(',')}]}`;
+    const body = `{"records":[${dueMs.map(() => this.#recordOf(this.#made++, hasKeys)).join(',')}]}`;
     const results = await this.#call(port, body).catch(() => 'NO_ANSWER');
     for (const [i, atMs] of dueMs.entries()) {
       const { id, code } = typeof results === 'string' ? { id: undefined, code: results } : results[i]!;

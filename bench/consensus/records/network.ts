@@ -34,11 +34,15 @@ export interface NetworkOptions {
   readonly nodeFlags?: readonly string[];
   /** Options of `pq start` that differ between the validators. */
   readonly settingsOf?: (validator: number) => readonly string[];
+  /** Gets the paths of each home and of the file of windows, before the first start. */
+  readonly prepare?: (home: string, windows: string) => Promise<void>;
 }
 
 export class RecordsNetwork {
   /** The ports of the validators' APIs on 127.0.0.1. */
   readonly ports: readonly number[];
+  /** The time from the start of the processes until all were ready. */
+  startMs = 0;
   readonly #folder = mkdtempSync(join(tmpdir(), 'pq-bench-'));
   readonly #processes = new ChildProcesses();
   readonly #children: ChildProcess[] = [];
@@ -108,6 +112,8 @@ export class RecordsNetwork {
       'bench',
       ...genesis,
     );
+    for (const home of homes) await options.prepare?.(join(cwd, home), join(cwd, 'windows.json'));
+    const beganMs = performance.now();
     const log = openSync(join(cwd, 'log'), 'a');
     for (const [i, home] of homes.entries()) {
       const args = [
@@ -140,5 +146,6 @@ export class RecordsNetwork {
         await delay(200);
       }
     }
+    this.startMs = performance.now() - beganMs;
   }
 }
