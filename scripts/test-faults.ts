@@ -1,5 +1,5 @@
 /**
- * Faults between real processes: `npm run test:faults [-- --scenario NAME] [--validators N] [--json FILE]`.
+ * Faults between real processes: `npm run test:faults [-- --scenario NAME] [--validators N] [--consensus 3|2] [--json FILE]`.
  *
  * Each scenario runs on a network of its own under load, with 4 validators and with 7 unless --validators says how many;
  * NAME is a scenario, or the beginning of several. Prints a table of what they showed; exits with 1 when one failed, and then
@@ -9,6 +9,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { consensusRules } from '../src/cli/consensus-option.ts';
 import { thisMachine } from '../src/cli/summary.ts';
 import { SCENARIOS } from '../test/faults/catalogue.ts';
 import { reportOf } from '../test/faults/report.ts';
@@ -21,7 +22,12 @@ const OTHERWISE_PER_SECOND = 5;
 
 async function main(): Promise<number> {
   const { values } = parseArgs({
-    options: { scenario: { type: 'string' }, validators: { type: 'string' }, json: { type: 'string' } },
+    options: {
+      scenario: { type: 'string' },
+      validators: { type: 'string' },
+      consensus: { type: 'string', default: '2' },
+      json: { type: 'string' },
+    },
   });
   const wanted = SCENARIOS.filter(({ name }) => name.startsWith(values.scenario ?? ''));
   if (wanted.length === 0) {
@@ -29,6 +35,7 @@ async function main(): Promise<number> {
     return 2;
   }
   const sizes = values.validators === undefined ? SIZES : [Number(values.validators)];
+  const consensus = consensusRules(values.consensus);
   const rows: Row[] = [];
   const failures: string[] = [];
   for (const validators of sizes) {
@@ -37,7 +44,7 @@ async function main(): Promise<number> {
       const perSecond = PER_SECOND[validators] ?? OTHERWISE_PER_SECOND;
       console.log(`${scenario.name} ×${validators}: ${scenario.what}`);
       try {
-        rows.push(await runScenario(scenario, { validators, perSecond, folder }));
+        rows.push(await runScenario(scenario, { validators, perSecond, folder, consensus }));
         rmSync(folder, { recursive: true });
       } catch (error) {
         failures.push(`${scenario.name} ×${validators}`);

@@ -8,8 +8,10 @@ import { sha3_256 } from '../../src/crypto/bytes.ts';
 import { type MlDsaKeyPair, mlDsa } from '../../src/crypto/mldsa.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { devnetGenesis } from '../../src/node/devnet.ts';
+import { withConsensus } from '../../src/node/new-genesis.ts';
 import { encodeProposal } from '../../src/protocol/blocks/proposal.ts';
 import { chainIdOf, type Genesis } from '../../src/protocol/committee/genesis.ts';
+import { consensusFor } from './rules.ts';
 
 /**
  * `opaque`: 512 random bytes under one of 65 536 keys of `kv`. `payments`: transfers with ML-DSA-65 signatures, which
@@ -31,7 +33,7 @@ export function account(index: number): MlDsaKeyPair {
 
 /** The devnet's validators with the application of the workload. */
 export function genesisOf(workload: Workload, validators: number): Genesis {
-  const devnet = devnetGenesis(validators);
+  const devnet = withConsensus(devnetGenesis(validators), consensusFor(validators));
   const parameters = { ...devnet.parameters, maxExpiryMs: 2 * EXPIRY_AHEAD_MS + 10_000 };
   const application = applicationOf(workload);
   return { ...devnet, chainName: `pq-bench-${workload}-${validators}`, parameters, application };

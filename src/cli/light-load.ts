@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { SignerName } from '../node/signer.ts';
 import type { PaymentRecord } from './devnet/records.ts';
 import { replay } from './devnet/replay.ts';
-import { Testbed } from './devnet/testbed.ts';
+import { genesisIn, Testbed } from './devnet/testbed.ts';
 import { TransferDesk } from './devnet/transfers.ts';
 import { readCpu, shareOfOthers } from './machine-load.ts';
 import type { Network } from './network.ts';
@@ -28,7 +28,7 @@ export async function replaySlowly(
   return { perSecond: PER_SECOND, outcomes, otherPrograms: shareOfOthers(before, await readCpu(clients)) };
 }
 
-/** Starts a new network with this signer under `folder`, replays some records, and stops the network. */
+/** Starts a new network with this signer under `folder`, which has its genesis document. It replays some records, and stops the network. */
 export async function measureSigner(
   signer: SignerName,
   network: Network,
@@ -36,7 +36,7 @@ export async function measureSigner(
   folder: string,
   signal: AbortSignal,
 ): Promise<LightLoad> {
-  const testbed = await Testbed.start(network.committee, join(folder, signer), { signer });
+  const testbed = await Testbed.start(network.committee, join(folder, signer), { signer, genesis: genesisIn(folder) });
   try {
     const clients = await testbed.ready(signal);
     const desk = new TransferDesk(network);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { ChildProcesses, isAlive } from '../../src/cli/devnet/child-processes.ts';
 import { launchNode, type NodeLaunch, shippedModel } from '../../src/cli/devnet/launch.ts';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
-import { type Network, networkOf } from '../../src/cli/network.ts';
+import type { Network } from '../../src/cli/network.ts';
 import { Client } from '../../src/client/client.ts';
 import type { NodeStats } from '../../src/client/events.ts';
 import type { DecisionAnswer, NodeStatus } from '../../src/client/messages.ts';
@@ -14,6 +14,7 @@ import { isPqError } from '../../src/errors.ts';
 import { loadKernels } from '../../src/kernels/load.ts';
 import { devnetGenesis, devnetSeed } from '../../src/node/devnet.ts';
 import { initHome } from '../../src/node/home/home.ts';
+import { withConsensus } from '../../src/node/new-genesis.ts';
 import { committeeOf } from '../../src/protocol/committee/committee.ts';
 import { callerOf } from './callers.ts';
 import { Links } from './links.ts';
@@ -30,8 +31,8 @@ export interface ClusterOptions {
   readonly folder: string;
   /** How far the clock of each is off; 0 where none is given. */
   readonly clockOffsetsMs?: readonly number[];
-  /** Default: that of development networks, one for each validator. */
-  readonly leadersPerRound?: number | undefined;
+  /** Default: 2, as in development networks. */
+  readonly consensus?: 2 | 3 | undefined;
 }
 
 interface Validator {
@@ -86,14 +87,13 @@ export class Cluster {
 
   /** Starts all, and waits until every one has a session with every other. */
   static async start(options: ClusterOptions): Promise<Cluster> {
-    const { size, folder, leadersPerRound } = options;
+    const { size, folder, consensus } = options;
     mkdirSync(folder, { recursive: true });
     const ports = await freePorts(2 * size);
-    const network =
-      leadersPerRound === undefined ? await networkOf({ validators: size }) : withLeaders(size, leadersPerRound);
+    const genesis = withConsensus(devnetGenesis(size), consensus);
+    const network = { genesis, committee: committeeOf(loadKernels(), genesis), later: [] };
     const cluster = new Cluster(options, network, ports);
-    if (leadersPerRound !== undefined) {
-      const { genesis } = network;
+    if (consensus === 3) {
       for (const index of cluster.all) await initHome(cluster.home(index), { genesis, seed: devnetSeed(index) });
     }
     try {
@@ -311,11 +311,4 @@ function textOf({ round, commitIndex, certifiedIndex, peers, mempool, opinions }
 function nullIfCoded(error: unknown): null {
   if (!isPqError(error)) throw error;
   return null;
-}
-
-/** The development network with other leaders: a chain of its own. */
-function withLeaders(size: number, leadersPerRound: number): Network {
-  const devnet = devnetGenesis(size);
-  const genesis = { ...devnet, parameters: { ...devnet.parameters, leadersPerRound } };
-  return { genesis, committee: committeeOf(loadKernels(), genesis), later: [] };
 }

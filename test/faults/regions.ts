@@ -20,8 +20,6 @@ export const REGIONS: readonly Scenario[] = [
   {
     name: 'regions',
     what: 'four regions, 30 to 150 ms apart',
-    // The slots of far leaders stay undecided for long, so fewer leaders are better here.
-    leadersPerRound: 1,
     run: async (stage) => {
       const { links, all } = stage.cluster;
       for (const a of all) for (const b of all) setDelay(stage, a, b, delayBetween(a, b));

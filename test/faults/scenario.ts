@@ -27,7 +27,6 @@ export interface Scenario {
   /** Validators that get proposals: by default all. */
   readonly through?: (cluster: Cluster) => readonly number[];
   readonly clockOffsetsMs?: (size: number) => readonly number[];
-  readonly leadersPerRound?: number;
   run(stage: Stage): Promise<void>;
 }
 
@@ -51,6 +50,8 @@ export interface Row extends StoredCounts {
 export interface RunOptions {
   readonly validators: number;
   readonly perSecond: number;
+  /** Default: 2. */
+  readonly consensus?: 2 | 3;
   /** Homes, logs and certificates are left here. */
   readonly folder: string;
 }
@@ -65,7 +66,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
     size: validators,
     folder,
     clockOffsetsMs,
-    leadersPerRound: scenario.leadersPerRound,
+    consensus: options.consensus,
   });
   let load: Load | undefined;
   try {

@@ -9,6 +9,7 @@ import { promisify } from 'node:util';
 import { ChildProcesses } from '../../../src/cli/devnet/child-processes.ts';
 import { freePorts } from '../../../src/cli/devnet/ports.ts';
 import { anonymousMbOf, FLAGS_GIVEN } from '../processes.ts';
+import { consensusFor } from '../rules.ts';
 import { writeNativeTrees, writeSchema, writeTrees, writeWindows } from './workload.ts';
 
 const ENVIRONMENT = { ...process.env, PQ_PASSWORD: 'only for the benchmark' };
@@ -104,12 +105,15 @@ export class RecordsNetwork {
     await Promise.all(
       homes.map((home, i) => run('init', '--home', home, '--name', home, '--address', `127.0.0.1:${peerPorts[i]}`)),
     );
+    // An earlier build lacks the option, and runs under its own rules.
+    const hasOption = (await run('genesis', 'create', '--help')).stdout.includes('--consensus');
     await run(
       'genesis',
       'create',
       ...homes.map((home) => join(home, 'validator.json')),
       '--chain',
       'bench',
+      ...(hasOption ? ['--consensus', String(consensusFor(homes.length))] : []),
       ...genesis,
     );
     for (const home of homes) await options.prepare?.(join(cwd, home), join(cwd, 'windows.json'));

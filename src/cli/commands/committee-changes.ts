@@ -8,6 +8,7 @@ import { checkUpgrade, describeUpgrade } from '../../node/drive/upgrades.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import { ALL_LEAD, PARAMETER_NAMES, type Parameters } from '../../protocol/committee/genesis.ts';
 import type { Members } from '../../protocol/committee/members.ts';
+import { gateOf, isSwitch } from '../../protocol/committee/switch-gate.ts';
 import {
   applyUpgrade,
   emptyUpgrade,
@@ -18,7 +19,9 @@ import {
   type Upgrade,
 } from '../../protocol/committee/upgrade.ts';
 import { encodeUpgrade } from '../../protocol/committee/upgrade-codec.ts';
+import { MAX_LEADERS_PER_ROUND } from '../../protocol/constants.ts';
 import type { AuthorIndex, Proposal } from '../../protocol/types.ts';
+import { type ConsensusRules, consensusRules } from '../consensus-option.ts';
 import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
 import { collect } from '../options.ts';
@@ -41,12 +44,15 @@ export interface ChangeOptions {
   readonly stake: readonly StakeOf[];
   readonly rotate?: Renewal;
   readonly parameter: readonly string[];
+  readonly consensus?: ConsensusRules;
 }
 
 export interface Change {
   /** The members of the next epoch. */
   readonly next: Members;
   readonly fields: Proposal;
+  /** The proposal that must be approved first, if the change is a switch to consensus rules 3. */
+  readonly gate: Proposal | undefined;
   /** The line by which an operator approves the change. */
   readonly line: string;
 }
@@ -61,11 +67,12 @@ export function addChangeOptions(command: Command): Command {
       'new keys of a validator, with the consent: pq committee consent writes it',
       renewal,
     )
+    .option('--consensus <3|2>', 'switch to these consensus rules; 3 answers sooner', consensusRules)
     .option('--parameter <name=value>', `one of ${PARAMETER_NAMES.join(', ')}`, collect(String), []);
 }
 
-export function namesChange({ join, leave, stake, rotate, parameter }: ChangeOptions): boolean {
-  return join !== undefined || rotate !== undefined || leave.length + stake.length + parameter.length > 0;
+export function namesChange({ join, leave, stake, rotate, parameter, consensus }: ChangeOptions): boolean {
+  return (join ?? rotate ?? consensus) !== undefined || leave.length + stake.length + parameter.length > 0;
 }
 
 /** The change that the options name, checked against `committee`. Throws `USAGE_…`, `UPGRADE_…`, and the errors of the files with keys. */
@@ -84,12 +91,13 @@ export async function changeOf(committee: Committee, options: ChangeOptions, now
   // Nobody should approve a change that all validators would refuse.
   const problem = await checkUpgrade(loadKernels(), { proposal: fields });
   if (problem !== null) throw problem;
-  return { next, fields, line: approvalLine(describeUpgrade({ proposal: fields }, committee)) };
+  const gate = isSwitch(committee, upgrade) ? { ...fields, body: encodeUpgrade(gateOf(upgrade)) } : undefined;
+  return { next, fields, gate, line: approvalLine(describeUpgrade({ proposal: fields }, committee)) };
 }
 
 /** Throws `USAGE_UPGRADE` when nothing would change, `USAGE_VALIDATOR`, and the errors of the files with keys. */
 async function upgradeOf(committee: Committee, options: ChangeOptions): Promise<Upgrade> {
-  const { leave, stake, rotate, parameter } = options;
+  const { leave, stake, rotate } = options;
   const joins = options.join === undefined ? [] : [await joinOf(options.join)];
   if (joins[0]?.name === '') {
     const message = `${options.join} is a member's consent to new keys. For a join, make one with pq committee consent.`;
@@ -98,9 +106,12 @@ async function upgradeOf(committee: Committee, options: ChangeOptions): Promise<
   const author = (name: string) => authorNamed(committee, name);
   const rotations = rotate === undefined ? [] : [await rotationOf(committee, rotate)];
   const size = committee.size + joins.length - leave.length;
-  const parameters = parametersOf(committee, parameter, size);
+  const parameters = parametersOf(committee, options, size);
   if (!namesChange(options)) {
-    throw new UsageError('USAGE_UPGRADE', 'Say what is to change: --join, --leave, --stake, --rotate or --parameter.');
+    throw new UsageError(
+      'USAGE_UPGRADE',
+      'Say what is to change: --join, --leave, --stake, --rotate, --parameter or --consensus.',
+    );
   }
   return {
     ...emptyUpgrade(committee),
@@ -139,16 +150,24 @@ export function authorNamed({ epoch, validators }: Committee, name: string): Aut
 }
 
 /**
- * The agreed parameters with `changes` (NAME=VALUE each), or null if nothing changes. A round never has more leaders than `size`,
- * the number of validators. Throws `USAGE_PARAMETER`.
+ * The agreed parameters with the changes of the options, or null if nothing changes. A round never has more leaders than `size`, the number
+ * of validators. After a switch back it has as many as in a new network. Throws `USAGE_PARAMETER`, `USAGE_CONSENSUS`.
  */
 function parametersOf(
-  { parameters: agreed, rules }: Committee,
-  changes: readonly string[],
+  committee: Committee,
+  { parameter: changes, consensus }: ChangeOptions,
   size: number,
 ): Parameters | null {
-  if (changes.length === 0 && agreed.leadersPerRound <= size) return null;
-  const leadersPerRound = Math.min(agreed.leadersPerRound, size);
+  if (consensus === committee.rules) {
+    throw new UsageError(
+      'USAGE_CONSENSUS',
+      `Consensus rules ${consensus} are in force already: leave out --consensus.`,
+    );
+  }
+  const [agreed, rules] = [committee.parameters, consensus ?? committee.rules];
+  const most = committee.rules === 3 ? MAX_LEADERS_PER_ROUND : agreed.leadersPerRound;
+  const leadersPerRound = rules === 3 ? ALL_LEAD : Math.min(most, size);
+  if (changes.length === 0 && leadersPerRound === agreed.leadersPerRound) return null;
   const parameters: Record<keyof Parameters, number> = { ...agreed, leadersPerRound };
   for (const change of changes) {
     const match = /^([A-Za-z]+)=(\d{1,15})$/.exec(change);
@@ -159,7 +178,10 @@ function parametersOf(
     }
     parameters[name] = Number(match[2]);
     if (name === 'leadersPerRound' && (rules === 3 || parameters[name] === ALL_LEAD)) {
-      throw new UsageError('USAGE_PARAMETER', 'leadersPerRound is at least 1, and only consensus rules 2 have it.');
+      throw new UsageError(
+        'USAGE_PARAMETER',
+        'leadersPerRound is at least 1, and only consensus rules 2 have it. --consensus switches the rules.',
+      );
     }
   }
   return parameters;

@@ -3,11 +3,15 @@ import type { Command } from 'commander';
 import { fromHex, toHex } from '../../bytes.ts';
 import type { Client } from '../../client/client.ts';
 import { RefusedError } from '../../client/followed-proposal.ts';
+import type { NodeStatus } from '../../client/messages.ts';
 import { isPqError, PqError } from '../../errors.ts';
 import { loadKernels } from '../../kernels/load.ts';
+import { lackOfRules3 } from '../../node/drive/upgrades.ts';
 import { encodeProposal, identifyProposal } from '../../protocol/blocks/proposal.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
+import { ALL_LEAD } from '../../protocol/committee/genesis.ts';
 import type { Members } from '../../protocol/committee/members.ts';
+import type { Proposal } from '../../protocol/types.ts';
 import { decisionJson } from '../client-report.ts';
 import { EXIT, type ExitCode } from '../exit.ts';
 import { type NodeChoice, sameNode } from '../reach.ts';
@@ -35,7 +39,7 @@ export function addProposeChange(committee: Command): void {
 function propose(options: ProposeOptions): Promise<ExitCode> {
   return withNode(options, async ({ client, committee }) => {
     const { clock } = await client.status();
-    const { next, fields, line } = await changeOf(committee, options, clock?.blockMs);
+    const { next, fields, gate, line } = await changeOf(committee, options, clock?.blockMs);
     const shortfall = await shortfallAt(client, committee, next);
     if (shortfall !== undefined) {
       const { error, mayPropose } = shortfall;
@@ -43,13 +47,26 @@ function propose(options: ProposeOptions): Promise<ExitCode> {
       if (!isAllowed && options.dryRun !== true) throw error;
       new Terminal(process.stderr, process.env).line(harmless(`warning ${error.code}: ${error.message}`));
     }
+    const lack = gate === undefined ? null : lackOfRules3(withoutRules3(await client.status()));
+    if (lack !== null) {
+      if (options.dryRun !== true) throw lack;
+      new Terminal(process.stderr, process.env).line(harmless(`warning ${lack.code}: ${lack.message}`));
+    }
     if (options.dryRun === true) return printChange(line, options);
-    const proposal = encodeProposal(fields);
-    const id = toHex(identifyProposal(loadKernels(), proposal).id);
     const terminal = new Terminal(options.json === true ? process.stderr : process.stdout, process.env);
-    terminal.line(`proposal ${id}`);
-    const [handle] = client.submit([proposal]);
-    const { index, decision } = await handle!.certified.catch((error: unknown) => explain(error, id, options));
+    const follow = async (name: string, unencoded: Proposal) => {
+      const proposal = encodeProposal(unencoded);
+      const id = toHex(identifyProposal(loadKernels(), proposal).id);
+      terminal.line(`${name} ${id}`);
+      const [handle] = client.submit([proposal]);
+      const { index, decision } = await handle!.certified.catch((error: unknown) =>
+        explain(error, unencoded === gate ? undefined : id, options),
+      );
+      return { id, index, decision };
+    };
+    const gated = gate && (await follow('gate', gate));
+    const isShut = gated !== undefined && gated.decision.decision !== 'APPROVED';
+    const { id, index, decision } = isShut ? gated : await follow('proposal', fields);
     const isApproved = decision.decision === 'APPROVED';
     const report = { id, ...decisionJson(decision, index), epoch: committee.epoch, validators: next.validators.length };
     const rejectedBy = isApproved ? undefined : await rejectersOf(client, id);
@@ -61,12 +78,19 @@ function propose(options: ProposeOptions): Promise<ExitCode> {
       else {
         if (rejectedBy?.length)
           terminal.line(harmless(`Rejected by ${rejectedBy.join(', ')}. Votes after the decision were not counted.`));
+        if (gate !== undefined)
+          terminal.line('A validator agrees to rules 3 only while it is connected with all members.');
         terminal.line('A validator agrees only if its approvals.txt has this change. Each operator who agrees runs:');
         terminal.command(approveCommand(line));
       }
     }
     return isApproved ? EXIT.OK : EXIT.NEGATIVE;
   });
+}
+
+/** The names of the members that cannot take rules 3 now. A node of an earlier release does not tell, and is such a member itself. */
+function withoutRules3({ withoutRules3: lacking, members, validator }: NodeStatus): string[] {
+  return (lacking ?? [validator]).map((index) => members[index ?? -1]?.name ?? 'this node');
 }
 
 /** The members whose rejections were counted. Undefined if the node is of an earlier release, or does not show votes to this client. */
@@ -99,13 +123,13 @@ function approveCommand(line: string): string {
   return `pq committee approve --home HOME ${line.startsWith('-') ? '-- ' : ''}${shellWord(harmless(line))}`;
 }
 
-/** There may still be a decision on the proposal, unless the node refused it. */
-function explain(error: unknown, id: string, node: NodeChoice): never {
+/** There may still be a decision on the proposal, unless the node refused it. `id`: undefined for a gate, which changes nothing by itself. */
+function explain(error: unknown, id: string | undefined, node: NodeChoice): never {
   if (error instanceof RefusedError && error.code === 'CLIENT_DENIED') {
     const message = `This node takes proposals only from its clients. Give --api-token-file, or let a member's operator run this command with --home.`;
     throw new PqError(error.code, message, {}, error);
   }
-  if (!isPqError(error) || error instanceof RefusedError) throw error;
+  if (!isPqError(error) || error instanceof RefusedError || id === undefined) throw error;
   const what = `${error.message} The proposal may still be approved: see pq decision ${id} ${sameNode(node)}`;
   throw new PqError(error.code, what, error.data, error);
 }
@@ -118,6 +142,8 @@ function printNext(
 ): void {
   const names = next.validators.map(({ name }) => harmless(name)).join(', ');
   terminal.line(`commit ${index} ends epoch ${before.epoch}. The next validators: ${names}`);
+  const rules = next.parameters.leadersPerRound === ALL_LEAD ? 3 : 2;
+  if (rules !== before.rules) terminal.line(`Consensus rules ${rules} are in force from now on.`);
   const known = new Set(before.validators.map(({ publicKey }) => toHex(publicKey)));
   if (next.validators.every(({ publicKey }) => known.has(toHex(publicKey)))) return;
   terminal.line(

@@ -5,15 +5,18 @@ import { requireModelRuntime } from '../../agent/runtime.ts';
 import type { Client } from '../../client/client.ts';
 import { NEWEST_CERTIFICATE, NO_COMMIT } from '../../client/messages.ts';
 import { mlDsa } from '../../crypto/mldsa.ts';
-import { MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
+import { replaceJsonFile } from '../../disk/replace-file.ts';
+import { devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
+import { withConsensus } from '../../node/new-genesis.ts';
 import type { SignerName } from '../../node/signer.ts';
 import { hasFailed } from '../client-report.ts';
+import { CONSENSUS_OPTION, type ConsensusRules } from '../consensus-option.ts';
 import { type DemoRun, decideRecords } from '../devnet/demo-run.ts';
 import { interruptible } from '../devnet/interruptible.ts';
 import { checkOffline, type OfflineCheck } from '../devnet/offline-check.ts';
 import { type PaymentRecord, readPayments } from '../devnet/records.ts';
 import type { Outcome } from '../devnet/replay.ts';
-import { Testbed } from '../devnet/testbed.ts';
+import { genesisIn, Testbed } from '../devnet/testbed.ts';
 import { requireAccounts, TransferDesk } from '../devnet/transfers.ts';
 import type { ExitCode } from '../exit.ts';
 import { requireFolderOf } from '../files.ts';
@@ -44,6 +47,7 @@ const DEFAULT_SIGNER: SignerName = 'wasm';
 
 interface DemoOptions {
   readonly validators: number;
+  readonly consensus?: ConsensusRules;
   readonly count: number;
   readonly rate: number;
   readonly file?: string;
@@ -99,6 +103,7 @@ export function addDemoCommand(program: Command): void {
       integer('validators', 1, MAX_DEVNET_VALIDATORS),
       4,
     )
+    .option(...CONSENSUS_OPTION)
     .option('--count <n>', 'held-out records to replay', integer('count', 1, SHIPPED_COUNT), SHIPPED_COUNT)
     .option('--rate <n>', 'records a second; 0: as fast as the node takes them', rate, 50)
     .option('--file <csv>', 'records of your own instead: a table with origin and label (docs/files.md)')
@@ -131,12 +136,14 @@ async function demonstrate(
   signal: AbortSignal,
 ): Promise<boolean> {
   const { signer = DEFAULT_SIGNER, verbose = false } = options;
-  const network = await networkOf({ validators: options.validators });
+  const genesis = genesisIn(folder);
+  replaceJsonFile(genesis, withConsensus(devnetGenesis(options.validators), options.consensus));
+  const network = await networkOf({ genesis });
   const task = await taskOf(options);
   const story = new DemoStory(terminal);
   story.begin(network.committee);
   const members = task === null ? [] : memberOptions(task, folder);
-  const testbed = await Testbed.start(network.committee, folder, { signer, members });
+  const testbed = await Testbed.start(network.committee, folder, { signer, members, genesis });
   try {
     const learningRun = task === null ? null : new LearningRun(testbed, task);
     const clients = await testbed.ready(signal);
@@ -255,9 +262,10 @@ function failuresOf(
   return failures;
 }
 
-async function keep({ terminal, testbed, signal }: Demo): Promise<void> {
+async function keep({ terminal, network, testbed, signal }: Demo): Promise<void> {
   terminal.line('\nThe network goes on until Ctrl-C. In another terminal:');
-  for (const endpoint of testbed.endpoints) terminal.command(`npx pq client --endpoint ${endpoint}`);
+  const document = network.committee.rules === 3 ? ` --genesis ${genesisIn(RESULTS)}` : '';
+  for (const endpoint of testbed.endpoints) terminal.command(`npx pq client --endpoint ${endpoint}${document}`);
   while (!signal.aborted) {
     testbed.requireRunning();
     await new Promise((resolve) => setTimeout(resolve, 500));

@@ -21,12 +21,14 @@ import { loadKernels } from '../../kernels/load.ts';
 import { untilReviewing } from '../../library/review-models.ts';
 import { openRules, ruleWarnings } from '../../library/rules.ts';
 import { historyOf, parseSettings, type RetentionSettings } from '../../library/settings.ts';
-import { DEFAULT_DEVNET_VALIDATORS, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
+import { DEFAULT_DEVNET_VALIDATORS, devnetGenesis, MAX_DEVNET_VALIDATORS } from '../../node/devnet.ts';
 import { checkTimeoutPhase, longestTimeoutPhase, openMsFor } from '../../node/drive/time-limit.ts';
 import { openModelFile } from '../../node/features/learning/learned-model.ts';
+import { withConsensus } from '../../node/new-genesis.ts';
 import type { SignerName } from '../../node/signer.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import { DEFAULT_PARAMETERS } from '../../protocol/committee/genesis.ts';
+import { CONSENSUS_OPTION, type ConsensusRules } from '../consensus-option.ts';
 import { firstPortOption, portsFrom, requireFree } from '../devnet/first-port.ts';
 import { launchNode } from '../devnet/launch.ts';
 import { freePorts, isFree } from '../devnet/ports.ts';
@@ -68,6 +70,7 @@ interface InitOptions extends RetentionSettings {
   readonly signer?: SignerName;
   readonly timeoutPhase?: number;
   readonly openMs?: number;
+  readonly consensus?: ConsensusRules;
   readonly pooled: readonly string[];
   readonly force?: boolean;
 }
@@ -100,6 +103,7 @@ export function addTestnetCommand(program: Command): void {
     .description('make a network: its size, ports, signer and retention; refuses while there is one')
     .option(...validators)
     .option(...firstPort)
+    .option(...CONSENSUS_OPTION)
     .option(...OPEN_MS_OPTION)
     .option(...POOLED_OPTION)
     .option('--force', 'delete the network that is there, with all its data')
@@ -113,6 +117,7 @@ export function addTestnetCommand(program: Command): void {
     .option(...RULES_OPTION)
     .option(...SCHEMA_OPTION)
     .option('--review [kind]', `review undecided records of this kind (docs/reviews.md); default: ${SAMPLE_KIND}`)
+    .option(...CONSENSUS_OPTION)
     .option(...OPEN_MS_OPTION)
     .option(...POOLED_OPTION)
     // It is the default command, so it also gets the names of commands that do not exist.
@@ -160,6 +165,8 @@ async function init(terminal: Terminal, options: InitOptions): Promise<void> {
   const { openMs = openMsFor(timeoutPhase ?? 0) } = options;
   checkTimeoutPhase(timeoutPhase ?? DEFAULT_AGENT_CONFIG.timeoutPhase, openMs);
   const history = historyOf(options);
+  // Too many validators are refused before the old network is deleted.
+  if (options.consensus === 3) withConsensus(devnetGenesis(validators), 3);
   if (existsSync(FOLDER) && readdirSync(FOLDER).length > 0) {
     if (!force)
       throw new UsageError(
@@ -187,6 +194,7 @@ async function init(terminal: Terminal, options: InitOptions): Promise<void> {
     ...(signer && { signer }),
     ...(timeoutPhase && { timeoutPhase }),
     ...(openMs !== DEFAULT_PARAMETERS.openMs && { openMs }),
+    ...(options.consensus === 3 && { consensus: 3 }),
     ...(options.pooled.length > 0 && { pooled: options.pooled.toSorted() }),
   };
   writeLayout(layout);
@@ -385,13 +393,14 @@ async function chooseApiPorts(): Promise<void> {
 
 /** Throws `TESTNET_EXISTS` for options that differ from those that the network was created with. */
 function requireSame(options: InitOptions): void {
-  const { ports, firstPort, history = {}, openMs = DEFAULT_PARAMETERS.openMs, pooled } = readLayout();
+  const { ports, firstPort, history = {}, openMs = DEFAULT_PARAMETERS.openMs, consensus = 2, pooled } = readLayout();
   const size = ports.length;
   const { validators = size, retain, retainBytes, snapshotEvery } = options;
   const isSame =
     validators === size &&
     (options.firstPort ?? firstPort) === firstPort &&
     (options.openMs ?? openMs) === openMs &&
+    (options.consensus ?? consensus) === consensus &&
     (options.pooled.length === 0 || isDeepStrictEqual(options.pooled.toSorted(), pooled)) &&
     (retain ?? history.retain) === history.retain &&
     (retainBytes ?? history.retainBytes) === history.retainBytes &&

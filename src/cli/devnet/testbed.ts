@@ -153,3 +153,8 @@ export function lastWordOf(log: string): string {
   const last = readFileSync(log, 'utf8').trimEnd().split('\n').at(-1) ?? '';
   return last === '' ? 'its log is empty' : `it said last: ${last}`;
 }
+
+/** The genesis document of a demonstration that keeps its files in this folder. */
+export function genesisIn(folder: string): string {
+  return join(folder, 'genesis.json');
+}

@@ -8,6 +8,7 @@ import { namedRules } from '../../library/rule-settings.ts';
 import type { RuleSettings } from '../../library/rules.ts';
 import type { RetentionSettings } from '../../library/settings.ts';
 import { devnetGenesis, withOpenMs } from '../../node/devnet.ts';
+import { withConsensus } from '../../node/new-genesis.ts';
 import type { SignerName } from '../../node/signer.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { isSameEndpoint } from '../../qzmq/endpoint.ts';
@@ -43,6 +44,8 @@ export interface Layout {
   readonly timeoutPhase?: number;
   /** The voting window in genesis, milliseconds; absent if it is the default. */
   readonly openMs?: number;
+  /** The consensus rules in genesis; absent for rules 2. */
+  readonly consensus?: 3;
   /** Kinds that are decided by pooled score, sorted; absent if there is none. */
   readonly pooled?: readonly string[];
   /** The kind whose undecided records are reviewed. */
@@ -57,8 +60,8 @@ export interface Member {
   readonly endpoint: string;
 }
 
-export function genesisOf({ ports, openMs, pooled = [] }: Layout): Genesis {
-  return withPooled(withOpenMs(devnetGenesis(ports.length), openMs), pooled);
+export function genesisOf({ ports, openMs, consensus, pooled = [] }: Layout): Genesis {
+  return withPooled(withConsensus(withOpenMs(devnetGenesis(ports.length), openMs), consensus), pooled);
 }
 
 /** The shipped models judge every kind, so no rule could approve beside them. */
@@ -121,7 +124,10 @@ export function members(): Member[] {
     review,
     ruled,
   } = layout;
-  const times = { ...(timeoutPhase && { timeoutPhase }), ...((openMs || pooled) && { genesis: GENESIS_FILE }) };
+  const times = {
+    ...(timeoutPhase && { timeoutPhase }),
+    ...((openMs || pooled || layout.consensus) && { genesis: GENESIS_FILE }),
+  };
   const endpoints = ports.map((port) => `localhost:${port}`);
   return ports.map((port, i) => {
     const node = i + 1;

@@ -49,7 +49,7 @@ import { listenAddress } from './listen-address.ts';
 import { unlock } from './password.ts';
 import { addressFile } from './running.ts';
 import { addSettings, givenSettings } from './settings.ts';
-import { troubleOf } from './status.ts';
+import { switchAdviceOf, troubleOf } from './status.ts';
 
 /** Minimum of free disk space. The log grows by whole segments, and a new snapshot exists beside the old one for a while. */
 const MIN_FREE_BYTES = 1024 ** 3;
@@ -257,6 +257,8 @@ async function examine(home: string, settingsOf: () => Settings): Promise<Findin
   } else {
     const mend = await troubleOf(home).catch(() => 'it does not answer: see pq status');
     findings.push({ about: 'running validator', mend, isWarning: true });
+    const advice = mend === null ? await switchAdviceOf(home).catch(() => null) : null;
+    if (advice !== null) findings.push({ about: `consensus rules 2; ${advice}`, mend: null });
   }
   if (genesis !== undefined) findings.push(...(await examineNetwork(home, genesis, entry, identity)));
   return findings;

@@ -10,10 +10,11 @@ import { loadKernels } from '../../kernels/load.ts';
 import { duration, orAll } from '../../library/setting-values.ts';
 import { longestTimeoutPhase } from '../../node/drive/time-limit.ts';
 import { parseModelFile } from '../../node/features/learning/learned-model.ts';
-import { createGenesis, DEFAULT_RECORDS } from '../../node/new-genesis.ts';
+import { createGenesis, DEFAULT_RECORDS, withConsensus } from '../../node/new-genesis.ts';
 import { committeeOf } from '../../protocol/committee/committee.ts';
 import type { Genesis } from '../../protocol/committee/genesis.ts';
 import { MAX_LEADERS_PER_ROUND } from '../../protocol/constants.ts';
+import { CONSENSUS_OPTION, type ConsensusRules } from '../consensus-option.ts';
 import { UsageError } from '../exit.ts';
 import { readText } from '../files.ts';
 import { POOLED_OPTION, withPooled } from '../kind-options.ts';
@@ -31,6 +32,7 @@ const MAX_MODEL_BYTES = 16 * 1024 * 1024;
 interface CreateOptions {
   readonly chain: string;
   readonly out: string;
+  readonly consensus?: ConsensusRules;
   readonly leaders?: number;
   readonly openMs?: number;
   readonly sharedModel: readonly string[];
@@ -48,9 +50,10 @@ export function addGenesisCommand(program: Command): void {
     .argument('<files...>', 'validator.json of every validator, from pq init')
     .requiredOption('--chain <name>', 'name of the network, for people')
     .option('--out <file>', 'file to write', 'genesis.json')
+    .option(...CONSENSUS_OPTION)
     .option(
       '--leaders <n>',
-      'leaders in a round; 1 is best for validators in different regions; default: one for each validator',
+      'leaders in a round of consensus rules 2; default: one for each validator',
       integer('leaders', 1, MAX_LEADERS_PER_ROUND),
     )
     .option(...OPEN_MS_OPTION)
@@ -80,7 +83,10 @@ export function addGenesisCommand(program: Command): void {
 }
 
 async function create(files: readonly string[], options: CreateOptions): Promise<void> {
-  const { chain, out, leaders, openMs, sharedModel } = options;
+  const { chain, out, consensus, leaders, openMs, sharedModel } = options;
+  if (consensus === 3 && leaders !== undefined) {
+    throw new UsageError('USAGE_CONSENSUS', 'Under consensus rules 3, every validator leads: leave out --leaders.');
+  }
   const validators = await Promise.all(files.map(readEntry));
   const parameters = { ...(leaders && { leadersPerRound: leaders }), ...(openMs && { openMs }) };
   const modelFiles = await Promise.all(sharedModel.map(readSharedModel));
@@ -91,12 +97,18 @@ async function create(files: readonly string[], options: CreateOptions): Promise
   const { keepRecords = DEFAULT_RECORDS.keepBodiesMs } = options;
   const records = keepRecords === 'all' ? {} : { keepBodiesMs: keepRecords };
   const application = { name: 'modules', state: { records, ...learning } } as const;
-  const genesis = withPooled(createGenesis({ chainName: chain, validators, parameters, application }), options.pooled);
+  const created = createGenesis({ chainName: chain, validators, parameters, application });
+  const genesis = withPooled(withConsensus(created, consensus), options.pooled);
   if (existsSync(out))
     throw new UsageError('FILE_EXISTS', `${out} exists: choose another name with --out.`, { file: out });
   replaceJsonFile(out, genesis);
   show(genesis);
   const terminal = new Terminal(process.stdout, process.env);
+  if (consensus === undefined && validators.length <= MAX_LEADERS_PER_ROUND) {
+    terminal.line(
+      'With --consensus 3, a network answers sooner. Its validators and clients need release 0.3.0 or later.',
+    );
+  }
   const chosen = modelFiles.flatMap(({ spec, thresholds }) => (thresholds ? [[spec.kind, thresholds] as const] : []));
   if (chosen.length > 0) {
     terminal.line(
@@ -130,6 +142,7 @@ interface Summary {
   readonly quorum: number;
   /** Stake of faulty validators that the network tolerates. */
   readonly faulty: number;
+  readonly consensus: ConsensusRules;
   /** The voting window, milliseconds. */
   readonly openMs: number;
   /** Names of the models that the members train together. */
@@ -139,7 +152,7 @@ interface Summary {
 }
 
 function summaryOf(genesis: Genesis): Summary {
-  const { chainId, total, faulty, quorum } = committeeOf(loadKernels(), genesis);
+  const { chainId, total, faulty, quorum, rules } = committeeOf(loadKernels(), genesis);
   const { learning } = genesis.application.state as { readonly learning?: unknown };
   return {
     chainId: toHex(chainId),
@@ -148,6 +161,7 @@ function summaryOf(genesis: Genesis): Summary {
     stake: total,
     quorum,
     faulty,
+    consensus: rules,
     openMs: genesis.parameters.openMs,
     sharedModels: learning === undefined ? [] : parseSpecs(learning).map(({ name }) => name),
     pooledKinds: Object.entries(genesis.application.decide ?? {}).flatMap(([kind, rule]) =>
@@ -165,6 +179,7 @@ function show(genesis: Genesis): void {
     stake: total,
     quorum,
     faulty,
+    consensus,
     openMs,
     sharedModels,
     pooledKinds,
@@ -180,6 +195,7 @@ function show(genesis: Genesis): void {
     faulty === 0 ? 'no faulty one: all must be up' : `faulty ones with up to ${faulty} of ${total} stake`;
   if (sharedModels.length > 0) terminal.line(`The members train together: ${sharedModels.join(', ')}`);
   if (pooledKinds.length > 0) terminal.line(`Decided by pooled score: ${pooledKinds.join(', ')}`);
+  terminal.line(`It begins with consensus rules ${consensus}.`);
   terminal.line(`The voting window is ${openMs} ms, so timeoutPhase may be ${longestTimeoutPhase(openMs)} ms at most.`);
   const all = validators.length === 1 ? 'One validator tolerates' : `${validators.length} validators tolerate`;
   terminal.line(`${all} ${tolerated}. Decisions need ${quorum} of ${total} stake.`);

@@ -12,6 +12,7 @@ import type {
 import { signersOf } from '../../client/signers.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { refusalText, wantedText } from '../../node/archive/wanted.ts';
+import { MAX_LEADERS_PER_ROUND } from '../../protocol/constants.ts';
 import { EXIT } from '../exit.ts';
 import { reach } from '../reach.ts';
 import { age, bytes, percent } from '../ui/format.ts';
@@ -65,6 +66,14 @@ export async function troubleOf(home: string): Promise<string | null> {
     lines.push(...status.clock.notes);
   lines.push(...status.modelProblems);
   return lines.length === 0 ? null : harmless(lines.join('; '));
+}
+
+/** Advice to switch to consensus rules 3, if all members of a home's running validator can take them. Throws as `ask`. */
+export async function switchAdviceOf(home: string): Promise<string | null> {
+  const { consensus, withoutRules3, validator, validators } = await ask(home);
+  const canSwitch = validator !== null && withoutRules3?.length === 0 && validators <= MAX_LEADERS_PER_ROUND;
+  if (consensus !== 2 || !canSwitch) return null;
+  return `all members can take rules 3, which answer sooner. To switch, begin with: pq committee propose --home ${home} --consensus 3 --dry-run`;
 }
 
 function notSigningLines({ notSigning = [], members }: NodeStatus): string[] {

@@ -7,6 +7,7 @@ import { loadKernels } from '../../../src/kernels/load.ts';
 import { approvals, approvalsFile } from '../../../src/library/approvals.ts';
 import { devnetGenesis, devnetIdentity } from '../../../src/node/devnet.ts';
 import { consentTo } from '../../../src/node/drive/upgrades.ts';
+import { withConsensus } from '../../../src/node/new-genesis.ts';
 import { committeeOf } from '../../../src/protocol/committee/committee.ts';
 import { temporaryDirectory } from '../../node/temporary.ts';
 
@@ -24,6 +25,7 @@ test('the line of every kind of change is accepted, also after an e-mail program
     { join: await consentFile({ name: 'Acme (EU), Inc.', stake: 2 }), leave: ['node-4', 'node-1'] },
     { rotate: { name: 'node-2', file: await consentFile({ author: 1 }) }, stake: [{ name: 'node-3', stake: 7 }] },
     { parameter: ['openMs=20000'] },
+    { consensus: 3, leave: ['node-4'], parameter: ['openMs=20000'] },
   ];
   for (const change of changes) {
     const { line } = await changeOf(committee, { leave: [], stake: [], parameter: [], ...change });
@@ -72,4 +74,28 @@ test('a validator logs the line that it lacks, once for one proposal', () => {
   guard.onRejected({ data });
   guard.onRejected({ data });
   expect(lines).toMatchObject([{ code: 'APPROVAL_MISSING', data: { line: 'dave leaves, ends epoch 0' } }]);
+});
+
+test('only --consensus switches the rules, and no line names zero leaders', async () => {
+  const under3 = committeeOf(loadKernels(), withConsensus(devnetGenesis(4), 3));
+  const change = (of, options) => changeOf(of, { leave: [], stake: [], parameter: [], ...options });
+  for (const [of, options, start, hasGate] of [
+    [committee, { consensus: 3 }, 'consensus is 3, required', true],
+    [under3, { parameter: ['openMs=3000'] }, 'consensus is 3, required', false],
+    [under3, { leave: ['node-4'] }, 'node-4 leaves, ends', false],
+    [under3, { consensus: 2 }, 'consensus is 2, leadersPerRound is 4, ', false],
+  ]) {
+    const { line, gate } = await change(of, options);
+    expect([checkedLine(of, line).slice(0, start.length), gate !== undefined]).toEqual([start, hasGate]);
+  }
+  await expect(change(committee, { parameter: ['leadersPerRound=0'] })).rejects.toMatchObject({
+    code: 'USAGE_PARAMETER',
+  });
+  await expect(change(under3, { parameter: ['leadersPerRound=2'] })).rejects.toMatchObject({ code: 'USAGE_PARAMETER' });
+  await expect(change(under3, { consensus: 3 })).rejects.toMatchObject({ code: 'USAGE_CONSENSUS' });
+});
+
+test('rules 2 leave a genesis document as it is, and rules 3 take at most 12 validators', () => {
+  expect(withConsensus(devnetGenesis(4))).toEqual(devnetGenesis(4));
+  expect(() => withConsensus(devnetGenesis(13), 3)).toThrow(expect.objectContaining({ code: 'GENESIS_LEADERS' }));
 });
