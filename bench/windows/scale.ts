@@ -7,7 +7,7 @@ import { WindowBook } from '../../src/node/features/windows/window-book.ts';
 import { RecordsClient } from '../consensus/records/load.ts';
 import { RecordsNetwork } from '../consensus/records/network.ts';
 import { costsInTurns } from '../consensus/records/record-cost.ts';
-import { POLICY_SETTINGS, recordJson } from '../consensus/records/workload.ts';
+import { recordJson } from '../consensus/records/workload.ts';
 import { PQ } from './cards.ts';
 
 export interface Load {
@@ -53,7 +53,8 @@ export function scales(
     const json = recordJson(i, true).replace(/Customer \d+/, `Customer ${randomInt(customers)}`);
     return hasBusyTerminal && i % 2 === 0 ? json.replace(/"score":\d+/, '"score":0') : json;
   };
-  const policy = { trees: 100, isNative: true, hasWindows: true, settings: POLICY_SETTINGS };
+  // A rule on the windows would fire for few customers, and make the loads unlike.
+  const policy = { trees: 100, isNative: true, hasWindows: true };
   const prepare = (home: string, windows: string): Promise<void> => fill(home, windows, customers);
   return RecordsNetwork.run({ pq: PQ, validators: 1, ...policy, prepare }, async (network) => {
     const name = `${customers} customers${hasBusyTerminal ? ', a busy terminal' : ''}`;
