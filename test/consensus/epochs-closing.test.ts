@@ -75,6 +75,24 @@ describe('between the last commit of an epoch and its certificate', () => {
     expect(net.nodes.map(({ consensus }) => consensus.status().mempool)).toEqual([0, 0, 0, 0]);
   });
 
+  test('a proposal does not expire by the clock of a node in the old epoch, because the next one may approve it', () => {
+    const net = network(0, 1, 2, 3);
+    const deaf = net.node(3);
+    keepTheEndFrom(net, deaf);
+    const sent: IdentifiedProposal[] = [];
+    net.sees = (node, event) => {
+      if (node !== deaf || event.type !== 'emitted' || epochOf(deaf) > 0) return;
+      sent.push(makeProposals(kernels, 1, 30 + sent.length, net.nowMs + 4_000)[0]!);
+      deaf.submit(sent.at(-1)!);
+    };
+    net.node(0).submit(upgrade);
+    net.pass(1_000);
+    for (const proposal of sent) net.node(0).submit(proposal);
+    net.pass(5_000);
+    expect([epochOf(deaf), net.node(0).decisionOn(sent.at(-1)!)]).toEqual([0, 'APPROVED']);
+    expect(deaf.eventsOf('lapsed')).toEqual([]);
+  });
+
   test('nobody makes blocks to pass the time, whatever waits, while one of a quorum executes slowly', () => {
     const net = network(0, 1, 2);
     const slow = net.node(2);

@@ -21,10 +21,12 @@ export class ExpiryWatch {
   /**
    * Reports expired proposals, and returns the time of the next call. Proposals expire by commit time: before that, a block of another
    * validator with the same proposal may still get it decided. This node's clock counts only where commit time may stand still. That is so
-   * while no block is needed, and for waiting proposals of a node that must not sign (`maySign` is false).
+   * while no block is needed, and for waiting proposals of a node that must not sign (`maySign` is false). An epoch that ends
+   * needs no blocks either, but the next one goes on from its commit time, and may have decided the proposal already.
    */
-  look(nowMs: number, systemMs: number, need: boolean, maySign: boolean): number {
-    const { focus, prism } = this.#pipeline;
+  look(nowMs: number, systemMs: number, needsBlocks: boolean, maySign: boolean): number {
+    const { focus, prism, closing } = this.#pipeline;
+    const need = needsBlocks || closing !== null;
     if (need ? nowMs >= this.#lookedMs + LOOK_EVERY_MS : systemMs > this.#mempool.nextExpiryMs) {
       this.#lookedMs = nowMs;
       const commitMs = need ? prism.timestampMs : systemMs;
