@@ -7,6 +7,7 @@
  */
 
 import { BoundedMap } from '../../bounded-map.ts';
+import { equalBytes } from '../../bytes.ts';
 import type { ConsensusEvent } from '../../consensus/events.ts';
 import type { Committee } from '../../protocol/committee/committee.ts';
 import type { AcceptedBlock, AuthorIndex } from '../../protocol/types.ts';
@@ -41,6 +42,8 @@ export interface ClockWatchParts {
 export class ClockWatch {
   readonly #parts: ClockWatchParts;
   readonly #bounds = new Map<AuthorIndex, Bounds>();
+  /** The members that the indexes of the bounds refer to. */
+  #members: Committee['validators'];
   /** The monotonic time at which this node made its block, for each round. */
   #madeMs = new BoundedMap<number, number>(MAX_OWN_BLOCKS);
   /** The system clock's offset at the last comparison, and the time of that comparison. */
@@ -54,6 +57,7 @@ export class ClockWatch {
 
   constructor(parts: ClockWatchParts) {
     this.#parts = parts;
+    this.#members = parts.consensus.committee.validators;
     this.#offsetMs = this.#offsetNow();
   }
 
@@ -68,7 +72,18 @@ export class ClockWatch {
       this.#freshUntilMs = this.#parts.clock.now() + COMPARE_AGAIN_MS;
       this.look();
     }
-    if (event.type === 'epoch') this.forget();
+    if (event.type === 'epoch') this.#reseat(event.committee.validators);
+  }
+
+  /** The bounds follow their members into a new epoch. Otherwise a wrong clock would count as right until the next blocks. */
+  #reseat(members: Committee['validators']): void {
+    const known = Array.from(this.#bounds, ([author, bounds]) => ({ key: this.#members[author]?.publicKey, bounds }));
+    this.forget();
+    this.#members = members;
+    for (const { key, bounds } of known) {
+      const member = key && members.find(({ publicKey }) => equalBytes(publicKey, key));
+      if (member) this.#bounds.set(member.index, bounds);
+    }
   }
 
   /** The stake of the other validators whose {@link offsets} meet a condition. */

@@ -102,3 +102,14 @@ test.each([
   // The next one needs no time.
   expect(await watch.recheck()).toBe(isWrong);
 });
+
+test('a wrong clock stays wrong in a new epoch, and the offsets follow their members', () => {
+  const { watch, makeRounds } = watched([0, 0, 90_000, 91_000, 92_000]);
+  makeRounds();
+  expect(watch.look()).toBe(true);
+  const before = makeCommittee(kernels, { validators: 5 });
+  const validators = before.validators.toSpliced(1, 1).map((each, index) => ({ ...each, index: index as AuthorIndex }));
+  watch.record({ type: 'epoch', committee: { ...before, validators }, certificate: null });
+  expect(Object.fromEntries(watch.offsets())).toEqual({ 1: 90_000, 2: 91_000, 3: 92_000 });
+  expect(watch.look()).toBe(true);
+});
