@@ -1,6 +1,12 @@
 /** Scenarios in which validators delete old decisions, outgrow their table of keys, and get a damaged archive or none. */
 import type { Scenario } from './conditions.ts';
-import { ARCHIVE_FILES, DAMAGE_KEEP_MS, DAMAGE_PLAY_MS, type DamageSettings } from './damage.ts';
+import {
+  ARCHIVE_FILES,
+  DAMAGE_KEEP_MS,
+  DAMAGE_PLAY_MS,
+  DAMAGE_SWITCHES_UNTIL_MS,
+  type DamageSettings,
+} from './damage.ts';
 import type { SeededRandom } from './random.ts';
 import { CALM, type Settings } from './settings.ts';
 
@@ -11,6 +17,7 @@ export function damaged(validators: number, damage: DamageSettings): Settings {
     damage,
     sealsAll: true,
     hostileMs: DAMAGE_PLAY_MS,
+    switchesUntilMs: DAMAGE_SWITCHES_UNTIL_MS,
     clients: { ...CALM.clients, proposals: 0 },
     models: { ...CALM.models, errs: 0, unsure: 0 },
     history: { retain: 10, snapshotEvery: 10, keepDecisions: DAMAGE_KEEP_MS },

@@ -35,6 +35,8 @@ export interface DamageSettings {
 /** The times of the play. The first records are deleted before the damage, and the later ones outlive the run. */
 export const DAMAGE_KEEP_MS = 100_000;
 export const DAMAGE_PLAY_MS = 190_000;
+/** A later switch of the rules would change which segments are sealed and deleted between two calls. */
+export const DAMAGE_SWITCHES_UNTIL_MS = 5_000;
 const [LATER_MS, DAMAGE_MS, REPAIRED_MS, LAST_MS] = [110_000, 130_000, 160_000, 180_000];
 const RECORDS = { first: 14, later: 18, everyMs: 150 };
 /** Milliseconds after the damage at which clients call. */
@@ -151,9 +153,10 @@ export class DamagePlay {
     const { kernels, genesis } = this.#world;
     // After a crash, the newest decisions must become final again.
     const timeout = 500;
-    const verifier = new Verifier(kernels, genesis);
     const proved = async (id: string, sealed: boolean): Promise<unknown> => {
+      const verifier = new Verifier(kernels, genesis);
       const { proof } = await service.records.get(id, { proof: true, sealed, timeout });
+      await verifier.follow(service.epochs.chainFrom(0));
       return proof && (await verifier.verifyProof(proof, id)).decision;
     };
     const ids = new Set(this.#sent.map(({ id }) => id));

@@ -17,6 +17,8 @@ export interface Settings {
   readonly leadersPerRound: number;
   /** Operators switch to the other consensus rules at a random time. Rules 2 then have this number of leaders. */
   readonly switching?: { readonly leadersPerRound: number };
+  /** No such switch begins after this time. Default: the end of the hostile part. */
+  readonly switchesUntilMs?: number;
   readonly requiredVotesPerMille: number;
   /** How long the network is hostile and proposals come in. After it the network is timely. */
   readonly hostileMs: number;

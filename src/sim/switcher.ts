@@ -33,8 +33,9 @@ export class Switcher {
   /** Schedules a switch at a random time of the remaining hostile part. Liars try one without a gate at another time. */
   schedule(): void {
     const { settings, streams, elapsedMs } = this.#world;
-    if (!this.#world.isHostile) return;
-    const someTime = (): number => streams.switches.between(elapsedMs, settings.hostileMs);
+    const { switchesUntilMs = settings.hostileMs } = settings;
+    if (elapsedMs >= switchesUntilMs) return;
+    const someTime = (): number => streams.switches.between(elapsedMs, switchesUntilMs);
     this.#stage.at(someTime(), () => this.#attempt(MAX_ATTEMPTS));
     if (settings.liars > 0) this.#stage.at(someTime(), () => this.#force());
   }
