@@ -127,6 +127,9 @@ export class Archivist {
     const stored = this.#parts.store.commit(index);
     if (stored !== undefined) this.#nowMs = Math.max(this.#nowMs, decodeCommit(stored.commit).timestampMs);
     this.#change(() => this.#jumpTo(index));
+    // A segment that was closed before the restart may get its certificate only now.
+    const closed = this.#archive.catalog.parts.at(-1)?.last ?? 0;
+    if (closed > this.#parts.certificates.newestIndex) this.#uncertified = closed;
     [this.#isStarted, this.#busyMs] = [true, this.#parts.clock.now()];
     this.#wakeAll();
     this.#wake.sync();

@@ -245,3 +245,19 @@ test('a newcomer gets the forgotten keys of segments that its peers have deleted
   expect(newcomer.ids).toEqual(idsOf(31, 45));
   expect([problemOf('a-1'), problemOf('new'), problemOf('invented')]).toEqual(['taken', undefined, undefined]);
 });
+
+test('a segment that gets its certificate only after a restart is sealed', async () => {
+  const network = await new Archives().run([0, 1, 2], 10);
+  const member = network.members[3]!;
+  const certificates = { of: () => undefined, newestIndex: 9 };
+  member.options = { certificates };
+  await network.run([3], 10);
+  member.crash();
+  member.start();
+  await network.wait(15_000);
+  expect(proofAt(member, 'r-2')).toBeUndefined();
+  certificates.newestIndex = 10;
+  member.archivist.certified(10);
+  await network.wait(15_000);
+  expect(proofAt(member, 'r-2')).toBeDefined();
+});
