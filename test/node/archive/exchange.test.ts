@@ -253,7 +253,7 @@ test('a segment that gets its certificate only after a restart is sealed', async
   member.options = { certificates };
   await network.run([3], 10);
   member.crash();
-  member.start();
+  member.start(0, 10);
   await network.wait(15_000);
   expect(proofAt(member, 'r-2')).toBeUndefined();
   certificates.newestIndex = 10;
