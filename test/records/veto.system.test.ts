@@ -122,7 +122,7 @@ test('an approval counts neither while the window of a veto is unknown, nor afte
     windows: [jsonFile({ ...SET, time: 'time', windows })],
     rules: { card: [{ when: 'mean > 1000', verdict: 'veto' }] },
   });
-  const { id } = await network.node(0).propose(card('case', { time: minutesAgo(0), doubt: true }));
+  const { id } = await network.node(0).propose(card('case', { time: minutesAgo(30), doubt: true }));
   for (const i of [0, 1]) await network.node(i).answerReview(id, 'APPROVE');
   const row = (key, amount) => ({ record: card(key, { amount, time: minutesAgo(120) }) });
   await first('ImportWindows', { kind: 'card', rows: [row('old', 5000)] });
@@ -132,10 +132,15 @@ test('an approval counts neither while the window of a veto is unknown, nor afte
   await network.restart(0);
   await expect.poll(findingAtFirst, SOON).toMatchObject({ answer: 'REJECT' });
 
+  const waiting = await network.node(0).propose(card('other', { card: 'B', time: minutesAgo(0), doubt: true }));
+  await network.node(0).answerReview(waiting.id, 'APPROVE');
   // A new window lacks the imported row.
   agents[0].setWindows([parseWindowSet({ ...SET, time: 'time', windows: { mean: { ...windows.mean, over: '2d' } } })]);
-  await expect.poll(findingAtFirst, SOON).toBeUndefined();
   await expect(network.node(0).answerReview(id, 'APPROVE')).rejects.toMatchObject({ code: 'VETO_UNKNOWN' });
+  expect((await network.node(0).getReview(waiting.id)).finding).toBeUndefined();
+  agents[0].useRules(Rulebook.EMPTY);
+  expect(await findingAtFirst()).toMatchObject({ answer: 'REJECT' });
+  expect((await network.node(0).getReview(waiting.id)).finding).toMatchObject({ answer: 'APPROVE' });
   expect((await network.node(1).getReview(id)).review.state).toBe('OPEN');
 });
 

@@ -17,10 +17,6 @@ test.each([
   expect(updatedValues({ windows: [{ measure }] }, [atVote], { values: [now] })).toEqual([expected]);
 });
 
-test('the mean of a late record keeps the value of the vote', () => {
-  expect(updatedValues({ windows: [{ measure: 'mean' }] }, [10], { values: [4], isLate: true })).toEqual([10]);
-});
-
 test('a time since the last record that later records hide is at most the time since the newest imported row', () => {
   expect(updatedValues({ windows: [{ measure: 'since' }] }, [null], { values: [0], sinceImports: 20 })).toEqual([20]);
 });

@@ -27,6 +27,7 @@ const [LIST, MAP] = [listType(DYN), mapType(DYN, DYN)];
 const MIXED_STEPS = 3;
 /** The places of a sparse array, and the names in which serializers wrap a value or a list. */
 const LIST_KEY = /^(?:0|[1-9]\d{0,2}|\$?(?:values?|items?|id))$/i;
+const MISSPELT = 'an object has a wanted name with other capitals or with spaces';
 const SPLIT = 'an object has a part of a wanted field under a name with dots';
 const STANDARD_EQUALS = celEnv().funcs.find('_==_')!;
 /** The elements of the lists that `filter` and `map` are building. */
@@ -67,7 +68,7 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
       if (isCelList(range) || isCelMap(range)) run.meter.spend(1 + stepsFor(range) + range.size * steps);
       if (!isCelMap(range) || run.inputs?.objectOf(range) === undefined) return range;
       const keys = [...range.keys()];
-      if (hidesSoughtName(run, keys as string[])) throw new Error(SPLIT);
+      requireSoughtNames(run, keys as string[]);
       if (readsKeys || run.inputs.isDeclaredObject(range)) return range;
       const sought = keys.filter((key) => searches.some((finds) => finds(key, run.meter)));
       const forValues = searches.filter((finds) => !keys.some((key) => finds(key, run.meter)));
@@ -104,12 +105,13 @@ function textsIn(run: Evaluation, map: CelMap): string[] {
   return texts;
 }
 
-/** True for a key such as `owner.name`, if a condition compares with `owner` and the object has no such key. */
-function hidesSoughtName({ soughtNames }: Evaluation, keys: readonly string[]): boolean {
-  if (soughtNames.size === 0) return false;
-  const names = new Set(keys.map(foldedName));
-  const isHidden = (head: string): boolean => soughtNames.has(head) && !names.has(head);
-  return names.values().some((name) => !soughtNames.has(name) && isHidden(name.split('.', 1)[0]!));
+/** Throws for a key such as `Owner` or `owner.name`, if a condition compares with `owner` and the object has no such key. */
+function requireSoughtNames({ soughtNames }: Evaluation, keys: readonly string[]): void {
+  const written = new Set(keys);
+  for (const name of soughtNames.size === 0 ? [] : keys.map(foldedName)) {
+    const sought = soughtNames.get(name) ?? soughtNames.get(name.split('.', 1)[0]!);
+    if (sought !== undefined && !written.has(sought)) throw new Error(soughtNames.has(name) ? MISSPELT : SPLIT);
+  }
 }
 
 function isLikeList(map: CelMap): boolean {
@@ -140,7 +142,7 @@ function entryOf(run: Evaluation, map: CelMap, key: CelValue): CelValue | undefi
   if (typeof key !== 'string' || run.inputs?.objectOf(map) === undefined) return undefined;
   const folded = foldedName(key);
   const names = Array.from(map.keys(), (name) => foldedName(name as string));
-  if (names.includes(folded)) throw new Error('an object has a wanted name with other capitals or with spaces');
+  if (names.includes(folded)) throw new Error(MISSPELT);
   const isWanted = run.holderNames.has(folded) || run.soughtNames.has(folded);
   if (isWanted && names.some((name) => name.startsWith(`${folded}.`))) throw new Error(SPLIT);
   return undefined;

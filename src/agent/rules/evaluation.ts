@@ -30,8 +30,8 @@ export class Evaluation {
   readonly innerColumns: Column<'value'>[] = [];
   /** The folded names of the fields into which conditions may look, such as `owner` in `card.owner.country`. */
   readonly holderNames = new Set<string>();
-  /** The folded texts that conditions compare with, such as `owner` in `"owner" in card`. */
-  readonly soughtNames = new Set<string>();
+  /** The texts that conditions compare with, by their folded form, such as `owner` in `"owner" in card`. */
+  readonly soughtNames = new Map<string, string>();
   /** The record of the running condition. Undefined while conditions are compiled. */
   inputs: Inputs | undefined;
   /** True during the second reading of a condition, which is for untidy texts. */

@@ -144,7 +144,7 @@ export class Rewriter {
     if (name === '@in') for (const key of keysOf(parts[1]!)) this.#noteComparison([parts[0]!, key], false, bound);
     if (/^(?:@in|_[!=]=_)$/.test(name))
       for (const text of name === '@in' ? [literals[0], ...keysOf(parts[1]!).map(literalOf)] : literals)
-        if (typeof text === 'string') this.#run.soughtNames.add(foldedName(text));
+        if (typeof text === 'string') this.#run.soughtNames.set(foldedName(text), text);
     if (name === '_[_]') this.#keys.push([this.#pathOf(parts[0]!, bound), nameOf(parts[1]!)]);
     if (SEARCHING.test(name) && parts.every((part) => this.#pathOf(part, bound) === undefined)) {
       for (const constant of name === '@in' ? keysOf(parts[1]!).map(literalOf) : literals)
@@ -197,7 +197,7 @@ export class Rewriter {
       expr.exprKind = numberedCall(expr, '@listed', value, number).exprKind;
     } else if (name === RECORD && typeof literal === 'string') this.#use(expr, literal, true);
     else if (literal !== undefined) {
-      this.#run.soughtNames.add(foldedName(String(literal)));
+      this.#run.soughtNames.set(foldedName(String(literal)), String(literal));
       this.#use((expr.exprKind.value as Call).args[1]!, name, false);
     } else {
       const known = [...this.#lists.keys()].join(', ') || 'none';

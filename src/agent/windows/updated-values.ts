@@ -4,15 +4,13 @@ import type { WindowValue } from './window-values.ts';
 
 export interface ValuesNow {
   readonly values: readonly WindowValue[];
-  /** True if some buckets of the record's windows may be deleted. */
-  readonly isLate: boolean;
   /** No imported row lies closer before the record. Seconds; undefined if none is imported. */
   readonly sinceImports: number | undefined;
 }
 
 /**
- * Each window keeps the more extreme of its two values, because old buckets may be deleted by now. A mean has no such rule, so that of a late
- * record stays as it was. A window that is unknown now is unknown.
+ * Each window keeps the more extreme of its two values, because old buckets may be deleted by now. A mean has no such rule, so it takes the
+ * new one. A window that is unknown now is unknown.
  */
 export function updatedValues({ windows }: WindowSet, atVote: readonly WindowValue[], now: ValuesNow): WindowValue[] {
   return windows.map(({ measure }, i) => {
@@ -21,7 +19,7 @@ export function updatedValues({ windows }: WindowSet, atVote: readonly WindowVal
     const after = measure === 'since' && value === 0 && before !== 'unknown' ? (now.sinceImports ?? null) : value;
     if (before === 'unknown' || after === 'unknown') return after;
     if (typeof after !== 'number') return before;
-    if (measure === 'mean') return now.isLate ? before : after;
+    if (measure === 'mean') return after;
     return typeof before === 'number' && rankOf(measure, before) >= rankOf(measure, after) ? before : after;
   });
 }

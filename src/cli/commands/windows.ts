@@ -36,7 +36,7 @@ export function addWindowsCommand(program: Command): void {
       process.exitCode = await withSurroundings((around) => importTable(file, options, around));
     });
   addTargetOptions(windows.command('show'), 'review')
-    .description('show the windows that a record with these fields would find, without that record')
+    .description('show the windows of these fields, without any record that is later than their time')
     .argument('<field=value...>', 'such as customer=4711')
     .option(...KIND)
     .option('--at <time>', 'the time of that record, as ISO 8601; default: now')

@@ -136,6 +136,7 @@ test.each<[string, Data, boolean | RegExp]>([
   ['a.exists(i, "shop" in i && i.shop.id in blocked)', { a: [{ 'shop.id': '4711' }] }, /name with dots/],
   ['"owner" in card', { card: { no: '1', 'owner.name': 'x' } }, /name with dots/],
   ['card.exists(k, k == "owner")', { card: { no: '1', 'owner.name': 'x' } }, /name with dots/],
+  ['card.exists(k, k == "owner")', { card: { no: '1', Owner: { name: 'x' } } }, /other capitals/],
   ['card.exists(k, k in ["owner", "a"])', { card: { 'Owner.name': 'x' } }, /name with dots/],
   ['host in data.hosts', { host: 'example', hosts: { 'example.com': 1 } }, false],
   ['"example.org" in hosts', { hosts: { 'example.com': 1 } }, false],

@@ -224,7 +224,10 @@ export class Reviews {
     // A list or a window may have changed since the finding.
     const refusal = open.finding?.answer === 'approve' ? this.#parts.vetoes?.on(open, isFresh) : undefined;
     if (refusal === undefined) return open.finding;
-    return refusal.code === 'RECORD_VETOED' ? { answer: 'reject', source: 'VOTE', note: refusal.message } : undefined;
+    if (refusal.code !== 'RECORD_VETOED') return undefined;
+    // It is stored, or the approval would count again when the buckets behind the veto are deleted.
+    this.#setFinding(open, { answer: 'reject', source: 'VOTE', note: refusal.message });
+    return open.finding;
   }
 
   /** Replaces the finding on an open case by that of a person. Resolves when it is on disk. Throws `RECORD_VETOED`, `VETO_UNKNOWN`. */

@@ -1,9 +1,8 @@
 import type { ReadRecord } from '../../../agent/records/reader.ts';
-import { MAX_AHEAD_MS } from '../../../agent/records/time.ts';
 import { Counter, type Placed, type Viewpoint } from '../../../agent/windows/counter.ts';
 import { reachMsOf } from '../../../agent/windows/series.ts';
 import type { ValuesNow } from '../../../agent/windows/updated-values.ts';
-import { lateMsOf, type WindowSet } from '../../../agent/windows/window-set.ts';
+import type { WindowSet } from '../../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
 import { recordIn } from '../../../app/record-format.ts';
 import type { IdentifiedProposal, Proposal } from '../../../protocol/types.ts';
@@ -117,7 +116,6 @@ export class KindWindows {
     return {
       sinceImports: periods && Math.max(0, record.timeMs - Math.max(0, ...importedMs)) / 1000,
       values: hiding(counter.valuesOf(record, { countedMs, nowMs, more, isAmongMore, stop, isPast: true }), unknown),
-      isLate: nowMs - record.timeMs > MAX_AHEAD_MS + (lateMsOf(counter.set) ?? 0),
     };
   }
 

@@ -3078,7 +3078,7 @@ export const Decisions: GenService<{
     output: typeof ExplainResponseSchema;
   },
   /**
-   * Gives the values that a record would find in this node's windows, without counting that record.
+   * Gives the values of this node's windows at a record's time. It counts neither that record nor later ones.
    *
    * @generated from rpc pq.v1.Decisions.ShowWindows
    */
