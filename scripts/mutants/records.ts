@@ -303,4 +303,25 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
     to: 'false && cell ===',
     tests: ['agent/rules/quick-conditions'],
   },
+  {
+    name: 'flat windows: a large group keeps the sums of a record that has left',
+    file: 'node/features/windows/in-flight-groups.ts',
+    from: 'this.pages[group] = undefined;',
+    to: '',
+    tests: ['windows/in-flight'],
+  },
+  {
+    name: 'flat windows: a new generation of the cache drops changed entries',
+    file: 'node/features/windows/pages/page-table.ts',
+    from: 'young.copy(key, old, old.find(key));',
+    to: 'young.add(key);',
+    tests: ['windows/page-store'],
+  },
+  {
+    name: 'flat windows: a page that grows overwrites the next one',
+    file: 'node/features/windows/pages/entry-table.ts',
+    from: 'this.numbers.copyWithin(later + more, later, moved + HEAD + length);',
+    to: 'void 0;',
+    tests: ['windows/page-store'],
+  },
 ];
