@@ -359,6 +359,9 @@ export class Windows {
     await this.#flushing?.catch(() => undefined);
     try {
       await this.#state?.book.flush();
+    } catch (error) {
+      // The failure is reported already, and the next start reads the archive from the last flush on.
+      if (this.#failure === undefined) throw error;
     } finally {
       await this.#state?.book.close();
     }
