@@ -105,3 +105,11 @@ describe('what a scenario is for happens in it', () => {
     expect((await scenario('liars', 1, 1)).validators).toBe(1);
   });
 });
+
+test.each([
+  ['a validator whose windows are damaged stops cleanly', 'windows', 46],
+  ['a case names the earlier ruling after a power cut', 'windows', 89],
+  ['a case keeps its copies after a crash', 'windows-return', 48],
+])('%s', async (_, name, seed) => {
+  await expect(scenario(name, seed)).resolves.toHaveProperty('digest');
+});

@@ -219,12 +219,13 @@ export class CaseTracker {
       ask: 'first',
       finding: undefined,
     };
-    book.add(opened);
     if (earlier !== undefined) book.note(id, { earlier });
     if (by !== decision) book.note(id, { openedMs: opened.openedMs });
     for (const copy of last < 0 ? copies : copies.slice(0, last)) {
-      if (copy.decided.decision === 'EXPIRED' && book.noteOn(idOf(copy)).case === undefined) this.#link(copy, opened);
+      if (copy.decided.decision === 'EXPIRED' && (book.noteOn(idOf(copy)).case ?? id) === id) this.#link(copy, opened);
     }
+    // The case is stored last. A crash may keep only the first writes, and a stored case is not opened again.
+    book.add(opened);
     this.#isChanged = true;
     this.#listener.opened(opened);
     return opened;
@@ -245,7 +246,7 @@ export class CaseTracker {
     if (book.underKey(keyHash).size > 0) {
       const proposal = decision.proposal()?.proposal;
       const open = book.withText(proposal && this.textHashOf(proposal));
-      if (open !== undefined && open.id !== idOf(decision)) this.#link(decision, open);
+      if (open !== undefined && open.id !== idOf(decision) && this.#link(decision, open)) book.save(open);
       return open !== undefined;
     }
     if (this.#winnerBefore(decision, keyHash) === undefined) return false;
@@ -258,15 +259,16 @@ export class CaseTracker {
     return true;
   }
 
-  #link(copy: ArchivedDecision, open: Case): void {
+  /** Returns true if the case has changed. */
+  #link(copy: ArchivedDecision, open: Case): boolean {
     const [book, id] = [this.#book, idOf(copy)];
     // Validators claim a key with the salt of the case's own proposal.
     const first = open.isClaiming ? this.#parts.archive.at(open.cursor) : undefined;
     book.note(id, { case: open.id, isClaim: first !== undefined && copy.hasSaltOf(first) });
     const { copies = [] } = open;
-    if (!isUndecided(copy) || !awaitsRuling(open) || copies.length >= MAX_COPIES || copies.includes(id)) return;
+    if (!isUndecided(copy) || !awaitsRuling(open) || copies.length >= MAX_COPIES || copies.includes(id)) return false;
     open.copies = [...copies, id];
-    book.save(open);
+    return true;
   }
 
   /** Ends all cases under the key of an approved record. */
