@@ -9,6 +9,7 @@ import { Agent, startNode } from '../../src/index.ts';
 import { openWindows } from '../../src/node/features/windows/database.ts';
 import { WindowBook } from '../../src/node/features/windows/window-book.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
+import { numbersOf } from '../windows/pages.ts';
 import { filesOf } from './release.ts';
 
 test('windows of format 1 keep their imported history, and know its records again', async () => {
@@ -37,12 +38,13 @@ test('windows of format 2 keep their groups, their marks, and their pages that s
   const book = new WindowBook(await openWindows(home), () => expect.unreachable());
   onTestFinished(() => book.close());
   const name = (i) => String(i).padStart(12, 'é');
-  for (let i = 0; i < 200; i++) expect(book.pages.read(name(i), 1, 5)).toEqual(i === 7 ? [7, 0.5, -1] : [i, 0.5]);
-  for (let span = 0; span < 70; span++) expect(book.pages.read(name(0), 2, span)).toEqual([span]);
+  for (let i = 0; i < 200; i++)
+    expect(numbersOf(book.pages.read(name(i), 1, 5))).toEqual(i === 7 ? [7, 0.5, -1] : [i, 0.5]);
+  for (let span = 0; span < 70; span++) expect(numbersOf(book.pages.read(name(0), 2, span))).toEqual([span]);
   expect(book.pages.readMark(`${name(1)}m`)).toEqual([1, 2, 3]);
   book.store.expire();
   while (book.tidy(1100));
-  expect([99, 100].map((i) => book.pages.read(name(i), 1, 5))).toEqual([[], [100, 0.5]]);
+  expect([99, 100].map((i) => numbersOf(book.pages.read(name(i), 1, 5)))).toEqual([[], [100, 0.5]]);
 });
 
 test('a note of imports of format 1 tells new windows of an unfinished table', async () => {
