@@ -25,7 +25,8 @@ test(
     await pq('backup --home b --out copy');
     await members.stop('b');
     members.start('b', 'copy');
-    const named = /^c: ready\n.*\n4 of 4 validators connected, 3 signing\nb does not sign: .*needs new keys\n$/s;
+    const named =
+      /^c: ready\n.*\n4 of 4 validators connected, 3 signing\nb does not sign: .*needs new keys\n(?:\w is late: [^\n]*\n)?$/s;
     await expect.poll(async () => (await pq('status --home c')).stdout, SOON).toMatch(named);
     const metrics = await get('/metrics');
     const series = ['pq_stake_connected', 'pq_peer_signing{validator="b"}', 'pq_peer_connected{validator="b"}'];

@@ -14,11 +14,13 @@ test('a member of release 0.1.0-c counts while it signs, and is named in an idle
   const status = async () => (await members.pq('status --home a')).stdout;
   await members.stop('a');
   members.start('a', 'a', join(import.meta.dirname, '../../src/cli/main.ts'));
-  await expect.poll(status, SOON).toMatch(/^a: ready\n.*\n4 of 4 validators connected\n$/s);
+  await expect.poll(status, SOON).toMatch(/^a: ready\n.*\n4 of 4 validators connected\n(?:\w is late: [^\n]*\n)?$/s);
   await members.stop('d');
   rmSync(join(members.folder, 'd/data'), { recursive: true });
   members.start('d');
   await expect
     .poll(status, SOON)
-    .toMatch(/^a: ready\n.*connected, 3 signing\nd does not sign: it makes no blocks while others do\n$/s);
+    .toMatch(
+      /^a: ready\n.*connected, 3 signing\nd does not sign: it makes no blocks while others do\n(?:\w is late: [^\n]*\n)?$/s,
+    );
 }, 240_000);

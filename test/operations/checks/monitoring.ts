@@ -70,7 +70,9 @@ async function checkMetrics(model: Model, member: Member): Promise<void> {
 async function checkStatus({ machine, model }: Network, member: Member): Promise<void> {
   const isReady = problemsOf(model, member).length === 0;
   const { code, stdout, stderr } = await machine.attempt(THIS_RELEASE, `status --home ${member.home}`);
-  const [first, ...rest] = stdout.split('\n').filter((line) => !/^forest of |^\w+: .* bad records/.test(line));
+  // On shared cores, any member may be late for a while.
+  const isChecked = (line: string): boolean => !/^forest of |^\w+: .* bad records|^\w+ is late: /.test(line);
+  const [first, ...rest] = stdout.split('\n').filter(isChecked);
   const others = model.members.filter((other) => other !== member);
   const namesOf = (members: Member[]): string[] => members.map(({ name }) => name);
   const shown = {
