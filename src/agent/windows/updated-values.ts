@@ -4,7 +4,7 @@ import type { WindowValue } from './window-values.ts';
 
 export interface ValuesNow {
   readonly values: readonly WindowValue[];
-  /** No imported row lies closer before the record. Seconds; undefined if none is imported. */
+  /** Seconds from the newest imported row to the record; 0 if that row is later, and undefined without imports. */
   readonly sinceImports: number | undefined;
 }
 

@@ -171,7 +171,7 @@ class LogCopy {
       this.readBytes += bytes?.length ?? 0;
       return bytes === undefined ? [] : [decodeOldBlock(this.#kernels, bytes)];
     });
-    // As in Focus, all blocks are opened before any vote is counted: an early vote may come before its target.
+    // An early vote may come before its target. So this opens all blocks first and then counts the votes, as Focus does.
     for (const block of blocks) this.#take(block, commit.index);
     const opensAll = isFresh(committee, commit.leader, refs);
     for (const [digest, round] of this.#deferred)

@@ -65,7 +65,7 @@ class Bench {
     return advice.create ? 0 : advice.wakeAtMs - nowMs;
   }
 
-  /** By author: how many rounds the parent of the next own block lies below it. */
+  /** For each author, the number of rounds between this node's next block and the block that it links. */
   parentDepths(): number[] {
     const photon = new Photon({
       kernels,

@@ -21,13 +21,14 @@ import type { Progress } from './window-book.ts';
 /** The clocks, and the windows of one kind that are not filled. Records that are seen together share them. */
 export interface Moment {
   readonly nowMs: number;
-  /** By the monotonic clock. */
+  /** The time of the monotonic clock, milliseconds. */
   readonly seenMs: number;
   readonly stop: Viewpoint['stop'];
   /** For each window, true if it is unknown. Undefined if none is. */
   readonly unknown: readonly boolean[] | undefined;
 }
 
+/** Replaces the values of the windows that are not filled by `unknown`. */
 export function hiding(values: readonly WindowValue[], unknown: Moment['unknown']): readonly WindowValue[] {
   return unknown === undefined ? values : values.map((value, i) => (unknown[i] ? 'unknown' : value));
 }
