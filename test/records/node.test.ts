@@ -311,6 +311,15 @@ test('a schema also settles loops over objects inside of lists and maps', async 
   expect(await Promise.all(acts)).toEqual(['YES', 'YES', 'RECORD_VETOED']);
 });
 
+test('a key with other capitals passes no veto, unless the schema names that key', async () => {
+  const when = 'card.exists(k, k.startsWith("own"))';
+  const rules = { card: [{ when, verdict: 'veto' }, { otherwise: 'approve' }] };
+  const card = { type: 'object', properties: { Ownership: { type: 'string' } } };
+  const { act } = await policyNode({ rules, schemas: { card: { properties: { card } } } });
+  const acts = ['owner', 'Owner', 'Ownership'].map((key) => act({ card: { [key]: 'x' } }));
+  expect(await Promise.all(acts)).toEqual(['RECORD_VETOED', 'VETO_UNKNOWN', 'YES']);
+});
+
 test('a name with dots passes no veto that asks for the object around it', async () => {
   const rules = { card: [{ when: 'has(fee) && fee.amount > 1000', verdict: 'veto' }, { otherwise: 'approve' }] };
   const fee = { type: 'object', properties: { amount: { type: 'number' } } };

@@ -18,6 +18,7 @@ import { Unusable } from '../records/values.ts';
 import { numberOr, sameScalars } from './comparisons.ts';
 import { type Evaluation, NO_LIST } from './evaluation.ts';
 import { isInterval, withIntervals } from './intervals.ts';
+import { MISSPELT, SPLIT } from './key-spellings.ts';
 import { stepsFor } from './meter.ts';
 import { constantSearch } from './searches.ts';
 
@@ -27,8 +28,6 @@ const [LIST, MAP] = [listType(DYN), mapType(DYN, DYN)];
 const MIXED_STEPS = 3;
 /** The places of a sparse array, and the names in which serializers wrap a value or a list. */
 const LIST_KEY = /^(?:0|[1-9]\d{0,2}|\$?(?:values?|items?|id))$/i;
-const MISSPELT = 'an object has a wanted name with other capitals or with spaces';
-const SPLIT = 'an object has a part of a wanted field under a name with dots';
 const STANDARD_EQUALS = celEnv().funcs.find('_==_')!;
 /** The elements of the lists that `filter` and `map` are building. */
 const growing = new WeakMap<CelList, CelValue[]>();
@@ -69,6 +68,7 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
       if (!isCelMap(range) || run.inputs?.objectOf(range) === undefined) return range;
       const keys = [...range.keys()];
       requireSoughtNames(run, keys as string[]);
+      for (const key of keys as string[]) if (!run.inputs.declares(range, key)) run.keySpellings.add(key);
       if (readsKeys || run.inputs.isDeclaredObject(range)) return range;
       const sought = keys.filter((key) => searches.some((finds) => finds(key, run.meter)));
       const forValues = searches.filter((finds) => !keys.some((key) => finds(key, run.meter)));
@@ -129,8 +129,19 @@ function same(run: Evaluation, left: CelValue, right: CelValue): boolean {
   if (isInterval(left) || isInterval(right)) return withIntervals('_==_', [left, right]) as boolean;
   if (isCelList(left) && isCelList(right))
     return left.size === right.size && [...left].every((each, i) => same(run, each, right.get(i)!));
+  if (typeof left === 'string' && typeof right === 'string' && run.plain(left) !== run.plain(right)) {
+    noteOtherSpelling(run, left, right);
+    noteOtherSpelling(run, right, left);
+  }
   const scalar = (value: CelValue): unknown => numberOr(run.plain(value));
   return sameScalars(scalar(left), scalar(right)) ?? (STANDARD_EQUALS.call(0, undefined, [left, right]) as boolean);
+}
+
+function noteOtherSpelling({ keySpellings, holderNames }: Evaluation, key: string, wanted: string): void {
+  keySpellings.missed(key, (name) => {
+    const folded = foldedName(wanted);
+    return foldedName(name) === folded && (name === key || holderNames.has(folded));
+  });
 }
 
 /** A map finds its keys as a list finds its elements. */

@@ -4,6 +4,7 @@ import type { Column } from '../records/column.ts';
 import { plainText } from '../records/values.ts';
 import type { EntryList } from './entry-list.ts';
 import type { Inputs } from './inputs.ts';
+import { KeySpellings } from './key-spellings.ts';
 import { Meter } from './meter.ts';
 import type { Search } from './searches.ts';
 
@@ -22,13 +23,14 @@ interface Loop {
 /** A rewritten condition names its lists, loops, patterns and inner columns by their places here. */
 export class Evaluation {
   readonly meter = new Meter();
+  readonly keySpellings = new KeySpellings();
   /** `subject` names the value in an error. */
   readonly lookups: { readonly list: EntryList; readonly subject: string; readonly isField: boolean }[] = [];
   readonly loops: Loop[] = [];
   readonly patterns: RE2JS[] = [];
   /** Fields of objects that have no fixed path, such as `price` in `items.exists(x, x.price > 1)`. */
   readonly innerColumns: Column<'value'>[] = [];
-  /** The folded names of the fields into which conditions may look, such as `owner` in `card.owner.country`. */
+  /** The folded names of the fields into which conditions may look, such as `owner` in `card.owner.country`. Any quoted text may be one. */
   readonly holderNames = new Set<string>();
   /** The texts that conditions compare with, by their folded form, such as `owner` in `"owner" in card`. */
   readonly soughtNames = new Map<string, string>();

@@ -14,11 +14,13 @@ import {
   isCelList,
   listType,
 } from '@bufbuild/cel';
+import { foldedName } from '../records/names.ts';
 import { plainText, scalarOf, Unusable } from '../records/values.ts';
 import { collectionFunctions } from './collections.ts';
 import { agreed, numberOr, numberSpelt, ORDERINGS, ordersOfTexts, requireDigits } from './comparisons.ts';
 import type { Evaluation } from './evaluation.ts';
 import { ARITHMETIC, INTERVAL_FUNCTIONS, isInterval, withIntervals } from './intervals.ts';
+import { ignoringCapitals } from './key-spellings.ts';
 import { CHARACTERS_PER_STEP } from './limits.ts';
 import { stepsFor } from './meter.ts';
 import { TEXT_FUNCTIONS } from './text-functions.ts';
@@ -28,9 +30,10 @@ const { BOOL, DOUBLE, DYN, INT, STRING } = CelScalar;
 const LIST = listType(DYN);
 /** Each call with a time zone makes a date formatter. */
 const TIME_ZONE_STEPS = 500;
+const TEXT_SEARCHES = { contains: 'includes', startsWith: 'startsWith', endsWith: 'endsWith' } as const;
 
 export function environmentOf(run: Evaluation): CelEnv {
-  const { meter, lookups, patterns } = run;
+  const { meter, lookups, patterns, keySpellings } = run;
   const standard = [...celEnv({ funcs: [...TEXT_FUNCTIONS, ...TIME_FUNCTIONS] }).funcs];
   const own = [
     ...Object.entries(ARITHMETIC).flatMap(([name, compute]) =>
@@ -76,13 +79,23 @@ export function environmentOf(run: Evaluation): CelEnv {
       if (isField && run.isBlank(value)) throw new Error(`${subject} has only blanks`);
       const found = list.has(isCelList(value) ? [] : numberOr(value));
       if (found instanceof Unusable) throw new Error(`${subject} ${found.problem}`);
+      if (!found) keySpellings.missed(value, (name) => spellingsOf(name).some((each) => list.has(each) === true));
       return found;
     }),
     celFunc('@matches', [STRING, INT], BOOL, (text, number) => {
       const pattern = patterns[Number(number)]!;
       meter.spend((text.length * pattern.re2().prog.numInst()) / CHARACTERS_PER_STEP);
-      return pattern.test(text) || (run.isPlain && text !== text.trim() && pattern.test(text.trim()));
+      if (pattern.test(text) || (run.isPlain && text !== text.trim() && pattern.test(text.trim()))) return true;
+      keySpellings.missed(text, (name) => ignoringCapitals(pattern).test(name));
+      return false;
     }),
+    ...Object.entries(TEXT_SEARCHES).map(([name, method]) =>
+      celMethod(name, STRING, [STRING], BOOL, function (this: string, part) {
+        if (this[method](part)) return true;
+        keySpellings.missed(this, (key) => foldedName(key)[method](part.toLowerCase()));
+        return false;
+      }),
+    ),
     celFunc('@plain', [DYN], DYN, (value) => run.plain(value)),
     // The condition's own texts keep their blanks, as in `contains(" bet ")`.
     celFunc('@normalized', [STRING], STRING, (text) => text.normalize('NFKC')),
@@ -90,6 +103,13 @@ export function environmentOf(run: Evaluation): CelEnv {
   ];
   const funcs = [...standard, ...own, ...INTERVAL_FUNCTIONS].map((func) => metered(func, run));
   return celEnv({ funcs: [...funcs, ...collectionFunctions(run)] });
+}
+
+/** A list cannot be searched without regard to capitals, so these usual spellings of a name are looked up. */
+function spellingsOf(name: string): string[] {
+  const [first, rest] = [name.slice(0, 1), name.slice(1)];
+  const capitalized = first.toUpperCase() + rest;
+  return [name, name.toLowerCase(), name.toUpperCase(), first.toLowerCase() + rest, capitalized];
 }
 
 function metered(func: CelFunc, run: Evaluation): CelFunc {

@@ -43,6 +43,11 @@ export class Inputs {
     return types?.includes('object') === true && !types.includes('array');
   }
 
+  /** True if the schema names this field of an object. */
+  declares(map: CelMap, key: string): boolean {
+    return this.#objects?.get(map)?.declared?.inner.has(key) === true;
+  }
+
   /** Undefined for a map that the condition has made. */
   objectOf(map: CelMap): ReadRecord | undefined {
     const object = this.#objects?.get(map);

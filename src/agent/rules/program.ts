@@ -84,8 +84,10 @@ export class Program {
     this.#run.inputs = inputs;
     this.#run.meter.left = steps;
     this.#run.loopsOverKeys = [];
+    this.#run.keySpellings.clear();
     const result = this.#evaluate(inputs);
     if (result !== !strict) return result;
+    if (this.#run.keySpellings.problem !== undefined) return this.#run.keySpellings.problem;
     if (!this.#holdsOnValues(inputs, result)) return this.#run.meter.left < 0 ? TOO_MANY_STEPS : NO_LIST;
     const absent = this.#variables.filter(
       ({ ceiling, column }) => ceiling?.isAbsentBeyond && inputs.field(column).value === undefined,

@@ -77,8 +77,10 @@ export class Rewriter {
     const isTest = form === 'selectExpr' && value.testOnly;
     const literal = literalOf(expr);
     if (path !== undefined) this.#use(expr, path, isTest, role);
-    else if (typeof literal === 'string') this.isUntidy ||= plainText(literal) !== literal;
-    else if (stepOf(expr) !== undefined) this.#inner(expr, expr, isTest, bound);
+    else if (typeof literal === 'string') {
+      this.isUntidy ||= plainText(literal) !== literal;
+      this.#run.holderNames.add(foldedName(literal));
+    } else if (stepOf(expr) !== undefined) this.#inner(expr, expr, isTest, bound);
     else if (form === 'callExpr') this.#call(expr, value, bound, role);
     else if (form === 'listExpr') for (const element of value.elements) this.rewrite(element, bound);
     else if (form === 'structExpr') {

@@ -15,7 +15,7 @@ const WINDOWS = parseWindowSet({
   },
 });
 const packer = new ListPacker();
-for (const entry of ['4711', '5,000', 'A\u200bB']) packer.add(entry, 'An entry');
+for (const entry of ['4711', '5,000', 'A\u200bB', 'holder']) packer.add(entry, 'An entry');
 const BLOCKED = new EntryList(packer.pack());
 
 function rulebookOf(when: string, verdict: RuleVerdict = 'reject', length = 1): Promise<Rulebook> {
@@ -138,6 +138,22 @@ test.each<[string, Data, boolean | RegExp]>([
   ['card.exists(k, k == "owner")', { card: { no: '1', 'owner.name': 'x' } }, /name with dots/],
   ['card.exists(k, k == "owner")', { card: { no: '1', Owner: { name: 'x' } } }, /other capitals/],
   ['card.exists(k, k in ["owner", "a"])', { card: { 'Owner.name': 'x' } }, /name with dots/],
+  ['["owner"].exists(k, k in data.card)', { card: { 'Owner.name': 'x' } }, /name with dots/],
+  ['["owner"].exists(n, card.exists(k, k == n))', { card: { 'Owner.name': 'x' } }, /name with dots/],
+  ['card.exists(k, k == name)', { name: 'owner', card: { Owner: 'x' } }, /other capitals/],
+  ['card.exists(k, k.startsWith("own"))', { card: { no: '1', Owner: 'x' } }, /other capitals/],
+  ['card.exists(k, k.startsWith("own") && card[k] > 5)', { card: { owned: 1, OWNER: 9 } }, /other capitals/],
+  ['card.exists(k, k.startsWith("own"))', { card: { Owner: 'x', owner: 'x' } }, true],
+  ['card.exists(k, k.contains("Hold"))', { card: { cardholder: 'x' } }, /other capitals/],
+  ['card.exists(k, k.endsWith("ner"))', { card: { 'owner.name': 'x' } }, /name with dots/],
+  ['card.filter(k, k != "no").exists(k, k.matches("^own[a-z]*$"))', { card: { Owner: 'x' } }, /other capitals/],
+  ['card.exists(k, k.matches("^owner$"))', { card: { 'owner.name': 'x' } }, /name with dots/],
+  ['card.exists(k, k in blocked)', { card: { Holder: 'x' } }, /other capitals/],
+  ['card.exists(k, k in blocked)', { card: { 'HOLDER.name': 'x' } }, /name with dots/],
+  ['card.exists(k, k.lowerAscii().startsWith("own") && card[k] > 5)', { card: { Owner: 1 } }, false],
+  ['prices.exists(k, k.matches("^[A-Z]{3}$") && prices[k] > 5)', { prices: { EUR: 1, fee: 9 } }, false],
+  ['hosts.exists(k, k == host)', { host: 'example', hosts: { 'example.com': 1 } }, false],
+  ['tags.exists(x, x.startsWith("own"))', { tags: ['Owner'] }, false],
   ['host in data.hosts', { host: 'example', hosts: { 'example.com': 1 } }, false],
   ['"example.org" in hosts', { hosts: { 'example.com': 1 } }, false],
   ['prices.exists(k, prices[k] > 1000)', { prices: { b: 1 }, 'prices.a': 5000 }, /name with dots/],
@@ -297,8 +313,8 @@ test('a field is copied once for all rules', async () => {
 
 test('the hash of a list keeps the invisible characters of its entries, as in 0.2.0', () => {
   expect([BLOCKED.size, BLOCKED.sha256]).toEqual([
-    3,
-    createHash('sha256').update('4711\n5,000\nA\u200bB\n').digest('hex'),
+    4,
+    createHash('sha256').update('4711\n5,000\nA\u200bB\nholder\n').digest('hex'),
   ]);
 });
 
