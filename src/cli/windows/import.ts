@@ -84,10 +84,13 @@ export async function importTable(file: string, options: ImportOptions, around: 
   // A node reports these rows as known, because it stores nothing for them.
   let ungrouped = 0;
   let keyless = 0;
+  let unanswered = 0;
   const run = randomInt(1, 2 ** 32);
   const send = async (rows: readonly Row[]): Promise<void> => {
     const request = { kind: set.kind, run, rows: rows.map(({ json }) => json), ...(takesTable && { table: span }) };
+    unanswered = rows.length;
     const answer = await node!.call<Partial<typeof sums>>('ImportWindows', request, CALL_MS, signal);
+    unanswered = 0;
     for (const name of ['counted', 'partlyKnown', 'variants', 'known', 'skipped'] as const)
       sums[name] += answer[name] ?? 0;
     const withoutKeys = rows.filter(({ json }) => json.record.key === undefined);
@@ -130,8 +133,10 @@ export async function importTable(file: string, options: ImportOptions, around: 
   if (sums.skipped > 0) say(`Left out: ${plural(sums.skipped, 'row')} ahead of the node's clock.`);
   if (failure === undefined) return sums.skipped === 0 ? EXIT.OK : EXIT.NEGATIVE;
   if (!isPqError(failure.error, 'INTERRUPTED')) say(errorLine(failure.error));
-  if (!isPqError(failure.error, 'WINDOWS_IMPORTED'))
-    say('Not all rows are imported. Run the same command again: no row counts twice.');
+  if (isPqError(failure.error, 'WINDOWS_IMPORTED')) return EXIT.NEGATIVE;
+  if (unanswered > 0)
+    say(`The node may have counted up to ${plural(unanswered, 'further row')}, and may forget them at a restart.`);
+  say('Not all rows are imported. Run the same command again: no row counts twice.');
   return EXIT.NEGATIVE;
 }
 

@@ -34,10 +34,11 @@ test("an import and a table follow the node's schema, and a veto costs only its 
     log: () => {},
   });
   onTestFinished(() => node.stop());
-  const run = async (command, text: string, options = {}) => {
+  const interrupt = new AbortController();
+  const run = async (command, text: string, options = {}, onSending = () => {}) => {
     let [said, printed] = ['', ''];
     const terminal = new Terminal({ write: (part) => (said += part) }, {});
-    const around = { terminal, signal: new AbortController().signal, print: (part) => (printed += part) };
+    const around = { terminal, signal: interrupt.signal, onSending, print: (part) => (printed += part) };
     const all = { api: [node.api], key: 'ref', wait: 60, zone: 'Europe/Berlin', ...options };
     const code = await command(fileOf(text), all, around).catch((error) => error.code);
     return { code, said, rows: parse(printed, { columns: true }) };
@@ -63,4 +64,7 @@ test("an import and a table follow the node's schema, and a veto costs only its 
   expect([code, said]).toEqual([1, expect.stringMatching(/ref, name.*Line 3: .*The shop is blocked/s)]);
   const { record } = await node.get(rows[3].id, { votes: true });
   expect(record.data).toEqual({ time: '2026-03-02T11:00:00+01:00', card: '+1555', amount: 400, shop: 'A' });
+
+  const { said: interrupted } = await run(importTable, history.replace('H-1', 'H-2'), {}, () => interrupt.abort());
+  expect(interrupted).toMatch(/Counted: 0 rows.*may have counted up to 1 further row.*Run the same command again/s);
 });
