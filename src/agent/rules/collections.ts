@@ -67,7 +67,6 @@ export function collectionFunctions(run: Evaluation): CelFunc[] {
       if (isCelList(range) || isCelMap(range)) run.meter.spend(1 + stepsFor(range) + range.size * steps);
       if (!isCelMap(range) || run.inputs?.objectOf(range) === undefined) return range;
       const keys = [...range.keys()];
-      requireSoughtNames(run, keys as string[]);
       for (const key of keys as string[]) if (!run.inputs.declares(range, key)) run.keySpellings.add(key);
       if (readsKeys || run.inputs.isDeclaredObject(range)) return range;
       const sought = keys.filter((key) => searches.some((finds) => finds(key, run.meter)));
@@ -105,15 +104,6 @@ function textsIn(run: Evaluation, map: CelMap): string[] {
   return texts;
 }
 
-/** Throws for a key such as `Owner` or `owner.name`, if a condition compares with `owner` and the object has no such key. */
-function requireSoughtNames({ soughtNames }: Evaluation, keys: readonly string[]): void {
-  const written = new Set(keys);
-  for (const name of soughtNames.size === 0 ? [] : keys.map(foldedName)) {
-    const sought = soughtNames.get(name) ?? soughtNames.get(name.split('.', 1)[0]!);
-    if (sought !== undefined && !written.has(sought)) throw new Error(soughtNames.has(name) ? MISSPELT : SPLIT);
-  }
-}
-
 function isLikeList(map: CelMap): boolean {
   return map.size > 0 && [...map.keys()].every((key) => LIST_KEY.test(key as string));
 }
@@ -130,18 +120,11 @@ function same(run: Evaluation, left: CelValue, right: CelValue): boolean {
   if (isCelList(left) && isCelList(right))
     return left.size === right.size && [...left].every((each, i) => same(run, each, right.get(i)!));
   if (typeof left === 'string' && typeof right === 'string' && run.plain(left) !== run.plain(right)) {
-    noteOtherSpelling(run, left, right);
-    noteOtherSpelling(run, right, left);
+    run.keySpellings.missedName(left, right);
+    run.keySpellings.missedName(right, left);
   }
   const scalar = (value: CelValue): unknown => numberOr(run.plain(value));
   return sameScalars(scalar(left), scalar(right)) ?? (STANDARD_EQUALS.call(0, undefined, [left, right]) as boolean);
-}
-
-function noteOtherSpelling({ keySpellings, holderNames }: Evaluation, key: string, wanted: string): void {
-  keySpellings.missed(key, (name) => {
-    const folded = foldedName(wanted);
-    return foldedName(name) === folded && (name === key || holderNames.has(folded));
-  });
 }
 
 /** A map finds its keys as a list finds its elements. */
@@ -154,7 +137,7 @@ function entryOf(run: Evaluation, map: CelMap, key: CelValue): CelValue | undefi
   const folded = foldedName(key);
   const names = Array.from(map.keys(), (name) => foldedName(name as string));
   if (names.includes(folded)) throw new Error(MISSPELT);
-  const isWanted = run.holderNames.has(folded) || run.soughtNames.has(folded);
+  const isWanted = run.holderNames.has(folded) || run.keySpellings.isQuoted(folded);
   if (isWanted && names.some((name) => name.startsWith(`${folded}.`))) throw new Error(SPLIT);
   return undefined;
 }

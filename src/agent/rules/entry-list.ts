@@ -1,6 +1,7 @@
 /** The entries of a list, sorted in one buffer. The garbage collector has no work with them, and a thread hands them over without a copy. */
 import { createHash } from 'node:crypto';
 import { PqError } from '../../errors.ts';
+import { foldedName } from '../records/names.ts';
 import { converted, plainText, Unusable, withoutZeroFraction } from '../records/values.ts';
 import { MAX_ENTRY_LENGTH, MAX_LIST_ENTRIES } from './limits.ts';
 
@@ -24,6 +25,8 @@ export interface PackedList {
 /** Leading zeros or a plus sign, or separators of thousands. */
 const RESPELT = /^(?:[0+]\d{1,30}|[1-9]\d{0,2}(?:[ ,.'’]\d{3})+)$/;
 const GROUPED = ',';
+/** A longer list has ids, and no names of fields. */
+const MAX_NAMES = 10_000;
 
 /** A fraction or a boolean has lost its spelling, so a list cannot find it. */
 const idOf = (value: unknown): string | Unusable | undefined =>
@@ -95,6 +98,8 @@ export class EntryList {
   readonly sha256: string;
   readonly #isEntry: (text: string) => boolean;
   readonly #isRespelt: (text: string) => boolean;
+  readonly #bytes: Uint8Array<ArrayBuffer>;
+  #foldedNames: ReadonlySet<string> | undefined;
 
   constructor({ entries, cleaned, respelt, sha256 }: PackedList) {
     this.size = entries.starts.length - 1;
@@ -102,6 +107,14 @@ export class EntryList {
     const [isWritten, isCleaned] = [finderIn(entries), finderIn(cleaned)];
     this.#isEntry = (id) => isWritten(id) || isCleaned(id);
     this.#isRespelt = finderIn(respelt);
+    this.#bytes = entries.bytes;
+  }
+
+  /** Looks for the name of a field, and ignores capitals. */
+  hasName(name: string): boolean {
+    if (this.size > MAX_NAMES) return [name, name.toLowerCase(), name.toUpperCase()].some(this.#isEntry);
+    this.#foldedNames ??= new Set(Buffer.from(this.#bytes).toString().split('\n').slice(0, -1).map(foldedName));
+    return this.#foldedNames.has(foldedName(name));
   }
 
   /** A whole number is found by its digits. It cannot have leading zeros, so nobody knows whether 4711 is the entry `004711`. */

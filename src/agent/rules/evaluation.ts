@@ -30,10 +30,8 @@ export class Evaluation {
   readonly patterns: RE2JS[] = [];
   /** Fields of objects that have no fixed path, such as `price` in `items.exists(x, x.price > 1)`. */
   readonly innerColumns: Column<'value'>[] = [];
-  /** The folded names of the fields into which conditions may look, such as `owner` in `card.owner.country`. Any quoted text may be one. */
+  /** The folded names of the fields into which conditions may look, such as `owner` in `card.owner.country`. */
   readonly holderNames = new Set<string>();
-  /** The texts that conditions compare with, by their folded form, such as `owner` in `"owner" in card`. */
-  readonly soughtNames = new Map<string, string>();
   /** The record of the running condition. Undefined while conditions are compiled. */
   inputs: Inputs | undefined;
   /** True during the second reading of a condition, which is for untidy texts. */

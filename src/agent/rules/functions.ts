@@ -14,7 +14,6 @@ import {
   isCelList,
   listType,
 } from '@bufbuild/cel';
-import { foldedName } from '../records/names.ts';
 import { plainText, scalarOf, Unusable } from '../records/values.ts';
 import { collectionFunctions } from './collections.ts';
 import { agreed, numberOr, numberSpelt, ORDERINGS, ordersOfTexts, requireDigits } from './comparisons.ts';
@@ -79,7 +78,7 @@ export function environmentOf(run: Evaluation): CelEnv {
       if (isField && run.isBlank(value)) throw new Error(`${subject} has only blanks`);
       const found = list.has(isCelList(value) ? [] : numberOr(value));
       if (found instanceof Unusable) throw new Error(`${subject} ${found.problem}`);
-      if (!found) keySpellings.missed(value, (name) => spellingsOf(name).some((each) => list.has(each) === true));
+      if (!found) keySpellings.missed(value, (name) => list.hasName(name));
       return found;
     }),
     celFunc('@matches', [STRING, INT], BOOL, (text, number) => {
@@ -92,7 +91,7 @@ export function environmentOf(run: Evaluation): CelEnv {
     ...Object.entries(TEXT_SEARCHES).map(([name, method]) =>
       celMethod(name, STRING, [STRING], BOOL, function (this: string, part) {
         if (this[method](part)) return true;
-        keySpellings.missed(this, (key) => foldedName(key)[method](part.toLowerCase()));
+        keySpellings.missedPart(this, method, part);
         return false;
       }),
     ),
@@ -103,13 +102,6 @@ export function environmentOf(run: Evaluation): CelEnv {
   ];
   const funcs = [...standard, ...own, ...INTERVAL_FUNCTIONS].map((func) => metered(func, run));
   return celEnv({ funcs: [...funcs, ...collectionFunctions(run)] });
-}
-
-/** A list cannot be searched without regard to capitals, so these usual spellings of a name are looked up. */
-function spellingsOf(name: string): string[] {
-  const [first, rest] = [name.slice(0, 1), name.slice(1)];
-  const capitalized = first.toUpperCase() + rest;
-  return [name, name.toLowerCase(), name.toUpperCase(), first.toLowerCase() + rest, capitalized];
 }
 
 function metered(func: CelFunc, run: Evaluation): CelFunc {

@@ -79,7 +79,7 @@ export class Rewriter {
     if (path !== undefined) this.#use(expr, path, isTest, role);
     else if (typeof literal === 'string') {
       this.isUntidy ||= plainText(literal) !== literal;
-      this.#run.holderNames.add(foldedName(literal));
+      this.#run.keySpellings.addQuoted(literal);
     } else if (stepOf(expr) !== undefined) this.#inner(expr, expr, isTest, bound);
     else if (form === 'callExpr') this.#call(expr, value, bound, role);
     else if (form === 'listExpr') for (const element of value.elements) this.rewrite(element, bound);
@@ -144,9 +144,6 @@ export class Rewriter {
       this.#noteComparison(parts, /[<>]/.test(name), bound);
     }
     if (name === '@in') for (const key of keysOf(parts[1]!)) this.#noteComparison([parts[0]!, key], false, bound);
-    if (/^(?:@in|_[!=]=_)$/.test(name))
-      for (const text of name === '@in' ? [literals[0], ...keysOf(parts[1]!).map(literalOf)] : literals)
-        if (typeof text === 'string') this.#run.soughtNames.set(foldedName(text), text);
     if (name === '_[_]') this.#keys.push([this.#pathOf(parts[0]!, bound), nameOf(parts[1]!)]);
     if (SEARCHING.test(name) && parts.every((part) => this.#pathOf(part, bound) === undefined)) {
       for (const constant of name === '@in' ? keysOf(parts[1]!).map(literalOf) : literals)
@@ -199,7 +196,7 @@ export class Rewriter {
       expr.exprKind = numberedCall(expr, '@listed', value, number).exprKind;
     } else if (name === RECORD && typeof literal === 'string') this.#use(expr, literal, true);
     else if (literal !== undefined) {
-      this.#run.soughtNames.set(foldedName(String(literal)), String(literal));
+      this.#run.keySpellings.addQuoted(String(literal));
       this.#use((expr.exprKind.value as Call).args[1]!, name, false);
     } else {
       const known = [...this.#lists.keys()].join(', ') || 'none';

@@ -15,7 +15,7 @@ const WINDOWS = parseWindowSet({
   },
 });
 const packer = new ListPacker();
-for (const entry of ['4711', '5,000', 'A\u200bB', 'holder']) packer.add(entry, 'An entry');
+for (const entry of ['4711', '5,000', 'A\u200bB', 'holder', 'cardNumber']) packer.add(entry, 'An entry');
 const BLOCKED = new EntryList(packer.pack());
 
 function rulebookOf(when: string, verdict: RuleVerdict = 'reject', length = 1): Promise<Rulebook> {
@@ -154,6 +154,14 @@ test.each<[string, Data, boolean | RegExp]>([
   ['prices.exists(k, k.matches("^[A-Z]{3}$") && prices[k] > 5)', { prices: { EUR: 1, fee: 9 } }, false],
   ['hosts.exists(k, k == host)', { host: 'example', hosts: { 'example.com': 1 } }, false],
   ['tags.exists(x, x.startsWith("own"))', { tags: ['Owner'] }, false],
+  ['card.exists(k, k in blocked)', { card: { CARDnumber: 'x' } }, /other capitals/],
+  ['card.exists(k, k.lowerAscii() in blocked)', { card: { 'Holder.name': 'x' } }, /name with dots/],
+  ['card.exists(k, "owner,cvv".contains(k))', { card: { Owner: 'x' } }, /other capitals/],
+  ['card.exists(k, k.contains("ssn"))', { card: { ownerSSN: 'x' } }, /other capitals/],
+  ['card.exists(k, k.contains("cardholder"))', { card: { cardHolder: 'x' } }, /other capitals/],
+  ['card.exists(k, k.contains("ssn"))', { card: { businessName: 'x' } }, false],
+  ['!card.all(k, k == "id" || k == "ID" || k == "pan")', { card: { id: 1, ID: 1, pan: 2 } }, false],
+  ['!card.all(k, k.startsWith("usd") || k.startsWith("USD"))', { card: { USD: 1 } }, false],
   ['host in data.hosts', { host: 'example', hosts: { 'example.com': 1 } }, false],
   ['"example.org" in hosts', { hosts: { 'example.com': 1 } }, false],
   ['prices.exists(k, prices[k] > 1000)', { prices: { b: 1 }, 'prices.a': 5000 }, /name with dots/],
@@ -313,8 +321,8 @@ test('a field is copied once for all rules', async () => {
 
 test('the hash of a list keeps the invisible characters of its entries, as in 0.2.0', () => {
   expect([BLOCKED.size, BLOCKED.sha256]).toEqual([
-    4,
-    createHash('sha256').update('4711\n5,000\nA\u200bB\nholder\n').digest('hex'),
+    5,
+    createHash('sha256').update('4711\n5,000\nA\u200bB\ncardNumber\nholder\n').digest('hex'),
   ]);
 });
 
