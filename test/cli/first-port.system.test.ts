@@ -90,3 +90,13 @@ test('the members of pq learn listen from --first-port on', PATIENCE, async () =
   await learn.says(/^\W*round +\d/m);
   expect([await answers(first), await answers(first + 1)]).toEqual([true, true]);
 });
+
+test('a test network that has switched its consensus rules says so', PATIENCE, async () => {
+  const pq = pqIn(temporaryDirectory());
+  onTestFinished(async () => void (await pq('testnet', 'stop')), PATIENCE.timeout);
+  expect((await pq('testnet', 'start', '--validators', 1)).output).not.toContain('switched');
+  expect((await pq('testnet', 'start', '--consensus', 3)).output).toContain('pq committee propose --consensus');
+  expect((await pq('committee', 'propose', '--consensus', 3, '--dry-run')).output).toContain('go back to release');
+  expect(await pq('committee', 'propose', '--consensus', 3)).toMatchObject({ code: 0 });
+  expect((await pq('testnet', 'start', '--consensus', 2)).output).toContain('switched to consensus rules 3');
+});

@@ -51,7 +51,8 @@ test('a network of release 0.2.0 is upgraded, switches to rules 3, loses a membe
   expect(await propose(3)).toMatchObject({ code: 1, stdout: expect.stringContaining('pq committee approve') });
   const { line } = JSON.parse((await pq('committee approve --home alice --consensus 3 --json')).stdout);
   for (const name of ['bob', 'carol']) await addApproval(join(folder, name), line);
-  expect(await pq(['committee', 'approve', '--home', 'dave', line])).toMatchObject({ code: 0 });
+  const warned = { code: 0, stdout: expect.stringContaining('go back to release 0.2.0') };
+  expect(await pq(['committee', 'approve', '--home', 'dave', line])).toMatchObject(warned);
   expect(await propose(3)).toMatchObject({ code: 0, stderr: '' });
   expect((await pq('status --home bob')).stdout).toContain('consensus rules 3');
   await decideAt(members, 'dave', 'epoch 1');

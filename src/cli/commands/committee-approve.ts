@@ -13,7 +13,7 @@ import { UsageError } from '../exit.ts';
 import { auditCommand } from '../own/audit.ts';
 import { entryOfHome } from '../own/entry.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
-import { addChangeOptions, type ChangeOptions, changeOf, namesChange } from './committee-changes.ts';
+import { addChangeOptions, type ChangeOptions, changeOf, namesChange, switchWarning } from './committee-changes.ts';
 import { newestCommittee, print, type ReachOptions, reaching } from './committee-node.ts';
 
 /** A line names new keys only by a hash. These stand for them while the rest of the line is checked. */
@@ -43,6 +43,8 @@ async function approve(given: string | undefined, options: ReachOptions & Change
   const terminal = new Terminal(process.stdout, process.env);
   terminal.line(harmless(`${name} approves this change. ${file} ${isNew ? 'now has' : 'already had'} its line:`));
   terminal.line(harmless(line));
+  const warning = switchWarning(committee, line);
+  if (warning !== undefined) terminal.line(warning);
 }
 
 /**

@@ -17,7 +17,7 @@ import { EXIT, type ExitCode } from '../exit.ts';
 import { type NodeChoice, sameNode } from '../reach.ts';
 import { confidence, shellWord } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
-import { addChangeOptions, type ChangeOptions, changeOf } from './committee-changes.ts';
+import { addChangeOptions, type ChangeOptions, changeOf, switchWarning } from './committee-changes.ts';
 import { print, type ReachOptions, reaching, withNode } from './committee-node.ts';
 import { shortfallAt } from './committee-quorum.ts';
 
@@ -52,7 +52,7 @@ function propose(options: ProposeOptions): Promise<ExitCode> {
       if (options.dryRun !== true) throw lack;
       new Terminal(process.stderr, process.env).line(harmless(`warning ${lack.code}: ${lack.message}`));
     }
-    if (options.dryRun === true) return printChange(line, options);
+    if (options.dryRun === true) return printChange(line, switchWarning(committee, line), options);
     const terminal = new Terminal(options.json === true ? process.stderr : process.stdout, process.env);
     const follow = async (name: string, unencoded: Proposal) => {
       const proposal = encodeProposal(unencoded);
@@ -104,7 +104,7 @@ async function rejectersOf(client: Client, id: string): Promise<string[] | undef
   }
 }
 
-function printChange(line: string, { json }: ProposeOptions): ExitCode {
+function printChange(line: string, warning: string | undefined, { json }: ProposeOptions): ExitCode {
   if (json === true) {
     print({ line });
     return EXIT.OK;
@@ -115,6 +115,7 @@ function printChange(line: string, { json }: ProposeOptions): ExitCode {
   terminal.line('Each operator who agrees runs:');
   terminal.command(approveCommand(line));
   terminal.line('Then propose the change without --dry-run.');
+  if (warning !== undefined) terminal.line(warning);
   return EXIT.OK;
 }
 

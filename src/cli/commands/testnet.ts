@@ -409,7 +409,9 @@ function requireSame(options: InitOptions): void {
   const what =
     `There is a network of ${size} validators under ${FOLDER}, made with other options. Start it without options, ` +
     'or delete it and begin anew: pq testnet init --force, with your options, then pq testnet start.';
-  throw new UsageError('TESTNET_EXISTS', what, { validators: size, ...history });
+  const isOtherRules = (options.consensus ?? consensus) !== consensus;
+  const advice = isOtherRules ? ' A running network switches its rules with pq committee propose --consensus.' : '';
+  throw new UsageError('TESTNET_EXISTS', what + advice, { validators: size, ...history });
 }
 
 /** True if the node is ready, or has a problem that waiting does not solve. */
@@ -470,6 +472,9 @@ async function printStatus(terminal: Terminal, json: boolean): Promise<void> {
     terminal.line(JSON.stringify(statuses, null, 2));
     return;
   }
+  const { consensus = 2 } = readLayout();
+  const rules = statuses.find(({ status }) => status !== null)?.status?.consensus ?? consensus;
+  if (rules !== consensus) terminal.line(`This network has switched to consensus rules ${rules}.`);
   printMembers(terminal, statuses);
 }
 
