@@ -69,7 +69,7 @@ interface CoreOwner {
 export type FeatureHost = Pick<
   NodeCore<FeatureHooks>,
   | ('parts' | 'application' | 'reading' | 'consensus' | 'hub' | 'certificates' | 'epochs' | 'sessions' | 'archivist')
-  | ('post' | 'submit' | 'isPending' | 'committeeOf' | 'alarm' | 'warn')
+  | ('post' | 'submit' | 'isPending' | 'committeeOf' | 'mayLackCommits' | 'alarm' | 'warn')
 >;
 
 /** Builds and connects the parts that every node has: consensus, sessions, archive, history and admission. */
@@ -235,6 +235,13 @@ export class NodeCore<Features extends FeatureHooks> {
   get connectedStake(): number {
     const { committee, self } = this.consensus;
     return connectedStake(committee, self, this.consensus.authorsOf(this.sessions.peers));
+  }
+
+  /** True while this node is far behind, or cannot know how far the others are. */
+  get mayLackCommits(): boolean {
+    const { behind, starting } = this.consensus.status();
+    const isCutOff = this.connectedStake < this.consensus.committee.quorum;
+    return behind || isCutOff || (starting && this.isSigning) || this.snapshotSync.progress !== null;
   }
 
   /** The kinds that the signers cannot approve. Undefined if too few sign for any approval. */

@@ -7,6 +7,7 @@ import { Rulebook } from '../../src/agent/rules/rulebook.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { Agent, connect } from '../../src/index.ts';
+import { NodeCore } from '../../src/node/core.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { rowsOf, runPq, SOON } from '../cli/members.ts';
 import { temporaryDirectory } from '../node/temporary.ts';
@@ -21,6 +22,7 @@ async function start(options = {}) {
   const [agents, logs] = [[], []];
   const agent = (i) => {
     agents[i] = new Agent();
+    if (options.openMs) agents[i].configure({ timeoutPhase: options.openMs / 2 });
     agents[i].addModule('all', ({ data }) => ({ verdict: data.doubt ? 'abstain' : 'approve', weight: 1 }), ['card']);
     return agents[i];
   };
@@ -162,6 +164,9 @@ test('a record that broke the schema is reported, and counts once when a later a
 test('a veto on a window counts the records that were taken before a restart', async () => {
   const { network, agents } = await start({ rules: { card: [{ when: 'spent > 1000', verdict: 'veto' }] } });
   await network.propose(card('first'));
+  // The node has not noticed yet that its peers are gone.
+  const unaware = vi.spyOn(NodeCore.prototype, 'mayLackCommits', 'get').mockReturnValue(false);
+  onTestFinished(() => unaware.mockRestore());
   for (const index of [2, 3]) await network.stop(index);
   const submitAll = async () => {
     const codes = [];
@@ -179,6 +184,7 @@ test('a veto on a window counts the records that were taken before a restart', a
   };
   expect(await submitAll()).toEqual(Array(4).fill('taken'));
   await network.stop(0);
+  unaware.mockRestore();
   const whileDown = await connect(network.urls);
   const restarted = network.restart(0);
   await expect.poll(() => network.node(0), SOON).toBeDefined();
@@ -187,6 +193,43 @@ test('a veto on a window counts the records that were taken before a restart', a
   // The connection was made while the first member was down, and returns to it.
   agents[1].useRules(Rulebook.EMPTY);
   await expect(whileDown.propose(card('late', { amount: 5000 }))).rejects.toMatchObject(VETOED);
+});
+
+test('a member that has been away checks its vetoes only after it has caught up', async () => {
+  const { network } = await start({
+    review: { card: {} },
+    rules: { card: [{ when: 'spent > 1000', verdict: 'veto' }] },
+  });
+  const { id } = await network.node(0).propose(card('case', { card: 'C', doubt: true }));
+  await network.node(0).answerReview(id, 'APPROVE');
+  await network.stop(0);
+  await network.node(1).propose(card('away'));
+  for (const index of [1, 2, 3]) await network.stop(index);
+
+  const restarted = network.restart(0);
+  await expect.poll(() => network.node(0), SOON).toBeDefined();
+  const own = network.node(0);
+  await expect.poll(async () => (await own.getReview(id)).review.state, SOON).toBe('OPEN');
+  expect((await own.getReview(id)).finding).toBeUndefined();
+  await expect(own.answerReview(id, 'APPROVE')).rejects.toMatchObject({ code: 'VETO_UNKNOWN' });
+  const ends = ['A', 'B'].map((name) =>
+    own.propose(card(`back ${name}`, { card: name })).then(
+      ({ act }) => act,
+      ({ code }) => code,
+    ),
+  );
+  await Promise.all([restarted, network.restart(1), network.restart(2)]);
+  expect(await Promise.all(ends)).toEqual(['RECORD_VETOED', 'YES']);
+  await expect.poll(async () => (await own.getReview(id)).finding, SOON).toMatchObject({ answer: 'APPROVE' });
+});
+
+test('a member without a quorum refuses a record whose veto reads windows, and takes it again afterwards', async () => {
+  const { network } = await start({ openMs: 400, rules: { card: [{ when: 'spent > 1000', verdict: 'veto' }] } });
+  for (const index of [2, 3]) await network.stop(index);
+  await expect.poll(async () => (await network.node(0).status()).ready, SOON).toBe(false);
+  await expect(network.node(0).submit(card('alone'))).rejects.toMatchObject({ code: 'VETO_UNKNOWN' });
+  await network.restart(2);
+  await expect.poll(() => network.node(0).submit(card('alone')), SOON).toBeDefined();
 });
 
 test('a connection that has failed over learns of a later veto of its first node', async () => {

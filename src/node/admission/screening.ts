@@ -26,8 +26,8 @@ export interface ScreeningParts {
     readonly isLeapHeld: boolean;
     leapRefusalOf(record: ReadRecord): Refusal | undefined;
     setOf(kind: string): SeenWindows['set'] | undefined;
-    unknownIn(set: SeenWindows['set']): readonly string[];
-    untilKnown(kinds: readonly string[], windowMs: number): Promise<void> | undefined;
+    lackingIn(set: SeenWindows['set']): readonly string[];
+    untilKnown(kinds: readonly string[], windowMs: number, waiter: 'client'): Promise<void> | undefined;
     peek(proposal: IdentifiedProposal, record: ReadRecord): SeenWindows | undefined;
     hold(proposal: IdentifiedProposal, record: ReadRecord): void;
     release(kind: string, id: Uint8Array): void;
@@ -106,16 +106,18 @@ export class Screening {
     const then = rulebook.vetoOn(withWindows(record, set, atVote));
     if (then !== undefined && then.problem === undefined) return vetoRefusal(then);
     if (!this.#needsWindows(decision.kind)) return undefined;
+    // This comes first, because it lets the windows read the newest decisions.
+    const isLacking = this.lacksWindowsOf(decision.kind);
     const now = rulebook.vetoOn(withWindows(record, set, windows.updated(decision, record, atVote)));
     // People may judge a record that a veto cannot read. A window that this node lacks may hide a veto that fires.
-    return now && (now.problem === undefined || this.lacksWindowsOf(decision.kind)) ? vetoRefusal(now) : undefined;
+    return now && (now.problem === undefined || isLacking) ? vetoRefusal(now) : undefined;
   }
 
   /** True while a window that the vetoes of a kind read is unknown for every record. */
   lacksWindowsOf(kind: string): boolean {
     const { readers, windows } = this.#parts;
     const [read, set] = [readers().policy.rulebook.vetoes.get(kind), windows.setOf(kind)];
-    return set !== undefined && windows.unknownIn(set).some((name) => read?.has(name));
+    return set !== undefined && windows.lackingIn(set).some((name) => read?.has(name));
   }
 
   /** Takes refused records out of the windows again. */
@@ -142,6 +144,7 @@ export class Screening {
     await windows.untilKnown(
       kinds.filter((kind) => this.#needsWindows(kind)),
       windowMs(),
+      'client',
     );
     const resumed = kinds.some((kind) => this.#needsWindows(kind)) ? this.#resumed.splice(0) : [];
     for (const proposal of resumed)

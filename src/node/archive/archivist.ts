@@ -79,6 +79,7 @@ export class Archivist {
   readonly #wake: Readonly<Record<JobName, (delayMs?: number) => void>>;
   /** The time of the newest executed commit. */
   #nowMs = 0;
+  #decidedCommit = 0;
   /** The last commit of the newest closed segment, until it is certified. */
   #uncertified: number | undefined;
   /** Rounds of each exchange in a row that have left work. */
@@ -141,6 +142,7 @@ export class Archivist {
     const { commit, digest, decisions, votes } = rows;
     const archive = this.#archive;
     this.#nowMs = Math.max(this.#nowMs, commit.timestampMs);
+    if (decisions.length > 0) this.#decidedCommit = commit.index;
     if (commit.index <= archive.lastCommit) return;
     const isEnd = endsSegment(commit, this.#context.segmentCommits);
     const runs = archive.indexes.ids.runs;
@@ -195,6 +197,11 @@ export class Archivist {
     const { gaps, wanted, isIndexed } = this.#archive;
     // The release that wrote the block log did not remember rejections either, and neither do members that have deleted them.
     return isIndexed && this.keys.areComplete && wanted.unkept.outside(wanted.copying.outside(gaps)).length === 0;
+  }
+
+  /** The newest commit with a decision that was executed since the start; 0 if there is none. */
+  get decidedCommit(): number {
+    return this.#decidedCommit;
   }
 
   get history(): KeptHistory {

@@ -326,7 +326,9 @@ export class Judge {
       if (hasFailed && isPooled) verdict |= WITHOUT_LOGITS;
       if (known[place] !== null) [p, verdict] = [1, OPINION.REJECT];
       setOpinion(opinions, i, verdict, p);
-      this.#known.set(payload.ids, i * DIGEST_BYTES, verdict, p);
+      // A review's vote follows from today's findings and vetoes, which may change before another block carries the proposal.
+      const isOfReview = rule !== undefined && keyProblems[place] === undefined && isRecordKind(payload.kinds[i]!);
+      if (!isOfReview) this.#known.set(payload.ids, i * DIGEST_BYTES, verdict, p);
       const item = items[place];
       const by =
         known[place] !== null

@@ -17,6 +17,7 @@ import { Judge, type Judgement, type JudgeParts } from '../../../src/node/drive/
 import { Payload } from '../../../src/protocol/blocks/payload.ts';
 import { encodeProposal, identifyProposals } from '../../../src/protocol/blocks/proposal.ts';
 import { UPGRADE_KIND } from '../../../src/protocol/committee/upgrade.ts';
+import { RECORD_KIND } from '../../../src/protocol/constants.ts';
 import type { IdentifiedProposal } from '../../../src/protocol/types.ts';
 import { makeProposals } from '../../support/chain.ts';
 import { ManualClock } from '../manual-clock.ts';
@@ -158,6 +159,14 @@ test('lateness never makes this node abstain on the adoption of a shared model',
   // The models are overloaded, or the window is over before they are asked.
   expect(await verdictsOf({ opine: async () => null })).toBeUndefined();
   expect(await verdictsOf({ windowMs: () => 0 })).toBeUndefined();
+});
+
+test('the vote on a ruling is formed again when a later block carries it', async () => {
+  const payload = payloadOf(ofKind(RECORD_KIND, makeProposals(kernels, 1)[0]));
+  const findings = [0, 1];
+  const { judge } = setUp({ ruleOn: () => findings.shift() });
+  expect((await judge.judge(payload, AUTHOR)).verdicts).toEqual(Uint8Array.of(OPINION.APPROVE));
+  expect((await judge.judge(payload, AUTHOR)).verdicts).toEqual(Uint8Array.of(OPINION.REJECT));
 });
 
 test('a full payload of signed proposals delays the opinions on blocks of other authors by one piece only', async () => {

@@ -10,13 +10,16 @@ export function createWindows(core: FeatureHost): Windows {
   const { parts, consensus } = core;
   const { keepDecisions } = parts.history;
   const { keepBodiesMs = Number.POSITIVE_INFINITY } = core.application;
+  const archive = core.archivist.reader;
   return new Windows({
     kernels: parts.kernels,
     clock: { now: parts.clock.now, after: parts.clock.after, systemMs: () => parts.clock.latestMs() },
     time: parts.clock,
     log: parts.log,
     handOver: parts.handOver,
-    archive: core.archivist.reader,
+    archive,
+    mayLackCommits: () => core.mayLackCommits,
+    decidedCommit: () => Math.max(archive.finalCommit, core.archivist.decidedCommit),
     randomBytes: parts.randomSalt,
     open: () => parts.windows!.open(),
     isPending: (id) => core.isPending(id),

@@ -18,10 +18,13 @@ import type { Refusal } from '../../../client/messages.ts';
 import { PqError } from '../../../errors.ts';
 import type { IdentifiedProposal } from '../../../protocol/types.ts';
 import type { ArchivedDecision } from '../../archive/archived-decision.ts';
+import { cursorBehind } from '../../archive/reader.ts';
+import { compareCursors } from '../../archive/segment.ts';
 import type { SeenWindows } from '../../drive/judge.ts';
 import type { HandOver } from '../../home/hand-over.ts';
 import type { Log } from '../../log.ts';
 import { ArchiveFollower } from './archive-follower.ts';
+import { CatchUp, type CatchUpParts, type Waiter } from './catch-up.ts';
 import type { ImportedPeriods } from './imported-periods.ts';
 import type { ImportedRecord } from './kind-imports.ts';
 import type { KindParts } from './kind-parts.ts';
@@ -34,10 +37,10 @@ import { Upkeep } from './upkeep.ts';
 import { type Progress, WindowBook, type WindowDatabase } from './window-book.ts';
 
 const TICK_MS = 1000;
-/** After a restart, votes wait for at most this many voting windows. Clients repeat a record that times out, but not one that ends as SPLIT. */
-const RESUME_WINDOWS = 15;
+/** No event tells when the node has caught up. While records wait for that, it is checked this often. */
+const AWAITED_TICK_MS = 50;
 
-export interface WindowParts extends Omit<KindParts, 'book'> {
+export interface WindowParts extends Omit<KindParts, 'book'>, Omit<CatchUpParts, 'clock'> {
   /** Opens the database. It is called once, when there is a first window. */
   readonly open: () => Promise<WindowDatabase>;
   readonly randomBytes: () => Uint8Array;
@@ -75,16 +78,16 @@ export class Windows {
   /** The last failure that was logged. */
   #logged: string | undefined;
   readonly #cancel: Partial<Record<'read' | 'listen', () => void>> = {};
-  /** Undefined once the windows have caught up after the start, or nobody waits for that any longer. */
-  #firstRead: (PromiseWithResolvers<void> & { cancel?: () => void }) | undefined = Promise.withResolvers();
-  /** True if all windows were filled before this start. */
-  #isResumed: boolean | undefined;
+  readonly #catchUp: CatchUp;
+  /** True once all windows have been filled, also before this start. */
+  #isFilled: boolean | undefined;
   #isReadDue = false;
   #isClosed = false;
 
   constructor(parts: WindowParts) {
     this.#parts = parts;
     this.gaps = new RecordGaps(parts.log);
+    this.#catchUp = new CatchUp(parts);
     this.leapGuard = new LeapGuard(parts.time);
   }
 
@@ -109,7 +112,7 @@ export class Windows {
     };
     this.#sets = new Map(sets.map((set) => [set.kind, same(set)]));
     if (sets.length > 0) this.#opening ??= this.#open().catch((error: unknown) => this.#fail(error));
-    else this.#endFirstRead();
+    else this.#catchUp.end();
     this.#arrange();
     return this.#opening ?? Promise.resolve();
   }
@@ -143,29 +146,38 @@ export class Windows {
       }),
     );
     const used = [...this.#kinds.values()].flatMap(({ progress }) => progress);
-    this.#isResumed ??= used.every(({ cursor }) => cursor !== undefined);
+    this.#isFilled ??= used.every(({ cursor }) => cursor !== undefined);
     state.book.keepOnly(used, state.clock.systemMs(), state.time.passedMs());
     this.#read();
   }
 
-  /**
-   * After a start, the windows need a moment to catch up with the archive. If all members restart, votes in that time would leave good records
-   * undecided. Returns a promise if a record of one of these kinds should wait. The wait happens once after each start. It lasts at most
-   * {@link RESUME_WINDOWS} times `windowMs`, or `windowMs` if a window is new.
-   */
-  untilKnown(kinds: readonly (string | undefined)[], windowMs: number): Promise<void> | undefined {
-    const first = this.#firstRead;
-    if (first === undefined || !kinds.some((kind) => kind !== undefined && this.#sets.has(kind))) return undefined;
-    first.cancel ??= this.#parts.clock.after((this.#isResumed ? RESUME_WINDOWS : 1) * windowMs, () =>
-      this.#endFirstRead(),
-    );
-    return first.promise;
+  /** Returns a promise if a record of one of these kinds should wait until the windows have caught up with the network. */
+  untilKnown(
+    kinds: readonly (string | undefined)[],
+    windowMs: number,
+    waiter: Waiter = 'vote',
+  ): Promise<void> | undefined {
+    if (this.#isClosed || this.#failure !== undefined) return undefined;
+    if (!kinds.some((kind) => kind !== undefined && this.#sets.has(kind))) return undefined;
+    const catchUp = this.#catchUp;
+    const wasAwaited = catchUp.isAwaited;
+    catchUp.look();
+    const waiting = catchUp.wait(waiter, windowMs, this.#isFilled !== true);
+    if (waiting !== undefined && !wasAwaited && this.#state !== undefined) this.#readSoon();
+    return waiting;
   }
 
-  #endFirstRead(): void {
-    this.#firstRead?.cancel?.();
-    this.#firstRead?.resolve();
-    this.#firstRead = undefined;
+  /** As {@link unknownIn}, with the windows that have not caught up. It first reads the decisions that have become final. */
+  lackingIn({ kind, windows: all }: WindowSet): string[] {
+    if (this.#isReadDue && !this.#isClosed) this.#read();
+    else this.#catchUp.look();
+    const windows = this.#kinds.get(kind);
+    const unknown = windows ? this.#momentOf(windows).unknown : all.map(() => true);
+    return all.filter((_, i) => unknown?.[i]).map(({ name }) => name);
+  }
+
+  #hasCaughtUp({ cursor }: Progress): boolean {
+    return cursor !== undefined && compareCursors(cursor, cursorBehind(this.#catchUp.commit)) >= 0;
   }
 
   /** The values of records that are to be judged; undefined where `items` has none, or its kind has no windows. Never throws. */
@@ -352,7 +364,7 @@ export class Windows {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#endFirstRead();
+    this.#catchUp.end();
     await this.#opening;
     for (const cancel of Object.values(this.#cancel)) cancel();
     this.#state?.upkeep.stop();
@@ -413,15 +425,17 @@ export class Windows {
 
   #momentOf(windows: KindWindows): Moment {
     const { clock, time } = this.#parts;
-    return { nowMs: this.#nowMs, seenMs: clock.now(), stop: time.doubtedStop, unknown: this.#unknownOf(windows) };
+    const unknown = this.#unknownOf(windows, (progress) => this.#hasCaughtUp(progress));
+    return { nowMs: this.#nowMs, seenMs: clock.now(), stop: time.doubtedStop, unknown };
   }
 
-  #unknownOf(windows: KindWindows): Moment['unknown'] {
+  #unknownOf(windows: KindWindows, isUsable?: (progress: Progress) => boolean): Moment['unknown'] {
     const all = windows.counter.set.windows;
     if (this.#isTimeUnknown || this.#parts.handOver?.lacks('windows')) return all.map(() => true);
     const hasImports = this.#state!.book.head.imports.length > 0;
     const isKnown = (progress: Progress): boolean =>
       this.#unknownUntil(progress) === 0 &&
+      isUsable?.(progress) !== false &&
       !(hasImports && (windows.imports.areLacking(progress) || this.#stoppedFor(progress).length > 0));
     return windows.progress.every(isKnown) ? undefined : all.map((_, i) => !isKnown(windows.progressOf(i)));
   }
@@ -430,14 +444,13 @@ export class Windows {
     if (this.#isClosed || this.#isReadDue) return;
     this.#isReadDue = delayMs === 0;
     this.#cancel.read?.();
-    this.#cancel.read = this.#parts.clock.after(delayMs, () => {
-      this.#isReadDue = false;
-      this.#read();
-    });
+    this.#cancel.read = this.#parts.clock.after(delayMs, () => this.#read());
   }
 
   #read(): void {
     const { book, follower, clock } = this.#state!;
+    this.#isReadDue = false;
+    this.#catchUp.look();
     if (this.#parts.time.followsCommits && book.rewindTo(this.#nowMs + MAX_AHEAD_MS)) return this.#arrange(true);
     let hasMore = false;
     try {
@@ -451,12 +464,17 @@ export class Windows {
         );
       hasMore = follower.read(this.#kinds.values()) && !(book.pages.isFlushDue && this.#flushing);
       if (!book.pages.isFlushDue) this.#failure = undefined;
-      const isCurrent = ({ progress }: KindWindows): boolean => progress.every((each) => follower.isCurrent(each));
-      if (this.#firstRead !== undefined && this.#kinds.values().every(isCurrent)) this.#endFirstRead();
+      const isCurrent = ({ progress }: KindWindows): boolean =>
+        progress.every((each) => follower.isCurrent(each) && this.#hasCaughtUp(each));
+      if (this.#kinds.values().every(isCurrent)) {
+        this.#isFilled = true;
+        this.#catchUp.end();
+      }
     } catch (error) {
       this.#fail(error);
     }
-    this.#readSoon(hasMore && this.#failure === undefined ? 0 : TICK_MS);
+    if (hasMore && this.#failure === undefined) this.#readSoon();
+    else this.#readSoon(this.#catchUp.isAwaited ? AWAITED_TICK_MS : TICK_MS);
   }
 
   /** One flush runs at a time, which bounds their memory. */
@@ -481,6 +499,6 @@ export class Windows {
     const message = `All windows are unknown, so models and rules that read them cannot approve. ${errorText(error)}`;
     if (this.#logged !== message) this.#parts.log({ level: 'error', code: 'WINDOWS_UNKNOWN', message });
     [this.#failure, this.#logged] = [message, message];
-    this.#endFirstRead();
+    this.#catchUp.end();
   }
 }
