@@ -9,6 +9,7 @@ export const SPLIT = 'an object has a part of a wanted field under a name with d
 const NO_LETTERS = /\\[pPx]\{[^}]*\}|\\[pP].|\\.|\[(?:\[:\w+:\]|\\.|[^\]])*\]|\(\?(?:P?<\w+>|[a-zA-Z-]+)/g;
 
 const WORD_BORDER = /(?<=\p{Ll})(?=\p{Lu})/gu;
+const WORD_START = /(?<!\p{L})|(?<=\p{Ll})(?=\p{Lu})/gu;
 
 type Method = 'includes' | 'startsWith' | 'endsWith';
 
@@ -19,12 +20,17 @@ export class KeySpellings {
   problem: string | undefined;
   /** The keys that loops have read. */
   readonly #keys = new Set<string>();
-  /** The texts that the conditions quote, by their folded form. A policy that quotes both `id` and `ID` means two names. */
-  readonly #quoted = new Map<string, Set<string>>();
+  /** The folded forms of all texts that the conditions quote. */
+  readonly #quoted = new Set<string>();
+  /** The texts that they compare with no fixed field. A policy that looks for both `id` and `ID` means two names. */
+  readonly #sought = new Set<string>();
 
   addQuoted(text: string): void {
-    const folded = foldedName(text);
-    this.#quoted.set(folded, (this.#quoted.get(folded) ?? new Set<string>()).add(text));
+    this.#quoted.add(foldedName(text));
+  }
+
+  addSought(text: string): void {
+    this.#sought.add(text);
   }
 
   isQuoted(folded: string): boolean {
@@ -37,31 +43,31 @@ export class KeySpellings {
   }
 
   add(key: string): void {
-    this.#keys.add(key);
-    // A condition that changes the capitals of a key itself can still miss it by a dot.
-    if (key.includes('.')) this.#keys.add(key.toLowerCase()).add(key.toUpperCase());
+    // A condition that changes the capitals of a key itself can still miss it.
+    this.#keys.add(key).add(key.toLowerCase()).add(key.toUpperCase());
   }
 
   /** Call it when `text` was not equal to `wanted`. A value of the record, such as `example`, does not miss the key `example.com`. */
   missedName(text: string, wanted: string): void {
     this.missed(text, (name) => {
       const folded = foldedName(wanted);
-      const quoted = this.#quoted.get(folded);
-      return foldedName(name) === folded && (name === text ? !quoted?.has(name) : quoted !== undefined);
+      return foldedName(name) === folded && (name === text ? !this.#sought.has(name) : this.#quoted.has(folded));
     });
   }
 
-  /** Call it when `text` did not have `part`. A part does not reach across two words, so `businessName` does not miss `ssn`. */
+  /** Call it when `text` did not have `part`. A part that reaches across two words must begin with a word, so `businessName` does not miss `ssn`. */
   missedPart(text: string, method: Method, part: string): void {
     this.missed(text, (name) => {
-      const quoted = [...(this.#quoted.get(foldedName(part)) ?? [])];
-      if (name === text && quoted.some((each) => name[method](each))) return false;
       const [folded, wanted] = [foldedName(name), part.toLowerCase()];
       if (!folded[method](wanted)) return false;
-      const hasWords = part.search(WORD_BORDER) >= 0;
-      return hasWords || folded.startsWith(wanted) || foldedName(name.replace(WORD_BORDER, ' '))[method](wanted);
+      const isOtherSpelling = (each: string): boolean => each.toLowerCase() === wanted && name[method](each);
+      if (name === text && this.#sought.values().some(isOtherSpelling)) return false;
+      if (part.search(WORD_BORDER) >= 0 || foldedName(name.replace(WORD_BORDER, ' '))[method](wanted)) return true;
+      return name
+        .matchAll(WORD_START)
+        .some(({ index }) => name.slice(index, index + part.length).toLowerCase() === wanted);
     });
-    this.missed(part, (name) => foldedName(text)[method](foldedName(name)));
+    if (!this.#sought.has(part)) this.missed(part, (name) => foldedName(text)[method](foldedName(name)));
   }
 
   /** Call it when a test has not found `text`. `finds` repeats the test, and ignores capitals. */

@@ -146,9 +146,11 @@ export class Rewriter {
     if (name === '@in') for (const key of keysOf(parts[1]!)) this.#noteComparison([parts[0]!, key], false, bound);
     if (name === '_[_]') this.#keys.push([this.#pathOf(parts[0]!, bound), nameOf(parts[1]!)]);
     if (SEARCHING.test(name) && parts.every((part) => this.#pathOf(part, bound) === undefined)) {
-      for (const constant of name === '@in' ? keysOf(parts[1]!).map(literalOf) : literals)
+      for (const constant of name === '@in' ? keysOf(parts[1]!).map(literalOf) : literals) {
+        if (typeof constant === 'string') this.#run.keySpellings.addSought(constant);
         if (typeof constant === 'string' || typeof constant === 'number')
           this.#searches.push(constantSearch(name, constant));
+      }
     }
     const roles = this.#roles.ofParts(call, role);
     const comparesType = parts.some(
