@@ -22,7 +22,6 @@ async function start(options = {}) {
   const [agents, logs] = [[], []];
   const agent = (i) => {
     agents[i] = new Agent();
-    if (options.openMs) agents[i].configure({ timeoutPhase: options.openMs / 2 });
     agents[i].addModule('all', ({ data }) => ({ verdict: data.doubt ? 'abstain' : 'approve', weight: 1 }), ['card']);
     return agents[i];
   };
@@ -224,10 +223,13 @@ test('a member that has been away checks its vetoes only after it has caught up'
 });
 
 test('a member without a quorum refuses a record whose veto reads windows, and takes it again afterwards', async () => {
-  const { network } = await start({ openMs: 400, rules: { card: [{ when: 'spent > 1000', verdict: 'veto' }] } });
+  const { network } = await start({ rules: { card: [{ when: 'spent > 1000', verdict: 'veto' }] } });
   for (const index of [2, 3]) await network.stop(index);
   await expect.poll(async () => (await network.node(0).status()).ready, SOON).toBe(false);
-  await expect(network.node(0).submit(card('alone'))).rejects.toMatchObject({ code: 'VETO_UNKNOWN' });
+  await expect(network.node(0).submit(card('alone'))).rejects.toMatchObject({
+    code: 'NODE_STARTING',
+    message: expect.stringContaining('no quorum'),
+  });
   await network.restart(2);
   await expect.poll(() => network.node(0).submit(card('alone')), SOON).toBeDefined();
 });

@@ -24,6 +24,7 @@ export interface ScreeningParts {
   readonly reading: Pick<RecordReading, 'scan'>;
   readonly windows: {
     readonly isLeapHeld: boolean;
+    readonly isCatchingUp: boolean;
     leapRefusalOf(record: ReadRecord): Refusal | undefined;
     setOf(kind: string): SeenWindows['set'] | undefined;
     lackingIn(set: SeenWindows['set']): readonly string[];
@@ -40,6 +41,12 @@ export interface ScreeningParts {
   readonly windowMs: () => number;
   readonly clock: Clock;
 }
+
+const CATCHING_UP: Refusal = {
+  code: 'NODE_STARTING',
+  message:
+    'A veto of this member reads windows, which are unknown while its validator is behind or has no quorum: see pq status, and try again.',
+};
 
 function vetoRefusal({ rule: { name, reason = '' }, problem }: NonNullable<ReturnType<Rulebook['vetoOn']>>): Refusal {
   if (problem === undefined)
@@ -110,6 +117,8 @@ export class Screening {
     const isLacking = this.lacksWindowsOf(decision.kind);
     const now = rulebook.vetoOn(withWindows(record, set, windows.updated(decision, record, atVote)));
     // People may judge a record that a veto cannot read. A window that this node lacks may hide a veto that fires.
+    if (now?.problem !== undefined && isLacking && windows.isCatchingUp)
+      return { ...CATCHING_UP, code: 'VETO_UNKNOWN' };
     return now && (now.problem === undefined || isLacking) ? vetoRefusal(now) : undefined;
   }
 
@@ -135,6 +144,7 @@ export class Screening {
       };
     const seen: SeenWindows | undefined = this.#needsWindows(record.kind) ? windows.peek(proposal, record) : undefined;
     const veto = readers().policy.rulebook.vetoOn(withWindows(record, seen?.set, seen?.values ?? []));
+    if (veto?.problem !== undefined && windows.isCatchingUp && seen?.values.includes('unknown')) return CATCHING_UP;
     return veto && vetoRefusal(veto);
   }
 

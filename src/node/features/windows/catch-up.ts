@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../clock.ts';
 
-/** Records wait for at most this many voting windows. Clients repeat a record that times out, but not one that ends as SPLIT. */
+/** Once the node has caught up, votes wait for at most this many voting windows. Clients repeat a record that times out, but not one that ends as SPLIT. */
 const RESUME_WINDOWS = 15;
 
 export interface CatchUpParts {
@@ -45,18 +45,20 @@ export class CatchUp {
 
   /**
    * Undefined if there is nothing to wait for. `isNew`: a window is still being filled, which may take long. A vote waits for as long as the
-   * node is behind, because it could not count before.
+   * node is behind, because it could not count before. Clients wait for one voting window, and are refused from then on.
    */
   wait(waiter: Waiter, windowMs: number, isNew: boolean): Promise<void> | undefined {
     const wait = this.#wait;
     if (wait === undefined) return undefined;
-    const limit = (): (() => void) =>
-      this.#parts.clock.after((isNew ? 1 : RESUME_WINDOWS) * windowMs, () => {
+    const most = isNew ? 1 : RESUME_WINDOWS;
+    const countDown = (left: number): (() => void) =>
+      this.#parts.clock.after(windowMs, () => {
         wait.client.resolve();
-        if (this.#commit === Number.POSITIVE_INFINITY) wait.cancel = limit();
+        if (this.#commit === Number.POSITIVE_INFINITY) wait.cancel = countDown(most);
+        else if (left > 1) wait.cancel = countDown(left - 1);
         else this.end();
       });
-    wait.cancel ??= limit();
+    wait.cancel ??= countDown(most);
     return wait[waiter].promise;
   }
 

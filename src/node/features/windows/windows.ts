@@ -167,6 +167,11 @@ export class Windows {
     return waiting;
   }
 
+  /** True while votes wait in {@link untilKnown}, or this node is behind. */
+  get isCatchingUp(): boolean {
+    return this.#catchUp.isAwaited || this.#catchUp.commit === Number.POSITIVE_INFINITY;
+  }
+
   /** As {@link unknownIn}, with the windows that have not caught up. It first reads the decisions that have become final. */
   lackingIn({ kind, windows: all }: WindowSet): string[] {
     if (this.#isReadDue && !this.#isClosed) this.#read();
@@ -315,6 +320,8 @@ export class Windows {
 
   /** The names of the windows that are unknown for every record. */
   unknownIn({ kind, windows: all }: WindowSet): string[] {
+    // Readiness asks here. A node that says it is ready must have noticed that it is no longer behind.
+    this.#catchUp.look();
     const windows = this.#kinds.get(kind);
     const unknown = windows ? this.#unknownOf(windows) : all.map(() => true);
     return all.filter((_, i) => unknown?.[i]).map(({ name }) => name);
