@@ -36,6 +36,8 @@ interface Options {
 
 /** Members propose a good state a second after they know it, and usually adopt it within moments. */
 const ADOPTED_WITHIN_MS = 3_000;
+/** The last honest member sits out so many rounds. They need the liar, whose gradients otherwise come too late for most rounds. */
+const ROUNDS_WITH_LIES = 6;
 
 const { index, lies, models, ...options } = JSON.parse(process.argv[2]!) as Options;
 const random = seeded(index + 1);
@@ -54,7 +56,7 @@ process.send?.({ address: node.address });
 // Until all members run.
 await once(process, 'message');
 
-if (!lies) {
+function label(): void {
   for (let i = 1; i <= 200; i++) {
     const isBad = random.below(2) === 1;
     const data = { origin: `${isBad ? 'wallet-' : ''}${random.below(1_000_000)}.example` };
@@ -84,6 +86,18 @@ setInterval(() => {
     for (const client of clients) void lie(client, at, hash);
   }
 }, 20);
+
+const firstRounds = () =>
+  models.flatMap(({ name }, at) => {
+    const { head } = node.sharedMemory().get(name)!;
+    return head.round < ROUNDS_WITH_LIES ? [{ at, hash: head.hash }] : [];
+  });
+while (index >= 2 && firstRounds().length > 0) {
+  await delay(250);
+  // All lies about a state may be refused.
+  for (const { at, hash } of firstRounds()) for (const client of clients) void lie(client, at, hash);
+}
+if (!lies) label();
 
 /** Waits until another state is in force. If that takes long, it asks the members to adopt the learned one, and tells their decision too. */
 async function tellAdoption(at: number, model: string): Promise<void> {
