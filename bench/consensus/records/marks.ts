@@ -232,6 +232,8 @@ export class RecordsBench {
     const [own, other] = loads.map((each) => medianOf(each.map(({ latencyMs }) => latencyMs.p50)));
     if (other === undefined) return;
     this.#mark('median finality at 10 a second, against the other build (ms)', own!, other, { most: 1.05 });
+    const [ownUs, otherUs] = loads.map((each) => medianOf(each.map(({ cpuUs }) => cpuUs)));
+    this.#mark('CPU time of a record at 10 a second, against the other build (µs)', ownUs!, otherUs!, { most: 1.05 });
   }
 
   /** Returns the highest rate of the first client. */
