@@ -59,9 +59,9 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     projects: [
       // Files stay isolated: some tests of the store fail in a process that has run other files.
-      // Vitest's default leaves one core free, which is half of a small machine.
+      // Vitest's default leaves one core free, which is half of a small machine. A further worker runs while others wait for the disk.
       ...tier('quick', ['test/**/*.test.ts'], [...SYSTEM_TESTS, ...DEPLOY_TESTS], {
-        maxWorkers: availableParallelism(),
+        maxWorkers: availableParallelism() + 1,
       }),
       ...tier('system-long', LONGEST_FILES, DEPLOY_TESTS, SLOW_QUEUE),
       ...tier('system', SYSTEM_TESTS, LONGEST_FILES, LIGHT_QUEUE),
