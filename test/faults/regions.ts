@@ -13,7 +13,8 @@ const REGION_DELAYS_MS = [
 const FAR_MS = 400;
 /** Proposals submitted after the links became slow, and followed until they are certified. */
 const MEASURED_PROPOSALS = 60;
-/** Proposals of these that must come from the far validator. */
+const LATER_PROPOSALS = 200;
+/** Measured proposals that must come from the far validator. */
 const MEASURED_FAR_PROPOSALS = 12;
 
 export const REGIONS: readonly Scenario[] = [
@@ -30,6 +31,9 @@ export const REGIONS: readonly Scenario[] = [
       stage.note(
         `certified after ${finalityMs.toFixed(0)} ms at the median: ${delays(longestMs)} times the longest delay (${longestMs} ms), ${delays(meanMs)} times the mean delay (${meanMs.toFixed(0)} ms)`,
       );
+      // The validators need some rounds to notice which of them is late.
+      const laterMs = median(await measure(stage, all, LATER_PROPOSALS));
+      stage.note(`the next ${LATER_PROPOSALS} were certified after ${laterMs.toFixed(0)} ms at the median`);
       links.mend();
     },
   },
