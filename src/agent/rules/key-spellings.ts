@@ -9,6 +9,8 @@ export const SPLIT = 'an object has a part of a wanted field under a name with d
 const NO_LETTERS = /\\[pPx]\{[^}]*\}|\\[pP].|\\.|\[(?:\[:\w+:\]|\\.|[^\]])*\]|\(\?(?:P?<\w+>|[a-zA-Z-]+)/g;
 
 const WORD_BORDER = /(?<=\p{Ll})(?=\p{Lu})/gu;
+/** A part of up to so many letters may lie across two words by chance. */
+const MAX_CHANCE_LENGTH = 4;
 const WORD_START = /(?<!\p{L})|(?<=\p{Ll})(?=\p{Lu})/gu;
 
 type Method = 'includes' | 'startsWith' | 'endsWith';
@@ -22,15 +24,17 @@ export class KeySpellings {
   readonly #keys = new Set<string>();
   /** The folded forms of all texts that the conditions quote. */
   readonly #quoted = new Set<string>();
-  /** The texts that they compare with no fixed field. A policy that looks for both `id` and `ID` means two names. */
+  /** The texts that a loop seeks in several spellings. A loop that looks for both `id` and `ID` means two names. */
   readonly #sought = new Set<string>();
 
   addQuoted(text: string): void {
     this.#quoted.add(foldedName(text));
   }
 
-  addSought(text: string): void {
-    this.#sought.add(text);
+  /** `texts`: all that one loop compares with its variable. */
+  addSought(texts: readonly string[]): void {
+    for (const spellings of Map.groupBy(new Set(texts), foldedName).values())
+      if (spellings.length > 1) for (const text of spellings) this.#sought.add(text);
   }
 
   isQuoted(folded: string): boolean {
@@ -55,14 +59,15 @@ export class KeySpellings {
     });
   }
 
-  /** Call it when `text` did not have `part`. A part that reaches across two words must begin with a word, so `businessName` does not miss `ssn`. */
+  /** Call it when `text` did not have `part`. A short part that reaches across two words must begin with a word, so `businessName` does not miss `ssn`. */
   missedPart(text: string, method: Method, part: string): void {
     this.missed(text, (name) => {
       const [folded, wanted] = [foldedName(name), part.toLowerCase()];
       if (!folded[method](wanted)) return false;
       const isOtherSpelling = (each: string): boolean => each.toLowerCase() === wanted && name[method](each);
       if (name === text && this.#sought.values().some(isOtherSpelling)) return false;
-      if (part.search(WORD_BORDER) >= 0 || foldedName(name.replace(WORD_BORDER, ' '))[method](wanted)) return true;
+      if (part.length > MAX_CHANCE_LENGTH || part.search(WORD_BORDER) >= 0) return true;
+      if (foldedName(name.replace(WORD_BORDER, ' '))[method](wanted)) return true;
       return name
         .matchAll(WORD_START)
         .some(({ index }) => name.slice(index, index + part.length).toLowerCase() === wanted);

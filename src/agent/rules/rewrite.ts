@@ -58,6 +58,8 @@ export class Rewriter {
   /** Accesses such as `prices[k]`, with the path of the holder and the name of the key. */
   readonly #keys: (readonly [path: string | undefined, key: string | undefined])[] = [];
   readonly #searches: Search[] = [];
+  /** Comparisons such as `k == "id"`, with the name of the variable. */
+  readonly #sought: (readonly [variable: string | undefined, text: string])[] = [];
   #nodes = 0;
 
   /** `numbers`: the fields that are known to be numbers. */
@@ -92,9 +94,16 @@ export class Rewriter {
       const path = this.#pathOf(value.iterRange!, bound);
       this.rewrite(value.iterRange!, bound);
       const { loops } = this.#run;
-      const before = { nodes: this.#nodes, keys: this.#keys.length, searches: this.#searches.length };
+      const before = {
+        nodes: this.#nodes,
+        keys: this.#keys.length,
+        searches: this.#searches.length,
+        sought: this.#sought.length,
+      };
 
       this.rewrite(value.loopStep!, [...bound, value.iterVar]);
+      const sought = this.#sought.slice(before.sought).filter(([variable]) => variable === value.iterVar);
+      this.#run.keySpellings.addSought(sought.map(([, text]) => text));
       loops.push({
         steps: this.#nodes - before.nodes,
         readsKeys: this.#keys.slice(before.keys).some(([holder, key]) => holder === path && key === value.iterVar),
@@ -147,7 +156,7 @@ export class Rewriter {
     if (name === '_[_]') this.#keys.push([this.#pathOf(parts[0]!, bound), nameOf(parts[1]!)]);
     if (SEARCHING.test(name) && parts.every((part) => this.#pathOf(part, bound) === undefined)) {
       for (const constant of name === '@in' ? keysOf(parts[1]!).map(literalOf) : literals) {
-        if (typeof constant === 'string') this.#run.keySpellings.addSought(constant);
+        if (typeof constant === 'string') this.#sought.push([nameOf(parts[0]!) ?? nameOf(parts[1] ?? expr), constant]);
         if (typeof constant === 'string' || typeof constant === 'number')
           this.#searches.push(constantSearch(name, constant));
       }
