@@ -288,12 +288,14 @@ export class Connection implements Decisions, Reviewing {
     // Also throws for a record that no node takes.
     let id = idOf(this.#kernels, this.#rules, { record, salt, expiryMs });
     let [calls, refusals] = [0, 0];
-    const only =
-      !this.#hasFailover || (await this.#vetoes.has(record.kind, this.#current !== 0)) ? this.#nodes[0] : undefined;
+    const first = this.#nodes[0]!;
+    let staysAtFirst = !this.#hasFailover;
     try {
       return await this.#ask(timeout, signal, async (next, waitMs) => {
-        const node = only ?? next;
-        if (node !== this.#nodes[0]) this.#warnOfFailover();
+        // The first node may have got a veto since its last status, and may be unable to apply it now.
+        staysAtFirst ||= await this.#vetoes.has(record.kind, next !== first);
+        const node = staysAtFirst ? first : next;
+        if (node !== first) this.#warnOfFailover();
         // While no node has taken the record, the time that it waits for room is not taken from its lifetime.
         if (calls > 0 && calls === refusals && options.expiryMs === undefined) {
           expiryMs = Date.now() + EXPIRY_MS;
@@ -310,7 +312,7 @@ export class Connection implements Decisions, Reviewing {
         };
         const answer = await node.call<JsonProposal>('Propose', request, waitMs, signal).catch((error: unknown) => {
           if (isOverload(error)) refusals += 1;
-          if (node === this.#nodes[0]) this.#vetoes.refused(record.kind, error);
+          if (node === first) this.#vetoes.refused(record.kind, error);
           throw error;
         });
         const isChosen = options.salt !== undefined && options.expiryMs !== undefined;

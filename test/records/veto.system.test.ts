@@ -243,3 +243,17 @@ test('a connection that has failed over learns of a later veto of its first node
   agents[0].useRules(await vetoOn('card == "A"'));
   await expect(connection.propose(card('back'))).rejects.toMatchObject(VETOED);
 });
+
+test('a connection does not fail over from a first node that waits to apply a new veto', async () => {
+  const { network, agents } = await start();
+  const connection = await connect(network.urls.slice(0, 2), { failover: true });
+  await connection.propose(card('first'));
+  agents[0].useRules(await vetoOn('spent > 1000'));
+  for (const index of [2, 3]) await network.stop(index);
+  await expect.poll(async () => (await network.node(0).status()).ready, SOON).toBe(false);
+  const end = connection.propose(card('second')).catch((error) => error);
+  for (const key of ['one', 'two'])
+    await expect(network.node(0).submit(card(key, { card: key }))).rejects.toMatchObject({ code: 'NODE_STARTING' });
+  await network.restart(2);
+  expect(await end).toMatchObject(VETOED);
+});

@@ -45,7 +45,7 @@ export interface ScreeningParts {
 const CATCHING_UP: Refusal = {
   code: 'NODE_STARTING',
   message:
-    'A veto of this member reads windows, which are unknown while its validator is behind or has no quorum: see pq status, and try again.',
+    'A veto of this member reads windows, which are unknown while its validator is behind or has no quorum: see pq status, and try again here. Other members do not apply this veto.',
 };
 
 function vetoRefusal({ rule: { name, reason = '' }, problem }: NonNullable<ReturnType<Rulebook['vetoOn']>>): Refusal {
