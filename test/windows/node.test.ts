@@ -439,3 +439,22 @@ test('a table that was imported half way makes windows unknown, until it is impo
   await restart(() => giveUpImports(home));
   expect(await running.show()).toEqual({ n: 3 });
 });
+
+test('the status names a disk that fails to store or compact the windows', async () => {
+  const configure = vi.spyOn(Windows.prototype, 'configure');
+  const { call } = await start(temporaryDirectory(), { n: COUNT });
+  const problems = () => configure.mock.contexts[0].problems().join();
+  const rows = [{ record: card({}, 'old'), time: new Date().toISOString() }];
+  const flush = vi.spyOn(WindowBook.prototype, 'flush').mockRejectedValue(new Error('No space left'));
+  const tidy = vi.spyOn(WindowBook.prototype, 'tidy').mockImplementation(() => {
+    throw new Error('No space left');
+  });
+  onTestFinished(() => vi.restoreAllMocks());
+  await expect(call('ImportWindows', { kind: 'card', rows })).rejects.toThrow();
+  await expect.poll(problems, SOON).toContain('cannot be stored');
+  flush.mockRestore();
+  await call('ImportWindows', { kind: 'card', rows });
+  await expect.poll(problems, SOON).toContain('could not be compacted');
+  expect(problems()).not.toContain('cannot be stored');
+  tidy.mockRestore();
+});

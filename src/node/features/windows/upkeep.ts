@@ -10,6 +10,8 @@ const [STEP_PAUSE_MS, RETRY_MS] = [2, 60_000];
 const [MIN_REST_MS, MAX_REST_MS] = [60_000, 3_600_000];
 
 export class Upkeep {
+  /** For the operator, while the last step has failed. */
+  problem: string | undefined;
   readonly #parts: Pick<KindParts, 'book' | 'clock' | 'time'> & { readonly log: Log };
   readonly #onFlushDue: () => void;
   #cancel: (() => void) | undefined;
@@ -49,6 +51,7 @@ export class Upkeep {
     }
     try {
       const hasMore = book.tidy(time.passedMs());
+      this.problem = undefined;
       if (this.#beganMs !== undefined && !book.store.isExpiring) this.#rest(clock.now() - this.#beganMs);
       if (book.pages.isFlushDue) this.#onFlushDue();
       this.#stepIn(hasMore ? STEP_PAUSE_MS : Math.max(STEP_PAUSE_MS, this.#deletionMs - clock.now()));
@@ -57,6 +60,7 @@ export class Upkeep {
       if (isPqError(error, 'WINDOWS_DAMAGED')) return this.stop();
       const message = `The files of the windows could not be compacted, and old buckets stay. This is tried again in a minute. ${errorText(error)}`;
       log({ level: 'warn', code: 'WINDOWS_NOT_COMPACTED', message });
+      this.problem = message;
       this.#retryMs = clock.now() + RETRY_MS;
       this.wake();
     }

@@ -75,6 +75,8 @@ export class Windows {
   #failure: string | undefined;
   #flushing: Promise<void> | undefined;
   #flushedMs = 0;
+  /** For the operator, while the last flush has failed. */
+  #flushProblem: string | undefined;
   /** The last failure that was logged. */
   #logged: string | undefined;
   readonly #cancel: Partial<Record<'read' | 'listen', () => void>> = {};
@@ -347,7 +349,8 @@ export class Windows {
         return `These windows of ${kind} are unknown ${until}: ${names}. Models and rules that read them cannot approve.`;
       });
     });
-    return [...unfilled, ...this.sets.flatMap((set) => this.gaps.problemsOf(set)), ...this.lackedImports()];
+    const ofDisk = [this.#flushProblem, this.#state?.upkeep.problem].flatMap((problem) => problem ?? []);
+    return [...ofDisk, ...unfilled, ...this.sets.flatMap((set) => this.gaps.problemsOf(set)), ...this.lackedImports()];
   }
 
   /** Says which windows lack imported history, or may lack it. */
@@ -496,7 +499,11 @@ export class Windows {
     this.#flushing = flushing;
     try {
       await flushing;
+      this.#flushProblem = undefined;
       this.#state!.upkeep.wake();
+    } catch (error) {
+      this.#flushProblem = `The windows cannot be stored, so they may be unknown at any moment. ${errorText(error)}`;
+      throw error;
     } finally {
       if (this.#flushing === flushing) this.#flushing = undefined;
     }
