@@ -116,9 +116,9 @@ export class Screening {
     // This comes first, because it lets the windows read the newest decisions.
     const isLacking = this.lacksWindowsOf(decision.kind);
     const now = rulebook.vetoOn(withWindows(record, set, windows.updated(decision, record, atVote)));
-    // People may judge a record that a veto cannot read. A window that this node lacks may hide a veto that fires.
     if (now?.problem !== undefined && isLacking && windows.isCatchingUp)
       return { ...CATCHING_UP, code: 'VETO_UNKNOWN' };
+    // People may judge a record that a veto cannot read. A window that this node lacks may hide a veto that fires.
     return now && (now.problem === undefined || isLacking) ? vetoRefusal(now) : undefined;
   }
 
