@@ -72,7 +72,15 @@ test('slow models settle no case that a rule sent to a person or failed on, also
 test('a restarted validator knows which records a rule kept for a person, and keeps those whose vote it has lost', async () => {
   const [folder, clock] = [temporaryDirectory(), new ManualClock()];
   const open = (agent: Agent) =>
-    new Policies({ ...policyFilesIn(folder), agent, clock, log: () => {}, commit: () => 1, oldestMs: () => 0 });
+    new Policies({
+      ...policyFilesIn(folder),
+      agent,
+      clock,
+      log: () => {},
+      commit: () => 1,
+      oldestMs: () => 0,
+      isApproved: () => undefined,
+    });
   const agent = new Agent();
   agent.useRules((await openRules({ rules: { card: [{ when: 'odd', verdict: 'review' }] } })).rulebook);
   const before = open(agent);

@@ -41,6 +41,27 @@ async function start(options = {}) {
   };
 }
 
+test('the log warns of an approval against a veto, or against a rejection of an own record', async () => {
+  const { network, agents, logs } = await start();
+  const rules = [
+    { kind: 'card', name: 'never', when: 'card == "V"', verdict: 'veto' },
+    { kind: 'card', name: 'rather not', when: 'card == "R"', verdict: 'reject' },
+  ];
+  for (const i of [0, 2]) {
+    const common = { kind: 'card', name: 'common', when: 'card == "C"', verdict: 'reject' };
+    agents[i].useRules(await Rulebook.of(i === 0 ? [...rules, common] : [common], new Map()));
+  }
+  const send = (at, name) => network.node(at).propose(card(`${at}-${name}`, { card: name }));
+  const warned = () => logs.flatMap(({ code, data }) => (code === 'RULE_OUTVOTED' ? [[data.rule, data.id]] : []));
+  const quiet = [await send(0, 'A'), await send(1, 'R'), await send(0, 'C')];
+  const [own, foreign] = [await send(0, 'R'), await send(1, 'V')];
+  expect([...quiet, own, foreign].map(({ act }) => act)).toEqual(['YES', 'YES', 'NO', 'YES', 'YES']);
+  await expect.poll(warned, SOON).toEqual([
+    ['rather not', own.id],
+    ['never', foreign.id],
+  ]);
+});
+
 test("neither a review, a repeated call nor a failover gets past a member's veto", async () => {
   const { network, agents } = await start({ review: { card: {} } });
   const [own, other] = [network.node(0), network.node(1)];

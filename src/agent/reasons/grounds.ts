@@ -80,6 +80,11 @@ export class Basis {
     return this.#answers.assessment.p[place]!;
   }
 
+  /** Undefined unless a rule fired or failed. */
+  rulesAt(place: number): RuleOutcome | undefined {
+    return this.#answers.sums[place]!.rules;
+  }
+
   /** Undefined if the policy and {@link pAt} say all. */
   detailsAt(place: number, kind: string): Details | undefined {
     const { assessment, sums } = this.#answers;

@@ -125,7 +125,9 @@ export interface JudgeParts {
     untilKnown(kinds: readonly (string | undefined)[], windowMs: number): Promise<void> | undefined;
   };
   /** Keeps the facts of the opinions on records. */
-  readonly policies?: { noteVotes(records: readonly JudgedRecord[], basis: Basis | undefined): void } | undefined;
+  readonly policies?:
+    | { noteVotes(records: readonly JudgedRecord[], basis: Basis | undefined, isOwn: boolean): void }
+    | undefined;
   /** Called when no opinion can be formed because of an error. The agent reports the failures of single models itself. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -339,7 +341,7 @@ export class Judge {
       if (by !== undefined && isRecordKind(payload.kinds[i]!))
         records.push({ id: proposals[place]!.id, verdict: (verdict & ~WITHOUT_LOGITS) as Verdict, by });
     }
-    if (records.length > 0) this.#parts.policies?.noteVotes(records, said.basis);
+    if (records.length > 0) this.#parts.policies?.noteVotes(records, said.basis, author === OWN);
   }
 
   /** Asks the models, and asks again if their time ran out while a vote would still count. */

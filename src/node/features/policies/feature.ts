@@ -1,3 +1,4 @@
+import { isPqError } from '../../../errors.ts';
 import type { FeatureHost } from '../../core.ts';
 import type { Feature } from '../../feature.ts';
 import { Policies } from './policies.ts';
@@ -12,7 +13,18 @@ export function createPolicies({ parts, archivist: { reader }, application }: Fe
   };
   // A vote is kept as long as its decision, so its stamp must not be earlier than commit time.
   const stamping = { now: clock.now, after: clock.after, systemMs: () => Math.max(clock.systemMs(), clock.commitMs) };
-  return policies && new Policies({ ...policies, clock: stamping, log, oldestMs, commit: () => store.lastCommitIndex });
+  const isApproved = (id: Uint8Array): boolean | undefined => {
+    try {
+      const decision = reader.byId(id)?.decided.decision;
+      return decision && decision === 'APPROVED';
+    } catch (error) {
+      // The archive reports its own damage, which must not cost a vote.
+      if (isPqError(error)) return undefined;
+      throw error;
+    }
+  };
+  const commit = (): number => store.lastCommitIndex;
+  return policies && new Policies({ ...policies, clock: stamping, log, oldestMs, commit, isApproved });
 }
 
 export function policiesFeature(policies: Policies): Feature {
@@ -21,6 +33,9 @@ export function policiesFeature(policies: Policies): Feature {
     open() {
       policies.notePolicy();
       return policies.settled();
+    },
+    onEvent(event) {
+      if (event.type === 'executed') policies.outvoted.executed(event.decisions);
     },
     onPolicy: () => policies.notePolicy(),
     close: () => policies.close(),

@@ -23,6 +23,7 @@ import type { JudgedRecord } from '../../drive/judge.ts';
 import type { Log } from '../../log.ts';
 import { readJson, writeJson } from './json-files.ts';
 import { KeptModels } from './kept-models.ts';
+import { type OutvotedParts, OutvotedRules } from './outvoted-rules.ts';
 import { Periods } from './periods.ts';
 import { VoteLog } from './vote-log.ts';
 
@@ -43,7 +44,7 @@ export function policyFilesIn(folder: string, inventory?: Inventory): PolicyFile
   return { disk: new ArchiveDirectory(folder, inventory), models: new KeptModels(join(folder, 'models'), inventory) };
 }
 
-export interface PolicyParts extends PolicyFiles {
+export interface PolicyParts extends PolicyFiles, Pick<OutvotedParts, 'isApproved'> {
   readonly agent: Pick<
     Agent,
     'policy' | 'readers' | 'models' | 'forestModels' | 'explaining' | 'explainItem' | 'requireWindows'
@@ -59,6 +60,7 @@ export interface PolicyParts extends PolicyFiles {
 export class Policies {
   readonly periods: Periods;
   readonly votes: VoteLog;
+  readonly outvoted: OutvotedRules;
   readonly agent: PolicyParts['agent'];
   readonly #parts: PolicyParts;
   /** Keys of the models that have voted since the last upkeep. */
@@ -79,6 +81,7 @@ export class Policies {
     this.agent = parts.agent;
     this.periods = new Periods(parts.disk);
     this.votes = new VoteLog(parts.disk, parts.commit);
+    this.outvoted = new OutvotedRules(parts);
   }
 
   readonly references: ReferenceStore = {
@@ -110,8 +113,8 @@ export class Policies {
     }
   }
 
-  /** `basis`: undefined if no model was asked. */
-  noteVotes(records: readonly JudgedRecord[], basis: Basis | undefined): void {
+  /** `basis`: undefined if no model was asked. `isOwn`: the records are those of this member's clients. */
+  noteVotes(records: readonly JudgedRecord[], basis: Basis | undefined, isOwn: boolean): void {
     const { agent, clock } = this.#parts;
     try {
       for (const { model } of basis?.voices ?? []) this.#use(model);
@@ -130,6 +133,7 @@ export class Policies {
     } catch (error) {
       this.#warn(error);
     }
+    if (basis?.policy.rules !== undefined) this.outvoted.voted(records, basis, isOwn);
   }
 
   /** The values that the windows of `set` had at the vote on a record. Those that the policy of the vote did not have are unknown. */
