@@ -5,7 +5,7 @@ import { errorText } from '../agent/budget.ts';
 import { DEFAULT_AGENT_CONFIG } from '../agent/config.ts';
 import { doubtsOf } from '../agent/model-doubt.ts';
 import type { ProposalData } from '../agent/proposals.ts';
-import { checkPolicy, trySchemas } from '../agent/records/policy-check.ts';
+import { checkPolicy, policyAdvice, trySchemas } from '../agent/records/policy-check.ts';
 import { readSchemas } from '../agent/records/schema.ts';
 import { tryRules } from '../agent/rules/trial.ts';
 import { misspeltThresholds } from '../agent/thresholds.ts';
@@ -37,6 +37,7 @@ export async function reload(
     const { models = [], shadowModels = [], allowOperator = [], thresholds = {}, ...more } = readSettings();
     const { confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold } = more;
     const before = thresholdsText(agent);
+    const knownAdvice = policyAdvice(agent.readers.policy);
     const recent = (sets: readonly WindowSet[]): ProposalData[] =>
       service.reasons.recentRecords(TRIAL_RECORDS).map((record) =>
         withAnyWindows(
@@ -86,6 +87,7 @@ export async function reload(
     const rules = hadRules || rulebook.rules.length > 0 ? ` It has ${rulesText(rulebook)}.` : '';
     const warning = [
       ...warnings,
+      ...policyAdvice(agent.readers.policy).filter((advice) => !knownAdvice.includes(advice)),
       ...doubtsOf(agent.models()),
       ...service.windows.lackedImports(),
       ...ruleWarnings(agent.policy, review, forests),

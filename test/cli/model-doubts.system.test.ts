@@ -57,9 +57,12 @@ test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
     renameSync(join(folder, 'card'), join(folder, 'model.json.json'));
     writeFileSync(
       join(folder, 'alice/config.yaml'),
-      'models: [model.json]\nreview: {loan: {models: [gone.json], within: 1h}}',
+      'models: [model.json]\nreview: {loan: {models: [gone.json], within: 1h}}\nrules: {order: [{otherwise: reject}], lease: [{otherwise: reject}]}',
     );
-    expect(await pq('model reload --home alice')).toContain('A restart is needed');
+    const reloaded = await pq('model reload --home alice');
+    expect(reloaded).toContain('A restart is needed');
+    // A reload gives only the advice that is new.
+    expect(reloaded.match(/\w+ has no schema/g)).toEqual(['lease has no schema']);
     expect(await pq('doctor --home alice')).toContain('gone.json');
   },
 );

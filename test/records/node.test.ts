@@ -171,6 +171,17 @@ describe('a schema', () => {
     expect(advice).toEqual(Array(count).fill(expect.stringContaining('negative amount')));
   });
 
+  test.each([
+    [{ windows: { spent: SPENT } }, 1],
+    [{ windows: { spent: SPENT }, time: 'time', late: '1h' }, 0],
+    [{ windows: { spent: { ...SPENT, value: 'reported' } } }, 0],
+    [{ windows: { other: SPENT } }, 0],
+  ])('gets advice if repeated records can wait out a limit: %j', async (set, count) => {
+    const windows = [parseWindowSet({ kind: 'card', ...set })];
+    const advice = policyAdvice(await policy({ windows, rulebook: await rulebookOf('spent > 1000') }));
+    expect(advice.filter((line) => line.includes('state no time'))).toHaveLength(count);
+  });
+
   test('is advised for a kind with windows, as is "late", and a misspelt kind is named', async () => {
     const windows = [parseWindowSet(SET)];
     expect(policyAdvice(await policy({ windows, schemas: new Map() }))).toHaveLength(2);

@@ -2,7 +2,7 @@
 import { PqError } from '../../errors.ts';
 import type { Field } from '../features/fields.ts';
 import { ANY_KIND, type ProposalData } from '../proposals.ts';
-import type { WindowSet } from '../windows/window-set.ts';
+import { countsLabels, type WindowSet } from '../windows/window-set.ts';
 import { type DeclaredField, type JsonType, typesText } from './declared-fields.ts';
 import { fieldUsersOf, type PolicyReaders } from './kind-readers.ts';
 import type { RecordSchema, Schemas } from './schema.ts';
@@ -110,7 +110,7 @@ export function trySchemas(
   return [...refusing, ...gone.map((kind) => `The kind ${kind} has no schema any more.`)];
 }
 
-/** The protections that a policy could have, and lacks. For `pq doctor` and `pq start`. */
+/** The protections that a policy could have, and lacks. For `pq doctor`, `pq start` and a reload. */
 export function policyAdvice({ rulebook, windows, schemas }: PolicyReaders): string[] {
   const kinds = new Set([...windows.map(({ kind }) => kind), ...rulebook.kinds]);
   return [
@@ -126,6 +126,12 @@ export function policyAdvice({ rulebook, windows, schemas }: PolicyReaders): str
         ({ kind }) =>
           `The windows of ${kind} take a record of any age, so an old time passes every limit. Add "late": "10min" to their file, or "late": "any" while you replay old tables.`,
       ),
+    ...windows
+      .filter((set) => set.time === undefined && hasLimit(set, rulebook))
+      .map(
+        ({ kind }) =>
+          `A rule limits a window of ${kind}, but its records state no time. A repeated record counts only once, so stopped records can wait until the window has passed, and then all pass. Add "time" and "late" to the file of windows.`,
+      ),
     ...windows.flatMap((set) =>
       negativeSummandsOf(set, schemas.get(set.kind)).map(
         (field) =>
@@ -133,6 +139,12 @@ export function policyAdvice({ rulebook, windows, schemas }: PolicyReaders): str
       ),
     ),
   ];
+}
+
+/** True if a rule reads one of these windows, and that window counts records. */
+function hasLimit({ kind, windows }: WindowSet, rulebook: PolicyReaders['rulebook']): boolean {
+  const read = rulebook.rules.flatMap((rule) => (rule.kind === kind ? rulebook.fieldsOf(rule) : []));
+  return windows.some((window) => !countsLabels(window) && read.some(({ path }) => path === window.name));
 }
 
 /** The fields that these windows sum, and that the schema allows to be negative. */
