@@ -89,6 +89,7 @@ function writeFiles(): void {
     rows,
     marks: records.marks,
     costs: records.costs,
+    figures: records.figures,
   };
   if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify(report, null, 2)}\n`);
   if (options.markdown !== undefined) writeFileSync(options.markdown, markdown());
@@ -157,6 +158,8 @@ function markdown(): string {
     '',
     ...(records.marks.length === 0 ? [] : [marksTable(records.marks), '']),
     ...(records.costs.length === 0 ? [] : [costsTable(records.costs), '']),
+    ...records.figures.map(({ what, value }) => `- ${what}: ${Math.round(value)}`),
+    '',
   ];
   if (rows.length === 0) return head.join('\n');
   return [

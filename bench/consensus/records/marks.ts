@@ -58,6 +58,8 @@ type Goal = { readonly least: number } | { readonly most: number };
 export class RecordsBench {
   readonly marks: Mark[] = [];
   readonly costs: Cost[] = [];
+  /** Times and rates of the measured build. They hold only for this machine. */
+  readonly figures: { readonly what: string; readonly value: number }[] = [];
   readonly #options: RecordsOptions;
 
   constructor(options: RecordsOptions) {
@@ -177,8 +179,9 @@ export class RecordsBench {
     const [own = [], other] = await this.#inTurns(clients, FIXED_TURNS, FIXED_RATE, 4);
     const at = `at ${FIXED_RATE} a second, ${where}`;
     this.#mark(`accepted records that expire or are lost ${at}`, ...lostOf(...own));
-    if (other === undefined) return;
     const p99 = ({ latencyMs }: RecordsLoad): number => latencyMs.p99;
+    this.#figure(`p99 of the median turn ${at}, ms`, medianOf(own.map(p99)));
+    if (other === undefined) return;
     this.#mark(`p99 ${at}, against the other build (ms)`, ...medianTurn(own, other, p99), { most: 0.9 });
     const [refused, before] = [own, other].map((loads) => loads.reduce((sum, load) => sum + load.refused, 0));
     this.#mark(`refused records ${at}, against the other build`, refused!, before!, { most: 0.5 });
@@ -230,6 +233,7 @@ export class RecordsBench {
     for (let turn = 0; turn < turns; turn++) for (const client of clients) await client.load(50, this.#seconds(2));
     const loads = await this.#inTurns(clients, FINALITY_TURNS, LIGHT_LOAD, 2);
     const [own, other] = loads.map((each) => medianOf(each.map(({ latencyMs }) => latencyMs.p50)));
+    this.#figure('median finality at 10 a second, ms', own!);
     if (other === undefined) return;
     this.#mark('median finality at 10 a second, against the other build (ms)', own!, other, { most: 1.05 });
     const [ownUs, otherUs] = loads.map((each) => medianOf(each.map(({ cpuUs }) => cpuUs)));
@@ -244,6 +248,7 @@ export class RecordsBench {
       const rates = await this.#highest([...subjects, ...(network ? [opaqueSubject(network)] : [])], FIRST_RATE);
       if (rates.includes(0)) throw new Error('A network held no rate, so there is no ratio: use a quieter machine.');
       const [own, other] = rates as [number, number];
+      this.#figure('highest rate of four validators, records a second', own);
       if (clients.length > 1) this.#mark('highest rate, against the other build', own, other, { least: 0.8 });
       if (hasCeiling) this.#mark('highest rate, against opaque proposals', own, rates.at(-1)!, { least: 0.22 });
       return own;
@@ -286,6 +291,7 @@ export class RecordsBench {
     const load = shown(client, await client.load(Math.round(OVERLOAD * rate), this.#seconds(12)));
     const what = `accepted records that expire or are lost at ${OVERLOAD} times ${Math.round(rate)}/s, ${where}`;
     this.#mark(what, ...lostOf(load));
+    this.#figure(`p99 under overload, ${where}, ms`, load.latencyMs.p99);
     return load;
   }
 
@@ -312,6 +318,10 @@ export class RecordsBench {
 
   #seconds(full: number): number {
     return this.#options.quick ? full / 4 : full;
+  }
+
+  #figure(what: string, value: number): void {
+    this.figures.push({ what, value });
   }
 
   #mark(what: string, measured: number, base: number, goal: Goal): void {
