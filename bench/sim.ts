@@ -2,6 +2,7 @@
  * What the protocol costs, in message delays, bytes and signature checks: `npm run bench:sim -- [--json F] [--filter TEXT] [--quick]`.
  * Whole nodes in the simulator, links of 50 ms, no faults, models that answer at once; disks and signatures take no time, so
  * that what is left is the number of times that messages have to travel. The same figures on every machine.
+ * The rows of 100 validators need 12 GB of memory, because each validator holds all headers.
  */
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';

@@ -5,8 +5,10 @@
 import { table } from '../src/cli/ui/table.ts';
 import { loadKernels } from '../src/kernels/load.ts';
 import { DEFAULT_HISTORY } from '../src/node/history/history.ts';
+import { ALL_LEAD } from '../src/protocol/committee/genesis.ts';
 import { CALM } from '../src/sim/settings.ts';
 import { Simulation } from '../src/sim/simulation.ts';
+import { consensusFor } from './consensus/rules.ts';
 
 const DAY_SECONDS = 86_400;
 /** Validators, records a second, and the round delay in milliseconds. */
@@ -30,7 +32,7 @@ for (const [validators, rate, minRoundDelayMs] of ROWS) {
     settings: {
       ...CALM,
       validators,
-      leadersPerRound: validators,
+      leadersPerRound: consensusFor(validators) === 3 ? ALL_LEAD : validators,
       hostileMs: 1000 * seconds,
       clients: { ...CALM.clients, proposals: 0 },
       network: { ...CALM.network, delayMs: [4, 6] },
