@@ -52,13 +52,53 @@ test('the log warns of an approval against a veto, or against a rejection of an 
     agents[i].useRules(await Rulebook.of(i === 0 ? [...rules, common] : [common], new Map()));
   }
   const send = (at, name) => network.node(at).propose(card(`${at}-${name}`, { card: name }));
-  const warned = () => logs.flatMap(({ code, data }) => (code === 'RULE_OUTVOTED' ? [[data.rule, data.id]] : []));
+  const warned = () => logs.flatMap(({ code, data }) => (code === 'RULE_OUTVOTED' ? [[data.verdict, data.id]] : []));
   const quiet = [await send(0, 'A'), await send(1, 'R'), await send(0, 'C')];
   const [own, foreign] = [await send(0, 'R'), await send(1, 'V')];
   expect([...quiet, own, foreign].map(({ act }) => act)).toEqual(['YES', 'YES', 'NO', 'YES', 'YES']);
   await expect.poll(warned, SOON).toEqual([
-    ['rather not', own.id],
-    ['never', foreign.id],
+    ['reject', own.id],
+    ['veto', foreign.id],
+  ]);
+});
+
+test('the log warns if a ruling approves against a rule, also against a veto that came after the vote', async () => {
+  const { network, agents, logs } = await start({ review: { card: {} } });
+  const rejecting = { kind: 'card', name: 'rather not', when: 'card == "R"', verdict: 'reject' };
+  agents[0].useRules(await Rulebook.of([rejecting], new Map()));
+  const open = async (at, key, name) => {
+    const { id, act } = await network.node(at).propose(card(key, { card: name, doubt: true }));
+    expect(act).toBe('NOT_YET');
+    return id;
+  };
+  const quiet = [await open(0, 'plain', 'A'), await open(1, 'foreign', 'R'), await open(0, 'overruled', 'R')];
+  const [keyed, keyless, late] = [await open(0, 'r', 'R'), await open(0, undefined, 'R'), await open(0, 'v', 'V')];
+  agents[0].useRules(
+    await Rulebook.of([rejecting, { ...rejecting, name: 'new', when: 'card == "V"', verdict: 'veto' }], new Map()),
+  );
+  await network.node(0).answerReview(quiet[2], 'APPROVE');
+  for (const id of [...quiet, keyed, keyless, late]) {
+    for (const at of [1, 2, 3])
+      await expect
+        .poll(
+          () =>
+            network
+              .node(at)
+              .answerReview(id, 'APPROVE')
+              .then(
+                () => true,
+                ({ code }) => code === 'REVIEW_ENDED',
+              ),
+          SOON,
+        )
+        .toBe(true);
+    await expect.poll(async () => (await network.node(0).get(id)).review?.answer, SOON).toBe('APPROVE');
+  }
+  const warned = () => logs.flatMap(({ code, data }) => (code === 'RULE_OUTVOTED' ? [[data.verdict, data.id]] : []));
+  await expect.poll(warned, SOON).toEqual([
+    ['reject', keyed],
+    ['reject', keyless],
+    ['veto', late],
   ]);
 });
 

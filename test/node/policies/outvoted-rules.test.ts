@@ -4,29 +4,44 @@ import { Agent } from '../../../src/index.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
 import { MAX_OUTVOTED_LINES, OutvotedRules } from '../../../src/node/features/policies/outvoted-rules.ts';
 
+const VERDICTS = ['veto', 'reject', 'review', 'approve'];
+
 async function watching(isApproved) {
-  const [agent, lines, clock] = [new Agent(), [], { nowMs: 0, now: () => clock.nowMs }];
-  agent.useRules(await Rulebook.of([{ kind: 'card', name: 'mine', when: 'x > 0', verdict: 'reject' }], new Map()));
-  const { basis } = await agent.opine([recordData({ kind: 'card', data: { x: 1 } })]);
-  const outvoted = new OutvotedRules({ clock, log: ({ message }) => lines.push(message), isApproved });
-  const vote = (n) => outvoted.voted([{ id: new Uint8Array(32).fill(n), by: { kind: 'card', place: 0 } }], basis, true);
-  return { vote, lines, clock };
+  const [agent, lines, timers] = [new Agent(), [], []];
+  const rules = VERDICTS.map((verdict) => ({ kind: 'card', name: verdict, when: `x == "${verdict}"`, verdict }));
+  agent.useRules(await Rulebook.of(rules, new Map()));
+  const { basis } = await agent.opine(VERDICTS.map((x) => recordData({ kind: 'card', data: { x } })));
+  const after = (_, run) => {
+    timers.push(run);
+    return () => {};
+  };
+  const outvoted = new OutvotedRules({ clock: { after }, log: ({ data }) => lines.push(data), isApproved });
+  const vote = (verdict, isOwn = true) =>
+    outvoted.voted([{ id: new Uint8Array(32), by: { kind: 'card', place: VERDICTS.indexOf(verdict) } }], basis, isOwn);
+  return { outvoted, vote, lines, timers };
 }
 
 test.each([
-  [true, 1],
-  [false, 0],
-])('a vote that comes after the decision warns only of an approval: %s', async (isApproved, count) => {
+  [true, true, ['veto', 'reject', 'review']],
+  [true, false, ['veto']],
+  [false, true, []],
+])('a vote that comes after the decision warns too (approved: %s, own: %s)', async (isApproved, isOwn, warned) => {
   const { vote, lines } = await watching(() => isApproved);
-  vote(1);
-  expect(lines).toEqual(Array(count).fill(expect.stringContaining('rule mine')));
+  for (const verdict of VERDICTS) vote(verdict, isOwn);
+  expect(lines.map(({ verdict }) => verdict)).toEqual(warned);
 });
 
-test('the lines of one minute are bounded, and the last one says so', async () => {
-  const { vote, lines, clock } = await watching(() => true);
-  for (let n = 0; n < 2 * MAX_OUTVOTED_LINES; n++) vote(n);
-  expect([lines.length, lines.at(-1)]).toEqual([MAX_OUTVOTED_LINES, expect.stringContaining('Further ones')]);
-  clock.nowMs += 60_000;
-  vote(0);
-  expect(lines).toHaveLength(MAX_OUTVOTED_LINES + 1);
-});
+test.each(['minute', 'stop'])(
+  'many rejections hide no veto, and the unnamed ones are counted at the next %s',
+  async (end) => {
+    const { outvoted, vote, lines, timers } = await watching(() => true);
+    for (let n = 0; n < MAX_OUTVOTED_LINES + 7; n++) vote('reject');
+    vote('veto');
+    if (end === 'stop') outvoted.close();
+    else for (const run of timers) run();
+    expect(lines.slice(MAX_OUTVOTED_LINES)).toEqual([
+      { verdict: 'veto', id: expect.any(String) },
+      { verdict: 'reject', further: 7 },
+    ]);
+  },
+);

@@ -14,6 +14,7 @@ import type { Basis } from '../../../agent/reasons/grounds.ts';
 import type { Reference, ReferenceStore } from '../../../agent/reasons/reference.ts';
 import type { WindowSet } from '../../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
+import { toHex } from '../../../bytes.ts';
 import type { Inventory } from '../../../disk/inventory.ts';
 import { isPqError } from '../../../errors.ts';
 import { ArchiveDirectory, type ArchiveDisk } from '../../../store/archive-disk.ts';
@@ -23,7 +24,7 @@ import type { JudgedRecord } from '../../drive/judge.ts';
 import type { Log } from '../../log.ts';
 import { readJson, writeJson } from './json-files.ts';
 import { KeptModels } from './kept-models.ts';
-import { type OutvotedParts, OutvotedRules } from './outvoted-rules.ts';
+import { type OutvotedParts, OutvotedRules, stopOf } from './outvoted-rules.ts';
 import { Periods } from './periods.ts';
 import { VoteLog } from './vote-log.ts';
 
@@ -136,6 +137,16 @@ export class Policies {
     if (basis?.policy.rules !== undefined) this.outvoted.voted(records, basis, isOwn);
   }
 
+  /** Call it for an own record that a ruling has approved. `commit`: that of its first decision. */
+  warnIfRejected(id: Uint8Array, commit: number): void {
+    try {
+      const stop = stopOf(this.votes.near(id, commit)?.details?.rules, true);
+      if (stop?.verdict === 'reject') this.outvoted.warn(toHex(id), stop);
+    } catch (error) {
+      this.#warn(error);
+    }
+  }
+
   /** The values that the windows of `set` had at the vote on a record. Those that the policy of the vote did not have are unknown. */
   windowsAtVote({ decided, entry }: ArchivedDecision, set: WindowSet): WindowValue[] {
     const vote = this.votes.near(decided.id, entry.commit);
@@ -178,6 +189,7 @@ export class Policies {
   async close(): Promise<void> {
     const { disk, models } = this.#parts;
     this.#cancel?.();
+    this.outvoted.close();
     this.#store(() => 0);
     await this.settled();
     await models.close();

@@ -7,6 +7,7 @@ import type { Owners } from '../owners/owners.ts';
 import type { Policies } from '../policies/policies.ts';
 import { isKeptForPerson } from '../policies/vote-reasons.ts';
 import type { AsJudged } from '../windows/windows.ts';
+import type { Case } from './case-book.ts';
 import { CaseVetoes } from './case-vetoes.ts';
 import { Reviews } from './reviews.ts';
 import { type ReviewVoter, ReviewVotes } from './votes.ts';
@@ -21,6 +22,7 @@ interface OtherFeatures {
 export function createReviews(core: FeatureHost, { owners, policies, screening, asJudged }: OtherFeatures): Reviews {
   const { kernels, store, agent, clock, log, handOver, review = {} } = core.parts;
   const { reader: archive, keys } = core.archivist;
+  const vetoes = new CaseVetoes(archive, screening, () => agent.readers.policy.rulebook);
   return new Reviews({
     kernels,
     store,
@@ -34,7 +36,7 @@ export function createReviews(core: FeatureHost, { owners, policies, screening, 
     time: clock,
     options: review,
     committeeOf: (epoch) => core.committeeOf(epoch),
-    vetoes: new CaseVetoes(archive, screening, () => agent.readers.policy.rulebook),
+    vetoes,
     isForPerson:
       policies &&
       (({ id, kind, cursor: { commit }, openedMs }, isSlow) =>
@@ -43,10 +45,23 @@ export function createReviews(core: FeatureHost, { owners, policies, screening, 
     channel: core.sessions.channel,
     consensus: core.consensus,
     submit: (proposals) => core.submit(proposals, REVIEW_CLIENT),
-    onCase: ({ id, kind }, change) => core.hub.emit({ type: 'review', atMs: clock.systemMs(), id, kind, ...change }),
+    onCase(changed, review) {
+      core.hub.emit({ type: 'review', atMs: clock.systemMs(), id: changed.id, kind: changed.kind, ...review });
+      const { committee, self } = core.consensus;
+      if (policies !== undefined && review.answer === 'APPROVE')
+        warnIfOutvoted(changed, changed.proposer === committee.validators[self ?? -1]?.name, vetoes, policies);
+    },
     onFollowed: (record, by) => owners.pass(record, by),
     onAlarm: (alarm) => core.alarm(alarm),
   });
+}
+
+/** For a case that a ruling has approved. A veto may have begun to fire while it was open. People may overrule their member's other rules. */
+function warnIfOutvoted(ruled: Case, isOwn: boolean, vetoes: CaseVetoes, policies: Policies): void {
+  const veto = vetoes.on(ruled, true);
+  if (veto?.code === 'RECORD_VETOED') policies.outvoted.warn(ruled.id, { verdict: 'veto', cause: veto.message });
+  else if (isOwn && ruled.finding?.answer !== 'approve')
+    policies.warnIfRejected(fromHex(ruled.id), ruled.cursor.commit);
 }
 
 /** Votes on the records that only validators make: published labels and rulings. */
