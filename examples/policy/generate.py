@@ -4,6 +4,7 @@ The payments are generated, so a model learns nothing about real fraud from them
 """
 import csv
 from datetime import datetime, timedelta, timezone
+from pathlib import Path
 from random import Random
 
 DAYS = 45
@@ -40,9 +41,11 @@ for day in range(DAYS):
                 pay(day, random.randrange(1440), "fraud", terminal=f"T-{900 + opened}")
 
 history.sort()
-with open("history.csv", "w", newline="") as file:
-    rows = [[f"H-{number}", *row] for number, row in enumerate(history, 1)]
-    csv.writer(file, lineterminator="\n").writerows([[*COLUMNS, "label"], *rows])
+# On another day, the same keys would get other times, and a second import would count them again.
+if not Path("history.csv").exists():
+    with open("history.csv", "w", newline="") as file:
+        rows = [[f"H-{number}", *row] for number, row in enumerate(history, 1)]
+        csv.writer(file, lineterminator="\n").writerows([[*COLUMNS, "label"], *rows])
 
 today = [
     ["P-1", now.isoformat(), "C-1", "T-new", 25],

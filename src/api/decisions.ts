@@ -295,8 +295,21 @@ export class DecisionsService {
     const span = table && spanOf(table, run, rows.length);
     const by = caller.client ?? '';
     const imported = await service.importWindows(kind, records, run || randomInt(1, 2 ** 32), by, span);
-    const { 'partly known': partlyKnown, variant: variants, known, 'no time': skipped } = imported;
-    return { counted: imported.new + partlyKnown + variants, partlyKnown, variants, known, skipped };
+    const {
+      'partly known': partlyKnown,
+      variant: variants,
+      'reused key': reusedKeys,
+      known,
+      'no time': skipped,
+    } = imported;
+    return {
+      counted: imported.new + partlyKnown + variants + reusedKeys,
+      partlyKnown,
+      variants,
+      reusedKeys,
+      known,
+      skipped,
+    };
   }
 
   async listReviews(

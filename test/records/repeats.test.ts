@@ -52,7 +52,10 @@ test('an imported row hides no other payment of the same member under its key', 
   for (const key of ['4', '5', '6']) await act(payment(100, { card: 'D', time }), key);
   expect(seen.at(-1).spent).toBe(400);
   const hourBefore = payment(7, { time: new Date(Date.parse(time) - 3_600_000).toISOString() });
-  expect([await imported('5', hourBefore), await imported('5', hourBefore)]).toEqual([{ counted: 1 }, { known: 1 }]);
+  expect([await imported('5', hourBefore), await imported('5', hourBefore)]).toEqual([
+    { counted: 1, reusedKeys: 1 },
+    { known: 1 },
+  ]);
   for (const answer of [{ counted: 1, variants: 1 }, { known: 1 }])
     expect(await imported('1', payment(5, { card: 'B', time }))).toEqual(answer);
 });

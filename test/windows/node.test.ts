@@ -254,7 +254,10 @@ test('different rows with one key and time count once each, also if the network 
   const pay = (amount, fee, at = AT) => card({ at, amount, fee }, 'k');
   const send = (...records) => call('ImportWindows', { kind: 'card', rows: records.map((record) => ({ record })) });
   const rows = [pay(2, 900), pay(900, 2), pay(2, 2), pay(7, 1), pay(8, 1, '2020-01-01T10:07:07Z')];
-  expect([await send(...rows), await send(...rows.toReversed())]).toEqual([{ counted: 5, variants: 3 }, { known: 5 }]);
+  expect([await send(...rows), await send(...rows.toReversed())]).toEqual([
+    { counted: 5, variants: 3, reusedKeys: 1 },
+    { known: 5 },
+  ]);
   for (const record of [rows[3], rows[4], card({ at: AT, amount: 1, fee: 1 })]) await node.propose(record);
   await expect.poll(() => show(AFTER), SOON).toEqual({ n: 6, sum: 920, fees: 907 });
   const many = Array.from({ length: 70 }, (_, i) => pay(1000 + i, 0));

@@ -80,7 +80,7 @@ export async function importTable(file: string, options: ImportOptions, around: 
     say('No labels are imported. If the table has some, name their column with --label.');
 
   around.onSending?.();
-  const sums = { counted: 0, partlyKnown: 0, variants: 0, known: 0, skipped: 0 };
+  const sums = { counted: 0, partlyKnown: 0, variants: 0, reusedKeys: 0, known: 0, skipped: 0 };
   // A node reports these rows as known, because it stores nothing for them.
   let ungrouped = 0;
   let keyless = 0;
@@ -91,7 +91,7 @@ export async function importTable(file: string, options: ImportOptions, around: 
     unanswered = rows.length;
     const answer = await node!.call<Partial<typeof sums>>('ImportWindows', request, CALL_MS, signal);
     unanswered = 0;
-    for (const name of ['counted', 'partlyKnown', 'variants', 'known', 'skipped'] as const)
+    for (const name of ['counted', 'partlyKnown', 'variants', 'reusedKeys', 'known', 'skipped'] as const)
       sums[name] += answer[name] ?? 0;
     const withoutKeys = rows.filter(({ json }) => json.record.key === undefined);
     keyless += withoutKeys.length;
@@ -129,6 +129,11 @@ export async function importTable(file: string, options: ImportOptions, around: 
     say(
       `Warning: ${plural(sums.variants, 'row')} had the key and time of an earlier row or record, but other values. Both count. An import cannot correct a row, so if these were corrections, the windows count too much until they are past that time.`,
     );
+  if (sums.reusedKeys > 0)
+    say(
+      `Warning: ${plural(sums.reusedKeys, 'row')} had the key of an earlier row, but another time. Both count. This is right if your keys begin again, for example each day. If they are the same records, the windows count too much until they are past that time.`,
+    );
+  if (known > 0 && options.label !== undefined) say('The labels of known rows were taken too.');
   if (ungrouped > 0) say(`In no window: ${plural(ungrouped, 'row')} without a field of "by".`);
   if (sums.skipped > 0) say(`Left out: ${plural(sums.skipped, 'row')} ahead of the node's clock.`);
   if (failure === undefined) return sums.skipped === 0 ? EXIT.OK : EXIT.NEGATIVE;

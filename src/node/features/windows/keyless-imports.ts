@@ -18,6 +18,8 @@ export interface Copy {
   readonly firstAt: readonly number[];
   /** True for a new row whose key and time an earlier row or an own record has, with other values. */
   readonly isVariant?: boolean;
+  /** True for a new row whose key an earlier row has, with another time. */
+  readonly reusesKey?: boolean;
 }
 
 export interface Pass {

@@ -116,9 +116,9 @@ export class KindImports {
 
   /**
    * Counts a row in all series that lack it, and takes its label. Returns `no time`, or whether any series lacked it. `partly known` is a row
-   * without a key that only some series lacked. `variant`: see {@link Copy.isVariant}. Throws `RECORD_VALUE`.
+   * without a key that only some series lacked. {@link Copy} explains `variant` and `reused key`. Throws `RECORD_VALUE`.
    */
-  add(row: ImportedRecord, run: number): 'new' | 'variant' | 'partly known' | 'known' | 'no time' {
+  add(row: ImportedRecord, run: number): 'new' | 'variant' | 'reused key' | 'partly known' | 'known' | 'no time' {
     const { book, clock, name } = this.#parts;
     const { record, reject } = row;
     const placed = this.#placed(row);
@@ -142,6 +142,7 @@ export class KindImports {
         this.#kind.labels.apply(identity, placed, places, { member: name() ?? '', order: IMPORTED, reject });
     if (!copies.some(({ isNew }) => isNew)) return 'known';
     if (copies[0]!.isVariant) return 'variant';
+    if (copies[0]!.reusesKey) return 'reused key';
     return record.key === undefined && knownAt.length > 0 ? 'partly known' : 'new';
   }
 
@@ -255,6 +256,7 @@ export class KindImports {
       places,
       isVariant:
         !isImported && (ofKey !== ofTime || (!first && this.#kind.counted.hasOwnRecord(keyHash, placed.timeMs))),
+      reusesKey: !isImported && ofTime !== this.#kind.counter.hashOf(textOf(keyHash)),
       isNew: this.#kind.counted.countOnce(identity, placed, lacking, { isMarked: true }),
     };
   }

@@ -59,6 +59,7 @@ export interface Imported {
   new: number;
   known: number;
   variant: number;
+  'reused key': number;
   'partly known': number;
   'no time': number;
 }
@@ -291,7 +292,7 @@ export class Windows {
         'This node still waits for the imported history of its previous home. Complete the hand-over as pq doctor says, and import again.';
       throw new PqError('HAND_OVER_OPEN', message);
     }
-    const imported = { new: 0, variant: 0, 'partly known': 0, known: 0, 'no time': 0 };
+    const imported = { new: 0, variant: 0, 'reused key': 0, 'partly known': 0, known: 0, 'no time': 0 };
     await this.#requireFit(this.#require(kind).counter.set, records);
     this.#require(kind).imports.admit(records, run);
     for (const record of records) {
