@@ -5,7 +5,7 @@ import { errorText } from '../agent/budget.ts';
 import { DEFAULT_AGENT_CONFIG } from '../agent/config.ts';
 import { doubtsOf } from '../agent/model-doubt.ts';
 import type { ProposalData } from '../agent/proposals.ts';
-import { checkPolicy, policyAdvice, trySchemas } from '../agent/records/policy-check.ts';
+import { checkPolicy, trySchemas } from '../agent/records/policy-check.ts';
 import { readSchemas } from '../agent/records/schema.ts';
 import { tryRules } from '../agent/rules/trial.ts';
 import { misspeltThresholds } from '../agent/thresholds.ts';
@@ -24,6 +24,8 @@ import { otherKindsOf, type Validator, type ValidatorConfig } from './validator.
 export interface ReloadResult {
   readonly code: 'MODEL_RELOADED' | 'MODEL_KEPT';
   readonly message: string;
+  /** True if the policy was replaced. The models of reviews may have been kept all the same. */
+  readonly isReplaced: boolean;
 }
 
 /** Models, shadow models, thresholds, rules, lists, windows, schemas and the settings of forests change together, or not at all. */
@@ -37,7 +39,6 @@ export async function reload(
     const { models = [], shadowModels = [], allowOperator = [], thresholds = {}, ...more } = readSettings();
     const { confidenceThreshold = DEFAULT_AGENT_CONFIG.confidenceThreshold } = more;
     const before = thresholdsText(agent);
-    const knownAdvice = policyAdvice(agent.readers.policy);
     const recent = (sets: readonly WindowSet[]): ProposalData[] =>
       service.reasons.recentRecords(TRIAL_RECORDS).map((record) =>
         withAnyWindows(
@@ -87,7 +88,6 @@ export async function reload(
     const rules = hadRules || rulebook.rules.length > 0 ? ` It has ${rulesText(rulebook)}.` : '';
     const warning = [
       ...warnings,
-      ...policyAdvice(agent.readers.policy).filter((advice) => !knownAdvice.includes(advice)),
       ...doubtsOf(agent.models()),
       ...service.windows.lackedImports(),
       ...ruleWarnings(agent.policy, review, forests),
@@ -99,11 +99,16 @@ export async function reload(
       reviews.failures,
       ([kind, error]) => `The previous models still review ${kind}. ${failureText(error)} `,
     );
-    return { code: kept.length > 0 ? 'MODEL_KEPT' : 'MODEL_RELOADED', message: kept.join('') + message };
+    return {
+      code: kept.length > 0 ? 'MODEL_KEPT' : 'MODEL_RELOADED',
+      message: kept.join('') + message,
+      isReplaced: true,
+    };
   } catch (error) {
     return {
       code: 'MODEL_KEPT',
       message: `The previous models and thresholds stay in use, as do all rules and lists. ${failureText(error)}`,
+      isReplaced: false,
     };
   }
 }

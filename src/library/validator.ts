@@ -51,6 +51,8 @@ export interface ValidatorConfig extends StoredKeys {
   readonly log: Log;
   /** The token of the API, in place of the setting `apiTokenFile`. */
   readonly apiToken?: string | undefined;
+  /** Further warnings for the status. */
+  readonly doubts?: NodeOptions['doubts'];
   /** Faults and limits that a development network tries out. */
   readonly trial?: Pick<NodeOptions, 'clockOffsetMs' | 'learning'>;
 }
@@ -117,6 +119,7 @@ export async function startValidator(config: ValidatorConfig): Promise<Validator
       ...(settings.epochs !== undefined && { epochs: readEpochs(settings.epochs) }),
       ...(settings.checkpoint !== undefined && { checkpoint: readCheckpoint(settings.checkpoint) }),
       local: { ...(settings.roundDelay !== undefined && { minRoundDelayMs: settings.roundDelay }) },
+      doubts: config.doubts,
       ...config.trial,
       learning: { ...config.trial?.learning, ...picked(settings, 'privacy', 'plainGradients') },
     });

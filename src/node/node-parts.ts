@@ -58,6 +58,8 @@ export interface NodeParts {
   readonly windows?: { readonly sets: () => readonly WindowSet[]; readonly open: () => Promise<WindowDatabase> };
   /** Default: the node neither trains nor fetches forests. */
   readonly forests?: ((host: ForestHost) => Forests) | undefined;
+  /** Further warnings for the status. */
+  readonly doubts?: (() => readonly string[]) | undefined;
   /** Without it, the node gives no reasons. */
   readonly policies?: Pick<PolicyParts, 'agent' | 'disk' | 'models'>;
   /** Encoded closing certificates that lead to a later committee than the store knows. */

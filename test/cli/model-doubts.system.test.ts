@@ -59,10 +59,15 @@ test.each(['models: [model.json]', 'review: {loan: {models: [model.json]}}'])(
       join(folder, 'alice/config.yaml'),
       'models: [model.json]\nreview: {loan: {models: [gone.json], within: 1h}}\nrules: {order: [{otherwise: reject}], lease: [{otherwise: reject}]}',
     );
+    for (const command of ['status', 'doctor'])
+      await expect
+        .poll(() => pq(`${command} --home alice`), { timeout: 60_000 })
+        .toMatch(/POLICY_CHANGED: .*config\.yaml/);
     const reloaded = await pq('model reload --home alice');
     expect(reloaded).toContain('A restart is needed');
-    // A reload gives only the advice that is new.
-    expect(reloaded.match(/\w+ has no schema/g)).toEqual(['lease has no schema']);
+    expect(reloaded).toMatch(/^warn POLICY_DOUBTFUL: The kind lease has no schema/m);
+    await node.says(/"warn","code":"POLICY_DOUBTFUL".*lease has no schema/);
+    expect(await pq('status --home alice')).not.toContain('POLICY_CHANGED');
     expect(await pq('doctor --home alice')).toContain('gone.json');
   },
 );

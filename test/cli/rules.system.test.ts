@@ -123,4 +123,17 @@ test('pq testnet decides by rules over windows as the rehearsal does', PATIENCE,
   write('many.csv', ['payee,time,amount', ...many].join('\n'));
   await pq('propose many.csv --kind card --out many-decided.csv');
   expect(decisionsIn('many-decided.csv')).toBe(many.map((_, i) => (i < 300 ? 'APPROVED' : 'REJECTED')).join(' '));
+
+  write('history.csv', 'ref,payee,time\nH,1,2020-01-03T10:00:00\n');
+  expect((await pq('windows import history.csv --key ref')).output).not.toContain('Warning');
+  write('history.csv', 'ref,payee,time\nH,1,2020-01-04T10:00:00\n');
+  expect((await pq('windows import history.csv --key ref')).output).toContain('1 row had the key of an earlier row');
+
+  write('rules.yaml', 'rules: {card: [{when: payee == 2, verdict: reject}, {otherwise: approve}]}');
+  expect((await pq('testnet start')).output).toContain('rules.yaml has changed');
+  await pq('testnet stop');
+  expect(await pq('testnet start')).toMatchObject({ code: 0 });
+  write('last.csv', 'payee,time\n2,2020-01-05T10:00:00\n4711,2020-01-05T10:00:00\n');
+  await pq('propose last.csv --kind card --out last-decided.csv');
+  expect(decisionsIn('last-decided.csv')).toBe('REJECTED APPROVED');
 });

@@ -2,7 +2,8 @@
 import { PqError } from '../../errors.ts';
 import type { Field } from '../features/fields.ts';
 import { ANY_KIND, type ProposalData } from '../proposals.ts';
-import { countsLabels, type WindowSet } from '../windows/window-set.ts';
+import { RULE_VERDICTS, type Rulebook, type RuleVerdict } from '../rules/rulebook.ts';
+import { countsLabels, lateMsOf, type Window, type WindowSet } from '../windows/window-set.ts';
 import { type DeclaredField, type JsonType, typesText } from './declared-fields.ts';
 import { fieldUsersOf, type PolicyReaders } from './kind-readers.ts';
 import type { RecordSchema, Schemas } from './schema.ts';
@@ -126,12 +127,21 @@ export function policyAdvice({ rulebook, windows, schemas }: PolicyReaders): str
         ({ kind }) =>
           `The windows of ${kind} take a record of any age, so an old time passes every limit. Add "late": "10min" to their file, or "late": "any" while you replay old tables.`,
       ),
+    // A vetoed record is not counted at all, so it cannot wait.
     ...windows
-      .filter((set) => set.time === undefined && hasLimit(set, rulebook))
+      .filter((set) => set.time === undefined && limitedIn(set, rulebook, ['reject', 'review', 'approve']).length > 0)
       .map(
         ({ kind }) =>
           `A rule limits a window of ${kind}, but its records state no time. A repeated record counts only once, so stopped records can wait until the window has passed, and then all pass. Add "time" and "late" to the file of windows.`,
       ),
+    ...windows.flatMap((set) =>
+      limitedIn(set, rulebook)
+        .filter(({ overMs }) => set.late !== undefined && overMs < (lateMsOf(set) ?? Number.POSITIVE_INFINITY))
+        .map(
+          ({ name }) =>
+            `A rule limits the window ${name} of ${set.kind}, which is shorter than "late". Records with earlier times can then pass the limit together. Set "late" to the window's length or less.`,
+        ),
+    ),
     ...windows.flatMap((set) =>
       negativeSummandsOf(set, schemas.get(set.kind)).map(
         (field) =>
@@ -141,10 +151,15 @@ export function policyAdvice({ rulebook, windows, schemas }: PolicyReaders): str
   ];
 }
 
-/** True if a rule reads one of these windows, and that window counts records. */
-function hasLimit({ kind, windows }: WindowSet, rulebook: PolicyReaders['rulebook']): boolean {
-  const read = rulebook.rules.flatMap((rule) => (rule.kind === kind ? rulebook.fieldsOf(rule) : []));
-  return windows.some((window) => !countsLabels(window) && read.some(({ path }) => path === window.name));
+/** The windows that count records, and that a rule with one of these verdicts reads. */
+function limitedIn(
+  { kind, windows }: WindowSet,
+  rulebook: Rulebook,
+  verdicts: readonly RuleVerdict[] = RULE_VERDICTS,
+): Window[] {
+  const rules = rulebook.rules.filter((rule) => rule.kind === kind && verdicts.includes(rule.verdict));
+  const read = rules.flatMap((rule) => rulebook.fieldsOf(rule));
+  return windows.filter((window) => !countsLabels(window) && read.some(({ path }) => path === window.name));
 }
 
 /** The fields that these windows sum, and that the schema allows to be negative. */

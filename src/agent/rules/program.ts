@@ -55,7 +55,7 @@ export class Program {
       column: new Column(use.path, 'value'),
       ceiling: uses.some(({ path, isTest }) => path === use.path && !isTest) ? ceilings.get(use.path) : undefined,
       missing: celError(
-        `${use.path} is missing. If it is a window, name its file in the setting windows. If records may lack it, test has(${spelt(use.path)}) first`,
+        `${use.path} is missing. If it is a window, the record lacks its field "by", or the setting windows lacks its file. If such records may pass this rule, test has(${spelt(use.path)}) first`,
       ) as never,
     }));
     this.quick = isUntidy ? undefined : quickConditionOf(condition, this.#variables, run);

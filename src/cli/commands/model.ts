@@ -61,7 +61,7 @@ export function addModelCommand(program: Command): void {
   model
     .command('reload')
     .description(
-      'let a running validator read its models, shadow models, thresholds and windows again; SIGHUP does the same',
+      'let a running validator read its models, thresholds, rules, lists, schemas and windows again; SIGHUP does the same',
     )
     .requiredOption('--home <folder>', 'home that pq init made')
     .option('--force', 'take new models even if they have lost their cards, or can read none of the recent records')

@@ -214,6 +214,7 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   await chooseFiles('schemas', schemaFilesOf(options.schema), readSchemas);
   if (options.review !== undefined) chooseReview(options.review === true ? SAMPLE_KIND : options.review);
   if (options.rules !== undefined) await chooseRules(terminal, options.rules);
+  else await rereadRules(terminal);
   const abort = new AbortController();
   const interrupt = (): void => abort.abort();
   process.once('SIGINT', interrupt);
@@ -237,9 +238,12 @@ async function start(terminal: Terminal, options: StartOptions): Promise<void> {
   terminal.line(`Watch it in a browser: http://localhost:${all[0]!.launch.api}`);
   const { review } = readLayout();
   if (review !== undefined) return showReviewSteps(terminal, all, review, wait);
-  if (!hasShippedModel(readLayout().ruled)) {
+  const { ruled } = readLayout();
+  const [kind] = Object.keys(ruled?.rules ?? {});
+  // The user's own policy would not judge the sample record.
+  if (kind !== undefined && (!hasShippedModel(ruled) || readLayout().models !== undefined)) {
     terminal.line('Let it decide on a table of your own, or stop it:');
-    terminal.command(`npx pq propose FILE --kind ${Object.keys(readLayout().ruled!.rules!)[0]}`);
+    terminal.command(`npx pq propose FILE --kind ${kind}`);
     return terminal.command('npx pq testnet stop');
   }
   terminal.line('Let it decide on a record of your own (docs/api.md), or on ten sample payments; or stop it:');
@@ -321,7 +325,8 @@ function chooseReview(review: string): void {
 async function chooseRules(terminal: Terminal, file: string): Promise<void> {
   const layout = readLayout();
   const ruled = readRulesFile(file);
-  if (JSON.stringify(ruled) === JSON.stringify(layout.ruled)) return;
+  const rulesFile = existsSync(file) ? resolve(file) : undefined;
+  if (JSON.stringify(ruled) === JSON.stringify(layout.ruled)) return writeLayout({ ...layout, rulesFile });
   if (hasLiveNode()) {
     const message = 'The nodes run with other rules: stop them first (pq testnet stop), then start them with --rules.';
     throw new UsageError('TESTNET_RUNNING', message);
@@ -336,7 +341,17 @@ async function chooseRules(terminal: Terminal, file: string): Promise<void> {
   for (const note of [...notes, ...ruleWarnings({ rules: rulebook.rules, models, modules: [] }, review)])
     terminal.line(terminal.paint('yellow', harmless(note)));
   if (!hasShippedModel(ruled)) terminal.line('Rules approve in this network, so it runs without the shipped models.');
-  writeLayout({ ...layout, ruled });
+  writeLayout({ ...layout, ruled, rulesFile });
+}
+
+/** A start reads the files of models and windows again, so it does the same with the rules. Throws `CONFIG_…`. */
+async function rereadRules(terminal: Terminal): Promise<void> {
+  const { rulesFile, ruled } = readLayout();
+  if (rulesFile === undefined || !existsSync(rulesFile)) return;
+  if (!hasLiveNode()) return chooseRules(terminal, rulesFile);
+  if (JSON.stringify(readRulesFile(rulesFile)) === JSON.stringify(ruled)) return;
+  const warning = `${rulesFile} has changed, but the nodes keep its earlier rules until you stop all of them and start again.`;
+  terminal.line(terminal.paint('yellow', harmless(warning)));
 }
 
 /** Gives the models of all nodes this time from the next start on. Throws `CONFIG_TIMEOUT_PHASE`, `TESTNET_RUNNING`. */

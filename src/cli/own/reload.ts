@@ -2,15 +2,17 @@
 
 import { existsSync } from 'node:fs';
 import { errorText } from '../../agent/budget.ts';
+import { policyAdvice } from '../../agent/records/policy-check.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { PqError } from '../../errors.ts';
-import { type ReloadResult, reload } from '../../library/reload.ts';
+import { reload } from '../../library/reload.ts';
 import type { Settings } from '../../library/settings.ts';
 import { startValidator, type Validator, type ValidatorConfig } from '../../library/validator.ts';
 import { type Actor, auditOf } from '../../node/audit-log.ts';
 import { printRemarks } from '../model/output.ts';
 import { serveClock } from './clock.ts';
-import { type RequestFiles, sendRequest, serveRequests } from './requests.ts';
+import { POLICY_LOOK_MS, PolicyFiles } from './policy-files.ts';
+import { type RequestFiles, type RequestResult, sendRequest, serveRequests } from './requests.ts';
 import { runningAddress } from './running.ts';
 
 /** Time for the models to load. A language model's server may take two minutes. Milliseconds. */
@@ -23,12 +25,17 @@ function filesOf(home: string): RequestFiles {
   return { request: homePaths(home).reloadRequest, answer: homePaths(home).reloadAnswer };
 }
 
-/** Starts a validator that answers `pq model reload` and `pq clock confirm`. `readSettings` reads the settings again. */
-export function startReloadable(config: ValidatorConfig, readSettings: () => Settings): Promise<Validator> {
+/** Starts a validator that answers `pq model reload` and `pq clock confirm`. `readSettings` reads the settings again. `rulesFile`: the file of `--rules`. */
+export function startReloadable(
+  config: ValidatorConfig,
+  readSettings: () => Settings,
+  rulesFile = '',
+): Promise<Validator> {
   const { home, log } = config;
-  // The listeners are added during the start, so that an early SIGHUP does not end the process.
-  const started = startValidator(config);
   const file = homePaths(home).config;
+  const files = new PolicyFiles(existsSync(rulesFile) ? [...new Set([file, rulesFile])] : [file], readSettings, log);
+  // The listeners are added during the start, so that an early SIGHUP does not end the process.
+  const started = startValidator({ ...config, doubts: () => files.doubts });
   let hadFile = existsSync(file);
   const readWhole = (): Settings => {
     if (hadFile && !existsSync(file))
@@ -39,25 +46,34 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
   const audit = auditOf(home, log);
   // Reloads take turns, or one that reads a long list could end after a later one, and undo it.
   let reloading: Promise<unknown> = Promise.resolve();
-  const reloadNow = async (actor: Actor, isForced = false): Promise<ReloadResult> => {
+  const reloadNow = async (actor: Actor, isForced = false): Promise<RequestResult> => {
     const validator = await started;
-    const turn = reloading.then(() => reload(config, readWhole, validator, isForced));
+    const turn = reloading.then(async () => {
+      const stamps = files.stamps();
+      const result = await reload(config, readWhole, validator, isForced);
+      if (result.isReplaced) files.reloaded(stamps);
+      return result;
+    });
     reloading = turn;
-    const result = await turn;
+    const { isReplaced, ...result } = await turn;
     await validator.node.service.reasons.settled();
     log({ level: result.code === 'MODEL_KEPT' ? 'error' : 'info', ...result });
+    const advice = isReplaced ? policyAdvice(config.agent.readers.policy) : [];
+    for (const message of advice) log({ level: 'warn', code: 'POLICY_DOUBTFUL', message });
     await audit({
       subject: 'reloads',
       action: 'requested',
       ...actor,
       details: { result: result.code, force: isForced },
     });
-    return result;
+    return { ...result, warnings: advice.map((message) => `warn POLICY_DOUBTFUL: ${message}`) };
   };
   const onFailed = (error: unknown): void => log({ level: 'warn', code: 'MODEL_KEPT', message: errorText(error) });
   const onSignal = (): void => void reloadNow({ via: 'signal', by: '' }).catch(onFailed);
   process.on('SIGHUP', onSignal);
+  const looking = setInterval(() => files.look(), POLICY_LOOK_MS).unref();
   const stops = [
+    () => clearInterval(looking),
     serveRequests(filesOf(home), (actor, word) => reloadNow(actor, word === FORCED), onFailed),
     serveClock(home, started, log),
   ];
@@ -73,6 +89,7 @@ export function startReloadable(config: ValidatorConfig, readSettings: () => Set
 export async function askToReload(home: string, isForced = false): Promise<void> {
   runningAddress(home);
   const result = await sendRequest(filesOf(home), isForced ? FORCED : '', RELOAD_MS);
+  printRemarks(result?.warnings ?? []);
   if (result?.code === 'MODEL_KEPT') throw new PqError('MODEL_KEPT', result.message);
   if (result !== undefined) return printRemarks([result.message]);
   const message = `The validator of ${home} did not answer: check that it runs this version of pq, and read its log.`;

@@ -21,6 +21,8 @@ export interface RequestFiles {
 export interface RequestResult {
   readonly code: string;
   readonly message: string;
+  /** Further lines for the user. */
+  readonly warnings?: readonly string[];
 }
 
 interface Answer {

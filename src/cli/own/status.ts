@@ -17,6 +17,7 @@ import { EXIT } from '../exit.ts';
 import { reach } from '../reach.ts';
 import { age, bytes, percent } from '../ui/format.ts';
 import { harmless, Terminal } from '../ui/terminal.ts';
+import { POLICY_CHANGED } from './policy-files.ts';
 import { runningAddress } from './running.ts';
 import { statusInFile } from './status-file.ts';
 
@@ -64,7 +65,7 @@ export async function troubleOf(home: string): Promise<string | null> {
   const lines = [...(status.problem === null ? [] : [PROBLEMS[status.problem]]), ...notSigningLines(status)];
   if (status.clock && (status.clock.leapMs !== 0 || status.clock.hasOutlastedWindow || status.problem !== null))
     lines.push(...status.clock.notes);
-  lines.push(...status.modelProblems);
+  lines.push(...status.modelProblems, ...(status.modelDoubts ?? []).filter((line) => line.startsWith(POLICY_CHANGED)));
   return lines.length === 0 ? null : harmless(lines.join('; '));
 }
 

@@ -1,0 +1,52 @@
+import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { POLICY_QUIET_LOOKS, PolicyFiles } from '../../src/cli/own/policy-files.ts';
+import { givenSettings } from '../../src/cli/own/settings.ts';
+import { parseSettings } from '../../src/library/settings.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
+
+function watching() {
+  const [home, codes] = [temporaryDirectory(), []];
+  const at = (name) => join(home, name);
+  for (const name of ['blocked.csv', 'two.csv', 'model.txt']) writeFileSync(at(name), 'a\n');
+  const lists = '{blocked: "home:blocked.csv", two: {file: "home:two.csv", column: a}}';
+  writeFileSync(at('config.yaml'), `models: ["home:model.txt"]\nlists: ${lists}\n`);
+  const read = () => parseSettings(givenSettings(home, {}, {}));
+  return { at, codes, files: new PolicyFiles([at('config.yaml')], read, ({ code }) => codes.push(code)) };
+}
+
+test.each([
+  ['blocked.csv', 'b\n'],
+  ['two.csv', 'b\n'],
+  ['model.txt.json', '{}'],
+  ['model.txt', undefined],
+  ['config.yaml', 'rules: {card: [{otherwise: veto}]}\n'],
+  ['config.yaml', 'rules: {\n'],
+])('a change of %s is shown until the reload, and logged once: %j', (name, text) => {
+  const { at, codes, files } = watching();
+  if (text === undefined) rmSync(at(name));
+  else appendFileSync(at(name), text);
+  files.look();
+  expect([files.doubts, codes]).toEqual([[expect.stringContaining(`files: ${name}.`)], []]);
+  for (let n = 0; n < 3 * POLICY_QUIET_LOOKS; n++) files.look();
+  files.reloaded(files.stamps());
+  files.look();
+  expect([files.doubts, codes]).toEqual([[], ['POLICY_CHANGED']]);
+});
+
+test('a setting outside the policy asks for no reload', () => {
+  const { at, files } = watching();
+  appendFileSync(at('config.yaml'), 'clientAuth: auto\n');
+  files.look();
+  expect(files.doubts).toEqual([]);
+});
+
+test('a change during a reload is still shown after it', () => {
+  const { at, files } = watching();
+  const stamps = files.stamps();
+  appendFileSync(at('blocked.csv'), 'b\n');
+  files.reloaded(stamps);
+  files.look();
+  expect(files.doubts).toHaveLength(1);
+});
