@@ -62,10 +62,11 @@ test('a row that crashes its process costs only itself', async () => {
 });
 
 test.skipIf(process.platform !== 'linux')('a row whose process gets no processor is not to blame', async () => {
-  const { pool, score, failures } = await setUp(100);
+  // The first run of a new process is slower than the later ones, so the limit leaves room for it.
+  const { pool, score, failures } = await setUp(1000);
   const [pid] = pool.pids();
   process.kill(pid!, 'SIGSTOP');
-  expect(await score([QUICK], { untilMs: performance.now() + 400 })).toBeNull();
+  expect(await score([QUICK], { untilMs: performance.now() + 1500 })).toBeNull();
   // This one waits while the stopped child is replaced, and while another model is loaded.
   const waiting = score([QUICK]);
   await expect.poll(() => pool.pids().includes(pid!), { timeout: 30_000 }).toBe(false);

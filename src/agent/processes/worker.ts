@@ -2,6 +2,7 @@
  * The child process in which models run. ONNX Runtime blocks its thread and cannot be cancelled, so the parent kills this process
  * when a run does not end. Nothing is lost then, because this process stores nothing.
  */
+import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { Worker } from 'node:worker_threads';
@@ -13,6 +14,13 @@ import { loadRuntime } from './load-runtime.ts';
 import { unpackRows } from './packed-rows.ts';
 import type { Answer, Feeds, Plan, Reply, Request, TensorData, TensorMessage } from './protocol.ts';
 import { type RunBatches, Scorer } from './scorer.ts';
+
+const PARENT_CHECK_MS = 1_000;
+/** The program of a thread. An orphan gets another parent. */
+const WATCH_PARENT = `setInterval(() => process.ppid === ${Number(process.argv[3])} || process.kill(process.pid, 'SIGKILL'), ${PARENT_CHECK_MS})`;
+// A run that never ends blocks this thread, and with it `disconnect`. Windows ends the children of Node.js by itself.
+const watcher = process.platform === 'win32' ? undefined : new Worker(WATCH_PARENT, { eval: true });
+const watching = watcher && once(watcher, 'online');
 
 const { ort, nativeError } = await loadRuntime(process.argv[2] === 'wasm' ? 'wasm' : 'native');
 
@@ -132,10 +140,6 @@ function volunteerForOutOfMemory(): void {
 }
 const OOM_SCORE = '/proc/self/oom_score_adj';
 
-const PARENT_CHECK_MS = 1_000;
-/** The program of a thread. An orphan gets another parent. */
-const WATCH_PARENT = `setInterval(() => process.ppid === ${Number(process.argv[3])} || process.kill(process.pid, 'SIGKILL'), ${PARENT_CHECK_MS})`;
-
 /** Requests are answered one after another, in the order they came. */
 let tail: Promise<void> = Promise.resolve();
 
@@ -146,8 +150,9 @@ process.on('message', ({ id, question }: Request) => {
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => undefined);
 // The parent is gone, so nobody waits for answers.
 process.on('disconnect', () => process.exit(0));
-// A run that never ends blocks this thread, and with it `disconnect`. Windows ends the children of Node.js by itself.
-if (process.platform !== 'win32') new Worker(WATCH_PARENT, { eval: true }).unref();
+// The processor time of the thread's start would otherwise count for the first record, which could then look late.
+await watching;
+watcher?.unref();
 volunteerForOutOfMemory();
 // With NODE_COMPILE_CACHE, Node.js writes its cache at a normal exit. This process is always killed.
 flushCompileCache();
