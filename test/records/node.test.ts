@@ -1,11 +1,13 @@
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { checkPolicy, policyAdvice, trySchemas } from '../../src/agent/records/policy-check.ts';
 import { schemaOf } from '../../src/agent/records/schema.ts';
 import { Rulebook } from '../../src/agent/rules/rulebook.ts';
 import { parseWindowSet } from '../../src/agent/windows/window-set.ts';
 import { HttpNode } from '../../src/client/http-node.ts';
 import { connectQzmq, encodeRecord } from '../../src/client.ts';
+import { PqError } from '../../src/errors.ts';
 import { Agent, SimpleModel } from '../../src/index.ts';
+import { Outcomes } from '../../src/node/service/outcomes.ts';
 import { startTestNetwork } from '../../src/testing.ts';
 import { jsonFile, minutesAgo, policyNode } from './policy-node.ts';
 
@@ -23,6 +25,25 @@ const payment = (more = {}) => ({ card: 'A', amount: 900, time: minutesAgo(0), .
 const schemas = async () => new Map([['card', await schemaOf(SCHEMA)]]);
 const rulebookOf = (when, verdict = 'reject') =>
   Rulebook.of([{ kind: 'card', name: 'mine', when, verdict }], new Map());
+
+test.each(['NODE_STARTING', 'ARCHIVE_DAMAGED'])(
+  'a taken record is never refused with %s, so nobody sends it twice',
+  async (code) => {
+    const { call } = await policyNode({ rules: { card: [{ otherwise: 'approve' }] } });
+    const spy = vi.spyOn(Outcomes.prototype, 'of').mockImplementation(() => {
+      throw new PqError(code, 'A part of the archive is wanted.');
+    });
+    onTestFinished(() => spy.mockRestore());
+    const record = { kind: 'card', data: { amount: 1 } };
+    const one = await call('Propose', { record, wait: '20s' });
+    const { results } = await call('ProposeMany', { records: [record], wait: '20s' });
+    spy.mockRestore();
+    for (const answer of [one, results[0].proposal]) {
+      expect(answer).toMatchObject({ state: 'PENDING', act: 'NOT_YET', problem: 'NODE_STARTING' });
+      expect((await call('Get', { id: answer.id, wait: '20s' })).act).toBe('YES');
+    }
+  },
+);
 
 describe('the windows of a node', () => {
   test('five payments of 900 get one YES under a limit of 1 000, in any order, one by one or in one call', async () => {

@@ -9,7 +9,7 @@ import { type JsonRecord, recordKey, recordProposal, recordText, saltIn } from '
 import { equalBytes, toHex } from '../../bytes.ts';
 import { clientMessageOf } from '../../client/file-names.ts';
 import { ID_BYTES, type Refusal, type SubmitResult } from '../../client/messages.ts';
-import { PqError } from '../../errors.ts';
+import { isPqError, PqError } from '../../errors.ts';
 import { encodeProposal, encodeProposals, identifyProposal } from '../../protocol/blocks/proposal.ts';
 import { spansOf } from '../../protocol/proofs/checkpoint.ts';
 import type { DecisionRules, Proposal, ProposalId } from '../../protocol/types.ts';
@@ -203,7 +203,7 @@ export class RecordService {
     const ids = results.map((result) => (result.taken ? parseId(result.id) : undefined));
     for (const id of ids) if (id !== undefined) await this.#parts.waiting.wait(id, leftMs(), options.signal);
     return results.map((result, i) =>
-      result.taken ? this.#outcomeOfRecord(ids[i]!, result.earlier, visibility) : undefined,
+      result.taken ? this.#outcomeOfTaken(ids[i]!, result.earlier, visibility) : undefined,
     );
   }
 
@@ -382,6 +382,16 @@ export class RecordService {
         if (proposal.sender.length === 0) continue;
         pending.submitted(proposal, answer?.taken && admission.isPending(answer.id) ? answer.id : undefined);
       }
+    }
+  }
+
+  /** The codes of a missing archive tell a client that its record was not taken, so a taken one stays pending. `Get` then gives the code. */
+  #outcomeOfTaken(id: ProposalId, earlier: Made | undefined, visibility: Visibility | undefined): Outcome {
+    try {
+      return this.#outcomeOfRecord(id, earlier, visibility);
+    } catch (error) {
+      if (!isPqError(error, 'NODE_STARTING') && !isPqError(error, 'ARCHIVE_DAMAGED')) throw error;
+      return { id: toHex(id), state: 'PENDING', act: 'NOT_YET', accepted: false, problem: 'NODE_STARTING', ...earlier };
     }
   }
 
