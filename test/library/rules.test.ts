@@ -79,7 +79,7 @@ test('a restarted validator knows which records a rule kept for a person, and ke
       log: () => {},
       commit: () => 1,
       oldestMs: () => 0,
-      isApproved: () => undefined,
+      decisionOn: () => undefined,
     });
   const agent = new Agent();
   agent.useRules((await openRules({ rules: { card: [{ when: 'odd', verdict: 'review' }] } })).rulebook);

@@ -95,11 +95,34 @@ test('the log warns if a ruling approves against a rule, also against a veto tha
     await expect.poll(async () => (await network.node(0).get(id)).review?.answer, SOON).toBe('APPROVE');
   }
   const warned = () => logs.flatMap(({ code, data }) => (code === 'RULE_OUTVOTED' ? [[data.verdict, data.id]] : []));
-  await expect.poll(warned, SOON).toEqual([
-    ['reject', keyed],
+  const yesOf = async (id) => (await network.node(0).get(id)).copyOf;
+  await expect.poll(() => warned().length, SOON).toBe(3);
+  expect(warned()).toEqual([
+    ['reject', await yesOf(keyed)],
     ['reject', keyless],
-    ['veto', late],
+    ['veto', await yesOf(late)],
   ]);
+});
+
+test('the log warns of an approval against a veto that did not fire at the vote', async () => {
+  const { network, agents, logs } = await start();
+  const slow = Promise.withResolvers();
+  const waiting = () => slow.promise.then(() => ({ verdict: 'approve', weight: 1 }));
+  const reached = Promise.withResolvers();
+  for (const i of [1, 2, 3]) agents[i].addModule('waiting', waiting, ['card']);
+  const noting = () => {
+    reached.resolve();
+    return { verdict: 'approve', weight: 1 };
+  };
+  agents[0].addModule('noting', noting, ['card']);
+  const rulebook = await vetoOn('card == "A"');
+  const answer = network.node(0).propose(card('pending'));
+  await reached.promise;
+  agents[0].useRules(rulebook);
+  slow.resolve();
+  const { id, act } = await answer;
+  const warned = logs.flatMap(({ code, data }) => (code === 'RULE_OUTVOTED' ? [data] : []));
+  expect([act, warned]).toEqual(['YES', [{ id, verdict: 'veto' }]]);
 });
 
 test("neither a review, a repeated call nor a failover gets past a member's veto", async () => {

@@ -122,6 +122,22 @@ export class Screening {
     return now && (now.problem === undefined || isLacking) ? vetoRefusal(now) : undefined;
   }
 
+  get hasVetoes(): boolean {
+    return this.#parts.readers().policy.rulebook.vetoes.size > 0;
+  }
+
+  /** Names a veto that fires on an approved proposal whatever its windows are. */
+  vetoAgainst(approved: IdentifiedProposal): string | undefined {
+    const { readers, windows } = this.#parts;
+    const { rulebook } = readers().policy;
+    const { kind: number, body } = approved.proposal;
+    // A body that was deleted has no kind.
+    const kind = (isRecordKind(number) && statedKind(body)) || '';
+    if (!rulebook.vetoes.has(kind)) return undefined;
+    const veto = rulebook.vetoOn(withWindows(this.#read(approved), windows.setOf(kind), []));
+    return veto === undefined || veto.problem !== undefined ? undefined : vetoRefusal(veto).message;
+  }
+
   /** True while a window that the vetoes of a kind read is unknown for every record. */
   lacksWindowsOf(kind: string): boolean {
     const { readers, windows } = this.#parts;

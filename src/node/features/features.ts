@@ -37,6 +37,7 @@ interface Shared {
   readonly forests: Forests | undefined;
   readonly reviews: Reviews;
   readonly asJudged: AsJudged;
+  readonly screening: Screening;
 }
 
 export type Features = Shared & FeatureHooks;
@@ -53,7 +54,7 @@ const FEATURES: readonly ListedFeature[] = [
   { parts: [OWNERS_PART], connect: (_, { owners }) => ownersFeature(owners) },
   { parts: [LEARNING_PART, PRIVACY_PART], connect: (core, { learning }) => learningFeature(core, learning) },
   { parts: [LABELS_PART], connect: (_, { learning }) => labelsFeature(learning.labeller) },
-  { parts: [POLICIES_PART], connect: (_, { policies }) => policies && policiesFeature(policies) },
+  { parts: [POLICIES_PART], connect: (_, { policies, screening }) => policies && policiesFeature(policies, screening) },
   { parts: [WINDOWS_PART], connect: (core, { windows }) => windowsFeature(core, windows) },
   { parts: [FORESTS_PART], connect: (core, { forests }) => forests && forestsFeature(core, forests) },
   { parts: [REVIEW_PART], connect: (_, { reviews }) => reviewsFeature(reviews) },
@@ -80,11 +81,10 @@ export function createFeatures(core: FeatureHost): Features {
   });
   const reviews = createReviews(core, { owners, policies, screening, asJudged });
   const voter = createReviewVoter(core, reviews, publisher);
-  const shared = { owners, policies, windows, learning, forests, reviews, asJudged };
+  const shared = { owners, policies, windows, learning, forests, reviews, asJudged, screening };
   return {
     ...shared,
     all: FEATURES.flatMap(({ connect }) => connect(core, shared) ?? []),
-    screening,
     problemOf: (proposal) => voter.problemOf(proposal),
     ruleOn: (proposal) => voter.ruleOn(proposal) ?? learning.ruleOn(proposal),
   };

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { Rulebook } from '../../../src/agent/rules/rulebook.ts';
 import { Agent } from '../../../src/index.ts';
@@ -7,6 +8,7 @@ import { MAX_OUTVOTED_LINES, OutvotedRules } from '../../../src/node/features/po
 const VERDICTS = ['veto', 'reject', 'review', 'approve'];
 
 async function watching(isApproved) {
+  const decisionOn = () => ({ isApproved, timeMs: 0 });
   const [agent, lines, timers] = [new Agent(), [], []];
   const rules = VERDICTS.map((verdict) => ({ kind: 'card', name: verdict, when: `x == "${verdict}"`, verdict }));
   agent.useRules(await Rulebook.of(rules, new Map()));
@@ -15,9 +17,9 @@ async function watching(isApproved) {
     timers.push(run);
     return () => {};
   };
-  const outvoted = new OutvotedRules({ clock: { after }, log: ({ data }) => lines.push(data), isApproved });
+  const outvoted = new OutvotedRules({ clock: { after }, log: ({ data }) => lines.push(data), decisionOn });
   const vote = (verdict, isOwn = true) =>
-    outvoted.voted([{ id: new Uint8Array(32), by: { kind: 'card', place: VERDICTS.indexOf(verdict) } }], basis, isOwn);
+    outvoted.voted([{ id: randomBytes(32), by: { kind: 'card', place: VERDICTS.indexOf(verdict) } }], basis, isOwn);
   return { outvoted, vote, lines, timers };
 }
 
@@ -26,7 +28,7 @@ test.each([
   [true, false, ['veto']],
   [false, true, []],
 ])('a vote that comes after the decision warns too (approved: %s, own: %s)', async (isApproved, isOwn, warned) => {
-  const { vote, lines } = await watching(() => isApproved);
+  const { vote, lines } = await watching(isApproved);
   for (const verdict of VERDICTS) vote(verdict, isOwn);
   expect(lines.map(({ verdict }) => verdict)).toEqual(warned);
 });
@@ -34,7 +36,7 @@ test.each([
 test.each(['minute', 'stop'])(
   'many rejections hide no veto, and the unnamed ones are counted at the next %s',
   async (end) => {
-    const { outvoted, vote, lines, timers } = await watching(() => true);
+    const { outvoted, vote, lines, timers } = await watching(true);
     for (let n = 0; n < MAX_OUTVOTED_LINES + 7; n++) vote('reject');
     vote('veto');
     if (end === 'stop') outvoted.close();

@@ -1,6 +1,8 @@
 import { isPqError } from '../../../errors.ts';
+import type { Screening } from '../../admission/screening.ts';
 import type { FeatureHost } from '../../core.ts';
 import type { Feature } from '../../feature.ts';
+import type { OutvotedParts } from './outvoted-rules.ts';
 import { Policies } from './policies.ts';
 
 export function createPolicies({ parts, archivist: { reader }, application }: FeatureHost): Policies | undefined {
@@ -13,10 +15,10 @@ export function createPolicies({ parts, archivist: { reader }, application }: Fe
   };
   // A vote is kept as long as its decision, so its stamp must not be earlier than commit time.
   const stamping = { now: clock.now, after: clock.after, systemMs: () => Math.max(clock.systemMs(), clock.commitMs) };
-  const isApproved = (id: Uint8Array): boolean | undefined => {
+  const decisionOn: OutvotedParts['decisionOn'] = (id) => {
     try {
-      const decision = reader.byId(id)?.decided.decision;
-      return decision && decision === 'APPROVED';
+      const found = reader.byId(id);
+      return found && { isApproved: found.decided.decision === 'APPROVED', timeMs: found.entry.timeMs };
     } catch (error) {
       // The archive reports its own damage, which must not cost a vote.
       if (isPqError(error)) return undefined;
@@ -24,10 +26,10 @@ export function createPolicies({ parts, archivist: { reader }, application }: Fe
     }
   };
   const commit = (): number => store.lastCommitIndex;
-  return policies && new Policies({ ...policies, clock: stamping, log, oldestMs, commit, isApproved });
+  return policies && new Policies({ ...policies, clock: stamping, log, oldestMs, commit, decisionOn });
 }
 
-export function policiesFeature(policies: Policies): Feature {
+export function policiesFeature(policies: Policies, screening: Pick<Screening, 'hasVetoes' | 'vetoAgainst'>): Feature {
   return {
     check: () => policies.checkStart(),
     open() {
@@ -35,7 +37,9 @@ export function policiesFeature(policies: Policies): Feature {
       return policies.settled();
     },
     onEvent(event) {
-      if (event.type === 'executed') policies.outvoted.executed(event.decisions);
+      if (event.type !== 'executed' || event.replayed) return;
+      const vetoAt = (i: number): string | undefined => screening.vetoAgainst(event.decided.proposals[i]!);
+      policies.noteDecisions(event.decisions, event.commit.timestampMs, screening.hasVetoes ? vetoAt : undefined);
     },
     onPolicy: () => policies.notePolicy(),
     close: () => policies.close(),

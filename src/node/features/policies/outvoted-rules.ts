@@ -8,7 +8,7 @@ import type { Clock } from '../../clock.ts';
 import type { JudgedRecord } from '../../drive/judge.ts';
 import type { Log } from '../../log.ts';
 
-/** Stopped records that wait for their decision. */
+/** Stopped records that wait for their decision, and those that are remembered after their warning. */
 const MAX_WATCHED = 100_000;
 /** Records that the log names in one minute, for each verdict. Further ones are only counted. */
 export const MAX_OUTVOTED_LINES = 20;
@@ -26,10 +26,10 @@ export interface OutvotedParts {
   readonly clock: Pick<Clock, 'after'>;
   readonly log: Log;
   /** Undefined while the record has no decision. */
-  readonly isApproved: (id: Uint8Array) => boolean | undefined;
+  readonly decisionOn: (id: Uint8Array) => { readonly isApproved: boolean; readonly timeMs: number } | undefined;
 }
 
-interface Stop {
+export interface Stop {
   /** The strictest verdict of the rules on a record. */
   readonly verdict: Stopping;
   /** A sentence that names the rules. */
@@ -47,6 +47,7 @@ export function stopOf(outcome: RuleOutcome | undefined, isOwn: boolean): Stop |
 export class OutvotedRules {
   readonly #parts: OutvotedParts;
   readonly #watched = new BoundedMap<string, Stop>(MAX_WATCHED);
+  readonly #warned = new BoundedMap<string, true>(MAX_WATCHED);
   /** For each verdict that has had a line within a minute: the outvoted records since. */
   readonly #minutes = new Map<Stopping, { records: number; readonly cancel: () => void }>();
 
@@ -60,32 +61,37 @@ export class OutvotedRules {
       const stop = typeof by === 'string' ? undefined : stopOf(basis.rulesAt(by.place), isOwn);
       if (stop === undefined) continue;
       // The other members may have been quicker than this vote.
-      const isApproved = this.#parts.isApproved(id);
-      if (isApproved === undefined) this.#watched.set(toHex(id), stop);
-      else if (isApproved) this.warn(toHex(id), stop);
+      const decided = this.#parts.decisionOn(id);
+      if (decided === undefined) this.#watched.set(toHex(id), stop);
+      else if (decided.isApproved) this.warn({ id: toHex(id), timeMs: decided.timeMs }, stop);
     }
   }
 
-  executed(decisions: DecisionList): void {
-    for (let i = 0; i < decisions.length && this.#watched.size > 0; i++) {
-      const { id, decision } = decisions.at(i);
-      const name = toHex(id);
-      const stop = this.#watched.get(name);
-      if (stop === undefined) continue;
-      this.#watched.delete(name);
-      if (decision === 'APPROVED') this.warn(name, stop);
+  /** `vetoAt`: a veto that fires on the record of a decision now. A node that was behind has not voted, and a list may have changed since a vote. */
+  executed(decisions: DecisionList, timeMs: number, vetoAt?: (i: number) => string | undefined): void {
+    if (vetoAt === undefined && this.#watched.size === 0) return;
+    for (let i = 0; i < decisions.length; i++) {
+      const isApproved = decisions.decisionOf(i) === 'APPROVED';
+      const cause = isApproved ? vetoAt?.(i) : undefined;
+      if (cause === undefined && this.#watched.size === 0) continue;
+      const id = toHex(decisions.at(i).id);
+      const stop = cause === undefined ? this.#watched.get(id) : ({ verdict: 'veto', cause } as const);
+      this.#watched.delete(id);
+      if (isApproved && stop !== undefined) this.warn({ id, timeMs }, stop);
     }
   }
 
-  /** `id`: an approved record. */
-  warn(id: string, { verdict, cause }: Stop): void {
+  /** Takes the id that says `YES`, and the time of its approval. */
+  warn({ id, timeMs }: { readonly id: string; readonly timeMs: number }, { verdict, cause }: Stop): void {
+    if (this.#warned.has(id)) return;
+    this.#warned.set(id, true);
     const minute = this.#minutes.get(verdict) ?? {
       records: 0,
       cancel: this.#parts.clock.after(MINUTE_MS, () => this.#endMinute(verdict)),
     };
     this.#minutes.set(verdict, minute);
     if (++minute.records > MAX_OUTVOTED_LINES) return;
-    const message = `The other members have approved the record ${id} against this member's verdict ${verdict}. ${cause} ${ADVICE[verdict]}`;
+    const message = `At ${new Date(timeMs).toISOString()}, the network approved the record ${id} against this member's verdict ${verdict}. ${cause} ${ADVICE[verdict]}`;
     this.#parts.log({ level: 'warn', code: 'RULE_OUTVOTED', message, data: { id, verdict } });
   }
 

@@ -14,7 +14,6 @@ import type { Basis } from '../../../agent/reasons/grounds.ts';
 import type { Reference, ReferenceStore } from '../../../agent/reasons/reference.ts';
 import type { WindowSet } from '../../../agent/windows/window-set.ts';
 import type { WindowValue } from '../../../agent/windows/window-values.ts';
-import { toHex } from '../../../bytes.ts';
 import type { Inventory } from '../../../disk/inventory.ts';
 import { isPqError } from '../../../errors.ts';
 import { ArchiveDirectory, type ArchiveDisk } from '../../../store/archive-disk.ts';
@@ -24,7 +23,7 @@ import type { JudgedRecord } from '../../drive/judge.ts';
 import type { Log } from '../../log.ts';
 import { readJson, writeJson } from './json-files.ts';
 import { KeptModels } from './kept-models.ts';
-import { type OutvotedParts, OutvotedRules, stopOf } from './outvoted-rules.ts';
+import { type OutvotedParts, OutvotedRules, type Stop, stopOf } from './outvoted-rules.ts';
 import { Periods } from './periods.ts';
 import { VoteLog } from './vote-log.ts';
 
@@ -45,7 +44,7 @@ export function policyFilesIn(folder: string, inventory?: Inventory): PolicyFile
   return { disk: new ArchiveDirectory(folder, inventory), models: new KeptModels(join(folder, 'models'), inventory) };
 }
 
-export interface PolicyParts extends PolicyFiles, Pick<OutvotedParts, 'isApproved'> {
+export interface PolicyParts extends PolicyFiles, Pick<OutvotedParts, 'decisionOn'> {
   readonly agent: Pick<
     Agent,
     'policy' | 'readers' | 'models' | 'forestModels' | 'explaining' | 'explainItem' | 'requireWindows'
@@ -137,13 +136,23 @@ export class Policies {
     if (basis?.policy.rules !== undefined) this.outvoted.voted(records, basis, isOwn);
   }
 
-  /** Call it for an own record that a ruling has approved. `commit`: that of its first decision. */
-  warnIfRejected(id: Uint8Array, commit: number): void {
+  /** Takes the arguments of {@link OutvotedRules.executed}. A record that cannot be read must not stop the node. */
+  noteDecisions(...commit: Parameters<OutvotedRules['executed']>): void {
     try {
-      const stop = stopOf(this.votes.near(id, commit)?.details?.rules, true);
-      if (stop?.verdict === 'reject') this.outvoted.warn(toHex(id), stop);
+      this.outvoted.executed(...commit);
     } catch (error) {
       this.#warn(error);
+    }
+  }
+
+  /** The rules that rejected an own record at the vote. `commit`: that of its decision. */
+  rejectionOf(id: Uint8Array, commit: number): Stop | undefined {
+    try {
+      const stop = stopOf(this.votes.near(id, commit)?.details?.rules, true);
+      return stop?.verdict === 'reject' ? stop : undefined;
+    } catch (error) {
+      this.#warn(error);
+      return undefined;
     }
   }
 

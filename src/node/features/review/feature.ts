@@ -1,9 +1,10 @@
-import { fromHex } from '../../../bytes.ts';
+import { fromHex, toHex } from '../../../bytes.ts';
 import { REVIEW_CLIENT } from '../../../qzmq/shares.ts';
 import type { Screening } from '../../admission/screening.ts';
 import type { FeatureHost } from '../../core.ts';
 import type { Feature } from '../../feature.ts';
 import type { Owners } from '../owners/owners.ts';
+import type { Stop } from '../policies/outvoted-rules.ts';
 import type { Policies } from '../policies/policies.ts';
 import { isKeptForPerson } from '../policies/vote-reasons.ts';
 import type { AsJudged } from '../windows/windows.ts';
@@ -45,23 +46,26 @@ export function createReviews(core: FeatureHost, { owners, policies, screening, 
     channel: core.sessions.channel,
     consensus: core.consensus,
     submit: (proposals) => core.submit(proposals, REVIEW_CLIENT),
-    onCase(changed, review) {
+    onCase(changed, review, by) {
       core.hub.emit({ type: 'review', atMs: clock.systemMs(), id: changed.id, kind: changed.kind, ...review });
+      if (policies === undefined || by === undefined || review.answer !== 'APPROVE') return;
       const { committee, self } = core.consensus;
-      if (policies !== undefined && review.answer === 'APPROVE')
-        warnIfOutvoted(changed, changed.proposer === committee.validators[self ?? -1]?.name, vetoes, policies);
+      const stop = stopOn(changed, changed.proposer === committee.validators[self ?? -1]?.name, vetoes, policies);
+      // A record with a key says YES under the id that has taken the key.
+      const id = changed.keyHash === undefined ? changed.id : toHex(by.decided.id);
+      if (stop !== undefined) policies.outvoted.warn({ id, timeMs: by.entry.timeMs }, stop);
     },
     onFollowed: (record, by) => owners.pass(record, by),
     onAlarm: (alarm) => core.alarm(alarm),
   });
 }
 
-/** For a case that a ruling has approved. A veto may have begun to fire while it was open. People may overrule their member's other rules. */
-function warnIfOutvoted(ruled: Case, isOwn: boolean, vetoes: CaseVetoes, policies: Policies): void {
+/** The rule of this member that stops a case. A veto may have begun to fire while it was open. People may overrule the other rules. */
+function stopOn(ruled: Case, isOwn: boolean, vetoes: CaseVetoes, policies: Policies): Stop | undefined {
   const veto = vetoes.on(ruled, true);
-  if (veto?.code === 'RECORD_VETOED') policies.outvoted.warn(ruled.id, { verdict: 'veto', cause: veto.message });
-  else if (isOwn && ruled.finding?.answer !== 'approve')
-    policies.warnIfRejected(fromHex(ruled.id), ruled.cursor.commit);
+  if (veto?.code === 'RECORD_VETOED') return { verdict: 'veto', cause: veto.message };
+  if (!isOwn || ruled.finding?.answer === 'approve') return undefined;
+  return policies.rejectionOf(fromHex(ruled.id), ruled.cursor.commit);
 }
 
 /** Votes on the records that only validators make: published labels and rulings. */

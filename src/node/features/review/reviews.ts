@@ -46,8 +46,8 @@ export interface ReviewsParts
   readonly agent: Models;
   readonly committeeOf: (epoch: number) => Committee | undefined;
   readonly handOver?: Pick<HandOver, 'lacks'> | undefined;
-  /** Called when a case opens or ends. */
-  readonly onCase: (changed: Case, review: Review) => void;
+  /** Called when a case opens or ends. `by`: the decision that has ended it. */
+  readonly onCase: (changed: Case, review: Review, by?: ArchivedDecision) => void;
   /** Called when a record gets a ruling, or when validators have claimed its key. */
   readonly onFollowed: CaseListener['followed'];
   readonly vetoes?: Pick<CaseVetoes, 'on'>;
@@ -358,7 +358,7 @@ export class Reviews {
     if (by.entry.timeMs >= this.deadlineOf(open) && !open.isClaiming) this.#alarmOverdue(open);
     const first = this.#parts.archive.byId(fromHex(open.id));
     const review = first && this.standings.of(first).review;
-    if (review !== undefined) this.#parts.onCase(open, review);
+    if (review !== undefined) this.#parts.onCase(open, review, by);
   }
 
   #alarmOverdue(open: Case): void {
