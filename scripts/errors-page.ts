@@ -26,6 +26,10 @@ const OTHERS: readonly (readonly [code: string, text: string])[] = [
   ['EVIDENCE_CHAIN', 'The two headers are of another chain: they prove nothing.'],
   ['EVIDENCE_SAME', 'The two headers are the same, or not in order: they prove nothing.'],
   ['FILES_DELETED', 'Files of a home were deleted: the message says how to restore them, or to accept the loss.'],
+  [
+    'HISTORY_WANTED',
+    'This validator lacks old decisions, and takes no record with a key until a peer has supplied them.',
+  ],
   ['INTERRUPTED', 'Stopped before the end.'],
   [
     'KIND_UNJUDGED',
@@ -52,6 +56,10 @@ const OTHERS: readonly (readonly [code: string, text: string])[] = [
   ['SIGNED_BLOCK_MISSING', 'The store lacks a block that this validator has signed: the message says what to do.'],
   ['SIGNED_VOTE_MISSING', 'The store lacks a vote that this validator has signed: the message says what to do.'],
   ['SNAPSHOT_UNUSABLE', 'No snapshot of this store can be used: the message says why.'],
+  [
+    'STORE_LOCK_WEAK',
+    'This system has no file lock that keeps another container out of data/: never run two on one home.',
+  ],
   ['STORE_INCOMPLETE', 'The store lacks a part of its history: the message names it and what to do.'],
   [
     'THRESHOLDS_UNUSED',

@@ -1,4 +1,4 @@
-import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { POLICY_QUIET_LOOKS, PolicyFiles } from '../../src/cli/own/policy-files.ts';
@@ -9,9 +9,12 @@ import { temporaryDirectory } from '../node/temporary.ts';
 function watching() {
   const [home, codes] = [temporaryDirectory(), []];
   const at = (name) => join(home, name);
-  for (const name of ['blocked.csv', 'two.csv', 'model.txt']) writeFileSync(at(name), 'a\n');
+  for (const name of ['blocked.csv', 'two.csv', 'model.txt', 'slow.txt']) writeFileSync(at(name), 'a\n');
   const lists = '{blocked: "home:blocked.csv", two: {file: "home:two.csv", column: a}}';
-  writeFileSync(at('config.yaml'), `models: ["home:model.txt"]\nlists: ${lists}\n`);
+  writeFileSync(
+    at('config.yaml'),
+    `models: ["home:model.txt"]\nreview: {card: {models: ["home:slow.txt"]}}\nlists: ${lists}\n`,
+  );
   const read = () => parseSettings(givenSettings(home, {}, {}));
   return { at, codes, files: new PolicyFiles([at('config.yaml')], read, ({ code }) => codes.push(code)) };
 }
@@ -20,6 +23,7 @@ test.each([
   ['blocked.csv', 'b\n'],
   ['two.csv', 'b\n'],
   ['model.txt.json', '{}'],
+  ['slow.txt', 'b'],
   ['model.txt', undefined],
   ['config.yaml', 'rules: {card: [{otherwise: veto}]}\n'],
   ['config.yaml', 'rules: {\n'],
@@ -33,6 +37,20 @@ test.each([
   files.reloaded(files.stamps());
   files.look();
   expect([files.doubts, codes]).toEqual([[], ['POLICY_CHANGED']]);
+});
+
+test('a file that is replaced with the same size and time is noticed', () => {
+  const { at, files } = watching();
+  utimesSync(at('blocked.csv'), 1, 1);
+  files.reloaded(files.stamps());
+  const { ctimeMs } = statSync(at('blocked.csv'));
+  // The file system's clock has coarse steps.
+  while (statSync(at('blocked.csv')).ctimeMs === ctimeMs) {
+    writeFileSync(at('blocked.csv'), 'b\n');
+    utimesSync(at('blocked.csv'), 1, 1);
+  }
+  files.look();
+  expect(files.doubts).toHaveLength(1);
 });
 
 test('a setting outside the policy asks for no reload', () => {

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../src/cli/devnet/ports.ts';
@@ -136,4 +136,10 @@ test('pq testnet decides by rules over windows as the rehearsal does', PATIENCE,
   write('last.csv', 'payee,time\n2,2020-01-05T10:00:00\n4711,2020-01-05T10:00:00\n');
   await pq('propose last.csv --kind card --out last-decided.csv');
   expect(decisionsIn('last-decided.csv')).toBe('REJECTED APPROVED');
+  rmSync(join(folder, 'rules.yaml'));
+  expect((await pq('testnet start')).output).toContain('rules.yaml is gone');
+  write('windows.json', JSON.stringify({ kind: 'card', time: 'time', windows }));
+  await expect
+    .poll(async () => (await pq('testnet status')).output, { timeout: 60_000 })
+    .toMatch(/POLICY_CHANGED: .*windows\.json.*pq testnet stop/s);
 });

@@ -208,10 +208,11 @@ describe('a schema', () => {
     [{ time: 'time', late: '1d' }, 'reject', 0],
     [{ time: 'time', late: '2d' }, 'reject', 1],
     [{ time: 'time', late: 'any' }, 'veto', 1],
+    [{ time: 'time', late: '1min', windows: { spent: { by: 'card', over: '1min', value: 'count' } } }, 'veto', 1],
   ])('gets advice if earlier times can pass a limit: %j, %s', async (set, verdict, count) => {
     const windows = [parseWindowSet({ kind: 'card', windows: { spent: { ...SPENT, value: 'count' } }, ...set })];
     const advice = policyAdvice(await policy({ windows, rulebook: await rulebookOf('spent > 3', verdict) }));
-    expect(advice).toEqual(Array(count).fill(expect.stringContaining('shorter than "late"')));
+    expect(advice).toEqual(Array(count).fill(expect.stringContaining('false times')));
   });
 
   test('is advised for a kind with windows, as is "late", and a misspelt kind is named', async () => {

@@ -8,6 +8,7 @@ import { type DeclaredField, type JsonType, typesText } from './declared-fields.
 import { fieldUsersOf, type PolicyReaders } from './kind-readers.ts';
 import type { RecordSchema, Schemas } from './schema.ts';
 import { spelt } from './spellings.ts';
+import { MAX_AHEAD_MS } from './time.ts';
 import type { ValueType } from './values.ts';
 
 /** For each way to read a field: its name, and the declared types of which the field needs one. */
@@ -136,10 +137,13 @@ export function policyAdvice({ rulebook, windows, schemas }: PolicyReaders): str
       ),
     ...windows.flatMap((set) =>
       limitedIn(set, rulebook)
-        .filter(({ overMs }) => set.late !== undefined && overMs < (lateMsOf(set) ?? Number.POSITIVE_INFINITY))
+        .filter(
+          ({ overMs }) =>
+            set.late !== undefined && overMs < Math.max(MAX_AHEAD_MS, lateMsOf(set) ?? Number.POSITIVE_INFINITY),
+        )
         .map(
           ({ name }) =>
-            `A rule limits the window ${name} of ${set.kind}, which is shorter than "late". Records with earlier times can then pass the limit together. Set "late" to the window's length or less.`,
+            `A rule limits the window ${name} of ${set.kind}, but false times can move records out of it: back by "late", and up to five minutes ahead. They can then pass the limit together. Make the window at least as long as both.`,
         ),
     ),
     ...windows.flatMap((set) =>

@@ -142,7 +142,9 @@ async function runNode(flags: NodeFlags, readSettings: () => Settings): Promise<
     log: logTo(terminal, options.quiet === true),
     trial: { learning, clockOffsetMs: options.clockOffsetMs ?? 0 },
   };
-  const validator = await startReloadable(config, () => withModels(readSettings()));
+  const validator = await startReloadable(config, () => withModels(readSettings()), {
+    reloadAdvice: 'Restart it. For a test network, run pq testnet stop and pq testnet start.',
+  });
   try {
     const { node, api } = validator;
     if (api !== undefined) terminal.line(`its page and API are at ${api.url}`);

@@ -347,11 +347,12 @@ async function chooseRules(terminal: Terminal, file: string): Promise<void> {
 /** A start reads the files of models and windows again, so it does the same with the rules. Throws `CONFIG_…`. */
 async function rereadRules(terminal: Terminal): Promise<void> {
   const { rulesFile, ruled } = readLayout();
-  if (rulesFile === undefined || !existsSync(rulesFile)) return;
+  if (rulesFile === undefined) return;
+  const warn = (text: string): void => terminal.line(terminal.paint('yellow', harmless(`${rulesFile} ${text}`)));
+  if (!existsSync(rulesFile)) return warn('is gone, so the nodes keep its last rules. Give --rules to change them.');
   if (!hasLiveNode()) return chooseRules(terminal, rulesFile);
   if (JSON.stringify(readRulesFile(rulesFile)) === JSON.stringify(ruled)) return;
-  const warning = `${rulesFile} has changed, but the nodes keep its earlier rules until you stop all of them and start again.`;
-  terminal.line(terminal.paint('yellow', harmless(warning)));
+  warn('has changed, but the nodes keep its earlier rules until you stop all of them and start again.');
 }
 
 /** Gives the models of all nodes this time from the next start on. Throws `CONFIG_TIMEOUT_PHASE`, `TESTNET_RUNNING`. */

@@ -19,6 +19,7 @@ export class PolicyFiles {
   readonly #sources: readonly string[];
   readonly #readSettings: () => Settings;
   readonly #log: Log;
+  readonly #advice: string;
   /** The settings that a reload takes. They are parsed again only after a change of their sources. */
   #settings: { readonly stamp: string; readonly text: string; readonly files: readonly string[] } | undefined;
   #loaded: PolicyStamps;
@@ -26,10 +27,11 @@ export class PolicyFiles {
   #looks = 0;
 
   /** Make it before the policy is read. `sources`: the files that the settings come from. */
-  constructor(sources: readonly string[], readSettings: () => Settings, log: Log) {
+  constructor(sources: readonly string[], readSettings: () => Settings, log: Log, advice = 'Run pq model reload.') {
     this.#sources = sources;
     this.#readSettings = readSettings;
     this.#log = log;
+    this.#advice = advice;
     this.#loaded = this.stamps();
   }
 
@@ -40,7 +42,7 @@ export class PolicyFiles {
 
   get #message(): string {
     const names = this.#changed.map((path) => basename(path)).join(', ');
-    return `This validator still judges by earlier versions of these files: ${names}. Run pq model reload.`;
+    return `This validator has not read the changes of these files: ${names}. ${this.#advice}`;
   }
 
   stamps(): PolicyStamps {
@@ -70,9 +72,11 @@ export class PolicyFiles {
 
   #policySettings(): { text: string; files: string[] } {
     try {
-      const { models = [], thresholds, confidenceThreshold, windows, schemas, rules, lists } = this.#readSettings();
-      const policy = { models, thresholds, confidenceThreshold, windows, schemas, rules, lists };
-      const cards = models.map((file) => `${file}.json`);
+      const { models = [], shadowModels = [], review = {}, ...more } = this.#readSettings();
+      const { thresholds, confidenceThreshold, windows, schemas, rules, lists } = more;
+      const all = [...models, ...shadowModels, ...Object.values(review).flatMap((each) => each.models ?? [])];
+      const policy = { models: all, voting: models, thresholds, confidenceThreshold, windows, schemas, rules, lists };
+      const cards = all.map((file) => `${file}.json`);
       return { text: JSON.stringify(policy), files: [...filesNamedIn(policy).map(({ path }) => path), ...cards] };
     } catch (error) {
       // Settings that cannot be read are not the loaded ones. A reload says what is wrong with them.
@@ -84,8 +88,9 @@ export class PolicyFiles {
 
 function stampOf(file: string): string {
   try {
-    const { mtimeMs, size } = statSync(file);
-    return `${mtimeMs} ${size}`;
+    // Some deployments give every file the same time of modification. They cannot set the time of its last change.
+    const { ctimeMs, mtimeMs, size } = statSync(file);
+    return `${ctimeMs} ${mtimeMs} ${size}`;
   } catch (error) {
     return String((error as NodeJS.ErrnoException).code);
   }

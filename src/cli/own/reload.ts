@@ -21,19 +21,31 @@ const RELOAD_MS = 300_000;
 /** The word of a request that takes new models even if they can read no recent record. */
 const FORCED = 'force';
 
+interface ReloadOptions {
+  /** The file of `--rules`. */
+  readonly rulesFile?: string | undefined;
+  /** Says how to load changed files, where `pq model reload` cannot. */
+  readonly reloadAdvice?: string;
+}
+
 function filesOf(home: string): RequestFiles {
   return { request: homePaths(home).reloadRequest, answer: homePaths(home).reloadAnswer };
 }
 
-/** Starts a validator that answers `pq model reload` and `pq clock confirm`. `readSettings` reads the settings again. `rulesFile`: the file of `--rules`. */
+/** Starts a validator that answers `pq model reload` and `pq clock confirm`. `readSettings` reads the settings again. */
 export function startReloadable(
   config: ValidatorConfig,
   readSettings: () => Settings,
-  rulesFile = '',
+  { rulesFile = '', reloadAdvice }: ReloadOptions = {},
 ): Promise<Validator> {
   const { home, log } = config;
   const file = homePaths(home).config;
-  const files = new PolicyFiles(existsSync(rulesFile) ? [...new Set([file, rulesFile])] : [file], readSettings, log);
+  const files = new PolicyFiles(
+    existsSync(rulesFile) ? [...new Set([file, rulesFile])] : [file],
+    readSettings,
+    log,
+    reloadAdvice,
+  );
   // The listeners are added during the start, so that an early SIGHUP does not end the process.
   const started = startValidator({ ...config, doubts: () => files.doubts });
   let hadFile = existsSync(file);

@@ -68,11 +68,9 @@ async function start(options: StartOptions): Promise<ExitCode> {
   const defaults = { joining: true, advertise: endpoint };
   const rulesFile = givenSettings(home, options, process.env).find(({ name }) => name === 'rules')?.source;
   const config = { home, genesis, ...keys, waitsForSigner: true, agent, log };
-  const validator = await startReloadable(
-    { ...config, settings: { ...defaults, ...settings, listen } },
-    readSettings,
+  const validator = await startReloadable({ ...config, settings: { ...defaults, ...settings, listen } }, readSettings, {
     rulesFile,
-  );
+  });
   const { node, api } = validator;
   const stop = (): void => void validator.stop();
   process.once('SIGINT', stop).once('SIGTERM', stop);
