@@ -13,6 +13,7 @@ import { type Browser, chromium } from 'playwright-core';
 import { parse as parseYaml } from 'yaml';
 import { freePorts } from '../src/cli/devnet/ports.ts';
 import { Agent, createGenesis, initHome, type OwnNode, startNode, validatorEntry } from '../src/index.ts';
+import { withConsensus } from '../src/node/new-genesis.ts';
 import { findChromium } from '../test/verify/chromium.ts';
 import { indexedPng } from './indexed-png.ts';
 
@@ -33,7 +34,7 @@ async function startNodes(folder: string): Promise<OwnNode[]> {
   const ports = await freePorts(BANKS.length);
   const members = BANKS.map((name, i) => ({ name, seed: randomBytes(32), endpoint: `127.0.0.1:${ports[i]}` }));
   const validators = members.map(({ seed, name, endpoint }) => validatorEntry(seed, { name, endpoint }));
-  const genesis = createGenesis({ chainName: 'card-payments', validators });
+  const genesis = withConsensus(createGenesis({ chainName: 'Banks check card payments for fraud', validators }), 3);
   const nodes: OwnNode[] = [];
   for (const { name, seed, endpoint } of members) {
     const home = join(folder, name);
@@ -56,7 +57,7 @@ async function pay(nodes: readonly OwnNode[], signal: AbortSignal): Promise<void
   const answers: Promise<unknown>[] = [];
   for (const [i, { label: _, python_p: __, ...data }] of rows.entries()) {
     if (signal.aborted) break;
-    answers.push(nodes[i % nodes.length]!.propose({ kind: 'card', key: `P-${i + 1}`, data }));
+    answers.push(nodes[i % nodes.length]!.propose({ kind: 'card', key: `payment ${i + 1}`, data }));
     await delay(1000 / PAYMENTS_PER_SECOND);
   }
   await Promise.all(answers);
