@@ -143,7 +143,7 @@ export function policyAdvice({ rulebook, windows, schemas }: PolicyReaders): str
         )
         .map(
           ({ name }) =>
-            `A rule limits the window ${name} of ${set.kind}, but false times can move records out of it: back by "late", and up to five minutes ahead. They can then pass the limit together. Make the window at least as long as both.`,
+            `A rule limits the window ${name} of ${set.kind}, but false times can move records out of it: back by "late", and up to five minutes ahead. They can then pass the limit together. ${set.late === 'any' ? 'After your replay, set "late" to a time again.' : 'Make the window at least as long as both.'}`,
         ),
     ),
     ...windows.flatMap((set) =>

@@ -88,9 +88,9 @@ export class PolicyFiles {
 
 function stampOf(file: string): string {
   try {
-    // Some deployments give every file the same time of modification. They cannot set the time of its last change.
-    const { ctimeMs, mtimeMs, size } = statSync(file);
-    return `${ctimeMs} ${mtimeMs} ${size}`;
+    // Some deployments give every file the same time of modification. A replaced file still has another inode.
+    const { ino, mtimeMs, size } = statSync(file);
+    return `${ino} ${mtimeMs} ${size}`;
   } catch (error) {
     return String((error as NodeJS.ErrnoException).code);
   }

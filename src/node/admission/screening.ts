@@ -126,13 +126,14 @@ export class Screening {
     return this.#parts.readers().policy.rulebook.vetoes.size > 0;
   }
 
-  /** Names a veto that fires on an approved proposal whatever its windows are. */
-  vetoAgainst(approved: IdentifiedProposal): string | undefined {
+  /** Names a veto that fires on an approved proposal whatever its windows are. Null for a record whose body is deleted. */
+  vetoAgainst(approved: IdentifiedProposal): string | null | undefined {
     const { readers, windows } = this.#parts;
     const { rulebook } = readers().policy;
     const { kind: number, body } = approved.proposal;
-    // A body that was deleted has no kind.
-    const kind = (isRecordKind(number) && statedKind(body)) || '';
+    if (!isRecordKind(number)) return undefined;
+    const kind = statedKind(body);
+    if (kind === undefined) return null;
     if (!rulebook.vetoes.has(kind)) return undefined;
     const veto = rulebook.vetoOn(withWindows(this.#read(approved), windows.setOf(kind), []));
     return veto === undefined || veto.problem !== undefined ? undefined : vetoRefusal(veto).message;

@@ -2,8 +2,15 @@ import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { Rulebook } from '../../../src/agent/rules/rulebook.ts';
 import { Agent } from '../../../src/index.ts';
+import { Screening } from '../../../src/node/admission/screening.ts';
 import { recordData } from '../../../src/node/drive/described.ts';
-import { MAX_OUTVOTED_LINES, OutvotedRules } from '../../../src/node/features/policies/outvoted-rules.ts';
+import { policiesFeature } from '../../../src/node/features/policies/feature.ts';
+import {
+  MAX_FURTHER_IDS,
+  MAX_OUTVOTED_LINES,
+  OutvotedRules,
+} from '../../../src/node/features/policies/outvoted-rules.ts';
+import { DecisionList } from '../../../src/protocol/blocks/decisions.ts';
 
 const VERDICTS = ['veto', 'reject', 'review', 'approve'];
 
@@ -43,7 +50,35 @@ test.each(['minute', 'stop'])(
     else for (const run of timers) run();
     expect(lines.slice(MAX_OUTVOTED_LINES)).toEqual([
       { verdict: 'veto', id: expect.any(String) },
-      { verdict: 'reject', further: 7 },
+      { verdict: 'reject', further: 7, ids: Array(7).fill(expect.any(String)) },
     ]);
   },
 );
+
+test('the newest record is named after a long history of old ones', async () => {
+  const { outvoted, lines } = await watching(true);
+  for (let n = 0; n <= 500; n++) outvoted.warn({ id: `id ${n}`, timeMs: n }, { verdict: 'veto', cause: '' });
+  outvoted.close();
+  expect([lines.at(-1).ids.length, lines.at(-1).ids.at(-1)]).toEqual([MAX_FURTHER_IDS, 'id 500']);
+});
+
+test.each([
+  ['veto', 'a deleted body', ['VETO_UNCHECKED']],
+  ['veto', 'a snapshot', ['VETO_UNCHECKED']],
+  ['reject', 'a deleted body', []],
+  ['reject', 'a snapshot', []],
+])('a member with a %s is told once if %s keeps it from checking: %j', async (verdict, cause, codes) => {
+  const [agent, logged] = [new Agent(), []];
+  agent.useRules(await Rulebook.of([{ kind: 'card', name: 'mine', when: 'x > 0', verdict }], new Map()));
+  const outvoted = new OutvotedRules({ log: ({ code }) => logged.push(code) });
+  const policies = { outvoted, noteDecisions: (...commit) => outvoted.executed(...commit) };
+  const feature = policiesFeature(policies, new Screening({ readers: () => agent.readers }));
+  const id = randomBytes(32);
+  const decisions = DecisionList.of([{ id, decision: 'APPROVED', reason: 'QUORUM', confidence: 1 }]);
+  const decided = { proposals: [{ id, proposal: { kind: 64, body: new Uint8Array(32) } }] };
+  for (const _ of [0, 1]) {
+    if (cause === 'a snapshot') feature.recovered('snapshot');
+    else feature.onEvent({ type: 'executed', decisions, decided, commit: { timestampMs: 0 }, replayed: false });
+  }
+  expect(logged).toEqual(codes);
+});

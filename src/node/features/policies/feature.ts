@@ -36,9 +36,16 @@ export function policiesFeature(policies: Policies, screening: Pick<Screening, '
       policies.notePolicy();
       return policies.settled();
     },
+    recovered(from) {
+      if (from === 'snapshot' && screening.hasVetoes) policies.outvoted.unchecked();
+    },
     onEvent(event) {
       if (event.type !== 'executed' || event.replayed) return;
-      const vetoAt = (i: number): string | undefined => screening.vetoAgainst(event.decided.proposals[i]!);
+      const vetoAt = (i: number): string | undefined => {
+        const veto = screening.vetoAgainst(event.decided.proposals[i]!);
+        if (veto === null) policies.outvoted.unchecked();
+        return veto ?? undefined;
+      };
       policies.noteDecisions(event.decisions, event.commit.timestampMs, screening.hasVetoes ? vetoAt : undefined);
     },
     onPolicy: () => policies.notePolicy(),

@@ -10,8 +10,10 @@ import type { Log } from '../../log.ts';
 
 /** Stopped records that wait for their decision, and those that are remembered after their warning. */
 const MAX_WATCHED = 100_000;
-/** Records that the log names in one minute, for each verdict. Further ones are only counted. */
+/** Records that the log names in one minute, for each verdict. One line then counts the further ones. */
 export const MAX_OUTVOTED_LINES = 20;
+/** That line has the ids of so many. They are the newest, because a node that catches up finds old records first. */
+export const MAX_FURTHER_IDS = 100;
 const MINUTE_MS = 60_000;
 
 type Stopping = Exclude<RuleVerdict, 'approve'>;
@@ -49,7 +51,8 @@ export class OutvotedRules {
   readonly #watched = new BoundedMap<string, Stop>(MAX_WATCHED);
   readonly #warned = new BoundedMap<string, true>(MAX_WATCHED);
   /** For each verdict that has had a line within a minute: the outvoted records since. */
-  readonly #minutes = new Map<Stopping, { records: number; readonly cancel: () => void }>();
+  readonly #minutes = new Map<Stopping, { records: number; readonly ids: string[]; readonly cancel: () => void }>();
+  #hasMissed = false;
 
   constructor(parts: OutvotedParts) {
     this.#parts = parts;
@@ -87,12 +90,26 @@ export class OutvotedRules {
     this.#warned.set(id, true);
     const minute = this.#minutes.get(verdict) ?? {
       records: 0,
+      ids: [],
       cancel: this.#parts.clock.after(MINUTE_MS, () => this.#endMinute(verdict)),
     };
     this.#minutes.set(verdict, minute);
-    if (++minute.records > MAX_OUTVOTED_LINES) return;
-    const message = `At ${new Date(timeMs).toISOString()}, the network approved the record ${id} against this member's verdict ${verdict}. ${cause} ${ADVICE[verdict]}`;
+    if (++minute.records > MAX_OUTVOTED_LINES) {
+      if (minute.ids.push(id) > MAX_FURTHER_IDS) minute.ids.shift();
+      return;
+    }
+    const end = minute.records === MAX_OUTVOTED_LINES ? ' Any further ones follow in one line, within a minute.' : '';
+    const message = `At ${new Date(timeMs).toISOString()}, the network approved the record ${id} against this member's verdict ${verdict}. ${cause} ${ADVICE[verdict]}${end}`;
     this.#parts.log({ level: 'warn', code: 'RULE_OUTVOTED', message, data: { id, verdict } });
+  }
+
+  /** Call it when this node has vetoes, and learns of approvals whose records it cannot read. It warns once. */
+  unchecked(): void {
+    if (this.#hasMissed) return;
+    this.#hasMissed = true;
+    const message =
+      'While this validator was away, records were approved that it cannot check against its vetoes: they are deleted, or lie before its snapshot. Check such a record before you act on it.';
+    this.#parts.log({ level: 'warn', code: 'VETO_UNCHECKED', message });
   }
 
   /** Logs the counts that are open. */
@@ -101,12 +118,12 @@ export class OutvotedRules {
   }
 
   #endMinute(verdict: Stopping): void {
-    const { records, cancel } = this.#minutes.get(verdict)!;
+    const { records, ids, cancel } = this.#minutes.get(verdict)!;
     const further = records - MAX_OUTVOTED_LINES;
     cancel();
     this.#minutes.delete(verdict);
     if (further <= 0) return;
-    const message = `Within a minute, ${further} further records were approved against this member's verdict ${verdict}. pq explain shows the rules that fired on a record.`;
-    this.#parts.log({ level: 'warn', code: 'RULE_OUTVOTED', message, data: { verdict, further } });
+    const message = `Within a minute, ${further} further records were approved against this member's verdict ${verdict}. The newest are ${ids.join(', ')}.`;
+    this.#parts.log({ level: 'warn', code: 'RULE_OUTVOTED', message, data: { verdict, further, ids } });
   }
 }
