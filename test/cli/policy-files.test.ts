@@ -1,4 +1,4 @@
-import { appendFileSync, chmodSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { appendFileSync, chmodSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { POLICY_QUIET_LOOKS, PolicyFiles } from '../../src/cli/own/policy-files.ts';
@@ -46,9 +46,12 @@ test('a file that is replaced with the same size and time is noticed, and a new 
   chmodSync(at('blocked.csv'), 0o600);
   files.look();
   expect(files.doubts).toEqual([]);
-  writeFileSync(at('new.csv'), 'b\n');
-  utimesSync(at('new.csv'), 1, 1);
-  renameSync(at('new.csv'), at('blocked.csv'));
+  const { ctimeMs } = statSync(at('blocked.csv'));
+  // The file system's clock has coarse steps.
+  while (statSync(at('blocked.csv')).ctimeMs === ctimeMs) {
+    writeFileSync(at('blocked.csv'), 'b\n');
+    utimesSync(at('blocked.csv'), 1, 1);
+  }
   files.look();
   expect(files.doubts).toHaveLength(1);
 });

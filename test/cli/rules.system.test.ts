@@ -138,7 +138,7 @@ test('pq testnet decides by rules over windows as the rehearsal does', PATIENCE,
   expect(decisionsIn('last-decided.csv')).toBe('REJECTED APPROVED');
   rmSync(join(folder, 'rules.yaml'));
   expect((await pq('testnet start')).output).toContain('rules.yaml is gone');
-  write('windows.json', JSON.stringify({ kind: 'card', time: 'time', windows }));
+  write('windows.json', JSON.stringify({ kind: 'card', time: 'time', late: 'any', windows }));
   await expect
     .poll(async () => (await pq('testnet status')).output, { timeout: 60_000 })
     .toMatch(/POLICY_CHANGED: .*windows\.json.*pq testnet stop/s);

@@ -1,7 +1,7 @@
 /** Notices that the files of a validator's policy have changed since it read them. Until a reload, a new entry of a list stops nothing. */
 import { statSync } from 'node:fs';
 import { basename } from 'node:path';
-import { isPqError } from '../../errors.ts';
+import { checksumOf } from '../../disk/folders.ts';
 import type { Settings } from '../../library/settings.ts';
 import type { Log } from '../../node/log.ts';
 import { filesNamedIn } from './setting-files.ts';
@@ -10,6 +10,8 @@ import { filesNamedIn } from './setting-files.ts';
 export const POLICY_LOOK_MS = 1000;
 /** The log waits for so many looks, because a reload usually follows a change. */
 export const POLICY_QUIET_LOOKS = 10;
+/** A larger file counts as changed without a look at its content, because a hash would hold up the node. */
+const MAX_HASHED_BYTES = 32 * 2 ** 20;
 export const POLICY_CHANGED = 'POLICY_CHANGED';
 
 /** For the settings and for each of their files, a text that changes with it. */
@@ -22,6 +24,8 @@ export class PolicyFiles {
   readonly #advice: string;
   /** The settings that a reload takes. They are parsed again only after a change of their sources. */
   #settings: { readonly stamp: string; readonly text: string; readonly files: readonly string[] } | undefined;
+  /** The stamp of each file, and the state in which it was taken. */
+  readonly #known = new Map<string, { readonly state: string; readonly stamp: string }>();
   #loaded: PolicyStamps;
   #changed: readonly string[] = [];
   #looks = 0;
@@ -46,12 +50,12 @@ export class PolicyFiles {
   }
 
   stamps(): PolicyStamps {
-    const stamp = this.#sources.map(stampOf).join();
+    const stamp = this.#sources.map((file) => stateOf(file).state).join();
     if (this.#settings?.stamp !== stamp) this.#settings = { stamp, ...this.#policySettings() };
     const { text, files } = this.#settings;
     return new Map([
       [this.#sources.map((path) => basename(path)).join(' or '), text],
-      ...files.map((file) => [file, stampOf(file)] as const),
+      ...files.map((file) => [file, this.#stampOf(file)] as const),
     ]);
   }
 
@@ -70,6 +74,13 @@ export class PolicyFiles {
       this.#log({ level: 'warn', code: POLICY_CHANGED, message: this.#message });
   }
 
+  #stampOf(file: string): string {
+    const { state, isHashed } = stateOf(file);
+    if (this.#known.get(file)?.state !== state)
+      this.#known.set(file, { state, stamp: (isHashed && readableChecksumOf(file)) || state });
+    return this.#known.get(file)!.stamp;
+  }
+
   #policySettings(): { text: string; files: string[] } {
     try {
       const { models = [], shadowModels = [], review = {}, ...more } = this.#readSettings();
@@ -80,18 +91,26 @@ export class PolicyFiles {
       return { text: JSON.stringify(policy), files: [...filesNamedIn(policy).map(({ path }) => path), ...cards] };
     } catch (error) {
       // Settings that cannot be read are not the loaded ones. A reload says what is wrong with them.
-      if (isPqError(error) || (error as NodeJS.ErrnoException).syscall !== undefined) return { text: '', files: [] };
-      throw error;
+      return { text: String(error), files: [] };
     }
   }
 }
 
-function stampOf(file: string): string {
+/** Some deployments give every file the same time of modification. They cannot set `ctime`, but a new mode or link changes that too. */
+function stateOf(file: string): { readonly state: string; readonly isHashed: boolean } {
   try {
-    // Some deployments give every file the same time of modification. A replaced file still has another inode.
-    const { ino, mtimeMs, size } = statSync(file);
-    return `${ino} ${mtimeMs} ${size}`;
+    const { ctimeMs, mtimeMs, size } = statSync(file);
+    return { state: `${ctimeMs} ${mtimeMs} ${size}`, isHashed: size <= MAX_HASHED_BYTES };
   } catch (error) {
-    return String((error as NodeJS.ErrnoException).code);
+    return { state: String((error as NodeJS.ErrnoException).code), isHashed: false };
+  }
+}
+
+/** Empty if the file cannot be read. It then counts as changed, and a reload says why. */
+function readableChecksumOf(file: string): string {
+  try {
+    return checksumOf(file);
+  } catch {
+    return '';
   }
 }
