@@ -72,7 +72,10 @@ test(
     // Only b and c are there to be dialed when a starts, and a is needed for a quorum.
     for (const name of ['b', 'c', 'a']) start(name);
     await decides('c');
-    expect(await succeeds('status --home c2')).toContain('missing: d');
+    // A member reports that it signs again only at its next look, which may come after the first decision.
+    await expect
+      .poll(() => pq('status --home c2'), SOON)
+      .toMatchObject({ code: 0, stdout: expect.stringContaining('missing: d') });
     start('d');
     await members.ready('d');
 
