@@ -8,7 +8,7 @@ import { filesNamedIn } from './setting-files.ts';
 
 /** Time between two looks at the files, milliseconds. */
 export const POLICY_LOOK_MS = 1000;
-/** The log waits for so many looks, because a reload usually follows a change. */
+/** The number of looks before the log warns. It waits because a reload usually follows a change. */
 export const POLICY_QUIET_LOOKS = 10;
 /** A larger file counts as changed without a look at its content, because a hash would hold up the node. */
 const MAX_HASHED_BYTES = 32 * 2 ** 20;
@@ -96,7 +96,7 @@ export class PolicyFiles {
   }
 }
 
-/** Some deployments give every file the same time of modification. They cannot set `ctime`, but a new mode or link changes that too. */
+/** The state includes `ctime`, because some deployments give every file the same time of modification. */
 function stateOf(file: string): { readonly state: string; readonly isHashed: boolean } {
   try {
     const { ctimeMs, mtimeMs, size } = statSync(file);

@@ -8,11 +8,11 @@ import type { Clock } from '../../clock.ts';
 import type { JudgedRecord } from '../../drive/judge.ts';
 import type { Log } from '../../log.ts';
 
-/** Stopped records that wait for their decision, and those that are remembered after their warning. */
+/** The most stopped records that wait for a decision. The same number of ids is remembered after their warning. */
 const MAX_WATCHED = 100_000;
 /** Records that the log names in one minute, for each verdict. One line then counts the further ones. */
 export const MAX_OUTVOTED_LINES = 20;
-/** That line has the ids of so many. They are the newest, because a node that catches up finds old records first. */
+/** The number of ids in that line. It names the newest records, because a node that catches up finds old records first. */
 export const MAX_FURTHER_IDS = 100;
 const MINUTE_MS = 60_000;
 
