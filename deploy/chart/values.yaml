@@ -81,8 +81,12 @@ listenHost: 0.0.0.0
 peerService: { type: ClusterIP, annotations: {}, externalTrafficPolicy: Local, loadBalancerSourceRanges: [] }
 apiService: { type: ClusterIP, annotations: {}, externalTrafficPolicy: Local, loadBalancerSourceRanges: [] }
 
-# true: a drain evicts only one ready validator of the network at a time. A network is a trial, or all releases of
-# the namespace with the same genesisConfigMap. Set it in only one of them: a pod with two budgets cannot be evicted.
+# The number of the network's validators in this namespace, or true in a trial. A drain then evicts only one ready
+# validator at a time. A network is a trial, or all releases of the namespace with the same genesisConfigMap.
+# Set it in only one of them: a pod with two budgets cannot be evicted.
+# Raise it before you add a validator. Helm refuses a number that is too small, but `helm template` cannot check it.
+# Lower it after you remove one, or no ready validator can be evicted.
+# Outside a trial, true does not count a validator that has no pod, so a drain can evict a second one.
 disruptionBudget: false
 
 networkPolicy:

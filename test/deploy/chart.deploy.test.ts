@@ -119,10 +119,39 @@ test('Kubernetes accepts the chart at the level restricted, and uninstalling kee
       `create --raw /api/v1/namespaces/${NAMESPACE}/pods/${name}/eviction -f -`,
       JSON.stringify({ apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } }),
     );
-  await evict(names[0]);
+  // An evicted validator has no pod for a moment. The test makes that last.
+  await cluster.kubectl(`scale statefulset ${names[0].replace(/-0$/, '')} --replicas=0`);
+  await expect
+    .poll(() => cluster.list('pdb'), { ...POLL, interval: 1000 })
+    .toMatchObject([{ status: { expectedPods: 3 } }]);
   await expect(evict(names[1])).rejects.toThrow('disruption budget');
   await report(names[1], 'False');
   await evict(names[1]);
+});
+
+test('Helm keeps the disruption budget as large as the network', { timeout: 300_000 }, async (context) => {
+  const cluster = await startCluster(context);
+  const release = (name, values = {}) =>
+    cluster.helm('upgrade', '--install', name, 'deploy/chart', '--set-json', JSON.stringify({ ...LEAST, ...values }));
+  const budgets = async () => (await cluster.list('pdb')).map(({ spec }) => [spec.minAvailable, spec.maxUnavailable]);
+  expect(await release('alice', { disruptionBudget: true })).toContain('can evict a second validator');
+  expect(await budgets()).toEqual([[undefined, 1]]);
+  await release('bob');
+  await expect(release('alice', { disruptionBudget: 1 })).rejects.toThrow('disruptionBudget=2 in the release alice');
+  expect(await release('alice', { disruptionBudget: 2 })).not.toContain('Warning');
+  expect(await budgets()).toEqual([[1, undefined]]);
+
+  await expect(release('carol')).rejects.toThrow('disruptionBudget=3 in the release alice');
+  await expect(release('bob', { disruptionBudget: true })).rejects.toThrow('The release alice has');
+  await release('bob');
+  await release('stranger', { genesisConfigMap: 'another' });
+  await release('alice', { disruptionBudget: 3 });
+  await release('carol');
+  expect(await budgets()).toEqual([[2, undefined]]);
+
+  await release('alice', { disruptionBudget: false });
+  await release('bob', { disruptionBudget: 3 });
+  expect(await budgets()).toEqual([[2, undefined]]);
 });
 
 test("only the signer's container gets the plug-in and its variables", async (context) => {
@@ -157,6 +186,8 @@ test.for([
   [{ image: '' }, 'Set image'],
   [{ passwordSecret: '' }, 'Set passwordSecret'],
   [{ home: '../elsewhere' }, 'home'],
+  [{ disruptionBudget: 0 }, 'disruptionBudget'],
+  [{ trial: true, disruptionBudget: 3 }, 'disruptionBudget=4'],
   [{ address: 'alice.example' }, 'address'],
   [{ storage: { accessMode: 'ReadWriteMany' } }, 'accessMode'],
   [{ settings: { clientAuth: 'auto' } }, 'The chart sets clientAuth itself'],
