@@ -1,5 +1,5 @@
-import { appendFileSync, chmodSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { appendFileSync, chmodSync, mkdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { POLICY_QUIET_LOOKS, PolicyFiles } from '../../src/cli/own/policy-files.ts';
 import { givenSettings } from '../../src/cli/own/settings.ts';
@@ -9,11 +9,13 @@ import { temporaryDirectory } from '../node/temporary.ts';
 function watching() {
   const [home, codes] = [temporaryDirectory(), []];
   const at = (name) => join(home, name);
-  for (const name of ['blocked.csv', 'two.csv', 'model.txt', 'slow.txt']) writeFileSync(at(name), 'a\n');
+  mkdirSync(at('next'));
+  for (const name of ['blocked.csv', 'two.csv', 'model.txt', 'slow.txt', 'next/loans.onnx'])
+    writeFileSync(at(name), 'a\n');
   const lists = '{blocked: "home:blocked.csv", two: {file: "home:two.csv", column: a}}';
   writeFileSync(
     at('config.yaml'),
-    `models: ["home:model.txt"]\nreview: {card: {models: ["home:slow.txt"]}}\nlists: ${lists}\n`,
+    `models: ["home:model.txt"]\nshadowModels: ["home:next/loans.onnx"]\nreview: {card: {models: ["home:slow.txt"]}}\nlists: ${lists}\n`,
   );
   const read = () => parseSettings(givenSettings(home, {}, {}));
   return { at, codes, files: new PolicyFiles([at('config.yaml')], read, ({ code }) => codes.push(code)) };
@@ -23,6 +25,9 @@ test.each([
   ['blocked.csv', 'b\n'],
   ['two.csv', 'b\n'],
   ['model.txt.json', '{}'],
+  ['slow.json', '{}'],
+  ['next/loans.json', '{}'],
+  ['next/model.json', '{}'],
   ['slow.txt', 'b'],
   ['model.txt', undefined],
   ['config.yaml', 'rules: {card: [{otherwise: veto}]}\n'],
@@ -32,7 +37,7 @@ test.each([
   if (text === undefined) rmSync(at(name));
   else appendFileSync(at(name), text);
   files.look();
-  expect([files.doubts, codes]).toEqual([[expect.stringContaining(`files: ${name}.`)], []]);
+  expect([files.doubts, codes]).toEqual([[expect.stringContaining(`files: ${basename(name)}.`)], []]);
   for (let n = 0; n < 3 * POLICY_QUIET_LOOKS; n++) files.look();
   files.reloaded(files.stamps());
   files.look();

@@ -1,10 +1,12 @@
-import { readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freeRange } from '../cli/free-range.ts';
 import { runPq } from '../cli/members.ts';
 import { PATIENCE } from '../cli/running.ts';
 import { freshClone, openShell, stepsOf, wholePatternOf } from '../docs/transcript.ts';
+import { temporaryDirectory } from '../node/temporary.ts';
 import { installed } from './programs.ts';
 
 const PAGE = readFileSync(new URL('../../docs/policy.md', import.meta.url), 'utf8');
@@ -26,4 +28,12 @@ test('every command of docs/policy.md prints what the page shows', PATIENCE, asy
       output: expect.stringMatching(wholePatternOf(shown)),
     });
   }
+});
+
+test("a second run of generate.py keeps the history, and writes today's payments again", (context) => {
+  const [python, cwd] = [installed(context, 'python-lightgbm', 'lightgbm'), temporaryDirectory()];
+  writeFileSync(join(cwd, 'history.csv'), 'imported yesterday');
+  execFileSync(python, [join(import.meta.dirname, '../../examples/policy/generate.py')], { cwd });
+  expect(readFileSync(join(cwd, 'history.csv'), 'utf8')).toBe('imported yesterday');
+  expect(readFileSync(join(cwd, 'today.csv'), 'utf8')).toContain('P-1');
 });

@@ -1,11 +1,10 @@
 /** A model's card: what it judges, which features it reads, how its output becomes P(should be rejected), and where it comes from. */
-import { existsSync } from 'node:fs';
-import { basename, dirname, extname, join } from 'node:path';
 import type { ModelProto } from 'onnx-buf';
 import { isPqError, PqError } from '../../errors.ts';
 import { parseJson as parseAnyJson } from '../../json.ts';
 import { decodeText } from '../../text.ts';
 import { type Calibration, type OutputScale, parseCalibration } from '../calibration.ts';
+import { cardPathsOf, onnxCardPathsOf } from '../card-paths.ts';
 import { MAX_CARD_BYTES } from '../limits.ts';
 import { ANY_KIND, KIND_NAME, PROTOCOL_DATA } from '../proposals.ts';
 import { treeFormOf } from '../trees/forms.ts';
@@ -143,20 +142,21 @@ function cardOfMetadata(model: ModelProto): Card | null {
   return Object.keys(fields).length === 0 ? null : parseCard(fields);
 }
 
-/**
- * Looks for a card in `<file>.json`, `<file without extension>.json` and `model.json` beside the file, then in the file's metadata.
- * `model.json` does not count if it is the card of a `model.onnx` there. Returns null if there is none. Throws `MODEL_CARD`.
- */
+/** Looks for a card beside the file, then in the file's metadata. Returns null if there is none. Throws `MODEL_CARD`. */
 export async function findCard(file: string, model: ModelProto): Promise<FoundCard | null> {
-  const folder = dirname(file);
-  const found = await cardBeside(file, existsSync(join(folder, 'model.onnx')) ? [] : [join(folder, 'model.json')]);
+  const found = await firstCardOf(onnxCardPathsOf(file));
   const card = found === null ? cardOfMetadata(model) : null;
   return card === null ? found : { card, source: 'metadata' };
 }
 
-/** The card in `<file>.json`, `<file without extension>.json` or one of `others`. A model of XGBoost is no card. Throws `MODEL_CARD`. */
-export async function cardBeside(file: string, others: readonly string[] = []): Promise<FoundCard | null> {
-  for (const path of [`${file}.json`, join(dirname(file), `${basename(file, extname(file))}.json`), ...others]) {
+/** The card of a file of trees. Throws `MODEL_CARD`. */
+export function cardBeside(file: string): Promise<FoundCard | null> {
+  return firstCardOf(cardPathsOf(file));
+}
+
+/** A model of XGBoost is no card. */
+async function firstCardOf(paths: readonly string[]): Promise<FoundCard | null> {
+  for (const path of paths) {
     if ((await treeFormOf(path)) !== undefined) continue;
     const bytes = await readBounded(path, MAX_CARD_BYTES).catch((error: unknown) => {
       if (isPqError(error, 'MODEL_FILE_MISSING')) return null;

@@ -1,7 +1,8 @@
 /** The files that the settings name. Those inside a home travel with it, and its copy names them as `home:FILE`. */
 import { existsSync, statSync } from 'node:fs';
-import { basename, dirname, extname, isAbsolute, join, relative, resolve, sep } from 'node:path';
+import { dirname, extname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { parseDocument } from 'yaml';
+import { cardPathsOf } from '../../agent/card-paths.ts';
 import { checksumOf, copyFile, filesIn } from '../../disk/folders.ts';
 import { homePaths } from '../../disk/home-layout.ts';
 import { replaceFile } from '../../disk/replace-file.ts';
@@ -96,7 +97,7 @@ function doubtAbout(home: string, path: string, inside: string | undefined): str
 
 /** A model's card, external data and tokenizer. */
 async function companionsOf(file: string, allowOperators: readonly string[]): Promise<string[]> {
-  const cards = [`${file}.json`, join(dirname(file), `${basename(file, extname(file))}.json`)];
+  const cards = cardPathsOf(file);
   if (extname(file) === '.json') return cards;
   const { loadOnnx } = await import('../../agent/onnx/load.ts');
   try {

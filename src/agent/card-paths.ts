@@ -1,0 +1,14 @@
+/** The places of a model's card, in the order in which they count. */
+import { existsSync } from 'node:fs';
+import { basename, dirname, extname, join } from 'node:path';
+
+/** `<file>.json`, and `<file without extension>.json`. */
+export function cardPathsOf(file: string): string[] {
+  return [`${file}.json`, join(dirname(file), `${basename(file, extname(file))}.json`)];
+}
+
+/** An ONNX model also takes `model.json`, unless that is the card of a `model.onnx` beside it. */
+export function onnxCardPathsOf(file: string): string[] {
+  const folder = dirname(file);
+  return [...cardPathsOf(file), ...(existsSync(join(folder, 'model.onnx')) ? [] : [join(folder, 'model.json')])];
+}
