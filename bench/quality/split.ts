@@ -16,6 +16,7 @@ import { loadKernels } from '../../src/kernels/load.ts';
 import { PRIVATE_ROUNDS, type Privacy } from '../../src/node/features/learning/privacy/accountant.ts';
 import type { TrainingItem } from '../../src/node/features/learning/private-labels.ts';
 import { trees } from '../robust/own-models.ts';
+import { ruleMeasurements } from './decision-rules.ts';
 import { forestMeasurements } from './forests.ts';
 
 export type Figures = Readonly<Record<string, number>>;
@@ -34,6 +35,7 @@ export function measurementsOf(python: string | undefined): Record<string, (spli
       'LightGBM on pooled data': async (split) => split.pooledTrees(python),
       'even own trees': async (split) => split.ownTrees(python, 'even'),
       'uneven own trees': async (split) => split.ownTrees(python, 'uneven'),
+      ...ruleMeasurements(python),
     }),
     'even shared model': (split) => split.sharedModel('even'),
     'uneven shared model': (split) => split.sharedModel('uneven'),
@@ -84,12 +86,12 @@ export class Split {
   }
 
   pooledTrees(python: string): Figures {
-    return this.figuresOfTest(this.#trees(python, [this.#train])[0]!);
+    return this.figuresOfTest(this.logOdds(python, [this.#train])[0]!);
   }
 
   /** The pooled score of four members is the mean of the two middle log-odds. */
   ownTrees(python: string, dealing: Dealing): Figures {
-    return this.figuresOfTest(pooledScores(this.#trees(python, this.members(dealing)), this.test, 0));
+    return this.figuresOfTest(pooledScores(this.logOdds(python, this.members(dealing)), this.test, 0));
   }
 
   /** Each member has an equal share of the good rows. `uneven`: it has seen only one family of bad rows. */
@@ -112,8 +114,8 @@ export class Split {
     return figuresOf(this.test.map(({ reject }, row) => ({ score: scores[row]!, positive: reject })));
   }
 
-  /** Trees get the numbers as they are, and a column for each category. They get no other texts. */
-  #trees(python: string, members: readonly Items[]): number[][] {
+  /** By member and test row. Trees get the numbers as they are, and a column for each category. They get no other texts. */
+  logOdds(python: string, members: readonly Items[]): number[][] {
     const { features } = this.#spec;
     const parts = features.type === 'joined' ? features.parts : [features];
     const read = sourceReaderOf(this.#spec);
