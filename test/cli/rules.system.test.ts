@@ -128,6 +128,10 @@ test('pq testnet decides by rules over windows as the rehearsal does', PATIENCE,
   expect((await pq('windows import history.csv --key ref')).output).not.toContain('Warning');
   write('history.csv', 'ref,payee,time\nH,1,2020-01-04T10:00:00\n');
   expect((await pq('windows import history.csv --key ref')).output).toContain('1 row had the key of an earlier row');
+  write('history.csv', 'ref,payee,time,fraud\nH,1,2020-01-04T10:00:00,1\n');
+  expect((await pq('windows import history.csv --key ref --label fraud')).output).toMatch(
+    /Known already: 1.*labels of known rows/s,
+  );
 
   write('rules.yaml', 'rules: {card: [{when: payee == 2, verdict: reject}, {otherwise: approve}]}');
   expect((await pq('testnet start')).output).toContain('rules.yaml has changed');
@@ -142,4 +146,22 @@ test('pq testnet decides by rules over windows as the rehearsal does', PATIENCE,
   await expect
     .poll(async () => (await pq('testnet status')).output, { timeout: 60_000 })
     .toMatch(/POLICY_CHANGED: .*windows\.json.*pq testnet stop/s);
+});
+
+test('a change of the file of --rules is shown until the reload', PATIENCE, async () => {
+  const { folder, pq, write } = workspace();
+  const [port] = await freePorts(1);
+  vi.stubEnv('PQ_PASSWORD', 'correct horse');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await pq(`init --home a --name a --address 127.0.0.1:${port}`);
+  await pq('genesis create --chain rules a/validator.json');
+  write('rules.yaml', 'rules: {card: [{otherwise: approve}]}');
+  const node = new Running('start --home a --genesis genesis.json --rules rules.yaml'.split(' '), folder);
+  onTestFinished(() => node.stop());
+  await node.says(/STARTED/);
+  write('rules.yaml', 'rules: {card: [{otherwise: reject}]}');
+  const status = expect.poll(async () => (await pq('status --home a')).output, { timeout: 60_000 });
+  await status.toMatch(/POLICY_CHANGED: .*rules\.yaml/);
+  expect(await pq('model reload --home a')).toMatchObject({ code: 0 });
+  await status.not.toContain('POLICY_CHANGED');
 });
