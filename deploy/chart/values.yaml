@@ -81,12 +81,14 @@ listenHost: 0.0.0.0
 peerService: { type: ClusterIP, annotations: {}, externalTrafficPolicy: Local, loadBalancerSourceRanges: [] }
 apiService: { type: ClusterIP, annotations: {}, externalTrafficPolicy: Local, loadBalancerSourceRanges: [] }
 
-# The number of the network's validators in this namespace, or true in a trial. A drain then evicts only one ready
+# The number of the network's validators in this namespace, or `true` in a trial. A drain then evicts only one ready
 # validator at a time. A network is a trial, or all releases of the namespace with the same genesisConfigMap.
-# Set it in only one of them: a pod with two budgets cannot be evicted.
-# Raise it before you add a validator. Helm refuses a number that is too small, but `helm template` cannot check it.
-# Lower it after you remove one, or no ready validator can be evicted.
-# Outside a trial, true does not count a validator that has no pod, so a drain can evict a second one.
+# Set it in only one of them, and in another one if you uninstall that. A pod with two budgets cannot be evicted.
+# Raise it before you install another release, and lower it after you remove one. While fewer validators are ready
+# than this number, no ready one can be evicted.
+# Helm refuses a second budget, and a number that is too small. For that, it lists the namespace's StatefulSets and
+# budgets. `helm template` and `helm rollback` check nothing, so check the number yourself when you use them.
+# Outside a trial, `true` misses a validator that has no pod, so a drain can evict a second one.
 disruptionBudget: false
 
 networkPolicy:

@@ -137,6 +137,7 @@ test('Helm keeps the disruption budget as large as the network', { timeout: 300_
   expect(await release('alice', { disruptionBudget: true })).toContain('can evict a second validator');
   expect(await budgets()).toEqual([[undefined, 1]]);
   await release('bob');
+  await expect(release('bob', { disruptionBudget: 2 })).rejects.toThrow('The release alice has');
   await expect(release('alice', { disruptionBudget: 1 })).rejects.toThrow('disruptionBudget=2 in the release alice');
   expect(await release('alice', { disruptionBudget: 2 })).not.toContain('Warning');
   expect(await budgets()).toEqual([[1, undefined]]);
@@ -152,6 +153,13 @@ test('Helm keeps the disruption budget as large as the network', { timeout: 300_
   await release('alice', { disruptionBudget: false });
   await release('bob', { disruptionBudget: 3 });
   expect(await budgets()).toEqual([[2, undefined]]);
+
+  await release('erin', { genesisConfigMap: 'trial-genesis' });
+  await release('trial', { trial: true, disruptionBudget: true });
+  expect(await budgets()).toEqual([
+    [2, undefined],
+    [4, undefined],
+  ]);
 });
 
 test("only the signer's container gets the plug-in and its variables", async (context) => {

@@ -20,7 +20,7 @@ spec:
 {{- end }}
 {{- if $size }}
 ---
-# The network's other releases read this, so that they need no right to list budgets.
+# A new release reads this, so that it needs no right to list objects unless the network has such a budget.
 apiVersion: v1
 kind: ConfigMap
 metadata:
