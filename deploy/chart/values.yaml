@@ -81,14 +81,15 @@ listenHost: 0.0.0.0
 peerService: { type: ClusterIP, annotations: {}, externalTrafficPolicy: Local, loadBalancerSourceRanges: [] }
 apiService: { type: ClusterIP, annotations: {}, externalTrafficPolicy: Local, loadBalancerSourceRanges: [] }
 
-# The number of the network's validators in this namespace, or `true` in a trial. A drain then evicts only one ready
-# validator at a time. A network is a trial, or all releases of the namespace with the same genesisConfigMap.
-# Set it in only one of them, and in another one if you uninstall that. A pod with two budgets cannot be evicted.
-# Raise it before you install another release, and lower it after you remove one. While fewer validators are ready
+# The number of the network's validators in this namespace. A drain then evicts only one ready validator at a time.
+# A network is a trial, or all releases of the namespace with the same genesisConfigMap.
+# Set it in only one release: a pod with two budgets cannot be evicted. If you uninstall that release, set it in another.
+# Raise it before you install a further release, and lower it after you remove one. While fewer validators are ready
 # than this number, no ready one can be evicted.
-# Helm refuses a second budget, and a number that is too small. For that, it lists the namespace's StatefulSets and
-# budgets. `helm template` and `helm rollback` check nothing, so check the number yourself when you use them.
-# Outside a trial, `true` misses a validator that has no pod, so a drain can evict a second one.
+# Helm refuses a number that is too small, and a second budget of this chart. For that, it needs the right to list
+# StatefulSets and budgets. `helm template` and `helm rollback` check neither, so check both yourself when you use them.
+# A trial that nobody has joined can have `true`. Outside a trial, `true` misses a validator that has no pod, so a
+# drain can evict a second one.
 disruptionBudget: false
 
 networkPolicy:

@@ -137,15 +137,19 @@ test('Helm keeps the disruption budget as large as the network', { timeout: 300_
   expect(await release('alice', { disruptionBudget: true })).toContain('can evict a second validator');
   expect(await budgets()).toEqual([[undefined, 1]]);
   await release('bob');
-  await expect(release('bob', { disruptionBudget: 2 })).rejects.toThrow('The release alice has');
+  for (const disruptionBudget of [2, true])
+    await expect(release('bob', { disruptionBudget })).rejects.toThrow('budget alice already');
   await expect(release('alice', { disruptionBudget: 1 })).rejects.toThrow('disruptionBudget=2 in the release alice');
   expect(await release('alice', { disruptionBudget: 2 })).not.toContain('Warning');
   expect(await budgets()).toEqual([[1, undefined]]);
 
   await expect(release('carol')).rejects.toThrow('disruptionBudget=3 in the release alice');
-  await expect(release('bob', { disruptionBudget: true })).rejects.toThrow('The release alice has');
+  await expect(release('bob', { disruptionBudget: true })).rejects.toThrow('budget alice already');
   await release('bob');
   await release('stranger', { genesisConfigMap: 'another' });
+  await expect(release('stranger', { genesisConfigMap: 'genesis' })).rejects.toThrow('disruptionBudget=3');
+  await cluster.kubectl('delete statefulset stranger');
+  await expect(release('stranger', { genesisConfigMap: 'genesis' })).rejects.toThrow('disruptionBudget=3');
   await release('alice', { disruptionBudget: 3 });
   await release('carol');
   expect(await budgets()).toEqual([[2, undefined]]);

@@ -27,30 +27,32 @@
 
 {{/*
 Refuses a second budget, and more validators than the budget is made for: a drain could evict several of them.
-The upgrade of a release without a budget looks nothing up, so it needs no further rights.
+An upgrade that adds neither, and has no number to check, reads only the release's own objects. It needs no further rights.
 */}}
 {{- define "pq.checkBudget" }}
-{{- if or .Release.IsInstall .Values.disruptionBudget }}
-  {{- $owner := .Release.Name }}
-  {{- $size := include "pq.budgetSize" . | int }}
-  {{- if $size }}
+{{- $network := include "pq.network" . | fromYaml }}
+{{- $id := (include "pq.validators" . | fromJsonArray | first).id }}
+{{- $labels := lookup "apps/v1" "StatefulSet" .Release.Namespace $id | dig "spec" "template" "metadata" "labels" dict }}
+{{- $joins := not (deepEqual (pick $labels (keys $network | first)) $network) }}
+{{- $owner := .Release.Name }}
+{{- $size := include "pq.budgetSize" . | int }}
+{{- if .Values.disruptionBudget }}
+  {{- if or $size $joins (not (lookup "policy/v1" "PodDisruptionBudget" .Release.Namespace .Release.Name)) }}
     {{- range (lookup "policy/v1" "PodDisruptionBudget" .Release.Namespace "").items }}
-      {{- $isOurs := deepEqual (dig "spec" "selector" "matchLabels" dict .) (include "pq.network" $ | fromYaml) }}
-      {{- if and $isOurs (ne .metadata.name $.Release.Name) }}{{ $owner = .metadata.name }}{{ end }}
-    {{- end }}
-  {{- else }}
-    {{- with (lookup "v1" "ConfigMap" .Release.Namespace (include "pq.budgetMap" .)).data }}
-      {{- if ne .release $.Release.Name }}{{ $owner = .release }}{{ $size = int .validators }}{{ end }}
+      {{- if and (deepEqual (dig "spec" "selector" "matchLabels" dict .) $network) (ne .metadata.name $.Release.Name) }}
+        {{- fail (printf "This network has the disruption budget %s already. Keep only one: a pod with two budgets cannot be evicted." .metadata.name) }}
+      {{- end }}
     {{- end }}
   {{- end }}
-  {{- if and .Values.disruptionBudget (ne $owner .Release.Name) }}
-    {{- fail (printf "The release %s has this network's disruptionBudget. Set it only there: a pod with two budgets cannot be evicted." $owner) }}
+{{- else if $joins }}
+  {{- with (lookup "v1" "ConfigMap" .Release.Namespace (include "pq.budgetMap" .)).data }}
+    {{- if ne .release $.Release.Name }}{{ $owner = .release }}{{ $size = int .validators }}{{ end }}
   {{- end }}
-  {{- if $size }}
-    {{- $needed := include "pq.networkSize" . | int }}
-    {{- if gt $needed $size }}
-      {{- fail (printf "The disruption budget is made for %d of this network's %d validators. First set disruptionBudget=%d in the release %s." $size $needed $needed $owner) }}
-    {{- end }}
+{{- end }}
+{{- if $size }}
+  {{- $needed := include "pq.networkSize" . | int }}
+  {{- if gt $needed $size }}
+    {{- fail (printf "The disruption budget is made for %d of this network's %d validators. First set disruptionBudget=%d in the release %s." $size $needed $needed $owner) }}
   {{- end }}
 {{- end }}
 {{- end }}
