@@ -86,8 +86,10 @@ apiService: { type: ClusterIP, annotations: {}, externalTrafficPolicy: Local, lo
 # Set it in only one release: a pod with two budgets cannot be evicted. If you uninstall that release, set it in another.
 # Raise it before you install a further release, and lower it after you remove one. While fewer validators are ready
 # than this number, no ready one can be evicted.
-# Helm refuses a number that is too small, and a second budget of this chart. For that, it needs the right to list
-# StatefulSets and budgets. `helm template` and `helm rollback` check neither, so check both yourself when you use them.
+# Helm refuses a change that makes the number too small, or adds a second budget of this chart. For that, it needs the
+# right to list StatefulSets and budgets. It cannot check `helm template`, `helm rollback`, or several installs at once.
+# After these, check both yourself. If you have undone a failed upgrade that set the number, delete the ConfigMap
+# GENESIS-disruption-budget that it has left.
 # A trial that nobody has joined can have `true`. Outside a trial, `true` misses a validator that has no pod, so a
 # drain can evict a second one.
 disruptionBudget: false
